@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Writes the Go code of the gRPC API anew. protoc is Debian's; its plugins are those
-# that go.mod pins, so that everybody's output is the same.
+# Regenerates the Go code of the gRPC API. It uses Debian's protoc and the plugin
+# versions in go.mod, so that the output is reproducible.
 set -euo pipefail
 cd "$(dirname "$0")"
 
@@ -23,4 +23,4 @@ fi
 protoc --proto_path=. \
 	--plugin=protoc-gen-go="$(go tool -n protoc-gen-go)" --go_out=. --go_opt=paths=source_relative \
 	--plugin=protoc-gen-go-grpc="$(go tool -n protoc-gen-go-grpc)" --go-grpc_out=. --go-grpc_opt=paths=source_relative \
-	notifier/v1/notifier.proto
+	notifier/v1/*.proto

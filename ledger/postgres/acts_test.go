@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -27,8 +28,12 @@ func TestMigrate_TheSchemaBefore(t *testing.T) {
 	run(t, url, formerSchema)
 	run(t, url, `ALTER TABLE delivery DROP COLUMN redrive_of; ALTER TABLE evidence DROP COLUMN person, DROP COLUMN why;
 		DELETE FROM schema_version WHERE version = 10`)
-	if applied, err := postgres.Migrate(t.Context(), url); err != nil || len(applied) != 5 {
-		t.Fatalf("got %q, %v, want five migrations", applied, err)
+	all, err := filepath.Glob("schema/*.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if applied, err := postgres.Migrate(t.Context(), url); err != nil || len(applied) != len(all)-9 {
+		t.Fatalf("got %q, %v, want every migration after the ninth", applied, err)
 	}
 	l = open(t, url)
 	after, err := l.Notification(t.Context(), "shop", id.Notification)

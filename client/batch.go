@@ -1,0 +1,206 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// The server's limits for POST /v1/batches.
+const (
+	maxBatchItems   = 1000
+	maxBatchBytes   = 4 << 20
+	maxMessageBytes = 256 << 10
+)
+
+const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
+
+// Result is the outcome of one message in a batch.
+type Result struct {
+	Accepted
+	// Err is the error that Send would have returned, or nil if the message is stored.
+	Err error
+}
+
+// SendBatch sends any number of messages in as few requests as the server's limits allow.
+// A batch is not atomic: each message is stored, rejected or retried on its own.
+//
+// It always returns one result per message, in order. If any message failed, it also
+// returns an error that wraps the first failure.
+func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, error) {
+	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
+		body, err := messages[i].encode()
+		return body, messages[i].Home, err
+	})
+}
+
+// SendBatchJSON is like SendBatch for messages that are already encoded. It forwards them
+// unchanged, including fields that Message does not have.
+func (c *Client) SendBatchJSON(ctx context.Context, messages []json.RawMessage) ([]Result, error) {
+	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
+		// A syntax error would fail the whole request. The server reports other errors.
+		var m struct{ Home string }
+		if err := json.Unmarshal(messages[i], &m); errors.As(err, new(*json.SyntaxError)) {
+			return nil, "", &Error{Status: http.StatusBadRequest, Code: notifier.CodeInvalid, Field: "body", Detail: err.Error()}
+		}
+		return messages[i], m.Home, nil
+	})
+}
+
+// batchItem is a message that has no final result yet.
+type batchItem struct {
+	operation
+	body   []byte
+	result *Result
+}
+
+func (c *Client) sendBatch(ctx context.Context, n int, encode func(i int) (body []byte, home string, err error)) ([]Result, error) {
+	results := make([]Result, n)
+	var pending []*batchItem
+	for i := range results {
+		switch body, home, err := encode(i); {
+		case err != nil:
+			results[i].Err = err
+		case len(body) > maxMessageBytes:
+			results[i].Err = &Error{Status: http.StatusRequestEntityTooLarge, Code: notifier.CodeRequestTooLarge, Field: "body",
+				Detail: fmt.Sprintf("the message exceeds the limit of %d bytes", maxMessageBytes)}
+		default:
+			pending = append(pending, &batchItem{operation{server: c.serverFor(home), idempotent: true}, body, &results[i]})
+		}
+	}
+	for b := newBackoff(); len(pending) > 0; {
+		before := len(pending)
+		if pending = c.sendRound(ctx, pending); len(pending) < before {
+			b.delay = firstDelay // a rate-limited batch that makes progress need not slow down
+		}
+		if len(pending) > 0 && !c.wait(ctx, &b, errorWithLongestDelay(pending)) {
+			break
+		}
+	}
+	for _, item := range pending {
+		item.result.Err = item.finalError(ctx)
+	}
+	return results, summarize(results)
+}
+
+// sendRound tries each item once, following a 421, and returns the items to retry.
+func (c *Client) sendRound(ctx context.Context, items []*batchItem) (retry []*batchItem) {
+	for len(items) > 0 && ctx.Err() == nil {
+		var chunk []*batchItem
+		chunk, items = nextChunk(items)
+		for i, result := range c.postBatch(ctx, chunk) {
+			item := chunk[i]
+			if result.Err == nil {
+				*item.result = result
+				continue
+			}
+			switch item.recordFailure(result.Err, c.regions) {
+			case retryAtHome:
+				items = append(items, item)
+			case retryLater:
+				retry = append(retry, item)
+			case giveUp:
+				item.result.Err = item.finalError(ctx)
+			}
+		}
+	}
+	return append(retry, items...)
+}
+
+// nextChunk selects, in order, the items for one request to the first item's server.
+func nextChunk(items []*batchItem) (chunk, rest []*batchItem) {
+	size := len(batchPrefix) + len(batchSuffix)
+	for i, item := range items {
+		if item.server != items[0].server {
+			rest = append(rest, item)
+			continue
+		}
+		if size += len(item.body) + len(","); size > maxBatchBytes || len(chunk) == maxBatchItems {
+			return chunk, append(rest, items[i:]...)
+		}
+		chunk = append(chunk, item)
+	}
+	return chunk, rest
+}
+
+// postBatch makes one attempt and returns one result per item.
+func (c *Client) postBatch(ctx context.Context, items []*batchItem) []Result {
+	body := []byte(batchPrefix)
+	for _, item := range items {
+		body = append(append(body, item.body...), ',')
+	}
+	body = append(body[:len(body)-1], batchSuffix...)
+	resp, err := c.attempt(ctx, items[0].server, Request{Method: http.MethodPost, Path: "/v1/batches", Body: body})
+	if err == nil {
+		if results := parseResults(resp.Body); len(results) == len(items) {
+			return results
+		}
+		err = &Error{Status: resp.Status}
+	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		// A reverse proxy may have a lower body limit than the server.
+		if half := len(items) / 2; half > 0 && e.Status == http.StatusRequestEntityTooLarge {
+			return append(c.postBatch(ctx, items[:half]), c.postBatch(ctx, items[half:])...)
+		}
+		e.WholeBatch = true
+	}
+	return slices.Repeat([]Result{{Err: err}}, len(items))
+}
+
+// parseResults returns the results in a batch response, or nil if it is malformed.
+func parseResults(body []byte) []Result {
+	var doc struct {
+		Results []struct {
+			Accepted
+			Problem *struct {
+				Error
+				Seconds uint32 `json:"retry_after"`
+			} `json:"error"`
+		} `json:"results"`
+	}
+	if json.Unmarshal(body, &doc) != nil {
+		return nil
+	}
+	results := make([]Result, len(doc.Results))
+	for i, r := range doc.Results {
+		switch {
+		case r.Problem != nil:
+			r.Problem.RetryAfter = time.Duration(r.Problem.Seconds) * time.Second
+			results[i].Err = &r.Problem.Error
+		case r.ID.IsZero():
+			return nil
+		default:
+			results[i].Accepted = r.Accepted
+		}
+	}
+	return results
+}
+
+func errorWithLongestDelay(items []*batchItem) error {
+	err := items[0].lastErr
+	for _, item := range items {
+		if retryAfter(item.lastErr) > retryAfter(err) {
+			err = item.lastErr
+		}
+	}
+	return err
+}
+
+func summarize(results []Result) error {
+	first, failed := 0, 0
+	for i, r := range slices.Backward(results) {
+		if r.Err != nil {
+			first, failed = i, failed+1
+		}
+	}
+	if failed == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d of %d messages failed, the first at index %d: %w", failed, len(results), first, results[first].Err)
+}

@@ -27,6 +27,7 @@ const (
 	CodeLedgerUnavailable Code = "ledger_unavailable"
 	CodeOverloaded        Code = "overloaded"
 	CodeKeyBusy           Code = "key_busy"
+	CodeWrongRegion       Code = "wrong_region"
 
 	// CodeUnsupportedMediaType reports an unsupported Content-Type or
 	// Content-Encoding.

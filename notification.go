@@ -33,6 +33,8 @@ type Request struct {
 	ExpiresAt time.Time
 	Entity    string
 	Version   int64
+	// Home is the region that must store the request. The APIs check it; the engine does not.
+	Home string
 }
 
 // Accepted is the response to a Request.

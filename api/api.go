@@ -112,6 +112,11 @@ type Config struct {
 	// Ring has the credentials where other doors share them; then Keys is not looked
 	// at. Nil: it is made of Keys.
 	Ring *calls.Ring
+	// Limits is the capacity for batches and large bodies that the handler shares with the
+	// gRPC API. If nil, the handler has its own.
+	Limits *calls.Limits
+	// Regions determines which requests belong to another installation. It is optional.
+	Regions calls.Regions
 	// Log gets one line per fault. Nil: slog.Default.
 	Log *slog.Logger
 	// Draining, when closed, ends waits at once and turns /readyz to 503.

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, key"
+const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, home, key"
 
 // parsed is a request as the body has it: without tenant, and with the key
 // only if the body has one.
@@ -53,6 +53,8 @@ func (p *parsed) member(d *strictjson.Decoder, name string) error {
 		return d.ID(&p.req.Entity)
 	case "version":
 		return p.version(d)
+	case "home":
+		return d.String(&p.req.Home)
 	case "time_zone":
 		return d.String(&p.req.TimeZone)
 	default:

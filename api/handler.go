@@ -47,6 +47,8 @@ func NewHandler(cfg Config) http.Handler {
 		Resolver:   cfg.Resolver,
 		Redriver:   cfg.Redriver,
 		Ring:       cfg.Ring,
+		Limits:     cfg.Limits,
+		Regions:    cfg.Regions,
 		Registerer: cfg.Registerer,
 		Log:        cfg.Log,
 		Draining:   cfg.Draining,
@@ -85,6 +87,8 @@ func route(path string) target {
 	switch path {
 	case "/v1/notifications":
 		return target{path, read + ", " + post, (*handler).notifications, true}
+	case "/v1/batches":
+		return target{path, post, (*handler).postBatch, true}
 	case "/v1/caps":
 		return target{path, read, (*handler).caps, true}
 	case "/v1/pauses":
@@ -187,7 +191,7 @@ func (h *handler) serve(w *recorder, r *http.Request, t target) error {
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
 	if !t.allows(r.Method) {
 		w.Header().Set("Allow", t.methods)
@@ -258,9 +262,14 @@ type recorder struct {
 	status int
 	// slots has the slot that is held; nil: none is.
 	slots chan struct{}
+	// releaseBody returns a large body's share of the node's budget. It may be nil.
+	releaseBody func()
 }
 
 func (r *recorder) done() {
+	if r.releaseBody != nil {
+		r.releaseBody()
+	}
 	if r.slots != nil {
 		<-r.slots
 	}

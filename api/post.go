@@ -1,17 +1,12 @@
 package api
 
 import (
-	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/peers"
-	"github.com/notifier/notifier/internal/ingress/strictjson"
 )
 
 // post serves POST /v1/notifications. All that can be refused is refused
@@ -88,39 +83,4 @@ func readRequest(r *http.Request, body []byte) (notifier.Request, error) {
 	}
 	p.req.Key, err = calls.AgreedKey(header, inHeader, p.req.Key, p.keyed)
 	return p.req, err
-}
-
-// readBody returns the body of a JSON request, whole.
-func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
-	if err := checkJSON(r.Header); err != nil {
-		return nil, err
-	}
-	return h.readUpTo(w, r, maxBodyBytes)
-}
-
-// readUpTo returns a body of at most so many bytes, whole. Only then the request
-// has a slot: however many bodies are on their way, none waits for another's.
-func (h *handler) readUpTo(w *recorder, r *http.Request, most int) ([]byte, error) {
-	if r.ContentLength > int64(most) {
-		return nil, tooLarge(most)
-	}
-	peer := peerOf(r)
-	peer.Is(peers.Arriving)
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(most)))
-	peer.Is(peers.Busy)
-	var over *http.MaxBytesError
-	switch {
-	case errors.As(err, &over):
-		return nil, tooLarge(most)
-	case err != nil && peer.WasCut():
-		return nil, calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
-	case err != nil:
-		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: strictjson.Body, Message: "the request body is incomplete", Err: err}
-	}
-	return body, h.enter(w)
-}
-
-func tooLarge(limit int) error {
-	return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: strictjson.Body, Message: fmt.Sprintf("the request body exceeds the limit of %d bytes", limit),
-		Details: map[string]any{"limit": limit}}
 }

@@ -30,6 +30,7 @@ var rows = map[notifier.Code]struct {
 	notifier.CodeTemplateFailed: {400, AgainCorrected}, notifier.CodeNoAddress: {400, AgainCorrected},
 	notifier.CodeUnauthenticated: {401, AgainNo}, notifier.CodeForbidden: {403, AgainNo}, notifier.CodeNotFound: {404, AgainNo},
 	notifier.CodeStateConflict: {409, AgainNo}, notifier.CodeVersionConflict: {409, AgainNo},
+	notifier.CodeWrongRegion:     {421, AgainCorrected},
 	notifier.CodeRequestTooLarge: {413, AgainCorrected}, notifier.CodePayloadTooLarge: {413, AgainCorrected},
 	notifier.CodeUnsupportedMediaType: {415, AgainCorrected}, notifier.CodeKeyReused: {422, AgainBug}, notifier.CodeRateLimited: {429, AgainLater},
 	notifier.CodeInternal: {500, AgainSame}, notifier.CodeLedgerUnavailable: {503, AgainSame},

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
@@ -18,7 +19,7 @@ const (
 	idleTimeout    = 620 * time.Second
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
-	maxBodyBytes   = 256 << 10
+	maxBodyBytes   = calls.MaxBody
 	// maxInFlight bounds how many requests are worked on at once, from their
 	// whole body to their answer: beyond it callers are told to come back.
 	maxInFlight = 1024

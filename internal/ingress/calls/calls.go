@@ -81,6 +81,10 @@ type Config struct {
 	Redriver   Redriver
 	// Ring is who may call. Doors that share it have the same keys at every moment.
 	Ring *Ring
+	// Limits is shared by all APIs of a node. If nil, the desk has its own.
+	Limits *Limits
+	// Regions determines which requests belong to another installation.
+	Regions Regions
 	// Registerer takes the metrics, which all desks of a registry share; nil: they
 	// are kept nowhere.
 	Registerer prometheus.Registerer
@@ -99,6 +103,9 @@ type Desk struct {
 
 // NewDesk returns a desk. It panics when Registerer has other metrics of its names.
 func NewDesk(cfg Config) *Desk {
+	if cfg.Limits == nil {
+		cfg.Limits = NewLimits()
+	}
 	d := &Desk{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "notifier_accept_seconds",
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",

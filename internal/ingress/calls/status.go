@@ -46,6 +46,8 @@ func StatusOf(code notifier.Code) (status int, again Again) {
 		return http.StatusRequestEntityTooLarge, AgainCorrected
 	case notifier.CodeUnsupportedMediaType:
 		return http.StatusUnsupportedMediaType, AgainCorrected
+	case notifier.CodeWrongRegion:
+		return http.StatusMisdirectedRequest, AgainCorrected
 	case notifier.CodeKeyReused:
 		return http.StatusUnprocessableEntity, AgainBug
 	case notifier.CodeRateLimited:

@@ -125,6 +125,7 @@ var steps = []step{
 	{"unsuppress", "operate", "DELETE /v1/suppressions/{sup}?why=asked", "Unsuppress", "", `{"id": "{sup}", "why": "asked"}`, "", ""},
 
 	{"conflict of versions", "all", notes, "Send", note("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
+	{"wrong region", "all", notes, "Send", note("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
 	{"too fast", "all", notes, "Send", note("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
 	{"busy key", "all", notes, "Send", note("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
 	{"unsupported field", "all", notes, "Send", note("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},

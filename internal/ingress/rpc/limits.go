@@ -15,6 +15,16 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
+// messageLimit returns the size limit in bytes of a method's request message.
+func messageLimit(method string) int {
+	switch method {
+	case "SendBatch":
+		return calls.MaxBatchBytes
+	default:
+		return maxMessage
+	}
+}
+
 // admit runs before resources are allocated for a new stream and sheds most excess
 // load.
 func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, error) {

@@ -39,13 +39,21 @@ func (codec) Unmarshal(data mem.BufferSlice, v any) error {
 
 // receive reads the message of a call. However many are on their way, none waits for
 // another's: beyond the bound the one that has taken longest is ended.
-func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Message) error {
+func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Message, limit int) error {
 	cut, leave := s.arriving.sit(ctx)
 	defer leave()
 	late := time.NewTimer(arrivalTimeout)
 	defer late.Stop()
 	r, arrived := &raw{}, make(chan error, 1)
-	go func() { arrived <- read(r) }() // it ends with the stream, at the latest
+	go func() { // it ends with the stream, at the latest
+		var err error
+		if limit > maxMessage {
+			r.bytes, err = s.readLarge(ctx, limit)
+		} else {
+			err = read(r)
+		}
+		arrived <- err
+	}()
 	select {
 	case err := <-arrived:
 		if err != nil {
@@ -54,11 +62,14 @@ func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Mes
 	case <-cut:
 		return calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
 	case <-late.C:
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message is incomplete"}
+		return incomplete(nil)
 	}
-	if len(r.bytes) > maxMessage {
-		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: body, Message: fmt.Sprintf("the request message exceeds the limit of %d bytes", maxMessage),
-			Details: map[string]any{"limit": maxMessage}}
+	if len(r.bytes) > limit {
+		return calls.TooLarge("request message", limit)
+	}
+	if len(r.bytes) > maxMessage && countNested(r.bytes, in.ProtoReflect().Descriptor()) > maxNested {
+		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: body, Details: map[string]any{"limit": maxNested},
+			Message: fmt.Sprintf("the request has more than %d nested messages; split it into smaller requests", maxNested)}
 	}
 	if err := proto.Unmarshal(r.bytes, in); err != nil {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: body, Err: err,
@@ -69,6 +80,10 @@ func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Mes
 			Message: fmt.Sprintf("unknown field number %d: the server is older than the client's notifier.proto; upgrade the server or omit the field", number)}
 	}
 	return nil
+}
+
+func incomplete(cause error) error {
+	return &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message is incomplete", Err: cause}
 }
 
 // unknown finds a field that this version has not got, and the message that has it;

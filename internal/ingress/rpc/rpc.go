@@ -41,7 +41,7 @@ const (
 	ageGrace       = calls.MaxWait + 10*time.Second
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
-	maxMessage     = 256 << 10
+	maxMessage     = calls.MaxBody
 	// maxReceived is where grpc-go gives up on a message, with an error of its own. What
 	// lies between is read, so that the error can be ours. It is not much, since each of
 	// those that arrive may take so much memory.
@@ -106,6 +106,7 @@ func New(cfg Config) *Server {
 	s.grpc = grpc.NewServer(options...)
 	s.health = newHealth(s.desk)
 	s.grpc.RegisterService(s.guarded(notifierv1.NotifierService_ServiceDesc, scopes), &service{desk: s.desk})
+	s.grpc.RegisterService(s.guarded(notifierv1.BatchService_ServiceDesc, scopes), &batchService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.CapService_ServiceDesc, scopes), &capService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)

@@ -15,6 +15,7 @@ import (
 // scopes maps each RPC to the scope it requires.
 var scopes = map[string]calls.Scope{
 	"Send":             calls.ScopeSend,
+	"SendBatch":        calls.ScopeSend,
 	"Get":              calls.ScopeRead,
 	"List":             calls.ScopeRead,
 	"ListCaps":         calls.ScopeRead,
@@ -74,7 +75,7 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 			return req, err
 		}
 	}
-	req = notifier.Request{Type: in.Type, Recipient: in.Recipient, Locale: in.Locale, Entity: in.Entity, Version: in.Version, TimeZone: in.TimeZone}
+	req = notifier.Request{Type: in.Type, Recipient: in.Recipient, Locale: in.Locale, Entity: in.Entity, Version: in.Version, TimeZone: in.TimeZone, Home: in.Home}
 	if req.To, err = addresses(in.To); err != nil {
 		return req, err
 	}

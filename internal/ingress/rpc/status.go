@@ -33,7 +33,7 @@ func codeOf(code notifier.Code) codes.Code {
 		return codes.PermissionDenied
 	case notifier.CodeNotFound:
 		return codes.NotFound
-	case notifier.CodeStateConflict, notifier.CodeVersionConflict:
+	case notifier.CodeStateConflict, notifier.CodeVersionConflict, notifier.CodeWrongRegion:
 		return codes.FailedPrecondition
 	case notifier.CodeUnsupportedMediaType:
 		return codes.Unimplemented // as grpc-go says of an encoding that it has not got

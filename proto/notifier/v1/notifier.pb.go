@@ -91,7 +91,10 @@ type SendRequest struct {
 	Version int64 `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"`
 	// The recipient's IANA time zone, such as "Europe/Paris". It overrides the zone of the
 	// policy's quiet hours.
-	TimeZone      string `protobuf:"bytes,12,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	TimeZone string `protobuf:"bytes,12,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	// The region that must store the notification. It defaults to the tenant's home. Any other
+	// region returns FAILED_PRECONDITION with the reason "wrong_region" and stores nothing.
+	Home          string `protobuf:"bytes,13,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -206,6 +209,13 @@ func (x *SendRequest) GetVersion() int64 {
 func (x *SendRequest) GetTimeZone() string {
 	if x != nil {
 		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *SendRequest) GetHome() string {
+	if x != nil {
+		return x.Home
 	}
 	return ""
 }
@@ -4291,7 +4301,7 @@ var File_notifier_v1_notifier_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\n" +
-	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x03\n" +
+	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\x03\n" +
 	"\vSendRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1c\n" +
@@ -4306,7 +4316,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x06entity\x18\n" +
 	" \x01(\tR\x06entity\x12\x18\n" +
 	"\aversion\x18\v \x01(\x03R\aversion\x12\x1b\n" +
-	"\ttime_zone\x18\f \x01(\tR\btimeZone\"\xae\x02\n" +
+	"\ttime_zone\x18\f \x01(\tR\btimeZone\x12\x12\n" +
+	"\x04home\x18\r \x01(\tR\x04home\"\xae\x02\n" +
 	"\tAddresses\x12,\n" +
 	"\x04apns\x18\x01 \x03(\v2\x18.notifier.v1.ApnsAddressR\x04apns\x12)\n" +
 	"\x03fcm\x18\x02 \x03(\v2\x17.notifier.v1.FcmAddressR\x03fcm\x125\n" +

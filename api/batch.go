@@ -1,0 +1,86 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/strictjson"
+)
+
+// postBatch serves POST /v1/batches. It checks the syntax of the whole body first, so a
+// truncated or oversized batch stores nothing.
+func (h *handler) postBatch(w *recorder, r *http.Request) error {
+	who, err := h.authorize(r, ScopeSend)
+	if err != nil {
+		return err
+	}
+	if err := checkQuery(r, nil, []string{"dry_run"}); err != nil {
+		return err
+	}
+	if err := checkJSON(r.Header); err != nil {
+		return err
+	}
+	body, err := h.readUpTo(w, r, calls.MaxBatchBytes)
+	if err != nil {
+		return err
+	}
+	items, err := splitBatch(body)
+	if err != nil {
+		return err
+	}
+	results := h.desk.AcceptAll(r.Context(), who, len(items), func(i int) calls.Item {
+		if len(items[i]) > calls.MaxBody {
+			return calls.Item{Err: calls.TooLarge("item", calls.MaxBody)}
+		}
+		p, err := parseRequest(items[i])
+		return calls.Item{Request: p.req, Size: len(items[i]), Err: err}
+	})
+	out := append(make([]byte, 0, 64*len(results)), `{"results":`...)
+	write(w, http.StatusOK, "application/json", append(list(out, results, appendResult), '}'))
+	return nil
+}
+
+// splitBatch returns the undecoded items of a batch.
+func splitBatch(body []byte) (items [][]byte, err error) {
+	d, seen := strictjson.NewEnvelope(body), false
+	err = d.Whole(func(name string) (err error) {
+		switch {
+		case name != "notifications":
+			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: notifications")
+		case seen:
+			return d.Invalid("duplicate field %q", name)
+		}
+		seen = true
+		items, err = d.RawItems(calls.MaxBatchItems)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return items, calls.CheckBatchSize(len(items))
+}
+
+// appendResult encodes an item's result with the status that a single send would return.
+func appendResult(b []byte, r *calls.Result) []byte {
+	o := object{b: append(b, '{')}
+	switch {
+	case r.Err != nil:
+		status, _ := StatusOf(r.Err.Code)
+		o.int("status", int64(status))
+		o.name("error")
+		o.b = append(o.b, problemDocument(status, r.Err)...)
+	case r.Replayed:
+		o.int("status", http.StatusOK)
+		o.text("id", r.ID.String())
+		o.bool("replayed", true)
+	default:
+		o.int("status", http.StatusAccepted)
+		o.text("id", r.ID.String())
+	}
+	if len(r.Ignored) > 0 {
+		o.name("ignored")
+		o.b = list(o.b, r.Ignored, func(b []byte, s *string) []byte { return quoted(b, *s) })
+	}
+	return append(o.b, '}')
+}

@@ -1,0 +1,72 @@
+package api
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/peers"
+	"github.com/notifier/notifier/internal/ingress/strictjson"
+)
+
+// readBody returns the body of an ordinary JSON request.
+func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
+	if err := checkJSON(r.Header); err != nil {
+		return nil, err
+	}
+	return h.readUpTo(w, r, maxBodyBytes)
+}
+
+// readUpTo returns a body of at most limit bytes. The request takes its slot only after
+// the body has arrived, so slow uploads do not block other requests.
+func (h *handler) readUpTo(w *recorder, r *http.Request, limit int) ([]byte, error) {
+	if r.ContentLength > int64(limit) {
+		return nil, tooLarge(limit)
+	}
+	peer := peerOf(r)
+	peer.Is(peers.Arriving)
+	body, err := h.readWithinBudget(w, r, limit)
+	peer.Is(peers.Busy)
+	if err == nil {
+		return body, h.enter(w)
+	}
+	switch {
+	case errors.As(err, new(*notifier.Error)):
+		return nil, err
+	case errors.As(err, new(*http.MaxBytesError)):
+		return nil, tooLarge(limit)
+	case peer.WasCut():
+		return nil, calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
+	}
+	return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: strictjson.Body, Message: "the request body is incomplete", Err: err}
+}
+
+// readWithinBudget reads a body. Once the body outgrows an ordinary request, it counts
+// against the node's budget until the response has been written.
+func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]byte, error) {
+	src := http.MaxBytesReader(w, r.Body, int64(limit))
+	head, err := io.ReadAll(io.LimitReader(src, calls.MaxBody+1))
+	if err != nil || len(head) <= calls.MaxBody {
+		return head, err
+	}
+	size, budget := limit, h.desk.Limits.Bodies
+	if r.ContentLength > 0 {
+		size = int(r.ContentLength)
+	}
+	if route(r.URL.Path).public() {
+		budget = h.desk.Limits.PublicBodies
+	}
+	if w.releaseBody, err = budget.Reserve(size); err != nil {
+		// Many clients read the response only after a complete upload.
+		_, _ = io.Copy(io.Discard, src)
+		return nil, err
+	}
+	body := bytes.NewBuffer(append(make([]byte, 0, size+bytes.MinRead), head...))
+	_, err = body.ReadFrom(src)
+	return body.Bytes(), err
+}
+
+func tooLarge(limit int) error { return calls.TooLarge("request body", limit) }

@@ -1,0 +1,142 @@
+package calls
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// Limits of one batch.
+const (
+	MaxBatchItems = 1000
+	MaxBatchBytes = 4 << 20
+	// batchTimeout is how long a batch keeps starting items. It leaves time to store them
+	// and respond before the HTTP server's write timeout.
+	batchTimeout = 10 * time.Second
+)
+
+// Item is one decoded notification of a batch or fan-out.
+type Item struct {
+	// Request has passed request.Check, unless Err is set.
+	Request notifier.Request
+	// Size is the encoded size in bytes, including any data shared with other items.
+	Size int
+	// Err is the decoding or validation error, if any.
+	Err error
+}
+
+// Result is the outcome of one Item.
+type Result struct {
+	ID       notifier.ID
+	Replayed bool
+	Ignored  []string
+	// Err is safe to return to the client. After a server error, the item may be stored.
+	Err *notifier.Error
+}
+
+// CheckBatchSize validates the number of items in a batch.
+func CheckBatchSize(n int) error {
+	switch {
+	case n == 0:
+		return invalid("notifications", "must have at least one item")
+	case n > MaxBatchItems:
+		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "notifications",
+			Message: fmt.Sprintf("must not have more than %d items", MaxBatchItems), Details: map[string]any{"limit": MaxBatchItems}}
+	}
+	return nil
+}
+
+// AcceptAll passes n items to Accept and returns their results in order. Items succeed
+// or fail independently. They run concurrently, so that they share commits, except that
+// items with the same idempotency key run in order.
+//
+// item is called in order on the calling goroutine as capacity becomes free, so only a
+// limited number of decoded items is in memory. Items that cannot start in time fail with
+// CodeOverloaded, possibly without being decoded.
+func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
+	results := make([]Result, n)
+	if !d.Limits.batches.TryAcquire(1) {
+		rejectAll(results, "too many concurrent batches; retry this item later")
+		return results
+	}
+	defer d.Limits.batches.Release(1)
+	starting, cancel := context.WithTimeout(ctx, batchTimeout)
+	defer cancel()
+
+	b := batch{desk: d, who: who}
+	done := make([]sync.WaitGroup, n)
+	lastWithKey := make(map[string]*sync.WaitGroup, n)
+	for i := range n {
+		it := item(i)
+		if it.Err == nil {
+			it.Err = notifier.CheckKey(it.Request.Key)
+		}
+		if it.Err != nil {
+			results[i].Err = Shown(it.Err)
+			continue
+		}
+		weight := int64(min(1+it.Size/itemUnit, MaxActiveItems))
+		if d.Limits.items.Acquire(starting, weight) != nil {
+			rejectAll(results[i:], "the batch timed out before this item was started; retry this item")
+			break
+		}
+		earlier := lastWithKey[it.Request.Key]
+		lastWithKey[it.Request.Key] = &done[i]
+		done[i].Go(func() {
+			defer d.Limits.items.Release(weight)
+			if earlier != nil {
+				earlier.Wait()
+				if starting.Err() != nil {
+					rejectAll(results[i:i+1], "the batch timed out before this item was started; retry this item")
+					return
+				}
+			}
+			results[i] = b.accept(ctx, &it.Request)
+		})
+	}
+	for i := range done {
+		done[i].Wait()
+	}
+	return results
+}
+
+func rejectAll(results []Result, message string) {
+	err := Shown(Overloaded(message))
+	for i := range results {
+		results[i].Err = err
+	}
+}
+
+// batch is the state that the items of one AcceptAll call share.
+type batch struct {
+	desk *Desk
+	who  *Caller
+	// logged limits the log to one error per batch.
+	logged sync.Once
+}
+
+// accept stores one item. It recovers from panics, because it runs outside the API's handler.
+func (b *batch) accept(ctx context.Context, req *notifier.Request) (result Result) {
+	defer func() {
+		if p := recover(); p != nil {
+			b.desk.Log.LogAttrs(ctx, slog.LevelError, "batch item panicked", slog.String("panic", PanicText(p)), slog.String("stack", string(debug.Stack())))
+			result = Result{Err: Shown(nil)}
+		}
+	}()
+	acc, err := b.desk.Accept(ctx, b.who, *req, time.Now())
+	if err == nil {
+		return Result{ID: acc.ID, Replayed: acc.Replayed, Ignored: acc.Ignored}
+	}
+	shown := Shown(err)
+	if Ours(shown.Code) && LevelOf(shown.Code) == slog.LevelError && ctx.Err() == nil {
+		b.logged.Do(func() {
+			b.desk.Log.LogAttrs(ctx, slog.LevelError, "batch item failed", slog.String("code", string(shown.Code)), slog.Any("error", err))
+		})
+	}
+	return Result{Err: shown}
+}

@@ -1,0 +1,64 @@
+package rpc
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// batchService implements notifier.v1.BatchService.
+type batchService struct {
+	notifierv1.UnsafeBatchServiceServer
+	desk *calls.Desk
+}
+
+// SendBatch stores each item independently.
+func (s *batchService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRequest) (*notifierv1.SendBatchResponse, error) {
+	if err := calls.CheckBatchSize(len(in.Notifications)); err != nil {
+		return nil, err
+	}
+	results := s.desk.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readItem(in.Notifications[i]) })
+	out := &notifierv1.SendBatchResponse{Results: make([]*notifierv1.ItemResult, len(results))}
+	for i, r := range results {
+		if r.Err != nil {
+			out.Results[i] = &notifierv1.ItemResult{Error: itemError(r.Err)}
+		} else {
+			out.Results[i] = &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
+		}
+	}
+	return out, nil
+}
+
+func readItem(in *notifierv1.SendRequest) calls.Item {
+	item := calls.Item{Size: proto.Size(in)}
+	switch {
+	case item.Size > calls.MaxBody:
+		item.Err = calls.TooLarge("item", calls.MaxBody)
+	case in.Wait != nil:
+		item.Err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "wait", Message: "is not supported in a batch; omit it or use Send"}
+	default:
+		item.Request, item.Err = readRequest(in)
+		item.Request.Key = in.Key
+	}
+	return item
+}
+
+func itemError(e *notifier.Error) *notifierv1.ItemError {
+	_, again := calls.StatusOf(e.Code)
+	out := &notifierv1.ItemError{Code: string(e.Code), Message: valid(e.Message), Field: valid(e.Field),
+		Details: map[string]string{}, Retryable: again == calls.AgainLater || again == calls.AgainSame}
+	for name, value := range e.Details {
+		if after, ok := value.(time.Duration); ok && name == calls.DetailRetryAfter {
+			out.RetryAfter = durationpb.New(after)
+		} else {
+			out.Details[name] = valid(detail(value))
+		}
+	}
+	return out
+}

@@ -1,0 +1,105 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
+
+// messageStream is the part of grpc-go's transport stream that reads messages. grpc-go does
+// not promise these methods; the batch tests fail if an upgrade changes them.
+type messageStream interface {
+	ReadMessageHeader(header []byte) error
+	Read(n int) (mem.BufferSlice, error)
+	RecvCompress() string
+}
+
+// readLarge reads a request message that may exceed the server-wide size limit. The message
+// counts against the node's budget until the call ends.
+//
+// grpc-go has no limit per method. Raising the server-wide one would let every stream buffer
+// megabytes, including health checks, which need no API key.
+func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
+	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(messageStream)
+	if !ok {
+		return nil, errors.New("this version of grpc-go does not expose the transport stream")
+	}
+	var header [5]byte // compression flag and length
+	if err := stream.ReadMessageHeader(header[:]); err != nil {
+		return nil, incomplete(err)
+	}
+	compressed, size := header[0] != 0, binary.BigEndian.Uint32(header[1:])
+	if size > uint32(limit) {
+		return nil, calls.TooLarge("request message", limit)
+	}
+	reserved := int(size)
+	if compressed {
+		reserved = limit
+	}
+	release, err := s.desk.Limits.Bodies.Reserve(reserved)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, release)
+	data, err := stream.Read(int(size))
+	if err != nil {
+		return nil, incomplete(err)
+	}
+	defer data.Free()
+	if !compressed {
+		return data.Materialize(), nil
+	}
+	message, err := decompress(data, stream.RecvCompress(), limit+1)
+	if err != nil {
+		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message cannot be decompressed", Err: err}
+	}
+	return message, nil
+}
+
+// decompress returns up to limit bytes of a compressed message.
+func decompress(data mem.BufferSlice, algorithm string, limit int) ([]byte, error) {
+	compressor := encoding.GetCompressor(algorithm)
+	if compressor == nil {
+		return nil, fmt.Errorf("unknown encoding %q", algorithm)
+	}
+	src := data.Reader()
+	defer src.Close()
+	r, err := compressor.Decompress(src)
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(r, int64(limit)))
+}
+
+// maxNested limits the nested messages in a large request to the number that fits in an
+// ordinary one. An empty message takes two bytes to send but hundreds to decode.
+const maxNested = maxMessage / 2
+
+// countNested counts the messages nested in an encoded message of a non-recursive type. It
+// stops at malformed input, which proto.Unmarshal then rejects.
+func countNested(b []byte, message protoreflect.MessageDescriptor) (count int) {
+	for len(b) > 0 && count <= maxNested {
+		number, kind, size := protowire.ConsumeField(b)
+		if size < 0 {
+			break
+		}
+		if f := message.Fields().ByNumber(number); f != nil && f.Message() != nil && kind == protowire.BytesType {
+			_, _, tag := protowire.ConsumeTag(b)
+			nested, _ := protowire.ConsumeBytes(b[tag:])
+			count += 1 + countNested(nested, f.Message())
+		}
+		b = b[size:]
+	}
+	return count
+}

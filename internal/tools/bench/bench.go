@@ -61,7 +61,9 @@ type Run struct {
 	http   *http.Client // for metrics and profiles
 	chain  *side        // nil with a server that is named
 	orders []*side
-	log    *effectLog // nil: there is no log to look at
+	// batched has one side per order, unless the server is named: it may not support batches.
+	batched []*side
+	log     *effectLog // nil: there is no log to look at
 	// stores measures the Postgres and Redis that the server was started over; nil: none.
 	stores *meter
 	// reading is the processor time that went into reading processor times.
@@ -72,7 +74,7 @@ type Run struct {
 // Open starts what is to be measured. Close ends it.
 func Open(ctx context.Context, s *Settings) (*Run, error) {
 	b := &Run{Settings: s, load: newLoader(s.Key), http: &http.Client{
-		Transport: &http.Transport{}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{MaxIdleConnsPerHost: s.batchesInFlight()}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	b.report.Go, b.report.CPUs, b.report.InFlight = runtime.Version(), runtime.NumCPU(), s.InFlight
 	if s.Server != "" {
@@ -99,11 +101,13 @@ func Open(ctx context.Context, s *Settings) (*Run, error) {
 		}
 		b.report.Shared = true
 	}
+	b.report.Batches = Batches{Size: batchSize, InFlight: s.batchesInFlight()}
 	b.world, b.log = w, &effectLog{path: w.log()}
 	b.chain = &side{name: baselineName, base: w.chain.URL, typ: sendFirst, bare: true, process: w.chain}
 	for _, o := range orders {
 		if s.Order == bothOrders || s.Order == string(o.order) {
 			b.orders = append(b.orders, &side{name: string(o.order), base: w.server.URL, typ: o.typ, process: w.server})
+			b.batched = append(b.batched, &side{name: string(o.order) + "_batches", base: w.server.URL, typ: o.typ, batched: true, process: w.server})
 		}
 	}
 	return b, nil

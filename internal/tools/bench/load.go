@@ -21,6 +21,8 @@ type side struct {
 	name, base, typ string
 	// bare sides answer when the provider has; the others when it is stored.
 	bare bool
+	// batched sides send batchSize notifications per request.
+	batched bool
 	// process serves the side; nil where somebody else started it.
 	process *child.Process
 }
@@ -115,6 +117,18 @@ func (l *loader) send(ctx context.Context, s *side, at time.Time, header ...stri
 	return nil
 }
 
+// appendRequest appends the JSON of one notification. more holds any further fields.
+func appendRequest(b []byte, typ, token, n, more string) []byte {
+	b = append(append(b, `{"type": "`...), typ...)
+	b = append(append(b, `", "recipient": "u_`...), n[max(0, len(n)-recipientDigits):]...)
+	b = append(append(b, `", "to": {"apns": [{"token": "`...), token...)
+	b = append(append(b, `"}]}, "data": {"n": "`...), n...)
+	return append(append(append(b, `"}`...), more...), '}')
+}
+
+// keyOf returns the idempotency key of the notification for a token.
+func keyOf(token string) string { return "bench/" + token[:32] }
+
 // post makes one request and returns when it was answered. Any answer but 202 is an
 // error.
 func (l *loader) post(ctx context.Context, s *side, token, n, more string, header ...string) (answered time.Time, err error) {
@@ -122,12 +136,8 @@ func (l *loader) post(ctx context.Context, s *side, token, n, more string, heade
 	if err != nil {
 		return answered, fmt.Errorf("send to %s: %w", label(s.name), err)
 	}
-	b := append(append(c.body[:0], `{"type": "`...), s.typ...)
-	b = append(append(b, `", "recipient": "u_`...), n[max(0, len(n)-recipientDigits):]...)
-	b = append(append(b, `", "to": {"apns": [{"token": "`...), token...)
-	b = append(append(b, `"}]}, "data": {"n": "`...), n...)
-	c.body = append(append(append(b, `"}`...), more...), '}')
-	keep, err := c.post("/v1/notifications", l.lines, append(header, "Idempotency-Key", "bench/"+token[:32])...)
+	c.body = appendRequest(c.body[:0], s.typ, token, n, more)
+	keep, err := c.post("/v1/notifications", l.lines, append(header, "Idempotency-Key", keyOf(token))...)
 	answered = time.Now()
 	if keep {
 		l.conns.keep(c, answered)

@@ -16,8 +16,8 @@ import (
 const Rounds = 5
 
 // turns calls one for each side in each round, every second round backwards.
-func (b *Run) turns(one func(s *side) error) error {
-	sides := b.sides()
+func (b *Run) turns(sides []*side, one func(s *side) error) error {
+	sides = slices.Clone(sides)
 	for i := range Rounds {
 		for _, s := range sides {
 			done := b.Working(time.Now(), "bench: round %d of %d, %s", i+1, Rounds, label(s.name))
@@ -35,7 +35,7 @@ func (b *Run) turns(one func(s *side) error) error {
 // single is what one notification takes when nothing else is under way.
 func (b *Run) single(ctx context.Context) error {
 	took, commits := map[*side][]time.Duration{}, map[*side]float64{}
-	err := b.turns(func(s *side) error {
+	err := b.turns(b.sides(), func(s *side) error {
 		before, err := b.counters(ctx, s)
 		if err != nil {
 			return err

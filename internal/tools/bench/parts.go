@@ -47,7 +47,11 @@ var parts = []struct {
 // serverParts reads where the server spends its time, from a profile that is taken
 // under a load of its own: what that costs is in no other figure.
 func (b *Run) serverParts(ctx context.Context) error {
-	for _, s := range b.orders {
+	sides := b.orders
+	if b.Profiles != "" {
+		sides = slices.Concat(sides, b.batched)
+	}
+	for _, s := range sides {
 		done := b.Working(time.Now(), "bench: %s, for %s", s.name, b.Duration)
 		text, err := b.profiled(ctx, s)
 		done()
@@ -58,6 +62,9 @@ func (b *Run) serverParts(ctx context.Context) error {
 			if err := os.WriteFile(filepath.Join(b.Profiles, s.name+".pprof"), text, 0o600); err != nil {
 				return fmt.Errorf("save profile: %w", err)
 			}
+		}
+		if s.batched {
+			continue // its profile is only saved
 		}
 		p, err := profile.ParseData(text)
 		if err != nil {

@@ -33,6 +33,7 @@ type Report struct {
 	Processor  []Processor  `json:"processor,omitempty"`
 	Parts      []Parts      `json:"server_parts,omitempty"`
 	Stores     []Stores     `json:"stores,omitempty"`
+	Batches    Batches      `json:"batches,omitzero"`
 	Single     []Single     `json:"one_at_a_time"`
 	Rate       int          `json:"rate"`
 	Steady     []Steady     `json:"steady"`
@@ -150,8 +151,11 @@ func (r *Report) text(w io.Writer) error {
 	if len(r.Processor) > 0 {
 		row("The baseline is a proxy that forwards each request and stores nothing.")
 	}
+	if r.Batches.Size > 0 {
+		row("Batches have %d notifications each, with %d in flight.", r.Batches.Size, r.Batches.InFlight)
+	}
 	row("\nthroughput\tmessages/s\tthis / baseline\trounds")
-	for _, x := range r.Throughput {
+	for _, x := range slices.Concat(r.Throughput, r.Batches.Throughput) {
 		ratio := ""
 		if x.Ratio > 0 {
 			ratio = fmt.Sprintf("%.2f", x.Ratio)
@@ -183,7 +187,7 @@ func (r *Report) storesText(row func(string, ...any)) {
 		return
 	}
 	row("\ncost per delivery\tPostgres CPU µs\tWAL bytes\tRedis round trips")
-	for _, x := range r.Stores {
+	for _, x := range slices.Concat(r.Stores, r.Batches.Stores) {
 		cpu := "not measured (remote)"
 		if x.Postgres > 0 {
 			cpu = fmt.Sprintf("%.0f", x.Postgres)

@@ -1,6 +1,9 @@
 package bench
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Processor is the processor time that one message takes, by process, in microseconds:
 // user and system, from the load generator to the provider.
@@ -40,7 +43,7 @@ func (r *Report) processorText(row func(string, ...any)) {
 		stores = "\tPostgres\tRedis"
 	}
 	row("\nCPU µs per message\tclient\tserver\tprovider%s\ttotal\tbaseline / this", stores)
-	for _, x := range r.Processor {
+	for _, x := range slices.Concat(r.Processor, r.Batches.Processor) {
 		if r.Shared {
 			stores = fmt.Sprintf("\t%.0f\t%.0f", x.Postgres, x.Redis)
 		}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -14,17 +15,17 @@ type turn struct {
 }
 
 // throughput is what one message takes of the processor, and how many a second are
-// accepted and sent, with single requests and some of them always under way. A turn
+// accepted and sent, with single requests and with batches. A turn
 // ends when its last message is sent and that is written down.
 func (b *Run) throughput(ctx context.Context) error {
-	lasts := b.Duration / Rounds
-	for _, s := range b.sides() {
+	lasts, sides := b.Duration/Rounds, slices.Concat(b.sides(), b.batched)
+	for _, s := range sides {
 		if _, err := b.round(ctx, s, lasts/2); err != nil { // to warm up
 			return err
 		}
 	}
 	turns := map[*side][]turn{}
-	err := b.turns(func(s *side) error {
+	err := b.turns(sides, func(s *side) error {
 		t, err := b.round(ctx, s, lasts)
 		turns[s] = append(turns[s], t)
 		return err
@@ -39,7 +40,13 @@ func (b *Run) throughput(ctx context.Context) error {
 // reportThroughput adds each side's rate and cost to the report. Totals and ratios are
 // computed from the reported figures, so that a reader can check them.
 func (b *Run) reportThroughput(turns map[*side][]turn) {
-	for _, s := range b.sides() {
+	r := &b.report
+	r.Throughput, r.Processor, r.Stores = b.summarize(b.sides(), turns)
+	r.Batches.Throughput, r.Batches.Processor, r.Batches.Stores = b.summarize(b.batched, turns)
+}
+
+func (b *Run) summarize(sides []*side, turns map[*side][]turn) (throughput []Throughput, cpu []Processor, stores []Stores) {
+	for _, s := range sides {
 		t := Throughput{Side: s.name, Rounds: rates(turns[s])}
 		t.PerSecond = Median(t.Rounds)
 		if b.chain != nil {
@@ -49,13 +56,14 @@ func (b *Run) reportThroughput(turns map[*side][]turn) {
 				t.Ratio = ratioOf(t.PerSecond, Median(rates(turns[b.chain])))
 				p.Ratio = ratioOf(processorOf(b.chain.name, turns[b.chain]).Together, p.Together)
 			}
-			b.report.Processor = append(b.report.Processor, p)
+			cpu = append(cpu, p)
 		}
-		b.report.Throughput = append(b.report.Throughput, t)
+		throughput = append(throughput, t)
 		if b.stores != nil && !s.bare {
-			b.report.Stores = append(b.report.Stores, costOf(s.name, turns[s]))
+			stores = append(stores, costOf(s.name, turns[s]))
 		}
 	}
+	return throughput, cpu, stores
 }
 
 func rates(all []turn) []float64 {
@@ -108,8 +116,13 @@ func (b *Run) loaded(ctx context.Context, s *side, before float64, until time.Ti
 			return 0, err
 		}
 	}
-	sent, err = b.load.closed(ctx, b.InFlight, func() bool { return time.Now().Before(until) },
-		func(ctx context.Context) error { return b.load.send(ctx, s, time.Now()) })
+	more := func() bool { return time.Now().Before(until) }
+	if s.batched {
+		sent, err = b.load.closed(ctx, b.batchesInFlight(), more, func(ctx context.Context) error { return b.sendBatch(ctx, s) })
+		sent *= batchSize
+	} else {
+		sent, err = b.load.closed(ctx, b.InFlight, more, func(ctx context.Context) error { return b.load.send(ctx, s, time.Now()) })
+	}
 	if err != nil || s.bare {
 		return sent, err // answered is sent
 	}

@@ -1,0 +1,70 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// batchSize is the number of notifications in each batch request.
+const batchSize = 100
+
+// Batches is the throughput and cost of sending in batches. Its ratios refer to the
+// baseline's single sends in the same rounds.
+type Batches struct {
+	Size int `json:"size"`
+	// InFlight is the number of concurrent batch requests.
+	InFlight   int          `json:"in_flight"`
+	Throughput []Throughput `json:"throughput"`
+	Processor  []Processor  `json:"processor"`
+	Stores     []Stores     `json:"stores,omitempty"`
+}
+
+// batchesInFlight returns the number of concurrent batch requests: four by default.
+func (s *Settings) batchesInFlight() int { return max(1, s.InFlight/25) }
+
+// sendBatch sends one batch. It returns an error unless every item is accepted.
+func (b *Run) sendBatch(ctx context.Context, s *side) error {
+	var shots [batchSize]int
+	body, now := append(make([]byte, 0, 256*batchSize), `{"notifications": [`...), time.Now()
+	for i := range shots {
+		if i > 0 {
+			body = append(body, ',')
+		}
+		shots[i] = b.load.next(now)
+		token := b.load.token(shots[i])
+		body = appendRequest(body, s.typ, token, strconv.Itoa(shots[i]), `, "key": "`+keyOf(token)+`"`)
+	}
+	if err := b.postBatch(ctx, s.base, append(body, "]}"...)); err != nil {
+		return fmt.Errorf("send to %s: %w", s.name, err)
+	}
+	now = time.Now()
+	for _, n := range shots {
+		b.load.answered(n, now)
+	}
+	return nil
+}
+
+func (b *Run) postBatch(ctx context.Context, base string, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v1/batches", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := b.http.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err == nil && bytes.Count(text, []byte(`"status":202`)) != batchSize {
+		return &refused{resp.Status, string(text)}
+	}
+	return err
+}

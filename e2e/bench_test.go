@@ -69,6 +69,9 @@ func TestBench_MeasuresAndChecks(t *testing.T) {
 			t.Errorf("steady rate: got %+v", x)
 		}
 	}
+	if b := r.Batches.Throughput; len(b) != 2 || b[0].Ratio <= 0 || b[1].Ratio <= 0 {
+		t.Errorf("batches: got %+v, want both orders", b)
+	}
 	checkMemory(t, &r)
 	if c := r.Check; !c.Compared || c.Accepted == 0 || c.Effects != c.Accepted || c.Lost+c.Repeated > 0 {
 		t.Errorf("check: got %+v", c)

@@ -177,7 +177,7 @@ var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()
 // fullSteps set every field that a caller can set.
 var fullSteps = []step{
 	{http: notes, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
-		"entity": "order-42", "version": 7, "time_zone": "Asia/Tokyo",
+		"entity": "order-42", "version": 7, "home": "eu", "time_zone": "Asia/Tokyo",
 		"send_at": "2026-01-01T00:00:00Z", "expires_at": "2026-01-02T00:00:00Z", "wait": "1s"}`},
 	{http: "GET /v1/notifications/ntf_06h9hrqpa9o014uteiee3vrtmk", rpc: "Get", in: `{"id": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},
 	{http: "GET /v1/notifications?key=k", rpc: "Get", in: `{"key": "k"}`},

@@ -147,6 +147,7 @@ bench-crowd: servers ## measure high-priority deliveries alongside a failing acc
 bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
 	$(call played,TestMeasure_,./ledger/postgres)
 	$(call played,TestMeasure_Search,./ledger/sqlite)
+	$(call played,TestMeasureStorage,./e2e)
 	$(call played,TestMeasureDashboard,./internal/server/service)
 
 # Individual checks.

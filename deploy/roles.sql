@@ -55,6 +55,7 @@ REVOKE ALL ON ALL TABLES IN SCHEMA public FROM notifier_node, notifier_reader;
 
 -- The ledger's identity and schema version.
 GRANT SELECT ON meta, schema_version TO notifier_node;
+GRANT SELECT, INSERT ON region TO notifier_node;
 
 -- The secret that protects unsubscribe links.
 GRANT SELECT ON link_secret TO notifier_node;

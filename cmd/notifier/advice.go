@@ -59,6 +59,8 @@ func adviceFor(code notifier.Code, field string) string {
 		return "shorten the data or the template"
 	case notifier.CodeUnsupportedMediaType:
 		return "check whether a proxy is modifying the request"
+	case notifier.CodeWrongRegion:
+		return "set -server to the URL of the home region"
 	case notifier.CodeKeyReused:
 		return "use a new -key for each distinct notification"
 	case notifier.CodeRateLimited:

@@ -89,6 +89,7 @@ func Run(t *testing.T, open Open) {
 		{"to settle", toSettleRows},
 		{"content", contentRows},
 		{"probe", probeRows},
+		{"region", regionRows},
 		{"property", propertyRows},
 	} {
 		t.Run(group.name, func(t *testing.T) {

@@ -47,6 +47,7 @@ func (c *Settings) check() []strictyaml.Problem {
 	k.listen()
 	k.tls()
 	k.publicURL()
+	k.regions()
 	k.stores()
 	k.log()
 	k.accounts()

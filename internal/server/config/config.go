@@ -48,6 +48,9 @@ type File struct {
 	SealKeys any      `yaml:"seal_keys"`
 	Only     any      `yaml:"only"`
 	Channels Channels `yaml:"channels"`
+	// Region is the name of this installation among Regions. Both are optional.
+	Region  string            `yaml:"region"`
+	Regions map[string]Region `yaml:"regions"`
 	// Tenants are by their names.
 	Tenants map[string]Tenant `yaml:"tenants"`
 	APIKeys []api.Key         `yaml:"api_keys"`

@@ -11,6 +11,8 @@ import (
 
 // Tenant is what the configuration says of a tenant.
 type Tenant struct {
+	// Home is the region of the tenant's requests that do not name one.
+	Home string `yaml:"home"`
 	// MaxPerSecond is how many notifications all nodes together take of it in a
 	// second; nil: no limit. What a burst may be is said at rates.Limit.
 	MaxPerSecond *float64 `yaml:"max_per_second"`

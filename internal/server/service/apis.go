@@ -19,6 +19,8 @@ import (
 type backend struct {
 	*delivery.Engine
 	accepter api.Accepter
+	limits   *calls.Limits
+	regions  calls.Regions
 	health   *health
 	sessions dashboard.Sessions
 	tracer   *tracing.Tracer
@@ -33,6 +35,8 @@ type backend struct {
 // desk too.
 func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan struct{}) (all, admin http.Handler) {
 	served := api.Config{
+		Limits:     b.limits,
+		Regions:    b.regions,
 		Accepter:   b.accepter,
 		Reader:     b,
 		Searcher:   b,
@@ -71,6 +75,8 @@ func (b *backend) dashboard(ring *calls.Ring, draining <-chan struct{}, tls bool
 // desk is the gRPC API without its encoding.
 func (b *backend) desk(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
 	return calls.NewDesk(calls.Config{
+		Limits:     b.limits,
+		Regions:    b.regions,
 		Accepter:   b.accepter,
 		Reader:     b,
 		Searcher:   b,

@@ -18,6 +18,7 @@ import (
 
 	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/tracing"
 )
@@ -61,6 +62,9 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 			err = errors.Join(err, s.Close())
 		}
 	}()
+	if err := store.CheckRegion(ctx, s.stores.ledger, p.Region); err != nil {
+		return nil, err
+	}
 	if o.Restored {
 		if err := s.stores.pauseRestored(ctx, s.log); err != nil {
 			return nil, err
@@ -107,6 +111,8 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	s.listeners, err = listen(p.Settings, &backend{
 		Engine:   s.engine,
 		accepter: accepter,
+		limits:   calls.NewLimits(),
+		regions:  p.HomeRegions(),
 		health:   s.health,
 		sessions: s.stores.ledger,
 		tracer:   o.Tracer,

@@ -39,6 +39,11 @@ func configFields() map[string]field {
 		"tenants":                {doc: "Tenant settings, by name."},
 		"tenants.max_per_second": {doc: "The rate limit for send requests, across all nodes.", min: "0.01"},
 
+		"region":       {doc: "The name of this installation's region. The ledger records it permanently."},
+		"regions":      {doc: "All regions, by name."},
+		"regions.url":  {doc: "The base URL of the region's HTTP API.", required: true},
+		"tenants.home": {doc: "The region of the tenant's requests that do not name one."},
+
 		"api_keys":                {doc: `API keys. Create them with "notifier keys new".`},
 		"api_keys.name":           {doc: "A unique name, usually the calling service.", required: true},
 		"api_keys.tenant":         {doc: "The tenant that owns the API key.", required: true},

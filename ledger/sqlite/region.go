@@ -1,0 +1,28 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+)
+
+// BindRegion records name as the ledger's region, unless it is empty or the ledger already
+// has one. It returns the ledger's region, or "" if there is none.
+func (l *Ledger) BindRegion(ctx context.Context, name string) (recorded string, err error) {
+	const (
+		insert = `INSERT INTO region (one, name) VALUES (true, ?) ON CONFLICT DO NOTHING`
+		find   = `SELECT coalesce((SELECT name FROM region), '')`
+	)
+	if name != "" {
+		err := l.write(ctx, func(w *writer) error {
+			_, err := w.exec(insert, name)
+			return err
+		})
+		if err != nil {
+			return "", fmt.Errorf("record the ledger's region: %w", err)
+		}
+	}
+	if err := l.reads.QueryRowContext(ctx, find).Scan(&recorded); err != nil {
+		return "", fmt.Errorf("read the ledger's region: %w", err)
+	}
+	return recorded, nil
+}

@@ -144,6 +144,10 @@ bench-load: servers ## benchmark against a stateless proxy; BENCH="-soak 10m" tr
 bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
 	$(call played,TestMeasureCrowd,./e2e)
 
+.PHONY: bench-reconcile
+bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
+	$(call played,TestReconcile_PlantedDifferences,./e2e)
+
 bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
 	$(call played,TestMeasure_,./ledger/postgres)
 	$(call played,TestMeasure_Search,./ledger/sqlite)

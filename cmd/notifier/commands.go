@@ -33,7 +33,7 @@ type command struct {
 
 // commands is every command that is built, in the order of the usage.
 func commands() []command {
-	return slices.Concat(projectCommands(), serviceCommands(), clientCommands(), actCommands(), suppressionCommands(), otherCommands())
+	return slices.Concat(projectCommands(), serviceCommands(), clientCommands(), actCommands(), []command{reconcileCommand()}, suppressionCommands(), otherCommands())
 }
 
 // projectCommands need nothing that runs.
@@ -200,7 +200,7 @@ func otherCommands() []command {
 
 // later is every command that is not built yet: refused by name, so that a
 // script learns the difference between a slip and a feature to wait for.
-var later = [...]string{"forget", "reconcile", "relay"}
+var later = [...]string{"forget", "relay"}
 
 // find returns the command of a name.
 func find(name string) (command, error) {

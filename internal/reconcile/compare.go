@@ -1,0 +1,196 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reconcile/providerlog"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// A match summarizes the provider's records of one delivery.
+type match struct {
+	messages int
+	// arrived is true if there is a message that the provider did not report as failed.
+	arrived bool
+	// inRange is true if a record is within the report's time range.
+	inRange bool
+}
+
+// match returns a match for each delivery. They are all zero if there is no log.
+func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
+	matches := make([]match, len(n.Deliveries))
+	if r.Log == nil {
+		return matches, nil
+	}
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		ids := providerIDs(d)
+		records, err := r.Log.take(d.ID, ids)
+		if err != nil {
+			return nil, err
+		}
+		matches[i] = r.summarize(records)
+		if r.covers(d) {
+			r.report.covered = true
+			r.unidentified += max(0, d.PossibleEffects-max(len(ids), matches[i].messages))
+		}
+	}
+	return matches, nil
+}
+
+// summarize counts distinct messages, because a log can have several events for a message
+// and can repeat lines.
+func (r *reconciler) summarize(records []providerlog.Record) (m match) {
+	copies, failed := map[string][]string{}, map[string]bool{}
+	for _, record := range records {
+		copies[record.Message] = appendUnique(copies[record.Message], record.Copy)
+		failed[record.Message] = failed[record.Message] || record.Failed
+		m.inRange = m.inRange || r.report.inRange(record.At)
+	}
+	if len(copies) > 1 {
+		delete(copies, "") // an event without a message ID belongs to one of the other messages
+	}
+	for id := range copies {
+		m.messages += max(1, len(copies[id]))
+		m.arrived = m.arrived || !failed[id] && !failed[""]
+	}
+	return m
+}
+
+// providerIDs returns the provider's IDs of the messages that it may have accepted.
+func providerIDs(d *notifier.DeliveryState) (ids []string) {
+	for i := range d.Attempts {
+		if a := &d.Attempts[i]; mayTakeEffect(a) {
+			ids = appendUnique(ids, bareID(a.ProviderID))
+		}
+	}
+	for _, receipt := range d.Receipts {
+		ids = appendUnique(ids, bareID(receipt.ProviderID))
+	}
+	return ids
+}
+
+func mayTakeEffect(a *notifier.AttemptView) bool {
+	return a.Outcome == notifier.OutcomeSent.String() || a.Outcome == notifier.OutcomeUnknown.String()
+}
+
+// appendUnique appends s unless it is empty or already in the list.
+func appendUnique(list []string, s string) []string {
+	if s == "" || slices.Contains(list, s) {
+		return list
+	}
+	return append(list, s)
+}
+
+// covers reports whether there is a log for the delivery's account.
+func (r *reconciler) covers(d *notifier.DeliveryState) bool {
+	return r.Log != nil && (r.Channel == "" || r.Channel == d.Channel) && (r.Account == "" || r.Account == d.Account)
+}
+
+// checkDuplicates reports a violation if delivery i was sent more often than its order or
+// its attempts allow.
+func (r *reconciler) checkDuplicates(n *notifier.Notification, i int, matches []match) {
+	d, m := &n.Deliveries[i], matches[i]
+	atMostOnce := n.Order == notifier.OrderClaimFirst
+	arrived := func(j int) bool { return matches[j].arrived || matches[j].messages == 0 && n.Deliveries[j].Arrived() }
+	switch {
+	case atMostOnce && m.messages > 1:
+		r.report.addViolation(KindDuplicate, d.ID.String(), "%s has %d provider messages", n.Type, m.messages)
+	case atMostOnce && d.PossibleEffects > 1:
+		r.report.addViolation(KindDuplicate, d.ID.String(), "%s has %d attempts that may have arrived", n.Type, d.PossibleEffects)
+	case atMostOnce && arrived(i) && repeatCause(n, i, arrived) == causeFallback:
+		r.report.addViolation(KindDuplicate, d.ID.String(), "%s also arrived on an earlier hop of its route", n.Type)
+	case m.messages > d.PossibleEffects:
+		r.report.addViolation(KindExcess, d.ID.String(), "%s has %s, but possible_effects is %d", n.Type, phrase.Count(m.messages, "provider message"), d.PossibleEffects)
+	}
+}
+
+// compare adds finished delivery i to its row's comparison with the log.
+func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
+	d, m, row := &n.Deliveries[i], matches[i], r.rowOf(n)
+	if row.Provider == nil {
+		row.Provider = new(Comparison)
+	}
+	c := row.Provider
+	c.Messages += m.messages
+	c.Duplicates += max(0, m.messages-1)
+	repeat := repeatCause(n, i, func(j int) bool { return matches[j].arrived })
+	switch {
+	case m.arrived && repeat == notifier.ReasonOperator:
+		c.Requested++
+	case m.arrived && repeat == causeFallback:
+		c.Duplicates++
+	case m.messages > 0 || !d.Arrived():
+	case repeat == notifier.ReasonOperator || !r.expectsRecord(d):
+		c.Unchecked++ // a provider may discard a redrive as a duplicate of the original
+	default:
+		c.Missing++
+		r.report.addViolation(KindMissing, d.ID.String(), "%s was sent through %s account %s, but is not in the provider log", n.Type, d.Channel, d.Account)
+	}
+	if d.State != notifier.StateUnknown {
+		return
+	}
+	c.Unknown++
+	if m.arrived {
+		c.UnknownArrived++
+		if r.Settle && !resolvedNotSent(d) {
+			r.resolvable = append(r.resolvable, d.ID)
+		}
+	}
+}
+
+// expectsRecord reports whether the log can identify the delivery and spans every attempt
+// that may have sent it.
+func (r *reconciler) expectsRecord(d *notifier.DeliveryState) (expected bool) {
+	if !r.Log.keyedByDelivery && len(providerIDs(d)) == 0 {
+		return false
+	}
+	first, last := r.Log.summary.First.Add(r.Slack), r.Log.summary.Last.Add(-r.Slack)
+	for i := range d.Attempts {
+		if a := &d.Attempts[i]; mayTakeEffect(a) {
+			if a.StartedAt == nil || a.FinishedAt == nil || a.StartedAt.Before(first) || a.FinishedAt.After(last) {
+				return false
+			}
+			expected = true
+		}
+	}
+	return expected
+}
+
+// checkUnmatched handles the records in the range that the scan did not match. They can
+// belong to notifications that were accepted earlier, such as scheduled ones.
+func (r *reconciler) checkUnmatched(ctx context.Context, ledger Ledger) error {
+	err := r.Log.eachUntaken(ctx, r.report.Since, r.report.Until, func(key string) error {
+		id, err := notifier.ParseDeliveryID(key)
+		if err != nil {
+			return nil // the key is a provider ID
+		}
+		n, err := ledger.Find(ctx, id.Notification)
+		if err != nil || n == nil || int(id.Ordinal) >= len(n.Deliveries) {
+			return err
+		}
+		return r.check(n)
+	})
+	if err != nil {
+		return err
+	}
+	var anonymous Report
+	err = r.Log.eachUntaken(ctx, r.report.Since, r.report.Until, func(key string) error {
+		r.report.Log.Unmatched++
+		if _, err := notifier.ParseDeliveryID(key); err != nil {
+			anonymous.addViolation(KindUnmatched, key, "no delivery has this provider ID, and lost responses explain at most %d such messages", r.unidentified)
+		} else if r.Exclusive {
+			r.report.addViolation(KindUnmatched, key, "the ledger has no such delivery")
+		}
+		return nil
+	})
+	// An attempt whose response was lost has no provider ID, so it can explain one message.
+	if r.Exclusive && anonymous.ViolationCount > r.unidentified {
+		r.report.ViolationCount += anonymous.ViolationCount
+		room := maxListed - len(r.report.Violations)
+		r.report.Violations = append(r.report.Violations, anonymous.Violations[:min(room, len(anonymous.Violations))]...)
+	}
+	return err
+}

@@ -1,0 +1,185 @@
+package reconcile
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	_ "modernc.org/sqlite" // registers the driver
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reconcile/providerlog"
+)
+
+// A Log holds a provider's records for one call of [Run]. They are stored in a temporary
+// SQLite database, so each record needs only one bit of memory.
+//
+// A record's key is its delivery ID or, if it has none, the provider's message ID.
+type Log struct {
+	db             *sql.DB
+	tx             *sql.Tx
+	insert, lookup *sql.Stmt
+
+	summary LogSummary
+	entries atomic.Int64
+	// keyedByDelivery and keyedByMessage are true if any record has that kind of key.
+	keyedByDelivery, keyedByMessage bool
+	// taken has a bit set for the row ID of each record that matched a delivery.
+	taken []uint64
+}
+
+// NewLog returns an empty log. The caller must close it.
+func NewLog() (*Log, error) {
+	// An empty name creates an unlinked file, so even a killed process leaves nothing behind.
+	db, err := sql.Open("sqlite", "")
+	if err != nil {
+		return nil, storageError(err)
+	}
+	l := &Log{db: db, summary: LogSummary{Unreadable: []Unreadable{}}}
+	if l.tx, err = db.Begin(); err != nil {
+		return nil, storageError(errors.Join(err, db.Close()))
+	}
+	_, err = l.tx.Exec(`PRAGMA cache_size = -16000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER)`)
+	if err == nil {
+		l.insert, err = l.tx.Prepare(`INSERT INTO record VALUES (?, ?, ?, ?, ?)`)
+	}
+	if err != nil {
+		return nil, storageError(errors.Join(err, l.Close()))
+	}
+	return l, nil
+}
+
+// Close deletes the records.
+func (l *Log) Close() error { return errors.Join(l.tx.Rollback(), l.db.Close()) }
+
+func storageError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("temporary database in TMPDIR: %w", err)
+}
+
+// Entries returns the number of entries read so far. It may be called concurrently with Load.
+func (l *Log) Entries() int64 { return l.entries.Load() }
+
+// Load adds the records of a file. Unreadable lines are listed in the report.
+func (l *Log) Load(ctx context.Context, name string, r io.Reader, f *providerlog.Format) error {
+	s := &l.summary
+	err := f.Read(r, func(e providerlog.Entry) error {
+		l.entries.Add(1)
+		if e.Err != nil {
+			if s.UnreadableCount++; len(s.Unreadable) < maxListed {
+				s.Unreadable = append(s.Unreadable, Unreadable{name, e.Line, fmt.Sprintf("%.500s", e.Err)})
+			}
+		} else if len(e.Records) == 0 {
+			s.Ignored++
+		}
+		for i := range e.Records {
+			if err := l.add(&e.Records[i]); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return fmt.Errorf("read %s: %w", name, err)
+	}
+	return nil
+}
+
+func (l *Log) add(r *providerlog.Record) error {
+	s := &l.summary
+	if s.Records++; s.First.IsZero() || r.At.Before(s.First) {
+		s.First = r.At.UTC()
+	}
+	if r.At.After(s.Last) {
+		s.Last = r.At.UTC()
+	}
+	key := bareID(r.Message)
+	if r.Delivery == (notifier.DeliveryID{}) {
+		l.keyedByMessage = true
+	} else {
+		key, l.keyedByDelivery = r.Delivery.String(), true
+	}
+	_, err := l.insert.Exec(key, bareID(r.Message), r.Copy, r.At.UnixMicro(), r.Failed)
+	return storageError(err)
+}
+
+// bareID removes the angle brackets that some sources put around an email's message ID.
+func bareID(id string) string { return strings.Trim(id, "<>") }
+
+// buildIndex sorts the records once, which is faster than inserting them in random order.
+func (l *Log) buildIndex(ctx context.Context) error {
+	_, err := l.tx.ExecContext(ctx, `CREATE INDEX by_key ON record (key, message, copy, at, failed)`)
+	if err == nil {
+		l.lookup, err = l.tx.Prepare(`SELECT rowid, message, copy, at, failed FROM record WHERE key = ?`)
+	}
+	l.taken = make([]uint64, l.summary.Records/64+1)
+	return storageError(err)
+}
+
+// take returns the records of a delivery and marks them as matched.
+func (l *Log) take(id notifier.DeliveryID, providerIDs []string) (records []providerlog.Record, err error) {
+	if l.keyedByDelivery {
+		records, err = l.appendRecords(nil, id.String())
+	}
+	if err != nil || !l.keyedByMessage {
+		return records, err
+	}
+	for _, r := range records {
+		providerIDs = appendUnique(providerIDs, r.Message) // other events of the message may lack the delivery ID
+	}
+	for _, key := range providerIDs {
+		if records, err = l.appendRecords(records, key); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
+}
+
+func (l *Log) appendRecords(records []providerlog.Record, key string) ([]providerlog.Record, error) {
+	rows, err := l.lookup.Query(key)
+	if err != nil {
+		return nil, storageError(err)
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var r providerlog.Record
+		var row, at int64
+		if err := rows.Scan(&row, &r.Message, &r.Copy, &at, &r.Failed); err != nil {
+			return nil, storageError(err)
+		}
+		r.At = time.UnixMicro(at)
+		l.taken[row/64] |= 1 << (row % 64)
+		records = append(records, r)
+	}
+	return records, storageError(rows.Err())
+}
+
+// eachUntaken visits each unmatched key that has a record in [since, until).
+func (l *Log) eachUntaken(ctx context.Context, since, until time.Time, visit func(key string) error) error {
+	rows, err := l.tx.QueryContext(ctx, `SELECT key, min(rowid) FROM record WHERE at >= ? AND at < ? GROUP BY key`, since.UnixMicro(), until.UnixMicro())
+	if err != nil {
+		return storageError(err)
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var key string
+		var row int64
+		if err := rows.Scan(&key, &row); err != nil {
+			return storageError(err)
+		}
+		if l.taken[row/64]&(1<<(row%64)) != 0 {
+			continue
+		}
+		if err := visit(key); err != nil {
+			return err
+		}
+	}
+	return storageError(rows.Err())
+}

@@ -1,0 +1,143 @@
+package providerlog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+// A field is a value that a column can supply.
+type field string
+
+const (
+	fieldTime      field = "time"
+	fieldDelivery  field = "delivery"
+	fieldMessage   field = "provider_id"
+	fieldStatus    field = "status"
+	fieldDirection field = "direction"
+)
+
+var fields = [...]field{fieldTime, fieldDelivery, fieldMessage, fieldStatus, fieldDirection}
+
+// Columns maps fields to the CSV columns or JSON members that can supply them, in order of
+// preference.
+type Columns map[field][]string
+
+// ParseColumns parses a mapping such as "time=Sent At,delivery=metadata.delivery".
+func ParseColumns(s string) (Columns, error) {
+	c := Columns{}
+	for pair := range strings.SplitSeq(s, ",") {
+		name, column, _ := strings.Cut(pair, "=")
+		f, column := field(strings.TrimSpace(name)), strings.TrimSpace(column)
+		if !slices.Contains(fields[:], f) || column == "" {
+			return nil, fmt.Errorf("%q must be FIELD=COLUMN, where FIELD is time, delivery, provider_id, status or direction", pair)
+		}
+		c[f] = append(c[f], column)
+	}
+	if c[fieldTime] == nil || c[fieldDelivery] == nil && c[fieldMessage] == nil {
+		return nil, errors.New("must map time and at least one of delivery and provider_id")
+	}
+	return c, nil
+}
+
+// A mapping converts rows to records.
+type mapping struct {
+	columns Columns
+	// optional lists the fields that a CSV header may lack.
+	optional []field
+	zone     *time.Location
+}
+
+// convert returns the record of a row, if it has one. cell returns the value of a column.
+func (m *mapping) convert(cell func(column string) string) ([]Record, error) {
+	value := func(f field) string {
+		for _, column := range m.columns[f] {
+			if v := spelling.Trim(cell(column)); !isNull(v) {
+				return v
+			}
+		}
+		return ""
+	}
+	if direction := strings.ToLower(value(fieldDirection)); direction == "inbound" || direction == "incoming" {
+		return nil, nil
+	}
+	r := Record{Message: value(fieldMessage), Failed: isFailure(value(fieldStatus))}
+	if id := value(fieldDelivery); id != "" {
+		if err := r.Delivery.UnmarshalText([]byte(strings.ToLower(id))); err != nil {
+			return nil, fmt.Errorf("%s: %w", m.describe(fieldDelivery), err)
+		}
+	} else if r.Message == "" {
+		return nil, fmt.Errorf("no ID in %s", m.describe(fieldDelivery, fieldMessage))
+	}
+	var err error
+	if r.At, err = parseTime(value(fieldTime), m.zone); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.describe(fieldTime), err)
+	}
+	if m.columns[fieldMessage] == nil {
+		r.Copy = strconv.FormatInt(r.At.UnixNano(), 10)
+	}
+	return []Record{r}, nil
+}
+
+// describe names the columns of some fields for an error message.
+func (m *mapping) describe(of ...field) string {
+	var names []string
+	for _, f := range of {
+		for _, column := range m.columns[f] {
+			names = append(names, strconv.Quote(column))
+		}
+	}
+	return strings.Join(names, " or ")
+}
+
+func isNull(value string) bool {
+	return slices.ContainsFunc([]string{"", "-", "null", "none", "na", "n/a", "#n/a", `\N`}, func(null string) bool { return strings.EqualFold(value, null) })
+}
+
+func isFailure(status string) bool {
+	return slices.Contains([]string{"failed", "undelivered", "bounce", "bounced", "dropped", "rejected", "canceled"}, strings.ToLower(status))
+}
+
+// foldName makes column names equal if they differ only in case, spacing or punctuation.
+func foldName(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, name)
+}
+
+// parseTime accepts only unambiguous times, because a wrong guess would move the span that
+// the log covers.
+func parseTime(s string, zone *time.Location) (time.Time, error) {
+	for _, layout := range [...]string{time.RFC3339, "Mon, 2 Jan 2006 15:04:05 -0700", "Mon, 2 Jan 2006 15:04:05 GMT"} {
+		if t, err := time.Parse(layout, s); err == nil {
+			return t, nil
+		}
+	}
+	if t, err := spelling.Time(s); err == nil {
+		return t, nil
+	}
+	// An exponent means that a spreadsheet has rounded the number.
+	if n, err := strconv.ParseFloat(s, 64); err == nil && !strings.Contains(s, "E") {
+		for _, perSecond := range [...]float64{1, 1e3, 1e6, 1e9} {
+			if seconds := n / perSecond; seconds >= 1e9 && seconds < 5e9 {
+				return time.UnixMicro(int64(seconds * 1e6)), nil
+			}
+		}
+	}
+	if t, err := spelling.Time(s + "Z"); err == nil {
+		if zone == nil {
+			return time.Time{}, fmt.Errorf("time %q has no offset; set -time-zone", s)
+		}
+		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone), nil
+	}
+	return time.Time{}, fmt.Errorf("invalid time %.60q: must be RFC 3339 (2026-12-01T09:00:00Z), RFC 2822 or Unix time", s)
+}

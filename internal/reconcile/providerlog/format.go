@@ -1,0 +1,132 @@
+package providerlog
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/mailevent"
+)
+
+const (
+	simulator = "simulator"
+	twilio    = "twilio"
+)
+
+// Names returns the names of the built-in formats.
+func Names() []string {
+	names := []string{simulator, twilio}
+	for _, p := range mailevent.Providers() {
+		names = append(names, string(p))
+	}
+	return names
+}
+
+// A Format describes how to read a log. At most one of Name and Columns is set.
+type Format struct {
+	// Name is one of Names.
+	Name    string
+	Columns Columns
+	// Zone applies to times without an offset. If it is nil, they are unreadable.
+	Zone *time.Location
+}
+
+// Channel returns the only channel that the format can describe, or "" if there are several.
+func (f *Format) Channel() notifier.Channel {
+	switch f.Name {
+	case "", simulator:
+		return ""
+	case twilio:
+		return notifier.ChannelSMS
+	}
+	return notifier.ChannelEmail
+}
+
+var twilioSID = regexp.MustCompile(`\b[SM]M[0-9a-f]{32}\b`)
+
+func (f *Format) detect(head []byte) error {
+	switch {
+	case f.Name != "" || f.Columns != nil:
+	case bytes.Contains(head, []byte(`"took_effect"`)):
+		f.Name = simulator
+	case twilioSID.Match(head):
+		f.Name = twilio
+	default:
+		return fmt.Errorf("cannot detect the format; set -columns, or set -format to one of %s", strings.Join(Names(), ", "))
+	}
+	return nil
+}
+
+// mapping returns nil if the format is not a table.
+func (f *Format) mapping() *mapping {
+	switch f.Name {
+	case "":
+		return &mapping{columns: f.Columns, zone: f.Zone}
+	case twilio:
+		return &mapping{zone: f.Zone, optional: []field{fieldStatus, fieldDirection}, columns: Columns{
+			fieldMessage: {"sid", "MessageSid"}, fieldTime: {"date_created", "SentDate", "date_sent"},
+			fieldStatus: {"status"}, fieldDirection: {"direction"},
+		}}
+	}
+	return nil
+}
+
+// A parser converts a JSON object. It can return both records and an error.
+type parser func(object []byte) ([]Record, error)
+
+func (f *Format) jsonParser() parser {
+	if m := f.mapping(); m != nil {
+		return m.parseJSON
+	}
+	if f.Name == simulator {
+		return parseSimulator
+	}
+	return func(object []byte) ([]Record, error) { return parseMail(mailevent.Provider(f.Name), object) }
+}
+
+func parseSimulator(object []byte) ([]Record, error) {
+	var e struct {
+		Time       time.Time `json:"time"`
+		Delivery   string    `json:"delivery"`
+		Fence      int64     `json:"fence"`
+		TookEffect *bool     `json:"took_effect"`
+	}
+	if err := json.Unmarshal(object, &e); err != nil {
+		return nil, err
+	}
+	if e.TookEffect == nil || e.Time.IsZero() {
+		return nil, errors.New(`a simulator record requires "time" and "took_effect"`)
+	}
+	if !*e.TookEffect {
+		return nil, nil
+	}
+	r := Record{At: e.Time, Copy: fmt.Sprintf("%d/%d", e.Time.UnixNano(), e.Fence)}
+	if e.Delivery == "" {
+		r.Message = r.Copy // another program sent it
+	} else if err := r.Delivery.UnmarshalText([]byte(e.Delivery)); err != nil {
+		return nil, err
+	}
+	return []Record{r}, nil
+}
+
+func parseMail(p mailevent.Provider, object []byte) (records []Record, err error) {
+	events, err := mailevent.Parse(p, object)
+	for _, e := range events {
+		r := Record{Message: e.MessageID, At: e.At,
+			Failed: e.Kind == mailevent.HardBounce || e.Kind == mailevent.SoftBounce || e.Kind == mailevent.Dropped}
+		// Another sender on the account may use the same tag for its own IDs.
+		r.Delivery, _ = notifier.ParseDeliveryID(e.Delivery)
+		if p == mailevent.Mailgun && e.Kind == mailevent.Accepted {
+			r.Copy = e.ID // Mailgun reports the Message-ID header, which all copies share
+		}
+		if e.Kind != mailevent.Other && (r.Message != "" || !r.Delivery.Notification.IsZero()) {
+			records = append(records, r)
+		}
+	}
+	return records, err
+}

@@ -1,0 +1,130 @@
+// Package reconcile checks the delivery guarantees over a time range. It classifies the
+// ledger's deliveries and optionally compares them with a provider's records.
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// Ledger gives access to one tenant's notifications.
+type Ledger interface {
+	// Scan visits each notification that was accepted in [since, until).
+	Scan(ctx context.Context, since, until time.Time, visit func(*notifier.Notification) error) error
+	// Find returns nil if the notification does not exist.
+	Find(ctx context.Context, id notifier.ID) (*notifier.Notification, error)
+	// ResolveSent returns false if the delivery's state no longer allows the resolution.
+	ResolveSent(ctx context.Context, id notifier.DeliveryID) (bool, error)
+}
+
+// Options configures a reconciliation.
+type Options struct {
+	Since, Until time.Time
+	// Slack is excluded from both ends of the time range and of the log's span.
+	Slack time.Duration
+	// StuckBefore is explained at [Row.Add].
+	StuckBefore time.Time
+
+	// Log is the optional provider log. The remaining options apply only to it.
+	Log *Log
+	// Channel and Account, if set, limit the deliveries that the log must contain.
+	Channel notifier.Channel
+	Account string
+	// Exclusive declares that only this tenant sent the log's messages.
+	Exclusive bool
+	// Settle resolves unknown deliveries as sent if the log shows that they arrived.
+	Settle bool
+}
+
+type rowKey struct {
+	typ   string
+	order notifier.Order
+}
+
+type reconciler struct {
+	Options
+	report Report
+	rows   map[rowKey]*Row
+	// resolvable lists the unknown deliveries that arrived.
+	resolvable []notifier.DeliveryID
+	// unidentified counts the attempts that may explain an unmatched message.
+	unidentified int
+}
+
+// Run reconciles a time range. The ledger can be in use: the log was read first, so the
+// ledger already has an attempt for each of its messages.
+func Run(ctx context.Context, ledger Ledger, o Options) (*Report, error) {
+	r := &reconciler{Options: o, rows: map[rowKey]*Row{},
+		report: Report{Since: o.Since.Add(o.Slack).UTC(), Until: o.Until.Add(-o.Slack).UTC(), Violations: []Violation{}}}
+	if o.Log != nil {
+		r.report.Log = &o.Log.summary
+		if err := o.Log.buildIndex(ctx); err != nil {
+			return nil, err
+		}
+	}
+	// The edges are scanned too, because their messages can fall within the range.
+	if err := ledger.Scan(ctx, o.Since, o.Until, r.check); err != nil {
+		return nil, err
+	}
+	if o.Log != nil {
+		if err := r.checkUnmatched(ctx, ledger); err != nil {
+			return nil, err
+		}
+	}
+	for _, id := range r.resolvable {
+		resolved, err := ledger.ResolveSent(ctx, id)
+		if err != nil {
+			return nil, fmt.Errorf("resolve %s (%d resolved so far): %w", id, r.report.Log.Resolved, err)
+		}
+		if resolved {
+			r.report.Log.Resolved++
+		}
+	}
+	r.report.Rows = slices.AppendSeq([]*Row{}, maps.Values(r.rows))
+	slices.SortFunc(r.report.Rows, func(a, b *Row) int { return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Order, b.Order)) })
+	slices.SortFunc(r.report.Violations, func(a, b Violation) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
+	return &r.report, nil
+}
+
+func (r *reconciler) rowOf(n *notifier.Notification) *Row {
+	key := rowKey{n.Type, n.Order}
+	if r.rows[key] == nil {
+		r.rows[key] = NewRow(n.Type, n.Order)
+	}
+	return r.rows[key]
+}
+
+// check counts a notification if it was accepted in the range. It looks for violations if
+// the notification was accepted or has a provider record in the range.
+func (r *reconciler) check(n *notifier.Notification) error {
+	matches, err := r.match(n)
+	if err != nil {
+		return err
+	}
+	if r.report.inRange(n.AcceptedAt) {
+		r.rowOf(n).Add(n, r.StuckBefore)
+	} else if !slices.ContainsFunc(matches, func(m match) bool { return m.inRange }) {
+		return nil
+	}
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		if isStuck(n, d, r.StuckBefore) {
+			r.report.addViolation(KindStuck, d.ID.String(), "%s is overdue and still %s", n.Type, phrase.WithReason(string(d.State), d.Reason))
+		}
+		if !d.State.Finished() {
+			continue
+		}
+		r.checkDuplicates(n, i, matches)
+		if r.covers(d) || matches[i].messages > 0 {
+			r.compare(n, i, matches)
+		}
+	}
+	return nil
+}

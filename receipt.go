@@ -1,6 +1,7 @@
 package notifier
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -92,17 +93,25 @@ func (v *ReceiptView) Same(r *Receipt) bool {
 // outcomes are affected.
 //
 // The newest receipt for each message wins, except that "sent" never overrides
-// "delivered" or "rejected". If the delivery was sent more than once, the most
-// successful message determines the result.
+// "delivered" or "rejected". If the times are equal, "rejected" wins, because a bounce can
+// follow a delivery. A receipt without a message ID applies to every message. If the
+// delivery was sent more than once, the most successful message determines the result.
 func Settle(state State, reason Reason, message string, receipts []ReceiptView) (State, Reason) {
 	if state != StateSent && state != StateUnknown || len(receipts) == 0 {
 		return state, reason
 	}
-	byTime := slices.SortedStableFunc(slices.Values(receipts), func(a, b ReceiptView) int { return a.At.Compare(b.At) })
+	byTime := slices.SortedStableFunc(slices.Values(receipts), func(a, b ReceiptView) int {
+		return cmp.Or(a.At.Compare(b.At), slices.Index(progress[:], b.State)-slices.Index(progress[:], a.State))
+	})
 	last := map[string]ReceiptView{}
 	for _, r := range byTime {
-		if _, known := last[r.ProviderID]; !known || r.State != StateSent {
-			last[r.ProviderID] = r
+		last[r.ProviderID] = r
+	}
+	for id := range last {
+		for _, r := range byTime {
+			if r.State != StateSent && (r.ProviderID == id || r.ProviderID == "") {
+				last[id] = r
+			}
 		}
 	}
 	best := ReceiptView{}

@@ -37,6 +37,8 @@ func TestSettle(t *testing.T) {
 		"two messages, the later not told of": {sent, "b", []notifier.ReceiptView{at(1, "a", rejected, refused)}, sent, ""},
 		"two messages, none arrived": {sent, "b", []notifier.ReceiptView{at(1, "a", rejected, notifier.ReasonInvalidAddress), at(2, "b", rejected, refused)},
 			rejected, refused},
+		"bounce without an ID": {sent, "a", []notifier.ReceiptView{at(1, "a", delivered, ""), at(2, "", rejected, refused), at(3, "a", sent, "")}, rejected, refused},
+		"equal times":          {sent, "a", []notifier.ReceiptView{at(1, "a", rejected, refused), at(1, "a", delivered, "")}, rejected, refused},
 		"looked up, refused":   {sent, "", []notifier.ReceiptView{at(1, "a", rejected, refused)}, rejected, refused},
 		"dead stays dead":      {notifier.StateDead, "", []notifier.ReceiptView{at(1, "a", delivered, "")}, notifier.StateDead, notifier.ReasonReplyLost},
 		"expired stays as was": {notifier.StateExpired, "", []notifier.ReceiptView{at(1, "a", sent, "")}, notifier.StateExpired, notifier.ReasonReplyLost},

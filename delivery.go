@@ -88,6 +88,8 @@ type Terms struct {
 	// Secret is true if the policy declared secret data at acceptance. The content is
 	// then never shown to operators, even if the policy changes.
 	Secret bool `json:"secret,omitzero"`
+	// IgnoreComplaints is true if the type is exempt from complaint suppressions.
+	IgnoreComplaints bool `json:"ignore_complaints,omitzero"`
 	// Versioned is true if the notification is a numbered update about an entity, such as an
 	// order. See Intent.Entity.
 	Versioned bool `json:"versioned,omitzero"`

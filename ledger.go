@@ -48,7 +48,7 @@ type Intent struct {
 func (in *Intent) NeedsUpgrade() bool {
 	for i := range in.Deliveries {
 		t := &in.Deliveries[i].Terms
-		if t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
+		if t.IgnoreComplaints || t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
 			return true
 		}
 	}

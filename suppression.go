@@ -67,8 +67,12 @@ type Suppression struct {
 }
 
 // Matches reports whether the suppression blocks d. A suppression for an invalid address
-// does not block d if the address was registered again after it became invalid.
+// does not block d if the address was registered again after it became invalid. A complaint
+// does not block a type that ignores complaints, unless the suppression names that type.
 func (s *Suppression) Matches(d *Delivery) bool {
+	if d.Terms.IgnoreComplaints && s.Cause == CauseComplaint && s.Type == "" {
+		return false
+	}
 	if s.Tenant != d.Tenant || s.Channel != "" && s.Channel != d.Lane.Channel || s.Type != "" && s.Type != d.Type {
 		return false
 	}

@@ -102,6 +102,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 		{"tombstone", exactly(p.Tombstone), p.Source("tombstone")},
 		{"priority", string(p.Priority), p.Source("priority")},
 		{"unsubscribe", fmt.Sprint(p.Unsubscribe), p.Source("unsubscribe")},
+		{"ignore_complaints", fmt.Sprint(p.IgnoreComplaints), p.Source("ignore_complaints")},
 	}
 }
 

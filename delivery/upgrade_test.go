@@ -31,6 +31,7 @@ func TestAccept_RequiresFinishedUpgrade(t *testing.T) {
 		"entity":       {push, versioned("new", 1)},
 		"route":        {pushThenEmail, noteRequest("new")},
 		"quiet hours":  {push + quietSecondMinute, noteRequest("new")},
+		"complaints":   {push + "ignore_complaints: true\n", noteRequest("new")},
 		"keyed resend": {keyedEmail, noteRequest("new")},
 	} {
 		l := new(upgradingLedger)

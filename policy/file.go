@@ -26,6 +26,8 @@ type file struct {
 	Priority     notifier.Priority      `yaml:"priority"`
 	Unsubscribe  bool                   `yaml:"unsubscribe"`
 	Sequence     string                 `yaml:"sequence"`
+
+	IgnoreComplaints bool `yaml:"ignore_complaints"`
 }
 
 type fileChannel struct {
@@ -83,6 +85,7 @@ func (p *Policy) resolve(f *file) {
 	p.Order, p.Description, p.Route, p.RedisDown = f.Order, f.Description, f.Route, f.RedisDown
 	p.Lease, p.DedupeWindow, p.ExpiresAfter, p.Tombstone = f.Lease, f.DedupeWindow, f.ExpiresAfter, f.Tombstone
 	p.Unknown, p.Sequence, p.Priority, p.Unsubscribe = f.Unknown, f.Sequence, f.Priority, f.Unsubscribe
+	p.IgnoreComplaints = f.IgnoreComplaints
 	p.Retry = notifier.Retry(f.Retry)
 	p.Data = make(map[string]Datum, len(f.Data))
 	for name, d := range f.Data {

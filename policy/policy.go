@@ -51,6 +51,8 @@ type Policy struct {
 	Priority   notifier.Priority
 	// Unsubscribe adds a link to emails that lets the recipient opt out of this type.
 	Unsubscribe bool
+	// IgnoreComplaints exempts the type from suppressions caused by spam complaints.
+	IgnoreComplaints bool
 	// Sequence names a group of message types whose entity versions are compared with each
 	// other, such as order_shipped and order_delivered. It defaults to the type's own name.
 	Sequence string

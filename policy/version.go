@@ -22,6 +22,7 @@ type canonical struct {
 	QuietHours                                       *QuietHours
 	Unsubscribe                                      bool
 	Sequence                                         string `json:",omitzero"`
+	IgnoreComplaints                                 bool   `json:",omitzero"`
 }
 
 type canonicalChannel struct {
@@ -39,6 +40,7 @@ func (p *Policy) version() string {
 		RetryInitial: int64(p.Retry.Initial), RetryMax: int64(p.Retry.Max), RetryFactor: p.Retry.Factor,
 		MaxAttempts: p.Retry.MaxAttempts, MaxUnknown: p.Retry.MaxUnknown,
 		Caps: p.Caps, QuietHours: p.QuietHours, Unsubscribe: p.Unsubscribe, Sequence: p.Sequence,
+		IgnoreComplaints: p.IgnoreComplaints,
 	}
 	for _, ch := range p.Channels {
 		timeout := ch.SendTimeout

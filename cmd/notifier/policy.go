@@ -77,6 +77,7 @@ func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyRepor
 	r.add(p.Tombstone, "tombstone")
 	r.add(p.Priority, "priority")
 	r.add(p.Unsubscribe, "unsubscribe")
+	r.add(p.IgnoreComplaints, "ignore_complaints")
 	r.addRetry()
 	r.addCaps()
 	if q := p.QuietHours; q != nil {

@@ -94,6 +94,26 @@ func (w *world) leasedTo(key, address string) notifier.Leased {
 }
 
 var suppressionRows = []row{
+	{"ignoring complaints does not hide other suppressions", func(w *world) {
+		address := notifier.Address{Value: "a@example.com"}
+		exempt := func(key string) notifier.Intent {
+			in := w.to(key, address.Value)
+			in.Deliveries[0].Terms.IgnoreComplaints = true
+			return in
+		}
+		complaint := w.suppress(notifier.Suppression{Address: address, Cause: notifier.CauseComplaint})
+		w.wantHeld(w.to("default", address.Value), complaint.ID)
+		w.wantHeld(exempt("exempt"), "")
+		for _, cause := range notifier.SuppressionCauses {
+			in, s := exempt(string(cause)), notifier.Suppression{Address: address, Cause: cause}
+			if cause == notifier.CauseComplaint {
+				s.Type = in.Type
+			}
+			s = w.suppress(s)
+			w.wantHeld(in, s.ID)
+			w.unsuppress(s.ID)
+		}
+	}},
 	{"it has an id and a time, and is listed", func(w *world) {
 		s := notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: "a@example.com"}, Channel: notifier.ChannelEmail, Type: "digest",
 			Cause: notifier.CauseComplaint, Evidence: "a letter", By: "ann"}

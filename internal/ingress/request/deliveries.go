@@ -190,6 +190,7 @@ func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Reque
 		Versioned: req.Version > 0,
 		Quiet:     p.QuietHoursIn(req.TimeZone),
 	}
+	d.Terms.IgnoreComplaints = p.IgnoreComplaints
 	if HasLink(p, pc.Channel) {
 		d.Terms.Unsubscribe = r.PublicURL + notifier.UnsubscribePath
 	}

@@ -42,6 +42,8 @@ func policyFields() map[string]field {
 		"tombstone":     {doc: "How long the claim store remembers a completed send."},
 		"unsubscribe":   {doc: "Lets recipients opt out of this type, and adds an unsubscribe link to emails."},
 
+		"ignore_complaints": {doc: "Exempts this type from suppressions caused by spam complaints."},
+
 		"channels":               {doc: "The channels to deliver on. With route: first, their order matters.", required: true},
 		"channels.channel":       {doc: "The channel.", required: true, enum: channels},
 		"channels.account":       {doc: "The provider account. Optional if the channel has only one."},

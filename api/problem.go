@@ -56,6 +56,9 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 		challenge := "Bearer"
 		if route(r.URL.Path).public() {
 			challenge = "Signature" // a key would not help
+			if e.Field == "Authorization" {
+				challenge = `Basic realm="receipts"`
+			}
 		}
 		w.Header().Set("WWW-Authenticate", challenge)
 	}

@@ -18,23 +18,29 @@ type Receiver interface {
 
 const receiptPath = "/v1/receipts/"
 
+// maxEmailReceiptBytes allows for SendGrid, which posts a batch when it reaches 768 KB.
+const maxEmailReceiptBytes = 1 << 20
+
 // ReceiptURL returns the callback URL of an account on the server at publicURL.
 func ReceiptURL(publicURL string, channel notifier.Channel, account string) string {
 	return publicURL + receiptPath + string(channel) + "." + account
 }
 
 // receipt serves POST /v1/receipts/{account}. The request is in the provider's
-// format and is authenticated only by the provider's signature, so it needs no API
+// format and is authenticated only by the provider's credentials, so it needs no API
 // key and may use a public Host header.
 func (h *handler) receipt(w *recorder, r *http.Request) error {
 	if h.cfg.Receiver == nil {
 		return notServed("this server does not support receipts")
 	}
-	body, err := h.readUpTo(w, r, maxBodyBytes)
+	account, limit := strings.TrimPrefix(r.URL.Path, receiptPath), maxBodyBytes
+	if strings.HasPrefix(account, string(notifier.ChannelEmail)+".") {
+		limit = maxEmailReceiptBytes
+	}
+	body, err := h.readUpTo(w, r, limit)
 	if err != nil {
 		return err
 	}
-	account := strings.TrimPrefix(r.URL.Path, receiptPath)
 	if err := h.cfg.Receiver.Receive(r.Context(), account, h.cfg.PublicURL+r.URL.RequestURI(), r.Header, body); err != nil {
 		return err
 	}

@@ -45,6 +45,20 @@ func TestReceipt(t *testing.T) {
 	}
 }
 
+func TestReceipt_Email(t *testing.T) {
+	t.Parallel()
+	const path = "/v1/receipts/email.main"
+	l := &letterbox{}
+	if w := receiving(l).do(http.MethodPost, path, strings.Repeat("a", 800<<10)); w.Code != http.StatusOK || len(l.body) != 800<<10 {
+		t.Errorf("large batch: got %d with %d bytes, want 200 with the whole body", w.Code, len(l.body))
+	}
+	wantProblem(t, receiving(l).do(http.MethodPost, path, strings.Repeat("a", maxEmailReceiptBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
+	l.err = &notifier.Error{Code: notifier.CodeUnauthenticated, Field: "Authorization", Message: "wrong password"}
+	if got := receiving(l).do(http.MethodPost, path, "{}").Header().Get("WWW-Authenticate"); !strings.HasPrefix(got, "Basic ") {
+		t.Errorf("got the challenge %q, want Basic", got)
+	}
+}
+
 func TestReceipt_Refused(t *testing.T) {
 	t.Parallel()
 	const path = "/v1/receipts/sms.main"

@@ -40,9 +40,15 @@ type Config struct {
 	// duplicates. It is required for the policy setting "unknown: resend_keyed", which
 	// resends an email whose outcome is unknown.
 	KeyWindow time.Duration `yaml:"key_window"`
-	// ReceiptSecrets verify the signatures of bounce and complaint reports. Each is
-	// "whsec_" followed by base64. List two during rotation.
+	// ReceiptSecrets authenticate receipts. Each is the key or password of ReceiptProvider's
+	// webhook or, without a provider, "whsec_" followed by base64. List two during rotation.
 	ReceiptSecrets []string `yaml:"receipt_secrets"`
+	// ReceiptProvider is "ses", "sendgrid", "mailgun", "postmark" or "resend". It selects the
+	// format and authentication of receipts, and the default IDHeader. If it is empty,
+	// receipts use notifier's own format.
+	ReceiptProvider string `yaml:"receipt_provider"`
+	// ReceiptTopics lists the ARNs of the SNS topics from which SES events are accepted.
+	ReceiptTopics []string `yaml:"receipt_topics"`
 }
 
 // The values of Config.TLS.
@@ -78,8 +84,7 @@ func (c Config) Validate() []*channels.FieldError {
 	} else if spelling.SeveralMailboxes(c.From) {
 		wrong = append(wrong, channels.Wrong("from", "%q contains several addresses; specify one sender", c.From))
 	}
-	_, bad = c.receiptKeys()
-	return append(wrong, bad...)
+	return append(wrong, c.checkReceipts()...)
 }
 
 // server contains the connection settings and credentials of an SMTP server.

@@ -1,6 +1,7 @@
 package email
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,7 +58,7 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 
 // headers parses id_header and key_header.
 func (c Config) headers() (id, key customHeader, wrong []*channels.FieldError) {
-	id, badID := parseHeader("id_header", c.IDHeader, idPlaceholder)
+	id, badID := parseHeader("id_header", cmp.Or(c.IDHeader, c.webhookConfig().IDHeader()), idPlaceholder)
 	key, badKey := parseHeader("key_header", c.KeyHeader, keyPlaceholder)
 	for _, bad := range []*channels.FieldError{badID, badKey} {
 		if bad != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
-// event is a delivery, bounce or complaint report. SMTP has no callbacks, so the operator
-// converts bounces or provider events to this format.
+// event is a delivery, bounce or complaint report in notifier's own format, for accounts
+// without a ReceiptProvider.
 type event struct {
 	// Delivery is the delivery ID from the email's X-Delivery header.
 	Delivery string `json:"delivery"`
@@ -31,8 +31,12 @@ type event struct {
 
 var enhancedStatus = regexp.MustCompile(`^([245])\.([0-9]{1,3})\.([0-9]{1,3})$`)
 
-// Receipts verifies the Standard Webhooks signature of a report and parses it.
-func (s *Sender) Receipts(_ string, header http.Header, body []byte) ([]notifier.Receipt, error) {
+// Receipts authenticates and parses a webhook request from the account's ReceiptProvider or,
+// if there is none, a report signed according to Standard Webhooks.
+func (s *Sender) Receipts(url string, header http.Header, body []byte) ([]notifier.Receipt, error) {
+	if s.webhook != nil {
+		return s.webhook.Receipts(url, header, body)
+	}
 	if len(s.receiptKeys) == 0 {
 		return nil, &notifier.Error{Code: notifier.CodeUnauthenticated, Field: channels.HeaderWebhookSignature,
 			Message: "cannot verify the signature; set receipt_secrets in the account's configuration"}

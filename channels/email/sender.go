@@ -15,6 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailhook"
 )
 
 const (
@@ -41,7 +42,9 @@ type Sender struct {
 	id, key   customHeader
 	keyWindow time.Duration
 	keyScope  string
-	// receiptKeys verify receipt signatures. Without keys, all receipts are rejected.
+	// webhook processes the provider's events. If it is nil, receiptKeys verify receipts in
+	// notifier's own format. With neither, all receipts are rejected.
+	webhook     *mailhook.Receiver
 	receiptKeys [][]byte
 
 	mu     sync.Mutex
@@ -56,7 +59,9 @@ func New(cfg Config) (*Sender, error) {
 	}
 	s := &Sender{}
 	s.server, _ = cfg.server() // validated above
-	s.receiptKeys, _ = cfg.receiptKeys()
+	if err := s.configureReceipts(cfg); err != nil {
+		return nil, err
+	}
 	s.id, s.key, _ = cfg.headers()
 	var err error
 	if s.from, err = parseMailbox(cfg.From); err != nil {
@@ -117,6 +122,11 @@ func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result 
 	}
 	res, ok := c.deliver(ctx, open, call.Guard, m)
 	res.AddressOnly = s.templateSenderRejected(&res, m.from, stageDot)
+	if s.webhook != nil && !s.webhook.UsesReplyID() {
+		// An ID that no event uses would count as a second copy of the email and keep the
+		// delivery sent after a bounce. ProviderStatus still has the reply.
+		res.ProviderID = ""
+	}
 	if ok {
 		s.keep(c)
 	} else {

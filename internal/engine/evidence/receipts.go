@@ -10,10 +10,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -35,6 +37,8 @@ const (
 	// ledger again. Each check handles up to matchBatch receipts.
 	matchInterval = 10 * time.Second
 	matchBatch    = 200
+	// batchWorkers is the number of receipts of one callback that are stored concurrently.
+	batchWorkers = 4
 )
 
 // Observer is notified of each stored receipt, for tracing.
@@ -71,13 +75,34 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 		return err
 	}
 	for i := range receipts {
-		r := &receipts[i]
-		r.Channel, r.Account = key.Channel, key.Name
-		if err := s.save(ctx, r); err != nil {
-			return store.WriteError(err)
-		}
+		receipts[i].Channel, receipts[i].Account = key.Channel, key.Name
+	}
+	if err := s.saveBatch(ctx, receipts); err != nil {
+		return store.WriteError(err)
 	}
 	return nil
+}
+
+// saveBatch stores receipts concurrently, because a batch can contain thousands. All receipts
+// of a delivery go to the same worker, so that each state change is counted once.
+func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) error {
+	if len(receipts) == 1 {
+		return s.save(ctx, &receipts[0])
+	}
+	var errs [batchWorkers]error
+	var wg sync.WaitGroup
+	seed := maphash.MakeSeed()
+	for worker := range uint64(batchWorkers) {
+		wg.Go(func() {
+			for i := 0; i < len(receipts) && errs[worker] == nil; i++ {
+				if maphash.Comparable(seed, receipts[i].Delivery)%batchWorkers == worker {
+					errs[worker] = s.save(ctx, &receipts[i])
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs[:]...)
 }
 
 // save stores one receipt. If its delivery is not found, the receipt is kept for Run to match later.
@@ -104,6 +129,10 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 		// as "queued" and "sending", can map to the same state.
 		if state.Receipts[i].ProviderStatus == r.ProviderStatus {
 			s.stats.RecordDuplicateWithAge(stats.HopReceipt, d.Type, s.ledger.Clock.Now().Sub(state.Receipts[i].At))
+		}
+		if state.Receipts[i].Reason != r.Reason {
+			// A hard bounce must suppress the address even if a soft bounce arrived first.
+			return s.suppressAddress(d, state, r)
 		}
 		return nil
 	}

@@ -1,0 +1,51 @@
+package email
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailevent"
+	"github.com/notifier/notifier/internal/provider/mailhook"
+)
+
+func (c Config) webhookConfig() mailhook.Config {
+	return mailhook.Config{Provider: mailevent.Provider(c.ReceiptProvider), Secrets: c.ReceiptSecrets, Topics: c.ReceiptTopics}
+}
+
+// checkReceipts returns an error for each invalid receipt setting.
+func (c Config) checkReceipts() (errs []*channels.FieldError) {
+	webhook := c.webhookConfig()
+	if c.ReceiptProvider == "" {
+		_, errs = c.receiptKeys()
+	} else {
+		_, errs = mailhook.New(webhook, nil)
+	}
+	if len(c.ReceiptTopics) > 0 && webhook.Provider != mailevent.SES {
+		errs = append(errs, channels.Wrong("receipt_topics", "requires receipt_provider: ses"))
+	}
+	if required := webhook.IDHeader(); required != "" && c.IDHeader != "" {
+		want, _, _ := strings.Cut(required, ":")
+		name, _, _ := strings.Cut(c.IDHeader, ":")
+		if !strings.EqualFold(strings.TrimSpace(name), want) || !strings.Contains(strings.ToLower(c.IDHeader), "delivery") {
+			errs = append(errs, channels.Wrong("id_header", "conflicts with receipt_provider: remove it, or extend the default, %s", required))
+		}
+	}
+	return errs
+}
+
+// configureReceipts applies the receipt settings of cfg, which must be valid.
+func (s *Sender) configureReceipts(cfg Config) error {
+	if cfg.ReceiptProvider == "" {
+		s.receiptKeys, _ = cfg.receiptKeys()
+		return nil
+	}
+	tlsConfig, err := cfg.AccountConfig.TLS()
+	if err != nil {
+		return err
+	}
+	s.webhook, _ = mailhook.New(cfg.webhookConfig(), &http.Transport{
+		DialContext: channels.Dialer(cfg.AllowPrivate), TLSClientConfig: tlsConfig, TLSHandshakeTimeout: tokenTimeout, DisableKeepAlives: true,
+	})
+	return nil
+}

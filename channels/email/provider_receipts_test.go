@@ -2,10 +2,14 @@ package email_test
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/emersion/go-smtp"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/email"
@@ -47,17 +51,34 @@ func TestConfig_ReceiptProvider(t *testing.T) {
 	}
 }
 
+// queueIDSession accepts every email and replies with a queue ID.
+type queueIDSession struct{}
+
+func (queueIDSession) Reset()                               {}
+func (queueIDSession) Logout() error                        { return nil }
+func (queueIDSession) Mail(string, *smtp.MailOptions) error { return nil }
+func (queueIDSession) Rcpt(string, *smtp.RcptOptions) error { return nil }
+func (queueIDSession) Data(io.Reader) error {
+	return &smtp.SMTPError{Code: 250, Message: "Ok: queued as 4F2A1"}
+}
+
 // A provider's events may use a different message ID than its SMTP reply.
 func TestReceiptProvider_BounceWithAnotherMessageID(t *testing.T) {
 	t.Parallel()
-	server := startServer(t)
-	cfg := account(server)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return queueIDSession{}, nil }))
+	defer server.Close()
+	go func() { _ = server.Serve(listener) }()
+	cfg := email.Config{SMTP: "smtp://" + listener.Addr().String(), TLS: "none", From: "a@example.com"}
 	cfg.ReceiptProvider, cfg.ReceiptSecrets = "postmark", []string{webhookPassword}
 	sender, d := open(t, cfg), small(t)
 	defer sender.Close()
 	result := attempt(t, sender, d, time.Minute, nil)
-	if result.Outcome != notifier.OutcomeSent {
-		t.Fatalf("got %+v, want sent", result)
+	if result.Outcome != notifier.OutcomeSent || !strings.Contains(result.ProviderStatus, "queued as") {
+		t.Fatalf("got %+v, want sent with a queue ID", result)
 	}
 	req := http.Request{Header: http.Header{}}
 	req.SetBasicAuth("postmark", webhookPassword)

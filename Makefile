@@ -99,7 +99,7 @@ upgrade: servers ## upgrade three nodes from the previous release under load (bu
 race: ## test the concurrent packages with the race detector
 	$(SCRATCH) go test -race -short -vet=off -timeout 60m $(ARGS) $(CONCURRENT)
 
-servers: ## install Redis, Postgres, PgBouncer, promtool and Chromium if they are missing
+servers: ## install Redis, Postgres, PgBouncer, NATS, promtool and Chromium if they are missing
 	@servertest/install.sh
 
 lint: format vet staticcheck exhaustive vulnerabilities ## run gofmt, go vet, staticcheck, exhaustive and govulncheck

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs any missing test dependencies from Debian: redis-server, postgresql,
-# pgbouncer, prometheus (for promtool) and chromium (for the dashboard tests).
+# pgbouncer, nats-server, prometheus (for promtool) and chromium (for the dashboard tests).
 # It starts no services and ignores service startup errors.
 set -euo pipefail
 
@@ -8,6 +8,7 @@ missing() {
 	command -v redis-server >/dev/null || echo redis-server
 	compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || command -v postgres >/dev/null || echo postgresql
 	PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null || echo pgbouncer
+	PATH=$PATH:/usr/sbin command -v nats-server >/dev/null || echo nats-server
 	command -v promtool >/dev/null || echo prometheus
 	command -v chromium >/dev/null || echo chromium
 }

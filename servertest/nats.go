@@ -1,0 +1,70 @@
+package servertest
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// NATS is a private nats-server with JetStream enabled.
+type NATS struct {
+	tb   testing.TB
+	port *port
+	proc *process
+}
+
+// NewNATS starts a server for a test. The arguments are additional nats-server flags.
+func NewNATS(tb testing.TB, args ...string) *NATS {
+	tb.Helper()
+	wanted(tb)
+	binary, err := exec.LookPath("nats-server")
+	if err != nil {
+		// Debian installs it outside a regular user's PATH.
+		if binary, err = exec.LookPath("/usr/sbin/nats-server"); err != nil {
+			tb.Fatal(missing("nats-server", "nats-server"))
+		}
+	}
+	dir, err := newFolder("nats")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
+	n := &NATS{tb: tb}
+	err = onFreePort(func(p *port) error {
+		n.port = p
+		n.proc = &process{
+			name: "nats", binary: binary, dir: dir, ready: n.ready,
+			args: append([]string{"--addr", "127.0.0.1", "--port", strconv.Itoa(p.number), "--jetstream", "--store_dir", dir}, args...),
+		}
+		return n.proc.start()
+	})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		_ = n.proc.stop(syscall.SIGKILL)
+		n.port.free()
+	})
+	return n
+}
+
+// ready reads the log, which works with any TLS and authentication settings.
+func (n *NATS) ready(context.Context, int) error {
+	if !strings.Contains(n.proc.said(), "Server is ready") {
+		return errors.New("the server is not ready")
+	}
+	return nil
+}
+
+// Addr returns the server's host and port.
+func (n *NATS) Addr() string { return n.port.addr() }
+
+// Restart stops the server and starts it again with the same port and data.
+func (n *NATS) Restart() error {
+	return fail(n.tb, errors.Join(n.proc.stop(syscall.SIGINT), n.proc.start()))
+}

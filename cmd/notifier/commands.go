@@ -87,6 +87,11 @@ func serviceCommands() []command {
 			name: "simulate", args: "-dir DIR [-faults FILE] [-key-window D] [-show] [-quiet]", run: (command).simulate,
 			about:   "runs simulated providers",
 			example: "notifier simulate -dir .",
+		}, {
+			name: "relay", args: "-source URL [-server URL] [-max-age D] [-listen ADDRESS] [-region name=URL…] | -schema", run: (command).relay,
+			about:   "forwards notifications from a Postgres outbox, NATS JetStream or Kafka",
+			example: "notifier relay -schema >outbox.sql",
+			reads:   []envVar{envRelaySource, envServer, envKey, envRegionKey, envPostgres, envProxy, envCerts},
 		},
 	}
 }
@@ -200,7 +205,7 @@ func otherCommands() []command {
 
 // later is every command that is not built yet: refused by name, so that a
 // script learns the difference between a slip and a feature to wait for.
-var later = [...]string{"forget", "relay"}
+var later = [...]string{"forget"}
 
 // find returns the command of a name.
 func find(name string) (command, error) {

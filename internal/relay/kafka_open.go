@@ -1,0 +1,107 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/notifier/notifier/internal/text/serverurl"
+)
+
+func openKafka(ctx context.Context, u *serverurl.URL) (Source, error) {
+	if err := checkBrokerURL(u, "TOPIC", "group", "sasl", "session_timeout"); err != nil {
+		return nil, err
+	}
+	s := &kafkaSource{
+		topic:      u.Path,
+		group:      cmp.Or(u.Query.Get("group"), clientName),
+		deadTopic:  cmp.Or(u.Query.Get("dead_letter"), "dead."+u.Path),
+		partitions: map[int32]*kafkaPartition{},
+	}
+	if s.deadTopic == s.topic {
+		return nil, invalidURL("dead_letter must differ from the source topic")
+	}
+	session, err := time.ParseDuration(cmp.Or(u.Query.Get("session_timeout"), "45s"))
+	if err != nil || session < time.Second {
+		return nil, invalidURL("session_timeout must be a duration of at least 1s")
+	}
+	options, err := kafkaSecurity(u)
+	if err != nil {
+		return nil, err
+	}
+	s.client, err = kgo.NewClient(append(options,
+		kgo.SeedBrokers(u.Hosts...), kgo.ClientID(clientName),
+		kgo.ConsumeTopics(s.topic), kgo.ConsumerGroup(s.group),
+		kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/15),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*idleWait),
+		// Committing past transaction markers lets the lag reach zero.
+		kgo.KeepControlRecords(),
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		kgo.OnPartitionsRevoked(s.release), kgo.OnPartitionsLost(s.release),
+		// An idempotent write cannot be cancelled, and a duplicate dead letter is harmless.
+		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
+	)...)
+	if err != nil {
+		return nil, invalidURL("%v", err)
+	}
+	if err := s.checkTopics(ctx); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("open Kafka at %s: %w", strings.Join(u.Hosts, ","), err)
+	}
+	return s, nil
+}
+
+// kafkaSecurity returns the TLS and SASL options of a URL.
+func kafkaSecurity(u *serverurl.URL) (options []kgo.Opt, err error) {
+	tlsConfig, err := brokerTLS(u.Query)
+	if err != nil {
+		return nil, err
+	}
+	if tlsConfig != nil {
+		options = append(options, kgo.DialTLSConfig(tlsConfig))
+	}
+	user := u.User.Username()
+	password, _ := u.User.Password()
+	switch mechanism := strings.ToLower(u.Query.Get("sasl")); {
+	case mechanism == "" && u.User == nil:
+		return options, nil
+	case user == "" || password == "":
+		return nil, invalidURL("SASL requires a user and password, as in kafka://USER:PASSWORD@HOST:PORT/TOPIC")
+	case mechanism == "plain":
+		return append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())), nil
+	case mechanism == "scram-sha-256":
+		return append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism())), nil
+	case mechanism == "scram-sha-512":
+		return append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())), nil
+	}
+	return nil, invalidURL("with a user and password, sasl must be plain, scram-sha-256 or scram-sha-512")
+}
+
+func (s *kafkaSource) checkTopics(ctx context.Context) error {
+	// Unlike other requests, Ping fails without retries.
+	if err := s.client.Ping(ctx); err != nil {
+		return fmt.Errorf("%w; check the address, TLS settings and credentials", err)
+	}
+	topics, err := kadm.NewClient(s.client).ListTopics(ctx, s.topic, s.deadTopic)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{s.topic, s.deadTopic} {
+		switch topic, ok := topics[name]; {
+		case !ok, errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
+			return fmt.Errorf("topic %s does not exist: create both the source topic and the dead_letter topic", name)
+		case topic.Err != nil:
+			return fmt.Errorf("topic %s: %w", name, topic.Err)
+		}
+	}
+	return nil
+}

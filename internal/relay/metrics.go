@@ -1,0 +1,66 @@
+package relay
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// lagTimeout is shorter than Prometheus's default scrape timeout.
+const lagTimeout = 5 * time.Second
+
+type metrics struct {
+	handler      http.Handler
+	records      *prometheus.CounterVec
+	delay        prometheus.Histogram
+	sourceErrors prometheus.Counter
+}
+
+func newMetrics(source Source, log *slog.Logger) *metrics {
+	registry := prometheus.NewRegistry()
+	m := &metrics{
+		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
+		records: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "notifier_relay_records_total", Help: "Attempts to forward a record, by result.",
+		}, []string{"result"}),
+		delay: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "notifier_relay_delay_seconds", Help: "Time from a record's creation to its first acceptance.",
+			Buckets: prometheus.ExponentialBuckets(0.0625, 4, 10),
+		}),
+		sourceErrors: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "notifier_relay_source_errors_total", Help: "Failures to read, acknowledge or dead-letter a batch.",
+		}),
+	}
+	for _, result := range []string{string(accepted), "replayed", string(pending), string(dead)} {
+		m.records.WithLabelValues(result)
+	}
+	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "notifier_relay_lag_records", Help: "Unacknowledged records in the source, or NaN if it is unavailable.",
+	}, func() float64 {
+		ctx, cancel := context.WithTimeout(context.Background(), lagTimeout)
+		defer cancel()
+		n, err := source.lag(ctx)
+		if err != nil {
+			log.Warn("lag unavailable", "error", err)
+			return math.NaN()
+		}
+		return float64(n)
+	})
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag)
+	return m
+}
+
+func (m *metrics) observe(r *record, v verdict) {
+	result := string(v.state)
+	if v.replayed {
+		result = "replayed"
+	} else if v.state == accepted {
+		m.delay.Observe(max(0, time.Since(r.created).Seconds()))
+	}
+	m.records.WithLabelValues(result).Inc()
+}

@@ -1,0 +1,58 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/notifier/notifier/internal/text/serverurl"
+)
+
+// Source is a table, stream or topic of records.
+type Source interface {
+	// process passes up to batchSize due records to forward and applies the verdicts. If
+	// no record is due, it returns after about idleWait. A record whose verdict was not
+	// applied is delivered again.
+	process(ctx context.Context, forward forwardFunc) error
+	// lag counts unacknowledged records. It may run concurrently with process.
+	lag(ctx context.Context) (int64, error)
+	Close()
+}
+
+// forwardFunc returns one verdict per record.
+type forwardFunc func([]record) []verdict
+
+// ErrSourceURL matches the error for a malformed source URL.
+var ErrSourceURL = errors.New("invalid source URL")
+
+func invalidURL(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrSourceURL, fmt.Sprintf(format, args...))
+}
+
+const (
+	// clientName identifies the relay to a source, and is the default consumer or group.
+	clientName  = "notifier-relay"
+	openTimeout = 20 * time.Second
+)
+
+// Open connects to a source and verifies that it is set up. Errors omit the URL, which
+// may contain a password.
+func Open(ctx context.Context, rawURL string, log *slog.Logger) (Source, error) {
+	u, err := serverurl.ParseStore(rawURL)
+	if err != nil {
+		return nil, invalidURL("the value %v", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	switch u.Scheme {
+	case "postgres", "postgresql":
+		return openPostgres(ctx, u)
+	case "nats":
+		return openNATS(ctx, u, log)
+	case "kafka":
+		return openKafka(ctx, u)
+	}
+	return nil, invalidURL("the scheme must be postgres, nats or kafka")
+}

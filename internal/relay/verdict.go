@@ -1,0 +1,73 @@
+package relay
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// state is a record's state after an attempt. The outbox table stores these values.
+type state string
+
+const (
+	pending  state = "pending"
+	accepted state = "accepted"
+	dead     state = "dead"
+)
+
+// verdict determines what a source does with a record.
+type verdict struct {
+	state state
+	// id and replayed describe the notification of an accepted record.
+	id       string
+	replayed bool
+	// reason explains why a record is pending or dead.
+	reason string
+	// delay is the time until a pending record's next attempt.
+	delay time.Duration
+}
+
+// judge turns the server's result for a record of the given age into a verdict.
+func judge(result client.Result, age time.Duration, expired bool) verdict {
+	if result.Err == nil {
+		return verdict{state: accepted, id: result.ID.String(), replayed: result.Replayed}
+	}
+	reason := reasonText(result.Err.Error())
+	switch e := rejection(result.Err); {
+	case e != nil && expired:
+		return verdict{state: dead, reason: "expired: the record is past its expires_at or -max-age; " + reason}
+	case e != nil && isFinal(e):
+		return verdict{state: dead, reason: reason}
+	}
+	// A delay proportional to the age backs off without an attempt counter.
+	return verdict{state: pending, reason: reason, delay: min(max(age/10, time.Second), time.Minute)}
+}
+
+// rejection returns err if the server rejected this particular message. It returns nil
+// for outages, rate limits and errors of the whole request, such as a revoked API key.
+func rejection(err error) *client.Error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || e.WholeBatch || e.Status/100 != 4 || e.Status == http.StatusTooManyRequests || errors.Is(err, client.ErrMaybeStored) {
+		return nil
+	}
+	return e
+}
+
+func isFinal(e *client.Error) bool {
+	switch e.Code {
+	case notifier.CodeUnknownType, notifier.CodeUnknownField, notifier.CodeUnsupportedField:
+		return false // the producer may have been deployed before the policy or the server
+	}
+	return e.Status == http.StatusBadRequest || e.Status == http.StatusRequestEntityTooLarge || e.Status == http.StatusUnprocessableEntity
+}
+
+// reasonText makes s safe for a text column or a message header.
+func reasonText(s string) string {
+	const maxBytes = 1000
+	return phrase.Printable(strings.ToValidUTF8(s[:min(len(s), maxBytes)], ""))
+}

@@ -44,9 +44,13 @@ func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, e
 // unchanged, including fields that Message does not have.
 func (c *Client) SendBatchJSON(ctx context.Context, messages []json.RawMessage) ([]Result, error) {
 	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
-		// A syntax error would fail the whole request. The server reports other errors.
+		// A syntax error would fail the whole request, and so would a message that exceeds
+		// the parser's depth limit inside the envelope. The server reports other errors.
 		var m struct{ Home string }
-		if err := json.Unmarshal(messages[i], &m); errors.As(err, new(*json.SyntaxError)) {
+		err := errors.Join(
+			json.Unmarshal(messages[i], &m),
+			json.Unmarshal(slices.Concat([]byte(batchPrefix), messages[i], []byte(batchSuffix)), new(struct{})))
+		if err, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return nil, "", &Error{Status: http.StatusBadRequest, Code: notifier.CodeInvalid, Field: "body", Detail: err.Error()}
 		}
 		return messages[i], m.Home, nil

@@ -1,0 +1,276 @@
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/relay/relaytest"
+	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/servertest"
+)
+
+// runningRelay is a "notifier relay" process.
+type runningRelay struct {
+	t   *testing.T
+	cmd *exec.Cmd
+	url string
+}
+
+func launchRelay(t *testing.T, source, server string, args ...string) *runningRelay {
+	t.Helper()
+	cmd := exec.Command(buildBinary(t), append([]string{"relay", "-server", server, "-listen", anyPort}, args...)...)
+	cmd.Env, cmd.Stderr = []string{"NOTIFIER_RELAY_SOURCE=" + source}, t.Output()
+	stdout, err := cmd.StdoutPipe()
+	if err := errors.Join(err, servertest.Start(cmd)); err != nil {
+		t.Fatal(err)
+	}
+	r := &runningRelay{t: t, cmd: cmd}
+	t.Cleanup(func() { _ = r.stop(syscall.SIGKILL) })
+	if _, err := fmt.Fscanf(stdout, "listening on %s\n", &r.url); err != nil {
+		t.Fatalf("the relay did not start: %v", err)
+	}
+	return r
+}
+
+func (r *runningRelay) stop(signal syscall.Signal) error {
+	return errors.Join(r.cmd.Process.Signal(signal), r.cmd.Wait())
+}
+
+func (r *runningRelay) metric(name string) float64 {
+	r.t.Helper()
+	resp, err := clitest.Client.Get(r.url + "/metrics")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(resp.Body)
+	m := regexp.MustCompile(`(?m)^notifier_relay_` + regexp.QuoteMeta(name) + ` (.*)`).FindSubmatch(text)
+	if m == nil {
+		r.t.Fatalf("no metric %s in:\n%s", name, text)
+	}
+	value, _ := strconv.ParseFloat(string(m[1]), 64)
+	return value
+}
+
+func (r *runningRelay) count(result string) int {
+	return int(r.metric(`records_total{result="` + result + `"}`))
+}
+
+func (r *runningRelay) awaitNoLag() {
+	r.t.Helper()
+	clitest.Eventually(r.t, "the relay has no lag", func() bool { return r.metric("lag_records") == 0 })
+}
+
+// killRelayAfterAcceptance starts a relay, withholds the server's response to its first
+// batch, and kills it.
+func killRelayAfterAcceptance(t *testing.T, source, server string) {
+	t.Helper()
+	target, _ := url.Parse(server)
+	statuses := make(chan int, 16)
+	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder()
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(response, r)
+		statuses <- response.Code
+		<-r.Context().Done()
+	}))
+	t.Cleanup(proxy.Close)
+	r := launchRelay(t, source, proxy.URL)
+	clitest.Eventually(t, "the server accepts a batch", func() bool { return len(statuses) > 0 })
+	_ = r.stop(syscall.SIGKILL)
+	if status := <-statuses; status != http.StatusOK {
+		t.Fatalf("got status %d for the batch, want 200", status)
+	}
+}
+
+// wantRelayed waits until nothing is pending, then compares the provider's log with the
+// expected number of messages per address.
+func wantRelayed(t *testing.T, s *server, sim *simulate.Server, want map[string]int) {
+	t.Helper()
+	c, err := sdk.New(sdk.Config{URL: s.url()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.Eventually(t, "no notification is pending", func() bool {
+		resp, err := c.Do(t.Context(), sdk.Request{Path: "/v1/notifications?state=pending"})
+		return err == nil && !strings.Contains(string(resp.Body), "ntf_") && len(sim.Effects()) >= len(want)
+	})
+	got := map[string]int{}
+	for _, e := range sim.Effects() {
+		got[e.Address]++
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("messages per address (-want +got):\n%s", diff)
+	}
+}
+
+func startRelayTarget(t *testing.T, sim *simulate.Server) *server {
+	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	s.start()
+	return s
+}
+
+func relayedNote(i int) sdk.Message {
+	return sdk.Message{
+		Key: fmt.Sprint("note-", i), Type: "note", Recipient: fmt.Sprint("u_", i), Data: map[string]any{"text": "Hello"},
+		To: sdk.To{APNs: []sdk.Device{{Token: fmt.Sprintf("d%063x", i)}}},
+	}
+}
+
+func TestRelay_OneNotificationPerRecord(t *testing.T) {
+	t.Parallel()
+	relaytest.Each(t, func(t *testing.T, source relaytest.Source) {
+		sim := startProviders(t)
+		s := startRelayTarget(t, sim)
+		want := map[string]int{}
+		publish := func(n int) {
+			var bodies []string
+			for range n {
+				m := relayedNote(len(want))
+				body, _ := json.Marshal(m)
+				bodies, want[m.To.APNs[0].Token] = append(bodies, string(body)), 1
+			}
+			source.Publish(bodies...)
+		}
+
+		publish(120)
+		for range 2 {
+			killRelayAfterAcceptance(t, source.URL(), s.url())
+		}
+
+		a, b := launchRelay(t, source.URL(), s.url()), launchRelay(t, source.URL(), s.url())
+		a.awaitNoLag()
+		if a.count("replayed")+b.count("replayed") == 0 {
+			t.Error("the killed relays' records were not redelivered")
+		}
+		clitest.Eventually(t, "both relays forward new records", func() bool {
+			publish(2)
+			return a.count("accepted") > 0 && b.count("accepted") > 0
+		})
+		a.awaitNoLag()
+		if err := errors.Join(a.stop(syscall.SIGTERM), b.stop(syscall.SIGTERM)); err != nil {
+			t.Errorf("graceful shutdown: %v", err)
+		}
+		wantRelayed(t, s, sim, want)
+
+		// Records older than -max-age are still replays while the server has their keys.
+		replay := launchRelay(t, source.Rewind(), s.url(), "-max-age", "1ms")
+		replay.awaitNoLag()
+		if replayed, accepted := replay.count("replayed"), replay.count("accepted"); replayed < len(want) || accepted > 0 {
+			t.Errorf("got %d replayed and %d accepted, want %d and 0", replayed, accepted, len(want))
+		}
+		wantRelayed(t, s, sim, want)
+		if dead := source.DeadLetters(); len(dead) > 0 {
+			t.Errorf("got dead letters %v, want none", dead)
+		}
+	})
+}
+
+// After the dedupe window, a replayed record is an old record with an unknown key.
+func TestRelay_ReplayAfterWindowSendsNothing(t *testing.T) {
+	t.Parallel()
+	sim, source := startProviders(t), relaytest.NewPostgres(t)
+	s := startRelayTarget(t, sim)
+	_, err := source.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message, created_at) VALUES ($1, now() - interval '9 days')`, relayedNote(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	launchRelay(t, source.URL(), s.url()).awaitNoLag()
+	if dead := source.DeadLetters(); len(dead) != 1 || !strings.HasPrefix(dead[0].Reason, "expired: ") {
+		t.Errorf("got dead letters %v, want one that expired", dead)
+	}
+	wantRelayed(t, s, sim, map[string]int{})
+}
+
+func TestRelay_ShopExample(t *testing.T) {
+	t.Parallel()
+	sim, database := startProviders(t), servertest.SharedPostgres(t).Database(t)
+	shop := filepath.Join(t.TempDir(), "shop")
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", shop, "../examples/shop").CombinedOutput(); err != nil {
+		t.Fatalf("build: %v\n%s", err, out)
+	}
+	for _, step := range []struct{ args, want string }{
+		{"-order 1 -email ann@example.com", "order 1 shipped\n"},
+		{"-order 1 -email ann@example.com", "order 1 shipped\n"},
+		{"-order 2 -email bob@example.com -quantity 100", "order 2: out of stock\n"},
+		{"-order 3 -email eve@example.com -quantity 99", "order 3 shipped\n"},
+	} {
+		cmd := exec.Command(shop, strings.Fields(step.args)...)
+		cmd.Env = []string{"DATABASE_URL=" + database}
+		if out, err := cmd.CombinedOutput(); string(out) != step.want {
+			t.Fatalf("shop %s: got %q, %v; want %q", step.args, out, err, step.want)
+		}
+	}
+	dir := installation(t, sim, 0, map[string]string{"order_shipped": `order: send_first
+expires_after: 1h
+channels: [{channel: email}]
+data: {order_id: {filled: true}, carrier: {filled: true}, tracking_url: {}}
+`})
+	if err := os.CopyFS(filepath.Join(dir, "templates/order_shipped"), os.DirFS("../examples/templates/order_shipped")); err != nil {
+		t.Fatal(err)
+	}
+	s := newServer(t, buildBinary(t), dir)
+	s.start()
+	launchRelay(t, database, s.url()).awaitNoLag()
+	wantRelayed(t, s, sim, map[string]int{"ann@example.com": 1, "eve@example.com": 1})
+}
+
+func TestGoClient_AgainstServer(t *testing.T) {
+	t.Parallel()
+	sim := startProviders(t)
+	s := startRelayTarget(t, sim)
+	c, err := sdk.New(sdk.Config{URL: s.url()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, second := relayedNote(1), relayedNote(2)
+	first.Key = `"a+b&c\"`
+	sent, err := c.Send(t.Context(), first)
+	if err != nil || sent.Replayed {
+		t.Fatalf("Send: got %+v, %v; want a new notification", sent, err)
+	}
+	reused := relayedNote(3)
+	reused.Key = first.Key
+	results, err := c.SendBatch(t.Context(), []sdk.Message{first, reused, second})
+	if e, ok := errors.AsType[*sdk.Error](err); !ok || e.Code != notifier.CodeKeyReused || e.ID != sent.ID.String() {
+		t.Errorf("SendBatch: got %v, want key_reused with the original ID", err)
+	}
+	if results[0].ID != sent.ID || !results[0].Replayed || results[1].Err == nil || results[2].Err != nil {
+		t.Errorf("SendBatch: got %+v, want a replay, an error and a new notification", results)
+	}
+	if n, err := c.GetByKey(t.Context(), first.Key); err != nil || n.ID != sent.ID {
+		t.Errorf("GetByKey: got %+v, %v", n, err)
+	}
+	if n, err := c.Get(t.Context(), results[2].ID); err != nil || n.Key != second.Key {
+		t.Errorf("Get: got %+v, %v", n, err)
+	}
+	if _, err := c.GetByKey(t.Context(), "unused"); !errors.Is(err, sdk.ErrNotFound) {
+		t.Errorf("GetByKey: got %v, want ErrNotFound", err)
+	}
+	// This message is within the JSON parser's depth limit only until it is put in a batch.
+	deep := strings.Repeat("[", 10_000) + strings.Repeat("]", 10_000)
+	valid, _ := json.Marshal(second)
+	results, err = c.SendBatchJSON(t.Context(), []json.RawMessage{[]byte(deep), []byte("{},{}"), nil, valid})
+	if e, ok := errors.AsType[*sdk.Error](err); !ok || e.WholeBatch || !results[3].Replayed {
+		t.Errorf("SendBatchJSON: got %v, want only the invalid messages to fail", err)
+	}
+	wantRelayed(t, s, sim, map[string]int{first.To.APNs[0].Token: 1, second.To.APNs[0].Token: 1})
+}

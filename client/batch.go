@@ -32,7 +32,7 @@ type Result struct {
 // A batch is not atomic: each message is stored, rejected or retried on its own.
 //
 // It always returns one result per message, in order. If any message failed, it also
-// returns an error that wraps the first failure.
+// returns an error that wraps one failure, and matches ErrMaybeStored if any failure does.
 func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, error) {
 	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
 		body, err := messages[i].encode()
@@ -197,14 +197,17 @@ func errorWithLongestDelay(items []*batchItem) error {
 }
 
 func summarize(results []Result) error {
-	first, failed := 0, 0
-	for i, r := range slices.Backward(results) {
-		if r.Err != nil {
-			first, failed = i, failed+1
+	shown, failed := 0, 0
+	for i, r := range results {
+		if r.Err == nil {
+			continue
+		}
+		if failed++; failed == 1 || errors.Is(r.Err, ErrMaybeStored) {
+			shown = i
 		}
 	}
 	if failed == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %d messages failed, the first at index %d: %w", failed, len(results), first, results[first].Err)
+	return fmt.Errorf("%d of %d messages failed, including index %d: %w", failed, len(results), shown, results[shown].Err)
 }

@@ -47,8 +47,8 @@ type Response struct {
 // Do sends a request with the client's authentication, retries and regions. Use it for
 // endpoints that have no method.
 func (c *Client) Do(ctx context.Context, req Request) (*Response, error) {
-	if _, err := url.ParseRequestURI(req.Path); err != nil || !strings.HasPrefix(req.Path, "/") {
-		return nil, fmt.Errorf("invalid path %q: must start with a slash and be URL-encoded", req.Path)
+	if _, err := http.NewRequest(req.Method, c.server.URL+req.Path, nil); err != nil || !strings.HasPrefix(req.Path, "/") {
+		return nil, fmt.Errorf("invalid request %q: expected an HTTP method and a URL-encoded path that starts with a slash", req.Method+" "+req.Path)
 	}
 	op := operation{server: c.server, readOnly: req.readOnly(), idempotent: req.Idempotent}
 	for b := newBackoff(); ctx.Err() == nil; {

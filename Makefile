@@ -61,7 +61,7 @@ times: servers ## run the tests and report the time per package and test
 	$(SCRATCH) servertest/times.sh -vet=off -count=1 -timeout 60m $(ARGS) ./...
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
-	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable,./e2e)
+	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./e2e)
 
 outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
 outages: servers ## measure five 5-minute provider outages with 100,000 deliveries on three nodes (for one: ARGS='-run TestOutages/503')

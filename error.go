@@ -32,6 +32,10 @@ const (
 	// CodeUnsupportedMediaType reports an unsupported Content-Type or
 	// Content-Encoding.
 	CodeUnsupportedMediaType Code = "unsupported_media_type"
+
+	// CodeCursorExpired reports that the event feed cannot continue from a cursor
+	// without a gap.
+	CodeCursorExpired Code = "cursor_expired"
 )
 
 // Error is an error returned to API callers. Code determines the status, Message

@@ -33,6 +33,7 @@ const (
 	ScopeSend    = calls.ScopeSend
 	ScopeRead    = calls.ScopeRead
 	ScopeOperate = calls.ScopeOperate
+	ScopeEvents  = calls.ScopeEvents
 )
 
 // What a handler is made of. Other doors of the service are made of the same.

@@ -33,7 +33,8 @@ var rows = map[notifier.Code]struct {
 	notifier.CodeWrongRegion:     {421, AgainCorrected},
 	notifier.CodeRequestTooLarge: {413, AgainCorrected}, notifier.CodePayloadTooLarge: {413, AgainCorrected},
 	notifier.CodeUnsupportedMediaType: {415, AgainCorrected}, notifier.CodeKeyReused: {422, AgainBug}, notifier.CodeRateLimited: {429, AgainLater},
-	notifier.CodeInternal: {500, AgainSame}, notifier.CodeLedgerUnavailable: {503, AgainSame},
+	notifier.CodeCursorExpired: {410, AgainNo},
+	notifier.CodeInternal:      {500, AgainSame}, notifier.CodeLedgerUnavailable: {503, AgainSame},
 	notifier.CodeOverloaded: {503, AgainSame}, notifier.CodeKeyBusy: {503, AgainSame},
 }
 

@@ -97,6 +97,11 @@ GRANT SELECT, INSERT, UPDATE (number, at), DELETE ON tally_added TO notifier_nod
 -- Signing out of the dashboard revokes the session until its cookie has expired.
 GRANT SELECT, INSERT, DELETE ON revoked_session TO notifier_node;
 
+-- The event feed. The triggers that fill the inbox run as the owner.
+GRANT SELECT, DELETE ON event_inbox TO notifier_node;
+GRANT SELECT, INSERT, DELETE ON event TO notifier_node;
+GRANT SELECT, INSERT, UPDATE ON event_feed TO notifier_node;
+
 -- Nodes advance the mark every second to detect lost commits.
 GRANT SELECT, UPDATE ON mark TO notifier_node;
 

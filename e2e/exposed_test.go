@@ -70,7 +70,7 @@ func exposedMetrics(t *testing.T) exposed {
 		t.Fatal(err)
 	}
 	defer limits.Close()
-	if _, err := limits.WriteString("tenants: {default: {max_per_second: 1000}}\n"); err != nil {
+	if _, err := limits.WriteString("tenants: {default: {max_per_second: 1000, events: " + eventWebhook(sim.HTTPURL()+"/events", sim) + "}}\n"); err != nil {
 		t.Fatal(err)
 	}
 	s := serveInProcess(t, dir)

@@ -144,7 +144,9 @@ func setHeaders(h http.Header, c *channels.Call, keys [][]byte, now time.Time) {
 	// Write the header name in lowercase. If it is spelled "Idempotency-Key", net/http may
 	// resend the request automatically.
 	h["idempotency-key"] = []string{d.EffectKey}
-	h.Set("X-Delivery", d.ID.String())
+	if d.ID != (notifier.DeliveryID{}) { // event webhooks are not deliveries
+		h.Set("X-Delivery", d.ID.String())
+	}
 	h.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
 }
 

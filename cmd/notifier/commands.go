@@ -79,7 +79,7 @@ func serviceCommands() []command {
 			example: "notifier serve -config notifier.yaml",
 			reads:   []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},
 		}, {
-			name: "migrate", args: "[-config FILE] [-finish [-force]]", run: (command).migrate,
+			name: "migrate", args: "[-config FILE] [-events | -finish [-force]]", run: (command).migrate,
 			about:   "applies pending schema migrations to a Postgres ledger",
 			example: "notifier migrate -config notifier.yaml",
 			reads:   []envVar{envConfig, envPostgres},

@@ -18,11 +18,15 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 	from.define(f, false)
 	finish := f.Bool("finish", false, "after upgrading all nodes, lock out earlier releases and enable new features (irreversible)")
 	force := f.Bool("force", false, "with -finish, proceed although connections of an earlier release remain")
+	events := f.Bool("events", false, "also install the triggers that the event feed requires; -events=false removes them")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
 	if *force && !*finish {
 		return wrongUsage("-force requires -finish")
+	}
+	if *finish && wasSet(f, "events") {
+		return wrongUsage("-events cannot be combined with -finish: run them separately")
 	}
 	cfg, problems, err := config.Read(from.File, wasSet(f, "config"), p.getenv)
 	if err != nil {
@@ -49,10 +53,29 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
+	if existed := len(applied) > 0 && !strings.HasPrefix(applied[0], "schema/0001"); existed {
+		fmt.Fprintln(p.stderr, `after upgrading all nodes, run "notifier migrate -finish" to enable the new features`)
+	}
+	if wasSet(f, "events") {
+		return captureEvents(ctx, p, cfg, *events)
+	}
 	if len(applied) == 0 {
 		fmt.Fprintln(p.stdout, "nothing to do: the schema is up to date")
-	} else if existed := !strings.HasPrefix(applied[0], "schema/0001"); existed {
-		fmt.Fprintln(p.stderr, `after upgrading all nodes, run "notifier migrate -finish" to enable the new features`)
+	}
+	return nil
+}
+
+func captureEvents(ctx context.Context, p *process, cfg *config.Settings, enable bool) error {
+	done := p.working(time.Now(), "migrate: waiting for a lock to change the event triggers")
+	err := service.CaptureEvents(ctx, cfg, enable)
+	done()
+	switch {
+	case err != nil:
+		return err
+	case enable:
+		fmt.Fprintln(p.stdout, "event triggers installed: events are recorded for tenants that set tenants.NAME.events")
+	default:
+		fmt.Fprintln(p.stdout, "event triggers removed: events are no longer recorded")
 	}
 	return nil
 }

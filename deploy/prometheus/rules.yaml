@@ -183,6 +183,18 @@ groups:
           description: Any remaining nodes take over its work. Check its log and /readyz, and remove it from the load balancer if it does not recover.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiernodeaway
 
+      - alert: NotifierEventsDelayed
+        expr: |
+          max by (job, tenant) (notifier_event_webhook_lag_seconds) > 300
+            or max by (job) (notifier_event_publish_lag_seconds) > 300
+            or sum by (job) (rate(notifier_event_publish_failures_total[5m])) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: events are delayed"
+          description: If the alert has a tenant label, check that tenant's webhook receiver. Otherwise check the nodes' logs.
+          runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiereventsdelayed
+
       - alert: NotifierKeysReused
         expr: sum by (job, type) (increase(notifier_fingerprint_mismatches_total[1h])) > 0
         labels: {severity: ticket}

@@ -333,6 +333,27 @@ tests:
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifierreloadfailed"
       - {eval_time: 15m, alertname: NotifierReloadFailed, exp_alerts: []}
 
+  - name: "NotifierEventsDelayed: fires for a failing receiver, a slow publisher and a failing publisher"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_event_webhook_lag_seconds{job="notifier", instance="a", tenant="shop"}', values: '0+60x19 0x60'}
+      - {series: 'notifier_event_publish_lag_seconds{job="notifier", instance="a"}', values: '0x20 600x15 0x40'}
+      - {series: 'notifier_event_publish_failures_total{job="notifier", instance="a"}', values: '0x40 1+1x30'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: NotifierEventsDelayed, exp_alerts: []}
+      - eval_time: 16m
+        alertname: NotifierEventsDelayed
+        exp_alerts:
+          - exp_labels: {job: notifier, tenant: shop, severity: ticket}
+            exp_annotations:
+              summary: "notifier: events are delayed"
+              description: "If the alert has a tenant label, check that tenant's webhook receiver. Otherwise check the nodes' logs."
+              runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiereventsdelayed"
+      - {eval_time: 40m, alertname: NotifierEventsDelayed, exp_alerts: []}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 35m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="NotifierEventsDelayed", alertstate="firing"})', eval_time: 55m, exp_samples: [{labels: '{}', value: 1}]}
+
   - name: "NotifierPauseForgotten: fires after 12 hours"
     interval: 1m
     input_series:

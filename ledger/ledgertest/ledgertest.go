@@ -81,6 +81,7 @@ func Run(t *testing.T, open Open) {
 		{"evidence", evidenceRows},
 		{"unsettled", unsettledRows},
 		{"receipt", receiptRows},
+		{"events", eventRows},
 		{"spent", spentRows},
 		{"read", readRows},
 		{"search", searchRows},

@@ -22,6 +22,7 @@ func TestLedger(t *testing.T) {
 	// what a statement costs grows with the days that a database has tables for.
 	pool := emptied{make: func(t *testing.T) string {
 		url := migrate(t, servertest.SharedPostgres(t))
+		captureEvents(t, url, true)
 		// Days that no row gets to are there by name only.
 		run(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
 			DO $$ DECLARE name text; BEGIN
@@ -76,6 +77,7 @@ func (p *emptied) give(t *testing.T, c *pgx.Conn) {
 	// after it: the next test is to find a short one.
 	const empty = `TRUNCATE q; DELETE FROM entity; DELETE FROM route;
 		DELETE FROM region; DELETE FROM idem; DELETE FROM notification; DELETE FROM delivery; DELETE FROM later; DELETE FROM outcome; DELETE FROM attempt_end;
+		DELETE FROM event; DELETE FROM event_inbox; DELETE FROM event_feed;
 		DELETE FROM evidence; DELETE FROM receipt; DELETE FROM directory; DELETE FROM tally; DELETE FROM tally_added; DELETE FROM revoked_session; DELETE FROM pause; DELETE FROM suppression; UPDATE mark SET n = 0, recent = '{}'`
 	if t.Failed() {
 		return // whatever is in it, no other test is to meet it

@@ -18,6 +18,7 @@ const (
 	ScopeSend    Scope = "send"
 	ScopeRead    Scope = "read"
 	ScopeOperate Scope = "operate"
+	ScopeEvents  Scope = "events"
 )
 
 // Key is an API key as the configuration holds it: the hash, not the secret.
@@ -50,11 +51,11 @@ func (k Key) Problems() []error {
 		wrong("tenant", "an API key requires a tenant")
 	}
 	if len(k.Scopes) == 0 {
-		wrong("scopes", "an API key requires at least one scope; allowed: send, read, operate")
+		wrong("scopes", "an API key requires at least one scope; allowed: send, read, operate, events")
 	}
 	for i, s := range k.Scopes {
-		if s != ScopeSend && s != ScopeRead && s != ScopeOperate {
-			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: send, read, operate", s)
+		if s != ScopeSend && s != ScopeRead && s != ScopeOperate && s != ScopeEvents {
+			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: send, read, operate, events", s)
 		}
 	}
 	for i, p := range k.Types {

@@ -100,7 +100,7 @@ type keyring struct {
 
 // newKeyring makes no locks of keys whose hash cannot be read: they open nothing.
 func newKeyring(keys []Key, open bool) *keyring {
-	ring := &keyring{open: open, keys: keys, everybody: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate}}}
+	ring := &keyring{open: open, keys: keys, everybody: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents}}}
 	for _, k := range keys {
 		b, err := hex.DecodeString(k.SHA256)
 		if err != nil || len(b) != sha256.Size {

@@ -42,6 +42,8 @@ func StatusOf(code notifier.Code) (status int, again Again) {
 		return http.StatusNotFound, AgainNo
 	case notifier.CodeStateConflict, notifier.CodeVersionConflict:
 		return http.StatusConflict, AgainNo
+	case notifier.CodeCursorExpired:
+		return http.StatusGone, AgainNo
 	case notifier.CodeRequestTooLarge, notifier.CodePayloadTooLarge:
 		return http.StatusRequestEntityTooLarge, AgainCorrected
 	case notifier.CodeUnsupportedMediaType:

@@ -31,7 +31,7 @@ func newHealth(desk *calls.Desk) *health {
 
 // Check looks now.
 func (h *health) Check(ctx context.Context, in *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
-	if in.Service != "" && in.Service != notifierv1.NotifierService_ServiceDesc.ServiceName && in.Service != notifierv1.CapService_ServiceDesc.ServiceName {
+	if in.Service != "" && in.Service != notifierv1.EventService_ServiceDesc.ServiceName && in.Service != notifierv1.NotifierService_ServiceDesc.ServiceName && in.Service != notifierv1.CapService_ServiceDesc.ServiceName {
 		return nil, status.Error(codes.NotFound, "unknown service")
 	}
 	return &grpc_health_v1.HealthCheckResponse{Status: h.look(ctx)}, nil
@@ -46,6 +46,7 @@ func (h *health) look(ctx context.Context) grpc_health_v1.HealthCheckResponse_Se
 
 func (h *health) tell(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	h.SetServingStatus("", s)
+	h.SetServingStatus(notifierv1.EventService_ServiceDesc.ServiceName, s)
 	h.SetServingStatus(notifierv1.NotifierService_ServiceDesc.ServiceName, s)
 	h.SetServingStatus(notifierv1.CapService_ServiceDesc.ServiceName, s)
 }

@@ -19,6 +19,7 @@ var scopes = map[string]calls.Scope{
 	"Get":              calls.ScopeRead,
 	"List":             calls.ScopeRead,
 	"ListCaps":         calls.ScopeRead,
+	"ListEvents":       calls.ScopeEvents,
 	"Cancel":           calls.ScopeSend,
 	"CancelAll":        calls.ScopeSend,
 	"Resolve":          calls.ScopeOperate,

@@ -37,6 +37,8 @@ func codeOf(code notifier.Code) codes.Code {
 		return codes.FailedPrecondition
 	case notifier.CodeUnsupportedMediaType:
 		return codes.Unimplemented // as grpc-go says of an encoding that it has not got
+	case notifier.CodeCursorExpired:
+		return codes.OutOfRange
 	case notifier.CodeKeyReused:
 		return codes.AlreadyExists
 	case notifier.CodeRateLimited:

@@ -53,7 +53,7 @@ func key(name, tenant string, scopes []calls.Scope, types ...string) calls.Key {
 }
 
 var keys = []calls.Key{
-	key("all", "shop", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
+	key("all", "shop", []calls.Scope{calls.ScopeEvents, calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 	key("notes", "shop", []calls.Scope{calls.ScopeSend}, "note"),
 	key("operate", "shop", []calls.Scope{calls.ScopeOperate}),
 	key("nothing", "shop", nil),
@@ -218,6 +218,9 @@ func (w *world) byHTTP(t *testing.T, s step) answer {
 
 // service returns the full name of the service that has the step's RPC.
 func (s step) service() string {
+	if s.rpc == "ListEvents" {
+		return "notifier.v1.EventService"
+	}
 	if s.rpc == "ListCaps" {
 		return "notifier.v1.CapService"
 	}

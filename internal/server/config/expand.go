@@ -63,6 +63,10 @@ func (e *expander) walk(v reflect.Value, path []any) {
 				f.SetString(e.path(f.String()))
 			}
 		}
+	case reflect.Pointer:
+		if !v.IsNil() {
+			e.walk(v.Elem(), path)
+		}
 	case reflect.Map:
 		for _, k := range v.MapKeys() {
 			made := reflect.New(v.Type().Elem()).Elem()

@@ -10,6 +10,7 @@ import (
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/tracing"
@@ -23,6 +24,7 @@ type backend struct {
 	regions  calls.Regions
 	health   *health
 	sessions dashboard.Sessions
+	events   *events.Service
 	tracer   *tracing.Tracer
 	metrics  *prometheus.Registry
 	// secret is what all nodes of the ledger share.

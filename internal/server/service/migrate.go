@@ -24,6 +24,11 @@ func FinishUpgrade(ctx context.Context, c *config.Settings, force bool) (already
 	return already, withLedgerAdvice(c, err)
 }
 
+// CaptureEvents installs or removes the triggers of the event feed in a Postgres ledger.
+func CaptureEvents(ctx context.Context, c *config.Settings, enable bool) error {
+	return withLedgerAdvice(c, postgres.CaptureEvents(ctx, c.Ledger, enable))
+}
+
 // withLedgerAdvice says in one line what to do about a Postgres that is not
 // there: the driver's own error has one for each address that it tried.
 func withLedgerAdvice(c *config.Settings, err error) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
@@ -31,6 +32,7 @@ const requestDrain = 10 * time.Second
 type Service struct {
 	stores    *stores
 	engine    *delivery.Engine
+	events    *events.Service
 	health    *health
 	listeners *listeners
 	log       *slog.Logger
@@ -80,6 +82,9 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	RegisterStoreCounts(metrics, s.stores.ledger.Commits, s.stores.roundTrips)
+	if s.events, err = s.openEvents(ctx, p.Tenants, metrics); err != nil {
+		return nil, err
+	}
 	var observer delivery.Observer
 	if o.Tracer != nil {
 		observer = o.Tracer
@@ -115,6 +120,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		regions:  p.HomeRegions(),
 		health:   s.health,
 		sessions: s.stores.ledger,
+		events:   s.events,
 		tracer:   o.Tracer,
 		metrics:  metrics,
 		secret:   s.stores.ledger.LinkSecret(),
@@ -190,6 +196,12 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 		defer maintained.Wait()
 		defer stopMaintaining()
 	}
+
+	eventsCtx, stopEvents := context.WithCancel(ctx)
+	var publishing sync.WaitGroup
+	publishing.Go(func() { s.events.Run(eventsCtx) })
+	defer publishing.Wait()
+	defer stopEvents()
 
 	// The engine outlives ctx: it is told to end when everybody can know.
 	engineCtx, stopEngine := context.WithCancel(context.WithoutCancel(ctx))

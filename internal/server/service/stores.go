@@ -32,6 +32,7 @@ type stores struct {
 		delivery.Ledger
 		dashboard.Sessions
 		store.Admitter
+		store.EventLog
 		store.RegionBinder
 		store.Router
 		store.Upgrader

@@ -39,6 +39,11 @@ func configFields() map[string]field {
 		"tenants":                {doc: "Tenant settings, by name."},
 		"tenants.max_per_second": {doc: "The rate limit for send requests, across all nodes.", min: "0.01"},
 
+		"tenants.events":               {doc: "Enables the event feed. Use {} for a feed without webhooks."},
+		"tenants.events.url":           {doc: "The URL that events are posted to."},
+		"tenants.events.secret":        {doc: "The whsec_ signing secret. Required with url."},
+		"tenants.events.allow_private": {doc: "Allows http and private addresses in url."},
+
 		"region":       {doc: "The name of this installation's region. The ledger records it permanently."},
 		"regions":      {doc: "All regions, by name."},
 		"regions.url":  {doc: "The base URL of the region's HTTP API.", required: true},
@@ -47,7 +52,7 @@ func configFields() map[string]field {
 		"api_keys":                {doc: `API keys. Create them with "notifier keys new".`},
 		"api_keys.name":           {doc: "A unique name, usually the calling service.", required: true},
 		"api_keys.tenant":         {doc: "The tenant that owns the API key.", required: true},
-		"api_keys.scopes":         {doc: "The permissions to grant.", required: true, enum: enum("send", "read", "operate")},
+		"api_keys.scopes":         {doc: "The permissions to grant.", required: true, enum: enum("send", "read", "operate", "events")},
 		"api_keys.types":          {doc: "Patterns of the allowed message types, such as order_*. Defaults to all."},
 		"api_keys.sha256":         {doc: "The SHA-256 hash of the API key, in hex.", required: true},
 		"api_keys.repeats_within": {doc: "How long the caller may retry a request. Each type's dedupe_window must cover it."},
@@ -55,7 +60,6 @@ func configFields() map[string]field {
 		"retention.content": {reserved: true},
 		"seal_keys":         {reserved: true},
 		"only":              {reserved: true},
-		"tenants.events":    {reserved: true},
 	}
 	for path, f := range providerFields() {
 		fields["channels."+path] = f

@@ -1,4 +1,3 @@
 retention: {content: 72h} # want: retention.content: not supported yet; remove this setting
 seal_keys: [abc] # want: seal_keys: not supported yet; remove this setting
 only: ["*@example.com"] # want: only: not supported yet; remove this setting
-tenants: {default: {events: {url: "https://example.com"}}} # want: tenants.default.events: not supported yet; remove this setting

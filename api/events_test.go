@@ -1,0 +1,39 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+)
+
+// echoFeed returns its arguments as the next cursor.
+type echoFeed struct{ Reader }
+
+func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
+	return notifier.EventPage{NextCursor: fmt.Sprint(tenant, "/", cursor, "/", limit), Events: []notifier.Event{
+		{Type: "order_shipped", Channel: notifier.ChannelSMS, State: notifier.StateSent},
+		{Type: "login_code", Channel: notifier.ChannelSMS, State: notifier.StateSent},
+	}}, nil
+}
+
+func TestEvents(t *testing.T) {
+	t.Parallel()
+	s := newService(func(c *Config) {
+		c.Reader = echoFeed{c.Reader}
+		c.Keys = []Key{secretKey("orders", "shop", []Scope{ScopeEvents}, "order_*"), secretKey("rest", "shop", []Scope{ScopeSend, ScopeRead, ScopeOperate})}
+	})
+	body := s.do("GET", "/v1/events?cursor=latest", "", bearer("orders")...).Body.String()
+	if !strings.Contains(body, `"shop/latest/100"`) || !strings.Contains(body, "order_shipped") || strings.Contains(body, "login_code") {
+		t.Errorf("got %s, want only the API key's tenant and types", body)
+	}
+	wantProblem(t, s.do("GET", "/v1/events", "", bearer("rest")...), http.StatusForbidden, notifier.CodeForbidden, "Authorization")
+	for query, field := range map[string]string{"limit=0": "limit", "limit=1001": "limit", "limit=x": "limit", "cursor=a&cursor=b": "cursor"} {
+		wantProblem(t, s.do("GET", "/v1/events?"+query, "", bearer("orders")...), http.StatusBadRequest, notifier.CodeInvalid, field)
+	}
+	wantProblem(t, s.do("GET", "/v1/events?tenant=bank", "", bearer("orders")...), http.StatusBadRequest, notifier.CodeUnknownField, "tenant")
+	wantProblem(t, newService().do("GET", "/v1/events", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
+}

@@ -1,0 +1,218 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/servertest"
+)
+
+// eventWebhook returns a value for tenants.NAME.events.
+func eventWebhook(url string, sim *simulate.Server) string {
+	return fmt.Sprintf("{url: %q, secret: %q, allow_private: true}", url, sim.Files().WebhookSecret)
+}
+
+// eventConsumer follows the feed and receives its webhooks.
+type eventConsumer struct {
+	t      *testing.T
+	secret string
+	down   atomic.Bool
+
+	mu             sync.Mutex
+	polled, pushed []notifier.Event
+	// webhooks holds the events of every request, including failed ones, by webhook-id.
+	webhooks map[string][]notifier.Event
+	acked    map[string]bool
+}
+
+func (c *eventConsumer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	hook, err := sdk.VerifyEvents(r, c.secret)
+	if err != nil { // the node was killed while sending
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := r.Header.Get("Webhook-Id")
+	if first, ok := c.webhooks[id]; ok && !slices.Equal(first, hook.Events) {
+		c.t.Errorf("the retry of webhook %s has different events", id)
+	}
+	c.webhooks[id] = hook.Events
+	if c.down.Load() {
+		panic(http.ErrAbortHandler)
+	}
+	if !c.acked[id] {
+		c.acked[id], c.pushed = true, append(c.pushed, hook.Events...)
+	}
+}
+
+// follow polls until ctx ends, and switches to the next node when one dies.
+func (c *eventConsumer) follow(ctx context.Context, nodes []*server) {
+	cursor := ""
+	for i := 0; ctx.Err() == nil; i++ {
+		time.Sleep(20 * time.Millisecond)
+		api, err := sdk.New(sdk.Config{URL: nodes[i%len(nodes)].url(), Retry: func(error, time.Duration) bool { return false }})
+		if err != nil {
+			continue
+		}
+		err = api.FollowEvents(ctx, cursor, func(page *notifier.EventPage) error {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.polled, cursor = append(c.polled, page.Events...), page.NextCursor
+			return nil
+		})
+		if e, ok := errors.AsType[*sdk.Error](err); ok && e.Status < 500 {
+			c.t.Errorf("follow the feed: %v", err)
+			return
+		}
+	}
+}
+
+// awaitStates waits until the last polled event of every delivery matches its state.
+func (c *eventConsumer) awaitStates(notes []notifier.Notification) {
+	clitest.Eventually(c.t, "each delivery's last event matches its state", func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		last := map[notifier.DeliveryID]notifier.Event{}
+		for _, e := range c.polled {
+			last[e.Delivery] = e
+		}
+		return !slices.ContainsFunc(notes, func(n notifier.Notification) bool {
+			d := &n.Deliveries[0]
+			return last[d.ID].State != d.State || last[d.ID].Reason != d.Reason
+		})
+	})
+}
+
+// Nodes are killed while they publish and push, and the receiver is down for a while. On
+// Postgres, one transaction also commits long after later ones.
+func TestEvents_NoGaps(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"sqlite", "postgres"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			testEventFeed(t, ledger == "postgres")
+		})
+	}
+}
+
+func testEventFeed(t *testing.T, shared bool) {
+	bin, sim := buildBinary(t), startProviders(t)
+	c := &eventConsumer{t: t, secret: sim.Files().WebhookSecret, webhooks: map[string][]notifier.Event{}, acked: map[string]bool{}}
+	c.down.Store(true)
+	receiver := httptest.NewServer(c)
+	t.Cleanup(receiver.Close)
+	nodes, database := startEventNodes(t, bin, sim, receiver.URL, shared)
+	var following sync.WaitGroup
+	following.Go(func() { c.follow(t.Context(), nodes) })
+	t.Cleanup(following.Wait)
+
+	ids := []string{nodes[0].sendThrough(messageTo(sim, "note", "apns", 0), false)}
+	first := nodes[0].settled(ids)
+	clitest.Eventually(t, "the metrics show the failing receiver", func() bool {
+		return slices.ContainsFunc(nodes, func(s *server) bool {
+			return s.metric("notifier_event_webhook_failures_total") > 0 && s.metric("notifier_event_webhook_lag_seconds") > 0
+		})
+	})
+	commit := func() {}
+	if shared {
+		commit = beginBounce(t, database, first[0].ID)
+	}
+	for round := range sized(3, 100) {
+		node, start := nodes[round%len(nodes)], len(ids)
+		for range sized(40, 200) {
+			ids = append(ids, node.sendThrough(messageTo(sim, []string{"note", "digest"}[len(ids)%2], "apns", len(ids)), false))
+		}
+		if shared {
+			node.settled(ids[start:]) // avoids waiting for delivery leases to expire
+		}
+		node.kill()
+		c.down.Store(round%10 == 0)
+		node.start()
+	}
+	c.awaitStates(nodes[0].settled(ids))
+	commit()
+	c.awaitStates(nodes[0].settled(ids))
+	clitest.Eventually(t, "the receiver catches up", func() bool {
+		backlog := nodes[0].metric("notifier_event_webhook_backlog")
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return len(c.pushed) >= len(c.polled) && backlog == 0
+	})
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, e := range c.polled {
+		if e.Sequence != int64(i+1) {
+			t.Fatalf("event %d has sequence number %d", i+1, e.Sequence)
+		}
+	}
+	if !slices.Equal(c.polled, c.pushed) || len(c.acked) != len(c.webhooks) {
+		t.Errorf("the receiver's %d events differ from the feed's %d; %d of %d webhook IDs succeeded", len(c.pushed), len(c.polled), len(c.acked), len(c.webhooks))
+	}
+	if last := c.polled[len(c.polled)-1]; shared && last.Address != addressOf(sim, "apns", 0) {
+		t.Errorf("the last event is %+v, want the late bounce with its address", last)
+	}
+	t.Logf("%d events in %d webhooks", len(c.polled), len(c.webhooks))
+}
+
+func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string, shared bool) (nodes []*server, database string) {
+	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
+	text, err := os.ReadFile(filepath.Join(dir, configName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.WriteFiles(t, dir, map[string]string{configName: string(text) + "tenants: {default: {events: " + eventWebhook(url, sim) + "}}\n"})
+	if !shared {
+		s := newServer(t, bin, dir)
+		s.start()
+		return []*server{s}, ""
+	}
+	database = servertest.SharedPostgres(t).Database(t)
+	nodes = newCluster(t, bin, dir, 2, database, database, servertest.SharedRedis(t).URL()).nodes
+	if got := statusOf(strings.TrimPrefix(nodes[0].url(), "http://") + "/v1/events"); got != http.StatusServiceUnavailable {
+		t.Errorf("before migrate -events: got %d, want 503", got)
+	}
+	migrate := exec.Command(bin, "migrate", "-events")
+	migrate.Dir, migrate.Env = nodes[0].dir, append(os.Environ(), listenVariable+"=127.0.0.1:0")
+	if out, err := migrate.CombinedOutput(); err != nil {
+		t.Fatalf("migrate -events: %v\n%s", err, out)
+	}
+	return nodes, database
+}
+
+// beginBounce stores a bounce for a notification in a transaction that stays open until commit.
+func beginBounce(t *testing.T, database string, id notifier.ID) (commit func()) {
+	conn, err := pgx.Connect(t.Context(), database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	run := func(sql string, args ...any) {
+		if _, err := conn.Exec(t.Context(), sql, args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run(`BEGIN; SET LOCAL idle_in_transaction_session_timeout = 0`)
+	run(`INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at)
+		VALUES ($1, 0, 0, '', 'receipt_rejected', 'rejected', 'invalid_address', '', '', now())`, [16]byte(id))
+	return func() { run(`COMMIT`) }
+}

@@ -1,0 +1,115 @@
+package events
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// withOneEvent returns a service whose tenant "shop" has one published event.
+func withOneEvent(t *testing.T, hook Webhook) (*Service, *ledgertest.Clock) {
+	t.Helper()
+	ctx, clock := t.Context(), ledgertest.NewClock()
+	l, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "notifier.db"), sqlite.WithClock(clock.Now))
+	check(t, err)
+	t.Cleanup(func() { check(t, l.Close()) })
+	hook.Secret = "whsec_" + strings.Repeat("a", 32)
+	s, err := Open(ctx, Config{Ledger: l, Tenants: map[string]Webhook{"shop": hook}, Log: slog.New(slog.DiscardHandler)})
+	check(t, err)
+	stored, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
+		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
+	check(t, err)
+	_, err = l.Cancel(ctx, "shop", []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
+	check(t, err)
+	_, err = s.step(ctx)
+	check(t, err)
+	return s, clock
+}
+
+func pushOnce(t *testing.T, s *Service) Status {
+	t.Helper()
+	check(t, s.pushers["shop"].pushNext(t.Context()))
+	status, err := s.Status(t.Context(), "shop")
+	check(t, err)
+	return status
+}
+
+func TestPush_BlocksPrivateAddresses(t *testing.T) {
+	t.Parallel()
+	receiver := httptest.NewTLSServer(http.NotFoundHandler())
+	defer receiver.Close()
+	s, _ := withOneEvent(t, Webhook{URL: receiver.URL + "/token"})
+	if got := pushOnce(t, s); got.Pending != 1 || !strings.HasPrefix(got.LastError, "forbidden_address") || strings.Contains(got.LastError, "/token") {
+		t.Errorf("got %+v, want a pending event and forbidden_address without the URL", got)
+	}
+}
+
+func TestPush_RetriesUntil2xx(t *testing.T) {
+	t.Parallel()
+	statuses := make(chan int, 1)
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-statuses) }))
+	defer receiver.Close()
+	s, clock := withOneEvent(t, Webhook{URL: receiver.URL, AllowPrivate: true})
+	for i, status := range []int{302, 400, 410, 413, 429, 500} {
+		statuses <- status
+		if got := pushOnce(t, s); got.Pending != 1 || got.Failures != i+1 {
+			t.Fatalf("after %d: got %+v, want a pending event", status, got)
+		}
+		clock.Add(maxRetry)
+	}
+	statuses <- http.StatusNoContent
+	if got := pushOnce(t, s); got != (Status{Pushing: true}) {
+		t.Errorf("after 204: got %+v, want no backlog", got)
+	}
+}
+
+func TestRetryDelay(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		failures         int
+		retryAfter, want time.Duration
+	}{{0, 0, firstRetry}, {3, 0, 8 * firstRetry}, {1000, 0, maxRetry}, {0, 2 * time.Minute, 2 * time.Minute}, {0, time.Hour, maxRetryAfter}} {
+		if got := retryDelay(tt.failures, tt.retryAfter); got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
+func TestStep_TrimsOldEvents(t *testing.T) {
+	t.Parallel()
+	s, clock := withOneEvent(t, Webhook{})
+	clock.Add(feed.Retention + time.Second)
+	s.nextMaintenance = time.Time{}
+	_, err := s.step(t.Context())
+	check(t, err)
+	if _, err := s.Events(t.Context(), "shop", feed.Position{}.String(), 1); store.ErrorCode(err) != notifier.CodeCursorExpired {
+		t.Errorf("got %v, want cursor_expired", err)
+	}
+}
+
+func TestService_WithoutTenantsNeverUsesTheLedger(t *testing.T) {
+	t.Parallel()
+	s, err := Open(t.Context(), Config{})
+	check(t, err)
+	s.Run(t.Context())
+	if _, err := s.Events(t.Context(), "shop", "", 1); store.ErrorCode(err) != notifier.CodeNotFound {
+		t.Errorf("got %v, want not_found", err)
+	}
+}

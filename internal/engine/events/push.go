@@ -1,0 +1,150 @@
+package events
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/channels/webhook"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/feed"
+)
+
+const (
+	eventsPerWebhook = 100
+	pushTimeout      = 30 * time.Second
+	// pushLease is how long a dead node delays a tenant's webhooks. A live node renews it.
+	pushLease = 5 * time.Second
+
+	firstRetry    = 500 * time.Millisecond
+	maxRetry      = time.Minute
+	maxRetryAfter = 10 * time.Minute
+)
+
+// Webhook is the receiver of a tenant's events. Without a URL, events are not pushed.
+type Webhook struct {
+	URL          string
+	Secret       string
+	AllowPrivate bool
+}
+
+// pusher posts one tenant's events in order, at least once.
+type pusher struct {
+	tenant, url string
+	ledger      store.EventLog
+	sender      *webhook.Sender
+	failures    prometheus.Counter
+	log         *slog.Logger
+	due         chan struct{}
+}
+
+func (s *Service) newPusher(tenant string, hook Webhook) (*pusher, error) {
+	sender, err := webhook.New(webhook.Config{
+		AccountConfig: channels.AccountConfig{AllowPrivate: hook.AllowPrivate},
+		Secrets:       map[string][]string{"default": {hook.Secret}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &pusher{tenant: tenant, url: hook.URL, ledger: s.ledger, sender: sender, due: make(chan struct{}, 1),
+		failures: s.metrics.pushFailures.WithLabelValues(tenant), log: s.log.With("tenant", tenant)}, nil
+}
+
+func (p *pusher) wake() {
+	select {
+	case p.due <- struct{}{}:
+	default:
+	}
+}
+
+func (p *pusher) run(ctx context.Context) {
+	defer p.sender.Close()
+	for {
+		select {
+		case <-p.due:
+			if err := p.pushNext(ctx); err != nil && ctx.Err() == nil {
+				p.log.Error("failed to push events", "error", err)
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pushNext makes one attempt at the next webhook, if it is due.
+func (p *pusher) pushNext(ctx context.Context) error {
+	push, err := store.Query(ctx, func(ctx context.Context) (*feed.Push, error) {
+		return p.ledger.LeasePush(ctx, p.tenant, eventsPerWebhook, pushLease)
+	})
+	if err != nil || push == nil {
+		return err
+	}
+	// Crash from here on: the lease expires, and the same events are posted with the same ID.
+	result, err := p.post(ctx, push)
+	if err != nil {
+		return err
+	}
+	write, cancel := store.WriteContext()
+	defer cancel()
+	if result.Outcome == notifier.OutcomeSent {
+		if push.Failures > 0 {
+			p.log.Info("event webhook recovered")
+		}
+		p.wake()
+		return p.ledger.AckPush(write, push)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	failure, delay := fmt.Sprintf("%s: %s", result.Reason, result.ProviderStatus), retryDelay(push.Failures, result.RetryAfter)
+	p.failures.Inc()
+	p.log.Warn("event webhook failed", "error", failure, "retry_in", delay.String())
+	return p.ledger.FailPush(write, push, failure, delay)
+}
+
+func retryDelay(earlierFailures int, retryAfter time.Duration) time.Duration {
+	return max(min(firstRetry<<min(earlierFailures, 10), maxRetry), min(retryAfter, maxRetryAfter))
+}
+
+// post reads and sends the leased events.
+func (p *pusher) post(ctx context.Context, push *feed.Push) (channels.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
+	var renewing sync.WaitGroup
+	renewing.Go(func() { p.renewLease(ctx, push) })
+	defer renewing.Wait()
+	defer cancel()
+
+	page, err := p.ledger.Events(ctx, p.tenant, push.After.String(), push.Count)
+	if err != nil {
+		return channels.Result{}, err
+	}
+	body, err := json.Marshal(struct {
+		Tenant string           `json:"tenant"`
+		Events []notifier.Event `json:"events"`
+	}{p.tenant, page.Events})
+	if err != nil {
+		return channels.Result{}, fmt.Errorf("encode events: %w", err)
+	}
+	return p.sender.Send(ctx, &channels.Call{Guard: new(channels.Guard), Fence: int64(push.Failures) + 1, Delivery: &notifier.Delivery{
+		Address: notifier.Address{Value: p.url}, Content: body, EffectKey: notifier.Child(push.After.String() + page.NextCursor),
+	}}), nil
+}
+
+func (p *pusher) renewLease(ctx context.Context, push *feed.Push) {
+	for {
+		select {
+		case <-time.After(pushLease / 4):
+			// A lost lease only causes a duplicate, which receivers must handle anyway.
+			_ = p.ledger.RenewPush(ctx, push, pushLease)
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package calls
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/notifier/notifier"
+)
+
+const (
+	defaultEvents = 100
+	maxEvents     = 1000
+)
+
+// eventReader is an optional capability of a Reader.
+type eventReader interface {
+	Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error)
+}
+
+// Events returns a page of the caller's event feed. Events of message types that the caller
+// cannot access are omitted, but the cursor still moves past them.
+func (d *Desk) Events(ctx context.Context, who *Caller, cursor string, limit int) (notifier.EventPage, error) {
+	reader, ok := d.Reader.(eventReader)
+	if !ok {
+		return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server has no event feed"}
+	}
+	if limit < 0 || limit > maxEvents {
+		return notifier.EventPage{}, invalid("limit", fmt.Sprintf("must be an integer between 1 and %d", maxEvents))
+	}
+	page, err := reader.Events(ctx, who.Tenant, cursor, cmp.Or(limit, defaultEvents))
+	page.Events = slices.DeleteFunc(page.Events, func(e notifier.Event) bool { return who.MayType(e.Type) != nil })
+	return page, err
+}

@@ -1,0 +1,26 @@
+package service
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/events"
+	"github.com/notifier/notifier/internal/server/config"
+)
+
+func (s *Service) openEvents(ctx context.Context, tenants map[string]config.Tenant, metrics prometheus.Registerer) (*events.Service, error) {
+	feeds := map[string]events.Webhook{}
+	for name, t := range tenants {
+		if t.Events != nil {
+			feeds[name] = events.Webhook(*t.Events)
+		}
+	}
+	return events.Open(ctx, events.Config{Ledger: s.stores.ledger, Tenants: feeds, Registerer: metrics, Log: s.log})
+}
+
+// Events serves the event feed to the HTTP and gRPC APIs.
+func (b *backend) Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
+	return b.events.Events(ctx, tenant, cursor, limit)
+}

@@ -1,0 +1,95 @@
+// Package feed holds the types and rules of the event feed that both ledgers share.
+//
+// Triggers add a row to an inbox in the transaction that stores an outcome or evidence. One
+// publisher at a time turns inbox rows into numbered events. Only committed changes get a
+// number, so a slow transaction cannot appear behind a reader's cursor.
+package feed
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Retention is how long events are kept. Events that await a webhook are kept longer.
+const Retention = 7 * 24 * time.Hour
+
+// Result is the part of a delivery's status whose changes produce events.
+type Result struct {
+	State     notifier.State
+	Reason    notifier.Reason
+	Complaint bool
+}
+
+// Change is a finished delivery that was in the inbox.
+type Change struct {
+	Delivery              notifier.DeliveryID
+	Tenant, Type, Account string
+	Channel               notifier.Channel
+	At                    time.Time
+	// Result starts as the stored outcome. Number applies Evidence to it.
+	Result
+	ProviderID string
+	Evidence   []ledger.Word
+	// Previous is from the delivery's last event, or zero if none is retained.
+	Previous Result
+	// Head is the tenant's last sequence number before this batch.
+	Head int64
+	// Position is set by Number.
+	Position Position
+}
+
+// Number returns the changes that need an event, with their positions, and the new last
+// sequence number of each affected tenant. A delivery must appear only once in changes.
+func Number(changes []Change) (events []Change, heads map[string]int64) {
+	heads = map[string]int64{}
+	for _, c := range changes {
+		c.State, c.Reason = ledger.Shown(c.State, c.Reason, c.ProviderID, c.Evidence)
+		c.Complaint = slices.ContainsFunc(c.Evidence, func(w ledger.Word) bool { return w.Kind == notifier.EvidenceComplaint })
+		if c.Result == c.Previous {
+			continue
+		}
+		heads[c.Tenant] = max(heads[c.Tenant], c.Head) + 1
+		c.Position = Position{Sequence: heads[c.Tenant], Tag: rand.Int64()}
+		events = append(events, c)
+	}
+	return events, heads
+}
+
+// Push is a lease on the next webhook of a tenant.
+type Push struct {
+	Tenant string
+	// Token identifies the lease.
+	Token int64
+	// The webhook contains the Count events that follow After. Both stay the same until it is
+	// acknowledged.
+	After Position
+	Count int
+	// Failures counts the failed attempts at this webhook.
+	Failures int
+}
+
+// Status is the progress of all feeds.
+type Status struct {
+	// Capturing is false if the triggers are not installed.
+	Capturing bool
+	// Unpublished is true if the inbox has rows, and PublishLag is the age of the first.
+	Unpublished bool
+	PublishLag  time.Duration
+	Tenants     map[string]PushStatus
+}
+
+// PushStatus is the progress of a tenant's webhooks.
+type PushStatus struct {
+	// Pending counts unacknowledged events, and PushLag is the age of the first.
+	Pending int64
+	PushLag time.Duration
+	// Leased is true while an attempt is in flight or a retry is not due yet.
+	Leased bool
+	// Failures counts consecutive failed attempts, and LastError describes the latest.
+	Failures  int
+	LastError string
+}

@@ -1,0 +1,229 @@
+package ledgertest
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/feed"
+)
+
+// feedWorld is a world in which the tenant has an event feed.
+type feedWorld struct {
+	*world
+	log  store.EventLog
+	keys int
+}
+
+func withFeed(test func(*feedWorld)) func(*world) {
+	return func(w *world) {
+		log, ok := w.l.(store.EventLog)
+		if !ok {
+			w.Skip("the ledger has no event feed")
+		}
+		f := &feedWorld{world: w, log: log}
+		f.check(log.RegisterFeeds(w.ctx, []string{tenant}))
+		test(f)
+	}
+}
+
+func (w *feedWorld) check(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+// finish sends n notifications of a tenant.
+func (w *feedWorld) finish(tenant string, n int) {
+	w.Helper()
+	for range n {
+		w.keys++
+		in := w.intent(fmt.Sprint("k", w.keys), sendFirst, 1)
+		in.Tenant = tenant
+		w.accept(in)
+		w.complete(me, w.sent(w.hold(me)))
+	}
+}
+
+// publish empties the inbox in small batches.
+func (w *feedWorld) publish() {
+	w.Helper()
+	for {
+		n, err := w.log.PublishEvents(w.ctx, 2)
+		if w.check(err); n == 0 {
+			return
+		}
+	}
+}
+
+func (w *feedWorld) events(cursor string, limit int) notifier.EventPage {
+	w.Helper()
+	w.publish()
+	page, err := w.log.Events(w.ctx, tenant, cursor, limit)
+	w.check(err)
+	return page
+}
+
+func (w *feedWorld) wantEvents(cursor string, want ...string) {
+	w.Helper()
+	var got []string
+	for _, e := range w.events(cursor, 100).Events {
+		got = append(got, fmt.Sprint(e.Sequence, " ", e.State))
+	}
+	diff(w.world, "events", got, want)
+}
+
+func (w *feedWorld) wantCursorError(cursor string, code notifier.Code) {
+	w.Helper()
+	if _, err := w.log.Events(w.ctx, tenant, cursor, 1); store.ErrorCode(err) != code {
+		w.Errorf("cursor %q: got %v, want %s", cursor, err, code)
+	}
+}
+
+func (w *feedWorld) wantTrimmed(limit, want int) {
+	w.Helper()
+	got, err := w.log.TrimEvents(w.ctx, limit)
+	w.check(err)
+	diff(w.world, "trimmed events", got, want)
+}
+
+func (w *feedWorld) leasePush() *feed.Push {
+	w.Helper()
+	w.publish()
+	p, err := w.log.LeasePush(w.ctx, tenant, 3, leaseFor)
+	w.check(err)
+	return p
+}
+
+func (w *feedWorld) status() feed.Status {
+	w.Helper()
+	s, err := w.log.FeedStatus(w.ctx)
+	w.check(err)
+	return s
+}
+
+var eventRows = []row{
+	{"only an invalid address is shown", withFeed(func(w *feedWorld) {
+		l := w.leased(sendFirst)
+		w.wantEvents("")
+		w.complete(me, w.sent(l.Hold()))
+		sent := notifier.Event{Sequence: 1, At: w.clock.Now(), Notification: l.ID.Notification, Delivery: l.ID, Type: "order_shipped",
+			Channel: lane.Channel, Account: lane.Account, State: notifier.StateSent, Key: "k", Recipient: "u_42"}
+		w.pass(time.Second)
+		diff(w.world, "publish lag", w.status().PublishLag, time.Second)
+		sent.ID = w.events("", 10).NextCursor
+		w.receive(receipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
+		page, bounced := w.events("", 10), sent
+		bounced.ID, bounced.Sequence, bounced.At = page.NextCursor, 2, w.clock.Now()
+		bounced.State, bounced.Reason, bounced.Address = rejected, notifier.ReasonInvalidAddress, "token-of-k-a"
+		diff(w.world, "events", page.Events, []notifier.Event{sent, bounced})
+	})},
+	{"evidence produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
+		l := w.leased(sendFirst)
+		r := receipt(l.ID, "p-1", delivered, noReason)
+		w.receive(r)
+		w.wantEvents("")
+		w.complete(me, w.sent(l.Hold()))
+		w.wantEvents("", "1 delivered")
+		w.receive(receipt(l.ID, "p-1", notifier.StateSent, noReason))
+		w.wantEvents("", "1 delivered")
+		r.Complaint = true
+		w.receive(r)
+		w.wantEvents("", "1 delivered", "2 delivered")
+		diff(w.world, "complaint", w.events("", 10).Events[1].Complaint, true)
+	})},
+	{"the sweep, resolutions, redrives and cancellations are captured", withFeed(func(w *feedWorld) {
+		unknown := w.permitted()
+		w.sweep(true)
+		w.publish()
+		w.pass(2 * time.Hour)
+		_, err := w.resolve(unknown.ID, true)
+		w.check(err)
+		w.publish()
+		dead := w.exhausted("dead", sendFirst)
+		w.publish()
+		w.cancel(w.redriven(dead.ID))
+		w.wantEvents("", "1 unknown", "2 sent", "3 dead", "4 cancelled")
+		diff(w.world, "key of the redrive", w.events("", 10).Events[3].Key, "dead")
+	})},
+	{"tenants have separate feeds", withFeed(func(w *feedWorld) {
+		w.check(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
+		for _, name := range []string{"bank", tenant, "unregistered", tenant} {
+			w.finish(name, 1)
+		}
+		w.wantEvents("", "1 sent", "2 sent")
+		bank, err := w.log.Events(w.ctx, "bank", "", 10)
+		w.check(err)
+		diff(w.world, "events of the other tenant", len(bank.Events), 1)
+		w.wantCursorError(bank.NextCursor, notifier.CodeCursorExpired)
+	})},
+	{"cursors", withFeed(func(w *feedWorld) {
+		start := w.events(feed.Latest, 1).NextCursor
+		w.finish(tenant, 3)
+		first := w.events(start, 2)
+		last := w.events(first.NextCursor, 1)
+		diff(w.world, "has more", []bool{first.HasMore, last.HasMore}, []bool{true, false})
+		w.wantEvents(first.Events[0].ID, "2 sent", "3 sent")
+		for _, cursor := range []string{feed.Latest, last.NextCursor} {
+			diff(w.world, "end of the feed", w.events(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
+		}
+		// A restored ledger has other events under these numbers, or none.
+		for sequence := range int64(5) {
+			w.wantCursorError(feed.Position{Sequence: sequence, Tag: 1}.String(), notifier.CodeCursorExpired)
+		}
+		for _, cursor := range []string{"1", "evt_", start + "0", start[:30], "\x00", feed.Position{Sequence: -1}.String()} {
+			w.wantCursorError(cursor, notifier.CodeInvalid)
+		}
+	})},
+	{"trimming expires only cursors that missed an event", withFeed(func(w *feedWorld) {
+		w.finish(tenant, 3)
+		all := w.events("", 10).Events
+		w.pass(feed.Retention)
+		w.wantTrimmed(10, 0)
+		w.pass(time.Second)
+		w.wantTrimmed(2, 2)
+		w.wantCursorError(all[0].ID, notifier.CodeCursorExpired)
+		w.wantEvents(all[1].ID, "3 sent")
+		w.wantEvents("", "3 sent")
+		w.wantTrimmed(2, 1)
+		w.wantEvents(all[2].ID)
+		diff(w.world, "latest cursor", w.events(feed.Latest, 1).NextCursor, all[2].ID)
+	})},
+	{"trimming keeps the backlog of a failing webhook", withFeed(func(w *feedWorld) {
+		w.finish(tenant, 4)
+		w.check(w.log.AckPush(w.ctx, w.leasePush()))
+		w.pass(2 * feed.Retention)
+		w.check(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
+		w.wantTrimmed(10, 3)
+		w.wantEvents(w.leasePush().After.String(), "4 sent")
+		w.pass(2 * feed.Retention) // the webhook was removed from the configuration
+		w.wantTrimmed(10, 1)
+	})},
+	{"a webhook keeps its events until it is acknowledged", withFeed(func(w *feedWorld) {
+		diff(w.world, "lease without events", w.leasePush(), nil)
+		w.finish(tenant, 2)
+		lost := w.leasePush()
+		w.finish(tenant, 4)
+		w.check(w.log.RenewPush(w.ctx, lost, 2*leaseFor))
+		w.pass(leaseFor)
+		diff(w.world, "lease while renewed", w.leasePush(), nil)
+		w.pass(leaseFor)
+		failed := w.leasePush()
+		w.check(w.log.AckPush(w.ctx, lost))
+		for range 2 {
+			w.check(w.log.FailPush(w.ctx, failed, "503", time.Second))
+		}
+		diff(w.world, "status", w.status(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
+			tenant: {Pending: 6, PushLag: 2 * leaseFor, Leased: true, Failures: 1, LastError: "503"}}})
+		diff(w.world, "lease during the backoff", w.leasePush(), nil)
+		w.pass(time.Second)
+		for _, want := range [][3]int{{0, 2, 1}, {2, 3, 0}, {5, 1, 0}} {
+			p := w.leasePush()
+			diff(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
+			w.check(w.log.AckPush(w.ctx, p))
+		}
+		diff(w.world, "status", w.status().Tenants[tenant], feed.PushStatus{})
+	})},
+}

@@ -1,0 +1,89 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/notifier/notifier/internal/storage/feed"
+)
+
+// capturingSQL is true if both triggers are installed and enabled.
+const capturingSQL = `(SELECT count(*) = 2 FROM pg_trigger
+	WHERE tgrelid IN ('outcome'::regclass, 'evidence'::regclass) AND tgname = 'capture_events' AND tgenabled <> 'D')`
+
+// CaptureEvents installs or removes the triggers that the event feed requires. They also
+// capture the writes of earlier releases. It is idempotent and can run while nodes are
+// serving. Call it after Migrate, as the owner of the tables.
+func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
+	const (
+		// The function runs as its owner, so that a missing grant cannot fail an outcome.
+		// Without an active feed nothing empties the inbox, so nothing is added to it.
+		install = `CREATE OR REPLACE FUNCTION capture_%[1]s() RETURNS trigger LANGUAGE plpgsql
+			SECURITY DEFINER SET search_path = %[3]s, pg_temp AS $$ BEGIN
+				INSERT INTO event_inbox (nid, ch, at) SELECT nid, ch, %[2]s FROM added
+					WHERE %[2]s < (SELECT max(active_until) FROM event_feed);
+				RETURN NULL;
+			END $$;
+			REVOKE ALL ON FUNCTION capture_%[1]s() FROM PUBLIC;
+			CREATE OR REPLACE TRIGGER capture_events AFTER INSERT ON %[1]s REFERENCING NEW TABLE AS added
+				FOR EACH STATEMENT EXECUTE FUNCTION capture_%[1]s()`
+		remove = `DROP FUNCTION IF EXISTS capture_%s() CASCADE`
+		find   = `SELECT relnamespace::regnamespace::text, ` + capturingSQL + ` FROM pg_class WHERE oid = 'event_inbox'::regclass`
+	)
+	c, err := plainly(ctx, url, "notifier migrate")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close(context.WithoutCancel(ctx))) }()
+	turn, err := takeTurn(ctx, url)
+	if err != nil {
+		return fmt.Errorf("wait for another migration: %w", err)
+	}
+	defer func() { err = errors.Join(err, turn.Close(context.WithoutCancel(ctx))) }()
+	if err := checkSchema(ctx, c); err != nil {
+		return err
+	}
+	var namespace string
+	var capturing bool
+	if err := c.QueryRow(ctx, find).Scan(&namespace, &capturing); err != nil || enable && capturing {
+		return err
+	}
+	// Evidence comes first, so that no captured outcome misses a later receipt.
+	for _, table := range []struct{ name, time string }{{"evidence", "at"}, {"outcome", "finished_at"}} {
+		statements := fmt.Sprintf(remove, table.name)
+		if enable {
+			statements = fmt.Sprintf(install, table.name, table.time, namespace)
+		}
+		if err := alterQueue(ctx, c, statements); err != nil {
+			return fmt.Errorf("change the event trigger on %s: %w", table.name, err)
+		}
+	}
+	return nil
+}
+
+// RegisterFeeds starts or continues the event feeds of tenants.
+func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
+	// Recent registrations are skipped, so that a starting node rarely waits for a publisher's
+	// row lock. Writing one row per transaction avoids deadlocks with it.
+	const register = `INSERT INTO event_feed (tenant, active_until)
+		SELECT $2::text, t.until FROM (SELECT ` + sqlNow + ` + $3::bigint * interval '1 millisecond' AS until) t
+		WHERE NOT EXISTS (SELECT 1 FROM event_feed WHERE tenant = $2 AND active_until > t.until - interval '1 hour')
+		ON CONFLICT (tenant) DO UPDATE SET active_until = excluded.active_until`
+	for _, tenant := range tenants {
+		if err := l.writeFeed(ctx, "register event feed", register, tenant, feed.Retention.Milliseconds()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeFeed runs a statement that changes at most one feed. Its arguments start at $2.
+func (l *Ledger) writeFeed(ctx context.Context, action, statement string, args ...any) error {
+	tag, err := l.hot.Exec(ctx, statement, append([]any{l.now()}, args...)...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", action, err)
+	}
+	l.commits.Add(tag.RowsAffected())
+	return nil
+}

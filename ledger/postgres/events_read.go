@@ -1,0 +1,126 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/feed"
+)
+
+// Events returns up to limit events of a registered tenant that follow cursor.
+func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (page notifier.EventPage, err error) {
+	const (
+		bounds = `SELECT trimmed, trimmed_tag, head FROM event_feed WHERE tenant = $1`
+		tagOf  = `SELECT tag FROM event WHERE tenant = $1 AND seq = $2`
+		list   = `SELECT seq, tag, at, nid, ch, type, channel, account, state, reason, complaint FROM event
+			WHERE tenant = $1 AND seq > $2 AND seq <= $3 ORDER BY seq`
+	)
+	err = pgx.BeginTxFunc(ctx, l.reads, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
+		var b feed.Bounds
+		if err := tx.QueryRow(ctx, bounds, tenant).Scan(&b.Trimmed.Sequence, &b.Trimmed.Tag, &b.Head); err != nil {
+			return err
+		}
+		after, err := b.Seek(cursor, func(sequence int64) (tag int64, err error) {
+			err = tx.QueryRow(ctx, tagOf, tenant, sequence).Scan(&tag)
+			return tag, err
+		})
+		if err != nil {
+			return err
+		}
+		rows, err := tx.Query(ctx, list, tenant, after.Sequence, after.Sequence+int64(limit))
+		if err != nil {
+			return err
+		}
+		events, err := pgx.CollectRows(rows, scanEvent)
+		if err != nil {
+			return err
+		}
+		page = b.Page(after, events)
+		return joinRecipients(ctx, tx, page.Events)
+	})
+	if err != nil {
+		return notifier.EventPage{}, fmt.Errorf("read events: %w", err)
+	}
+	return page, nil
+}
+
+func scanEvent(row pgx.CollectableRow) (e notifier.Event, err error) {
+	var p feed.Position
+	err = row.Scan(&p.Sequence, &p.Tag, &e.At, (*[16]byte)(&e.Notification), &e.Delivery.Ordinal, &e.Type, &e.Channel, &e.Account, &e.State, &e.Reason, &e.Complaint)
+	e.ID, e.Sequence, e.At, e.Delivery.Notification = p.String(), p.Sequence, e.At.UTC(), e.Notification
+	return e, err
+}
+
+// joinRecipients adds the key, recipient and invalid address of notifications that still exist.
+func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) error {
+	const join = `SELECT s.i - 1, n.key, n.recipient,
+			CASE WHEN s.invalid THEN (SELECT address FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day) END
+		FROM unnest($1::uuid[], $2::int[], $3::boolean[]) WITH ORDINALITY s(nid, ch, invalid, i)
+		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n`
+	days := map[int64][]*notifier.Event{}
+	for i := range events {
+		day := dayOf(events[i].Notification)
+		days[day] = append(days[day], &events[i])
+	}
+	for day, events := range days {
+		nids, ordinals, invalid := make([][16]byte, len(events)), make([]int32, len(events)), make([]bool, len(events))
+		for i, e := range events {
+			nids[i], ordinals[i], invalid[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress
+		}
+		rows, err := tx.Query(ctx, onDay(join, day), nids, ordinals, invalid)
+		if err != nil {
+			return err
+		}
+		var (
+			i              int
+			key, recipient string
+			packed         []byte
+		)
+		_, err = pgx.ForEachRow(rows, []any{&i, &key, &recipient, &packed}, func() error {
+			events[i].Key, events[i].Recipient = key, recipient
+			if len(packed) == 0 {
+				return nil
+			}
+			address, err := unpackAddress(packed)
+			events[i].Address = address.Value
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// FeedStatus returns the progress of publishing and of each tenant's webhooks.
+func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
+	const read = `SELECT ` + sqlNow + `, ` + capturingSQL + `, (SELECT at FROM event_inbox ORDER BY id LIMIT 1), f.tenant, f.head - f.pushed,
+			coalesce((SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), ` + sqlNow + `), f.lease_until > ` + sqlNow + `, f.failures, f.last_error
+		FROM event_feed f`
+	var (
+		s             = feed.Status{Tenants: map[string]feed.PushStatus{}}
+		now, unpushed time.Time
+		unpublished   *time.Time
+		tenant        string
+		p             feed.PushStatus
+	)
+	rows, err := l.hot.Query(ctx, read, l.now())
+	if err == nil {
+		_, err = pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError}, func() error {
+			p.PushLag = max(0, now.Sub(unpushed))
+			s.Tenants[tenant] = p
+			return nil
+		})
+	}
+	if err != nil {
+		return feed.Status{}, fmt.Errorf("read event feed status: %w", err)
+	}
+	if unpublished != nil {
+		s.Unpublished, s.PublishLag = true, max(0, now.Sub(*unpublished))
+	}
+	return s, nil
+}

@@ -1,0 +1,47 @@
+package postgres_test
+
+import (
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/postgres"
+)
+
+func captureEvents(t *testing.T, url string, enable bool) {
+	t.Helper()
+	if err := postgres.CaptureEvents(t.Context(), url, enable); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCaptureEvents(t *testing.T) {
+	t.Parallel()
+	url := own(t)
+	l := open(t, url)
+	wantCaptured := func(when string, want int) {
+		t.Helper()
+		endAs(t, l, when, notifier.StateSent)
+		if got, err := l.PublishEvents(t.Context(), 10); err != nil || got != want {
+			t.Fatalf("%s: got %d inbox rows, %v; want %d", when, got, err, want)
+		}
+	}
+	captureEvents(t, url, true)
+	captureEvents(t, url, true)
+	wantCaptured("without a feed", 0)
+	if err := l.RegisterFeeds(t.Context(), []string{"shop"}); err != nil {
+		t.Fatal(err)
+	}
+	wantCaptured("with a feed", 1)
+	captureEvents(t, url, false)
+	captureEvents(t, url, false)
+	wantCaptured("without triggers", 0)
+	if s, err := l.FeedStatus(t.Context()); err != nil || s.Capturing {
+		t.Errorf("without triggers: got %+v, %v", s, err)
+	}
+
+	run(t, url, `UPDATE event SET reason = 'invalid_address'; DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome`)
+	page, err := l.Events(t.Context(), "shop", "", 10)
+	if err != nil || len(page.Events) != 1 || page.Events[0].Key+page.Events[0].Recipient+page.Events[0].Address != "" {
+		t.Errorf("after retention: got %+v, %v; want one event without personal data", page, err)
+	}
+}

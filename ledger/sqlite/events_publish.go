@@ -1,0 +1,146 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/feed"
+	"github.com/notifier/notifier/ledger"
+)
+
+// RegisterFeeds starts or continues the event feeds of tenants. Changes are captured from the
+// first call until the ledger is closed.
+func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
+	const (
+		triggers = `CREATE TEMP TRIGGER IF NOT EXISTS capture_outcome AFTER INSERT ON main.outcome BEGIN
+				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.finished_at); END;
+			CREATE TEMP TRIGGER IF NOT EXISTS capture_evidence AFTER INSERT ON main.evidence BEGIN
+				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.at); END`
+		register = `INSERT INTO event_feed (tenant, active_until) VALUES (?, ?) ON CONFLICT DO UPDATE SET active_until = excluded.active_until`
+	)
+	err := l.write(ctx, func(w *writer) error {
+		for _, tenant := range tenants {
+			if _, err := w.exec(register, tenant, micros(w.now.Add(feed.Retention))); err != nil {
+				return err
+			}
+		}
+		return w.script(triggers)
+	})
+	if err != nil {
+		return fmt.Errorf("register event feeds: %w", err)
+	}
+	return nil
+}
+
+// PublishEvents turns up to limit inbox rows into events, and returns the number of rows
+// consumed.
+func (l *Ledger) PublishEvents(ctx context.Context, limit int) (int, error) {
+	const (
+		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ch, type, channel, account, state, reason, complaint)
+			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
+		advance = `UPDATE event_feed SET head = ? WHERE tenant = ?`
+		consume = `DELETE FROM event_inbox WHERE id IN (SELECT id FROM event_inbox ORDER BY id LIMIT ?)`
+	)
+	var consumed int64
+	err := l.write(ctx, func(w *writer) error {
+		changes, err := w.readChanges(limit)
+		if err != nil {
+			return err
+		}
+		events, heads := feed.Number(changes)
+		for _, e := range events {
+			if _, err := w.exec(insert, e.Tenant, e.Position.Sequence, e.Position.Tag, micros(e.At), micros(w.now), e.Delivery.Notification[:], int64(e.Delivery.Ordinal),
+				e.Type, string(e.Channel), e.Account, string(e.State), string(e.Reason), e.Complaint); err != nil {
+				return err
+			}
+		}
+		for tenant, head := range heads {
+			if _, err := w.exec(advance, head, tenant); err != nil {
+				return err
+			}
+		}
+		consumed, err = w.exec(consume, int64(limit))
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("publish events: %w", err)
+	}
+	return int(consumed), nil
+}
+
+// readChanges reads those deliveries of the first limit inbox rows that are finished and belong
+// to an active feed.
+func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
+	const (
+		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (SELECT * FROM event_inbox ORDER BY id LIMIT ?) GROUP BY nid, ch) s`
+		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at` + inbox + `
+			CROSS JOIN evidence e ON e.nid = s.nid AND e.ch = s.ch WHERE e.kind <> 'lookup_none' ORDER BY e.at`
+		outcomes = `SELECT s.nid, s.ch, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint` + inbox + `
+			CROSS JOIN outcome o ON o.nid = s.nid AND o.ch = s.ch CROSS JOIN notification n ON n.n = ` + homeOfOutcome + `
+			CROSS JOIN event_feed f ON f.tenant = n.tenant AND f.active_until > ?
+			CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
+			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ch = s.ch)
+			ORDER BY s.at`
+	)
+	delivery := func(r row) notifier.DeliveryID {
+		return notifier.DeliveryID{Notification: idOf(r.bytes(0)), Ordinal: uint16(r.int(1))}
+	}
+	words := map[notifier.DeliveryID][]ledger.Word{}
+	err = w.rows(evidence, func(r row) error {
+		word := ledger.Word{Kind: notifier.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5), At: fromMicros(cmp.Or(r.int(6), r.int(7)))}
+		err := word.Outcome.UnmarshalText([]byte(r.str(3)))
+		words[delivery(r)] = append(words[delivery(r)], word)
+		return err
+	}, int64(limit))
+	if err != nil {
+		return nil, err
+	}
+	err = w.rows(outcomes, func(r row) error {
+		changes = append(changes, feed.Change{
+			Delivery: delivery(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
+			Result:     feed.Result{State: notifier.State(r.str(7)), Reason: notifier.Reason(r.str(8))},
+			ProviderID: r.str(9), Evidence: words[delivery(r)], Head: r.int(10),
+			Previous: feed.Result{State: notifier.State(r.str(11)), Reason: notifier.Reason(r.str(12)), Complaint: r.int(13) != 0},
+		})
+		return nil
+	}, int64(limit), micros(w.now))
+	return changes, err
+}
+
+// TrimEvents deletes up to limit expired events per tenant, and returns their number.
+func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err error) {
+	const (
+		find = `SELECT e.tenant, e.seq, e.tag FROM event_feed f CROSS JOIN event e ON e.tenant = f.tenant AND e.seq = (SELECT max(seq) FROM event
+			WHERE tenant = f.tenant AND seq <= f.trimmed + ? AND published_at < ? AND (seq <= f.pushed OR f.lease_until < ?))`
+		advance = `UPDATE event_feed SET trimmed = ?, trimmed_tag = ?, pushed = max(pushed, ?) WHERE tenant = ?`
+		remove  = `DELETE FROM event WHERE tenant = ? AND seq <= ?`
+	)
+	err = l.write(ctx, func(w *writer) error {
+		deleted = 0
+		cutoff, last := micros(w.now.Add(-feed.Retention)), map[string]feed.Position{}
+		err := w.rows(find, func(r row) error {
+			last[r.str(0)] = feed.Position{Sequence: r.int(1), Tag: r.int(2)}
+			return nil
+		}, int64(limit), cutoff, cutoff)
+		if err != nil {
+			return err
+		}
+		for tenant, p := range last {
+			if _, err := w.exec(advance, p.Sequence, p.Tag, p.Sequence, tenant); err != nil {
+				return err
+			}
+			n, err := w.exec(remove, tenant, p.Sequence)
+			if err != nil {
+				return err
+			}
+			deleted += int(n)
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("trim events: %w", err)
+	}
+	return deleted, nil
+}

@@ -2,15 +2,17 @@ package rpc
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	grpchealth "google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
 	"github.com/notifier/notifier/internal/ingress/calls"
-	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
 // followEvery is how old the state is at most that those who watch are told.
@@ -21,17 +23,19 @@ const followEvery = time.Second
 type health struct {
 	*grpchealth.Server // has those who watch
 	desk               *calls.Desk
+	names              []string
 }
 
-func newHealth(desk *calls.Desk) *health {
-	h := &health{grpchealth.NewServer(), desk}
+// newHealth reports on the services that are already registered with server.
+func newHealth(desk *calls.Desk, server *grpc.Server) *health {
+	h := &health{grpchealth.NewServer(), desk, slices.AppendSeq([]string{""}, maps.Keys(server.GetServiceInfo()))}
 	h.tell(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	return h
 }
 
 // Check looks now.
 func (h *health) Check(ctx context.Context, in *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
-	if in.Service != "" && in.Service != notifierv1.EventService_ServiceDesc.ServiceName && in.Service != notifierv1.NotifierService_ServiceDesc.ServiceName && in.Service != notifierv1.CapService_ServiceDesc.ServiceName {
+	if !slices.Contains(h.names, in.Service) {
 		return nil, status.Error(codes.NotFound, "unknown service")
 	}
 	return &grpc_health_v1.HealthCheckResponse{Status: h.look(ctx)}, nil
@@ -45,10 +49,9 @@ func (h *health) look(ctx context.Context) grpc_health_v1.HealthCheckResponse_Se
 }
 
 func (h *health) tell(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
-	h.SetServingStatus("", s)
-	h.SetServingStatus(notifierv1.EventService_ServiceDesc.ServiceName, s)
-	h.SetServingStatus(notifierv1.NotifierService_ServiceDesc.ServiceName, s)
-	h.SetServingStatus(notifierv1.CapService_ServiceDesc.ServiceName, s)
+	for _, name := range h.names {
+		h.SetServingStatus(name, s)
+	}
 }
 
 // follow tells those who watch, until the end.

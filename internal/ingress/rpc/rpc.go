@@ -104,11 +104,11 @@ func New(cfg Config) *Server {
 		options = append(options, grpc.Creds(credentials.NewTLS(cfg.TLS)))
 	}
 	s.grpc = grpc.NewServer(options...)
-	s.health = newHealth(s.desk)
 	s.grpc.RegisterService(s.guarded(notifierv1.NotifierService_ServiceDesc, scopes), &service{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.BatchService_ServiceDesc, scopes), &batchService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.CapService_ServiceDesc, scopes), &capService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.EventService_ServiceDesc, scopes), &eventService{desk: s.desk})
+	s.health = newHealth(s.desk, s.grpc)
 	s.grpc.RegisterService(s.guarded(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)
 	return s

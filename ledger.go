@@ -40,6 +40,9 @@ type Intent struct {
 	// (by default the type). It is set if Version is positive.
 	Entity  [32]byte
 	Version int64
+	// ExtendedContent is true if a delivery's content uses a feature, such as push options,
+	// that an earlier release might not send in full. It is not stored.
+	ExtendedContent bool
 }
 
 // NeedsUpgrade reports whether the notification uses a feature, such as quiet hours,
@@ -52,7 +55,7 @@ func (in *Intent) NeedsUpgrade() bool {
 			return true
 		}
 	}
-	return false
+	return in.ExtendedContent
 }
 
 // Repeats reports whether this request has the same content as the first request with

@@ -59,6 +59,7 @@ func (p *Policy) check(f *file, unread []strictyaml.Problem) []strictyaml.Proble
 	c.order()
 	c.channels(f)
 	c.data()
+	c.trustedHTML()
 	c.times()
 	c.retry()
 	c.caps(f)

@@ -98,6 +98,9 @@ type Datum struct {
 	// Delta marks a relative change, such as "5 € less", that would mislead if delivered
 	// twice. Templates of send_first types cannot use it.
 	Delta bool `yaml:"delta" json:"delta"`
+	// TrustedHTML marks HTML that the application rendered. Email templates print it
+	// without escaping. At most one variable can set it.
+	TrustedHTML bool `yaml:"trusted_html" json:"trusted_html,omitzero"`
 }
 
 // Cap is a frequency cap: at most Limit messages per recipient within Window.

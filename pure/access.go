@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"regexp"
+	"strings"
 	"text/template/parse"
 	"unicode/utf8"
 )
@@ -37,8 +38,9 @@ func pipeline(c *parse.CommandNode) *parse.PipeNode {
 
 var addedParens = regexp.MustCompile(`\((?:\.|([.$][\pL\pN_.]*))\)\.`)
 
-// asWritten undoes optionalFields in an expression quoted by an error message.
+// asWritten undoes optionalFields and bindFormat in an expression quoted by an error.
 func asWritten(expr string) string {
+	expr = strings.ReplaceAll(expr, " $."+formatterKey, "")
 	for addedParens.MatchString(expr) {
 		expr = addedParens.ReplaceAllString(expr, "$1.")
 	}
@@ -79,7 +81,7 @@ func index(item any, keys ...any) (any, error) {
 // character moves to the end of that character. Adjacent slices therefore still
 // add up to the whole string, and "slice .name 0 1" is the first character.
 func slice(item any, indexes ...any) (any, error) {
-	v := reflect.Indirect(reflect.ValueOf(item))
+	v := reflect.Indirect(reflect.ValueOf(basic(item)))
 	isString := v.Kind() == reflect.String
 	switch {
 	case !v.IsValid():
@@ -108,7 +110,7 @@ func slice(item any, indexes ...any) (any, error) {
 
 // offset converts an index argument to an int between 0 and limit, inclusive.
 func offset(arg any, limit int) (int, error) {
-	v := reflect.ValueOf(arg)
+	v := reflect.ValueOf(basic(arg))
 	if !v.CanInt() && !v.CanUint() {
 		return 0, errors.New("an index must be an integer")
 	}

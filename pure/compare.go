@@ -10,6 +10,7 @@ import (
 // value, whatever their form; values of different kinds are not equal.
 func equal(a, b any, more ...any) bool {
 	for _, x := range append([]any{b}, more...) {
+		a, x := basic(a), basic(x)
 		if c, ok := compareNumbers(a, x); ok && c == 0 || reflect.DeepEqual(a, x) {
 			return true
 		}
@@ -18,6 +19,7 @@ func equal(a, b any, more ...any) bool {
 }
 
 func ordered(a, b any, want func(int) bool) (bool, error) {
+	a, b = basic(a), basic(b)
 	if c, ok := compareNumbers(a, b); ok {
 		return want(c), nil
 	}

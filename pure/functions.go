@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	htmltemplate "html/template"
 	"math"
 	"net/url"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 // own are the functions that we define; some replace the Go ones of the name.
 func own() texttemplate.FuncMap {
-	return texttemplate.FuncMap{
+	funcs := texttemplate.FuncMap{
 		"upper":   bounded1(strings.ToUpper),
 		"lower":   bounded1(strings.ToLower),
 		"trim":    bounded1(strings.TrimSpace),
@@ -33,6 +34,10 @@ func own() texttemplate.FuncMap {
 		"gt":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c > 0 }) },
 		"ge":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c >= 0 }) },
 	}
+	for name, f := range formats {
+		funcs[name] = f.call
+	}
+	return funcs
 }
 
 // builtin are the functions of text/template that are let through.
@@ -50,6 +55,11 @@ var builtin = [...]string{"and", "len", "not", "or"}
 //	eq a b… ne lt le gt ge     numbers compare as numbers, whatever their form
 //	index v key…               as in text/template; missing if v is missing
 //	slice v from to            as in text/template, but never splits a character
+//	money v currency ["minor"] an amount, formatted for the Locale
+//	number v [decimals]        a number, formatted for the Locale
+//	date v [style], time …     an RFC 3339 timestamp in the Locale's time zone
+//	plural n category text…    the text for n's plural category, with # replaced by n
+//	truncate n s               at most n characters of s, including an ellipsis
 //	and or not len             as in text/template
 func Functions() []string {
 	names := slices.Clone(builtin[:])
@@ -67,6 +77,9 @@ func functions() texttemplate.FuncMap {
 	f[printFunc], f[jsonFunc] = printed, printedJSON
 	f[markFunc], f[keptFunc] = mark, kept
 	f[partFunc] = func(at string, v any) (string, error) {
+		if html, ok := v.(htmltemplate.HTML); ok { // from printed
+			v = string(html)
+		}
 		return bounded1(func(s string) string { return asPart(place(at), s) })(v)
 	}
 	return f
@@ -92,7 +105,7 @@ func short(s string) (string, error) {
 }
 
 func orDefault(d, v any) any {
-	switch v := v.(type) {
+	switch v := basic(v).(type) {
 	case nil:
 		return d
 	case string:
@@ -131,7 +144,7 @@ func toJSON(v any) (string, error) {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	if err := e.Encode(normal(v)); err != nil {
 		return "", errors.New("the value cannot be encoded as JSON")
 	}
 	return short(strings.TrimSuffix(b.String(), "\n"))
@@ -142,6 +155,8 @@ func printed(source string, v any) (any, error) {
 	switch v := v.(type) {
 	case string, bool:
 		return v, nil
+	case TrustedHTML:
+		return htmltemplate.HTML(v), nil
 	}
 	s, err := plainText(v)
 	if err != nil {
@@ -161,7 +176,7 @@ var errNotSet = errors.New("is not set")
 
 // plainText writes a value as a reader expects it: numbers as JSON has them.
 func plainText(v any) (string, error) {
-	switch v := v.(type) {
+	switch v := basic(v).(type) {
 	case nil:
 		return "", errNotSet
 	case string:
@@ -206,16 +221,52 @@ func normal(v any) any {
 			return int64(v)
 		}
 		return v
+	default:
+		return mapItems(v, normal)
+	}
+}
+
+// exact is like normal, but leaves a fraction as a json.Number, so that the formatting
+// functions receive every digit. Other functions convert it with basic.
+func exact(v any) any {
+	switch n := v.(type) {
+	case []any, map[string]any:
+		return mapItems(v, exact)
+	case json.Number:
+		i, isInt := normal(n).(int64)
+		digits, fraction, _ := strings.Cut(n.String(), ".")
+		if isInt && (i == 0 || digits == strconv.FormatInt(i, 10) && strings.Trim(fraction, "0") == "") {
+			return i
+		}
+		return v
+	}
+	return normal(v)
+}
+
+// basic converts an exact number to its normal form, and TrustedHTML to a string.
+func basic(v any) any {
+	switch v := v.(type) {
+	case json.Number:
+		return normal(v)
+	case TrustedHTML:
+		return string(v)
+	}
+	return v
+}
+
+// mapItems copies a list or object, applying f to each item. Other values are unchanged.
+func mapItems(v any, f func(any) any) any {
+	switch v := v.(type) {
 	case []any:
 		made := make([]any, len(v))
 		for i := range v {
-			made[i] = normal(v[i])
+			made[i] = f(v[i])
 		}
 		return made
 	case map[string]any:
 		made := make(map[string]any, len(v))
 		for k := range v {
-			made[k] = normal(v[k])
+			made[k] = f(v[k])
 		}
 		return made
 	default:

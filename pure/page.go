@@ -1,7 +1,9 @@
 package pure
 
 import (
+	"bytes"
 	"fmt"
+	"regexp"
 	"strings"
 	"text/template/parse"
 )
@@ -30,4 +32,34 @@ func kept(source, s string) (string, error) {
 			`and only keywords and numbers in CSS; put anything else in the template, as in href="tel:{{.number}}"`, source)
 	}
 	return s, nil
+}
+
+// TrustedHTML is a data value that HTML templates print without escaping, unless it is
+// inside a tag, script or style. A function that changes it returns an ordinary string.
+type TrustedHTML string
+
+// tagStart matches text that a following value could turn into a tag or comment.
+var tagStart = regexp.MustCompile(`<([/!?-]*)$`)
+
+// saveText records the template's text before html/template strips the comments.
+func (w *walker) saveText() map[*parse.TextNode][]byte {
+	saved := map[*parse.TextNode][]byte{}
+	for _, l := range w.lists {
+		for _, n := range l.Nodes {
+			if t, ok := n.(*parse.TextNode); ok {
+				saved[t] = t.Text
+			}
+		}
+	}
+	return saved
+}
+
+// restoreText restores saved text, except for a final "<" that html/template escaped.
+func restoreText(saved map[*parse.TextNode][]byte) {
+	for n, text := range saved {
+		if !tagStart.Match(n.Text) && !bytes.HasSuffix(text, []byte("<!--")) {
+			text = tagStart.ReplaceAll(text, []byte("&lt;$1"))
+		}
+		n.Text = text
+	}
 }

@@ -58,7 +58,7 @@ func sprintf(format string, args ...any) (string, error) {
 		if verb == "" || next < 0 || next >= len(args) {
 			return "", errArgCount
 		}
-		arg, ok := convertForVerb(verb, args[next], texts[next])
+		arg, ok := convertForVerb(verb, basic(args[next]), texts[next])
 		if !ok {
 			return "", fmt.Errorf("argument %d does not match its verb; use %%d for an integer, %%f for any number or %%s for a string", next+1)
 		}

@@ -21,6 +21,8 @@ import (
 	texttemplate "text/template"
 	"text/template/parse"
 	"unicode/utf8"
+
+	"github.com/notifier/notifier/internal/text/localize"
 )
 
 const (
@@ -43,6 +45,8 @@ const (
 	// URL is one URL: all but what it begins with is encoded. In Text and HTML a URL is
 	// found by its beginning, such as https://.
 	URL
+	// VerbatimHTML is like HTML, but keeps the markup as written, including comments.
+	VerbatimHTML
 )
 
 // Use is one place in a template that reads a variable of the data.
@@ -71,6 +75,8 @@ type Template struct {
 	names  []string
 	single bool
 	lines  []int
+	// formats is true if the template calls a formatting function.
+	formats bool
 }
 
 // name is the name under which the Go packages know a template; it shows in
@@ -92,6 +98,10 @@ func Parse(text string, form Form) (*Template, error) {
 	if len(parsed.Templates()) > 1 {
 		return nil, &Error{Line: 1, Message: "define and block are not supported; write the content inline"}
 	}
+	verbatim := form == VerbatimHTML
+	if verbatim {
+		form = HTML
+	}
 	var plain []piece
 	if form == Text || form == URL {
 		plain = pieces(parsed.Root) // before the walker adds its checks
@@ -106,7 +116,7 @@ func Parse(text string, form Form) (*Template, error) {
 			plain[i].place, w.places = w.places[0], w.places[1:]
 		}
 	}
-	t := &Template{plain: plain, uses: w.uses, single: singleAction(parsed.Root), lines: w.newlines}
+	t := &Template{plain: plain, uses: w.uses, single: singleAction(parsed.Root), lines: w.newlines, formats: w.formats}
 	for _, u := range w.uses {
 		t.names = append(t.names, u.Name)
 	}
@@ -115,14 +125,17 @@ func Parse(text string, form Form) (*Template, error) {
 	t.execute = parsed.Execute
 	if form == HTML {
 		w.keepConditionals()
-		t.execute, err = escaped(parsed.Tree, w.prints)
+		if verbatim {
+			defer restoreText(w.saveText())
+		}
+		t.execute, err = w.escaped(parsed.Tree)
 	}
 	return t, err
 }
 
 // escaped hands the tree to html/template and makes it escape now, so that a
 // page it cannot escape is found when it is loaded.
-func escaped(tree *parse.Tree, prints []printing) (func(io.Writer, any) error, error) {
+func (w *walker) escaped(tree *parse.Tree) (func(io.Writer, any) error, error) {
 	page, err := htmltemplate.New(name).Funcs(functions()).AddParseTree(name, tree)
 	if err != nil {
 		return nil, parseError(err)
@@ -133,9 +146,12 @@ func escaped(tree *parse.Tree, prints []printing) (func(io.Writer, any) error, e
 		if wrong.ErrorCode == htmltemplate.ErrEndContext {
 			return nil, &Error{Line: max(wrong.Line, 1), Message: "the HTML has an unclosed tag, attribute, comment, script or style"}
 		}
+		if wrong.Node != nil {
+			wrong.Line = w.line(wrong.Node)
+		}
 		return nil, &Error{Line: max(wrong.Line, 1), Message: wrong.Description}
 	}
-	keep(prints)
+	keep(w.prints)
 	return page.Execute, nil
 }
 
@@ -164,12 +180,22 @@ func (t *Template) Render(data map[string]any) (string, error) {
 // the budget. Of the data it sees the variables that it names. The error is an
 // *Error.
 func (t *Template) RenderWithin(budget *Budget, data map[string]any) (string, error) {
+	return t.RenderFor(Locale{}, budget, data)
+}
+
+// RenderFor is like RenderWithin, but formats values for the given locale.
+func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any) (string, error) {
 	if s, ok := t.joined(budget, data); ok {
 		return s, nil
 	}
 	seen := make(map[string]any, len(t.names))
+	convert := normal
+	if t.formats {
+		convert = exact
+		seen[formatterKey] = localize.New(locale.Recipient, locale.Text, locale.TimeZone)
+	}
 	for _, n := range t.names {
-		seen[n] = normal(data[n])
+		seen[n] = convert(data[n])
 	}
 	out := bounded{budget: *budget}
 	err := t.execute(&out, seen)
@@ -291,6 +317,9 @@ func parseError(err error) *Error {
 }
 
 func notAllowed(function string) string {
+	if function == "include" {
+		return `include works only in message templates, and takes only a quoted file name: {{include "footer.html"}}`
+	}
 	return fmt.Sprintf("unknown function %q; allowed: %s", function, strings.Join(Functions(), ", "))
 }
 

@@ -77,7 +77,7 @@ func TestRender(t *testing.T) {
 
 func TestParse_Refused(t *testing.T) {
 	t.Parallel()
-	const allowed = "allowed: and, default, eq, ge, gt, index, join, json, le, len, lower, lt, ne, not, or, printf, rawurl, slice, trim, upper, urlquery"
+	const allowed = "allowed: and, date, default, eq, ge, gt, index, join, json, le, len, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slice, time, trim, truncate, upper, urlquery"
 	tests := []struct {
 		name, template, want string
 		line                 int
@@ -92,7 +92,7 @@ func TestParse_Refused(t *testing.T) {
 		{name: "define", template: `{{define "x"}}y{{end}}{{.a}}`, line: 1, want: "define and block are not supported; write the content inline"},
 		{name: "define only", template: `{{define "x"}}y{{end}}`, line: 1, want: "define and block are not supported; write the content inline"},
 		{name: "block", template: `{{block "x" .a}}y{{end}}`, line: 1, want: "define and block are not supported; write the content inline"},
-		{name: "recursion", template: "x\n" + `{{template "t" .a}}`, line: 2, want: `{{template "t" .a}} is not supported; write the content inline`},
+		{name: "recursion", template: "x\n" + `{{template "t" .a}}`, line: 2, want: `{{template "t" .a}} is not supported; write the content inline, or use {{include "FILE"}} in a message template`},
 		{name: "all data", template: "{{json .}}", line: 1, want: "cannot use {{.}} outside range or with; reference a variable, such as .order_id"},
 		{name: "all data by $", template: "{{range .x}}\n{{$}}{{end}}", line: 2, want: "cannot use $ by itself; reference a variable, such as $.order_id"},
 		{name: "all data in else", template: "{{with .x}}{{.}}{{else}}{{.}}{{end}}", line: 1, want: "cannot use {{.}} outside range or with; reference a variable, such as .order_id"},

@@ -31,7 +31,9 @@ type walker struct {
 	// of each that prints.
 	scene  scene
 	places []place
-	err    *Error
+	// formats is true if the template calls a formatting function.
+	formats bool
+	err     *Error
 }
 
 func (w *walker) line(n parse.Node) int {
@@ -74,7 +76,7 @@ func (w *walker) list(l *parse.ListNode, root bool) {
 			n.List.Nodes = append([]parse.Node{&parse.TextNode{NodeType: parse.NodeText, Pos: n.Pos}}, n.List.Nodes...)
 		case *parse.BreakNode, *parse.ContinueNode, *parse.CommentNode:
 		default:
-			w.refuse(n, "%s is not supported; write the content inline", n)
+			w.refuse(n, `%s is not supported; write the content inline, or use {{include "FILE"}} in a message template`, n)
 		}
 	}
 }
@@ -120,11 +122,12 @@ func (w *walker) pipe(p *parse.PipeNode, root bool) {
 	if p == nil {
 		return
 	}
-	for _, c := range p.Cmds {
+	for stage, c := range p.Cmds {
 		for i, a := range c.Args {
 			w.arg(a, root)
 			c.Args[i] = optionalFields(a)
 		}
+		w.bindFormat(c, stage > 0)
 	}
 }
 

@@ -1,6 +1,7 @@
 package templates
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,7 +27,8 @@ var (
 // that could be decoded, including invalid ones. An empty or missing folder yields an
 // empty set.
 func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
-	l := &loader{fsys: fsys, set: &Set{byName: map[string]map[string]map[Kind]*Template{}, unread: map[string]bool{}}}
+	l := &loader{fsys: fsys, root: path.Clean(dir), included: map[string]bool{},
+		set: &Set{byName: map[string]map[string]map[Kind]*Template{}, unread: map[string]bool{}}}
 	for _, e := range l.entries(dir) {
 		file := path.Join(dir, e.Name())
 		switch {
@@ -34,13 +36,14 @@ func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 			l.add(file, "template files must be in a folder named after the message type: %s", path.Join(dir, "<type>", "<channel>.yaml"))
 		case isLink(e) && folderName.MatchString(e.Name()) && l.hasTemplate(file):
 			l.folder(file, e.Name(), "", false)
-		case !e.IsDir():
+		case !e.IsDir(), e.Name() == SharedFolder:
 		case !folderName.MatchString(e.Name()):
 			l.add(file, "invalid template folder name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", e.Name())
 		default:
 			l.folder(file, e.Name(), "", false)
 		}
 	}
+	l.warnUnusedTranslations()
 	return l.set, strictyaml.Sort(l.problems)
 }
 
@@ -48,6 +51,13 @@ type loader struct {
 	fsys     fs.FS
 	set      *Set
 	problems []strictyaml.Problem
+	// root is the templates folder.
+	root string
+	// included holds the path of each file that a template names, both where it was found
+	// and directly in the type's folder.
+	included map[string]bool
+	// translations lists the files in locale folders that are not templates.
+	translations []string
 }
 
 func (l *loader) add(file, format string, args ...any) {
@@ -101,6 +111,9 @@ func (l *loader) folder(dir, name, locale string, filesOnly bool) {
 		kind, ok := strings.CutSuffix(e.Name(), ".yaml")
 		if !ok {
 			l.misnamed(file, name)
+			if locale != "" {
+				l.translations = append(l.translations, file)
+			}
 			continue
 		}
 		s, known := shapeOf(Kind(kind))
@@ -109,7 +122,7 @@ func (l *loader) folder(dir, name, locale string, filesOnly bool) {
 			l.set.unread[name] = true
 			continue
 		}
-		if t := l.file(&Template{Name: name, Locale: locale, Kind: Kind(kind), File: file, shape: s}); t != nil {
+		if t := l.file(&Template{Name: name, Locale: locale, Kind: Kind(kind), File: file, root: l.root, shape: s}); t != nil {
 			kinds[t.Kind] = t
 		} else {
 			l.set.unread[name] = true
@@ -168,8 +181,11 @@ func (l *loader) file(t *Template) *Template {
 		l.problems = append(l.problems, problems...)
 		return nil
 	}
-	p := &parser{doc: doc, problems: problems}
+	p := &parser{doc: doc, problems: problems, uses: map[string][]Use{}}
+	p.open = func(name string, at position) (source, *sourceError) { return l.open(t, name, at) }
 	held := values(into)
+	p.readSettings(t.shape, held)
+	t.language = foldLocale(cmp.Or(p.settings[channeltable.LocaleField.Name].Value, t.Locale))
 	for _, rule := range t.shape.Fields {
 		v, written := held[rule.Name]
 		if !written {
@@ -179,7 +195,7 @@ func (l *loader) file(t *Template) *Template {
 			t.fields = append(t.fields, field{rule, n})
 		}
 	}
-	written := func(field string) bool { return doc.Has(field) || doc.Unread(field) }
+	written := func(field string) bool { return doc.Has(field) || doc.Has(field+fileSuffix) || doc.Unread(field) }
 	for _, group := range t.shape.Required(written) {
 		if !slices.ContainsFunc(group, written) {
 			p.problems = append(p.problems, doc.Problem(nil, "%s is required%s", oneOf(group), insteadOf(t.shape)))
@@ -191,6 +207,8 @@ func (l *loader) file(t *Template) *Template {
 		return slices.ContainsFunc(t.fields, func(f field) bool { return f.rule.Name == name })
 	})
 	t.uses = p.uses
-	slices.SortStableFunc(t.uses, func(a, b Use) int { return a.Line - b.Line })
+	for _, uses := range t.uses {
+		slices.SortStableFunc(uses, func(a, b Use) int { return a.Line - b.Line })
+	}
 	return t
 }

@@ -16,11 +16,18 @@ import (
 type parser struct {
 	doc      *strictyaml.Document
 	problems []strictyaml.Problem
-	uses     []Use
+	uses     map[string][]Use
+	settings map[string]strictyaml.Text
+	// open reads a layout, partial or HTML file.
+	open func(name string, at position) (source, *sourceError)
 }
 
 func (p *parser) bad(lineNo int, path []any, format string, args ...any) {
-	p.problems = append(p.problems, strictyaml.Problem{File: p.doc.File(), Line: lineNo,
+	p.badAt(position{p.doc.File(), lineNo}, path, format, args...)
+}
+
+func (p *parser) badAt(at position, path []any, format string, args ...any) {
+	p.problems = append(p.problems, strictyaml.Problem{File: at.file, Line: at.line,
 		Message: strictyaml.Path(path...) + ": " + fmt.Sprintf(format, args...)})
 }
 
@@ -51,7 +58,9 @@ func (p *parser) field(rule channeltable.TemplateField, v any) (n node, ok bool)
 		if v == nil {
 			p.bad(p.doc.Line(path...), path, "has no value")
 		}
-	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsURL:
+	case channeltable.HoldsOptions:
+		p.checkOptions(rule.Name, v)
+	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsURL, channeltable.HoldsSetting:
 	}
 	if p.mistakes() == before {
 		n = p.node(rule, v, path)
@@ -96,41 +105,58 @@ func (p *parser) node(rule channeltable.TemplateField, v any, path []any) node {
 }
 
 func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path []any) *leaf {
+	isOption := rule.Holds == channeltable.HoldsOptions
+	if isOption {
+		rule.Holds = optionHolds(path)
+	}
 	form, typed := formOf(rule)
 	if rule.Holds.OneLine() {
 		// Drop the trailing newline that a YAML block scalar adds.
 		v.Value = strings.TrimRight(v.Value, "\n")
 	}
-	t, err := parseAs(v.Value, form, typed)
+	c, failure := p.compose(rule.Name, source{v.Value, p.doc.File(), v.LineAt})
+	if failure != nil {
+		p.badAt(failure.position, path, "%s", failure.message)
+		return nil
+	}
+	if form == pure.HTML && slices.ContainsFunc(c.sources, func(s source) bool { return s.file != p.doc.File() }) {
+		form = pure.VerbatimHTML
+	}
+	text := c.text.String()
+	t, err := parseAs(text, form, typed)
 	if err != nil {
-		at := 1
+		at := c.lines.at(1)
 		if e, ok := err.(*pure.Error); ok {
-			at = e.Line
+			at = c.locate(e, form)
 		}
-		p.bad(v.LineAt(at), path, "%v", err)
+		p.badAt(at, path, "%v", err)
 		return nil
 	}
 	for _, u := range t.Uses() {
-		p.uses = append(p.uses, Use{Name: u.Name, Line: v.LineAt(u.Line)})
+		at := c.lines.at(u.Line)
+		p.uses[at.file] = append(p.uses[at.file], Use{Name: u.Name, Line: at.line})
 	}
 	if lines := t.Lines(); len(lines) > 0 && rule.Holds.OneLine() {
-		p.bad(v.LineAt(lines[0]), path, "must be a single line; use >- to wrap a long value in YAML")
+		p.badAt(c.lines.at(lines[0]), path, "must be a single line; use >- to wrap a long value in YAML")
 	}
-	if strings.ContainsRune(v.Value, 0) {
-		p.bad(v.LineAt(1), path, "must not contain a NUL character")
+	if before, _, found := strings.Cut(text, "\x00"); found {
+		p.badAt(c.lines.at(1+strings.Count(before, "\n")), path, "must not contain a NUL character")
 	}
 	if rule.Holds == channeltable.HoldsMailbox && !strings.Contains(v.Value, "{{") {
 		if !isMailbox(v.Value) || spelling.SeveralMailboxes(v.Value) {
 			p.bad(v.LineAt(1), path, `invalid email address %q: use a single address, such as "Shop <no-reply@example.com>"`, v.Value)
 		}
 	}
+	if isOption && typed && text != "" && !t.Single() {
+		p.bad(v.LineAt(1), path, `must be a constant or a single action, such as "{{.value}}"`)
+	}
 	var asJSON *skeleton
 	if typed && !t.Single() {
-		if asJSON = jsonText(v.Value); asJSON != nil {
+		if asJSON = jsonText(strings.TrimPrefix(text, "{{"+separator+"}}")); asJSON != nil {
 			p.mindJSON(v, path)
 		}
 	}
-	return &leaf{template: t, typed: typed && t.Single(), json: asJSON, lineAt: v.LineAt}
+	return &leaf{template: t, typed: typed && t.Single(), json: asJSON, lines: c.lines}
 }
 
 // mindJSON warns that v contains a JSON document written as a string.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/strictyaml"
@@ -24,13 +25,19 @@ import (
 // Errors are of type *notifier.Error with CodeTemplateFailed. They identify the file
 // and field, and never include values from data.
 func (t *Template) Render(data map[string]any) (map[string]any, error) {
+	return t.RenderFor("", "", data)
+}
+
+// RenderFor is like Render, but formats amounts, numbers and dates for the recipient's
+// locale and IANA time zone. These default to the template's locale and UTC.
+func (t *Template) RenderFor(locale, timeZone string, data map[string]any) (map[string]any, error) {
 	made := make(map[string]any, len(t.fields))
 	budget := pure.NewBudget()
 	for _, f := range t.fields {
-		r := renderer{data: data, budget: budget}
+		r := renderer{template: t, locale: locale, timeZone: timeZone, data: data, budget: budget}
 		v, err := r.value(f.node)
 		if err == nil {
-			v, err = checked(f.rule, v)
+			v, err = r.checked(f.rule, v)
 		}
 		if err != nil {
 			return nil, t.failed(strictyaml.Path(append([]any{f.rule.Name}, r.at...)...), err)
@@ -60,7 +67,9 @@ func blank(v any) bool {
 
 // renderer renders one field.
 type renderer struct {
-	data map[string]any
+	template         *Template
+	locale, timeZone string
+	data             map[string]any
 	// budget limits output size and loop steps across all fields of the message.
 	budget *pure.Budget
 	// at is the path to the value that failed to render, relative to the field.
@@ -99,9 +108,13 @@ func (r *renderer) value(n node) (any, error) {
 }
 
 func (r *renderer) leaf(l *leaf) (any, error) {
-	s, err := l.template.RenderWithin(r.budget, r.data)
+	var locale pure.Locale
+	if l.template.UsesLocale() {
+		locale = pure.Locale{Recipient: foldLocale(r.locale), Text: r.template.language, TimeZone: r.timeZone}
+	}
+	s, err := l.template.RenderFor(locale, r.budget, r.data)
 	if wrong, ok := errors.AsType[*pure.Error](err); ok {
-		return nil, fmt.Errorf("line %d: %w", l.lineAt(wrong.Line), err)
+		return nil, fmt.Errorf("%s: %w", r.template.describe(l.lines.at(wrong.Line)), err)
 	}
 	if err != nil {
 		return nil, err
@@ -158,7 +171,7 @@ func isMailbox(s string) bool {
 }
 
 // checked returns v, or an error if v is not a valid value for the field.
-func checked(rule channeltable.TemplateField, v any) (any, error) {
+func (r *renderer) checked(rule channeltable.TemplateField, v any) (any, error) {
 	s, _ := v.(string)
 	switch rule.Holds {
 	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsURL:
@@ -174,7 +187,12 @@ func checked(rule channeltable.TemplateField, v any) (any, error) {
 		if i, isWhole := v.(int64); !isWhole || i < 0 {
 			return nil, errors.New("the rendered value must be a non-negative integer")
 		}
-	case channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsObject, channeltable.HoldsAnything:
+	case channeltable.HoldsOptions:
+		if _, problem := pushoptions.All.Field(rule.Name).Check(v); problem != nil {
+			r.at = problem.Path
+			return nil, errors.New(problem.Message)
+		}
+	case channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsObject, channeltable.HoldsAnything, channeltable.HoldsSetting:
 	}
 	return v, nil
 }

@@ -28,11 +28,11 @@ func formOf(f channeltable.TemplateField) (form pure.Form, typed bool) {
 	switch f.Holds {
 	case channeltable.HoldsPage:
 		return pure.HTML, false
-	case channeltable.HoldsCount, channeltable.HoldsObject, channeltable.HoldsAnything:
+	case channeltable.HoldsCount, channeltable.HoldsObject, channeltable.HoldsAnything, channeltable.HoldsOptions:
 		return pure.Text, true
 	case channeltable.HoldsURL:
 		return pure.URL, false
-	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText:
+	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsSetting:
 		return pure.Text, false
 	default:
 		return pure.Text, false

@@ -5,6 +5,9 @@
 // Rendering is deterministic; package pure lists the available functions. A template can
 // test a missing variable, but printing one is an error.
 //
+// A string can insert a partial with {{include "FILE"}}, and an email can name an HTML
+// file and layouts. Load reads these from the template's folder or from _shared.
+//
 // Most fields render as strings. Push data, a badge count and a webhook body can also
 // hold other types, such as numbers. In those fields, a YAML constant keeps its type,
 // and a string that is exactly one template action takes the type of its result. For
@@ -51,12 +54,16 @@ type Template struct {
 	// File is the path of the file within the file system it was loaded from.
 	File string
 
-	shape  channeltable.Template
-	fields []field
+	// root is the templates folder.
+	root string
+	// language is the normalized locale of the text, or "" for the default.
+	language string
+	shape    channeltable.Template
+	fields   []field
 	// needs lists groups of field names. At least one field in each group must be
 	// non-blank after rendering.
 	needs [][]string
-	uses  []Use
+	uses  map[string][]Use
 	// misread is true if the file has errors.
 	misread bool
 }
@@ -124,15 +131,25 @@ func (t *Template) Serves(ch notifier.Channel) bool {
 // Variables returns the sorted names of the variables that the template uses.
 func (t *Template) Variables() []string {
 	var names []string
-	for _, u := range t.uses {
+	for _, u := range t.Uses() {
 		names = append(names, u.Name)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// Uses returns all variable references in the file, ordered by line.
-func (t *Template) Uses() []Use { return t.uses }
+// Uses returns all variable references in the template, ordered by file and line.
+func (t *Template) Uses() []Use {
+	var all []Use
+	for _, file := range slices.Sorted(maps.Keys(t.uses)) {
+		all = append(all, t.uses[file]...)
+	}
+	return all
+}
+
+// UsesByFile returns the variable references in the template's own file and in each
+// layout, partial and HTML file that it uses.
+func (t *Template) UsesByFile() map[string][]Use { return t.uses }
 
 // field is a parsed top-level field, such as subject, with its validation rule.
 type field struct {
@@ -150,6 +167,6 @@ type leaf struct {
 	// typed is true if the template renders JSON that must be decoded. See parseAs.
 	typed bool
 	// json is the expected structure if the string holds a JSON document, or nil.
-	json   *skeleton
-	lineAt func(int) int
+	json  *skeleton
+	lines lineMap
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
 // maxPayloadBytes is the limit for a payload that is not a VoIP push.
@@ -41,7 +42,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err := check(m, fields); err != nil {
 		return nil, err
 	}
-	body, err := push.Encode(newPayload(m))
+	body, err := push.EncodeWith(newPayload(m), m.Options[pushoptions.APNs], "aps")
 	if err != nil {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
@@ -95,7 +96,7 @@ func readContent(b []byte) (content, error) {
 // check rejects an empty push. It also rejects a push that is meant to be displayed,
 // such as one with an image, but has no title or body.
 func check(m *push.Message, fields map[string]any) error {
-	silent, err := m.Silent(fields, "title", "body", "subtitle", "image")
+	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", pushoptions.APNs)
 	if err == nil && silent && m.Sound == "" && m.Badge == nil && len(m.Data) == 0 {
 		err = push.Failed("body", "the push notification is empty: set title, body, sound, badge or data", nil)
 	}

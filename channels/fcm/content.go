@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
 // maxPayloadBytes is the limit for a message to a device.
@@ -28,6 +29,8 @@ type payload struct {
 	Android      *android          `json:"android,omitempty"`
 	APNs         *apple            `json:"apns,omitempty"`
 	WebPush      *browser          `json:"webpush,omitempty"`
+	// options holds the provider options that encode adds.
+	options map[string]map[string]any
 }
 
 type notification struct {
@@ -106,7 +109,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 			Details: map[string]any{"channel": string(notifier.ChannelFCM), "size": size, "limit": maxPayloadBytes},
 		}
 	}
-	return push.Encode(p)
+	return p.encode()
 }
 
 // sizeOnTheWire returns the JSON size of p after an attempt adds the deduplication ID
@@ -126,7 +129,7 @@ func (p *payload) sizeOnTheWire() (int, error) {
 		a.Notification.Tag = strings.Repeat("0", maxTagBytes)
 		whole.Android = &a
 	}
-	b, err := push.Encode(&whole)
+	b, err := whole.encode()
 	return len(b), err
 }
 
@@ -136,7 +139,7 @@ func check(m *push.Message, fields map[string]any) error {
 	if u, err := url.ParseRequestURI(m.Image); m.Image != "" && (err != nil || u.Host == "") {
 		return push.Failed("image", "must be an absolute URL such as https://example.com/image.png", nil)
 	}
-	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", "sound")
+	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", "sound", pushoptions.APNs, pushoptions.Android, pushoptions.WebPush)
 	if err == nil && silent && m.Badge == nil && len(m.Data) == 0 {
 		err = push.Failed("body", "the push notification is empty: set title, body, badge or data", nil)
 	}
@@ -148,7 +151,7 @@ func newPayload(m *push.Message) (*payload, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &payload{Data: data}
+	p := &payload{Data: data, options: m.Options}
 	a := aps{Badge: m.Badge, Sound: m.Sound}
 	if m.Title == "" && m.Body == "" {
 		a.ContentAvailable = 1

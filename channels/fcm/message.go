@@ -115,7 +115,10 @@ func forBrowsers(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) 
 		// The size check at acceptance did not include the browser's collapse ID (Tag), so
 		// omit it if the message is close to FCM's size limit.
 		if len(d.Content) <= maxPayloadBytes-tagsRoom {
-			m.Webpush.Notification = &messaging.WebpushNotification{Tag: tag(d)}
+			if m.Webpush.Notification == nil {
+				m.Webpush.Notification = &messaging.WebpushNotification{}
+			}
+			m.Webpush.Notification.Tag = tag(d)
 		}
 	}
 	m.Webpush.Headers = h

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
+	"github.com/notifier/notifier/strictyaml"
 )
 
 // Message is a rendered push notification.
@@ -20,6 +22,8 @@ type Message struct {
 	Badge *int
 	// Data is the custom payload passed to the app.
 	Data map[string]any
+	// Options holds the validated provider options by template field, such as "android".
+	Options map[string]map[string]any
 }
 
 // Read parses rendered template fields, ignoring null values. Its error is a
@@ -43,11 +47,29 @@ func Read(fields map[string]any) (*Message, error) {
 			if m.Data, ok = value.(map[string]any); !ok {
 				return nil, Failed(name, fmt.Sprintf("must be a mapping, got %T", value), nil)
 			}
+		case pushoptions.All.Field(name) != nil:
+			if err := m.readOptions(name, value); err != nil {
+				return nil, err
+			}
 		default:
-			return nil, Failed(name, "unknown push field: must be one of title, body, subtitle, sound, badge, image, url, data", nil)
+			return nil, Failed(name, "unknown push field: must be one of title, body, subtitle, sound, badge, image, url, data, apns, android, webpush, fcm_options", nil)
 		}
 	}
 	return m, nil
+}
+
+func (m *Message) readOptions(group string, value any) error {
+	checked, problem := pushoptions.All.Field(group).Check(value)
+	if problem != nil {
+		return Failed(strictyaml.Path(append([]any{group}, problem.Path...)...), problem.Message, nil)
+	}
+	if options, ok := checked.(map[string]any); ok {
+		if m.Options == nil {
+			m.Options = map[string]map[string]any{}
+		}
+		m.Options[group] = options
+	}
+	return nil
 }
 
 // text returns a pointer to the named string field, or nil if there is none.
@@ -105,6 +127,19 @@ func Encode(v any) ([]byte, error) {
 		return nil, err
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+}
+
+// EncodeWith is like Encode, but first adds options to the object at path within v.
+func EncodeWith(v any, options map[string]any, path ...string) ([]byte, error) {
+	if len(options) == 0 {
+		return Encode(v)
+	}
+	p, err := pushoptions.NewPayload(v)
+	if err != nil {
+		return nil, err
+	}
+	p.Merge(options, path...)
+	return Encode(p)
 }
 
 // Failed returns a *notifier.Error with CodeTemplateFailed for field.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/push"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
 const (
@@ -44,7 +45,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err := check(m, fields); err != nil {
 		return nil, err
 	}
-	content, err := push.Encode(message{m.Badge, m.Body, m.Data, m.Image, m.Subtitle, m.Title, m.URL})
+	content, err := push.EncodeWith(message{m.Badge, m.Body, m.Data, m.Image, m.Subtitle, m.Title, m.URL}, m.Options[pushoptions.WebPush])
 	if err != nil {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
@@ -97,7 +98,7 @@ type message struct {
 // check rejects an empty push. It also rejects a push that is meant to be displayed,
 // such as one with an image, but has no title or body.
 func check(m *push.Message, fields map[string]any) error {
-	silent, err := m.Silent(fields, "title", "body", "subtitle", "image")
+	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", pushoptions.WebPush)
 	if err == nil && silent && m.Badge == nil && len(m.Data) == 0 {
 		err = push.Failed("body", "the push notification is empty: set title, body, badge or data", nil)
 	}

@@ -122,7 +122,8 @@ func (r *policyReport) addChannels(configured []config.Channel) {
 func (r *policyReport) addData() {
 	for _, name := range slices.Sorted(maps.Keys(r.policy.Data)) {
 		d := r.policy.Data[name]
-		properties := map[string]bool{"optional": !d.Required, "required": d.Required, "filled": d.Filled, "secret": d.Secret, "code": d.Code, "delta": d.Delta}
+		properties := map[string]bool{"optional": !d.Required, "required": d.Required, "filled": d.Filled, "secret": d.Secret, "code": d.Code, "delta": d.Delta,
+			"trusted_html": d.TrustedHTML}
 		maps.DeleteFunc(properties, func(_ string, set bool) bool { return !set })
 		r.add(slices.Sorted(maps.Keys(properties)), "data", name)
 	}

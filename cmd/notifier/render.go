@@ -29,10 +29,14 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	data := dataFlag{in: &input{stdin: p.stdin}}
 	f.Var(&data, "data", dataUsage)
 	locale := f.String("locale", "", "the recipient's `locale`, such as fr-CA")
+	zone := f.String("time-zone", "UTC", "the recipient's time `zone`, such as Europe/Paris")
 	asJSON := f.Bool("json", false, "print the result as JSON")
 	got, err := c.parse(f, args, "TYPE")
 	if err != nil {
 		return err
+	}
+	if err := notifier.CheckTimeZone(*zone); err != nil {
+		return fmt.Errorf("-time-zone: %w", err)
 	}
 	pr, err := from.load(p.getenv)
 	if err != nil {
@@ -48,9 +52,10 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	if err := pol.CheckData(data.data); err != nil {
 		return errors.New(withAdvice(err))
 	}
+	req := &notifier.Request{Data: data.data, Locale: *locale, TimeZone: *zone}
 	all := rendered{Type: pol.Type}
 	for i := range pol.Channels {
-		one, err := renderChannel(pr.Rules(), pol, &pol.Channels[i], data.data, *locale)
+		one, err := renderChannel(pr.Rules(), pol, &pol.Channels[i], req)
 		if err != nil {
 			return err
 		}
@@ -73,10 +78,14 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 func templateError(pr *config.Project, pol *policy.Policy) error {
 	own := *pr
 	own.Problems = nil
-	_, problems := templates.Load(os.DirFS(pr.TemplatesDir), ".")
+	set, problems := templates.Load(os.DirFS(pr.TemplatesDir), ".")
+	uses := func(folder string) bool {
+		return slices.ContainsFunc(pol.Channels, func(ch policy.Channel) bool { return ch.Template == folder })
+	}
+	invalid := slices.ContainsFunc(set.All(), func(t *templates.Template) bool { return t.Misread() && uses(t.Name) })
 	for _, p := range problems {
 		folder, _, _ := strings.Cut(p.File, "/")
-		if folder == "." || slices.ContainsFunc(pol.Channels, func(ch policy.Channel) bool { return ch.Template == folder }) {
+		if folder == "." || uses(folder) || invalid && folder == templates.SharedFolder {
 			p.File = path.Join(pr.TemplatesDir, p.File)
 			own.Problems = append(own.Problems, p)
 		}
@@ -105,11 +114,11 @@ type renderedChannel struct {
 	Content    json.RawMessage `json:"content"`
 }
 
-func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel, data map[string]any, locale string) (*renderedChannel, error) {
-	if rules.Kinds[ch.Channel] == nil || rules.Templates.Find(ch.Template, ch.Channel, locale) == nil {
+func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel, req *notifier.Request) (*renderedChannel, error) {
+	if rules.Kinds[ch.Channel] == nil || rules.Templates.Find(ch.Template, ch.Channel, req.Locale) == nil {
 		return nil, fmt.Errorf(`no template found for %s; run "notifier check" for details`, ch.Channel)
 	}
-	m, err := rules.Message(pol, ch, locale, data)
+	m, err := rules.Message(pol, ch, req)
 	if err != nil {
 		return nil, errors.New(withAdvice(err))
 	}

@@ -21,12 +21,12 @@ import (
 const maxContents = 12 << 20
 
 // deliveries makes one delivery for each address on a channel that the policy
-// uses, in the policy's order of channels.
+// uses, in the policy's order of channels. It reads in.ExpiresAt and sets in.ExtendedContent.
 //
 // An address that its channel does not take spoils none of the others: its delivery is
 // made as well, and ends as rejected before any call, so that people find it. Only when
 // there is no other address is the request refused.
-func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, expires, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
+func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
 	var wrong error // with the first address that is not taken
 	size, good := 0, 0
 	for i := range p.Channels {
@@ -40,11 +40,13 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, expires, now
 		if ignored = append(ignored, doubles...); len(addresses) == 0 {
 			continue
 		}
-		d, err := r.shared(p, pc, req)
+		m, err := r.Message(p, pc, req)
 		if err != nil {
 			return nil, nil, err
 		}
-		d.ExpiresAt = expires
+		in.ExtendedContent = in.ExtendedContent || m.Extended
+		d := r.shared(p, pc, req, m)
+		d.ExpiresAt = in.ExpiresAt
 		if p.Route == policy.RouteFirst {
 			d.Terms.Hop, d.Terms.GiveUpAfter, d.Terms.Fallback = lastHop(all)+1, pc.GiveUpAfter, fallback
 		}
@@ -173,12 +175,8 @@ func unique(ch notifier.Channel, to []notifier.Address) (out []entry, ignored []
 
 // shared makes what the deliveries of one channel have in common: the content,
 // rendered once, and the terms.
-func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Request) (notifier.Delivery, error) {
+func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Request, m Message) notifier.Delivery {
 	var d notifier.Delivery
-	m, err := r.Message(p, pc, req.Locale, req.Data)
-	if err != nil {
-		return d, err
-	}
 	d.Content, d.CollapseID = m.Content, m.CollapseID
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Order = req.Tenant, req.Key, req.Type, req.Recipient, p.Order
 	d.Lane = notifier.Lane{Channel: pc.Channel, Priority: p.Priority}
@@ -197,7 +195,7 @@ func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Reque
 	if d.Terms.SendTimeout == 0 {
 		d.Terms.SendTimeout = r.Kinds[pc.Channel].SendTimeout()
 	}
-	return d, nil
+	return d
 }
 
 // hasSecretData reports whether p declares secret data. Unlike Policy.SecretData, it

@@ -9,7 +9,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/pure"
 	"github.com/notifier/notifier/templates"
 )
 
@@ -20,29 +22,35 @@ type Message struct {
 	Content notifier.Content
 	// CollapseID is empty where the policy has none: then the effect key serves.
 	CollapseID string
+	// Extended is true if the content needs a finished upgrade; see Intent.ExtendedContent.
+	Extended bool
 }
 
-// Message renders a channel of a type.
-func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, locale string, data map[string]any) (Message, error) {
+// Message renders one channel of a type with the request's data, locale and time zone.
+func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Request) (Message, error) {
 	kind := r.Kinds[pc.Channel]
 	if kind == nil {
 		return Message{}, &notifier.Error{Code: notifier.CodeInternal, Message: fmt.Sprintf("the channel %s is not configured", pc.Channel)}
 	}
-	t := r.Templates.Find(pc.Template, pc.Channel, locale)
+	t := r.Templates.Find(pc.Template, pc.Channel, req.Locale)
 	if t == nil {
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := r.Fields(t, p, pc.Channel, data)
+	fields, err := t.RenderFor(req.Locale, req.TimeZone, TemplateData(p, pc.Channel, r.PublicURL, req.Data))
 	if err != nil {
 		return Message{}, err
 	}
-	m := Message{File: t.File}
+	m := Message{File: t.File, Extended: hasPushOptions(fields)}
 	if m.Content, err = kind.Prepare(fields); err != nil {
 		return m, rendered(t.Place(), err)
 	}
-	m.CollapseID, err = pc.CollapseID(data)
+	m.CollapseID, err = pc.CollapseID(req.Data)
 	return m, err
+}
+
+func hasPushOptions(fields map[string]any) bool {
+	return slices.ContainsFunc(pushoptions.All.Fields, func(o pushoptions.Option) bool { return fields[o.Name] != nil })
 }
 
 // Fields renders a template as a channel of a type has it, without asking the
@@ -51,9 +59,18 @@ func (r *Rules) Fields(t *templates.Template, p *policy.Policy, ch notifier.Chan
 	return t.Render(TemplateData(p, ch, r.PublicURL, data))
 }
 
-// TemplateData is what a template of a type is rendered over on a channel: the
-// request's data, and the link for unsubscribing where there is one.
+// TemplateData returns the variables for a type's template on a channel. For email, it
+// marks the trusted HTML variable and adds the unsubscribe link. It does not modify data.
 func TemplateData(p *policy.Policy, ch notifier.Channel, publicURL string, data map[string]any) map[string]any {
+	if ch != notifier.ChannelEmail {
+		return data
+	}
+	for name, d := range p.Data {
+		if html, ok := data[name].(string); ok && d.TrustedHTML {
+			data = maps.Clone(data)
+			data[name] = pure.TrustedHTML(html)
+		}
+	}
 	if !HasLink(p, ch) {
 		return data
 	}

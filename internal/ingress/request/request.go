@@ -77,7 +77,7 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	if err = identify(&in, req); err != nil {
 		return in, nil, err
 	}
-	if in.Deliveries, ignored, err = r.deliveries(p, req, in.ExpiresAt, ours); err != nil {
+	if in.Deliveries, ignored, err = r.deliveries(p, req, &in, ours); err != nil {
 		return in, nil, err
 	}
 	if shortened {

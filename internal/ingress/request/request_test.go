@@ -267,7 +267,7 @@ func TestMessage_InTheRecipientsLanguage(t *testing.T) {
 	t.Parallel()
 	r := rules(t)
 	p := r.Policies.Policy("news")
-	got, err := r.Message(p, &p.Channels[1], "fr-CA", map[string]any{"n": "42"})
+	got, err := r.Message(p, &p.Channels[1], &notifier.Request{Locale: "fr-CA", Data: map[string]any{"n": "42"}})
 	want := Message{File: "templates/news/fr/push.yaml", Content: notifier.Content(`{"body":"bonjour","title":"42"}`), CollapseID: "news-42"}
 	if d := cmp.Diff(want, got); err != nil || d != "" {
 		t.Errorf("got %v (-want +got):\n%s", err, d)

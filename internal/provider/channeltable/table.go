@@ -62,8 +62,9 @@ var Rows = map[notifier.Channel]Row{
 		ShowsRepeats: true,
 		Address:      Address{Value: "address", MaxBytes: 320, Also: []AddressField{FieldName}},
 		Template: Template{
-			Fields: []TemplateField{{"subject", HoldsLine}, {"text", HoldsText}, {"html", HoldsPage}, {"from", HoldsMailbox}, {"reply_to", HoldsMailbox}},
-			Needs:  [][]string{{"subject"}, {"text", "html"}},
+			Fields: []TemplateField{{"subject", HoldsLine}, {"text", HoldsText}, {"html", HoldsPage}, {"from", HoldsMailbox}, {"reply_to", HoldsMailbox},
+				{"html_file", HoldsSetting}, {"html_layout", HoldsSetting}, {"text_layout", HoldsSetting}, LocaleField},
+			Needs: [][]string{{"subject"}, {"text", "html"}},
 		},
 	},
 	notifier.ChannelSMS: {
@@ -72,14 +73,14 @@ var Rows = map[notifier.Channel]Row{
 		SendTimeout:  30 * time.Second,
 		ShowsRepeats: true,
 		Address:      Address{Value: "number", MaxBytes: 64, Also: []AddressField{FieldRegisteredAt, FieldAccount}},
-		Template:     Template{Fields: []TemplateField{{"text", HoldsText}}, Needs: [][]string{{"text"}}},
+		Template:     Template{Fields: []TemplateField{{"text", HoldsText}, LocaleField}, Needs: [][]string{{"text"}}},
 	},
 	notifier.ChannelWebhook: {
 		// The longer end of what Standard Webhooks advises. A shorter one makes unknown
 		// outcomes of slow receivers.
 		SendTimeout: 30 * time.Second,
 		Address:     Address{Value: "url", MaxBytes: 2048, Also: []AddressField{FieldSecret}},
-		Template:    Template{Fields: []TemplateField{{"body", HoldsAnything}}, Needs: [][]string{{"body"}}},
+		Template:    Template{Fields: []TemplateField{{"body", HoldsAnything}, LocaleField}, Needs: [][]string{{"body"}}},
 	},
 }
 

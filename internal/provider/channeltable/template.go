@@ -1,6 +1,10 @@
 package channeltable
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/notifier/notifier/internal/provider/pushoptions"
+)
 
 // Template is what a template's file may say, and what it must not be without.
 type Template struct {
@@ -48,7 +52,14 @@ const (
 	HoldsAnything
 	// HoldsURL is a line that is one URL.
 	HoldsURL
+	// HoldsSetting is a constant string that controls rendering and is not sent.
+	HoldsSetting
+	// HoldsOptions is a group of provider options; see package pushoptions.
+	HoldsOptions
 )
+
+// LocaleField is the setting for the language in which a template is written.
+var LocaleField = TemplateField{"locale", HoldsSetting}
 
 // OneLine reports whether it is text without line breaks.
 func (h Holds) OneLine() bool { return h == HoldsLine || h == HoldsMailbox || h == HoldsURL }
@@ -57,7 +68,9 @@ func (h Holds) OneLine() bool { return h == HoldsLine || h == HoldsMailbox || h 
 // a push.
 var PushTemplate = Template{
 	Fields: []TemplateField{{"title", HoldsLine}, {"body", HoldsText}, {"subtitle", HoldsLine}, {"sound", HoldsLine}, {"badge", HoldsCount},
-		{"image", HoldsURL}, {"url", HoldsURL}, {"data", HoldsObject}},
+		{"image", HoldsURL}, {"url", HoldsURL}, {"data", HoldsObject},
+		{pushoptions.APNs, HoldsOptions}, {pushoptions.Android, HoldsOptions}, {pushoptions.WebPush, HoldsOptions}, {pushoptions.FCM, HoldsOptions},
+		LocaleField},
 	Needs:  [][]string{{"title", "body"}},
 	Unseen: []string{"data", "badge"},
 }

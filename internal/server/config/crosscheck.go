@@ -112,7 +112,9 @@ func (c *crossChecker) channel(p *policy.Policy, i int) bool {
 	renamed := c.renamed(p)
 	for _, t := range of {
 		c.used[t] = true
-		c.variables(p, t, renamed)
+		for file := range t.UsesByFile() {
+			c.variables(p, t, file, renamed)
+		}
 		if !t.Misread() {
 			c.dryRun(p, t, configured.Kind)
 		}
@@ -204,24 +206,24 @@ func (c *crossChecker) templatesOf(ch *policy.Channel) []*templates.Template {
 	return of
 }
 
-// variables checks what a template reads against what the policy declares.
-func (c *crossChecker) variables(p *policy.Policy, t *templates.Template, renamed map[string]string) {
-	for _, u := range t.Uses() {
+// variables checks the variables in one of a template's files against the policy.
+func (c *crossChecker) variables(p *policy.Policy, t *templates.Template, file string, renamed map[string]string) {
+	for _, u := range t.UsesByFile()[file] {
 		switch d, declared := p.Data[u.Name]; {
 		case u.Name == policy.DatumUnsubscribe && request.HasLink(p, notifier.Channel(t.Kind)):
 		case u.Name == policy.DatumUnsubscribe && !declared:
-			c.bad(t, u.Line, "%q is only available in email templates whose policy sets unsubscribe: true", u.Name)
+			c.bad(file, u.Line, "%q is only available in email templates whose policy sets unsubscribe: true", u.Name)
 		case !declared && (p.ToldMissing(u.Name) || renamed[u.Name] != ""):
 		case !declared:
-			c.bad(t, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, listed(slices.Sorted(maps.Keys(p.Data))))
+			c.bad(file, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, listed(slices.Sorted(maps.Keys(p.Data))))
 		case d.Delta && p.Order == notifier.OrderSendFirst:
-			c.bad(t, u.Line, "%q is marked delta, but %s uses send_first (at-least-once), so a duplicate would report the change twice; send the current value instead", u.Name, p.Type)
+			c.bad(file, u.Line, "%q is marked delta, but %s uses send_first (at-least-once), so a duplicate would report the change twice; send the current value instead", u.Name, p.Type)
 		}
 	}
 }
 
-func (c *crossChecker) bad(t *templates.Template, line int, format string, args ...any) {
-	c.found = append(c.found, strictyaml.Problem{File: t.File, Line: line, Message: fmt.Sprintf(format, args...)})
+func (c *crossChecker) bad(file string, line int, format string, args ...any) {
+	c.found = append(c.found, strictyaml.Problem{File: file, Line: line, Message: fmt.Sprintf(format, args...)})
 }
 
 func warningAt(file string, line int, format string, args ...any) strictyaml.Problem {
@@ -258,9 +260,9 @@ func (c *crossChecker) dryRun(p *policy.Policy, t *templates.Template, kind chan
 			continue
 		}
 		if _, err := kind.Prepare(fields); err != nil {
-			c.bad(t, 1, "rendered content is invalid for %s: %s", kind.Channel(), messageOf(err))
+			c.bad(t.File, 1, "rendered content is invalid for %s: %s", kind.Channel(), messageOf(err))
 		} else if _, err := c.rules.Fields(t, p, kind.Channel(), required); err != nil {
-			c.bad(t, 1, "rendering fails when a request omits optional data: %s; guard the variable with {{if}} or default, or declare it required", messageOf(err))
+			c.bad(t.File, 1, "rendering fails when a request omits optional data: %s; guard the variable with {{if}} or default, or declare it required", messageOf(err))
 		} else if d, ok := kind.(doubter); ok && d.Doubt(fields) != "" {
 			c.found = append(c.found, warningAt(t.File, 1, "%s: %s", kind.Channel(), d.Doubt(fields)))
 		}

@@ -59,6 +59,8 @@ func policyFields() map[string]field {
 		"data.code":     {doc: "Marks a one-time code. Implies secret and requires expires_after."},
 		"data.delta":    {doc: "Marks a relative change. Only claim_first templates can use it."},
 
+		"data.trusted_html": {doc: "Marks HTML that emails print without escaping. At most one variable can set it."},
+
 		"retry":              {doc: "Exponential backoff between attempts."},
 		"retry.initial":      {doc: "The delay before the first retry."},
 		"retry.factor":       {doc: "The multiplier for each further delay.", min: "1"},

@@ -99,6 +99,10 @@ func TestValues(t *testing.T) {
 		{"defaults", "quiet_hours: {then: suppress}", "then"},
 		{"push", `badge: "{{.unread}}"`, ""},
 		{"push", "badge: many", "/badge"},
+		{"push", `{title: a, apns: {mutable-content: 1, relevance-score: "{{.n}}"}, webpush: {actions: [{action: a, title: b}]}}`, ""},
+		{"push", "{title: a, android: {color: red}}", "/android/color"},
+		{"push", "{title: a, android: {tag: b}}", "tag"},
+		{"email", "{subject: a, html_file: a.html, html_layout: b.html, locale: de}", ""},
 	} {
 		err := validate(tc.schema, tc.text)
 		if (err == nil) != (tc.wantErr == "") || err != nil && !strings.Contains(err.Error(), tc.wantErr) {

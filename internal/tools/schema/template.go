@@ -6,6 +6,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
 // templateSchema describes a template file. Templates have no Go struct; their loader
@@ -25,17 +26,28 @@ func templateSchema(t channeltable.Template) *jsonschema.Schema {
 		"html":     "The message as HTML. Variables are escaped.",
 		"from":     "The sender, instead of the account's default.",
 		"reply_to": "The address for replies.",
+
+		"html_file":   "The name of an HTML file to use instead of html.",
+		"html_layout": "The name of a file that wraps the HTML at {{content}}.",
+		"text_layout": "The name of a file that wraps the text at {{content}}.",
+		"locale":      "The language of the text. Defaults to the locale folder's name, or en.",
 	}
 	s := &jsonschema.Schema{Type: "object", Properties: jsonschema.NewProperties(), AdditionalProperties: jsonschema.FalseSchema}
 	for _, f := range t.Fields {
 		property := valueSchema(f.Holds)
 		property.Description = docs[f.Name]
+		if f.Holds == channeltable.HoldsOptions {
+			property = optionSchema(pushoptions.All.Field(f.Name))
+		}
 		s.Properties.Set(f.Name, property)
 	}
 	for _, group := range t.Needs {
 		either := &jsonschema.Schema{}
 		for _, name := range slices.Concat(group, t.Unseen) {
 			either.AnyOf = append(either.AnyOf, &jsonschema.Schema{Required: []string{name}})
+			if _, ok := s.Properties.Get(name + "_file"); ok {
+				either.AnyOf = append(either.AnyOf, &jsonschema.Schema{Required: []string{name + "_file"}})
+			}
 		}
 		s.AllOf = append(s.AllOf, either)
 	}
@@ -47,11 +59,11 @@ func valueSchema(h channeltable.Holds) *jsonschema.Schema {
 	case channeltable.HoldsCount:
 		action := &jsonschema.Schema{Type: "string", Pattern: `\{\{`}
 		return &jsonschema.Schema{AnyOf: []*jsonschema.Schema{{Type: "integer", Minimum: "0"}, action}}
-	case channeltable.HoldsObject:
+	case channeltable.HoldsObject, channeltable.HoldsOptions:
 		return &jsonschema.Schema{Type: "object"}
 	case channeltable.HoldsAnything:
 		return &jsonschema.Schema{Not: &jsonschema.Schema{Type: "null"}}
-	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsURL:
+	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsURL, channeltable.HoldsSetting:
 	}
 	return &jsonschema.Schema{Type: "string"}
 }

@@ -1,0 +1,37 @@
+// Package localize formats amounts, numbers, dates and plurals by the rules of the
+// Unicode CLDR. Numbers are decimal strings, so that no digit is lost to a binary float.
+// Errors never quote a value, which could be secret.
+package localize
+
+import (
+	"github.com/bep/golocales"
+	"golang.org/x/text/language"
+)
+
+// Formatter formats values for one recipient.
+type Formatter struct {
+	recipient, text language.Tag
+	zone            string
+}
+
+// New returns a Formatter for the recipient's locale and IANA time zone (UTC if empty).
+// text is the locale of the surrounding text, English by default. It selects the plural
+// rules, and replaces a recipient's locale that is empty or unknown.
+func New(recipient, text, zone string) *Formatter {
+	textTag := parseLocale(text, language.English)
+	return &Formatter{recipient: parseLocale(recipient, textTag), text: textTag, zone: zone}
+}
+
+// Known reports whether CLDR has data for the locale's language.
+func Known(locale string) bool { return parseLocale(locale, language.Und) != language.Und }
+
+// parseLocale returns the language, script and region of locale, or fallback if CLDR
+// has no data for the language.
+func parseLocale(locale string, fallback language.Tag) language.Tag {
+	base, script, region := language.Make(locale).Raw()
+	tag, err := language.Compose(base, script, region)
+	if err != nil || base == (language.Base{}) || golocales.New(base.String()) == nil {
+		return fallback
+	}
+	return tag
+}

@@ -1,0 +1,35 @@
+package schema
+
+import (
+	"github.com/invopop/jsonschema"
+
+	"github.com/notifier/notifier/internal/provider/pushoptions"
+)
+
+// optionSchema describes a push option. A template can replace any single value.
+func optionSchema(o *pushoptions.Option) *jsonschema.Schema {
+	s := &jsonschema.Schema{Description: o.Doc}
+	action := &jsonschema.Schema{Type: "string", Pattern: `\{\{|^$`}
+	switch o.Type {
+	case pushoptions.String, pushoptions.URL:
+		s.Type = "string"
+		if o.Pattern != nil {
+			s.Pattern = o.Pattern.String() + "|" + action.Pattern
+			s.Description += " Must be " + o.Allowed + "."
+		}
+	case pushoptions.Bool:
+		s.AnyOf = []*jsonschema.Schema{{Type: "boolean"}, action}
+	case pushoptions.Bit:
+		s.AnyOf = []*jsonschema.Schema{{Enum: []any{true, false, 1, 0}}, action}
+	case pushoptions.Fraction:
+		s.AnyOf = []*jsonschema.Schema{{Type: "number", Minimum: "0", Maximum: "1"}, action}
+	case pushoptions.List:
+		s.Type, s.Items = "array", optionSchema(o.Item)
+	case pushoptions.Object:
+		s.Type, s.Properties, s.AdditionalProperties = "object", jsonschema.NewProperties(), jsonschema.FalseSchema
+		for i := range o.Fields {
+			s.Properties.Set(o.Fields[i].Name, optionSchema(&o.Fields[i]))
+		}
+	}
+	return s
+}

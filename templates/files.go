@@ -1,0 +1,93 @@
+package templates
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier/internal/text/textfile"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+// SharedFolder holds the layouts and partials that all message types can use.
+const SharedFolder = "_shared"
+
+// includeName matches the names of layouts, partials and HTML files. It excludes paths,
+// so that a template cannot name a file outside the templates folder.
+var includeName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_. -]*\.(?i:html?|txt|css)$`)
+
+// searchPath returns the folders in which t's files are looked up, most specific first.
+func (l *loader) searchPath(t *Template) []string {
+	var dirs []string
+	for _, name := range []string{t.Name, SharedFolder} {
+		dir := path.Join(l.root, name)
+		entries := l.entries(dir)
+		for _, locale := range served(foldLocale(t.Locale)) {
+			for _, e := range entries {
+				if localeName.MatchString(e.Name()) && foldLocale(e.Name()) == locale {
+					dirs = append(dirs, path.Join(dir, e.Name()))
+				}
+			}
+		}
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
+// open reads the file that t names at the given position. Files that no template names
+// are never read.
+func (l *loader) open(t *Template, name string, at position) (source, *sourceError) {
+	if !includeName.MatchString(name) {
+		return source{}, at.errorf("invalid file name %q: use the name of an .html, .txt or .css file, without a folder", name)
+	}
+	dirs := l.searchPath(t)
+	for _, dir := range dirs {
+		file := path.Join(dir, name)
+		info, err := fs.Stat(l.fsys, file)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		l.included[file], l.included[path.Join(l.root, t.Name, name)] = true, true
+		if err == nil && (!info.Mode().IsRegular() || info.Size() > maxSource) {
+			return source{}, at.errorf("%s must be a regular file of at most %d bytes", file, maxSource)
+		}
+		b, err := fs.ReadFile(l.fsys, file)
+		if err != nil {
+			return source{}, at.errorf("%s cannot be read: %v", file, err)
+		}
+		b, err = textfile.UTF8(b)
+		if invalid, ok := errors.AsType[*textfile.Error](err); ok {
+			return source{}, position{file, invalid.Line}.errorf("%s", invalid.Problem)
+		}
+		// Normalize line endings as YAML does, so that the output is the same on Windows.
+		text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b))
+		return source{text: text, file: file, lineAt: func(n int) int { return n }}, nil
+	}
+	return source{}, at.errorf("file %q not found in %s", name, strings.Join(dirs, ", "))
+}
+
+// warnUnusedTranslations reports each file in a type's locale folder that translates an
+// included file but that no template of that locale uses.
+func (l *loader) warnUnusedTranslations() {
+	if slices.ContainsFunc(l.problems, func(p strictyaml.Problem) bool { return !p.Warning }) {
+		return // a template with errors may not have opened all its files
+	}
+	for _, file := range l.translations {
+		if original := path.Join(file, "../..", path.Base(file)); l.included[original] && !l.included[file] {
+			l.add(file, "file ignored: no template of this locale uses it; add a template such as email.yaml to this folder")
+			l.problems[len(l.problems)-1].Warning = true
+		}
+	}
+}
+
+// describe returns a position for an API error, without the server's directory layout.
+func (t *Template) describe(at position) string {
+	if at.file == t.File {
+		return fmt.Sprintf("line %d", at.line)
+	}
+	return fmt.Sprintf("%s:%d", strings.TrimPrefix(at.file, t.root+"/"), at.line)
+}

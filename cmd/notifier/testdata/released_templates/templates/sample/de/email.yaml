@@ -1,0 +1,2 @@
+subject: "{{.date}}"
+html: email.html

@@ -1,0 +1,2 @@
+data: {apns: "{{.date}}"}
+body: "{{.date}}"

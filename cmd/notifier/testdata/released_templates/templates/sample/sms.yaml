@@ -1,0 +1,1 @@
+text: '{{slice .content 3 7}} {{index .numbers 2}}'

@@ -1,0 +1,1 @@
+body: {numbers: "{{.numbers}}", html_file: email.html, html: "{{.content}}"}

@@ -25,7 +25,20 @@ type Address struct {
 	Keys PushKeys `json:"keys,omitzero"`
 	// RegisteredAt is when the address was last known to be good; zero if unknown.
 	RegisteredAt time.Time `json:"registered_at,omitzero"`
+	// Role is the optional role of an email address.
+	Role Role `json:"role,omitempty"`
 }
+
+// Role determines which header lists an email address. Recipients see each other only if an
+// address has RoleTo or RoleCc. Addresses without a role are then listed under To.
+type Role string
+
+// The roles. An address with RoleBcc never appears in another recipient's email.
+const (
+	RoleTo  Role = "to"
+	RoleCc  Role = "cc"
+	RoleBcc Role = "bcc"
+)
 
 // String returns the redacted address.
 func (a Address) String() string { return Redact(spelling.Address(a.Value)) }

@@ -90,6 +90,8 @@ type Terms struct {
 	Secret bool `json:"secret,omitzero"`
 	// IgnoreComplaints is true if the type is exempt from complaint suppressions.
 	IgnoreComplaints bool `json:"ignore_complaints,omitzero"`
+	// Attachments is true if the delivery is sent with the notification's attachments.
+	Attachments bool `json:"attachments,omitzero"`
 	// Versioned is true if the notification is a numbered update about an entity, such as an
 	// order. See Intent.Entity.
 	Versioned bool `json:"versioned,omitzero"`

@@ -32,6 +32,8 @@ type Intent struct {
 	// Stored.Replayed is false if the key is not found.
 	ReplayOnly bool
 	Deliveries []Delivery // ID, AcceptedAt and SendAt are set by the ledger
+	// Attachments are stored once, for the deliveries that have Terms.Attachments.
+	Attachments []Attachment
 	// Lease optionally assigns deliveries to a worker in the same commit that stores them.
 	// It applies to the first Lease.Count deliveries, and only if Lease.Owner is set.
 	Lease FirstLease
@@ -51,7 +53,7 @@ type Intent struct {
 func (in *Intent) NeedsUpgrade() bool {
 	for i := range in.Deliveries {
 		t := &in.Deliveries[i].Terms
-		if t.IgnoreComplaints || t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
+		if t.Attachments || t.IgnoreComplaints || t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
 			return true
 		}
 	}

@@ -35,6 +35,8 @@ type Request struct {
 	Version   int64
 	// Home is the region that must store the request. The APIs check it; the engine does not.
 	Home string
+	// Attachments are sent with every email. The policy must allow them.
+	Attachments []Attachment
 }
 
 // Accepted is the response to a Request.
@@ -66,6 +68,8 @@ type Notification struct {
 	ExpiresAt     time.Time       `json:"expires_at"`
 	Repeats       int             `json:"repeats"`
 	Deliveries    []DeliveryState `json:"deliveries"`
+	// Attachments lists the files that are sent with the emails.
+	Attachments []AttachmentView `json:"attachments,omitempty"`
 	// Ignored is set only in the response to a send request. See Accepted.Ignored.
 	Ignored []string `json:"ignored,omitempty"`
 }

@@ -73,6 +73,9 @@ type Call struct {
 	// Unsubscribe is the unsubscribe URL for this address and notification type, or
 	// empty if the type has none. It is the same in every attempt.
 	Unsubscribe string
+	// Attachments is set if Delivery.Terms.Attachments is. Concurrent calls share the files,
+	// so a channel must not modify them. It is a pointer to keep Call comparable.
+	Attachments *[]notifier.Attachment
 }
 
 // UnsubscribeSlot is the placeholder for the last path segment of an unsubscribe

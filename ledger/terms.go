@@ -15,7 +15,7 @@ type TermsKey struct {
 	redisDown                     notifier.RedisDownRule
 	retry                         notifier.Retry
 	unsubscribe                   string
-	ignoreComplaints              bool
+	ignoreComplaints, attachments bool
 	secret, versioned, fallback   bool
 	hop                           int
 	giveUpAfter, keyWindow        time.Duration
@@ -25,7 +25,7 @@ type TermsKey struct {
 
 // KeyOfTerms returns the TermsKey of t.
 func KeyOfTerms(t *notifier.Terms) TermsKey {
-	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Secret,
+	return TermsKey{t.Lease, t.SendTimeout, t.Tombstone, t.Unknown, t.RedisDown, t.Retry, t.Unsubscribe, t.IgnoreComplaints, t.Attachments, t.Secret,
 		t.Versioned, t.Fallback, t.Hop, t.GiveUpAfter, t.KeyWindow, t.Quiet, t.KeyScope}
 }
 

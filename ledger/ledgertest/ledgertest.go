@@ -90,6 +90,7 @@ func Run(t *testing.T, open Open) {
 		{"to settle", toSettleRows},
 		{"content", contentRows},
 		{"probe", probeRows},
+		{"attachments", attachmentRows},
 		{"region", regionRows},
 		{"property", propertyRows},
 	} {

@@ -155,9 +155,14 @@ func (a *accepting) turn(ctx context.Context) error {
 //
 // Arrays are unnested in a select list, here and in the other statements that every
 // delivery passes: in FROM, each would be copied to a table of its own first.
-const acceptSQL = acceptFacts + ` y AS NOT MATERIALIZED (SELECT * FROM x),` + acceptQueue
+const acceptSQL = acceptFacts + `
+	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `) SELECT ` + sqlNow + `, ` + acceptColumns + ` FROM w),
+	y AS NOT MATERIALIZED (SELECT * FROM x),` + acceptQueue
 
-// acceptFacts stores keys, notifications and the deliveries x.
+// acceptColumns are copied from w to the notification table.
+const acceptColumns = `nid, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts`
+
+// acceptFacts stores the keys of the new notifications w, and their deliveries x.
 const acceptFacts = `WITH s AS MATERIALIZED (
 		SELECT a.*, ((SELECT lpad(to_hex(greatest((extract(epoch FROM ` + sqlNow + `) * 1000)::bigint, $2)), 12, '0')) || a.tail)::uuid AS nid
 		FROM (SELECT unnest($3::int[]) AS idx, unnest($4::text[]) AS tail, unnest($5::text[]) AS tenant, unnest($6::text[]) AS key,
@@ -168,8 +173,6 @@ const acceptFacts = `WITH s AS MATERIALIZED (
 		SELECT tenant, key, nid, greatest(` + sqlNow + `, send_at, expires_at) + keep_us * interval '1 microsecond'
 		FROM s ON CONFLICT DO NOTHING RETURNING nid),
 	w AS MATERIALIZED (SELECT s.* FROM s JOIN i ON i.nid = s.nid),
-	n AS (INSERT INTO notification (nid, accepted_at, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
-		SELECT nid, ` + sqlNow + `, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM w),
 	x AS MATERIALIZED (
 		SELECT d.*, w.nid, w.ord, CASE WHEN w.send_at > ` + sqlNow + ` THEN w.send_at ELSE ` + sqlNow + ` END AS due,
 			d.first AND NOT coalesce(w.send_at > ` + sqlNow + `, false) AND d.expires_at > ` + sqlNow + ` AS leased

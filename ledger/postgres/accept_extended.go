@@ -5,14 +5,18 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
-// acceptExtendedSQL is acceptSQL for batches with deferred deliveries, entity versions or
+// acceptExtendedSQL is acceptSQL for batches with attachments, deferrals, entity versions or
 // routes. Entities are written after all keys and in digest order, which avoids deadlocks,
 // and once each, because a statement cannot update a row twice.
 const acceptExtendedSQL = acceptFacts + `
+	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `, attachments, attachment_data)
+		SELECT ` + sqlNow + `, ` + acceptColumns + `,
+			($40::bytea[])[array_position($39::int[], idx)], ($41::bytea[])[array_position($39::int[], idx)] FROM w),
 	deferred AS MATERIALIZED (SELECT x.*, f.until, f.reason FROM x
 		LEFT JOIN unnest($30::int[], $31::int[], $32::timestamptz[], $33::text[]) AS f(idx, ch, until, reason) USING (idx, ch)),
 	waits AS (INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
@@ -40,6 +44,9 @@ type extension struct {
 
 	routeIntent   []int
 	routeDeadline []time.Time
+
+	fileIntent         []int
+	fileList, fileData [][]byte
 }
 
 // extend returns nil if acceptSQL is sufficient for the intents.
@@ -66,6 +73,10 @@ func (l *Ledger) extend(ctx context.Context, intents []notifier.Intent) (x *exte
 }
 
 func (x *extension) add(i int, in *notifier.Intent) {
+	if len(in.Attachments) > 0 {
+		list, data := attachment.Encode(in.Attachments)
+		x.fileIntent, x.fileList, x.fileData = append(x.fileIntent, i), append(x.fileList, list), append(x.fileData, data)
+	}
 	if in.Version > 0 {
 		x.entityIntent = append(x.entityIntent, i)
 		x.entityDigest, x.entityVersion = append(x.entityDigest, in.Entity[:]), append(x.entityVersion, in.Version)
@@ -97,5 +108,5 @@ func isDeferral(r notifier.Reason) bool {
 
 func (x *extension) args() []any {
 	return []any{x.waitIntent, x.waitOrdinal, x.waitUntil, x.waitReason,
-		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline}
+		x.entityIntent, x.entityDigest, x.entityVersion, x.routeIntent, x.routeDeadline, x.fileIntent, x.fileList, x.fileData}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -39,7 +40,7 @@ func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 // read reads a notification, of a tenant or of any, in one snapshot, from the primary: a
 // standby may not have heard yet of what its own caller was told.
 func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (n *notifier.Notification, err error) {
-	const find = `SELECT n.nid, n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats
+	const find = `SELECT n.nid, n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments
 		FROM notification n JOIN policy p ON p.id = n.policy
 		WHERE n.nid = $1 AND n.nid BETWEEN $day AND ($2::text IS NULL OR n.tenant = $2)`
 	now, err := l.readNow(ctx)
@@ -54,9 +55,13 @@ func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (n *n
 	n = new(notifier.Notification)
 	var nid [16]byte
 	var accepted time.Time
+	var files []byte
 	var sendAt, expiresAt pgtype.Timestamptz
 	err = tx.QueryRow(ctx, onDay(find, dayOf(id)), [16]byte(id), tenant).Scan(&nid, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion,
-		&accepted, &sendAt, &expiresAt, &n.Repeats)
+		&accepted, &sendAt, &expiresAt, &n.Repeats, &files)
+	if err == nil {
+		n.Attachments, err = attachment.DecodeList(files)
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, ledger.NoSuch("notification")
 	}

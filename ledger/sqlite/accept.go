@@ -146,6 +146,11 @@ func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
 		micros(w.now), micros(in.SendAt), micros(in.ExpiresAt)); err != nil {
 		return s, fmt.Errorf("store the notification: %w", err)
 	}
+	if len(in.Attachments) > 0 {
+		if err := w.storeAttachments(s.ID, in.Attachments); err != nil {
+			return s, err
+		}
+	}
 	if in.Version > 0 {
 		if err := w.storeVersion(in, s.ID); err != nil {
 			return s, err

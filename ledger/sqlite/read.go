@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -27,7 +28,7 @@ func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 // read reads a notification in one snapshot.
 func (l *Ledger) read(ctx context.Context, where string, args ...any) (n *notifier.Notification, err error) {
 	const find = `SELECT n.n, n.nid, n.deliveries, n.tenant, n.key, n.type, n.recipient, n.ord, n.policy_version,
-		n.accepted_at, n.send_at, n.expires_at, n.repeats FROM notification n WHERE `
+		n.accepted_at, n.send_at, n.expires_at, n.repeats, (SELECT a.list FROM attachment a WHERE a.nid = n.nid) FROM notification n WHERE `
 	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
 		return nil, fmt.Errorf("read a notification: %w", err)
@@ -35,12 +36,15 @@ func (l *Ledger) read(ctx context.Context, where string, args ...any) (n *notifi
 	defer func() { err = errors.Join(err, tx.Rollback()) }()
 	var (
 		first, deliveries            int64
-		nid                          []byte
+		nid, files                   []byte
 		acceptedAt, sendAt, expireAt int64
 	)
 	n = new(notifier.Notification)
 	err = tx.QueryRowContext(ctx, find+where, args...).Scan(&first, &nid, &deliveries, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order,
-		&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats)
+		&n.PolicyVersion, &acceptedAt, &sendAt, &expireAt, &n.Repeats, &files)
+	if err == nil {
+		n.Attachments, err = attachment.DecodeList(files)
+	}
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, ledger.NoSuch("notification")
 	}

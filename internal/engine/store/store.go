@@ -27,6 +27,7 @@ type Ledger struct {
 	Tallier    ledger.Tallier
 	ToSettler  ledger.ToSettler
 	Contents   ledger.Contents
+	Files      AttachmentLoader
 	Marker     ledger.Marker
 	Admitter   Admitter
 	Router     Router
@@ -44,6 +45,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.Tallier, _ = l.(ledger.Tallier)
 	s.ToSettler, _ = l.(ledger.ToSettler)
 	s.Contents, _ = l.(ledger.Contents)
+	s.Files, _ = l.(AttachmentLoader)
 	s.Marker, _ = l.(ledger.Marker)
 	s.Admitter, _ = l.(Admitter)
 	s.Router, _ = l.(Router)

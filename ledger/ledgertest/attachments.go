@@ -1,0 +1,58 @@
+package ledgertest
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
+
+type attachmentLoader interface {
+	Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error)
+}
+
+// withFiles returns an intent with one delivery and two attachments.
+func (w *world) withFiles(key, content string) notifier.Intent {
+	in := w.intent(key, notifier.OrderSendFirst, 1)
+	in.Deliveries[0].Terms.Attachments = true
+	in.Attachments = []notifier.Attachment{
+		{Filename: "領収書.pdf", ContentType: "application/pdf", Content: []byte(content)},
+		{Filename: "logo.png", ContentType: "image/png", ContentID: "logo", Content: []byte{0, 0xff}},
+	}
+	return in
+}
+
+func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
+	w.Helper()
+	got, err := optional[attachmentLoader](w).Attachments(w.ctx, id)
+	if err != nil {
+		w.Fatal(err)
+	}
+	diff(w, "attachments", got, want)
+	diff(w, "listed attachments", len(w.read(id).Attachments), len(want))
+}
+
+var attachmentRows = []row{
+	{"each notification of a batch keeps its own files", func(w *world) {
+		optional[attachmentLoader](w)
+		intents := []notifier.Intent{w.withFiles("c", "first"), w.intent("b", notifier.OrderSendFirst, 1), w.withFiles("a", "second")}
+		stored := w.accept(intents...)
+		for i, in := range intents {
+			w.wantFiles(stored[i].ID, in.Attachments)
+		}
+		diff(w, "list", w.read(stored[0].ID).Attachments, []notifier.AttachmentView{
+			{Filename: "領収書.pdf", ContentType: "application/pdf", Size: 5},
+			{Filename: "logo.png", ContentType: "image/png", ContentID: "logo", Size: 2},
+		})
+		marked := map[string]bool{}
+		for _, l := range w.lease(3, "worker") {
+			marked[l.Key] = l.Terms.Attachments
+		}
+		diff(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
+	}},
+	{"a replay does not replace the files", func(w *world) {
+		first := w.withFiles("k", "first")
+		id := w.accept(first, w.withFiles("k", "same batch"))[0].ID
+		w.accept(w.withFiles("k", "later"))
+		w.wantFiles(id, first.Attachments)
+	}},
+}

@@ -1,0 +1,157 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/servertest"
+)
+
+func TestMain(m *testing.M) {
+	// The tests mostly wait for retries.
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
+	}
+	servertest.Main(m)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// stubServer accepts every batch item unless a test sets an error for its key.
+type stubServer struct {
+	t   *testing.T
+	url string
+
+	mu                 sync.Mutex
+	problems           map[string]string
+	attempts, accepted map[string]int
+}
+
+// wholeRequest is the key whose problem becomes a 401 response.
+const wholeRequest = "*"
+
+func newStubServer(t *testing.T) *stubServer {
+	s := &stubServer{t: t, problems: map[string]string{}, attempts: map[string]int{}, accepted: map[string]int{}}
+	server := httptest.NewServer(s)
+	t.Cleanup(server.Close)
+	s.url = server.URL
+	return s
+}
+
+func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var batch struct{ Notifications []struct{ Key string } }
+	_ = json.NewDecoder(r.Body).Decode(&batch) // a relay that stops aborts its request
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.attempts[wholeRequest]++
+	if code := s.problems[wholeRequest]; code != "" {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusUnauthorized)
+		fmt.Fprintf(w, `{"code":%q}`, code)
+		return
+	}
+	var results []string
+	for _, n := range batch.Notifications {
+		s.attempts[n.Key]++
+		if code := s.problems[n.Key]; code != "" {
+			results = append(results, fmt.Sprintf(`{"error":{"status":400,"code":%q,"detail":"a\r\nb\u0000"}}`, code))
+		} else {
+			s.accepted[n.Key]++
+			results = append(results, `{"id":"ntf_06h2vpm4j1o01719i8kufcr8u0"}`)
+		}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
+}
+
+// setError sets the error code for a key. An empty code clears it.
+func (s *stubServer) setError(key, code string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.problems[key] = code
+}
+
+func (s *stubServer) counts(key string) (attempts, accepted int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.attempts[key], s.accepted[key]
+}
+
+func (s *stubServer) awaitAccepted(keys ...string) {
+	s.t.Helper()
+	for _, key := range keys {
+		clitest.Eventually(s.t, key+" is accepted", func() bool { _, n := s.counts(key); return n > 0 })
+	}
+}
+
+func (s *stubServer) awaitAttempts(key string, want int) {
+	s.t.Helper()
+	clitest.Eventually(s.t, key+" is attempted", func() bool { n, _ := s.counts(key); return n >= want })
+}
+
+func (s *stubServer) wantNoAttempt(key string) {
+	s.t.Helper()
+	if n, _ := s.counts(key); n > 0 {
+		s.t.Errorf("%s was forwarded", key)
+	}
+}
+
+// startRelay runs a relay until stop is called or the test ends.
+func (s *stubServer) startRelay(url string) (source Source, stop func()) {
+	s.t.Helper()
+	log := slog.New(slog.NewTextHandler(s.t.Output(), nil))
+	// A broker's callbacks may log after the test has ended.
+	source, err := Open(s.t.Context(), url, discard())
+	check(s.t, err)
+	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})
+	check(s.t, err)
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { New(source, c, time.Hour, log).Run(ctx) })
+	stop = sync.OnceFunc(func() { cancel(); running.Wait(); source.Close() })
+	s.t.Cleanup(stop)
+	return source, stop
+}
+
+func awaitNoLag(t *testing.T, source Source) {
+	t.Helper()
+	clitest.Eventually(t, "the lag is zero", func() bool { n, err := source.lag(t.Context()); return err == nil && n == 0 })
+}
+
+func wantLag(t *testing.T, source Source) {
+	t.Helper()
+	if n, err := source.lag(t.Context()); err != nil || n == 0 {
+		t.Errorf("got lag %d, %v; want unacknowledged records", n, err)
+	}
+}
+
+func wantOpenError(t *testing.T, url, want string) {
+	t.Helper()
+	source, err := Open(t.Context(), url, discard())
+	if err == nil {
+		source.Close()
+	}
+	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter") {
+		t.Errorf("Open(%s): got %v, want an error with %q and no password", url, err, want)
+	}
+}
+
+func keyed(key string) string { return fmt.Sprintf(`{"key":%q}`, key) }
+
+func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -1,0 +1,78 @@
+package relay
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier/client"
+)
+
+func TestRecord_Request(t *testing.T) {
+	t.Parallel()
+	created := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
+	const limited = `{"expires_at":"2026-12-01T10:00:00Z","key":"k"}`
+	for _, tc := range []struct {
+		body, header  string
+		created       time.Time
+		want, wantErr string
+	}{
+		{body: `{"key":"k"}`, want: limited},
+		{body: "\ufeff {\"key\":\"k\"}\r\n", want: limited},
+		{body: `{"key":null,"expires_at":null}`, header: "k", want: limited},
+		{body: `{"key":"k","expires_at":"2027-01-01T00:00:00Z"}`, header: "k", want: limited},
+		{body: `{"key":"k","expires_at":"2026-12-01 10:30:00+01"}`, want: `"expires_at":"2026-12-01 10:30:00+01"`},
+		{body: `{"key":"k","send_at":"2026-12-03T09:00:00Z"}`, want: `"expires_at":"2026-12-03T10:00:00Z"`},
+		{body: `{"key":"k","send_at":"2026-11-03T09:00:00Z"}`, want: `"expires_at":"2026-12-01T10:00:00Z"`},
+		{body: `{"key":9007199254740993,"new":[1.50,"<"]}`, header: "9007199254740993", want: `"key":9007199254740993,"new":[1.50,"<"]`},
+		{body: `{"key":"k"}`, header: "other", wantErr: "differ"},
+		{body: `{"key":""}`, wantErr: "no idempotency key"},
+		{body: `{"key":"a","key":"b"}`, wantErr: "duplicate"},
+		{body: "{\"key\":\"\xff\"}", wantErr: "invalid UTF-8"},
+		{body: `{"key":"a"},{"key":"b"}`, wantErr: "not valid JSON"},
+		{body: `null`, header: "k", wantErr: "must be a JSON object"},
+		{body: ``, wantErr: "must be a JSON object"},
+		{body: `{"key":"k","expires_at":1800000000}`, wantErr: "expires_at must be an RFC 3339 time"},
+		{body: `{"key":"k"}`, created: time.UnixMilli(-1), wantErr: "timestamp"},
+		{body: `{"key":"k"}`, created: created.AddDate(0, 1, 0), wantErr: "timestamp"},
+	} {
+		r := record{body: []byte(tc.body), headerKey: tc.header, created: cmp.Or(tc.created, created)}
+		got, _, err := r.request(created.Add(time.Minute), time.Hour)
+		if (err != nil) != (tc.wantErr != "") || !strings.Contains(string(got), tc.want) || err != nil && !strings.Contains(err.Error(), tc.wantErr) {
+			t.Errorf("%q: got %s, %v; want %s%s", tc.body, got, err, tc.want, tc.wantErr)
+		}
+	}
+}
+
+func TestJudge(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		err            error
+		fresh, expired state
+		pause          time.Duration
+	}{
+		{nil, accepted, accepted, 0},
+		{&client.Error{Status: 400, Code: "invalid"}, dead, dead, 0},
+		{&client.Error{Status: 413, Code: "payload_too_large"}, dead, dead, 0},
+		{&client.Error{Status: 422, Code: "key_reused"}, dead, dead, 0},
+		{&client.Error{Status: 400, Code: "unknown_type"}, pending, dead, 0},
+		{&client.Error{Status: 400, Code: "unknown_field"}, pending, dead, 0},
+		{&client.Error{Status: 400, Code: "unsupported_field"}, pending, dead, 0},
+		{&client.Error{Status: 403, Code: "forbidden"}, pending, dead, 0},
+		{&client.Error{Status: 421, Code: "wrong_region"}, pending, dead, 0},
+		{&client.Error{Status: 429, Code: "rate_limited", RetryAfter: time.Minute}, pending, pending, time.Minute},
+		{&client.Error{Status: 503, Code: "ledger_unavailable"}, pending, pending, failurePause},
+		{&client.Error{Status: 400, Code: "invalid", WholeBatch: true}, pending, pending, failurePause},
+		{errors.Join(client.ErrMaybeStored, &client.Error{Status: 400}), pending, pending, failurePause},
+		{io.EOF, pending, pending, failurePause},
+	} {
+		result := client.Result{Err: tc.err}
+		fresh, expired, pause := judge(result, 0, false).state, judge(result, 0, true).state, pauseAfter([]client.Result{result})
+		if fresh != tc.fresh || expired != tc.expired || pause != tc.pause {
+			t.Errorf("%v: got %s, %s once expired, pause %s; want %s, %s, %s", tc.err, fresh, expired, pause, tc.fresh, tc.expired, tc.pause)
+		}
+	}
+}

@@ -23,29 +23,18 @@ var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n
 // runners start a program by the end of its name.
 var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
 
-// Each program in docs/clients.md and docs/outbox.md sends one message, even when
-// run twice. The calls.* programs exercise the other endpoints.
+// Each program in docs/clients.md sends one message, even when
+// run twice. calls.py exercises the other endpoints.
 func TestPages_Callers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	names, others := programs(t, "clients.md", dir)
-	outbox, _ := programs(t, "outbox.md", dir)
-	if len(outbox) != 1 {
-		t.Fatalf("outbox.md has the programs %v, want one", outbox)
-	}
-	names = append(names, outbox...)
-	if len(names) < len(runners) || len(others) != 2 {
-		t.Fatalf("the page has the programs %v, want one for each of %v; and %v, want one in Go and one in Python", names, runners, others)
+	if len(names) < len(runners) || len(others) != 1 {
+		t.Fatalf("the page has the programs %v, want one for each of %v; and %v, want one in Python", names, runners, others)
 	}
 	url, providers := installation(t)
 	for _, name := range names {
 		first := runProgram(t, dir, name, "NOTIFIER_SERVER="+url)
-		if name == "outbox.py" {
-			// As if it had died between posting and marking.
-			if out, err := exec.Command("python3", "-c", unmark, filepath.Join(dir, "shop.db")).CombinedOutput(); err != nil {
-				t.Fatalf("unmark the outbox: %v\n%s", err, out)
-			}
-		}
 		wantOne(t, url, name, first, runProgram(t, dir, name, "NOTIFIER_SERVER="+url))
 	}
 	for _, name := range others {
@@ -122,11 +111,6 @@ func wantOne(t *testing.T, url, name, first, again string) {
 	}
 }
 
-// unmark has a database's outbox forget what was posted.
-const unmark = `import sqlite3, sys
-with sqlite3.connect(sys.argv[1]) as db:
-    db.execute("UPDATE outbox SET result = NULL")`
-
 // runProgram runs a program to its end and returns what it printed. server is the
 // variable that tells it where the server is.
 func runProgram(t *testing.T, dir, name, server string) string {
@@ -134,6 +118,9 @@ func runProgram(t *testing.T, dir, name, server string) string {
 	runner := runners[filepath.Ext(name)]
 	if runner == nil {
 		t.Fatalf("nothing here runs %s", name)
+	}
+	if filepath.Ext(name) == ".go" {
+		dir, name = "..", filepath.Join(dir, name) // resolve imports in this module
 	}
 	return run(t, dir, server, append(runner[:len(runner):len(runner)], name)...)
 }

@@ -102,7 +102,9 @@ func (c *Client) attempt(ctx context.Context, server Region, r Request) (*Respon
 	}
 	if r.Body != nil {
 		req.Header.Set("Content-Type", "application/json")
-		// Without GetBody, net/http cannot hide an ambiguous attempt by retrying it.
+	}
+	if req.Header.Get("Idempotency-Key") != "" {
+		// With this header and GetBody, net/http would hide an ambiguous attempt by retrying it.
 		req.GetBody = nil
 	}
 	if server.APIKey != "" {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"net"
 	"strings"
 	"time"
 
@@ -17,7 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-func openKafka(ctx context.Context, u *serverurl.URL) (Source, error) {
+func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, error) {
 	if err := checkBrokerURL(u, "TOPIC", "group", "sasl", "session_timeout"); err != nil {
 		return nil, err
 	}
@@ -39,7 +41,7 @@ func openKafka(ctx context.Context, u *serverurl.URL) (Source, error) {
 		return nil, err
 	}
 	s.client, err = kgo.NewClient(append(options,
-		kgo.SeedBrokers(u.Hosts...), kgo.ClientID(clientName),
+		kgo.SeedBrokers(u.Hosts...), kgo.ClientID(clientName), kgo.WithHooks(connectLogger{log}),
 		kgo.ConsumeTopics(s.topic), kgo.ConsumerGroup(s.group),
 		kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/15),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*idleWait),
@@ -58,6 +60,15 @@ func openKafka(ctx context.Context, u *serverurl.URL) (Source, error) {
 		return nil, fmt.Errorf("open Kafka at %s: %w", strings.Join(u.Hosts, ","), err)
 	}
 	return s, nil
+}
+
+// connectLogger logs failed connections, which the Kafka client retries silently.
+type connectLogger struct{ log *slog.Logger }
+
+func (l connectLogger) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		l.log.Warn("broker unavailable", "broker", broker.Host, "error", err)
+	}
 }
 
 // kafkaSecurity returns the TLS and SASL options of a URL.

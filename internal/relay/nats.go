@@ -72,16 +72,14 @@ func (s *natsSource) fetch() (messages []jetstream.Msg, err error) {
 }
 
 func (s *natsSource) apply(ctx context.Context, m jetstream.Msg, r *record, v verdict) error {
-	switch v.state {
-	case accepted:
-		return m.Ack()
-	case dead:
+	if v.state == dead {
 		if err := s.deadLetter(ctx, m, r, v.reason); err != nil {
 			return errors.Join(fmt.Errorf("dead-letter %s to %s: %w", r.origin, s.deadSubject, err), m.NakWithDelay(deadLetterRetry))
 		}
-		return m.Ack()
+	} else if v.state != accepted {
+		return m.NakWithDelay(v.delay)
 	}
-	return m.NakWithDelay(v.delay)
+	return m.Ack()
 }
 
 // natsMessageTooLarge is JetStream's error code for a message over the stream's limit.

@@ -112,6 +112,7 @@ func (r *Relay) report(records []record, verdicts []verdict) {
 	for i, v := range verdicts {
 		r.metrics.observe(&records[i], v)
 		switch v.state {
+		case accepted:
 		case dead:
 			r.log.Error("record rejected", "record", records[i].origin, "error", v.reason)
 		case pending:

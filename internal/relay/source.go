@@ -52,7 +52,7 @@ func Open(ctx context.Context, rawURL string, log *slog.Logger) (Source, error) 
 	case "nats":
 		return openNATS(ctx, u, log)
 	case "kafka":
-		return openKafka(ctx, u)
+		return openKafka(ctx, u, log)
 	}
 	return nil, invalidURL("the scheme must be postgres, nats or kafka")
 }

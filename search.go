@@ -66,6 +66,11 @@ type Search struct {
 	// OlderUnfinished also includes notifications accepted before Filter.Since if they have a
 	// matching unfinished delivery. The engine implements this; ledgers ignore it.
 	OlderUnfinished bool
+	// Collect is an optional callback that receives each matching delivery, so that a bulk
+	// action need not read it again. Only identifiers, RedriveOf, Order and the fields that a
+	// filter can match are set. It may receive duplicates and deliveries beyond the page, and
+	// a ledger may ignore it.
+	Collect func(*Notification, *DeliveryState)
 }
 
 // OfType reports whether the search includes the named type.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
 // searched wraps the real ledger with a search that returns the given IDs, two per page.
@@ -26,11 +27,11 @@ type searched struct {
 	faulty bool
 }
 
-func (s *searched) CancelFor(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]notifier.Cancelled, error) {
+func (s *searched) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if s.faulty {
 		panic("a fault of ours")
 	}
-	return s.faultyLedger.CancelFor(ctx, tenant, ids, by)
+	return s.faultyLedger.CancelMany(ctx, tenant, ids, by)
 }
 
 func (s *searched) Search(ctx context.Context, q notifier.Search) (notifier.Page, error) {

@@ -12,6 +12,9 @@ import (
 const (
 	// searchRows is the approximate row limit of one search.
 	searchRows = 50_000
+	// collectTime replaces the row limit for a bulk action, which selects as much as it can
+	// from one snapshot.
+	collectTime = 3 * time.Second
 	// leastLook and mostLook are the minimum and maximum number of notifications that a
 	// search requests in one batch.
 	leastLook, mostLook = 50, 5000
@@ -120,7 +123,7 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 	}
 	s.Since, s.Until = wholeMicros(s.Since), wholeMicros(s.Until)
 	limit, in, rows := max(1, s.Limit), searched(s), 0
-	for n := limit + 1; ; {
+	for n, began := limit+1, time.Now(); ; {
 		got, err := l.Older(ctx, in, min(max(n, leastLook), mostLook))
 		if err != nil {
 			return notifier.Page{}, err
@@ -135,10 +138,13 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 			return page, nil
 		}
 		rows += got.Rows + read
+		if s.Collect != nil {
+			rows = 0
+		}
 		if got.Next.IsZero() || compare(got.Next, in.From) <= 0 {
 			return page, nil
 		}
-		if in.To = got.Next; len(page.IDs) == limit || rows >= searchRows {
+		if in.To = got.Next; len(page.IDs) == limit || rows >= searchRows || s.Collect != nil && time.Since(began) >= collectTime {
 			page.Next = unnamed(in.To, page.IDs)
 			return page, nil
 		}
@@ -179,14 +185,18 @@ func matching(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.
 }
 
 // matches reports whether any single delivery of n satisfies the whole filter.
-func matches(s *notifier.Search, n *Seen) bool {
+// It passes each such delivery to s.Collect.
+func matches(s *notifier.Search, n *Seen) (found bool) {
 	if s.Show != nil && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.State == notifier.StatePending }) {
 		s.Show(&n.Notification)
 	}
 	for i := range n.Deliveries {
 		if s.Picks(&n.Deliveries[i]) && (s.Address == "" || notifier.Folded(s.Address) == notifier.Folded(n.Addresses[i])) {
-			return true
+			found = true
+			if s.Collect != nil {
+				s.Collect(&n.Notification, &n.Deliveries[i])
+			}
 		}
 	}
-	return false
+	return found
 }

@@ -72,6 +72,7 @@ func Run(t *testing.T, open Open) {
 		{"T9 cancel by name", cancelForRows},
 		{"T10 expire", expireRows},
 		{"T11 redrive", redriveRows},
+		{"bulk", bulkRows},
 		{"entity", entityRows},
 		{"route", routeRows},
 		{"route outcome", routeOutcomeRows()},

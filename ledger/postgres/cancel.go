@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -22,38 +24,21 @@ func (l *Ledger) Cancel(ctx context.Context, tenant string, ids []notifier.Deliv
 
 // CancelFor is like Cancel but also records who cancelled each delivery and why.
 func (l *Ledger) CancelFor(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]notifier.Cancelled, error) {
+	return action.Public(l.CancelMany(ctx, tenant, ids, by))
+}
+
+// CancelMany is like CancelFor but returns the details that the delivery engine needs.
+func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if by.Reason == notifier.ReasonNone {
 		return nil, fmt.Errorf("cancel: a reason is required")
 	}
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	var out []notifier.Cancelled
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
-		out = nil
-		s, err := l.seize(ctx, tx, tenant, ids)
-		if err != nil {
-			return err
-		}
-		c := changes{l: l, now: now}
-		for _, h := range s.rows {
-			t, err := l.words.termsFor(ctx, tx, h.terms, "")
-			if err != nil {
-				return err
-			}
-			c.wakeRoute(h, &t)
-		}
-		for _, id := range ids {
-			if !s.theirs[id] {
-				continue
-			}
-			out = append(out, c.cancel(id, s.rows[id], s.ended[id], &by))
-			if h := s.rows[id]; h != nil && h.status == statusPending {
-				delete(s.rows, id) // an id may stand twice
-				s.ended[id] = notifier.StateCancelled
-			}
-		}
-		return c.run(ctx, tx)
+	var out []action.Cancelled
+	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
+		out, err = l.cancel(ctx, tx, now, tenant, ids, &by)
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cancel: %w", err)
@@ -61,76 +46,116 @@ func (l *Ledger) CancelFor(ctx context.Context, tenant string, ids []notifier.De
 	return out, nil
 }
 
-// seized are a tenant's deliveries, each finished or locked.
-type seized struct {
-	theirs map[notifier.DeliveryID]bool
-	ended  map[notifier.DeliveryID]notifier.State
-	rows   map[notifier.DeliveryID]*held
-}
-
-// seizeLooks is how many times it is looked for deliveries that are on the move.
-const seizeLooks = 20
-
-// seize locks what is not finished. While it looks, a delivery may go from later to
-// q or back, or end: it is looked for until it was met in one of these places, since
-// an answer without that would say nothing about what becomes of it.
-func (l *Ledger) seize(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (s seized, err error) {
-	s.rows = make(map[notifier.DeliveryID]*held)
-	for range seizeLooks {
-		if s.theirs, s.ended, err = standing(ctx, tx, tenant, ids); err != nil {
-			return s, err
+func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
+	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
+	s, err := l.seize(ctx, tx, tenant, ids)
+	if err != nil {
+		return nil, err
+	}
+	c := changes{l: l, now: now}
+	for _, h := range s.rows {
+		t, err := l.words.termsFor(ctx, tx, h.terms, "")
+		if err != nil {
+			return nil, err
 		}
-		var open []notifier.DeliveryID
-		for _, id := range ids {
-			if s.theirs[id] && s.ended[id] == "" && s.rows[id] == nil {
-				open = append(open, id)
+		c.wakeRoute(h, &t)
+	}
+	var out []action.Cancelled
+	var changed []notifier.DeliveryID
+	for _, id := range ids {
+		result := action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: s.ended[id]}}
+		switch h := s.rows[id]; {
+		case result.State != "":
+		case h == nil:
+			continue // not the tenant's
+		case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
+			c.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
+			result.State, result.Ended, result.Maybe = notifier.StateCancelled, true, h.Maybe
+			s.ended[id], changed = result.State, append(changed, id) // ids may contain duplicates
+		default:
+			result.State, result.TooLate = notifier.StateSending, true
+			if h.Cancel == "" { // the first reason is kept
+				c.batch.Queue(flag, h.lane, [16]byte(id.Notification), id.Ordinal, by.Reason)
+				h.Cancel, changed = by.Reason, append(changed, id)
 			}
 		}
-		if len(open) == 0 {
+		out = append(out, result)
+	}
+	if err := c.run(ctx, tx); err != nil || by.By == "" && by.Why == "" {
+		return out, err
+	}
+	return out, recordActs(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
+}
+
+// seized are a tenant's deliveries, each finished or locked.
+type seized struct {
+	ended map[notifier.DeliveryID]notifier.State
+	rows  map[notifier.DeliveryID]*held
+}
+
+// seizeLooks limits how often seize retries for deliveries that keep moving.
+const seizeLooks = 20
+
+// seize locks the tenant's unfinished deliveries among ids. A delivery can move between
+// later and q, or end, between two statements, so seize retries until it has found each one.
+//
+// It locks later first. Leases then cannot move a row into q behind it, which would make
+// the retry lock q out of key order and risk a deadlock with a batch of outcomes.
+func (l *Ledger) seize(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (seized, error) {
+	s := seized{ended: make(map[notifier.DeliveryID]notifier.State), rows: make(map[notifier.DeliveryID]*held, len(ids))}
+	isLocked := func(id notifier.DeliveryID) bool { return s.rows[id] != nil }
+	for range seizeLooks {
+		open, err := unfinished(ctx, tx, tenant, ids, s.ended)
+		if err != nil || len(open) == 0 {
+			return s, err
+		}
+		if err := lockLater(ctx, tx, open, s.rows); err != nil {
+			return s, err
+		}
+		if open = slices.DeleteFunc(open, isLocked); len(open) == 0 {
 			return s, nil
 		}
 		locked, err := l.lock(ctx, tx, open)
 		if err != nil {
 			return s, err
 		}
-		if err := lockLater(ctx, tx, open, locked); err != nil {
-			return s, err
-		}
 		maps.Copy(s.rows, locked)
+		ids = slices.DeleteFunc(open, isLocked)
 	}
 	return s, errors.New("a delivery kept changing concurrently; retry the request")
 }
 
-// standing says which deliveries are the tenant's, and how those that are
-// finished ended.
-func standing(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (theirs map[notifier.DeliveryID]bool, ended map[notifier.DeliveryID]notifier.State, err error) {
+// unfinished returns the tenant's unfinished deliveries among ids, sorted, and adds the
+// states of the finished ones to ended.
+func unfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID, ended map[notifier.DeliveryID]notifier.State) (open []notifier.DeliveryID, err error) {
 	const find = `SELECT d.nid, d.ch, coalesce(o.state, '') FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.tenant = $3 OFFSET 0) n
 		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d
 		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) o ON true`
-	theirs, ended = make(map[notifier.DeliveryID]bool), make(map[notifier.DeliveryID]notifier.State)
 	for day, its := range byDay(ids) {
 		nids, chs := split(its)
 		rows, err := tx.Query(ctx, onDay(find, day), nids, chs, tenant)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		var nid [16]byte
 		var id notifier.DeliveryID
 		var state notifier.State
 		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &state}, func() error {
 			id.Notification = nid
-			theirs[id] = true
-			if state != "" {
+			if state == "" {
+				open = append(open, id)
+			} else {
 				ended[id] = state
 			}
 			return nil
 		})
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
-	return theirs, ended, nil
+	slices.SortFunc(open, action.Compare)
+	return open, nil
 }
 
 func split(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
@@ -150,30 +175,4 @@ func lockLater(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into m
 		return err
 	}
 	return collectHeld(rows, func(h *held) { into[h.id] = h })
-}
-
-func (c *changes) cancel(id notifier.DeliveryID, h *held, ended notifier.State, by *notifier.Cancellation) notifier.Cancelled {
-	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
-	switch {
-	case h == nil:
-		return notifier.Cancelled{ID: id, State: ended}
-	case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
-		c.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
-		c.cancelledBy(id, by)
-		h.status = statusPending // finished: not to be ended twice
-		return notifier.Cancelled{ID: id, State: notifier.StateCancelled}
-	}
-	if h.Cancel == "" { // the first reason stays
-		c.batch.Queue(flag, h.lane, [16]byte(id.Notification), id.Ordinal, by.Reason)
-		c.cancelledBy(id, by)
-		h.Cancel = by.Reason
-	}
-	return notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}
-}
-
-// cancelledBy keeps who cancelled a delivery, where somebody is named.
-func (c *changes) cancelledBy(id notifier.DeliveryID, by *notifier.Cancellation) {
-	if by.By != "" || by.Why != "" {
-		c.batch.Queue(actSQL, actArgs(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, c.now, by.By, by.Why)...)
-	}
 }

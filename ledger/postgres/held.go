@@ -71,10 +71,13 @@ type changes struct {
 	l     *Ledger
 	now   time.Time
 	batch pgx.Batch
+	// endings are written last, in one statement.
+	endings endings
 }
 
 // run sends the writes. Every one of them is to hit exactly one row.
 func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
+	c.endings.flush(&c.batch, c.now)
 	if c.batch.Len() == 0 {
 		return nil
 	}
@@ -105,30 +108,6 @@ func (c *changes) record(h *held, ended string, a notifier.Attempt, maybe bool) 
 	}
 	c.batch.Queue(insert, [16]byte(h.id.Notification), h.id.Ordinal, h.fence, h.owner, ended, a.Outcome.String(), a.Reason, maybe, text(a.ProviderStatus), text(a.ProviderID),
 		orNull(a.StartedAt), c.now, h.Maybe, spentAt)
-}
-
-// finish ends a delivery without a call of its own: row out, outcome in.
-func (c *changes) finish(h *held, closed string, state notifier.State, reason notifier.Reason) {
-	const insert = `INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
-			attempt_reason, provider_status, provider_id, unit)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, false, '', '', '', '', 0)`
-	c.takeOut(h)
-	c.batch.Queue(insert, [16]byte(h.id.Notification), h.id.Ordinal, h.lane, h.Order, state, reason, h.fence, h.permitFence, h.owner, closed,
-		h.Tries, h.Maybe, c.now)
-}
-
-// takeOut removes a row from where it is.
-func (c *changes) takeOut(h *held) {
-	const (
-		fromQ     = `DELETE FROM q WHERE lane = $1 AND nid = $2 AND ch = $3`
-		fromLater = `DELETE FROM later WHERE nid = $1 AND ch = $2`
-	)
-	c.l.lanes.forget(h.id)
-	if h.later {
-		c.batch.Queue(fromLater, [16]byte(h.id.Notification), h.id.Ordinal)
-		return
-	}
-	c.batch.Queue(fromQ, h.lane, [16]byte(h.id.Notification), h.id.Ordinal)
 }
 
 // requeue makes a delivery wait again, in later also when it is due at once: a

@@ -111,7 +111,7 @@ func (l *Ledger) loadRoute(ctx context.Context, tx pgx.Tx, id notifier.ID) ([]ro
 			if err != nil {
 				return nil, nil, err
 			}
-			d.Outcome.ApplyEvidence(r.ProviderID, evidence)
+			d.Outcome.ApplyEvidence(r.ProviderID, evidence[0])
 		}
 	}
 	return all, locked.rows, nil

@@ -63,8 +63,8 @@ func (k *looker) rangeOf(ids []notifier.ID) pgx.NamedArgs {
 }
 
 const (
-	searchDeliveries = `SELECT d.nid, d.ch, d.lane, d.address, `
-	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, lane, address FROM delivery d
+	searchDeliveries = `SELECT d.nid, d.ch, d.redrive_of, d.lane, d.address, `
+	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
 	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz` + searchFacts
 	// Most have ended: the queue is looked at for the others only.
@@ -102,19 +102,21 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	var (
 		nid     [16]byte
 		lane    int16
+		copyOf  *uint16
 		d       notifier.DeliveryState
 		packed  []byte
 		message string
 		due     pgtype.Timestamptz
 		ended   pgtype.Timestamptz
 	)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &lane, &packed, &d.State, &d.Reason, &message, &due, &ended}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &d.State, &d.Reason, &message, &due, &ended}, func() error {
 		address, err := unpackAddress(packed)
 		if err != nil {
 			return err
 		}
 		one := d
 		one.ID.Notification, one.Channel, one.Account, one.NextAttemptAt = nid, lanes[lane].Channel, lanes[lane].Account, timePtr(due)
+		one.RedriveOf = redriveOf(one.ID, copyOf)
 		if one.State.Finished() {
 			one.State, one.Reason = ledger.Shown(d.State, d.Reason, message, said[one.ID])
 			one.EndedAt, one.Acts = timeOf(ended), ledger.ActsIn(said[one.ID])

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -76,48 +77,60 @@ func (w *writer) applyEvidence(s *ledger.Standing, id notifier.DeliveryID, provi
 
 // Resolve records a manual resolution without modifying the outcome. It is idempotent.
 func (l *Ledger) Resolve(ctx context.Context, tenant string, r notifier.Resolution) (already bool, err error) {
-	err = l.decide(ctx, func(w *writer) error {
-		s, err := w.standing(tenant, r.ID)
-		if err != nil {
-			return err
-		}
-		already, err = s.Resolve(&r, w.now)
-		if err != nil || already || r.DryRun {
-			return err
-		}
-		return w.act(r.ID, notifier.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why)
-	})
-	return already, err
-}
-
-// decide is write for work that may refuse before it has written anything. That is
-// no failure: others who share the transaction are not to be run again for it.
-func (l *Ledger) decide(ctx context.Context, run func(w *writer) error) error {
-	var refused *notifier.Error
-	err := l.write(ctx, func(w *writer) error {
-		refused = nil
-		if err := run(w); !errors.As(err, &refused) {
-			return err
-		}
-		return nil
-	})
-	if err == nil && refused != nil {
-		return refused
-	}
-	return err
+	result, err := action.Only(l.ResolveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
+	return result.Already, err
 }
 
 // Redrive creates a new delivery with the content of a failed one. It is idempotent:
 // a retry returns the delivery that the first call created.
-func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive) (out notifier.Redriven, err error) {
-	err = l.decide(ctx, func(w *writer) (err error) {
-		out, err = w.redrive(tenant, &r)
-		return err
-	})
-	return out, err
+func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive) (notifier.Redriven, error) {
+	return action.Only(l.RedriveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
 }
 
-func (w *writer) redrive(tenant string, r *notifier.Redrive) (notifier.Redriven, error) {
+// ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
+	return l.actOn(ctx, ids, func(w *writer, id notifier.DeliveryID) (out action.Result, err error) {
+		s, err := w.standing(tenant, id)
+		if err != nil {
+			return out, err
+		}
+		if out.Already, err = s.Resolve(&r, w.now); err != nil || out.Already || r.DryRun {
+			return out, err
+		}
+		return out, w.act(id, notifier.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why)
+	})
+}
+
+// RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
+	return l.actOn(ctx, ids, func(w *writer, id notifier.DeliveryID) (action.Result, error) {
+		r.ID = id
+		return w.redrive(tenant, &r)
+	})
+}
+
+// actOn calls apply for each delivery in one transaction. apply rejects a delivery by
+// returning a *notifier.Error before it writes. Any other error aborts the transaction.
+func (l *Ledger) actOn(ctx context.Context, ids []notifier.DeliveryID, apply func(*writer, notifier.DeliveryID) (action.Result, error)) ([]action.Result, error) {
+	out := make([]action.Result, len(ids))
+	err := l.write(ctx, func(w *writer) (err error) {
+		var rejected *notifier.Error
+		for i, id := range ids {
+			if out[i], err = apply(w, id); errors.As(err, &rejected) {
+				out[i].Err = rejected
+			} else if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (w *writer) redrive(tenant string, r *notifier.Redrive) (out action.Result, err error) {
 	// Few notifications have more than a handful of deliveries.
 	const (
 		made = `SELECT q.ch FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.d < 0 AND d.redrive_of = ?
@@ -127,15 +140,15 @@ func (w *writer) redrive(tenant string, r *notifier.Redrive) (notifier.Redriven,
 	nid, of := r.ID.Notification[:], int64(r.ID.Ordinal)
 	s, err := w.standing(tenant, r.ID)
 	if err != nil {
-		return notifier.Redriven{}, err
+		return out, err
 	}
-	out := notifier.Redriven{ID: notifier.DeliveryID{Notification: r.ID.Notification}, Maybe: s.Maybe}
+	out.Maybe = s.Maybe
 	before, err := w.first(made, nid, of, nid, of)
 	if err != nil {
 		return out, fmt.Errorf("check for an earlier redrive of %v: %w", r.ID, err)
 	}
 	if before != nil {
-		out.ID.Ordinal, out.Already = uint16(before.int(0)), true
+		out.ID, out.Already = deliveryID(nid, before.int(0)), true
 		return out, nil
 	}
 	expires, err := s.Redrive(r, w.now)
@@ -143,7 +156,7 @@ func (w *writer) redrive(tenant string, r *notifier.Redrive) (notifier.Redriven,
 		err = w.checkRouteRedrive(r.ID.Notification, s)
 	}
 	if err != nil || r.DryRun {
-		return notifier.Redriven{Maybe: s.Maybe}, err
+		return out, err
 	}
 	last, err := w.first(next, nid, nid)
 	if err != nil {
@@ -153,8 +166,8 @@ func (w *writer) redrive(tenant string, r *notifier.Redrive) (notifier.Redriven,
 	if ch > math.MaxUint16 {
 		return out, fmt.Errorf("redrive %v: the notification has reached the limit of %d deliveries", r.ID, ch)
 	}
-	out.ID.Ordinal = uint16(ch)
-	if err := w.repeat(s, r.ID, ch, orNever(expires)); err != nil {
+	out.ID = deliveryID(nid, ch)
+	if out.Lane, err = w.repeat(s, r.ID, ch, orNever(expires)); err != nil {
 		return out, err
 	}
 	return out, w.act(r.ID, notifier.EvidenceRedrive, notifier.OutcomeUnknown, r.By, r.Why)
@@ -162,26 +175,26 @@ func (w *writer) redrive(tenant string, r *notifier.Redrive) (notifier.Redriven,
 
 // repeat stores the new delivery, which differs from the old one in nothing that
 // is sent, and queues it as due.
-func (w *writer) repeat(s *ended, of notifier.DeliveryID, ch, expires int64) error {
+func (w *writer) repeat(s *ended, of notifier.DeliveryID, ch, expires int64) (notifier.Lane, error) {
 	const (
 		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at, redrive_of)
 			SELECT ?, lane, terms, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
 		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 				due, expires_at, tries, maybe, fails, cancel)
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', 'due', 0, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
-		lane = `SELECT lane FROM delivery WHERE d = ?`
+		lane = `SELECT l.id, l.channel, l.account, l.priority FROM delivery d CROSS JOIN lane l ON l.id = d.lane WHERE d.d = ?`
 	)
 	now, d := micros(w.now), redrivenRow(home(s.d, int64(of.Ordinal)), ch)
 	if n, err := w.exec(fact, d, now, int64(of.Ordinal), s.d); err != nil || n != 1 {
-		return fmt.Errorf("store the new delivery: %w", orMissing(err))
+		return notifier.Lane{}, fmt.Errorf("store the new delivery: %w", orMissing(err))
 	}
 	if n, err := w.exec(queue, of.Notification[:], ch, string(s.Order), now, expires, d); err != nil || n != 1 {
-		return fmt.Errorf("queue the new delivery: %w", orMissing(err))
+		return notifier.Lane{}, fmt.Errorf("queue the new delivery: %w", orMissing(err))
 	}
 	r, err := w.first(lane, d)
 	if err != nil || r == nil {
-		return fmt.Errorf("find the delivery's queue: %w", orMissing(err))
+		return notifier.Lane{}, fmt.Errorf("find the delivery's queue: %w", orMissing(err))
 	}
 	w.moved[queueGroup{r.int(0), notifier.StatePending, notifier.ReasonDue}]++
-	return nil
+	return notifier.Lane{Channel: notifier.Channel(r.str(1)), Account: r.str(2), Priority: notifier.Priority(r.str(3))}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -17,13 +18,18 @@ func (l *Ledger) Cancel(ctx context.Context, tenant string, ids []notifier.Deliv
 
 // CancelFor is like Cancel but also records who cancelled each delivery and why.
 func (l *Ledger) CancelFor(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]notifier.Cancelled, error) {
+	return action.Public(l.CancelMany(ctx, tenant, ids, by))
+}
+
+// CancelMany is like CancelFor but returns the details that the delivery engine needs.
+func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if by.Reason == notifier.ReasonNone {
 		return nil, fmt.Errorf("cancel: a reason is required")
 	}
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	var out []notifier.Cancelled
+	var out []action.Cancelled
 	err := l.write(ctx, func(w *writer) error {
 		out = nil
 		for _, id := range ids {
@@ -43,7 +49,7 @@ func (l *Ledger) CancelFor(ctx context.Context, tenant string, ids []notifier.De
 	return out, nil
 }
 
-func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Cancellation) (*notifier.Cancelled, error) {
+func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Cancellation) (*action.Cancelled, error) {
 	const (
 		theirs = `SELECT 1 FROM notification WHERE n = ? AND tenant = ?`
 		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` WHERE o.nid = ? AND o.ch = ? AND n.tenant = ?`
@@ -59,7 +65,7 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 		if err != nil || r == nil {
 			return nil, err
 		}
-		return &notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}, nil
+		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, nil
 	}
 	if r, err := w.first(theirs, home(h.d, ch), tenant); err != nil || r == nil {
 		return nil, err
@@ -71,9 +77,9 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 		if err := w.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason); err != nil {
 			return nil, err
 		}
-		return &notifier.Cancelled{ID: id, State: notifier.StateCancelled}, w.cancelledBy(id, by)
+		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}, w.cancelledBy(id, by)
 	}
-	late := &notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}
+	late := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}}
 	if n, err := w.exec(flag, string(by.Reason), nid, ch); err != nil || n == 0 {
 		return late, err
 	}

@@ -34,10 +34,10 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 // deliveries adds those that can match.
 func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
-		ended = `SELECT o.nid, o.ch, l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at FROM json_each(?) s
+		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0 FROM json_each(?) s
+		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0 FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 	)
@@ -59,11 +59,12 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 		var nid []byte
 		var d notifier.DeliveryState
 		var address, message string
-		var due, ended int64
-		if err := scan(&nid, &d.ID.Ordinal, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended); err != nil {
+		var due, ended, original int64
+		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended); err != nil {
 			return err
 		}
 		d.ID.Notification, d.NextAttemptAt = idOf(nid), timePtr(due)
+		d.RedriveOf = redriveOf(d.ID, original)
 		if d.State.Finished() {
 			d.State, d.Reason = ledger.Shown(d.State, d.Reason, message, said[d.ID])
 			d.EndedAt, d.Acts = fromMicros(ended), ledger.ActsIn(said[d.ID])

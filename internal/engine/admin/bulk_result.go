@@ -5,50 +5,48 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
-// bulkResult accumulates the results of a bulk action from concurrent goroutines.
+// bulkResult accumulates the results of a bulk action.
 type bulkResult struct {
-	mu    sync.Mutex
-	total notifier.Acted
+	notifier.Acted
 	// conflicts groups the deliveries that the ledger rejected, by error message.
 	conflicts map[string]*notifier.Refusal
-	// err is the first error. It stops the action.
-	err error
 }
 
-func (r *bulkResult) add(counts notifier.Acted) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.total.Done += counts.Done
-	r.total.Already += counts.Already
-	r.total.Redriven += counts.Redriven
-	r.total.Refused += counts.Refused
-	r.total.Skipped += counts.Skipped
-}
-
-// addSuccess counts one delivery. already is true if an earlier request had made the change.
-func (r *bulkResult) addSuccess(already bool) {
-	if already {
-		r.add(notifier.Acted{Already: 1})
-		return
+// add counts the results for targets. A state conflict does not stop the action, but any
+// other rejection is returned.
+func (r *bulkResult) add(targets []target, results []action.Result) error {
+	for i, result := range results {
+		switch {
+		case result.Err != nil:
+			if err := r.addConflict(targets[i].id, result.Err); err != nil {
+				return err
+			}
+		case result.Already:
+			r.Already++
+		default:
+			r.Done++
+		}
 	}
-	r.add(notifier.Acted{Done: 1})
+	return nil
 }
 
-// addConflict counts a state conflict and returns nil, so that the action continues. Any
-// other error is returned unchanged.
+// addConflict counts a state conflict and returns nil. It returns other errors unchanged.
 func (r *bulkResult) addConflict(id notifier.DeliveryID, err error) error {
 	var apiErr *notifier.Error
-	if !errors.As(err, &apiErr) || apiErr.Code != notifier.CodeStateConflict {
+	switch {
+	case !errors.As(err, &apiErr):
+		return err
+	case apiErr.Code == notifier.CodeNotFound:
+		return nil // retention deleted the delivery after the search
+	case apiErr.Code != notifier.CodeStateConflict:
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.total.Refused++
+	r.Refused++
 	if r.conflicts == nil {
 		r.conflicts = map[string]*notifier.Refusal{}
 	}
@@ -59,22 +57,9 @@ func (r *bulkResult) addConflict(id notifier.DeliveryID, err error) error {
 	return nil
 }
 
-func (r *bulkResult) setError(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.err = cmp.Or(r.err, err)
-}
-
-func (r *bulkResult) failed() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.err != nil
-}
-
-// summary returns the totals, with the most frequent conflict first, and the first error.
-// Call it only after all goroutines have finished.
-func (r *bulkResult) summary(nextCursor string) (notifier.Acted, error) {
-	out := r.total
+// summary returns the totals, with the most frequent conflict first.
+func (r *bulkResult) summary(nextCursor string) notifier.Acted {
+	out := r.Acted
 	out.Next = nextCursor
 	for _, c := range r.conflicts {
 		out.Refusals = append(out.Refusals, *c)
@@ -82,5 +67,5 @@ func (r *bulkResult) summary(nextCursor string) (notifier.Acted, error) {
 	slices.SortFunc(out.Refusals, func(a, b notifier.Refusal) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(a.Detail, b.Detail))
 	})
-	return out, r.err
+	return out
 }

@@ -5,13 +5,17 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
 // inFlightWait is how long Cancel waits for attempts in flight to finish. If an attempt ends in
 // that time without sending anything, the response can show its delivery as cancelled.
 const inFlightWait = time.Second
+
+// cancelPage is the maximum number of notifications that CancelAll selects from one snapshot.
+// It is large because a delivery that is sent before it is selected cannot be counted as too late.
+const cancelPage = 100_000
 
 // Cancel cancels a notification's unfinished deliveries and returns the updated notification.
 // A delivery that is already in flight may still arrive, but it is not retried.
@@ -20,20 +24,20 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	if err != nil {
 		return nil, err
 	}
-	var unfinished []*notifier.DeliveryState
+	var unfinished []target
 	for i := range n.Deliveries {
 		if !n.Deliveries[i].State.Finished() {
-			unfinished = append(unfinished, &n.Deliveries[i])
+			unfinished = append(unfinished, targetIn(n, &n.Deliveries[i]))
 		}
 	}
 	if len(unfinished) == 0 {
 		return n, nil
 	}
-	cancelled, err := s.cancelDeliveries(n, unfinished, by)
+	_, tooLate, err := s.cancel(tenant, unfinished, by)
 	if err != nil {
 		return nil, err
 	}
-	if cancelled < len(unfinished) {
+	if tooLate > 0 {
 		waitCtx, cancel := context.WithTimeout(ctx, inFlightWait)
 		defer cancel()
 		_ = s.Wait(waitCtx, tenant, id) // after a timeout, return the current state
@@ -41,38 +45,46 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	return s.loadNotification(ctx, tenant, id)
 }
 
-// cancelDeliveries cancels deliveries of n and returns how many were cancelled. The others
-// were in flight or had already finished.
-func (s *Service) cancelDeliveries(n *notifier.Notification, deliveries []*notifier.DeliveryState, by notifier.Cancellation) (cancelled int, err error) {
-	ids := make([]notifier.DeliveryID, len(deliveries))
-	byID := make(map[notifier.DeliveryID]*notifier.DeliveryState, len(deliveries))
-	for i, d := range deliveries {
-		ids[i], byID[d.ID] = d.ID, d
-	}
+// cancel cancels deliveries in one commit and returns the counts of recordCancelled.
+func (s *Service) cancel(tenant string, targets []target, by notifier.Cancellation) (cancelled, tooLate int, err error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	results, err := s.ledger.CancelFor(ctx, n.Tenant, ids, by)
+	actor, _ := s.ledger.Actor()
+	results, err := actor.CancelMany(ctx, tenant, idsOf(targets), by)
 	if err != nil {
-		return 0, store.WriteError(err)
+		return 0, 0, store.WriteError(err)
 	}
-	for _, r := range results {
-		if r.TooLate || r.State != notifier.StateCancelled {
-			continue
+	cancelled, tooLate = s.recordCancelled(tenant, targets, results, by)
+	return cancelled, tooLate, nil
+}
+
+// recordCancelled updates the statistics and logs one line per notification. It returns how
+// many deliveries were cancelled, and how many were in flight or had ended in another state.
+func (s *Service) recordCancelled(tenant string, targets []target, results []action.Cancelled, by notifier.Cancellation) (cancelled, tooLate int) {
+	ended, late := 0, 0
+	for i, r := range results {
+		for len(targets) > 1 && targets[0].id != r.ID {
+			targets = targets[1:]
 		}
-		cancelled++
-		d := byID[r.ID]
-		s.stats.RecordEnd(&stats.End{
-			ID: d.ID, Tenant: n.Tenant, Type: n.Type, Order: n.Order, Lane: notifier.Lane{Channel: d.Channel, Account: d.Account},
-			State: notifier.StateCancelled, Reason: by.Reason, EarlierEffects: d.PossibleEffects,
-		})
+		if r.Ended {
+			ended++
+			end := targets[0].end(tenant, notifier.StateCancelled, by.Reason)
+			end.EarlierEffects = r.Maybe
+			s.stats.RecordEnd(&end)
+		} else if r.State != notifier.StateCancelled {
+			late++
+		}
+		if i+1 == len(results) || results[i+1].ID.Notification != r.ID.Notification {
+			s.log.Info("cancelled", "notification", r.ID.Notification.String(), "ended", ended, "too_late", late, "reason", string(by.Reason), "by", by.By, "why", by.Why)
+			cancelled, tooLate, ended, late = cancelled+ended, tooLate+late, 0, 0
+		}
 	}
-	s.log.Info("cancelled", "notification", n.ID.String(), "ended", cancelled, "too_late", len(deliveries)-cancelled, "reason", string(by.Reason), "by", by.By, "why", by.Why)
-	return cancelled, nil
+	return cancelled, tooLate
 }
 
 // CancelAll cancels the selected deliveries, and returns a cursor if it runs out of time.
 // Acted.Refused counts the deliveries that could not be cancelled because they were in flight or
-// had just finished.
+// finished after they were selected.
 func (s *Service) CancelAll(ctx context.Context, sel notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
 	if err := checkState(&sel.Filter, notifier.StatePending, notifier.StateSending); err != nil {
 		return notifier.Acted{}, err
@@ -82,24 +94,26 @@ func (s *Service) CancelAll(ctx context.Context, sel notifier.Selection, by noti
 	if sel.State == notifier.StatePending {
 		sel.State = ""
 	}
-	pass, began := sel.Filter, s.ledger.Clock.Now()
-	pass.Unfinished = true
-	matches := func(_ *notifier.Filter, d *notifier.DeliveryState) bool {
-		return sel.Picks(d) && (!d.State.Finished() || d.State != notifier.StateCancelled && d.EndedAt.After(began))
+	sel.Unfinished = true
+	apply := func(res *bulkResult, targets []target) error {
+		cancelled, tooLate, err := s.cancel(sel.Tenant, targets, by)
+		res.Done += cancelled
+		res.Refused += tooLate
+		return err
 	}
-	apply := func(_ context.Context, res *bulkResult, n *notifier.Notification, selected []*notifier.DeliveryState) (err error) {
-		cancelled := 0
-		if sel.DryRun {
-			for _, d := range selected {
-				if d.State == notifier.StatePending {
-					cancelled++
-				}
-			}
-		} else if cancelled, err = s.cancelDeliveries(n, selected, by); err != nil {
-			return err
+	if sel.DryRun {
+		apply = countCancellable
+	}
+	return s.runBulk(ctx, &sel, &bulkAction{passes: []notifier.Filter{sel.Filter}, pageSize: cancelPage, consumes: !sel.DryRun, apply: apply})
+}
+
+func countCancellable(res *bulkResult, targets []target) error {
+	for i := range targets {
+		if targets[i].state == notifier.StatePending {
+			res.Done++
+		} else {
+			res.Refused++
 		}
-		res.add(notifier.Acted{Done: cancelled, Refused: len(selected) - cancelled})
-		return nil
 	}
-	return s.runBulk(ctx, &sel, &bulkAction{passes: []notifier.Filter{pass}, matches: matches, apply: apply})
+	return nil
 }

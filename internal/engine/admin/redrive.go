@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
 // Redrive sends a finished delivery again, by creating and returning a new delivery of the same
@@ -19,9 +20,11 @@ func (s *Service) Redrive(ctx context.Context, tenant string, r notifier.Redrive
 	if s.ledger.Redriver == nil {
 		return nil, false, store.Unsupported("redrives")
 	}
-	writeCtx, cancel := store.WriteContext()
-	defer cancel()
-	created, err := s.ledger.Redriver.Redrive(writeCtx, tenant, r)
+	targets, err := s.loadTarget(ctx, r.ID)
+	if err != nil {
+		return nil, false, err
+	}
+	created, err := action.Only(s.redrive(tenant, targets, r))
 	if err != nil {
 		return nil, false, s.actionError(ctx, r.ID, err)
 	}
@@ -29,20 +32,35 @@ func (s *Service) Redrive(ctx context.Context, tenant string, r notifier.Redrive
 	if r.DryRun && !created.Already {
 		id = r.ID
 	}
-	d, state, err := s.ledger.LoadDelivery(ctx, id)
-	if err != nil {
+	if _, state, err = s.ledger.LoadDelivery(ctx, id); err != nil {
 		return nil, false, store.ReadError(err)
 	}
-	if !created.Already && !r.DryRun {
-		s.log.Info("delivery redriven", "delivery", r.ID.String(), "as", id.String(), "by", r.By, "why", r.Why)
-		if created.Maybe > 0 {
-			s.stats.RecordPossibleDuplicate(d.Type, state.Channel, stats.CauseOperator)
+	return state, created.Already, nil
+}
+
+// redrive redrives deliveries in one commit and wakes their dispatchers.
+func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) ([]action.Result, error) {
+	ctx, cancel := store.WriteContext()
+	defer cancel()
+	actor, _ := s.ledger.Actor()
+	results, err := actor.RedriveMany(ctx, tenant, idsOf(targets), r)
+	if err != nil {
+		return nil, store.WriteError(err)
+	}
+	for i, created := range results {
+		if created.Err != nil || created.Already || r.DryRun {
+			continue
 		}
-		if a := s.accounts[account.KeyOf(d.Lane)]; a != nil {
-			a.DueAt(d.Lane.Priority, time.Now())
+		t := &targets[i]
+		s.log.Info("delivery redriven", "delivery", t.id.String(), "as", created.ID.String(), "by", r.By, "why", r.Why)
+		if created.Maybe > 0 {
+			s.stats.RecordPossibleDuplicate(t.typ, t.channel, stats.CauseOperator)
+		}
+		if a := s.accounts[account.KeyOf(created.Lane)]; a != nil {
+			a.DueAt(created.Lane.Priority, time.Now())
 		}
 	}
-	return state, created.Already, nil
+	return results, nil
 }
 
 // RedriveAll sends the selected deliveries again, and returns a cursor if it runs out of time. By
@@ -53,16 +71,13 @@ func (s *Service) RedriveAll(ctx context.Context, sel notifier.Selection, r noti
 		return notifier.Acted{}, err
 	}
 	r.DryRun = sel.DryRun
-	apply, err := s.skipRedrives(ctx, sel.IncludeRedrivesBefore, perDelivery(func(ctx context.Context, res *bulkResult, id notifier.DeliveryID) error {
-		one := r
-		one.ID = id
-		_, already, err := s.Redrive(ctx, sel.Tenant, one)
+	apply, err := s.skipRedrives(ctx, sel.IncludeRedrivesBefore, func(res *bulkResult, targets []target) error {
+		results, err := s.redrive(sel.Tenant, targets, r)
 		if err != nil {
-			return res.addConflict(id, err)
+			return err
 		}
-		res.addSuccess(already)
-		return nil
-	}))
+		return res.add(targets, results)
+	})
 	if err != nil {
 		return notifier.Acted{}, err
 	}
@@ -77,13 +92,12 @@ func (s *Service) skipRedrives(ctx context.Context, cutoff time.Time, apply appl
 	if err := s.checkCutoff(ctx, cutoff); err != nil {
 		return nil, err
 	}
-	createdBefore := func(a notifier.ActView) bool { return a.Act == notifier.ActRedrive && a.At.Before(cutoff) }
-	return func(ctx context.Context, res *bulkResult, n *notifier.Notification, selected []*notifier.DeliveryState) error {
-		kept := slices.DeleteFunc(selected, func(d *notifier.DeliveryState) bool {
-			return d.RedriveOf != (notifier.DeliveryID{}) && !slices.ContainsFunc(n.Deliveries[d.RedriveOf.Ordinal].Acts, createdBefore)
+	return func(res *bulkResult, targets []target) error {
+		kept := slices.DeleteFunc(targets, func(t target) bool {
+			return t.isRedrive && (t.redrivenAt.IsZero() || !t.redrivenAt.Before(cutoff))
 		})
-		res.add(notifier.Acted{Skipped: len(selected) - len(kept)})
-		return apply(ctx, res, n, kept)
+		res.Skipped += len(targets) - len(kept)
+		return apply(res, kept)
 	}, nil
 }
 

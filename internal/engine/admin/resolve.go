@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/action"
 )
 
 // Resolve records an operator's statement of whether a delivery was sent, and returns the
@@ -14,25 +14,42 @@ func (s *Service) Resolve(ctx context.Context, tenant string, r notifier.Resolut
 	if s.ledger.Resolver == nil {
 		return nil, false, store.Unsupported("manual resolutions")
 	}
-	writeCtx, cancel := store.WriteContext()
-	defer cancel()
-	previous := s.stats.PreviousState(writeCtx, r.ID, r.Sent && !r.DryRun)
-	if already, err = s.ledger.Resolver.Resolve(writeCtx, tenant, r); err != nil {
+	targets, err := s.loadTarget(ctx, r.ID)
+	if err != nil {
+		return nil, false, err
+	}
+	result, err := action.Only(s.resolve(tenant, targets, r))
+	if err != nil {
 		return nil, false, s.actionError(ctx, r.ID, err)
 	}
-	d, state, err := s.ledger.LoadDelivery(ctx, r.ID)
-	if err != nil {
+	if _, state, err = s.ledger.LoadDelivery(ctx, r.ID); err != nil {
 		return nil, false, store.ReadError(err)
 	}
-	if !already && !r.DryRun {
-		s.log.Info("delivery resolved", "delivery", r.ID.String(), "sent", r.Sent, "by", r.By, "why", r.Why)
+	return state, result.Already, nil
+}
+
+// resolve resolves deliveries in one commit.
+func (s *Service) resolve(tenant string, targets []target, r notifier.Resolution) ([]action.Result, error) {
+	ctx, cancel := store.WriteContext()
+	defer cancel()
+	actor, _ := s.ledger.Actor()
+	results, err := actor.ResolveMany(ctx, tenant, idsOf(targets), r)
+	if err != nil {
+		return nil, store.WriteError(err)
+	}
+	for i, result := range results {
+		if result.Err != nil || result.Already || r.DryRun {
+			continue
+		}
+		t := &targets[i]
+		s.log.Info("delivery resolved", "delivery", t.id.String(), "sent", r.Sent, "by", r.By, "why", r.Why)
 		if r.Sent {
-			end := stats.EndOf(d, state.State, state.Reason)
-			end.Previous = previous
+			end := t.end(tenant, notifier.StateSent, notifier.ReasonNone)
+			end.Previous = &notifier.DeliveryState{State: t.state, Reason: t.reason, EndedAt: t.endedAt}
 			s.stats.RecordEnd(&end)
 		}
 	}
-	return state, already, nil
+	return results, nil
 }
 
 // ResolveAll records whether the selected deliveries were sent, and returns a cursor if it runs
@@ -46,35 +63,47 @@ func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r noti
 	}
 	r.DryRun = sel.DryRun
 	redrives := redrive != nil && !r.Sent
-	apply := perDelivery(func(ctx context.Context, res *bulkResult, id notifier.DeliveryID) error {
-		one := r
-		one.ID = id
-		_, already, err := s.Resolve(ctx, sel.Tenant, one)
+	apply := func(res *bulkResult, targets []target) error {
+		results, err := s.resolve(sel.Tenant, targets, r)
 		if err != nil {
-			return res.addConflict(id, err)
+			return err
 		}
-		res.addSuccess(already)
-		if !redrives {
-			return nil
+		if err := res.add(targets, results); err != nil || !redrives {
+			return err
 		}
-		// The ledger validates a redrive against the stored resolution. A dry run stores none, so
-		// it skips this step unless the delivery was resolved earlier.
-		if !sel.DryRun || already {
-			next := *redrive
-			next.ID, next.DryRun = id, sel.DryRun
-			if _, already, err = s.Redrive(ctx, sel.Tenant, next); err != nil {
-				return res.addConflict(id, err)
-			}
-		}
-		if !already {
-			res.add(notifier.Acted{Redriven: 1})
-		}
-		return nil
-	})
+		return s.redriveResolved(res, &sel, targets, results, *redrive)
+	}
 	if redrives {
 		if apply, err = s.skipRedrives(ctx, sel.IncludeRedrivesBefore, apply); err != nil {
 			return notifier.Acted{}, err
 		}
 	}
 	return s.runBulk(ctx, &sel, onFinished(sel.Filter, apply, notifier.StateUnknown))
+}
+
+// redriveResolved redrives the targets whose resolution succeeded.
+func (s *Service) redriveResolved(res *bulkResult, sel *notifier.Selection, targets []target, resolutions []action.Result, r notifier.Redrive) error {
+	var resolved []target
+	for i, result := range resolutions {
+		switch {
+		case result.Err != nil:
+		case sel.DryRun && !result.Already:
+			res.Redriven++ // the ledger would reject the redrive, because a dry run stores no resolution
+		default:
+			resolved = append(resolved, targets[i])
+		}
+	}
+	r.DryRun = sel.DryRun
+	results, err := s.redrive(sel.Tenant, resolved, r)
+	if err != nil {
+		return err
+	}
+	for i, result := range results {
+		if result.Err == nil && !result.Already {
+			res.Redriven++
+		} else if err := res.addConflict(resolved[i].id, result.Err); err != nil {
+			return err
+		}
+	}
+	return nil
 }

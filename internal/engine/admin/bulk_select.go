@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/stats"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/action"
+)
+
+// target is a delivery as it was when an action selected it. The ledger checks its state
+// again in the action's commit.
+type target struct {
+	id           notifier.DeliveryID
+	isRedrive    bool
+	typ, account string
+	order        notifier.Order
+	channel      notifier.Channel
+	state        notifier.State
+	reason       notifier.Reason
+	// redrivenAt is when a redrive created the delivery.
+	endedAt, redrivenAt time.Time
+}
+
+func targetIn(n *notifier.Notification, d *notifier.DeliveryState) target {
+	t := target{id: d.ID, isRedrive: d.RedriveOf != notifier.DeliveryID{}, typ: n.Type, account: d.Account, order: n.Order,
+		channel: d.Channel, state: d.State, reason: d.Reason, endedAt: d.EndedAt}
+	for i := range n.Deliveries {
+		for _, a := range n.Deliveries[i].Acts {
+			if a.Act == notifier.ActRedrive && n.Deliveries[i].ID == d.RedriveOf {
+				t.redrivenAt = a.At
+			}
+		}
+	}
+	return t
+}
+
+func (t *target) end(tenant string, state notifier.State, reason notifier.Reason) stats.End {
+	return stats.End{ID: t.id, Tenant: tenant, Type: t.typ, Order: t.order, Lane: notifier.Lane{Channel: t.channel, Account: t.account}, State: state, Reason: reason}
+}
+
+func idsOf(targets []target) []notifier.DeliveryID {
+	ids := make([]notifier.DeliveryID, len(targets))
+	for i := range targets {
+		ids[i] = targets[i].id
+	}
+	return ids
+}
+
+// loadTarget selects a single delivery. The action itself checks the tenant.
+func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]target, error) {
+	d, state, err := s.ledger.LoadDelivery(ctx, id)
+	if store.ErrorCode(err) == notifier.CodeNotFound {
+		return []target{{id: id}}, nil // the action reports it, exactly as for another tenant's delivery
+	}
+	if err != nil {
+		return nil, store.ReadError(err)
+	}
+	return []target{targetIn(&notifier.Notification{Type: d.Type, Order: d.Order}, state)}, nil
+}
+
+// selectPage returns the matching deliveries of one page of a search, and the page's cursor.
+// They are ordered oldest first, like sends, so that a cancellation overtakes the dispatcher.
+func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []target, next notifier.ID, err error) {
+	onPage := make(map[notifier.ID]bool)
+	q.Collect = func(n *notifier.Notification, d *notifier.DeliveryState) {
+		targets, onPage[n.ID] = append(targets, targetIn(n, d)), false
+	}
+	page, err := store.Read(ctx, func(ctx context.Context) (notifier.Page, error) { return s.ledger.Searcher.Search(ctx, q) })
+	if err != nil {
+		return nil, next, err
+	}
+	for _, id := range page.IDs {
+		if _, collected := onPage[id]; !collected {
+			if err := s.collect(ctx, &q, id); err != nil {
+				return nil, next, err
+			}
+		}
+		onPage[id] = true
+	}
+	targets = slices.DeleteFunc(targets, func(t target) bool { return !onPage[t.id.Notification] })
+	slices.SortFunc(targets, func(a, b target) int { return action.Compare(a.id, b.id) })
+	return slices.CompactFunc(targets, func(a, b target) bool { return a.id == b.id }), page.Next, nil
+}
+
+// collect calls q.Collect for one notification, on behalf of a ledger that ignores it.
+func (s *Service) collect(ctx context.Context, q *notifier.Search, id notifier.ID) error {
+	n, err := s.loadNotification(ctx, q.Tenant, id)
+	if store.ErrorCode(err) == notifier.CodeNotFound {
+		return nil // retention deleted the notification after the search
+	}
+	if err != nil {
+		return err
+	}
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		if !q.Picks(d) {
+			continue
+		}
+		if q.Address != "" { // d.Address is masked, so load the full address to compare it
+			full, _, err := s.ledger.LoadDelivery(ctx, d.ID)
+			if err != nil {
+				return store.ReadError(err)
+			}
+			if notifier.Folded(full.Address.Value) != notifier.Folded(q.Address) {
+				continue
+			}
+		}
+		q.Collect(n, d)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package store
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
+)
+
+// Actor applies an operator action to many deliveries in one commit. The effect is that of
+// applying it to each delivery in turn, and the results are in input order.
+type Actor interface {
+	// CancelMany omits deliveries that do not belong to the tenant.
+	CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error)
+	// ResolveMany and RedriveMany ignore r.ID. A rejected delivery does not affect the others.
+	ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error)
+	RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error)
+}
+
+// Actor returns the ledger's Actor. If the ledger implements only the public interfaces,
+// setBased is false and the Actor makes at least one call per delivery.
+func (l *Ledger) Actor() (a Actor, setBased bool) {
+	if a, ok := l.Ledger.(Actor); ok {
+		return a, true
+	}
+	return oneByOne{l}, false
+}
+
+type oneByOne struct{ *Ledger }
+
+func (l oneByOne) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
+	results, err := l.CancelFor(ctx, tenant, ids, by)
+	out := make([]action.Cancelled, len(results))
+	for i, r := range results {
+		out[i] = action.Cancelled{Cancelled: r, Ended: r.State == notifier.StateCancelled}
+		if _, state, err := l.Delivery(ctx, r.ID); err == nil { // only a metric depends on it
+			out[i].Maybe = state.PossibleEffects
+		}
+	}
+	return out, err
+}
+
+func (l oneByOne) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
+	if l.Resolver == nil {
+		return nil, Unsupported("manual resolutions")
+	}
+	return applyEach(ids, func(id notifier.DeliveryID) (out action.Result) {
+		r.ID = id
+		out.Already, out.Err = l.Resolver.Resolve(ctx, tenant, r)
+		return out
+	})
+}
+
+func (l oneByOne) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
+	if l.Redriver == nil {
+		return nil, Unsupported("redrives")
+	}
+	return applyEach(ids, func(id notifier.DeliveryID) (out action.Result) {
+		r.ID = id
+		out.Redriven, out.Err = l.Redriver.Redrive(ctx, tenant, r)
+		if d, _, err := l.Delivery(ctx, id); err == nil { // otherwise the next poll finds the redrive
+			out.Lane = d.Lane
+		}
+		return out
+	})
+}
+
+// applyEach collects the results of apply, and stops if the ledger fails.
+func applyEach(ids []notifier.DeliveryID, apply func(notifier.DeliveryID) action.Result) ([]action.Result, error) {
+	out := make([]action.Result, len(ids))
+	for i, id := range ids {
+		if out[i] = apply(id); out[i].Err != nil && ErrorCode(out[i].Err) == "" {
+			return nil, out[i].Err
+		}
+	}
+	return out, nil
+}

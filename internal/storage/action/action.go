@@ -1,0 +1,50 @@
+// Package action defines the per-delivery results of the operator actions that both ledgers
+// apply to many deliveries in one commit.
+package action
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/notifier/notifier"
+)
+
+// Cancelled is the result of cancelling one delivery.
+type Cancelled struct {
+	notifier.Cancelled
+	// Ended is true if this call ended the delivery. Maybe then counts its earlier attempts
+	// that may have arrived.
+	Ended bool
+	Maybe int
+}
+
+// Public converts the results of CancelMany to those of CancelFor.
+func Public(results []Cancelled, err error) (out []notifier.Cancelled, _ error) {
+	for _, r := range results {
+		out = append(out, r.Cancelled)
+	}
+	return out, err
+}
+
+// Result is the result of resolving or redriving one delivery. A resolution sets only Err
+// and Already.
+type Result struct {
+	// Err is a *notifier.Error if the delivery does not exist or does not allow the action.
+	Err error
+	notifier.Redriven
+	// Lane is the queue of the delivery that this call created.
+	Lane notifier.Lane
+}
+
+// Only unwraps the result of an action on a single delivery.
+func Only(results []Result, err error) (notifier.Redriven, error) {
+	if err != nil {
+		return notifier.Redriven{}, err
+	}
+	return results[0].Redriven, results[0].Err
+}
+
+// Compare orders deliveries from oldest to newest.
+func Compare(a, b notifier.DeliveryID) int {
+	return cmp.Or(bytes.Compare(a.Notification[:], b.Notification[:]), cmp.Compare(a.Ordinal, b.Ordinal))
+}

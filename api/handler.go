@@ -95,6 +95,8 @@ func route(path string) target {
 		return target{path, read, (*handler).events, true}
 	case "/v1/pauses":
 		return target{path, read + ", " + post, (*handler).pauses, true}
+	case "/v1/suppression-imports":
+		return target{path, post, (*handler).importSuppressions, true}
 	case "/v1/suppressions":
 		return target{path, read + ", " + post, (*handler).suppressions, true}
 	case "/v1/cancellations", "/v1/resolutions", "/v1/redrives":

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/notifier/notifier"
@@ -110,19 +111,61 @@ func parseSuppression(body []byte) (notifier.Suppression, error) {
 			return d.Text(&s.Address.Value, calls.MaxSuppressed)
 		case "recipient":
 			return d.IDText(&s.Recipient, request.MaxRecipient)
-		case "channel":
-			return d.Text((*string)(&s.Channel), request.MaxLabel)
-		case "type":
-			return d.Text(&s.Type, request.MaxType)
-		case "cause":
-			return d.Text((*string)(&s.Cause), request.MaxLabel)
-		case "evidence":
-			return d.Text(&s.Evidence, calls.MaxEvidence)
-		default:
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: address, recipient, channel, type, cause, evidence")
 		}
+		return decodeSuppressionField(d, &s, name, "address, recipient")
 	})
 	return s, err
+}
+
+// decodeSuppressionField decodes the fields that a suppression and an import share. subjects
+// lists the request's other fields.
+func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, name, subjects string) error {
+	switch name {
+	case "channel":
+		return d.Text((*string)(&s.Channel), request.MaxLabel)
+	case "type":
+		return d.Text(&s.Type, request.MaxType)
+	case "cause":
+		return d.Text((*string)(&s.Cause), request.MaxLabel)
+	case "evidence":
+		return d.Text(&s.Evidence, calls.MaxEvidence)
+	}
+	return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence", subjects)
+}
+
+// importSuppressions serves POST /v1/suppression-imports.
+func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
+	who, err := h.suppressor(r)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(checkQuery(r, nil, nil), checkJSON(r.Header)); err != nil {
+		return err
+	}
+	body, err := h.readUpTo(w, r, calls.MaxBatchBytes)
+	if err != nil {
+		return err
+	}
+	var s notifier.Suppression
+	var addresses []string
+	d := strictjson.NewDecoder(body)
+	err = d.Whole(func(name string) error {
+		if name != "addresses" {
+			return decodeSuppressionField(d, &s, name, "addresses")
+		}
+		return d.Items(func() error {
+			addresses = append(addresses, "")
+			return d.Text(&addresses[len(addresses)-1], calls.MaxSuppressed)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	imported, err := h.desk.SuppressAll(r.Context(), who, s, addresses)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, &imported)
 }
 
 // unsuppress serves DELETE /v1/suppressions/{id}.

@@ -148,6 +148,12 @@ func (e *Engine) Suppress(_ context.Context, s notifier.Suppression) (notifier.S
 	return e.suppressions.Add(s)
 }
 
+// SuppressAll is like calling Suppress with each address, in one commit. It skips invalid
+// addresses and returns the reasons by index.
+func (e *Engine) SuppressAll(_ context.Context, s notifier.Suppression, addresses []string) (rejected map[int]string, err error) {
+	return e.suppressions.Import(s, addresses)
+}
+
 // Unsuppress removes a suppression and records who removed it and why. It is idempotent.
 func (e *Engine) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
 	return e.suppressions.Remove(tenant, id, by, why)

@@ -6,14 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"os"
-	"sync"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/strictyaml"
@@ -22,9 +23,8 @@ import (
 const (
 	// maxListFile is the size limit of an import file.
 	maxListFile = 256 << 20
-	// suppressAtOnce is the number of concurrent requests. It lets the server batch
-	// commits without overloading it.
-	suppressAtOnce = 16
+	// importBatch is the number of addresses per request.
+	importBatch = 500
 )
 
 // suppressedFile is a file whose addresses are to be suppressed.
@@ -129,67 +129,71 @@ func readUpTo(name string, most int64) ([]byte, error) {
 // suppressAll suppresses each address and returns how many the server confirmed. A
 // rejected address is recorded as a problem. Any other error stops the import.
 func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFile, list *addressList) (done int, err error) {
-	defer c.keepConnections(suppressAtOnce)()
-	// After a failure no new requests start, but those in flight finish and are counted.
-	working, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-
-	var next, placed, refusals atomic.Int64
-	var mu sync.Mutex // guards list.problems
-	var workers sync.WaitGroup
-	quiet := p.workingOn(time.Now(), func() string {
+	var placed atomic.Int64
+	defer p.workingOn(time.Now(), func() string {
 		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.addresses), "address"))
-	})
-	for range min(suppressAtOnce, len(list.addresses)) {
-		workers.Go(func() {
-			for working.Err() == nil {
-				i := int(next.Add(1)) - 1
-				if i >= len(list.addresses) {
-					return
-				}
-				var refused *refusal
-				switch err := c.suppressOne(ctx, file.body, list.addresses[i].value); {
-				case err == nil:
-					placed.Add(1)
-				case errors.As(err, &refused) && refused.field == "address":
-					refusals.Add(1)
-					mu.Lock()
-					list.problems = append(list.problems, strictyaml.Problem{File: file.name, Line: list.addresses[i].line, Message: refused.detail})
-					mu.Unlock()
-				default:
-					stop(err)
-				}
+	})()
+	for batch := range slices.Chunk(list.addresses, importBatch) {
+		addresses := make([]string, len(batch))
+		for i := range batch {
+			addresses[i] = batch[i].value
+		}
+		result, err := c.suppressBatch(ctx, file.body, addresses)
+		done = int(placed.Add(int64(result.Suppressed)))
+		for _, r := range result.Rejected {
+			if r.Index < 0 || r.Index >= len(batch) {
+				return done, fmt.Errorf("invalid response: the request has no address %d", r.Index)
 			}
-		})
+			list.problems = append(list.problems, strictyaml.Problem{File: file.name, Line: batch[r.Index].line, Message: phrase.Printable(r.Detail)})
+		}
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return done, errors.New("interrupted")
+		case err != nil:
+			return done, err
+		}
 	}
-	workers.Wait()
-	quiet()
-	done = int(placed.Load())
-	switch {
-	case done+int(refusals.Load()) == len(list.addresses):
-		return done, nil
-	case ctx.Err() != nil:
-		return done, errors.New("interrupted")
-	}
-	return done, context.Cause(working)
+	return done, nil
 }
 
-// keepConnections raises the idle connection limit to n, and returns a function that
-// closes the idle connections.
-func (c *client) keepConnections(n int) (closeAll func()) {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = n
-	c.http.Transport = transport
-	return transport.CloseIdleConnections
+// suppressBatch suppresses addresses in one request. It sends them one at a time if the server
+// is too old for imports, or rejects the request because of one address.
+func (c *client) suppressBatch(ctx context.Context, shared map[string]string, addresses []string) (result calls.Imported, err error) {
+	response, err := postSuppression(ctx, c, "/v1/suppression-imports", shared, "addresses", addresses)
+	if err == nil {
+		err = json.Unmarshal(response, &result)
+		return result, err
+	}
+	var refused *refusal
+	if !errors.As(err, &refused) || refused.field != "path" && !strings.HasPrefix(refused.field, "addresses") {
+		return result, err
+	}
+	for i, address := range addresses {
+		switch _, err := postSuppression(ctx, c, "/v1/suppressions", shared, "address", address); {
+		case err == nil:
+			result.Suppressed++
+		case errors.As(err, &refused) && refused.field == "address":
+			result.Rejected = append(result.Rejected, calls.RejectedAddress{Index: i, Detail: refused.detail})
+		default:
+			return result, err
+		}
+	}
+	return result, nil
 }
 
-func (c *client) suppressOne(ctx context.Context, about map[string]string, address string) error {
-	body := maps.Clone(about)
-	body["address"] = address
+// postSuppression posts the shared fields plus one more, and returns the response body.
+func postSuppression[T string | []string](ctx context.Context, c *client, path string, shared map[string]string, field string, value T) ([]byte, error) {
+	body := map[string]any{field: value}
+	for name, v := range shared {
+		body[name] = v
+	}
 	text, err := json.Marshal(body)
 	if err != nil {
-		return fmt.Errorf("encode request: %w", err)
+		return nil, fmt.Errorf("encode request: %w", err)
 	}
-	_, err = c.call(ctx, http.MethodPost, "/v1/suppressions", http.Header{"Content-Type": {"application/json"}}, text, 0)
-	return err
+	response, err := c.call(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/json"}}, text, 0)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
 }

@@ -110,7 +110,13 @@ func TestSuppress_File(t *testing.T) {
 func TestSuppress_FileEndsHalfWay(t *testing.T) {
 	t.Parallel()
 	var served atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/suppressions" { // like a release without imports
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			_, _ = w.Write([]byte(`{"code":"not_found","field":"path","detail":"path not found"}`))
+			return
+		}
 		switch n := served.Add(1); {
 		case n == 20:
 			w.Header().Set("Content-Type", "application/problem+json")

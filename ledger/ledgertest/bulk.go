@@ -9,6 +9,7 @@ import (
 )
 
 type actor interface {
+	SuppressMany(context.Context, []notifier.Suppression) error
 	CancelMany(context.Context, string, []notifier.DeliveryID, notifier.Cancellation) ([]action.Cancelled, error)
 	ResolveMany(context.Context, string, []notifier.DeliveryID, notifier.Resolution) ([]action.Result, error)
 	RedriveMany(context.Context, string, []notifier.DeliveryID, notifier.Redrive) ([]action.Result, error)
@@ -29,6 +30,18 @@ func (w *world) redriveMany(ids ...notifier.DeliveryID) []action.Result {
 }
 
 var bulkRows = []row{
+	{"an import stores each address once", func(w *world) {
+		var list []notifier.Suppression
+		for _, address := range []string{"ann@example.com", "bob@example.com", "ann@EXAMPLE.com"} {
+			list = append(list, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Cause: notifier.CauseInvalidAddress})
+		}
+		for _, batch := range [][]notifier.Suppression{nil, list, list} {
+			w.noError(optional[actor](w).SuppressMany(w.ctx, batch))
+		}
+		got, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Tenant: tenant, Limit: 9})
+		w.noError(err)
+		diff(w, "suppressions", len(got), 2)
+	}},
 	{"cancel reports each ended delivery once", func(w *world) {
 		id := w.accept(w.intent("k", sendFirst, 3))[0].ID
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}

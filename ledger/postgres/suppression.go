@@ -37,17 +37,10 @@ var errEnded = errors.New("the suppression was repeatedly removed by concurrent 
 // the same subject, channel, type and cause is active, it returns that one. A later
 // invalid-address report advances its Since.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
-	const (
-		insert = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
-			INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
-			SELECT $2, $3, coalesce((` + placedBefore + `AND o.subject = ANY ($13::text[]) AND o.channel = $7 AND o.type = $8 AND o.cause = $9 LIMIT 1), $4),
-				$5, $6, $7, $8, $9, $10, $11, t.now, coalesce($12, t.now) FROM t` + sameSuppression + ` RETURNING ` + suppressionColumns
-		same = `SELECT ` + suppressionColumns + ` FROM suppression s
-			WHERE s.subject = ANY ($1) AND s.channel = $2 AND s.type = $3 AND s.cause = $4 AND s.ended_at IS NULL`
-	)
+	const same = `SELECT ` + suppressionColumns + ` FROM suppression s
+		WHERE s.subject = ANY ($1) AND s.channel = $2 AND s.type = $3 AND s.cause = $4 AND s.ended_at IS NULL`
 	for range suppressTries {
-		got, err := readSuppressions(ctx, l.hot, insert, l.now(), l.suppressionID(), s.Tenant, s.Subject(), text(s.Address.Value), text(s.Recipient),
-			s.Channel, s.Type, s.Cause, text(s.Evidence), s.By, orNull(s.Since), s.FormerSubjects())
+		got, err := readSuppressions(ctx, l.hot, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(s)...)
 		if err == nil && len(got) == 0 {
 			got, err = readSuppressions(ctx, l.hot, same, append(s.FormerSubjects(), s.Subject()), s.Channel, s.Type, s.Cause)
 		}
@@ -60,6 +53,35 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 		}
 	}
 	return notifier.Suppression{}, fmt.Errorf("suppress: %w", errEnded)
+}
+
+// SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
+// delivery engine.
+func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
+	if _, err := l.hot.Exec(ctx, suppressSQL, l.suppressArgs(list...)...); err != nil {
+		return fmt.Errorf("suppress: %w", err)
+	}
+	l.commits.Add(1)
+	return nil
+}
+
+// suppressSQL inserts in key order, so that concurrent statements cannot deadlock.
+const suppressSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
+	x AS MATERIALIZED (SELECT x.*, coalesce((` + placedBefore + `AND o.subject = ANY (string_to_array(x.former, ' '))
+			AND o.channel = x.channel AND o.type = x.type AND o.cause = x.cause LIMIT 1), x.current) AS subject
+		FROM unnest($2::text[], $3::text[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::text[], $12::timestamptz[], $13::text[])
+		AS x(id, tenant, current, address, recipient, channel, type, cause, evidence, placed_by, since, former))
+	INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
+	SELECT DISTINCT ON (x.subject, x.channel, x.type, x.cause)
+		x.id, x.tenant, x.subject, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, t.now, coalesce(x.since, t.now)
+	FROM x CROSS JOIN t ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + sameSuppression
+
+func (l *Ledger) suppressArgs(list ...notifier.Suppression) []any {
+	var p placings
+	for i := range list {
+		p.add(notifier.Hold{}, l.suppressionID(), &list[i])
+	}
+	return []any{l.now(), p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 
 // suppressionID makes an id that is after those of a moment ago, as far as the

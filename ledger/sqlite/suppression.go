@@ -26,6 +26,19 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 	return s, nil
 }
 
+// SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
+// delivery engine.
+func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
+	return l.write(ctx, func(w *writer) error {
+		for i := range list {
+			if _, err := w.suppress(list[i]); err != nil {
+				return fmt.Errorf("suppress: %w", err)
+			}
+		}
+		return nil
+	})
+}
+
 func (w *writer) suppress(s notifier.Suppression) (notifier.Suppression, error) {
 	const (
 		same = `SELECT ` + suppressionColumns + ` FROM suppression s

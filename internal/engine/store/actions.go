@@ -17,6 +17,24 @@ type Actor interface {
 	RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error)
 }
 
+// Importer stores many suppressions in one commit.
+type Importer interface {
+	SuppressMany(ctx context.Context, list []notifier.Suppression) error
+}
+
+// SuppressMany stores suppressions, in one commit if the ledger is an Importer.
+func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
+	if importer, ok := l.Ledger.(Importer); ok {
+		return importer.SuppressMany(ctx, list)
+	}
+	for i := range list {
+		if _, err := l.Suppress(ctx, list[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Actor returns the ledger's Actor. If the ledger implements only the public interfaces,
 // setBased is false and the Actor makes at least one call per delivery.
 func (l *Ledger) Actor() (a Actor, setBased bool) {

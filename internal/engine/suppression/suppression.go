@@ -9,6 +9,7 @@ package suppression
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -18,12 +19,11 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/request"
-	"github.com/notifier/notifier/ledger"
 )
 
 // Manager adds, removes and lists suppressions, and handles unsubscribe links.
 type Manager struct {
-	ledger   ledger.Suppressor
+	ledger   *store.Ledger
 	accounts account.Set
 	rules    func() *request.Rules
 	links    linkCipher
@@ -32,7 +32,7 @@ type Manager struct {
 
 // New returns a Manager. rules returns the current policies. linkSecret encrypts
 // unsubscribe links; if it is empty, links are disabled.
-func New(l ledger.Suppressor, accounts account.Set, rules func() *request.Rules, linkSecret []byte, log *slog.Logger) (*Manager, error) {
+func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, linkSecret []byte, log *slog.Logger) (*Manager, error) {
 	links, err := newLinkCipher(linkSecret)
 	if err != nil {
 		return nil, fmt.Errorf("derive unsubscribe link keys: %w", err)
@@ -43,16 +43,47 @@ func New(l ledger.Suppressor, accounts account.Set, rules func() *request.Rules,
 // Add validates and stores an operator's suppression. If an identical one is active, Add
 // returns that one.
 func (m *Manager) Add(s notifier.Suppression) (notifier.Suppression, error) {
-	s.Cause = cmp.Or(s.Cause, notifier.CauseOperator)
-	if err := validate(m.rules(), &s); err != nil {
+	if err := m.prepare(&s); err != nil {
 		return notifier.Suppression{}, err
 	}
+	return m.save(s)
+}
+
+// Import stores a copy of s for each valid address, in one commit. It returns the reason
+// for each invalid address, by index. It is idempotent.
+func (m *Manager) Import(s notifier.Suppression, addresses []string) (rejected map[int]string, err error) {
+	rejected = make(map[int]string)
+	list := make([]notifier.Suppression, 0, len(addresses))
+	for i, address := range addresses {
+		s.Address.Value = address
+		var invalid *notifier.Error
+		switch err := m.prepare(&s); {
+		case err == nil:
+			list = append(list, s)
+		case errors.As(err, &invalid) && invalid.Field == "address":
+			rejected[i] = invalid.Message
+		default:
+			return nil, err
+		}
+	}
+	ctx, cancel := store.WriteContext()
+	defer cancel()
+	if err := m.ledger.SuppressMany(ctx, list); err != nil {
+		return nil, store.WriteError(err)
+	}
+	m.log.Info("suppressions imported", "tenant", s.Tenant, "count", len(list), "cause", string(s.Cause), "by", s.By)
+	return rejected, nil
+}
+
+// prepare sets the defaults of an operator's suppression and validates it.
+func (m *Manager) prepare(s *notifier.Suppression) error {
+	s.Cause = cmp.Or(s.Cause, notifier.CauseOperator)
 	if s.Cause == notifier.CauseInvalidAddress && s.Since.IsZero() {
 		// Use the local clock, not the ledger's, because Since is compared with the address
 		// registration times that API clients supply.
 		s.Since = time.Now()
 	}
-	return m.save(s)
+	return validate(m.rules(), s)
 }
 
 func (m *Manager) save(s notifier.Suppression) (notifier.Suppression, error) {

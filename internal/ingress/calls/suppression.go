@@ -32,21 +32,65 @@ func checkPage(f *notifier.SuppressionFilter) error {
 
 // Suppress places a suppression. Unlike pauses, suppressions are the tenant's own.
 func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
-	err := checkTexts(text{"address", s.Address.Value, MaxSuppressed}, text{"recipient", s.Recipient, request.MaxRecipient},
-		text{"channel", string(s.Channel), request.MaxLabel}, text{"type", s.Type, request.MaxType},
-		text{"cause", string(s.Cause), request.MaxLabel}, text{"evidence", s.Evidence, MaxEvidence})
-	if err != nil {
+	if err := who.prepareSuppression(&s); err != nil {
 		return s, err
 	}
-	if err := who.MayType(s.Type); err != nil {
-		return s, err
-	}
-	s.Tenant, s.By = who.Tenant, who.Name
 	placed, err := d.Suppressor.Suppress(ctx, s)
 	if err != nil {
 		return s, fmt.Errorf("create suppression: %w", who.among(err))
 	}
 	return placed, nil
+}
+
+// prepareSuppression checks the limits and permissions for s and makes it the caller's.
+func (c *Caller) prepareSuppression(s *notifier.Suppression) error {
+	s.Tenant, s.By = c.Tenant, c.Name
+	err := checkTexts(text{"address", s.Address.Value, MaxSuppressed}, text{"recipient", s.Recipient, request.MaxRecipient},
+		text{"channel", string(s.Channel), request.MaxLabel}, text{"type", s.Type, request.MaxType},
+		text{"cause", string(s.Cause), request.MaxLabel}, text{"evidence", s.Evidence, MaxEvidence})
+	return cmp.Or(err, c.MayType(s.Type))
+}
+
+// importer is a Suppressor that can suppress many addresses at once.
+type importer interface {
+	SuppressAll(ctx context.Context, s notifier.Suppression, addresses []string) (rejected map[int]string, err error)
+}
+
+// Imported is the result of SuppressAll. Suppressed includes addresses that already were.
+type Imported struct {
+	Suppressed int               `json:"suppressed"`
+	Rejected   []RejectedAddress `json:"rejected"`
+}
+
+// RejectedAddress identifies an invalid address by its position in the request.
+type RejectedAddress struct {
+	Index  int    `json:"index"`
+	Detail string `json:"detail"`
+}
+
+// SuppressAll creates a suppression like s for each valid address.
+func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
+	if len(addresses) == 0 {
+		return out, invalid("addresses", "at least one address is required")
+	}
+	if err := who.prepareSuppression(&s); err != nil {
+		return out, err
+	}
+	engine, ok := d.Suppressor.(importer)
+	if !ok {
+		return out, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support suppression imports"}
+	}
+	rejected, err := engine.SuppressAll(ctx, s, addresses)
+	if err != nil {
+		return out, fmt.Errorf("import suppressions: %w", who.among(err))
+	}
+	for i := range addresses {
+		if detail, ok := rejected[i]; ok {
+			out.Rejected = append(out.Rejected, RejectedAddress{i, detail})
+		}
+	}
+	out.Suppressed = len(addresses) - len(rejected)
+	return out, nil
 }
 
 // Unsuppress undoes a suppression.

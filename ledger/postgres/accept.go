@@ -193,7 +193,7 @@ const acceptQueue = `
 	r AS (INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, ch, ord, caps <> '', 'scheduled', 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
 		FROM y WHERE due > ` + sqlNow + `)
-	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM suppression WHERE subject = ANY ($29) AND ended_at IS NULL)) FROM w`
+	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM unnest($29::text[])` + activeBySubject + `)) FROM w`
 
 // insert stores the intents whose keys are free, and reports which.
 func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]bool, err error) {

@@ -82,7 +82,7 @@ func TestAccept_LostReplyIsNoRepeat(t *testing.T) {
 // follows the commit.
 func TestLease_LostReplyAfterTheCommit(t *testing.T) {
 	t.Parallel()
-	for name, request := range map[string]string{"facts": "FROM delivery f", "suppressions": "FROM suppression s WHERE s.subject"} {
+	for name, request := range map[string]string{"facts": "FROM delivery f", "suppressions": "SELECT DISTINCT unnest"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lossy, direct, proxy := proxied(t)

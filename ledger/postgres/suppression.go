@@ -23,9 +23,16 @@ const sameSuppression = ` ON CONFLICT (subject, channel, type, cause) WHERE ende
 	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
 		WHERE s.cause = 'invalid_address' AND excluded.since > s.since`
 
-// placedBefore is the subject of a suppression that is in force and that an older version
-// placed under another subject. The new one is then placed there, and meets it.
-const placedBefore = `SELECT o.subject FROM suppression o WHERE o.ended_at IS NULL `
+// activeBySubject follows a set of subjects in a FROM clause and joins their active
+// suppressions as s. The ORDER BY selects the index on subject. Without it, a plan that was
+// cached while the table was empty scans every suppression.
+const activeBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM suppression s WHERE s.subject = wanted.name AND s.ended_at IS NULL
+	ORDER BY s.channel, s.type, s.cause OFFSET 0) s`
+
+// placedBefore is the subject under which an earlier release stored the suppression x, if
+// any. Inserting x under that subject makes it conflict with the existing row.
+const placedBefore = `(SELECT s.subject FROM unnest(string_to_array(x.former, ' '))` + activeBySubject + `
+	WHERE s.channel = x.channel AND s.type = x.type AND s.cause = x.cause LIMIT 1)`
 
 // suppressTries bounds how often a suppression is placed that somebody else
 // ends each time between two statements.
@@ -37,8 +44,7 @@ var errEnded = errors.New("the suppression was repeatedly removed by concurrent 
 // the same subject, channel, type and cause is active, it returns that one. A later
 // invalid-address report advances its Since.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
-	const same = `SELECT ` + suppressionColumns + ` FROM suppression s
-		WHERE s.subject = ANY ($1) AND s.channel = $2 AND s.type = $3 AND s.cause = $4 AND s.ended_at IS NULL`
+	const same = findSuppressionsSQL + ` WHERE s.channel = $2 AND s.type = $3 AND s.cause = $4`
 	for range suppressTries {
 		got, err := readSuppressions(ctx, l.hot, suppressSQL+` RETURNING `+suppressionColumns, l.suppressArgs(s)...)
 		if err == nil && len(got) == 0 {
@@ -67,8 +73,7 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 
 // suppressSQL inserts in key order, so that concurrent statements cannot deadlock.
 const suppressSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	x AS MATERIALIZED (SELECT x.*, coalesce((` + placedBefore + `AND o.subject = ANY (string_to_array(x.former, ' '))
-			AND o.channel = x.channel AND o.type = x.type AND o.cause = x.cause LIMIT 1), x.current) AS subject
+	x AS MATERIALIZED (SELECT x.*, coalesce(` + placedBefore + `, x.current) AS subject
 		FROM unnest($2::text[], $3::text[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::text[], $12::timestamptz[], $13::text[])
 		AS x(id, tenant, current, address, recipient, channel, type, cause, evidence, placed_by, since, former))
 	INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
@@ -135,7 +140,7 @@ func (s suppressions) of(d *notifier.Delivery) string {
 	return ""
 }
 
-const findSuppressionsSQL = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ANY ($1) AND s.ended_at IS NULL`
+const findSuppressionsSQL = `SELECT ` + suppressionColumns + ` FROM (SELECT DISTINCT unnest($1::text[]))` + activeBySubject
 
 // findSuppressions finds all that can hold for some of the deliveries, in one
 // statement for however many.
@@ -183,8 +188,7 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) e
 // were the caller's to end. Two of a batch may be about one address.
 const completePlaces = `,
 	x AS MATERIALIZED (SELECT x.nid, x.ch, x.fence, x.id, x.tenant, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, x.since,
-			coalesce((` + placedBefore + `AND o.subject = ANY (string_to_array(x.former, ' ')) AND o.channel = x.channel AND o.type = x.type AND o.cause = x.cause
-				LIMIT 1), x.subject) AS subject
+			coalesce(` + placedBefore + `, x.subject) AS subject
 		FROM unnest($16::uuid[], $17::int[], $18::bigint[], $19::text[], $20::text[], $21::text[], $22::text[], $23::text[],
 			$24::text[], $25::text[], $26::text[], $27::text[], $28::text[], $29::timestamptz[], $30::text[])
 		AS x(nid, ch, fence, id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, since, former)),

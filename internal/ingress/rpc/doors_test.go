@@ -126,6 +126,7 @@ var steps = []step{
 
 	{"conflict of versions", "all", notes, "Send", note("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
 	{"wrong region", "all", notes, "Send", note("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
+	{"expired cursor", "all", notes, "Send", note("note", "fail/cursor_expired", ""), "", notifier.CodeCursorExpired, ""},
 	{"too fast", "all", notes, "Send", note("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
 	{"busy key", "all", notes, "Send", note("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
 	{"unsupported field", "all", notes, "Send", note("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},
@@ -139,7 +140,7 @@ var steps = []step{
 // statuses is what each status of HTTP is in gRPC.
 var statuses = map[int]codes.Code{
 	200: codes.OK, 202: codes.OK, 400: codes.InvalidArgument, 401: codes.Unauthenticated, 403: codes.PermissionDenied, 404: codes.NotFound,
-	409: codes.FailedPrecondition, 413: codes.InvalidArgument, 415: codes.Unimplemented, 421: codes.FailedPrecondition, 422: codes.AlreadyExists, 429: codes.ResourceExhausted, 500: codes.Internal, 503: codes.Unavailable,
+	409: codes.FailedPrecondition, 410: codes.OutOfRange, 413: codes.InvalidArgument, 415: codes.Unimplemented, 421: codes.FailedPrecondition, 422: codes.AlreadyExists, 429: codes.ResourceExhausted, 500: codes.Internal, 503: codes.Unavailable,
 }
 
 // The same calls by both doors, each with an engine of its own, have the same results

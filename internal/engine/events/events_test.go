@@ -1,6 +1,7 @@
 package events
 
 import (
+	"database/sql"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -24,10 +25,10 @@ func check(t *testing.T, err error) {
 }
 
 // withOneEvent returns a service whose tenant "shop" has one published event.
-func withOneEvent(t *testing.T, hook Webhook) (*Service, *ledgertest.Clock) {
+func withOneEvent(t *testing.T, dir string, hook Webhook) (*Service, *ledgertest.Clock) {
 	t.Helper()
 	ctx, clock := t.Context(), ledgertest.NewClock()
-	l, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "notifier.db"), sqlite.WithClock(clock.Now))
+	l, err := sqlite.Open(ctx, filepath.Join(dir, "notifier.db"), sqlite.WithClock(clock.Now))
 	check(t, err)
 	t.Cleanup(func() { check(t, l.Close()) })
 	hook.Secret = "whsec_" + strings.Repeat("a", 32)
@@ -55,7 +56,7 @@ func TestPush_BlocksPrivateAddresses(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewTLSServer(http.NotFoundHandler())
 	defer receiver.Close()
-	s, _ := withOneEvent(t, Webhook{URL: receiver.URL + "/token"})
+	s, _ := withOneEvent(t, t.TempDir(), Webhook{URL: receiver.URL + "/token"})
 	if got := pushOnce(t, s); got.Pending != 1 || !strings.HasPrefix(got.LastError, "forbidden_address") || strings.Contains(got.LastError, "/token") {
 		t.Errorf("got %+v, want a pending event and forbidden_address without the URL", got)
 	}
@@ -66,7 +67,7 @@ func TestPush_RetriesUntil2xx(t *testing.T) {
 	statuses := make(chan int, 1)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-statuses) }))
 	defer receiver.Close()
-	s, clock := withOneEvent(t, Webhook{URL: receiver.URL, AllowPrivate: true})
+	s, clock := withOneEvent(t, t.TempDir(), Webhook{URL: receiver.URL, AllowPrivate: true})
 	for i, status := range []int{302, 400, 410, 413, 429, 500} {
 		statuses <- status
 		if got := pushOnce(t, s); got.Pending != 1 || got.Failures != i+1 {
@@ -94,7 +95,7 @@ func TestRetryDelay(t *testing.T) {
 
 func TestStep_TrimsOldEvents(t *testing.T) {
 	t.Parallel()
-	s, clock := withOneEvent(t, Webhook{})
+	s, clock := withOneEvent(t, t.TempDir(), Webhook{})
 	clock.Add(feed.Retention + time.Second)
 	s.nextMaintenance = time.Time{}
 	_, err := s.step(t.Context())
@@ -111,5 +112,25 @@ func TestService_WithoutTenantsNeverUsesTheLedger(t *testing.T) {
 	s.Run(t.Context())
 	if _, err := s.Events(t.Context(), "shop", "", 1); store.ErrorCode(err) != notifier.CodeNotFound {
 		t.Errorf("got %v, want not_found", err)
+	}
+}
+
+func TestEvents_OutliveTheirNotification(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s, _ := withOneEvent(t, dir, Webhook{})
+	db, err := sql.Open("sqlite", filepath.Join(dir, "notifier.db"))
+	check(t, err)
+	defer db.Close()
+	for _, change := range []string{
+		`UPDATE event SET reason = 'invalid_address'; UPDATE notification SET key = '', recipient = ''; UPDATE delivery SET address = ''`,
+		`DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome`,
+	} {
+		_, err := db.ExecContext(t.Context(), change)
+		check(t, err)
+		page, err := s.Events(t.Context(), "shop", "", 1)
+		if err != nil || len(page.Events) != 1 || page.Events[0].Key != "" || page.Events[0].Type != "note" {
+			t.Errorf("after %s: got %+v, %v; want the event without its key", change, page, err)
+		}
 	}
 }

@@ -111,6 +111,8 @@ type Terms struct {
 	// the key. Both are set only if the policy has "unknown: resend_keyed".
 	KeyWindow time.Duration `json:"key_window,omitzero"`
 	KeyScope  string        `json:"key_scope,omitzero"`
+	// Fanout is true if the notification is a member of a fan-out.
+	Fanout bool `json:"fanout,omitzero"`
 }
 
 // Delivery is a notification sent on one channel to one address. Leases, claims,

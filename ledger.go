@@ -53,7 +53,7 @@ type Intent struct {
 func (in *Intent) NeedsUpgrade() bool {
 	for i := range in.Deliveries {
 		t := &in.Deliveries[i].Terms
-		if t.Attachments || t.IgnoreComplaints || t.Versioned || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
+		if t.Attachments || t.IgnoreComplaints || t.Versioned || t.Fanout || t.Hop > 0 || !t.Quiet.IsZero() || t.Unknown == UnknownResendKeyed {
 			return true
 		}
 	}
@@ -118,6 +118,9 @@ type Leased struct {
 	// Suppressed is the ID of a suppression that matched the delivery when it was
 	// leased, if any.
 	Suppressed string
+	// Cancelled is the reason for which the delivery's fan-out was cancelled, if it was.
+	// The delivery must then not be sent.
+	Cancelled Reason
 }
 
 // Hold returns the lease's identifier.

@@ -33,6 +33,9 @@ type Request struct {
 	ExpiresAt time.Time
 	Entity    string
 	Version   int64
+	// FanoutClosesAt is set by the server on the members of a fan-out. The idempotency key
+	// is retained at least until then, and the request is rejected afterwards.
+	FanoutClosesAt time.Time
 	// Home is the region that must store the request. The APIs check it; the engine does not.
 	Home string
 	// Attachments are sent with every email. The policy must allow them.

@@ -29,6 +29,9 @@ type Filter struct {
 	// Unfinished matches only pending and sending deliveries. Unlike one search per
 	// state, it cannot miss a delivery that moves between the two.
 	Unfinished bool
+	// Fanout matches the members of the fan-out with this ID. Only the built-in ledgers
+	// support it.
+	Fanout string
 }
 
 // Picks reports whether d matches the filter, ignoring Address and the

@@ -128,6 +128,9 @@ func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
 		if _, why := deferral(in, i, e.ledger.Clock.FromLocal(now.Time())); why != notifier.ReasonNone {
 			break
 		}
+		if in.Deliveries[i].Terms.Fanout {
+			break // only Ledger.Lease checks whether the fan-out was cancelled
+		}
 		lane := in.Deliveries[i].Lane
 		a := e.accounts[account.KeyOf(lane)]
 		if e.pauses.Paused(&notifier.Delivery{Tenant: in.Tenant, Type: in.Type, Order: in.Order, Lane: lane}) || !a.Reserve(lane.Priority) {

@@ -13,6 +13,7 @@ import (
 var (
 	errLeaseExpiring = errors.New("the lease is about to expire")
 	errExpired       = errors.New("the delivery has expired")
+	errCancelled     = errors.New("the delivery's fan-out was cancelled")
 	errSuppressed    = errors.New("the recipient is suppressed")
 	errPaused        = errors.New("the delivery is paused")
 	errPausesStale   = errors.New("the list of active pauses is out of date")
@@ -36,6 +37,8 @@ func (w *work) precheck() error {
 		return errExpired
 	case w.resendUnsafe(now):
 		return errResendUnsafe
+	case w.lease.Cancelled != notifier.ReasonNone:
+		return errCancelled
 	case w.lease.Suppressed != "":
 		return errSuppressed
 	case w.e.pauses.Paused(&w.lease.Delivery):
@@ -56,6 +59,9 @@ func (w *work) abort(cause error) {
 	switch {
 	case errors.Is(cause, errExpired):
 		w.finish(notifier.Completion{State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
+		return
+	case errors.Is(cause, errCancelled):
+		w.finish(notifier.Completion{State: notifier.StateCancelled, Reason: w.lease.Cancelled})
 		return
 	case errors.Is(cause, errSuppressed):
 		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression})

@@ -80,6 +80,9 @@ GRANT SELECT, INSERT, UPDATE (resumed_at, resumed_by, resume_why, released) ON p
 GRANT SELECT, INSERT, UPDATE (hop, deadline, due), DELETE ON route TO notifier_node;
 GRANT SELECT, INSERT, UPDATE (version, nid, holders) ON entity TO notifier_node;
 
+-- Fan-outs, which are never deleted.
+GRANT SELECT, INSERT, UPDATE (cancelled_at, cancel_reason, cancelled_by, cancelled_why) ON fanout TO notifier_node;
+
 -- Removed suppressions are kept for auditing.
 GRANT SELECT, INSERT, UPDATE (since, evidence, placed_by, at, ended_at, ended_by, ended_why) ON suppression TO notifier_node;
 

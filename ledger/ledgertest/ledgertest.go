@@ -74,6 +74,7 @@ func Run(t *testing.T, open Open) {
 		{"T11 redrive", redriveRows},
 		{"bulk", bulkRows},
 		{"entity", entityRows},
+		{"fanout", fanoutRows},
 		{"route", routeRows},
 		{"route outcome", routeOutcomeRows()},
 		{"resolve", resolveRows},

@@ -129,7 +129,7 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	if err := l.markSuppressed(ctx, out); err != nil {
 		return nil, false, err
 	}
-	return out, more, nil
+	return out, more, l.markCancelled(ctx, out)
 }
 
 // again repeats a read that follows a commit. What was leased by that and is not

@@ -15,12 +15,14 @@ import (
 // Read reads notifications that may match.
 func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.policy FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
-			SELECT nid, policy, tenant, recipient, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
+			SELECT nid, policy, tenant, recipient, key, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
 		WHERE n.tenant = @tenant AND @recipient IN ('', n.recipient) AND (@policies::int[] IS NULL OR n.policy = ANY (@policies))
+			AND (@fanout::text = '' OR starts_with(n.key, @fanout || '/'))
 			AND (@since::timestamptz IS NULL OR n.accepted_at >= @since) AND (@until::timestamptz IS NULL OR n.accepted_at < @until)`
 	args := k.rangeOf(ids)
 	args["tenant"], args["recipient"], args["policies"] = k.s.Tenant, k.s.Recipient, k.policies
 	args["since"], args["until"] = orNull(k.s.Since), orNull(k.s.Until)
+	args["fanout"] = text(k.s.Fanout)
 	rows, err := k.tx.Query(ctx, find, args)
 	if err != nil {
 		return nil, err

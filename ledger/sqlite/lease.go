@@ -71,7 +71,7 @@ func (w *writer) lease(lane notifier.Lane, limit int, owner notifier.Owner) ([]n
 		w.leases[d.ID] = id
 	}
 	w.moved[queueGroup{id, notifier.StateSending, notifier.ReasonNone}] += int64(len(out))
-	return out, nil
+	return out, w.markCancelled(out)
 }
 
 // leased reads a row of what is due, but for its terms.

@@ -11,7 +11,8 @@ import (
 // Read reads notifications that may match.
 func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.type, n.ord FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
-		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?`
+		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
+			AND (? = '' OR instr(n.key, ? || '/') = 1)`
 	numbers, err := k.numbers(ids)
 	if err != nil {
 		return nil, err
@@ -24,7 +25,7 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 			seen = append(seen, one)
 		}
 		return err
-	}, numbers, k.s.Tenant, k.s.Recipient, micros(k.s.Since), orNever(k.s.Until))
+	}, numbers, k.s.Tenant, k.s.Recipient, micros(k.s.Since), orNever(k.s.Until), k.s.Fanout, k.s.Fanout)
 	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
 		return seen, err
 	}

@@ -30,6 +30,7 @@ type Ledger struct {
 	Files      AttachmentLoader
 	Marker     ledger.Marker
 	Admitter   Admitter
+	Fanouts    Fanouts
 	Router     Router
 	upgrader   Upgrader
 	canceller  ledger.Canceller
@@ -48,6 +49,7 @@ func New(l ledger.Ledger) *Ledger {
 	s.Files, _ = l.(AttachmentLoader)
 	s.Marker, _ = l.(ledger.Marker)
 	s.Admitter, _ = l.(Admitter)
+	s.Fanouts, _ = l.(Fanouts)
 	s.Router, _ = l.(Router)
 	s.upgrader, _ = l.(Upgrader)
 	s.canceller, _ = l.(ledger.Canceller)

@@ -186,6 +186,7 @@ func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Reque
 		Caps:      p.CapsFor(req.Tenant, req.Recipient, pc.Channel, req.Data),
 		Secret:    hasSecretData(p),
 		Versioned: req.Version > 0,
+		Fanout:    !req.FanoutClosesAt.IsZero(),
 		Quiet:     p.QuietHoursIn(req.TimeZone),
 	}
 	d.Terms.IgnoreComplaints = p.IgnoreComplaints

@@ -65,6 +65,12 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	}
 	in.Tenant, in.Key, in.Type, in.Recipient = req.Tenant, req.Key, req.Type, req.Recipient
 	in.Order, in.PolicyVersion, in.KeepFor = p.Order, p.Version, p.DedupeWindow
+	if closes := req.FanoutClosesAt; !closes.IsZero() {
+		if !now.Before(closes) {
+			return in, nil, &notifier.Error{Code: notifier.CodeStateConflict, Field: "key", Message: "the fan-out has closed"}
+		}
+		in.KeepFor = max(in.KeepFor, closes.Sub(now)) // dedupe_window may have been shortened
+	}
 	if req.Version > 0 {
 		in.Entity, in.Version = entityDigest(p, req), req.Version
 	}

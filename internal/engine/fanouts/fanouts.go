@@ -1,0 +1,124 @@
+// Package fanouts creates, cancels and counts fan-outs. Their members are accepted like
+// any other notification; see internal/storage/fanout.
+package fanouts
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+// Service manages the fan-outs of a ledger. It is safe for concurrent use.
+type Service struct {
+	ledger *store.Ledger
+	rules  func() *request.Rules
+	log    *slog.Logger
+	counts countCache
+}
+
+// New returns a Service. rules returns the current policies.
+func New(l *store.Ledger, rules func() *request.Rules, log *slog.Logger) *Service {
+	return &Service{ledger: l, rules: rules, log: log, counts: countCache{byID: map[string]*count{}}}
+}
+
+// Find returns a tenant's fan-out, or nil if it does not exist.
+func (s *Service) Find(ctx context.Context, tenant, id string) (*fanout.Fanout, error) {
+	if s.ledger.Fanouts == nil {
+		return nil, store.Unsupported("fan-outs")
+	}
+	return store.Read(ctx, func(ctx context.Context) (*fanout.Fanout, error) { return s.ledger.Fanouts.Fanout(ctx, tenant, id) })
+}
+
+// Recent returns up to limit fan-outs of a tenant, newest first.
+func (s *Service) Recent(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error) {
+	if s.ledger.Fanouts == nil {
+		return nil, store.Unsupported("fan-outs")
+	}
+	return store.Read(ctx, func(ctx context.Context) ([]fanout.Fanout, error) {
+		return s.ledger.Fanouts.RecentFanouts(ctx, tenant, limit)
+	})
+}
+
+// Validate checks a member against its policy and templates without storing it.
+func (s *Service) Validate(member *notifier.Request) error {
+	_, _, err := s.rules().Intent(member, s.ledger.Clock.Now(), time.Now())
+	return err
+}
+
+// Open returns the fan-out with shared's idempotency key, or an error if it does not accept
+// members with shared's type and data. If there is none, Open creates it provided that
+// hasValidMember returns true. Otherwise it returns nil, which leaves the key free for a
+// corrected request.
+func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMember func() bool) (*fanout.Fanout, error) {
+	in, err := request.Repeat(shared)
+	if err != nil {
+		return nil, err
+	}
+	id := fanout.ID(shared.Tenant, shared.Key)
+	f, err := s.Find(ctx, shared.Tenant, id)
+	if f == nil && err == nil {
+		f = &fanout.Fanout{ID: id, Tenant: shared.Tenant, Key: shared.Key, Type: shared.Type, Fingerprint: in.Fingerprint[:]}
+		f, err = s.create(ctx, f, hasValidMember)
+	}
+	switch {
+	case f == nil:
+		return nil, err
+	case !bytes.Equal(f.Fingerprint, in.Fingerprint[:]):
+		return nil, keyError(notifier.CodeKeyReused, f, "has a different type or different shared data")
+	case !f.CancelledAt.IsZero():
+		return nil, keyError(notifier.CodeStateConflict, f, "was cancelled")
+	case s.closed(f):
+		return nil, keyError(notifier.CodeStateConflict, f, "closed at "+f.ClosesAt.Format(time.RFC3339))
+	}
+	return f, nil
+}
+
+// create returns the stored fan-out, which differs from f if a concurrent call came first.
+func (s *Service) create(ctx context.Context, f *fanout.Fanout, hasValidMember func() bool) (*fanout.Fanout, error) {
+	policies := s.rules().Policies
+	p := policies.Policy(f.Type)
+	if p == nil {
+		return nil, request.NoPolicy(f.Type, policies.Types())
+	}
+	if err := s.ledger.RequireUpgrade(ctx); err != nil || !hasValidMember() {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	if err := s.ledger.Fanouts.CreateFanout(ctx, f, p.DedupeWindow); err != nil {
+		return nil, store.AcceptError(err)
+	}
+	stored, err := s.Find(ctx, f.Tenant, f.ID)
+	if stored == nil && err == nil {
+		err = store.AcceptError(fmt.Errorf("the ledger lost fan-out %s after its commit", f.ID))
+	}
+	return stored, err
+}
+
+func (s *Service) closed(f *fanout.Fanout) bool { return !s.ledger.Clock.Now().Before(f.ClosesAt) }
+
+func keyError(code notifier.Code, f *fanout.Fanout, problem string) error {
+	return &notifier.Error{Code: code, Field: "key",
+		Message: fmt.Sprintf("the fan-out with this idempotency key (%s) %s; a new key starts a new fan-out, which also notifies earlier recipients again", f.ID, problem)}
+}
+
+// Cancel ensures that no member that is leased from now on is sent. It is idempotent.
+func (s *Service) Cancel(f *fanout.Fanout, by notifier.Cancellation) error {
+	if !f.CancelledAt.IsZero() {
+		return nil
+	}
+	ctx, cancel := store.WriteContext()
+	defer cancel()
+	if err := s.ledger.Fanouts.CancelFanout(ctx, f.Tenant, f.ID, by); err != nil {
+		return store.WriteError(err)
+	}
+	s.log.Info("fan-out cancelled", "fanout", f.ID, "by", by.By, "why", by.Why)
+	return nil
+}

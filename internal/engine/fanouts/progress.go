@@ -1,0 +1,101 @@
+package fanouts
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+const (
+	// countPage is the number of members read in one transaction.
+	countPage = 2000
+	// A count is cached for cacheFactor times its duration. Small fan-outs thus stay
+	// current, and polling a large one uses at most a fifth of a connection.
+	cacheFactor = 4
+	// countWait is how long a request waits for a count, which then continues without it.
+	countWait = 10 * time.Second
+)
+
+// countCache holds the running and recent counts.
+type countCache struct {
+	mu   sync.Mutex
+	byID map[string]*count
+	// reading limits all counts together to one ledger connection.
+	reading sync.Mutex
+}
+
+// count is one pass over a fan-out's members. Its result is set when done is closed.
+type count struct {
+	done     chan struct{}
+	progress *fanout.Progress
+	err      error
+}
+
+// Progress counts a fan-out's members, or returns nil if it has closed. The result is
+// shared and must not be modified.
+func (s *Service) Progress(ctx context.Context, f *fanout.Fanout) (*fanout.Progress, error) {
+	if s.closed(f) {
+		return nil, nil
+	}
+	c := s.startCount(f.Tenant, f.ID)
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	select {
+	case <-c.done:
+		return c.progress, c.err
+	case <-ctx.Done():
+		return nil, &notifier.Error{Code: notifier.CodeOverloaded, Message: "the fan-out's recipients are still being counted; retry in a few seconds"}
+	}
+}
+
+// startCount returns a fan-out's running or cached count, or starts one.
+func (s *Service) startCount(tenant, id string) *count {
+	cache := &s.counts
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if c := cache.byID[id]; c != nil {
+		return c
+	}
+	c := &count{done: make(chan struct{})}
+	cache.byID[id] = c
+	evict := func() {
+		cache.mu.Lock()
+		defer cache.mu.Unlock()
+		delete(cache.byID, id)
+	}
+	go func() {
+		defer close(c.done)
+		began := time.Now()
+		if c.progress, c.err = s.countMembers(tenant, id); c.err != nil {
+			evict()
+			return
+		}
+		time.AfterFunc(cacheFactor*time.Since(began), evict)
+	}()
+	return c
+}
+
+func (s *Service) countMembers(tenant, id string) (*fanout.Progress, error) {
+	p := &fanout.Progress{Counts: map[notifier.State]int{}, CountedAt: s.ledger.Clock.Now().UTC()}
+	for after := ""; ; {
+		s.counts.reading.Lock()
+		page, err := store.Read(context.Background(), func(ctx context.Context) (fanout.Page, error) {
+			return s.ledger.Fanouts.FanoutMembers(ctx, tenant, id, after, countPage)
+		})
+		s.counts.reading.Unlock()
+		if err != nil {
+			return nil, err
+		}
+		p.Recipients += len(page.States)
+		for _, state := range page.States {
+			p.Counts[state]++
+		}
+		if after = page.Next; after == "" {
+			return p, nil
+		}
+	}
+}

@@ -1,0 +1,110 @@
+// Package fanout defines fan-outs as both ledgers store them.
+//
+// A fan-out sends one message type to many recipients. Each recipient gets an ordinary
+// notification, called a member, whose idempotency key derives from the fan-out and the
+// recipient. The members are therefore a range of keys and need no table of their own.
+package fanout
+
+import (
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+const (
+	idPrefix = "fan_"
+	idDigits = 32
+)
+
+// Fanout is the record of a fan-out, and its API representation.
+type Fanout struct {
+	ID     string `json:"id"`
+	Tenant string `json:"-"`
+	Key    string `json:"key"`
+	Type   string `json:"type"`
+	// Fingerprint is a hash of the type and the shared data.
+	Fingerprint []byte    `json:"-"`
+	CreatedAt   time.Time `json:"created_at"`
+	// ClosesAt is when the members' idempotency keys may start to expire. From then on,
+	// members can be neither added nor counted.
+	ClosesAt     time.Time `json:"closes_at"`
+	CancelledAt  time.Time `json:"cancelled_at,omitzero"`
+	CancelledBy  string    `json:"cancelled_by,omitzero"`
+	CancelledWhy string    `json:"cancelled_why,omitzero"`
+	// Progress is not stored. It is nil unless the members were counted.
+	Progress *Progress `json:"progress,omitzero"`
+}
+
+// Progress counts a fan-out's members by notification state.
+type Progress struct {
+	Recipients int                    `json:"recipients"`
+	Counts     map[notifier.State]int `json:"counts"`
+	// CountedAt is when the count began.
+	CountedAt time.Time `json:"counted_at"`
+}
+
+// Page holds the states of consecutive members.
+type Page struct {
+	States []notifier.State
+	// Next is the key after which the next page starts, or empty if no members remain.
+	Next string
+}
+
+// ID returns the ID of the fan-out with an idempotency key. Tenants never share an ID.
+// Like MemberKey, it must be stable across releases.
+func ID(tenant, key string) string {
+	return idPrefix + notifier.Child(tenant, "fanout", key)[:idDigits]
+}
+
+// ValidID reports whether id has the format that ID returns.
+func ValidID(id string) bool {
+	digits, ok := strings.CutPrefix(id, idPrefix)
+	return ok && len(digits) == idDigits && strings.Trim(digits, "0123456789abcdef") == ""
+}
+
+// MemberKey returns the idempotency key of a recipient's notification.
+func MemberKey(id, recipient string) string { return id + "/" + notifier.Child(recipient) }
+
+// KeyRange returns the exclusive bounds of a fan-out's member keys.
+func KeyRange(id string) (low, high string) { return id + "/", id + "0" }
+
+// MarkCancelled sets Leased.Cancelled on the members of cancelled fan-outs. It calls
+// reasonOf once per fan-out.
+func MarkCancelled(leased []notifier.Leased, reasonOf func(tenant, id string) (notifier.Reason, error)) (err error) {
+	reasons := map[string]notifier.Reason{}
+	for i := range leased {
+		l := &leased[i]
+		if !l.Terms.Fanout {
+			continue
+		}
+		id, _, _ := strings.Cut(l.Key, "/")
+		if _, known := reasons[id]; !known {
+			if reasons[id], err = reasonOf(l.Tenant, id); err != nil {
+				return err
+			}
+		}
+		l.Cancelled = reasons[id]
+	}
+	return nil
+}
+
+// StateSearch returns a search whose ledger.Looker reads the state of every delivery. Any
+// filter on state has that effect, because Looker.Read does not apply the filter itself.
+func StateSearch(tenant string) *notifier.Search {
+	return &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}
+}
+
+// States returns the state of each notification.
+func States(members []ledger.Seen) []notifier.State {
+	states := make([]notifier.State, len(members))
+	for i := range members {
+		counts := map[notifier.State]int{}
+		for j := range members[i].Deliveries {
+			counts[members[i].Deliveries[j].State]++
+		}
+		states[i] = notifier.Summarize(counts)
+	}
+	return states
+}

@@ -1,0 +1,104 @@
+package ledgertest
+
+import (
+	"context"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/ledger"
+)
+
+type fanoutLedger interface {
+	ledger.Searcher
+	CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error
+	CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error
+	Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error)
+	RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error)
+	FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (fanout.Page, error)
+}
+
+// createFanout returns the record that the ledger should have if the key is new.
+func (w *world) createFanout(key, typ string) fanout.Fanout {
+	w.Helper()
+	f := fanout.Fanout{ID: fanout.ID(tenant, key), Tenant: tenant, Key: key, Type: typ, Fingerprint: []byte(typ)}
+	diff(w, "create", optional[fanoutLedger](w).CreateFanout(w.ctx, &f, time.Hour), nil)
+	f.CreatedAt, f.ClosesAt = w.clock.Now(), w.clock.Now().Add(time.Hour)
+	return f
+}
+
+func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
+	in := w.intent(fanout.MemberKey(id, recipient), sendFirst, deliveries)
+	for i := range in.Deliveries {
+		in.Deliveries[i].Terms.Fanout = true
+	}
+	return w.accept(in)[0].ID
+}
+
+var fanoutRows = []row{
+	{"the first creation and the first cancellation are final", func(w *world) {
+		l, a := optional[fanoutLedger](w), w.createFanout("a", "digest")
+		w.pass(time.Second)
+		w.createFanout("a", "other")
+		b := w.createFanout("b", "digest")
+		a.CancelledAt, a.CancelledBy, a.CancelledWhy = w.clock.Now(), "ann", "typo"
+		for _, by := range []string{"ann", "bob"} {
+			diff(w, "cancel", l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonCaller, By: by, Why: "typo"}), nil)
+			diff(w, "cancel as another tenant", l.CancelFanout(w.ctx, "stranger", b.ID, notifier.Cancellation{Reason: notifier.ReasonCaller}), nil)
+			w.pass(time.Second)
+		}
+		recent, err := l.RecentFanouts(w.ctx, tenant, 10)
+		diff(w, "error", err, nil)
+		diff(w, "recent", recent, []fanout.Fanout{b, a})
+		for owner, want := range map[string]*fanout.Fanout{tenant: &a, "stranger": nil} {
+			got, err := l.Fanout(w.ctx, owner, a.ID)
+			diff(w, "error", err, nil)
+			diff(w, "fan-out of "+owner, got, want)
+		}
+	}},
+	{"every member leased after a cancellation is marked", func(w *world) {
+		a, b := w.createFanout("a", "digest"), w.createFanout("b", "digest")
+		want := map[notifier.ID]notifier.Reason{w.addMember(a.ID, "before", 1): notifier.ReasonOperator}
+		diff(w, "cancel", optional[fanoutLedger](w).CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
+		want[w.addMember(a.ID, "after", 1)] = notifier.ReasonOperator
+		want[w.addMember(b.ID, "before", 1)] = notifier.ReasonNone
+		want[w.pending(sendFirst).Notification] = notifier.ReasonNone
+		got := map[notifier.ID]notifier.Reason{}
+		for _, l := range w.lease(10, me) {
+			if got[l.ID.Notification] = l.Cancelled; l.Cancelled != notifier.ReasonNone {
+				w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateCancelled, Reason: l.Cancelled})
+				w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
+			}
+		}
+		diff(w, "marks", got, want)
+	}},
+	{"counts and searches include only members", func(w *world) {
+		l, f := optional[fanoutLedger](w), w.createFanout("a", "digest")
+		sent := w.addMember(f.ID, "ann", 1)
+		w.complete(me, w.sent(w.hold(me)))
+		cancelled, pending := w.addMember(f.ID, "bob", 1), w.addMember(f.ID, "cy", 2)
+		w.cancel(notifier.DeliveryID{Notification: cancelled}, notifier.DeliveryID{Notification: pending})
+		w.addMember(w.createFanout("b", "digest").ID, "ann", 1)
+		w.accept(w.intent(f.ID+"-report", sendFirst, 1))
+
+		counts := map[notifier.State]int{}
+		for after, more := "", true; more; more = after != "" {
+			page, err := l.FanoutMembers(w.ctx, tenant, f.ID, after, 2)
+			diff(w, "error", err, nil)
+			for _, state := range page.States {
+				counts[state]++
+			}
+			after = page.Next
+		}
+		diff(w, "counts", counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateCancelled: 1, notifier.StatePending: 1})
+		for filter, want := range map[notifier.Filter][]notifier.ID{
+			{Fanout: f.ID}:                            {pending, cancelled, sent},
+			{Fanout: f.ID, Unfinished: true}:          {pending},
+			{Fanout: f.ID, State: notifier.StateSent}: {sent},
+		} {
+			page, err := l.Search(w.ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: 10})
+			diff(w, "error", err, nil)
+			diff(w, "search", page.IDs, want)
+		}
+	}},
+}

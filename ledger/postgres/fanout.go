@@ -1,0 +1,108 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+// CreateFanout stores a fan-out that closes after window, unless its ID exists.
+func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
+	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING`
+	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+		_, err := tx.Exec(ctx, insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, now, now.Add(window))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("create fan-out: %w", err)
+	}
+	return nil
+}
+
+// CancelFanout sets Leased.Cancelled on all later leases of a fan-out's members. The
+// first cancellation is final.
+func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
+	const cancel = `UPDATE fanout SET cancelled_at = $3, cancel_reason = $4, cancelled_by = $5, cancelled_why = $6
+		WHERE tenant = $1 AND id = $2 AND cancelled_at IS NULL`
+	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+		_, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, text(by.By), text(by.Why))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("cancel fan-out: %w", err)
+	}
+	return nil
+}
+
+// markCancelled runs after the leases were committed, so it sees every earlier cancellation.
+func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) error {
+	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = $1 AND id = $2), '')`
+	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
+		return again(func() (reason notifier.Reason, err error) {
+			err = l.hot.QueryRow(ctx, find, tenant, id).Scan(&reason)
+			return reason, err
+		})
+	})
+}
+
+// Fanout returns a tenant's fan-out, or nil if it does not exist.
+func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error) {
+	found, err := l.readFanouts(ctx, `tenant = $1 AND id = $2`, tenant, id)
+	if len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
+}
+
+// RecentFanouts returns up to limit fan-outs of a tenant, newest first.
+func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error) {
+	return l.readFanouts(ctx, `tenant = $1 ORDER BY created_at DESC LIMIT $2`, tenant, limit)
+}
+
+func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) ([]fanout.Fanout, error) {
+	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
+	rows, _ := l.hot.Query(ctx, find+where, args...) // CollectRows returns the error
+	found, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (f fanout.Fanout, err error) {
+		var created, closes, cancelled pgtype.Timestamptz
+		err = row.Scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
+		f.CreatedAt, f.ClosesAt, f.CancelledAt = timeOf(created), timeOf(closes), timeOf(cancelled)
+		return f, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read fan-outs: %w", err)
+	}
+	return found, nil
+}
+
+// FanoutMembers returns the states of up to limit members whose keys follow after.
+func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
+	const find = `SELECT key, nid FROM idem WHERE tenant = $1 AND key > $2 AND key < $3 ORDER BY tenant, key LIMIT $4`
+	low, high := fanout.KeyRange(id)
+	err = l.searching(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
+		var ids []notifier.ID
+		var nid [16]byte
+		rows, _ := tx.Query(ctx, find, tenant, max(low, after), high, limit) // ForEachRow returns the error
+		_, err := pgx.ForEachRow(rows, []any{&page.Next, &nid}, func() error {
+			ids = append(ids, nid)
+			return nil
+		})
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		k := &looker{l: l, tx: tx, s: fanout.StateSearch(tenant), now: now}
+		seen, err := k.Read(ctx, ids)
+		page.States = fanout.States(seen)
+		return err
+	})
+	if err != nil {
+		return fanout.Page{}, fmt.Errorf("read fan-out members: %w", err)
+	}
+	return page, nil
+}

@@ -1,0 +1,113 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+// CreateFanout stores a fan-out that closes after window, unless its ID exists.
+func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
+	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
+		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+	err := l.write(ctx, func(w *writer) error {
+		_, err := w.exec(insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, micros(w.now), micros(w.now.Add(window)))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("create fan-out: %w", err)
+	}
+	return nil
+}
+
+// CancelFanout sets Leased.Cancelled on all later leases of a fan-out's members. The
+// first cancellation is final.
+func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
+	const cancel = `UPDATE fanout SET cancelled_at = ?, cancel_reason = ?, cancelled_by = ?, cancelled_why = ?
+		WHERE tenant = ? AND id = ? AND cancelled_at = 0`
+	err := l.write(ctx, func(w *writer) error {
+		_, err := w.exec(cancel, micros(w.now), string(by.Reason), by.By, by.Why, tenant, id)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("cancel fan-out: %w", err)
+	}
+	return nil
+}
+
+func (w *writer) markCancelled(leased []notifier.Leased) error {
+	const find = `SELECT cancel_reason FROM fanout WHERE tenant = ? AND id = ?`
+	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
+		r, err := w.first(find, tenant, id)
+		if err != nil || r == nil {
+			return notifier.ReasonNone, err
+		}
+		return notifier.Reason(r.str(0)), nil
+	})
+}
+
+// Fanout returns a tenant's fan-out, or nil if it does not exist.
+func (l *Ledger) Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error) {
+	found, err := l.readFanouts(ctx, `tenant = ? AND id = ?`, tenant, id)
+	if len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
+}
+
+// RecentFanouts returns up to limit fan-outs of a tenant, newest first.
+func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error) {
+	return l.readFanouts(ctx, `tenant = ? ORDER BY created_at DESC LIMIT ?`, tenant, limit)
+}
+
+func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (found []fanout.Fanout, err error) {
+	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
+	err = query(ctx, l.reads, find+where, func(scan func(...any) error) error {
+		var f fanout.Fanout
+		var created, closes, cancelled int64
+		err := scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
+		f.CreatedAt, f.ClosesAt, f.CancelledAt = fromMicros(created), fromMicros(closes), fromMicros(cancelled)
+		found = append(found, f)
+		return err
+	}, args...)
+	if err != nil {
+		return nil, fmt.Errorf("read fan-outs: %w", err)
+	}
+	return found, nil
+}
+
+// FanoutMembers returns the states of up to limit members whose keys follow after.
+func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
+	const find = `SELECT i.key, n.nid, n.n FROM idem i CROSS JOIN notification n ON n.n = i.n
+		WHERE i.tenant = ? AND i.key > ? AND i.key < ? ORDER BY i.key LIMIT ?`
+	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	if err != nil {
+		return page, fmt.Errorf("read fan-out members: %w", err)
+	}
+	defer func() { err = errors.Join(err, tx.Rollback()) }()
+	k := &looker{tx: tx, s: fanout.StateSearch(tenant), now: micros(l.now()), rows: map[notifier.ID]int64{}}
+	low, high := fanout.KeyRange(id)
+	err = query(ctx, tx, find, func(scan func(...any) error) error {
+		var nid []byte
+		var n int64
+		err := scan(&page.Next, &nid, &n)
+		k.rows[idOf(nid)] = n
+		return err
+	}, tenant, max(low, after), high, limit)
+	if err != nil {
+		return fanout.Page{}, fmt.Errorf("read fan-out members: %w", err)
+	}
+	seen, err := k.Read(ctx, slices.Collect(maps.Keys(k.rows)))
+	if err != nil {
+		return fanout.Page{}, fmt.Errorf("read the states of fan-out members: %w", err)
+	}
+	page.States = fanout.States(seen)
+	return page, nil
+}

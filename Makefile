@@ -41,7 +41,7 @@ define played
 	$(SCRATCH) go test -tags measure -count=1 -timeout 90m -v -run "^($$(tr ' ' '|' <<<'$(1)'))" $(ARGS) $(2)
 endef
 
-.PHONY: release packages help run quick test times race chaos outages drill interop compat upgrade servers lint generate check checks fuzz bench bench-load bench-crowd bench-ledger
+.PHONY: release packages help run quick test times race chaos outages drill interop compat upgrade servers lint generate check checks fuzz bench bench-fanout bench-load bench-crowd bench-ledger
 .PHONY: imports tidy format vet staticcheck exhaustive vulnerabilities
 
 help: ## list the targets
@@ -151,6 +151,9 @@ bench-crowd: servers ## measure high-priority deliveries alongside a failing acc
 .PHONY: bench-reconcile
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
 	$(call played,TestReconcile_PlantedDifferences,./e2e)
+
+bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
+	$(call played,TestMeasureFanout TestFanout_Kills,./e2e)
 
 bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
 	$(call played,TestMeasure_,./ledger/postgres)

@@ -194,7 +194,7 @@ func TestActs_Refused(t *testing.T) {
 		{"POST", "/v1/cancellations", `{"filter":{"type":"a"},"key":"k"}`, 400, notifier.CodeInvalid, "filter"},
 		{"POST", "/v1/cancellations", `{"key":"none"}`, 404, notifier.CodeNotFound, "id"},
 		{"POST", "/v1/cancellations", `{"filter":{"channel":"pigeon"}}`, 400, notifier.CodeInvalid, "filter.channel"},
-		{"POST", "/v1/cancellations", `{"filter":{"fanout":"fan_1"}}`, 400, notifier.CodeUnsupportedField, "filter.fanout"},
+		{"POST", "/v1/cancellations", `{"filter":{"fanout":"fan_1"}}`, 400, notifier.CodeInvalid, "filter.fanout"},
 		{"POST", "/v1/cancellations", `{"filter":{"kind":"a"}}`, 400, notifier.CodeUnknownField, "filter.kind"},
 		{"POST", "/v1/cancellations", `{"filter":{"type":"a"},"sent":true}`, 400, notifier.CodeUnknownField, "sent"},
 		{"POST", "/v1/cancellations", `{"filter":{"type":"a"},"dry_run":"yes"}`, 400, notifier.CodeInvalid, "dry_run"},

@@ -93,6 +93,8 @@ type Config struct {
 	Canceller Canceller
 	Resolver  Resolver
 	Redriver  Redriver
+	// Fanouts serves /v1/fanouts, unless it is nil. See delivery.NewFanouts.
+	Fanouts calls.Fanouts
 	// Receiver serves /v1/receipts; nil: not found.
 	Receiver Receiver
 	// PublicURL is where providers reach this server, without a slash at its end.

@@ -41,7 +41,7 @@ func (h *handler) notification(w *recorder, r *http.Request) error {
 
 // list serves GET /v1/notifications: by key, or a search.
 func (h *handler) list(w *recorder, r *http.Request) error {
-	who, err := h.reader(r, append([]string{"key"}, searchParameters[:]...), []string{"fanout"})
+	who, err := h.reader(r, append([]string{"key"}, searchParameters[:]...), nil)
 	if err != nil {
 		return err
 	}

@@ -46,6 +46,7 @@ func NewHandler(cfg Config) http.Handler {
 		Canceller:  cfg.Canceller,
 		Resolver:   cfg.Resolver,
 		Redriver:   cfg.Redriver,
+		Fanouts:    cfg.Fanouts,
 		Ring:       cfg.Ring,
 		Limits:     cfg.Limits,
 		Regions:    cfg.Regions,
@@ -89,6 +90,8 @@ func route(path string) target {
 		return target{path, read + ", " + post, (*handler).notifications, true}
 	case "/v1/batches":
 		return target{path, post, (*handler).postBatch, true}
+	case "/v1/fanouts":
+		return target{path, read + ", " + post, (*handler).fanouts, true}
 	case "/v1/caps":
 		return target{path, read, (*handler).caps, true}
 	case "/v1/events":
@@ -120,6 +123,9 @@ func route(path string) target {
 		case "redrive":
 			return target{deliveryPath + "{id}/redrive", post, (*handler).redrive, true}
 		}
+	}
+	if id, ok := strings.CutPrefix(path, fanoutPath); ok && id != "" && !strings.Contains(id, "/") {
+		return target{fanoutPath + "{id}", read, (*handler).fanout, true}
 	}
 	if id, ok := strings.CutPrefix(path, pausePath); ok && id != "" && !strings.Contains(id, "/") {
 		return target{pausePath + "{id}", remove, (*handler).resume, true}
@@ -195,7 +201,7 @@ func (h *handler) serve(w *recorder, r *http.Request, t target) error {
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/events, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/events, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
 	if !t.allows(r.Method) {
 		w.Header().Set("Allow", t.methods)

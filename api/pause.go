@@ -84,7 +84,7 @@ func parsePause(body []byte) (notifier.Pause, error) {
 			if d.Null() {
 				return nil
 			}
-			return d.Fault(notifier.CodeUnsupportedField, "fanout is not supported yet; remove it")
+			return d.Fault(notifier.CodeUnsupportedField, "a fan-out cannot be paused; pause its type, or cancel the fan-out with POST /v1/cancellations")
 		default:
 			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, tenant, until, why")
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // searchParameters are the query parameters of a search.
-var searchParameters = [...]string{"type", "channel", "account", "state", "reason", "recipient", "address", "since", "until", "cursor", "limit"}
+var searchParameters = [...]string{"type", "channel", "account", "state", "reason", "recipient", "address", "fanout", "since", "until", "cursor", "limit"}
 
 // found is the response to a search.
 type found struct {
@@ -40,7 +40,7 @@ func searchOf(q url.Values) (s notifier.Search, err error) {
 	}
 	s = notifier.Search{Limit: limitOf(q), Filter: notifier.Filter{
 		Type: q.Get("type"), Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), State: notifier.State(q.Get("state")), Reason: notifier.Reason(q.Get("reason")),
-		Recipient: q.Get("recipient"), Address: addressOf(q),
+		Recipient: q.Get("recipient"), Address: addressOf(q), Fanout: q.Get("fanout"),
 	}}
 	for name, at := range map[string]*time.Time{"since": &s.Since, "until": &s.Until} {
 		if said := q.Get(name); said != "" {

@@ -122,7 +122,7 @@ func TestSearch_Refused(t *testing.T) {
 	}
 	s := searchable(new(finder))
 	wantProblem(t, s.do("GET", "/v1/notifications?colour=red", ""), http.StatusBadRequest, notifier.CodeUnknownField, "colour")
-	wantProblem(t, s.do("GET", "/v1/notifications?fanout=x", ""), http.StatusBadRequest, notifier.CodeUnsupportedField, "fanout")
+	wantProblem(t, s.do("GET", "/v1/notifications?fanout=x", ""), http.StatusBadRequest, notifier.CodeInvalid, "fanout")
 	wantProblem(t, s.do("GET", "/v1/notifications?key=k&state=sent", ""), http.StatusBadRequest, notifier.CodeUnsupportedField, "state")
 }
 

@@ -70,9 +70,12 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 		case "until":
 			return d.Time(&f.Until)
 		case "fanout":
-			return d.Fault(notifier.CodeUnsupportedField, "fanout is not supported yet; remove it")
+			if err := d.Text(&f.Fanout, request.MaxLabel); err != nil || f.Fanout != "" {
+				return err
+			}
+			return d.Invalid("must be a fan-out id; omit the field to match all notifications")
 		default:
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, state, reason, recipient, address, since, until")
+			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, state, reason, recipient, address, since, until, fanout")
 		}
 	})
 	if err != nil {

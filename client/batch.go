@@ -21,6 +21,16 @@ const (
 
 const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
 
+// endpoint is an API call that takes a list of items and returns one result per item.
+type endpoint struct {
+	// prefix is the request body up to the first item.
+	path, prefix string
+	// onResponse, if set, receives the body of each valid response.
+	onResponse func(body []byte)
+}
+
+func batchEndpoint() *endpoint { return &endpoint{path: "/v1/batches", prefix: batchPrefix} }
+
 // Result is the outcome of one message in a batch.
 type Result struct {
 	Accepted
@@ -34,7 +44,7 @@ type Result struct {
 // It always returns one result per message, in order. If any message failed, it also
 // returns an error that wraps one failure, and matches ErrMaybeStored if any failure does.
 func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, error) {
-	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
+	return c.sendBatch(ctx, batchEndpoint(), len(messages), func(i int) ([]byte, string, error) {
 		body, err := messages[i].encode()
 		return body, messages[i].Home, err
 	})
@@ -43,7 +53,7 @@ func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, e
 // SendBatchJSON is like SendBatch for messages that are already encoded. It forwards them
 // unchanged, including fields that Message does not have.
 func (c *Client) SendBatchJSON(ctx context.Context, messages []json.RawMessage) ([]Result, error) {
-	return c.sendBatch(ctx, len(messages), func(i int) ([]byte, string, error) {
+	return c.sendBatch(ctx, batchEndpoint(), len(messages), func(i int) ([]byte, string, error) {
 		// A syntax error would fail the whole request, and so would a message that exceeds
 		// the parser's depth limit inside the envelope. The server reports other errors.
 		var m struct{ Home string }
@@ -64,7 +74,7 @@ type batchItem struct {
 	result *Result
 }
 
-func (c *Client) sendBatch(ctx context.Context, n int, encode func(i int) (body []byte, home string, err error)) ([]Result, error) {
+func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func(i int) (body []byte, home string, err error)) ([]Result, error) {
 	results := make([]Result, n)
 	var pending []*batchItem
 	for i := range results {
@@ -80,7 +90,7 @@ func (c *Client) sendBatch(ctx context.Context, n int, encode func(i int) (body 
 	}
 	for b := newBackoff(); len(pending) > 0; {
 		before := len(pending)
-		if pending = c.sendRound(ctx, pending); len(pending) < before {
+		if pending = c.sendRound(ctx, to, pending); len(pending) < before {
 			b.delay = firstDelay // a rate-limited batch that makes progress need not slow down
 		}
 		if len(pending) > 0 && !c.wait(ctx, &b, errorWithLongestDelay(pending)) {
@@ -94,11 +104,11 @@ func (c *Client) sendBatch(ctx context.Context, n int, encode func(i int) (body 
 }
 
 // sendRound tries each item once, following a 421, and returns the items to retry.
-func (c *Client) sendRound(ctx context.Context, items []*batchItem) (retry []*batchItem) {
+func (c *Client) sendRound(ctx context.Context, to *endpoint, items []*batchItem) (retry []*batchItem) {
 	for len(items) > 0 && ctx.Err() == nil {
 		var chunk []*batchItem
 		chunk, items = nextChunk(items)
-		for i, result := range c.postBatch(ctx, chunk) {
+		for i, result := range c.postBatch(ctx, to, chunk) {
 			item := chunk[i]
 			if result.Err == nil {
 				*item.result = result
@@ -134,15 +144,18 @@ func nextChunk(items []*batchItem) (chunk, rest []*batchItem) {
 }
 
 // postBatch makes one attempt and returns one result per item.
-func (c *Client) postBatch(ctx context.Context, items []*batchItem) []Result {
-	body := []byte(batchPrefix)
+func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem) []Result {
+	body := []byte(to.prefix)
 	for _, item := range items {
 		body = append(append(body, item.body...), ',')
 	}
 	body = append(body[:len(body)-1], batchSuffix...)
-	resp, err := c.attempt(ctx, items[0].server, Request{Method: http.MethodPost, Path: "/v1/batches", Body: body})
+	resp, err := c.attempt(ctx, items[0].server, Request{Method: http.MethodPost, Path: to.path, Body: body})
 	if err == nil {
 		if results := parseResults(resp.Body); len(results) == len(items) {
+			if to.onResponse != nil {
+				to.onResponse(resp.Body)
+			}
 			return results
 		}
 		err = &Error{Status: resp.Status}
@@ -150,7 +163,7 @@ func (c *Client) postBatch(ctx context.Context, items []*batchItem) []Result {
 	if e, ok := errors.AsType[*Error](err); ok {
 		// A reverse proxy may have a lower body limit than the server.
 		if half := len(items) / 2; half > 0 && e.Status == http.StatusRequestEntityTooLarge {
-			return append(c.postBatch(ctx, items[:half]), c.postBatch(ctx, items[half:])...)
+			return append(c.postBatch(ctx, to, items[:half]), c.postBatch(ctx, to, items[half:])...)
 		}
 		e.WholeBatch = true
 	}

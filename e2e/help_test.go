@@ -21,6 +21,8 @@ func TestExamples(t *testing.T) {
 		example = strings.TrimSpace(example)
 		switch name {
 		case "bench": // saturates the machine for a minute
+		case "fanout":
+			lines = append(lines, `printf 'recipient,email,order_id\nu_7,bob@example.com,7\n' >orders.csv`, example)
 		case "serve", "simulate":
 			lines = append(lines, example+" &")
 		default:

@@ -42,7 +42,7 @@ func (c command) newAct(p *process) *act {
 	for name, usage := range map[string]string{
 		"type": "filter by message `type`", "channel": "filter by `channel`, such as email", "state": "filter by `state`, such as unknown; required to resolve or redrive expired or rejected deliveries by filter",
 		"reason": "filter by `reason`, such as reply_lost", "recipient": "filter by `recipient`", "address": "filter by complete `address`",
-		"account": "filter by provider `account`, such as main",
+		"account": "filter by provider `account`, such as main", "fanout": "filter by fan-out `id`",
 	} {
 		f.Func(name, usage, func(s string) error { return a.selects(name, s) })
 	}
@@ -224,19 +224,24 @@ func (s *sums) String() string {
 }
 
 // onAll counts what the filter selects, asks, and acts on it, call after call.
-func (a *act) onAll(ctx context.Context, path string, body map[string]any) error {
+func (a *act) onAll(ctx context.Context, path string, body map[string]any) (err error) {
 	body["filter"] = a.filter
 	if a.includeRedrivesBefore != "" {
 		body["include_redrives_before"] = a.includeRedrivesBefore
 	}
 	really := !*a.dryRun
 	*a.dryRun = true
-	would, err := a.each(ctx, path, body)
-	if err != nil {
-		return err
+	// Cancelling a fan-out also blocks later additions, so it matters even if nothing is
+	// pending. With -yes, it is not delayed by a count.
+	stopsFanout := really && a.c.name == "cancel" && a.filter["fanout"] != ""
+	would := &sums{}
+	if !stopsFanout || !*a.yes {
+		if would, err = a.each(ctx, path, body); err != nil {
+			return err
+		}
 	}
 	total := would
-	if really && would.todo() > 0 {
+	if stopsFanout || really && would.todo() > 0 {
 		if !*a.yes && !a.confirmed(would) {
 			return fmt.Errorf("not confirmed, so nothing was changed (planned: %s); add -yes to skip the prompt", would)
 		}
@@ -248,6 +253,9 @@ func (a *act) onAll(ctx context.Context, path string, body map[string]any) error
 	}
 	if *a.asJSON {
 		return json.NewEncoder(a.p.stdout).Encode(total)
+	}
+	if stopsFanout && len(a.filter) == 1 {
+		fmt.Fprint(a.p.stdout, "fan-out cancelled: ")
 	}
 	if total.DryRun && total.todo() > 0 {
 		fmt.Fprint(a.p.stdout, "dry run: ")

@@ -294,7 +294,7 @@ func TestRun_LikelyMistakes(t *testing.T) {
 
 		"pause without a selector":   {[]string{"pause", "-server", s.url}, 2, "pause requires at least one of -type"},
 		"pause, empty selector":      {[]string{"pause", "-server", s.url, "-type", ""}, 2, "omit the flag to match everything"},
-		"pause, fan-out":             {[]string{"pause", "-server", s.url, "-fanout", "fan_1"}, 2, "-fanout is not supported yet"},
+		"pause, fan-out":             {[]string{"pause", "-server", s.url, "-fanout", "fan_1"}, 2, "a fan-out cannot be paused; pause its type"},
 		"pause, until what":          {[]string{"pause", "-server", s.url, "-type", "login_code", "-until", "tomorrow"}, 2, "or a duration such as 2h"},
 		"pause, until before":        {[]string{"pause", "-server", s.url, "-type", "login_code", "-until", "2020-01-01T00:00:00Z"}, 2, "must be in the future"},
 		"pause, until a minute ago":  {[]string{"pause", "-server", s.url, "-type", "login_code", "-until", "-1m"}, 2, "must be in the future"},

@@ -110,11 +110,21 @@ func clientCommands() []command {
 			example: "notifier status -key order-42/shipped",
 			reads:   clientReads,
 		}, {
-			name: "list", args: "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-since 2h|TIME] [-until TIME] [-limit N] [-json]", run: (command).list,
+			name: "list", args: "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since 2h|TIME] [-until TIME] [-limit N] [-json]", run: (command).list,
 			about:   "lists notifications, newest first",
 			example: "notifier list -state unknown -since 2h",
 			reads:   clientReads,
 			words:   map[string][]string{"channel": channelNames()},
+		}, {
+			name: "fanout", args: "FILE -type T -key K [-data name=value…] [-column field=header…] [-ignore HEADERS] [-send-at TIME] [-json]", run: (command).fanout,
+			about:   "notifies every recipient in a CSV or JSON Lines file; it is safe to rerun",
+			example: "notifier fanout orders.csv -type order_shipped -key truck-7/departed -data carrier=DHL",
+			reads:   clientReads,
+		}, {
+			name: "fanouts", args: "[ID] [-limit N] [-json]", run: (command).fanouts,
+			about:   "lists recent fan-outs, or shows the progress of one",
+			example: "notifier fanouts -limit 10",
+			reads:   clientReads,
 		}, {
 			name: "caps", args: "show RECIPIENT [-type T] [-data name=value…] [-json]", run: (command).showCaps,
 			about:   "shows a recipient's frequency cap counts and when each cap frees",
@@ -146,7 +156,7 @@ var clientReads = []envVar{envServer, envKey, envProxy, envCerts}
 
 // actCommands change what becomes of deliveries: of one, or of all that a filter selects.
 func actCommands() []command {
-	const filter = "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-since TIME] [-until TIME]"
+	const filter = "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since TIME] [-until TIME]"
 	words := map[string][]string{"channel": channelNames()}
 	return []command{
 		{

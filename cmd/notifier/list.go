@@ -86,6 +86,7 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 		{"account", "filter by provider `account`, such as main"},
 		{"state", "filter by delivery `state`, such as unknown"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
 		{"recipient", "filter by `recipient`"}, {"address", "filter by complete `address`"},
+		{"fanout", "filter by fan-out `id`"},
 	} {
 		f.Func(one.name, one.usage, func(s string) error {
 			if s == "" {

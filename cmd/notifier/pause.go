@@ -35,13 +35,13 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 		})
 	}
 	until := f.String("until", "", "resume automatically at this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours from now")
-	fanout := f.String("fanout", "", "the `id` of a fan-out (not supported yet)")
+	fanout := f.String("fanout", "", "always rejected: instead of pausing by fan-out `id`, pause its -type or cancel the fan-out")
 	asJSON := f.Bool("json", false, "print the pause as JSON")
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
 	if *fanout != "" {
-		return wrongUsage("pause: -fanout is not supported yet; remove it")
+		return wrongUsage(`pause: a fan-out cannot be paused; pause its type with -type, or cancel it with "notifier cancel -fanout ID"`)
 	}
 	selects := false
 	for _, name := range selectors {

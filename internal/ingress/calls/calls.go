@@ -79,6 +79,7 @@ type Config struct {
 	Canceller  Canceller
 	Resolver   Resolver
 	Redriver   Redriver
+	Fanouts    Fanouts
 	// Ring is who may call. Doors that share it have the same keys at every moment.
 	Ring *Ring
 	// Limits is shared by all APIs of a node. If nil, the desk has its own.

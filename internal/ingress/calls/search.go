@@ -32,6 +32,9 @@ type Found struct {
 // Search returns a page of the caller's notifications that match, the newest first.
 // cursor is the Next of the page before. A Limit of zero is the default.
 func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out Found, err error) {
+	if _, err := d.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
+		return out, err
+	}
 	if err := checkSearch(&s, cursor); err != nil {
 		return out, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
 // The bounds of a filter and its pages, in bytes.
@@ -15,13 +16,19 @@ const (
 	MaxCursor = 128
 )
 
-// CancelAll ends what is not on the wire of all that a filter selects.
+// CancelAll cancels the deliveries that a filter selects, except those in flight. If it
+// selects a whole fan-out, it first cancels the fan-out itself.
 func (d *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	s, err := o.selection(who)
+	s, f, err := d.selection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
 	s.Since = o.Filter.Since // no default: a delivery can be scheduled weeks ahead
+	if f != nil && !o.DryRun && selectsWholeFanout(*o.Filter, f) {
+		if err := d.Fanouts.Cancel(f, who.cancellation(o.Why)); err != nil {
+			return notifier.Acted{}, err
+		}
+	}
 	got, err := d.Canceller.CancelAll(ctx, s, who.cancellation(o.Why))
 	if err != nil {
 		return got, missing(fmt.Errorf("cancel by filter: %w", err))
@@ -35,7 +42,7 @@ func (d *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.A
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	s, err := o.selection(who)
+	s, _, err := d.selection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
@@ -48,7 +55,7 @@ func (d *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.A
 
 // RedriveAll has all sent again that a filter selects.
 func (d *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	s, err := o.selection(who)
+	s, _, err := d.selection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
@@ -59,20 +66,24 @@ func (d *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.A
 	return got, nil
 }
 
-// selection is what a wish selects for a caller, which a key for some types does by
-// naming one of them.
-func (o *Wish) selection(who *Caller) (notifier.Selection, error) {
+// selection validates o's filter and also returns the fan-out that it names, if any. An
+// API key that is limited to some types must name one of them, or a fan-out.
+func (d *Desk) selection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
 	if err := o.check(); err != nil {
-		return notifier.Selection{}, err
+		return notifier.Selection{}, nil, err
 	}
 	if o.Filter == nil {
-		return notifier.Selection{}, invalid("filter", "a filter is required to select deliveries")
+		return notifier.Selection{}, nil, invalid("filter", "a filter is required to select deliveries")
 	}
 	s := notifier.Selection{Tenant: who.Tenant, Filter: *o.Filter, Cursor: o.Cursor, DryRun: o.DryRun, IncludeRedrivesBefore: o.IncludeRedrivesBefore}
+	f, err := d.narrowToFanout(ctx, who, "filter.fanout", &s.Filter)
+	if err != nil {
+		return notifier.Selection{}, nil, err
+	}
 	if s.Since.IsZero() {
 		s.Since = time.Now().Add(-SearchFor)
 	}
-	return s, who.MayType(s.Type)
+	return s, f, who.MayType(s.Type)
 }
 
 // check holds a wish to its limits.
@@ -94,7 +105,7 @@ func CheckFilter(f *notifier.Filter) error {
 		return err
 	}
 	if *f == (notifier.Filter{}) {
-		return invalid("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until")
+		return invalid("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
 	}
 	if err := oneOf("filter.channel", f.Channel, notifier.Channels[:]); err != nil {
 		return err

@@ -120,7 +120,7 @@ func filter(in *notifierv1.Filter) (*notifier.Filter, error) {
 		return nil, nil
 	}
 	f := &notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account, State: notifier.State(in.State), Reason: notifier.Reason(in.Reason),
-		Recipient: in.Recipient, Address: in.Address}
+		Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout}
 	var err error
 	if f.Since, err = instant("filter.since", in.Since); err != nil {
 		return nil, err

@@ -24,15 +24,19 @@ func (s *batchService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRe
 		return nil, err
 	}
 	results := s.desk.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readItem(in.Notifications[i]) })
-	out := &notifierv1.SendBatchResponse{Results: make([]*notifierv1.ItemResult, len(results))}
+	return &notifierv1.SendBatchResponse{Results: itemResults(results)}, nil
+}
+
+func itemResults(results []calls.Result) []*notifierv1.ItemResult {
+	out := make([]*notifierv1.ItemResult, len(results))
 	for i, r := range results {
 		if r.Err != nil {
-			out.Results[i] = &notifierv1.ItemResult{Error: itemError(r.Err)}
+			out[i] = &notifierv1.ItemResult{Error: itemError(r.Err)}
 		} else {
-			out.Results[i] = &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
+			out[i] = &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
 		}
 	}
-	return out, nil
+	return out
 }
 
 func readItem(in *notifierv1.SendRequest) calls.Item {

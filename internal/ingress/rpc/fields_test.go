@@ -181,6 +181,8 @@ var fullSteps = []step{
 		"send_at": "2026-01-01T00:00:00Z", "expires_at": "2026-01-02T00:00:00Z", "wait": "1s"}`},
 	{http: "GET /v1/notifications/ntf_06h9hrqpa9o014uteiee3vrtmk", rpc: "Get", in: `{"id": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},
 	{http: "GET /v1/notifications?key=k", rpc: "Get", in: `{"key": "k"}`},
+	{http: "GET /v1/notifications?fanout=fan_0123456789abcdef0123456789abcdef", rpc: "List", in: `{"fanout": "fan_0123456789abcdef0123456789abcdef"}`},
+	{http: "POST /v1/redrives", rpc: "RedriveAll", body: `{"filter": {"fanout": "fan_0123456789abcdef0123456789abcdef"}}`},
 	{http: "GET /v1/notifications?type=t&channel=sms&account=a&state=unknown&reason=reply_lost&recipient=r&address=a&since=2026-01-01T00:00:00Z&until=2026-01-02T00:00:00Z&limit=7&cursor=ntf_06h9hrqpa9o014uteiee3vrtmk",
 		rpc: "List", in: `{"type": "t", "channel": "sms", "account": "a", "state": "unknown", "reason": "reply_lost", "recipient": "r", "address": "a", "since": "2026-01-01T00:00:00Z", "until": "2026-01-02T00:00:00Z",
 		"limit": 7, "cursor": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},

@@ -20,6 +20,8 @@ func messageLimit(method string) int {
 	switch method {
 	case "SendBatch":
 		return calls.MaxBatchBytes
+	case "SendFanout":
+		return calls.MaxFanoutBytes
 	default:
 		return maxMessage
 	}

@@ -106,6 +106,7 @@ func New(cfg Config) *Server {
 	s.grpc = grpc.NewServer(options...)
 	s.grpc.RegisterService(s.guarded(notifierv1.NotifierService_ServiceDesc, scopes), &service{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.BatchService_ServiceDesc, scopes), &batchService{desk: s.desk})
+	s.grpc.RegisterService(s.guarded(notifierv1.FanoutService_ServiceDesc, scopes), &fanoutService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.CapService_ServiceDesc, scopes), &capService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.EventService_ServiceDesc, scopes), &eventService{desk: s.desk})
 	s.health = newHealth(s.desk, s.grpc)

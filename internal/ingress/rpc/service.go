@@ -20,6 +20,9 @@ var scopes = map[string]calls.Scope{
 	"List":             calls.ScopeRead,
 	"ListCaps":         calls.ScopeRead,
 	"ListEvents":       calls.ScopeEvents,
+	"SendFanout":       calls.ScopeSend,
+	"GetFanout":        calls.ScopeRead,
+	"ListFanouts":      calls.ScopeRead,
 	"Cancel":           calls.ScopeSend,
 	"CancelAll":        calls.ScopeSend,
 	"Resolve":          calls.ScopeOperate,
@@ -119,7 +122,7 @@ func (s *service) Get(ctx context.Context, in *notifierv1.GetRequest) (*notifier
 // List searches for notifications.
 func (s *service) List(ctx context.Context, in *notifierv1.ListRequest) (*notifierv1.ListResponse, error) {
 	search := notifier.Search{Limit: int(in.Limit), Filter: notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account,
-		State: notifier.State(in.State), Reason: notifier.Reason(in.Reason), Recipient: in.Recipient, Address: in.Address}}
+		State: notifier.State(in.State), Reason: notifier.Reason(in.Reason), Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout}}
 	var err error
 	if search.Since, err = instant("since", in.Since); err != nil {
 		return nil, err

@@ -83,9 +83,9 @@ func open(t *testing.T, in inside) *world {
 	t.Helper()
 	w := &world{reg: prometheus.NewRegistry(), ids: map[string]string{}, said: map[protoreflect.FullName]bool{}}
 	ring, log := calls.NewRing(keys), slog.New(slog.DiscardHandler)
-	w.http = api.NewHandler(api.Config{Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})
-	w.conn = dial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.conn = dial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})}))
 	return w
 }
@@ -220,6 +220,9 @@ func (w *world) byHTTP(t *testing.T, s step) answer {
 func (s step) service() string {
 	if s.rpc == "ListEvents" {
 		return "notifier.v1.EventService"
+	}
+	if strings.Contains(s.rpc, "Fanout") {
+		return "notifier.v1.FanoutService"
 	}
 	if s.rpc == "ListCaps" {
 		return "notifier.v1.CapService"

@@ -20,6 +20,7 @@ import (
 type backend struct {
 	*delivery.Engine
 	accepter api.Accepter
+	fanouts  calls.Fanouts
 	limits   *calls.Limits
 	regions  calls.Regions
 	health   *health
@@ -37,6 +38,7 @@ type backend struct {
 // desk too.
 func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan struct{}) (all, admin http.Handler) {
 	served := api.Config{
+		Fanouts:    b.fanouts,
 		Limits:     b.limits,
 		Regions:    b.regions,
 		Accepter:   b.accepter,
@@ -77,6 +79,7 @@ func (b *backend) dashboard(ring *calls.Ring, draining <-chan struct{}, tls bool
 // desk is the gRPC API without its encoding.
 func (b *backend) desk(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
 	return calls.NewDesk(calls.Config{
+		Fanouts:    b.fanouts,
 		Limits:     b.limits,
 		Regions:    b.regions,
 		Accepter:   b.accepter,

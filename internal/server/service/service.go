@@ -116,6 +116,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	s.listeners, err = listen(p.Settings, &backend{
 		Engine:   s.engine,
 		accepter: accepter,
+		fanouts:  delivery.NewFanouts(s.engine),
 		limits:   calls.NewLimits(),
 		regions:  p.HomeRegions(),
 		health:   s.health,

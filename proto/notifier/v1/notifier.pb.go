@@ -976,7 +976,9 @@ type ListRequest struct {
 	// The next_cursor of the previous page.
 	Cursor string `protobuf:"bytes,10,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// The name of a provider account in notifier.yaml.
-	Account       string `protobuf:"bytes,11,opt,name=account,proto3" json:"account,omitempty"`
+	Account string `protobuf:"bytes,11,opt,name=account,proto3" json:"account,omitempty"`
+	// A fan-out ID. It makes since default to the start of the fan-out.
+	Fanout        string `protobuf:"bytes,12,opt,name=fanout,proto3" json:"fanout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1084,6 +1086,13 @@ func (x *ListRequest) GetCursor() string {
 func (x *ListRequest) GetAccount() string {
 	if x != nil {
 		return x.Account
+	}
+	return ""
+}
+
+func (x *ListRequest) GetFanout() string {
+	if x != nil {
+		return x.Fanout
 	}
 	return ""
 }
@@ -1772,7 +1781,10 @@ type Filter struct {
 	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	Until *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
 	// The name of a provider account in notifier.yaml.
-	Account       string `protobuf:"bytes,9,opt,name=account,proto3" json:"account,omitempty"`
+	Account string `protobuf:"bytes,9,opt,name=account,proto3" json:"account,omitempty"`
+	// A fan-out ID. It makes since default to the start of the fan-out. If no other field
+	// narrows the filter, CancelAll permanently cancels the fan-out itself.
+	Fanout        string `protobuf:"bytes,10,opt,name=fanout,proto3" json:"fanout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1866,6 +1878,13 @@ func (x *Filter) GetUntil() *timestamppb.Timestamp {
 func (x *Filter) GetAccount() string {
 	if x != nil {
 		return x.Account
+	}
+	return ""
+}
+
+func (x *Filter) GetFanout() string {
+	if x != nil {
+		return x.Fanout
 	}
 	return ""
 }
@@ -4365,7 +4384,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\tH\x00R\x03keyB\x06\n" +
 	"\x04name\"L\n" +
 	"\vGetResponse\x12=\n" +
-	"\fnotification\x18\x01 \x01(\v2\x19.notifier.v1.NotificationR\fnotification\"\xcd\x02\n" +
+	"\fnotification\x18\x01 \x01(\v2\x19.notifier.v1.NotificationR\fnotification\"\xe5\x02\n" +
 	"\vListRequest\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\achannel\x18\x02 \x01(\tR\achannel\x12\x14\n" +
@@ -4378,7 +4397,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x05limit\x18\t \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x18\n" +
 	" \x01(\tR\x06cursor\x12\x18\n" +
-	"\aaccount\x18\v \x01(\tR\aaccount\"\xa2\x01\n" +
+	"\aaccount\x18\v \x01(\tR\aaccount\x12\x16\n" +
+	"\x06fanout\x18\f \x01(\tR\x06fanout\"\xa2\x01\n" +
 	"\fListResponse\x12?\n" +
 	"\rnotifications\x18\x01 \x03(\v2\x19.notifier.v1.NotificationR\rnotifications\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
@@ -4450,7 +4470,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\tcomplaint\x18\x04 \x01(\bR\tcomplaint\x12'\n" +
 	"\x0fprovider_status\x18\x05 \x01(\tR\x0eproviderStatus\x12\x1f\n" +
 	"\vprovider_id\x18\x06 \x01(\tR\n" +
-	"providerId\"\x9a\x02\n" +
+	"providerId\"\xb2\x02\n" +
 	"\x06Filter\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\achannel\x18\x02 \x01(\tR\achannel\x12\x14\n" +
@@ -4460,7 +4480,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\aaddress\x18\x06 \x01(\tR\aaddress\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x18\n" +
-	"\aaccount\x18\t \x01(\tR\aaccount\"h\n" +
+	"\aaccount\x18\t \x01(\tR\aaccount\x12\x16\n" +
+	"\x06fanout\x18\n" +
+	" \x01(\tR\x06fanout\"h\n" +
 	"\rCancelRequest\x12\x10\n" +
 	"\x02id\x18\x01 \x01(\tH\x00R\x02id\x12\x12\n" +
 	"\x03key\x18\x02 \x01(\tH\x00R\x03key\x12\x10\n" +

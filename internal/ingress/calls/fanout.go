@@ -1,0 +1,190 @@
+package calls
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/storage/fanout"
+)
+
+// Limits of one call that adds recipients to a fan-out.
+const (
+	MaxFanoutRecipients = 10_000
+	MaxFanoutBytes      = 8 << 20
+)
+
+// Fanouts is implemented and documented in internal/engine/fanouts.
+type Fanouts interface {
+	Open(ctx context.Context, shared *notifier.Request, hasValidMember func() bool) (*fanout.Fanout, error)
+	Validate(member *notifier.Request) error
+	Find(ctx context.Context, tenant, id string) (*fanout.Fanout, error)
+	Recent(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error)
+	Progress(ctx context.Context, f *fanout.Fanout) (*fanout.Progress, error)
+	Cancel(f *fanout.Fanout, by notifier.Cancellation) error
+}
+
+// FanoutCall is a request to add recipients to a fan-out.
+type FanoutCall struct {
+	// Shared has the fan-out's idempotency key and the fields common to all recipients.
+	Shared notifier.Request
+	// SharedSize is the encoded size of Shared in bytes.
+	SharedSize int
+	// Count is the number of recipients.
+	Count int
+	// Decode returns a recipient's own fields, without applying request.Check.
+	Decode func(i int) Item
+}
+
+func (c *FanoutCall) check() error {
+	switch {
+	case c.Count == 0:
+		return invalid("recipients", "must have at least one item")
+	case c.Count > MaxFanoutRecipients:
+		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "recipients",
+			Message: fmt.Sprintf("must not have more than %d items", MaxFanoutRecipients), Details: map[string]any{"limit": MaxFanoutRecipients}}
+	}
+	example := c.Shared
+	example.Recipient = "example"
+	return request.Check(&example)
+}
+
+// member combines recipient i with the shared fields.
+func (c *FanoutCall) member(id string, i int) Item {
+	item := c.Decode(i)
+	if item.Err != nil {
+		return item
+	}
+	own, req := &item.Request, c.Shared
+	req.Key, req.Recipient, req.To, req.Locale, req.TimeZone = fanout.MemberKey(id, own.Recipient), own.Recipient, own.To, own.Locale, own.TimeZone
+	req.Data = make(map[string]any, len(c.Shared.Data)+len(own.Data))
+	maps.Copy(req.Data, c.Shared.Data)
+	for name, value := range own.Data {
+		if value != nil { // as everywhere, null is the same as absent
+			req.Data[name] = value
+		}
+	}
+	return Item{Request: req, Size: c.SharedSize + item.Size, Err: request.Check(&req)}
+}
+
+// SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
+// A fan-out is created with its first valid recipient; until then the ID is empty.
+func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
+	if err := cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type), d.CheckHome(who, c.Shared.Home)); err != nil {
+		return "", nil, err
+	}
+	c.Shared.Tenant = who.Tenant
+	id := fanout.ID(who.Tenant, c.Shared.Key)
+	var results []Result
+	f, err := d.Fanouts.Open(ctx, &c.Shared, func() bool {
+		results = d.rejectIfAllInvalid(ctx, c, id)
+		return results == nil
+	})
+	if f == nil {
+		return "", results, who.among(err)
+	}
+	c.Shared.FanoutClosesAt = f.ClosesAt
+	results = d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.member(id, i) })
+	for i := range results {
+		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
+			results[i].Err = &notifier.Error{Code: e.Code, Field: "recipient", Details: e.Details,
+				Message: "this recipient was already added with different data and is not notified again"}
+		}
+	}
+	return id, results, nil
+}
+
+// rejectIfAllInvalid returns each recipient's error, or nil as soon as one is valid.
+func (d *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string) []Result {
+	ctx, cancel := context.WithTimeout(ctx, batchTimeout/2)
+	defer cancel()
+	results := make([]Result, c.Count)
+	for i := range results {
+		if ctx.Err() != nil {
+			rejectAll(results[i:], "the call timed out before this recipient was validated; retry this recipient")
+			break
+		}
+		item := c.member(id, i)
+		if item.Err == nil {
+			item.Err = d.Fanouts.Validate(&item.Request)
+		}
+		if item.Err == nil {
+			return nil
+		}
+		results[i].Err = Shown(item.Err)
+	}
+	return results
+}
+
+// Fanout returns a fan-out with its progress.
+func (d *Desk) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fanout, error) {
+	f, err := d.findFanout(ctx, who, "id", id)
+	if err != nil {
+		return nil, err
+	}
+	f.Progress, err = d.Fanouts.Progress(ctx, f)
+	return f, err
+}
+
+// RecentFanouts returns the newest fan-outs that the caller may read, without their
+// progress. A limit of zero means DefaultLimit.
+func (d *Desk) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
+	limit = cmp.Or(limit, DefaultLimit)
+	if err := cmp.Or(d.requireFanouts(), checkLimit(limit)); err != nil {
+		return nil, err
+	}
+	recent, err := d.Fanouts.Recent(ctx, who.Tenant, maxLimit)
+	recent = slices.DeleteFunc(recent, func(f fanout.Fanout) bool { return who.MayType(f.Type) != nil })
+	return recent[:min(limit, len(recent))], err
+}
+
+func (d *Desk) requireFanouts() error {
+	if d.Fanouts == nil {
+		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support fan-outs"}
+	}
+	return nil
+}
+
+// findFanout returns a fan-out that the caller may access. field names id in errors.
+func (d *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
+	if !fanout.ValidID(id) {
+		return nil, invalid(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
+	}
+	if err := d.requireFanouts(); err != nil {
+		return nil, err
+	}
+	f, err := d.Fanouts.Find(ctx, who.Tenant, id)
+	if f == nil {
+		return nil, cmp.Or[error](err, &notifier.Error{Code: notifier.CodeNotFound, Field: field, Message: "fan-out not found"})
+	}
+	return f, who.MayType(f.Type)
+}
+
+// narrowToFanout returns the fan-out that a filter names, if any. It sets the filter's
+// default type and start time to those of the fan-out, so that a search can use indexes.
+func (d *Desk) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
+	const clockMargin = time.Minute // in case the ledger's clock was set back
+	if filter.Fanout == "" {
+		return nil, nil
+	}
+	f, err := d.findFanout(ctx, who, field, filter.Fanout)
+	if err != nil {
+		return nil, err
+	}
+	filter.Type = cmp.Or(filter.Type, f.Type)
+	if filter.Since.IsZero() && (filter.Until.IsZero() || filter.Until.After(f.CreatedAt)) {
+		filter.Since = f.CreatedAt.Add(-clockMargin)
+	}
+	return f, nil
+}
+
+// selectsWholeFanout reports whether a filter matches every unsent delivery of f.
+func selectsWholeFanout(filter notifier.Filter, f *fanout.Fanout) bool {
+	filter.Type, filter.State = cmp.Or(filter.Type, f.Type), cmp.Or(filter.State, notifier.StatePending)
+	return filter == notifier.Filter{Fanout: f.ID, Type: f.Type, State: notifier.StatePending}
+}

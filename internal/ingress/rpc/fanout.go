@@ -1,0 +1,101 @@
+package rpc
+
+import (
+	"context"
+
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/fanout"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// fanoutService implements notifier.v1.FanoutService.
+type fanoutService struct {
+	notifierv1.UnsafeFanoutServiceServer
+	desk *calls.Desk
+}
+
+// SendFanout adds recipients to a fan-out.
+func (s *fanoutService) SendFanout(ctx context.Context, in *notifierv1.SendFanoutRequest) (*notifierv1.SendFanoutResponse, error) {
+	shared, err := readSharedFields(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	id, results, err := s.desk.SendFanout(ctx, callerOf(ctx), &calls.FanoutCall{Shared: shared, SharedSize: len(in.Data), Count: len(in.Recipients),
+		Decode: func(i int) calls.Item { return readRecipient(in.Recipients[i]) }})
+	if err != nil {
+		return nil, err
+	}
+	return &notifierv1.SendFanoutResponse{Id: id, Results: itemResults(results)}, nil
+}
+
+func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (notifier.Request, error) {
+	req := notifier.Request{Type: in.Type, Home: in.Home}
+	if len(in.Data) > calls.MaxBody {
+		return req, calls.TooLarge("shared data", calls.MaxBody)
+	}
+	md, _ := metadata.FromIncomingContext(ctx)
+	key, inHeader, err := calls.HeaderKey(md.Get(calls.KeyHeader))
+	if err != nil {
+		return req, err
+	}
+	if req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != ""); err != nil {
+		return req, err
+	}
+	if req.Data, err = data(in.Data); err != nil {
+		return req, err
+	}
+	if req.SendAt, err = instant("send_at", in.SendAt); err != nil {
+		return req, err
+	}
+	req.ExpiresAt, err = instant("expires_at", in.ExpiresAt)
+	return req, err
+}
+
+func readRecipient(in *notifierv1.FanoutRecipient) calls.Item {
+	item := calls.Item{Size: proto.Size(in), Request: notifier.Request{Recipient: in.Recipient, Locale: in.Locale, TimeZone: in.TimeZone}}
+	if item.Size > calls.MaxBody {
+		return calls.Item{Err: calls.TooLarge("recipient", calls.MaxBody)}
+	}
+	if item.Request.To, item.Err = addresses(in.To); item.Err == nil {
+		item.Request.Data, item.Err = data(in.Data)
+	}
+	return item
+}
+
+// GetFanout returns a fan-out with its progress.
+func (s *fanoutService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutRequest) (*notifierv1.GetFanoutResponse, error) {
+	f, err := s.desk.Fanout(ctx, callerOf(ctx), in.Id)
+	if err != nil {
+		return nil, err
+	}
+	return &notifierv1.GetFanoutResponse{Fanout: encodeFanout(f)}, nil
+}
+
+// ListFanouts returns the newest fan-outs.
+func (s *fanoutService) ListFanouts(ctx context.Context, in *notifierv1.ListFanoutsRequest) (*notifierv1.ListFanoutsResponse, error) {
+	recent, err := s.desk.RecentFanouts(ctx, callerOf(ctx), int(in.Limit))
+	if err != nil {
+		return nil, err
+	}
+	out := &notifierv1.ListFanoutsResponse{}
+	for i := range recent {
+		out.Fanouts = append(out.Fanouts, encodeFanout(&recent[i]))
+	}
+	return out, nil
+}
+
+func encodeFanout(f *fanout.Fanout) *notifierv1.Fanout {
+	out := &notifierv1.Fanout{Id: f.ID, Key: f.Key, Type: f.Type, CreatedAt: at(f.CreatedAt), ClosesAt: at(f.ClosesAt),
+		CancelledAt: at(f.CancelledAt), CancelledBy: valid(f.CancelledBy), CancelledWhy: valid(f.CancelledWhy)}
+	if p := f.Progress; p != nil {
+		out.Progress = &notifierv1.FanoutProgress{Recipients: int32(p.Recipients), Counts: map[string]int32{}, CountedAt: at(p.CountedAt)}
+		for state, n := range p.Counts {
+			out.Progress.Counts[string(state)] = int32(n)
+		}
+	}
+	return out
+}

@@ -49,6 +49,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
+	"github.com/notifier/notifier/internal/engine/workers"
 	"github.com/notifier/notifier/internal/ingress/request"
 )
 
@@ -89,6 +90,7 @@ type Engine struct {
 	// accepting is read-locked by every Accept call, so that shutdown can wait for them.
 	accepting sync.RWMutex
 	inFlight  sync.WaitGroup
+	workers   workers.Pool
 	// started is set when startup recovery is complete, and draining when shutdown begins.
 	started, draining atomic.Bool
 	// unwritten counts the outcomes whose ledger write is being retried. Leasing stops while

@@ -72,9 +72,15 @@ func newWork(e *Engine, a *liveAccount, l *notifier.Leased, leaseStart clock.Rea
 	return w
 }
 
-// startAttempt runs an attempt in a new goroutine. The caller must have reserved room for it in
+// startAttempt runs an attempt in the background. The caller must have reserved room for it in
 // the account's concurrency limit.
-func (e *Engine) startAttempt(w *work) { e.inFlight.Go(w.run) }
+func (e *Engine) startAttempt(w *work) {
+	e.inFlight.Add(1)
+	e.workers.Go(func() {
+		w.run()
+		e.inFlight.Done()
+	})
+}
 
 // run makes the attempt and then frees its place in the account's concurrency limit.
 func (w *work) run() {

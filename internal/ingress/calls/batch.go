@@ -68,6 +68,7 @@ func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i in
 	starting, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 
+	const timedOut = "the batch timed out before this item was started; retry this item"
 	b := batch{desk: d, who: who}
 	done := make([]sync.WaitGroup, n)
 	lastWithKey := make(map[string]*sync.WaitGroup, n)
@@ -82,17 +83,19 @@ func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i in
 		}
 		weight := int64(min(1+it.Size/itemUnit, MaxActiveItems))
 		if d.Limits.items.Acquire(starting, weight) != nil {
-			rejectAll(results[i:], "the batch timed out before this item was started; retry this item")
+			rejectAll(results[i:], timedOut)
 			break
 		}
 		earlier := lastWithKey[it.Request.Key]
 		lastWithKey[it.Request.Key] = &done[i]
-		done[i].Go(func() {
+		done[i].Add(1)
+		d.Limits.workers.Go(func() {
+			defer done[i].Done()
 			defer d.Limits.items.Release(weight)
 			if earlier != nil {
 				earlier.Wait()
 				if starting.Err() != nil {
-					rejectAll(results[i:i+1], "the batch timed out before this item was started; retry this item")
+					rejectAll(results[i:i+1], timedOut)
 					return
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/workers"
 )
 
 const (
@@ -31,6 +32,7 @@ type Limits struct {
 	Bodies, PublicBodies Budget
 
 	batches, items *semaphore.Weighted
+	workers        workers.Pool
 }
 
 // NewLimits returns the limits of an idle node.

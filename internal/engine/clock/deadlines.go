@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Deadlines provides timeout contexts for provider calls. A timer per call is expensive
+// Deadlines provides timeout contexts for network calls. A timer per call is expensive
 // and rarely fires, so calls that start at nearly the same time share one context. This
 // shortens a call's timeout by at most 1%. The zero value is ready to use.
 type Deadlines struct {

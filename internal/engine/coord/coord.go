@@ -63,6 +63,7 @@ type Client struct {
 	// monitored is true if a Monitor rebuilds the caps after an outage.
 	monitored bool
 	pending   pendingWrites
+	deadlines clock.Deadlines
 
 	// down is true if the most recent call failed.
 	down atomic.Bool
@@ -109,6 +110,10 @@ func (c *Client) withTimeout(ctx context.Context, d time.Duration) (context.Cont
 	}
 	if c.down.Load() {
 		d = min(d, outageTimeout)
+	}
+	// Nearly all calls have one of these timeouts and cannot be cancelled, so they share timers.
+	if ctx == context.Background() && (d == decisionTimeout || d == bestEffortTimeout) {
+		return c.deadlines.WithTimeout(ctx, d), func() {}
 	}
 	return context.WithTimeout(ctx, d)
 }

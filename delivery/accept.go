@@ -215,6 +215,12 @@ func (e *Engine) typeLabel(typ string) string {
 	return typ
 }
 
+// isUrgent reports whether a notification is stored ahead of those that are already waiting,
+// such as the items of batches.
+func isUrgent(in notifier.Intent) bool {
+	return len(in.Deliveries) > 0 && in.Deliveries[0].Lane.Priority == notifier.PriorityHigh
+}
+
 // maxAcceptDelay is the longest that new notifications are held back to let sending catch up.
 const maxAcceptDelay = 100 * time.Millisecond
 

@@ -188,7 +188,7 @@ const (
 // initBatchers creates the batchers for the four frequent ledger writes.
 func (e *Engine) initBatchers() {
 	accepts := batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: acceptBatch, Timeout: store.Timeout, RetrySingly: true, Limit: e.acceptLimit,
+		MaxSize: acceptBatch, Timeout: store.Timeout, RetrySingly: true, Limit: e.acceptLimit, Urgent: isUrgent,
 		Write: func(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
 			stored, err := e.ledger.Accept(ctx, in)
 			e.health.RecordAccept(err)
@@ -199,7 +199,7 @@ func (e *Engine) initBatchers() {
 	// denied and the provider is not called.
 	permits := batch.Config[*work, bool]{
 		MaxSize: permitBatch, Timeout: store.Timeout, Write: e.requestPermits,
-		Admit: (*work).enterPermitWindow, Expired: (*work).permitWaitExpired,
+		Admit: (*work).enterPermitWindow, Expired: (*work).permitWaitExpired, Urgent: (*work).isUrgent,
 	}
 	completes, returns := outcomeConfig(e, Ledger.Complete), outcomeConfig(e, Ledger.Return)
 	if !e.cfg.SoleOwner {

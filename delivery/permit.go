@@ -140,6 +140,9 @@ func (w *work) leavePermitWindow() {
 	}
 }
 
+// isUrgent reports whether the attempt gets its permit ahead of those that are already waiting.
+func (w *work) isUrgent() bool { return w.lease.Lane.Priority == notifier.PriorityHigh }
+
 // permitWaitExpired reports whether the lease is too close to expiry to keep waiting for a permit.
 func (w *work) permitWaitExpired() bool {
 	return w.timeLeft() < safetyMargin(w.lease.Terms.Lease)+batch.ExpiryInterval

@@ -29,6 +29,8 @@ const (
 	// this many consecutive failures, the database is assumed to be down and the remaining items
 	// fail without a retry.
 	maxSingleFailures = 3
+	// topUpTime is the longest that a batch waits for blocked items.
+	topUpTime = 2 * time.Millisecond
 )
 
 // Config configures a Batcher with items of type I and results of type O. Write, MaxSize
@@ -54,6 +56,10 @@ type Config[I, O any] struct {
 	Admit func(I) bool
 	// Expired reports whether a queued item has waited too long to be admitted.
 	Expired func(I) bool
+	// Urgent reports whether an item may overtake queued items that are not urgent. An item
+	// that does so is exempt from Limit. At most MaxSize/4 items are ahead of their turn at
+	// once, so that the others are not starved.
+	Urgent func(I) bool
 }
 
 // Batcher writes one batch at a time. Items submitted during a write form the next
@@ -77,6 +83,10 @@ type item[I, O any] struct {
 	out  O
 	err  error
 	done sync.WaitGroup
+
+	urgent     bool
+	overtook   bool // queued ahead of earlier items
+	wasBlocked bool // rejected by Config.Admit at least once
 }
 
 func newItem[I, O any](in I) *item[I, O] {
@@ -104,17 +114,35 @@ func New[I, O any](cfg Config[I, O]) *Batcher[I, O] {
 // caller must find out whether the item was written.
 func (b *Batcher[I, O]) Submit(in I) (out O, err error) {
 	it := newItem[I, O](in)
+	it.urgent = b.cfg.Urgent != nil && b.cfg.Urgent(in)
 	b.mu.Lock()
 	if b.stopped {
 		b.mu.Unlock()
 		return out, ErrStopped
 	}
-	b.queue = append(b.queue, it)
+	b.enqueue(it)
 	b.mu.Unlock()
 	b.Wake()
 	it.done.Wait()
 	return it.out, it.err
 }
+
+// enqueue adds an item to the queue. The caller holds b.mu.
+func (b *Batcher[I, O]) enqueue(it *item[I, O]) {
+	if it.urgent {
+		for i, queued := range b.head() {
+			if !queued.urgent {
+				it.overtook = true
+				b.queue = slices.Insert(b.queue, i, it)
+				return
+			}
+		}
+	}
+	b.queue = append(b.queue, it)
+}
+
+// head returns the part of the queue into which urgent items are inserted.
+func (b *Batcher[I, O]) head() []*item[I, O] { return b.queue[:min(len(b.queue), b.cfg.MaxSize/4)] }
 
 // Wake makes the batcher check its queue again. Call it when the result of Config.Limit
 // or Config.Admit may have changed.
@@ -156,8 +184,8 @@ func (b *Batcher[I, O]) Run(stop <-chan struct{}) {
 			b.mu.Unlock()
 		}
 		b.linger()
-		for items := b.takeBatch(); len(items) > 0; items = b.takeBatch() {
-			b.flush(items)
+		for items := b.takeBatch(0); len(items) > 0; items = b.takeBatch(0) {
+			b.flush(b.topUp(items))
 			b.linger()
 		}
 	}
@@ -199,14 +227,40 @@ func (b *Batcher[I, O]) linger() {
 	}
 }
 
-// takeBatch removes the next batch from the queue.
-func (b *Batcher[I, O]) takeBatch() []*item[I, O] {
+// topUp waits briefly for more blocked items to join a batch of unblocked ones. Items are
+// usually unblocked one at a time, so a long queue would otherwise produce small batches.
+// A batch with an item that overtook others does not wait.
+func (b *Batcher[I, O]) topUp(items []*item[I, O]) []*item[I, O] {
+	var timeout <-chan time.Time
+	overtook := func(it *item[I, O]) bool { return it.overtook }
+	for items[0].wasBlocked && b.blocked > 0 && !b.stopped && len(items) < b.cfg.MaxSize && !slices.ContainsFunc(items, overtook) {
+		if timeout == nil {
+			timeout = time.After(topUpTime)
+		}
+		select {
+		case <-b.wake:
+			items = append(items, b.takeBatch(len(items))...)
+		case <-timeout:
+			return append(items, b.takeBatch(len(items))...)
+		}
+	}
+	return items
+}
+
+// takeBatch removes items from the queue for a batch that already has the given size.
+func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	limit := b.cfg.MaxSize
 	if b.cfg.Limit != nil && !b.stopped {
 		limit = min(limit, b.cfg.Limit())
+		for i, it := range b.head() {
+			if it.overtook {
+				limit = max(limit, i+1)
+			}
+		}
 	}
+	limit = max(0, limit-size)
 	var items []*item[I, O]
 	if b.cfg.Admit == nil || b.stopped {
 		n := min(len(b.queue), limit)
@@ -218,7 +272,7 @@ func (b *Batcher[I, O]) takeBatch() []*item[I, O] {
 		b.queue = nil
 	}
 	if len(items) > 0 {
-		b.lastSize = len(items)
+		b.lastSize = size + len(items)
 	}
 	return items
 }
@@ -234,6 +288,7 @@ func (b *Batcher[I, O]) takeAdmitted(limit int) (items []*item[I, O]) {
 				continue
 			}
 			b.blocked++
+			it.wasBlocked = true
 		}
 		rest = append(rest, it)
 	}

@@ -148,6 +148,10 @@ bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
 	$(call played,TestMeasureCrowd,./e2e)
 
+.PHONY: bench-attachments
+bench-attachments: servers ## measure ledger growth and memory use with large attachments
+	$(call played,TestAttachments,./e2e)
+
 .PHONY: bench-reconcile
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
 	$(call played,TestReconcile_PlantedDifferences,./e2e)

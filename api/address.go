@@ -27,6 +27,8 @@ func addressMember(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Addre
 			return expirationTime(d)
 		case channeltable.FieldName:
 			return d.String(&a.Name)
+		case channeltable.FieldRole:
+			return d.String((*string)(&a.Role))
 		case channeltable.FieldSecret:
 			return d.String(&a.Secret)
 		}

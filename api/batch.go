@@ -30,9 +30,6 @@ func (h *handler) postBatch(w *recorder, r *http.Request) error {
 		return err
 	}
 	results := h.desk.AcceptAll(r.Context(), who, len(items), func(i int) calls.Item {
-		if len(items[i]) > calls.MaxBody {
-			return calls.Item{Err: calls.TooLarge("item", calls.MaxBody)}
-		}
 		p, err := parseRequest(items[i])
 		return calls.Item{Request: p.req, Size: len(items[i]), Err: err}
 	})

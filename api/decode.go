@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, home, key"
+const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, home, attachments, key"
 
 // parsed is a request as the body has it: without tenant, and with the key
 // only if the body has one.
@@ -24,6 +24,9 @@ type parsed struct {
 // JSON is found before anything that is wrong with the request.
 func parseRequest(body []byte) (parsed, error) {
 	var p parsed
+	if err := checkSize(body); err != nil {
+		return p, err
+	}
 	d := strictjson.NewDecoder(body)
 	if err := d.Whole(func(name string) error { return p.member(d, name) }); err != nil {
 		return p, err
@@ -53,6 +56,8 @@ func (p *parsed) member(d *strictjson.Decoder, name string) error {
 		return d.ID(&p.req.Entity)
 	case "version":
 		return p.version(d)
+	case "attachments":
+		return p.attachments(d)
 	case "home":
 		return d.String(&p.req.Home)
 	case "time_zone":

@@ -98,6 +98,10 @@ func appendNotification(b []byte, n *notifier.Notification) []byte {
 	o.int("repeats", int64(n.Repeats))
 	o.name("deliveries")
 	o.b = list(o.b, n.Deliveries, appendDelivery)
+	if len(n.Attachments) > 0 {
+		o.name("attachments")
+		o.b = list(o.b, n.Attachments, appendAttachment)
+	}
 	if len(n.Ignored) > 0 {
 		o.name("ignored")
 		o.b = list(o.b, n.Ignored, func(b []byte, s *string) []byte { return quoted(b, *s) })

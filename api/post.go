@@ -20,7 +20,10 @@ func (h *handler) post(w *recorder, r *http.Request) error {
 	if err := checkQuery(r, nil, []string{"dry_run"}); err != nil {
 		return err
 	}
-	body, err := h.readBody(w, r)
+	if err := checkJSON(r.Header); err != nil {
+		return err
+	}
+	body, err := h.readUpTo(w, r, h.desk.SendLimit(who))
 	if err != nil {
 		return err
 	}

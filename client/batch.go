@@ -16,7 +16,7 @@ import (
 const (
 	maxBatchItems   = 1000
 	maxBatchBytes   = 4 << 20
-	maxMessageBytes = 256 << 10
+	maxMessageBytes = maxBatchBytes - len(batchPrefix+","+batchSuffix) // including attachments
 )
 
 const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
@@ -83,7 +83,7 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 			results[i].Err = err
 		case len(body) > maxMessageBytes:
 			results[i].Err = &Error{Status: http.StatusRequestEntityTooLarge, Code: notifier.CodeRequestTooLarge, Field: "body",
-				Detail: fmt.Sprintf("the message exceeds the limit of %d bytes", maxMessageBytes)}
+				Detail: fmt.Sprintf("the message exceeds the batch limit of %d bytes; use Send for large attachments", maxMessageBytes)}
 		default:
 			pending = append(pending, &batchItem{operation{server: c.serverFor(home), idempotent: true}, body, &results[i]})
 		}

@@ -32,6 +32,8 @@ type Message struct {
 	Version int64  `json:"version,omitempty"`
 	// Home is the recipient's home region. Changing it between retries causes a duplicate.
 	Home string `json:"home,omitempty"`
+	// Attachments are sent with every email. The policy must allow them.
+	Attachments []notifier.Attachment `json:"attachments,omitempty"`
 }
 
 // To lists a recipient's addresses. Each address becomes one delivery.
@@ -66,6 +68,8 @@ type Subscription struct {
 type Email struct {
 	Address string `json:"address"`
 	Name    string `json:"name,omitempty"`
+	// Role makes the address a To, Cc or Bcc recipient.
+	Role notifier.Role `json:"role,omitempty"`
 }
 
 // Phone is an SMS address. Account and RegisteredAt are as in Device.

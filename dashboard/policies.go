@@ -103,6 +103,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 		{"priority", string(p.Priority), p.Source("priority")},
 		{"unsubscribe", fmt.Sprint(p.Unsubscribe), p.Source("unsubscribe")},
 		{"ignore_complaints", fmt.Sprint(p.IgnoreComplaints), p.Source("ignore_complaints")},
+		{"attachments.max_bytes", fmt.Sprint(p.Attachments.MaxBytes), p.Source("attachments", "max_bytes")},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/storage/attachment"
 )
 
 // Accept validates a request against its type's policy and stores the notification. If it
@@ -31,6 +32,9 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 		return notifier.Accepted{}, err
 	}
 	in, ignored, err := e.rules.Load().Intent(&req, e.ledger.Clock.Now(), time.Now())
+	if err == nil && len(in.Attachments) > 0 && e.ledger.Files == nil {
+		err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "attachments", Message: "this ledger does not support attachments"}
+	}
 	if err == nil && in.NeedsUpgrade() {
 		err = e.ledger.RequireUpgrade(ctx)
 	}
@@ -42,9 +46,13 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	if len(in.Deliveries) > 0 {
 		faultPoint(acceptBefore, &in.Deliveries[0])
 	}
+	batcher := e.accepts
+	if attachment.Size(in.Attachments) > maxSharedFiles {
+		batcher = e.uploads
+	}
 	// Wait for the commit even if the client disconnects. The commit may lease the new deliveries
 	// to this process, which must then send them.
-	stored, err := e.accepts.Submit(in)
+	stored, err := batcher.Submit(in)
 	if err != nil {
 		// The notification may have been stored despite the error. In that case its deliveries
 		// are sent once their leases expire, and the client's retry returns the stored
@@ -71,7 +79,7 @@ func newNotification(in *notifier.Intent, stored *notifier.Stored) *notifier.Not
 	n := &notifier.Notification{
 		ID: stored.ID, Tenant: in.Tenant, Key: in.Key, Type: in.Type, Recipient: in.Recipient,
 		State: notifier.StatePending, Counts: map[notifier.State]int{notifier.StatePending: len(in.Deliveries)},
-		Order: in.Order, PolicyVersion: in.PolicyVersion,
+		Order: in.Order, PolicyVersion: in.PolicyVersion, Attachments: attachment.Views(in.Attachments),
 		AcceptedAt: stored.AcceptedAt, SendAt: in.SendAt, ExpiresAt: in.ExpiresAt,
 		Deliveries: make([]notifier.DeliveryState, len(in.Deliveries)),
 	}

@@ -76,7 +76,7 @@ func (w *work) send(ctx context.Context) (res channels.Result) {
 		}
 	}()
 	return w.account.channel.Send(ctx, &channels.Call{Delivery: w.withLocalExpiry(), Fence: w.lease.Fence, Guard: &w.guard,
-		Unsubscribe: w.e.suppressions.Link(&w.lease.Delivery)})
+		Unsubscribe: w.e.suppressions.Link(&w.lease.Delivery), Attachments: w.attachments})
 }
 
 // withLocalExpiry returns the delivery with ExpiresAt converted from ledger time to local

@@ -14,7 +14,7 @@ func (w *work) claimFirst(ctx context.Context) {
 		w.abort(err)
 		return
 	}
-	if !w.admitVersion(ctx) {
+	if !w.loadAttachments(ctx) || !w.admitVersion(ctx) {
 		return
 	}
 	// Crash here: nothing was sent. Newer updates of the same entity wait until this lease

@@ -45,6 +45,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/coord"
 	"github.com/notifier/notifier/internal/engine/evidence"
 	"github.com/notifier/notifier/internal/engine/fallback"
+	"github.com/notifier/notifier/internal/engine/filecache"
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
@@ -77,8 +78,10 @@ type Engine struct {
 	lookups      *evidence.Lookups
 	admin        *admin.Service
 	routes       *fallback.Advancer
+	files        *filecache.Cache
 
 	accepts   *batch.Batcher[notifier.Intent, notifier.Stored]
+	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // accepts with large attachments
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[notifier.Completion]
 	returns   outcomeWriter[notifier.Return]
@@ -162,6 +165,7 @@ func (e *Engine) initServices() (err error) {
 	}
 	e.receipts = evidence.NewReceipts(e.ledger, providers, e.suppressions, e.stats, cfg.Observer, e.log)
 	e.lookups = evidence.NewLookups(e.ledger, providers, cfg.lookups, e.owner, e.stats, e.log)
+	e.files = filecache.New(e.ledger.Files)
 	e.routes = &fallback.Advancer{
 		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Log: e.log,
 		Before: func() { faultPoint(advanceBefore, nil) }, After: func() { faultPoint(advanceAfter, nil) },
@@ -195,6 +199,9 @@ func (e *Engine) initBatchers() {
 			return stored, err
 		},
 	}
+	e.uploads = batch.New(batch.Config[notifier.Intent, notifier.Stored]{
+		MaxSize: largeAcceptBatch, Timeout: store.Timeout, RetrySingly: true, Write: accepts.Write,
+	})
 	// Permit writes are never retried. If the ledger's response is lost, the permit is treated as
 	// denied and the provider is not called.
 	permits := batch.Config[*work, bool]{
@@ -217,7 +224,7 @@ func (e *Engine) initBatchers() {
 func (e *Engine) Run(ctx context.Context) error {
 	var batchers sync.WaitGroup
 	stopBatchers := make(chan struct{})
-	for _, run := range []func(<-chan struct{}){e.accepts.Run, e.permits.Run, e.completes.Run, e.returns.Run} {
+	for _, run := range []func(<-chan struct{}){e.accepts.Run, e.uploads.Run, e.permits.Run, e.completes.Run, e.returns.Run} {
 		batchers.Go(func() { run(stopBatchers) })
 	}
 	defer batchers.Wait()

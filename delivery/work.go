@@ -20,6 +20,8 @@ type work struct {
 	lease    *notifier.Leased
 	claim    coord.Claim
 	capUnits coord.CapUnits
+	// attachments is set while the attempt holds the delivery's files.
+	attachments *[]notifier.Attachment
 
 	// initialLease is the period of the lease as first granted, on the local clocks.
 	initialLease clock.Period
@@ -87,6 +89,7 @@ func (w *work) run() {
 	l := w.lease
 	defer w.account.Leave(l.Lane.Priority, &w.visit)
 	defer w.endProbe()
+	defer w.releaseAttachments()
 	if account.HasManyOrigins(w.account.key.Channel) {
 		w.account.Await(&w.visit, w.timeLeft()/2)
 	}

@@ -60,6 +60,7 @@ func (p *Policy) check(f *file, unread []strictyaml.Problem) []strictyaml.Proble
 	c.channels(f)
 	c.data()
 	c.trustedHTML()
+	c.attachments()
 	c.times()
 	c.retry()
 	c.caps(f)

@@ -28,6 +28,8 @@ type file struct {
 	Sequence     string                 `yaml:"sequence"`
 
 	IgnoreComplaints bool `yaml:"ignore_complaints"`
+
+	Attachments Attachments `yaml:"attachments"`
 }
 
 type fileChannel struct {
@@ -86,6 +88,7 @@ func (p *Policy) resolve(f *file) {
 	p.Lease, p.DedupeWindow, p.ExpiresAfter, p.Tombstone = f.Lease, f.DedupeWindow, f.ExpiresAfter, f.Tombstone
 	p.Unknown, p.Sequence, p.Priority, p.Unsubscribe = f.Unknown, f.Sequence, f.Priority, f.Unsubscribe
 	p.IgnoreComplaints = f.IgnoreComplaints
+	p.Attachments = f.Attachments
 	p.Retry = notifier.Retry(f.Retry)
 	p.Data = make(map[string]Datum, len(f.Data))
 	for name, d := range f.Data {

@@ -53,6 +53,8 @@ type Policy struct {
 	Unsubscribe bool
 	// IgnoreComplaints exempts the type from suppressions caused by spam complaints.
 	IgnoreComplaints bool
+	// Attachments limits the files in a request. By default, none are allowed.
+	Attachments Attachments
 	// Sequence names a group of message types whose entity versions are compared with each
 	// other, such as order_shipped and order_delivered. It defaults to the type's own name.
 	Sequence string

@@ -23,6 +23,7 @@ type canonical struct {
 	Unsubscribe                                      bool
 	Sequence                                         string `json:",omitzero"`
 	IgnoreComplaints                                 bool   `json:",omitzero"`
+	MaxAttachmentBytes                               int    `json:",omitzero"`
 }
 
 type canonicalChannel struct {
@@ -40,7 +41,7 @@ func (p *Policy) version() string {
 		RetryInitial: int64(p.Retry.Initial), RetryMax: int64(p.Retry.Max), RetryFactor: p.Retry.Factor,
 		MaxAttempts: p.Retry.MaxAttempts, MaxUnknown: p.Retry.MaxUnknown,
 		Caps: p.Caps, QuietHours: p.QuietHours, Unsubscribe: p.Unsubscribe, Sequence: p.Sequence,
-		IgnoreComplaints: p.IgnoreComplaints,
+		IgnoreComplaints: p.IgnoreComplaints, MaxAttachmentBytes: p.Attachments.MaxBytes,
 	}
 	for _, ch := range p.Channels {
 		timeout := ch.SendTimeout

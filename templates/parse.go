@@ -51,8 +51,10 @@ func (p *parser) field(rule channeltable.TemplateField, v any) (n node, ok bool)
 			p.bad(p.doc.Line(path...), path, notACount)
 		}
 	case channeltable.HoldsObject:
-		if _, isObject := v.(map[string]any); !isObject {
+		if object, isObject := v.(map[string]any); !isObject {
 			p.bad(p.doc.Line(path...), path, "must be a mapping of names to values")
+		} else if rule == channeltable.HeadersField {
+			p.checkHeaders(object)
 		}
 	case channeltable.HoldsAnything:
 		if v == nil {

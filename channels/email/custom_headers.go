@@ -2,11 +2,11 @@ package email
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 // In the id_header and key_header settings, these placeholders stand for the delivery
@@ -24,14 +24,6 @@ type customHeader struct {
 	text string
 }
 
-// headerName matches the subset of header names (RFC 5322 section 2.2) that providers use.
-var headerName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,75}$`)
-
-// reservedHeaders lists, in lower case, the headers that cannot be configured.
-var reservedHeaders = []string{"from", "to", "cc", "bcc", "sender", "reply-to", "subject", "date", "message-id", "references", "in-reply-to", "received",
-	"return-path", "dkim-signature", "list-id", "list-unsubscribe", "list-unsubscribe-post", "x-delivery", "x-attempt", "auto-submitted",
-	"mime-version", "content-type", "content-transfer-encoding", "content-disposition"}
-
 // parseHeader parses "Name" or "Name: value", where value contains the placeholder. It
 // returns the zero header if s is empty.
 func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldError) {
@@ -44,9 +36,9 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 		h.text = place
 	}
 	switch {
-	case !headerName.MatchString(h.name):
+	case !channeltable.HeaderName.MatchString(h.name):
 		return h, channels.Wrong(field, "invalid header %q: use a name such as X-Mail-Id, or a name and value such as \"X-Mail-Id: mail-%s\"", s, place)
-	case slices.Contains(reservedHeaders, strings.ToLower(h.name)):
+	case slices.Contains(channeltable.ReservedHeaders, strings.ToLower(h.name)):
 		return h, channels.Wrong(field, "header %s is reserved; use another name, such as X-Mail-Id", h.name)
 	case strings.Count(h.text, place) != 1:
 		return h, channels.Wrong(field, "the value of %s must contain %s exactly once", h.name, place)

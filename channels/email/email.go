@@ -1,6 +1,6 @@
 // Package email sends email through an SMTP server.
 //
-// Each message has one recipient and is built in full before it is sent. Retries are
+// Each message has one envelope recipient, even if its headers list several. Retries are
 // identical except for the X-Attempt header: the Date is the delivery's due time, and the
 // Message-ID and MIME boundary derive from the effect key, which identifies a delivery
 // across attempts.
@@ -146,17 +146,29 @@ type content struct {
 	// From overrides the account's sender. From and ReplyTo have the form "Name <a@b>".
 	From    string `json:"from,omitempty"`
 	ReplyTo string `json:"reply_to,omitempty"`
+	// Headers are the template's custom headers.
+	Headers map[string]string `json:"headers,omitempty"`
+	// To and Cc are added at acceptance if the request's addresses have roles. They never
+	// contain a bcc address. If both are empty, the To header shows the delivery's address.
+	To []notifier.Address `json:"to,omitempty"`
+	Cc []notifier.Address `json:"cc,omitempty"`
 }
 
-// Prepare validates the rendered fields subject, text, html, from and reply_to, and
+// Prepare validates the rendered fields subject, text, html, from, reply_to and headers, and
 // encodes them for storage. A subject and at least one of text and html are required.
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	var c content
 	into := map[string]*string{"subject": &c.Subject, "text": &c.Text, "html": &c.HTML, "from": &c.From, "reply_to": &c.ReplyTo}
 	for name, v := range fields {
+		if name == channeltable.HeadersField.Name {
+			if err := c.setHeaders(v); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		p, ok := into[name]
 		if !ok {
-			return nil, failed(name, "unknown email field; allowed: subject, text, html, from, reply_to")
+			return nil, failed(name, "unknown email field; allowed: subject, text, html, from, reply_to, headers")
 		}
 		if *p, ok = v.(string); !ok && v != nil {
 			return nil, failed(name, fmt.Sprintf("must be a string, got %T", v))
@@ -205,7 +217,7 @@ func (c *content) check() error {
 			Details: map[string]any{"channel": string(notifier.ChannelEmail), "size": size, "limit": maxContent},
 		}
 	}
-	return nil
+	return c.checkHeaders()
 }
 
 // parseMailbox parses and validates "Name <a@b>" or "a@b". The name needs no quoting.

@@ -2,8 +2,10 @@ package email
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"mime/quotedprintable"
 	"net/mail"
 	"strconv"
@@ -34,6 +36,18 @@ const (
 type message struct {
 	from, to string // envelope addresses
 	bytes    []byte // CRLF line endings, not yet dot-stuffed
+	// With attachments, bytes holds only the headers, and writeRest writes the body.
+	writeRest func(io.Writer) error
+	restSize  byteCounter
+}
+
+func (m *message) size() int64 { return int64(len(m.bytes)) + int64(m.restSize) }
+
+func (m *message) writeTo(w io.Writer) error {
+	if _, err := w.Write(m.bytes); err != nil || m.writeRest == nil {
+		return err
+	}
+	return m.writeRest(w)
 }
 
 // write builds the message for one attempt. Attempts differ only in X-Attempt. That header
@@ -50,7 +64,11 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	to := spelling.Mailbox(d.Address.Value)
 	w := &writer{}
 	w.mailbox("From", from)
-	w.mailbox("To", &mail.Address{Name: d.Address.Name, Address: to})
+	if len(c.To)+len(c.Cc) == 0 {
+		w.mailbox("To", &mail.Address{Name: d.Address.Name, Address: to})
+	} else if err := cmp.Or(w.addressList("To", c.To), w.addressList("Cc", c.Cc)); err != nil {
+		return nil, err
+	}
 	if c.ReplyTo != "" {
 		a, err := parseMailbox(c.ReplyTo)
 		if err != nil {
@@ -73,13 +91,21 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	if w.custom(s.key, keyPlaceholder, plainKey(d.EffectKey)); s.key.name == "" {
 		w.header("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
+	s.writeTemplateHeaders(w, c.Headers)
 	// Suppress out-of-office replies (RFC 3834 section 5).
 	w.header("Auto-Submitted", "auto-generated")
 	w.header("MIME-Version", "1.0")
-	if err := w.body(c, d.EffectKey, token); err != nil {
+	m := &message{from: from.Address, to: to}
+	if d.Terms.Attachments {
+		err = m.attach(w, c, call, token)
+	} else {
+		err = w.body(c, d.EffectKey, token)
+	}
+	if err != nil {
 		return nil, err
 	}
-	return &message{from: from.Address, to: to, bytes: w.Bytes()}, nil
+	m.bytes = w.Bytes()
+	return m, nil
 }
 
 // date returns the delivery's due time, which is the same for every attempt.
@@ -190,7 +216,7 @@ func isPlain(s string) bool {
 func encodedWords(s, name string) string {
 	var words []string
 	for room := foldAt - len(name+": "); len(s) > 0; room = foldAt - len(" ") {
-		n := min((room-wordFrame)/4*3, len(s)) // base64 encodes 3 bytes as 4 characters
+		n := min(max((room-wordFrame)/4*3, utf8.UTFMax), len(s)) // base64 encodes 3 bytes as 4 characters
 		for n < len(s) && !utf8.RuneStart(s[n]) {
 			n--
 		}
@@ -201,7 +227,27 @@ func encodedWords(s, name string) string {
 }
 
 // mailbox writes an address header field. a must already be validated.
-func (w *writer) mailbox(field string, a *mail.Address) {
+func (w *writer) mailbox(field string, a *mail.Address) { w.fold(field, mailboxWords(field, a)) }
+
+// addressList writes a header field with several addresses, unless list is empty.
+func (w *writer) addressList(field string, list []notifier.Address) error {
+	var words []string
+	for i, a := range list {
+		if err := (Kind{}).CheckAddress(a); err != nil {
+			return err
+		}
+		if i > 0 {
+			words[len(words)-1] += ","
+		}
+		words = append(words, mailboxWords(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
+	}
+	if len(words) > 0 {
+		w.fold(field, words)
+	}
+	return nil
+}
+
+func mailboxWords(field string, a *mail.Address) []string {
 	var words []string
 	switch {
 	case a.Name == "":
@@ -210,7 +256,7 @@ func (w *writer) mailbox(field string, a *mail.Address) {
 	default:
 		words = strings.Split(encodedWords(a.Name, field), " ")
 	}
-	w.fold(field, append(words, "<"+a.Address+">"))
+	return append(words, "<"+a.Address+">")
 }
 
 // body writes the text or HTML part, or both as multipart/alternative with the preferred

@@ -148,21 +148,25 @@ func (s *Sender) prepare(call *channels.Call) (*message, *channels.Result) {
 		return nil, &channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
 			ProviderStatus: "invalid email address"}
 	}
-	var c content
-	err := json.Unmarshal(d.Content, &c)
-	if err == nil {
-		err = c.check()
-	}
-	var m *message
-	if err == nil {
-		m, err = s.write(&c, call)
-	}
+	m, err := s.build(call)
 	if err != nil {
 		call.Guard.ProveUnsent()
 		return nil, &channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent,
 			ProviderStatus: channels.ShortStatus(err.Error())}
 	}
 	return m, nil
+}
+
+// build validates the stored content and encodes it.
+func (s *Sender) build(call *channels.Call) (*message, error) {
+	var c content
+	if err := json.Unmarshal(call.Delivery.Content, &c); err != nil {
+		return nil, err
+	}
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	return s.write(&c, call)
 }
 
 // opening returns the context for connecting, logging in and transmitting an email. It

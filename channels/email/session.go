@@ -2,7 +2,6 @@ package email
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -139,7 +138,7 @@ func helloName(host, from string) string {
 func (c *session) envelope(ctx context.Context, m *message) (stage, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.wire.Close() })
 	defer stop()
-	if err := c.client.Mail(m.from, &smtp.MailOptions{Size: int64(len(m.bytes))}); err != nil {
+	if err := c.client.Mail(m.from, &smtp.MailOptions{Size: m.size()}); err != nil {
 		var reply *smtp.SMTPError
 		c.stale = c.used && (!errors.As(err, &reply) || reply.Code == 421)
 		return stageMail, err
@@ -161,7 +160,7 @@ func (c *session) envelope(ctx context.Context, m *message) (stage, error) {
 // 4.1.1.4).
 func (c *session) deliver(ctx, open context.Context, g *channels.Guard, m *message) (channels.Result, bool) {
 	stop := context.AfterFunc(open, func() { _ = c.wire.Close() })
-	_, err := bytes.NewReader(m.bytes).WriteTo(c.data)
+	err := m.writeTo(c.data)
 	if !stop() && err == nil {
 		err = context.Cause(open)
 	}

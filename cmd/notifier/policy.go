@@ -78,6 +78,7 @@ func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyRepor
 	r.add(p.Priority, "priority")
 	r.add(p.Unsubscribe, "unsubscribe")
 	r.add(p.IgnoreComplaints, "ignore_complaints")
+	r.add(p.Attachments.MaxBytes, "attachments", "max_bytes")
 	r.addRetry()
 	r.addCaps()
 	if q := p.QuietHours; q != nil {

@@ -30,10 +30,18 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	f.Var(&data, "data", dataUsage)
 	locale := f.String("locale", "", "the recipient's `locale`, such as fr-CA")
 	zone := f.String("time-zone", "UTC", "the recipient's time `zone`, such as Europe/Paris")
+	var preview emailPreview
+	preview.define(f)
 	asJSON := f.Bool("json", false, "print the result as JSON")
 	got, err := c.parse(f, args, "TYPE")
 	if err != nil {
 		return err
+	}
+	if len(preview.files) > 0 && !preview.wanted() {
+		return wrongUsage("render: -attach and -inline require -eml or -html")
+	}
+	if preview.wanted() && preview.eml == preview.html {
+		return wrongUsage("render: -eml and -html must name different files")
 	}
 	if err := notifier.CheckTimeZone(*zone); err != nil {
 		return fmt.Errorf("-time-zone: %w", err)
@@ -52,6 +60,9 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	if err := pol.CheckData(data.data); err != nil {
 		return errors.New(withAdvice(err))
 	}
+	if err := request.CheckAttachments(pol, preview.files); err != nil {
+		return err
+	}
 	req := &notifier.Request{Data: data.data, Locale: *locale, TimeZone: *zone}
 	all := rendered{Type: pol.Type}
 	for i := range pol.Channels {
@@ -60,10 +71,15 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 			return err
 		}
 		all.Channels = append(all.Channels, *one)
-		if *asJSON {
+		if *asJSON || preview.wanted() {
 			continue
 		}
 		if err := one.print(p.stdout); err != nil {
+			return err
+		}
+	}
+	if preview.wanted() {
+		if err := preview.write(&all); err != nil {
 			return err
 		}
 	}

@@ -60,6 +60,20 @@ func (t *toFlag) Set(s string) error {
 	return nil
 }
 
+// addCopy returns a flag function that adds an email address with a role.
+func (t *toFlag) addCopy(role notifier.Role) func(string) error {
+	return func(address string) error {
+		if !utf8.ValidString(address) {
+			return errNotUTF8
+		}
+		if t.to == nil {
+			t.to = map[string][]any{}
+		}
+		t.to["email"] = append(t.to["email"], map[string]string{"address": address, "role": string(role)})
+		return nil
+	}
+}
+
 // addressField is the field of an address on a channel that identifies it.
 func addressField(ch notifier.Channel) string {
 	return channeltable.Rows[ch].Address.Value
@@ -76,6 +90,9 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	f.StringVar(&m.Recipient, "recipient", "", "your application's `id` for the recipient")
 	f.StringVar(&m.Key, "key", "", "the idempotency `key`; a retry with the same key does not create a duplicate")
 	f.Var(&to, "to", "the destination as `channel=address`, or channel=@address.json for an address with several fields; may be repeated")
+	f.Func("cc", "send a copy to this email `address`; may be repeated", to.addCopy(notifier.RoleCc))
+	f.Func("bcc", "send a blind copy to this email `address`; may be repeated", to.addCopy(notifier.RoleBcc))
+	attachmentFlags(f, &m.Attachments)
 	f.Var(&data, "data", dataUsage)
 	f.StringVar(&m.Locale, "locale", "", "the recipient's `locale`, such as fr-CA")
 	f.StringVar(&m.SendAt, "send-at", "", "schedule delivery for this `time`, such as 2026-12-01T09:00:00Z")

@@ -16,6 +16,8 @@ data:
   items: {filled: true}      # each has name, quantity, price and amount
   total: {filled: true}
 
+attachments: {max_bytes: 2097152}   # 2 MiB, for the PDF
+
 expires_after: 72h
 
 caps:

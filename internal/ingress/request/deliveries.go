@@ -21,7 +21,8 @@ import (
 const maxContents = 12 << 20
 
 // deliveries makes one delivery for each address on a channel that the policy
-// uses, in the policy's order of channels. It reads in.ExpiresAt and sets in.ExtendedContent.
+// uses, in the policy's order of channels. It reads in.ExpiresAt and sets in.ExtendedContent
+// and in.Attachments.
 //
 // An address that its channel does not take spoils none of the others: its delivery is
 // made as well, and ends as rejected before any call, so that people find it. Only when
@@ -44,14 +45,21 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 		if err != nil {
 			return nil, nil, err
 		}
-		in.ExtendedContent = in.ExtendedContent || m.Extended
+		lists, err := r.listAddresses(p, i, addresses, m.Content)
+		if err != nil {
+			return nil, nil, err
+		}
+		in.ExtendedContent = in.ExtendedContent || m.Extended || lists.content != nil
 		d := r.shared(p, pc, req, m)
 		d.ExpiresAt = in.ExpiresAt
+		if pc.Channel == notifier.ChannelEmail && len(req.Attachments) > 0 {
+			d.Terms.Attachments, in.Attachments = true, req.Attachments
+		}
 		if p.Route == policy.RouteFirst {
 			d.Terms.Hop, d.Terms.GiveUpAfter, d.Terms.Fallback = lastHop(all)+1, pc.GiveUpAfter, fallback
 		}
 		// Each delivery keeps the content for itself.
-		if size += len(d.Content) * len(addresses); size > maxContents {
+		if size += max(len(d.Content), len(lists.content)) * len(addresses); size > maxContents {
 			return nil, nil, tooLarge(size)
 		}
 		for i := range addresses {
@@ -66,6 +74,9 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 				wrong, ignored = cmp.Or(wrong, placed(a.at(), refused)), append(ignored, a.at())
 			}
 			all = append(all, d)
+			if lists.shownTo(a) {
+				all[len(all)-1].Content = lists.content
+			}
 			if err := r.address(&all[len(all)-1], pc, a, now); err != nil {
 				return nil, nil, cmp.Or(wrong, err)
 			}
@@ -78,6 +89,9 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 		return nil, nil, wrong
 	}
 	endRoute(all)
+	if len(in.Attachments) < len(req.Attachments) {
+		ignored = append(ignored, "attachments")
+	}
 	ignored = append(ignored, unused(p, req)...)
 	slices.Sort(ignored)
 	return all, ignored, nil

@@ -78,6 +78,9 @@ func fingerprint(req *notifier.Request) ([32]byte, map[string]string, error) {
 	if len(req.To) > 0 {
 		d.json("to", req.To)
 	}
+	if len(req.Attachments) > 0 {
+		d.attachments(req.Attachments)
+	}
 	d.text("locale", req.Locale)
 	d.text("time_zone", req.TimeZone)
 	d.time("send_at", req.SendAt)

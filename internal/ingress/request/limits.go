@@ -57,6 +57,9 @@ func Check(req *notifier.Request) error {
 	if err := checkTimeZone(req.TimeZone); err != nil {
 		return err
 	}
+	if err := checkFiles(req.Attachments); err != nil {
+		return err
+	}
 	switch {
 	case req.Type == "":
 		return invalid("type", "type is required")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/pure"
@@ -41,7 +42,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 	if err != nil {
 		return Message{}, err
 	}
-	m := Message{File: t.File, Extended: hasPushOptions(fields)}
+	m := Message{File: t.File, Extended: hasPushOptions(fields) || fields[channeltable.HeadersField.Name] != nil}
 	if m.Content, err = kind.Prepare(fields); err != nil {
 		return m, rendered(t.Place(), err)
 	}

@@ -49,7 +49,7 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 		return in, nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: "recipient is required and must not be blank; use your application's id for the user"}
 	}
 	// Programs that embed the engine do not call Check.
-	if err := cmp.Or(checkEntity(req), checkTimeZone(req.TimeZone)); err != nil {
+	if err := cmp.Or(checkEntity(req), checkTimeZone(req.TimeZone), CheckAttachments(p, req.Attachments)); err != nil {
 		return in, nil, err
 	}
 	if err := p.CheckData(req.Data); err != nil {

@@ -68,7 +68,7 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 	}{
 		{channeltable.FieldKeys, ".p256dh", a.Keys.P256dh, maxPushKey}, {channeltable.FieldKeys, ".auth", a.Keys.Auth, maxPushKey},
 		{channeltable.FieldAccount, "", a.Account, MaxLabel}, {channeltable.FieldName, "", a.Name, maxMailboxName},
-		{channeltable.FieldSecret, "", a.Secret, MaxLabel},
+		{channeltable.FieldSecret, "", a.Secret, MaxLabel}, {channeltable.FieldRole, "", string(a.Role), MaxLabel},
 	} {
 		if part.text != "" && !form.Has(part.of) {
 			return string(part.of) + part.below, notifier.CodeUnknownField, noSuchField(ch)
@@ -76,6 +76,9 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 		if problem := TextProblem(part.text, part.limit); problem != "" {
 			return string(part.of) + part.below, notifier.CodeInvalid, problem
 		}
+	}
+	if problem := roleProblem(a.Role); problem != "" {
+		return string(channeltable.FieldRole), notifier.CodeInvalid, problem
 	}
 	switch {
 	case a.RegisteredAt.IsZero():

@@ -41,12 +41,9 @@ func itemResults(results []calls.Result) []*notifierv1.ItemResult {
 
 func readItem(in *notifierv1.SendRequest) calls.Item {
 	item := calls.Item{Size: proto.Size(in)}
-	switch {
-	case item.Size > calls.MaxBody:
-		item.Err = calls.TooLarge("item", calls.MaxBody)
-	case in.Wait != nil:
+	if in.Wait != nil {
 		item.Err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "wait", Message: "is not supported in a batch; omit it or use Send"}
-	default:
+	} else {
 		item.Request, item.Err = readRequest(in)
 		item.Request.Key = in.Key
 	}

@@ -49,7 +49,7 @@ func (c call) serve(srv any, ctx context.Context, read func(any) error, _ grpc.U
 	leave := func() {}
 	defer func() { leave() }()
 	return c.method.Handler(srv, ctx, func(in any) (err error) {
-		if err := c.server.receive(ctx, read, in.(proto.Message), messageLimit(c.method.MethodName)); err != nil {
+		if err := c.server.receive(ctx, read, in.(proto.Message), c.server.messageLimit(ctx, c.method.MethodName)); err != nil {
 			return err
 		}
 		leave, err = c.server.enter(ctx)

@@ -72,6 +72,9 @@ func readAddress(at, value string, m protoreflect.Message) (notifier.Address, er
 	if of, ok := m.Interface().(interface{ GetName() string }); ok {
 		a.Name = of.GetName()
 	}
+	if of, ok := m.Interface().(interface{ GetRole() string }); ok {
+		a.Role = notifier.Role(of.GetRole())
+	}
 	if of, ok := m.Interface().(interface{ GetSecret() string }); ok {
 		a.Secret = of.GetSecret()
 	}

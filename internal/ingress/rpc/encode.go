@@ -38,6 +38,7 @@ func notification(n *notifier.Notification) *notifierv1.Notification {
 		SendAt:        at(n.SendAt),
 		ExpiresAt:     at(n.ExpiresAt),
 		Repeats:       int32(n.Repeats),
+		Attachments:   attachmentViews(n.Attachments),
 		Deliveries:    make([]*notifierv1.Delivery, len(n.Deliveries)),
 	}
 	for state, of := range n.Counts {

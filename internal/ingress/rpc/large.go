@@ -43,15 +43,9 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	if size > uint32(limit) {
 		return nil, calls.TooLarge("request message", limit)
 	}
-	reserved := int(size)
-	if compressed {
-		reserved = limit
-	}
-	release, err := s.desk.Limits.Bodies.Reserve(reserved)
-	if err != nil {
+	if err := s.reserveBody(ctx, int(size)); err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, release)
 	data, err := stream.Read(int(size))
 	if err != nil {
 		return nil, incomplete(err)
@@ -60,11 +54,27 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	if !compressed {
 		return data.Materialize(), nil
 	}
-	message, err := decompress(data, stream.RecvCompress(), limit+1)
+	// Most compressed messages are small, and must not use up the budget.
+	message, err := decompress(data, stream.RecvCompress(), maxMessage+1)
+	if len(message) > maxMessage {
+		if err := s.reserveBody(ctx, limit-int(size)); err != nil {
+			return nil, err
+		}
+		message, err = decompress(data, stream.RecvCompress(), limit+1)
+	}
 	if err != nil {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message cannot be decompressed", Err: err}
 	}
 	return message, nil
+}
+
+// reserveBody counts size bytes against the node's budget until the call ends.
+func (s *Server) reserveBody(ctx context.Context, size int) error {
+	release, err := s.desk.Limits.Bodies.Reserve(size)
+	if err == nil {
+		context.AfterFunc(ctx, release)
+	}
+	return err
 }
 
 // decompress returns up to limit bytes of a compressed message.

@@ -16,8 +16,10 @@ import (
 )
 
 // messageLimit returns the size limit in bytes of a method's request message.
-func messageLimit(method string) int {
+func (s *Server) messageLimit(ctx context.Context, method string) int {
 	switch method {
+	case "Send":
+		return s.desk.SendLimit(callerOf(ctx))
 	case "SendBatch":
 		return calls.MaxBatchBytes
 	case "SendFanout":

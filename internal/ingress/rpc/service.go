@@ -80,6 +80,9 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 		}
 	}
 	req = notifier.Request{Type: in.Type, Recipient: in.Recipient, Locale: in.Locale, Entity: in.Entity, Version: in.Version, TimeZone: in.TimeZone, Home: in.Home}
+	if req.Attachments, err = readAttachments(in); err != nil {
+		return req, err
+	}
 	if req.To, err = addresses(in.To); err != nil {
 		return req, err
 	}

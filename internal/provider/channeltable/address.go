@@ -30,6 +30,7 @@ const (
 	FieldRegisteredAt   AddressField = "registered_at"
 	FieldAccount        AddressField = "account"
 	FieldName           AddressField = "name"
+	FieldRole           AddressField = "role"
 	FieldSecret         AddressField = "secret"
 )
 

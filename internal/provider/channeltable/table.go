@@ -60,10 +60,10 @@ var Rows = map[notifier.Channel]Row{
 		// client that gives up before makes duplicates (RFC 1047).
 		SendTimeout:  12 * time.Minute,
 		ShowsRepeats: true,
-		Address:      Address{Value: "address", MaxBytes: 320, Also: []AddressField{FieldName}},
+		Address:      Address{Value: "address", MaxBytes: 320, Also: []AddressField{FieldName, FieldRole}},
 		Template: Template{
 			Fields: []TemplateField{{"subject", HoldsLine}, {"text", HoldsText}, {"html", HoldsPage}, {"from", HoldsMailbox}, {"reply_to", HoldsMailbox},
-				{"html_file", HoldsSetting}, {"html_layout", HoldsSetting}, {"text_layout", HoldsSetting}, LocaleField},
+				HeadersField, {"html_file", HoldsSetting}, {"html_layout", HoldsSetting}, {"text_layout", HoldsSetting}, LocaleField},
 			Needs: [][]string{{"subject"}, {"text", "html"}},
 		},
 	},

@@ -28,6 +28,8 @@ type Request struct {
 	Entity    string           `json:"entity,omitempty"`
 	Version   int64            `json:"version,omitempty"`
 	TimeZone  string           `json:"time_zone,omitempty"`
+
+	Attachments []notifier.Attachment `json:"attachments,omitempty"`
 }
 
 // Answer is an HTTP response.

@@ -44,6 +44,9 @@ func policyFields() map[string]field {
 
 		"ignore_complaints": {doc: "Exempts this type from suppressions caused by spam complaints."},
 
+		"attachments":           {doc: "Allows requests to attach files to emails."},
+		"attachments.max_bytes": {doc: "The largest total size of the files, at most 10485760 (10 MiB).", min: "0"},
+
 		"channels":               {doc: "The channels to deliver on. With route: first, their order matters.", required: true},
 		"channels.channel":       {doc: "The channel.", required: true, enum: channels},
 		"channels.account":       {doc: "The provider account. Optional if the channel has only one."},

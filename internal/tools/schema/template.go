@@ -26,6 +26,7 @@ func templateSchema(t channeltable.Template) *jsonschema.Schema {
 		"html":     "The message as HTML. Variables are escaped.",
 		"from":     "The sender, instead of the account's default.",
 		"reply_to": "The address for replies.",
+		"headers":  "Custom email headers, by name.",
 
 		"html_file":   "The name of an HTML file to use instead of html.",
 		"html_layout": "The name of a file that wraps the HTML at {{content}}.",

@@ -25,7 +25,8 @@ const (
 // A batch of at most 4 MiB.
 type SendBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1,000 items of at most 256 KiB each. Every item requires key and must not set wait.
+	// 1 to 1,000 items of at most 256 KiB each, not counting attachments.
+	// Every item requires key and must not set wait.
 	Notifications []*SendRequest `protobuf:"bytes,1,rep,name=notifications,proto3" json:"notifications,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

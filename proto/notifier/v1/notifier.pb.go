@@ -94,7 +94,10 @@ type SendRequest struct {
 	TimeZone string `protobuf:"bytes,12,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// The region that must store the notification. It defaults to the tenant's home. Any other
 	// region returns FAILED_PRECONDITION with the reason "wrong_region" and stores nothing.
-	Home          string `protobuf:"bytes,13,opt,name=home,proto3" json:"home,omitempty"`
+	Home string `protobuf:"bytes,13,opt,name=home,proto3" json:"home,omitempty"`
+	// Up to 20 files to send with every email. Their total size is limited by the policy's
+	// attachments.max_bytes. A replay keeps the first request's files.
+	Attachments   []*Attachment `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +223,156 @@ func (x *SendRequest) GetHome() string {
 	return ""
 }
 
+func (x *SendRequest) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+// Attachment is a file to send by email.
+type Attachment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. At most 255 bytes, without slashes, backslashes, control characters or "=?".
+	Filename string `protobuf:"bytes,1,opt,name=filename,proto3" json:"filename,omitempty"`
+	// Required. Any media type except those under multipart and message.
+	ContentType string `protobuf:"bytes,2,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
+	// Makes the file an inline image: "logo" matches "cid:logo" in the HTML.
+	ContentId string `protobuf:"bytes,3,opt,name=content_id,json=contentId,proto3" json:"content_id,omitempty"`
+	// Required.
+	Content       []byte `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attachment) Reset() {
+	*x = Attachment{}
+	mi := &file_notifier_v1_notifier_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attachment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attachment) ProtoMessage() {}
+
+func (x *Attachment) ProtoReflect() protoreflect.Message {
+	mi := &file_notifier_v1_notifier_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
+func (*Attachment) Descriptor() ([]byte, []int) {
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Attachment) GetFilename() string {
+	if x != nil {
+		return x.Filename
+	}
+	return ""
+}
+
+func (x *Attachment) GetContentType() string {
+	if x != nil {
+		return x.ContentType
+	}
+	return ""
+}
+
+func (x *Attachment) GetContentId() string {
+	if x != nil {
+		return x.ContentId
+	}
+	return ""
+}
+
+func (x *Attachment) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+// AttachmentView describes a stored Attachment.
+type AttachmentView struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Filename    string                 `protobuf:"bytes,1,opt,name=filename,proto3" json:"filename,omitempty"`
+	ContentType string                 `protobuf:"bytes,2,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
+	ContentId   string                 `protobuf:"bytes,3,opt,name=content_id,json=contentId,proto3" json:"content_id,omitempty"`
+	// The size of the file in bytes.
+	Size          int32 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachmentView) Reset() {
+	*x = AttachmentView{}
+	mi := &file_notifier_v1_notifier_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachmentView) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachmentView) ProtoMessage() {}
+
+func (x *AttachmentView) ProtoReflect() protoreflect.Message {
+	mi := &file_notifier_v1_notifier_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachmentView.ProtoReflect.Descriptor instead.
+func (*AttachmentView) Descriptor() ([]byte, []int) {
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AttachmentView) GetFilename() string {
+	if x != nil {
+		return x.Filename
+	}
+	return ""
+}
+
+func (x *AttachmentView) GetContentType() string {
+	if x != nil {
+		return x.ContentType
+	}
+	return ""
+}
+
+func (x *AttachmentView) GetContentId() string {
+	if x != nil {
+		return x.ContentId
+	}
+	return ""
+}
+
+func (x *AttachmentView) GetSize() int32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 // Addresses lists addresses by channel. Channels that the message type does not use are
 // skipped and reported in SendResponse.ignored.
 type Addresses struct {
@@ -236,7 +389,7 @@ type Addresses struct {
 
 func (x *Addresses) Reset() {
 	*x = Addresses{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[1]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -248,7 +401,7 @@ func (x *Addresses) String() string {
 func (*Addresses) ProtoMessage() {}
 
 func (x *Addresses) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[1]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -261,7 +414,7 @@ func (x *Addresses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Addresses.ProtoReflect.Descriptor instead.
 func (*Addresses) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{1}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Addresses) GetApns() []*ApnsAddress {
@@ -321,7 +474,7 @@ type ApnsAddress struct {
 
 func (x *ApnsAddress) Reset() {
 	*x = ApnsAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[2]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -333,7 +486,7 @@ func (x *ApnsAddress) String() string {
 func (*ApnsAddress) ProtoMessage() {}
 
 func (x *ApnsAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[2]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -346,7 +499,7 @@ func (x *ApnsAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApnsAddress.ProtoReflect.Descriptor instead.
 func (*ApnsAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{2}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ApnsAddress) GetToken() string {
@@ -385,7 +538,7 @@ type FcmAddress struct {
 
 func (x *FcmAddress) Reset() {
 	*x = FcmAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[3]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -397,7 +550,7 @@ func (x *FcmAddress) String() string {
 func (*FcmAddress) ProtoMessage() {}
 
 func (x *FcmAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[3]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -410,7 +563,7 @@ func (x *FcmAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FcmAddress.ProtoReflect.Descriptor instead.
 func (*FcmAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{3}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *FcmAddress) GetToken() string {
@@ -453,7 +606,7 @@ type WebPushAddress struct {
 
 func (x *WebPushAddress) Reset() {
 	*x = WebPushAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[4]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -465,7 +618,7 @@ func (x *WebPushAddress) String() string {
 func (*WebPushAddress) ProtoMessage() {}
 
 func (x *WebPushAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[4]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -478,7 +631,7 @@ func (x *WebPushAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushAddress.ProtoReflect.Descriptor instead.
 func (*WebPushAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{4}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WebPushAddress) GetEndpoint() string {
@@ -529,7 +682,7 @@ type WebPushKeys struct {
 
 func (x *WebPushKeys) Reset() {
 	*x = WebPushKeys{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[5]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +694,7 @@ func (x *WebPushKeys) String() string {
 func (*WebPushKeys) ProtoMessage() {}
 
 func (x *WebPushKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[5]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +707,7 @@ func (x *WebPushKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushKeys.ProtoReflect.Descriptor instead.
 func (*WebPushKeys) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{5}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WebPushKeys) GetP256Dh() string {
@@ -578,14 +731,17 @@ type EmailAddress struct {
 	// ASCII.
 	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// The display name: one line of at most 200 bytes.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// "to", "cc", "bcc" or empty. If any address has "to" or "cc", every email shows the To and
+	// Cc lists, and addresses without a role are listed under To. "bcc" is never listed.
+	Role          string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EmailAddress) Reset() {
 	*x = EmailAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[6]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -597,7 +753,7 @@ func (x *EmailAddress) String() string {
 func (*EmailAddress) ProtoMessage() {}
 
 func (x *EmailAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[6]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -610,7 +766,7 @@ func (x *EmailAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailAddress.ProtoReflect.Descriptor instead.
 func (*EmailAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{6}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EmailAddress) GetAddress() string {
@@ -623,6 +779,13 @@ func (x *EmailAddress) GetAddress() string {
 func (x *EmailAddress) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *EmailAddress) GetRole() string {
+	if x != nil {
+		return x.Role
 	}
 	return ""
 }
@@ -642,7 +805,7 @@ type SmsAddress struct {
 
 func (x *SmsAddress) Reset() {
 	*x = SmsAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[7]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -654,7 +817,7 @@ func (x *SmsAddress) String() string {
 func (*SmsAddress) ProtoMessage() {}
 
 func (x *SmsAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[7]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -667,7 +830,7 @@ func (x *SmsAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SmsAddress.ProtoReflect.Descriptor instead.
 func (*SmsAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{7}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SmsAddress) GetNumber() string {
@@ -704,7 +867,7 @@ type WebhookAddress struct {
 
 func (x *WebhookAddress) Reset() {
 	*x = WebhookAddress{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[8]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +879,7 @@ func (x *WebhookAddress) String() string {
 func (*WebhookAddress) ProtoMessage() {}
 
 func (x *WebhookAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[8]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +892,7 @@ func (x *WebhookAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookAddress.ProtoReflect.Descriptor instead.
 func (*WebhookAddress) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{8}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WebhookAddress) GetUrl() string {
@@ -764,7 +927,7 @@ type SendResponse struct {
 
 func (x *SendResponse) Reset() {
 	*x = SendResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[9]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -776,7 +939,7 @@ func (x *SendResponse) String() string {
 func (*SendResponse) ProtoMessage() {}
 
 func (x *SendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[9]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -789,7 +952,7 @@ func (x *SendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResponse.ProtoReflect.Descriptor instead.
 func (*SendResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{9}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SendResponse) GetNotification() *Notification {
@@ -836,7 +999,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[10]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -848,7 +1011,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[10]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -861,7 +1024,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{10}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetRequest) GetName() isGetRequest_Name {
@@ -918,7 +1081,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[11]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -930,7 +1093,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[11]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -943,7 +1106,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{11}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetResponse) GetNotification() *Notification {
@@ -985,7 +1148,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[12]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -997,7 +1160,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[12]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1010,7 +1173,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{12}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListRequest) GetType() string {
@@ -1112,7 +1275,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[13]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1124,7 +1287,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[13]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1137,7 +1300,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{13}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListResponse) GetNotifications() []*Notification {
@@ -1188,14 +1351,16 @@ type Notification struct {
 	// The number of replays received with the same idempotency key.
 	Repeats int32 `protobuf:"varint,12,opt,name=repeats,proto3" json:"repeats,omitempty"`
 	// One delivery per address, plus any redrives.
-	Deliveries    []*Delivery `protobuf:"bytes,13,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	Deliveries []*Delivery `protobuf:"bytes,13,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// The files that are sent with the emails.
+	Attachments   []*AttachmentView `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[14]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1372,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[14]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1385,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{14}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Notification) GetId() string {
@@ -1314,6 +1479,13 @@ func (x *Notification) GetDeliveries() []*Delivery {
 	return nil
 }
 
+func (x *Notification) GetAttachments() []*AttachmentView {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
 // Delivery is the message to one address.
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1353,7 +1525,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[15]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1537,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[15]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1550,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{15}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Delivery) GetId() string {
@@ -1501,7 +1673,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[16]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1513,7 +1685,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[16]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1526,7 +1698,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{16}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Act) GetAt() *timestamppb.Timestamp {
@@ -1582,7 +1754,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[17]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1766,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[17]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1779,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{17}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Attempt) GetFence() int64 {
@@ -1691,7 +1863,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1875,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[18]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1888,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{18}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Receipt) GetAt() *timestamppb.Timestamp {
@@ -1791,7 +1963,7 @@ type Filter struct {
 
 func (x *Filter) Reset() {
 	*x = Filter{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1803,7 +1975,7 @@ func (x *Filter) String() string {
 func (*Filter) ProtoMessage() {}
 
 func (x *Filter) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[19]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1816,7 +1988,7 @@ func (x *Filter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Filter.ProtoReflect.Descriptor instead.
 func (*Filter) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{19}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Filter) GetType() string {
@@ -1909,7 +2081,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1921,7 +2093,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[20]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1934,7 +2106,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{20}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CancelRequest) GetName() isCancelRequest_Name {
@@ -2010,7 +2182,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2194,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[21]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2207,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{21}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CancelResponse) GetId() string {
@@ -2087,7 +2259,7 @@ type CancelledDelivery struct {
 
 func (x *CancelledDelivery) Reset() {
 	*x = CancelledDelivery{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2271,7 @@ func (x *CancelledDelivery) String() string {
 func (*CancelledDelivery) ProtoMessage() {}
 
 func (x *CancelledDelivery) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[22]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2284,7 @@ func (x *CancelledDelivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelledDelivery.ProtoReflect.Descriptor instead.
 func (*CancelledDelivery) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{22}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CancelledDelivery) GetId() string {
@@ -2181,7 +2353,7 @@ type CancelAllRequest struct {
 
 func (x *CancelAllRequest) Reset() {
 	*x = CancelAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2365,7 @@ func (x *CancelAllRequest) String() string {
 func (*CancelAllRequest) ProtoMessage() {}
 
 func (x *CancelAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[23]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2378,7 @@ func (x *CancelAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAllRequest.ProtoReflect.Descriptor instead.
 func (*CancelAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{23}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CancelAllRequest) GetFilter() *Filter {
@@ -2252,7 +2424,7 @@ type CancelAllResponse struct {
 
 func (x *CancelAllResponse) Reset() {
 	*x = CancelAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2264,7 +2436,7 @@ func (x *CancelAllResponse) String() string {
 func (*CancelAllResponse) ProtoMessage() {}
 
 func (x *CancelAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[24]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2277,7 +2449,7 @@ func (x *CancelAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAllResponse.ProtoReflect.Descriptor instead.
 func (*CancelAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{24}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CancelAllResponse) GetCancelled() int32 {
@@ -2325,7 +2497,7 @@ type ResolveRequest struct {
 
 func (x *ResolveRequest) Reset() {
 	*x = ResolveRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2509,7 @@ func (x *ResolveRequest) String() string {
 func (*ResolveRequest) ProtoMessage() {}
 
 func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[25]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2522,7 @@ func (x *ResolveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveRequest.ProtoReflect.Descriptor instead.
 func (*ResolveRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{25}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResolveRequest) GetId() string {
@@ -2419,7 +2591,7 @@ type ResolveResponse struct {
 
 func (x *ResolveResponse) Reset() {
 	*x = ResolveResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2603,7 @@ func (x *ResolveResponse) String() string {
 func (*ResolveResponse) ProtoMessage() {}
 
 func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[26]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2616,7 @@ func (x *ResolveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveResponse.ProtoReflect.Descriptor instead.
 func (*ResolveResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{26}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResolveResponse) GetDelivery() *Delivery {
@@ -2498,7 +2670,7 @@ type ResolveAllRequest struct {
 
 func (x *ResolveAllRequest) Reset() {
 	*x = ResolveAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2682,7 @@ func (x *ResolveAllRequest) String() string {
 func (*ResolveAllRequest) ProtoMessage() {}
 
 func (x *ResolveAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[27]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2695,7 @@ func (x *ResolveAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveAllRequest.ProtoReflect.Descriptor instead.
 func (*ResolveAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{27}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResolveAllRequest) GetFilter() *Filter {
@@ -2610,7 +2782,7 @@ type ResolveAllResponse struct {
 
 func (x *ResolveAllResponse) Reset() {
 	*x = ResolveAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2794,7 @@ func (x *ResolveAllResponse) String() string {
 func (*ResolveAllResponse) ProtoMessage() {}
 
 func (x *ResolveAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[28]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2807,7 @@ func (x *ResolveAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveAllResponse.ProtoReflect.Descriptor instead.
 func (*ResolveAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{28}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResolveAllResponse) GetResolved() int32 {
@@ -2704,7 +2876,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2888,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[29]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2901,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{29}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RedriveRequest) GetId() string {
@@ -2772,7 +2944,7 @@ type RedriveResponse struct {
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +2956,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[30]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +2969,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{30}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RedriveResponse) GetDelivery() *Delivery {
@@ -2835,7 +3007,7 @@ type RedriveAllRequest struct {
 
 func (x *RedriveAllRequest) Reset() {
 	*x = RedriveAllRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +3019,7 @@ func (x *RedriveAllRequest) String() string {
 func (*RedriveAllRequest) ProtoMessage() {}
 
 func (x *RedriveAllRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[31]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +3032,7 @@ func (x *RedriveAllRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveAllRequest.ProtoReflect.Descriptor instead.
 func (*RedriveAllRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{31}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RedriveAllRequest) GetFilter() *Filter {
@@ -2924,7 +3096,7 @@ type RedriveAllResponse struct {
 
 func (x *RedriveAllResponse) Reset() {
 	*x = RedriveAllResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2936,7 +3108,7 @@ func (x *RedriveAllResponse) String() string {
 func (*RedriveAllResponse) ProtoMessage() {}
 
 func (x *RedriveAllResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[32]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3121,7 @@ func (x *RedriveAllResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveAllResponse.ProtoReflect.Descriptor instead.
 func (*RedriveAllResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{32}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RedriveAllResponse) GetRedriven() int32 {
@@ -3007,7 +3179,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3019,7 +3191,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[33]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3032,7 +3204,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{33}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Refusal) GetDetail() string {
@@ -3067,7 +3239,7 @@ type ListPausesRequest struct {
 
 func (x *ListPausesRequest) Reset() {
 	*x = ListPausesRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3079,7 +3251,7 @@ func (x *ListPausesRequest) String() string {
 func (*ListPausesRequest) ProtoMessage() {}
 
 func (x *ListPausesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[34]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3092,7 +3264,7 @@ func (x *ListPausesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausesRequest.ProtoReflect.Descriptor instead.
 func (*ListPausesRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{34}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListPausesRequest) GetEnded() bool {
@@ -3112,7 +3284,7 @@ type ListPausesResponse struct {
 
 func (x *ListPausesResponse) Reset() {
 	*x = ListPausesResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3296,7 @@ func (x *ListPausesResponse) String() string {
 func (*ListPausesResponse) ProtoMessage() {}
 
 func (x *ListPausesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[35]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3309,7 @@ func (x *ListPausesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPausesResponse.ProtoReflect.Descriptor instead.
 func (*ListPausesResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{35}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListPausesResponse) GetPauses() []*Pause {
@@ -3168,7 +3340,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3352,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[36]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3365,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{36}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PauseRequest) GetType() string {
@@ -3248,7 +3420,7 @@ type PauseResponse struct {
 
 func (x *PauseResponse) Reset() {
 	*x = PauseResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3432,7 @@ func (x *PauseResponse) String() string {
 func (*PauseResponse) ProtoMessage() {}
 
 func (x *PauseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[37]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3445,7 @@ func (x *PauseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseResponse.ProtoReflect.Descriptor instead.
 func (*PauseResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{37}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PauseResponse) GetPause() *Pause {
@@ -3296,7 +3468,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3308,7 +3480,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[38]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3321,7 +3493,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{38}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ResumeRequest) GetId() string {
@@ -3348,7 +3520,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3360,7 +3532,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[39]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3373,7 +3545,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{39}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ResumeResponse) GetPause() *Pause {
@@ -3413,7 +3585,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3425,7 +3597,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[40]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3438,7 +3610,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{40}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Pause) GetId() string {
@@ -3559,7 +3731,7 @@ type ListSuppressionsRequest struct {
 
 func (x *ListSuppressionsRequest) Reset() {
 	*x = ListSuppressionsRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3571,7 +3743,7 @@ func (x *ListSuppressionsRequest) String() string {
 func (*ListSuppressionsRequest) ProtoMessage() {}
 
 func (x *ListSuppressionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[41]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3584,7 +3756,7 @@ func (x *ListSuppressionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSuppressionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSuppressionsRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{41}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListSuppressionsRequest) GetAddress() string {
@@ -3648,7 +3820,7 @@ type ListSuppressionsResponse struct {
 
 func (x *ListSuppressionsResponse) Reset() {
 	*x = ListSuppressionsResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3660,7 +3832,7 @@ func (x *ListSuppressionsResponse) String() string {
 func (*ListSuppressionsResponse) ProtoMessage() {}
 
 func (x *ListSuppressionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[42]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3673,7 +3845,7 @@ func (x *ListSuppressionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSuppressionsResponse.ProtoReflect.Descriptor instead.
 func (*ListSuppressionsResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{42}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListSuppressionsResponse) GetSuppressions() []*Suppression {
@@ -3710,7 +3882,7 @@ type SuppressRequest struct {
 
 func (x *SuppressRequest) Reset() {
 	*x = SuppressRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3722,7 +3894,7 @@ func (x *SuppressRequest) String() string {
 func (*SuppressRequest) ProtoMessage() {}
 
 func (x *SuppressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[43]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3735,7 +3907,7 @@ func (x *SuppressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuppressRequest.ProtoReflect.Descriptor instead.
 func (*SuppressRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{43}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SuppressRequest) GetAddress() string {
@@ -3790,7 +3962,7 @@ type SuppressResponse struct {
 
 func (x *SuppressResponse) Reset() {
 	*x = SuppressResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3974,7 @@ func (x *SuppressResponse) String() string {
 func (*SuppressResponse) ProtoMessage() {}
 
 func (x *SuppressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[44]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3987,7 @@ func (x *SuppressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuppressResponse.ProtoReflect.Descriptor instead.
 func (*SuppressResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{44}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SuppressResponse) GetSuppression() *Suppression {
@@ -3838,7 +4010,7 @@ type UnsuppressRequest struct {
 
 func (x *UnsuppressRequest) Reset() {
 	*x = UnsuppressRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +4022,7 @@ func (x *UnsuppressRequest) String() string {
 func (*UnsuppressRequest) ProtoMessage() {}
 
 func (x *UnsuppressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[45]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +4035,7 @@ func (x *UnsuppressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsuppressRequest.ProtoReflect.Descriptor instead.
 func (*UnsuppressRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{45}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UnsuppressRequest) GetId() string {
@@ -3890,7 +4062,7 @@ type UnsuppressResponse struct {
 
 func (x *UnsuppressResponse) Reset() {
 	*x = UnsuppressResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +4074,7 @@ func (x *UnsuppressResponse) String() string {
 func (*UnsuppressResponse) ProtoMessage() {}
 
 func (x *UnsuppressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[46]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +4087,7 @@ func (x *UnsuppressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsuppressResponse.ProtoReflect.Descriptor instead.
 func (*UnsuppressResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{46}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UnsuppressResponse) GetSuppression() *Suppression {
@@ -3955,7 +4127,7 @@ type Suppression struct {
 
 func (x *Suppression) Reset() {
 	*x = Suppression{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3967,7 +4139,7 @@ func (x *Suppression) String() string {
 func (*Suppression) ProtoMessage() {}
 
 func (x *Suppression) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[47]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3980,7 +4152,7 @@ func (x *Suppression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Suppression.ProtoReflect.Descriptor instead.
 func (*Suppression) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{47}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Suppression) GetId() string {
@@ -4089,7 +4261,7 @@ type ListCapsRequest struct {
 
 func (x *ListCapsRequest) Reset() {
 	*x = ListCapsRequest{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4273,7 @@ func (x *ListCapsRequest) String() string {
 func (*ListCapsRequest) ProtoMessage() {}
 
 func (x *ListCapsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[48]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4286,7 @@ func (x *ListCapsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCapsRequest.ProtoReflect.Descriptor instead.
 func (*ListCapsRequest) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{48}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListCapsRequest) GetRecipient() string {
@@ -4149,7 +4321,7 @@ type ListCapsResponse struct {
 
 func (x *ListCapsResponse) Reset() {
 	*x = ListCapsResponse{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4333,7 @@ func (x *ListCapsResponse) String() string {
 func (*ListCapsResponse) ProtoMessage() {}
 
 func (x *ListCapsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[49]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4346,7 @@ func (x *ListCapsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCapsResponse.ProtoReflect.Descriptor instead.
 func (*ListCapsResponse) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{49}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ListCapsResponse) GetRecipient() string {
@@ -4218,7 +4390,7 @@ type CapUsage struct {
 
 func (x *CapUsage) Reset() {
 	*x = CapUsage{}
-	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +4402,7 @@ func (x *CapUsage) String() string {
 func (*CapUsage) ProtoMessage() {}
 
 func (x *CapUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_notifier_v1_notifier_proto_msgTypes[50]
+	mi := &file_notifier_v1_notifier_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +4415,7 @@ func (x *CapUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapUsage.ProtoReflect.Descriptor instead.
 func (*CapUsage) Descriptor() ([]byte, []int) {
-	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{50}
+	return file_notifier_v1_notifier_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CapUsage) GetName() string {
@@ -4320,7 +4492,7 @@ var File_notifier_v1_notifier_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\n" +
-	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\x03\n" +
+	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe2\x03\n" +
 	"\vSendRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1c\n" +
@@ -4336,7 +4508,21 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	" \x01(\tR\x06entity\x12\x18\n" +
 	"\aversion\x18\v \x01(\x03R\aversion\x12\x1b\n" +
 	"\ttime_zone\x18\f \x01(\tR\btimeZone\x12\x12\n" +
-	"\x04home\x18\r \x01(\tR\x04home\"\xae\x02\n" +
+	"\x04home\x18\r \x01(\tR\x04home\x129\n" +
+	"\vattachments\x18\x0e \x03(\v2\x17.notifier.v1.AttachmentR\vattachments\"\x84\x01\n" +
+	"\n" +
+	"Attachment\x12\x1a\n" +
+	"\bfilename\x18\x01 \x01(\tR\bfilename\x12!\n" +
+	"\fcontent_type\x18\x02 \x01(\tR\vcontentType\x12\x1d\n" +
+	"\n" +
+	"content_id\x18\x03 \x01(\tR\tcontentId\x12\x18\n" +
+	"\acontent\x18\x04 \x01(\fR\acontent\"\x82\x01\n" +
+	"\x0eAttachmentView\x12\x1a\n" +
+	"\bfilename\x18\x01 \x01(\tR\bfilename\x12!\n" +
+	"\fcontent_type\x18\x02 \x01(\tR\vcontentType\x12\x1d\n" +
+	"\n" +
+	"content_id\x18\x03 \x01(\tR\tcontentId\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x05R\x04size\"\xae\x02\n" +
 	"\tAddresses\x12,\n" +
 	"\x04apns\x18\x01 \x03(\v2\x18.notifier.v1.ApnsAddressR\x04apns\x12)\n" +
 	"\x03fcm\x18\x02 \x03(\v2\x17.notifier.v1.FcmAddressR\x03fcm\x125\n" +
@@ -4361,10 +4547,11 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\rregistered_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\fregisteredAt\"9\n" +
 	"\vWebPushKeys\x12\x16\n" +
 	"\x06p256dh\x18\x01 \x01(\tR\x06p256dh\x12\x12\n" +
-	"\x04auth\x18\x02 \x01(\tR\x04auth\"<\n" +
+	"\x04auth\x18\x02 \x01(\tR\x04auth\"P\n" +
 	"\fEmailAddress\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x7f\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\"\x7f\n" +
 	"\n" +
 	"SmsAddress\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x18\n" +
@@ -4403,7 +4590,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\rnotifications\x18\x01 \x03(\v2\x19.notifier.v1.NotificationR\rnotifications\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x120\n" +
-	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xad\x04\n" +
+	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\xec\x04\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -4422,7 +4609,8 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\arepeats\x18\f \x01(\x05R\arepeats\x125\n" +
 	"\n" +
 	"deliveries\x18\r \x03(\v2\x15.notifier.v1.DeliveryR\n" +
-	"deliveries\x1a9\n" +
+	"deliveries\x12=\n" +
+	"\vattachments\x18\x0e \x03(\v2\x1b.notifier.v1.AttachmentViewR\vattachments\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xfd\x03\n" +
@@ -4715,169 +4903,173 @@ func file_notifier_v1_notifier_proto_rawDescGZIP() []byte {
 	return file_notifier_v1_notifier_proto_rawDescData
 }
 
-var file_notifier_v1_notifier_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_notifier_v1_notifier_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_notifier_v1_notifier_proto_goTypes = []any{
 	(*SendRequest)(nil),              // 0: notifier.v1.SendRequest
-	(*Addresses)(nil),                // 1: notifier.v1.Addresses
-	(*ApnsAddress)(nil),              // 2: notifier.v1.ApnsAddress
-	(*FcmAddress)(nil),               // 3: notifier.v1.FcmAddress
-	(*WebPushAddress)(nil),           // 4: notifier.v1.WebPushAddress
-	(*WebPushKeys)(nil),              // 5: notifier.v1.WebPushKeys
-	(*EmailAddress)(nil),             // 6: notifier.v1.EmailAddress
-	(*SmsAddress)(nil),               // 7: notifier.v1.SmsAddress
-	(*WebhookAddress)(nil),           // 8: notifier.v1.WebhookAddress
-	(*SendResponse)(nil),             // 9: notifier.v1.SendResponse
-	(*GetRequest)(nil),               // 10: notifier.v1.GetRequest
-	(*GetResponse)(nil),              // 11: notifier.v1.GetResponse
-	(*ListRequest)(nil),              // 12: notifier.v1.ListRequest
-	(*ListResponse)(nil),             // 13: notifier.v1.ListResponse
-	(*Notification)(nil),             // 14: notifier.v1.Notification
-	(*Delivery)(nil),                 // 15: notifier.v1.Delivery
-	(*Act)(nil),                      // 16: notifier.v1.Act
-	(*Attempt)(nil),                  // 17: notifier.v1.Attempt
-	(*Receipt)(nil),                  // 18: notifier.v1.Receipt
-	(*Filter)(nil),                   // 19: notifier.v1.Filter
-	(*CancelRequest)(nil),            // 20: notifier.v1.CancelRequest
-	(*CancelResponse)(nil),           // 21: notifier.v1.CancelResponse
-	(*CancelledDelivery)(nil),        // 22: notifier.v1.CancelledDelivery
-	(*CancelAllRequest)(nil),         // 23: notifier.v1.CancelAllRequest
-	(*CancelAllResponse)(nil),        // 24: notifier.v1.CancelAllResponse
-	(*ResolveRequest)(nil),           // 25: notifier.v1.ResolveRequest
-	(*ResolveResponse)(nil),          // 26: notifier.v1.ResolveResponse
-	(*ResolveAllRequest)(nil),        // 27: notifier.v1.ResolveAllRequest
-	(*ResolveAllResponse)(nil),       // 28: notifier.v1.ResolveAllResponse
-	(*RedriveRequest)(nil),           // 29: notifier.v1.RedriveRequest
-	(*RedriveResponse)(nil),          // 30: notifier.v1.RedriveResponse
-	(*RedriveAllRequest)(nil),        // 31: notifier.v1.RedriveAllRequest
-	(*RedriveAllResponse)(nil),       // 32: notifier.v1.RedriveAllResponse
-	(*Refusal)(nil),                  // 33: notifier.v1.Refusal
-	(*ListPausesRequest)(nil),        // 34: notifier.v1.ListPausesRequest
-	(*ListPausesResponse)(nil),       // 35: notifier.v1.ListPausesResponse
-	(*PauseRequest)(nil),             // 36: notifier.v1.PauseRequest
-	(*PauseResponse)(nil),            // 37: notifier.v1.PauseResponse
-	(*ResumeRequest)(nil),            // 38: notifier.v1.ResumeRequest
-	(*ResumeResponse)(nil),           // 39: notifier.v1.ResumeResponse
-	(*Pause)(nil),                    // 40: notifier.v1.Pause
-	(*ListSuppressionsRequest)(nil),  // 41: notifier.v1.ListSuppressionsRequest
-	(*ListSuppressionsResponse)(nil), // 42: notifier.v1.ListSuppressionsResponse
-	(*SuppressRequest)(nil),          // 43: notifier.v1.SuppressRequest
-	(*SuppressResponse)(nil),         // 44: notifier.v1.SuppressResponse
-	(*UnsuppressRequest)(nil),        // 45: notifier.v1.UnsuppressRequest
-	(*UnsuppressResponse)(nil),       // 46: notifier.v1.UnsuppressResponse
-	(*Suppression)(nil),              // 47: notifier.v1.Suppression
-	(*ListCapsRequest)(nil),          // 48: notifier.v1.ListCapsRequest
-	(*ListCapsResponse)(nil),         // 49: notifier.v1.ListCapsResponse
-	(*CapUsage)(nil),                 // 50: notifier.v1.CapUsage
-	nil,                              // 51: notifier.v1.Notification.CountsEntry
-	nil,                              // 52: notifier.v1.ListCapsRequest.DataEntry
-	(*timestamppb.Timestamp)(nil),    // 53: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 54: google.protobuf.Duration
+	(*Attachment)(nil),               // 1: notifier.v1.Attachment
+	(*AttachmentView)(nil),           // 2: notifier.v1.AttachmentView
+	(*Addresses)(nil),                // 3: notifier.v1.Addresses
+	(*ApnsAddress)(nil),              // 4: notifier.v1.ApnsAddress
+	(*FcmAddress)(nil),               // 5: notifier.v1.FcmAddress
+	(*WebPushAddress)(nil),           // 6: notifier.v1.WebPushAddress
+	(*WebPushKeys)(nil),              // 7: notifier.v1.WebPushKeys
+	(*EmailAddress)(nil),             // 8: notifier.v1.EmailAddress
+	(*SmsAddress)(nil),               // 9: notifier.v1.SmsAddress
+	(*WebhookAddress)(nil),           // 10: notifier.v1.WebhookAddress
+	(*SendResponse)(nil),             // 11: notifier.v1.SendResponse
+	(*GetRequest)(nil),               // 12: notifier.v1.GetRequest
+	(*GetResponse)(nil),              // 13: notifier.v1.GetResponse
+	(*ListRequest)(nil),              // 14: notifier.v1.ListRequest
+	(*ListResponse)(nil),             // 15: notifier.v1.ListResponse
+	(*Notification)(nil),             // 16: notifier.v1.Notification
+	(*Delivery)(nil),                 // 17: notifier.v1.Delivery
+	(*Act)(nil),                      // 18: notifier.v1.Act
+	(*Attempt)(nil),                  // 19: notifier.v1.Attempt
+	(*Receipt)(nil),                  // 20: notifier.v1.Receipt
+	(*Filter)(nil),                   // 21: notifier.v1.Filter
+	(*CancelRequest)(nil),            // 22: notifier.v1.CancelRequest
+	(*CancelResponse)(nil),           // 23: notifier.v1.CancelResponse
+	(*CancelledDelivery)(nil),        // 24: notifier.v1.CancelledDelivery
+	(*CancelAllRequest)(nil),         // 25: notifier.v1.CancelAllRequest
+	(*CancelAllResponse)(nil),        // 26: notifier.v1.CancelAllResponse
+	(*ResolveRequest)(nil),           // 27: notifier.v1.ResolveRequest
+	(*ResolveResponse)(nil),          // 28: notifier.v1.ResolveResponse
+	(*ResolveAllRequest)(nil),        // 29: notifier.v1.ResolveAllRequest
+	(*ResolveAllResponse)(nil),       // 30: notifier.v1.ResolveAllResponse
+	(*RedriveRequest)(nil),           // 31: notifier.v1.RedriveRequest
+	(*RedriveResponse)(nil),          // 32: notifier.v1.RedriveResponse
+	(*RedriveAllRequest)(nil),        // 33: notifier.v1.RedriveAllRequest
+	(*RedriveAllResponse)(nil),       // 34: notifier.v1.RedriveAllResponse
+	(*Refusal)(nil),                  // 35: notifier.v1.Refusal
+	(*ListPausesRequest)(nil),        // 36: notifier.v1.ListPausesRequest
+	(*ListPausesResponse)(nil),       // 37: notifier.v1.ListPausesResponse
+	(*PauseRequest)(nil),             // 38: notifier.v1.PauseRequest
+	(*PauseResponse)(nil),            // 39: notifier.v1.PauseResponse
+	(*ResumeRequest)(nil),            // 40: notifier.v1.ResumeRequest
+	(*ResumeResponse)(nil),           // 41: notifier.v1.ResumeResponse
+	(*Pause)(nil),                    // 42: notifier.v1.Pause
+	(*ListSuppressionsRequest)(nil),  // 43: notifier.v1.ListSuppressionsRequest
+	(*ListSuppressionsResponse)(nil), // 44: notifier.v1.ListSuppressionsResponse
+	(*SuppressRequest)(nil),          // 45: notifier.v1.SuppressRequest
+	(*SuppressResponse)(nil),         // 46: notifier.v1.SuppressResponse
+	(*UnsuppressRequest)(nil),        // 47: notifier.v1.UnsuppressRequest
+	(*UnsuppressResponse)(nil),       // 48: notifier.v1.UnsuppressResponse
+	(*Suppression)(nil),              // 49: notifier.v1.Suppression
+	(*ListCapsRequest)(nil),          // 50: notifier.v1.ListCapsRequest
+	(*ListCapsResponse)(nil),         // 51: notifier.v1.ListCapsResponse
+	(*CapUsage)(nil),                 // 52: notifier.v1.CapUsage
+	nil,                              // 53: notifier.v1.Notification.CountsEntry
+	nil,                              // 54: notifier.v1.ListCapsRequest.DataEntry
+	(*timestamppb.Timestamp)(nil),    // 55: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 56: google.protobuf.Duration
 }
 var file_notifier_v1_notifier_proto_depIdxs = []int32{
-	1,  // 0: notifier.v1.SendRequest.to:type_name -> notifier.v1.Addresses
-	53, // 1: notifier.v1.SendRequest.send_at:type_name -> google.protobuf.Timestamp
-	53, // 2: notifier.v1.SendRequest.expires_at:type_name -> google.protobuf.Timestamp
-	54, // 3: notifier.v1.SendRequest.wait:type_name -> google.protobuf.Duration
-	2,  // 4: notifier.v1.Addresses.apns:type_name -> notifier.v1.ApnsAddress
-	3,  // 5: notifier.v1.Addresses.fcm:type_name -> notifier.v1.FcmAddress
-	4,  // 6: notifier.v1.Addresses.webpush:type_name -> notifier.v1.WebPushAddress
-	6,  // 7: notifier.v1.Addresses.email:type_name -> notifier.v1.EmailAddress
-	7,  // 8: notifier.v1.Addresses.sms:type_name -> notifier.v1.SmsAddress
-	8,  // 9: notifier.v1.Addresses.webhook:type_name -> notifier.v1.WebhookAddress
-	53, // 10: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
-	53, // 11: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
-	5,  // 12: notifier.v1.WebPushAddress.keys:type_name -> notifier.v1.WebPushKeys
-	53, // 13: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
-	53, // 14: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
-	14, // 15: notifier.v1.SendResponse.notification:type_name -> notifier.v1.Notification
-	14, // 16: notifier.v1.GetResponse.notification:type_name -> notifier.v1.Notification
-	53, // 17: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
-	53, // 18: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
-	14, // 19: notifier.v1.ListResponse.notifications:type_name -> notifier.v1.Notification
-	53, // 20: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
-	51, // 21: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
-	53, // 22: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
-	53, // 23: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
-	53, // 24: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
-	15, // 25: notifier.v1.Notification.deliveries:type_name -> notifier.v1.Delivery
-	53, // 26: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
-	17, // 27: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
-	18, // 28: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
-	16, // 29: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
-	53, // 30: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
-	53, // 31: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
-	53, // 32: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
-	53, // 33: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
-	53, // 34: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
-	53, // 35: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
-	22, // 36: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
-	19, // 37: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
-	53, // 38: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	15, // 39: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
-	15, // 40: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
-	19, // 41: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
-	53, // 42: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	53, // 43: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	33, // 44: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	53, // 45: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	15, // 46: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
-	19, // 47: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
-	53, // 48: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	53, // 49: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	33, // 50: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	40, // 51: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
-	53, // 52: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
-	40, // 53: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
-	40, // 54: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
-	53, // 55: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	53, // 56: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	53, // 57: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
-	47, // 58: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
-	47, // 59: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	47, // 60: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	53, // 61: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
-	53, // 62: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
-	53, // 63: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
-	52, // 64: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
-	50, // 65: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
-	53, // 66: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
-	0,  // 67: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
-	10, // 68: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
-	12, // 69: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
-	20, // 70: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
-	23, // 71: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
-	25, // 72: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
-	27, // 73: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
-	29, // 74: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
-	31, // 75: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
-	34, // 76: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
-	36, // 77: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
-	38, // 78: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
-	41, // 79: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
-	43, // 80: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
-	45, // 81: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
-	48, // 82: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
-	9,  // 83: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
-	11, // 84: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
-	13, // 85: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
-	21, // 86: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
-	24, // 87: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
-	26, // 88: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
-	28, // 89: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
-	30, // 90: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
-	32, // 91: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
-	35, // 92: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
-	37, // 93: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
-	39, // 94: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
-	42, // 95: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
-	44, // 96: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
-	46, // 97: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
-	49, // 98: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
-	83, // [83:99] is the sub-list for method output_type
-	67, // [67:83] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	3,  // 0: notifier.v1.SendRequest.to:type_name -> notifier.v1.Addresses
+	55, // 1: notifier.v1.SendRequest.send_at:type_name -> google.protobuf.Timestamp
+	55, // 2: notifier.v1.SendRequest.expires_at:type_name -> google.protobuf.Timestamp
+	56, // 3: notifier.v1.SendRequest.wait:type_name -> google.protobuf.Duration
+	1,  // 4: notifier.v1.SendRequest.attachments:type_name -> notifier.v1.Attachment
+	4,  // 5: notifier.v1.Addresses.apns:type_name -> notifier.v1.ApnsAddress
+	5,  // 6: notifier.v1.Addresses.fcm:type_name -> notifier.v1.FcmAddress
+	6,  // 7: notifier.v1.Addresses.webpush:type_name -> notifier.v1.WebPushAddress
+	8,  // 8: notifier.v1.Addresses.email:type_name -> notifier.v1.EmailAddress
+	9,  // 9: notifier.v1.Addresses.sms:type_name -> notifier.v1.SmsAddress
+	10, // 10: notifier.v1.Addresses.webhook:type_name -> notifier.v1.WebhookAddress
+	55, // 11: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	55, // 12: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
+	7,  // 13: notifier.v1.WebPushAddress.keys:type_name -> notifier.v1.WebPushKeys
+	55, // 14: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
+	55, // 15: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	16, // 16: notifier.v1.SendResponse.notification:type_name -> notifier.v1.Notification
+	16, // 17: notifier.v1.GetResponse.notification:type_name -> notifier.v1.Notification
+	55, // 18: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
+	55, // 19: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
+	16, // 20: notifier.v1.ListResponse.notifications:type_name -> notifier.v1.Notification
+	55, // 21: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
+	53, // 22: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
+	55, // 23: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
+	55, // 24: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
+	55, // 25: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 26: notifier.v1.Notification.deliveries:type_name -> notifier.v1.Delivery
+	2,  // 27: notifier.v1.Notification.attachments:type_name -> notifier.v1.AttachmentView
+	55, // 28: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
+	19, // 29: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
+	20, // 30: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
+	18, // 31: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
+	55, // 32: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
+	55, // 33: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
+	55, // 34: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
+	55, // 35: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
+	55, // 36: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
+	55, // 37: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
+	24, // 38: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
+	21, // 39: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 40: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 41: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
+	17, // 42: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
+	21, // 43: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 44: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 45: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	35, // 46: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	55, // 47: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 48: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
+	21, // 49: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 50: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 51: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	35, // 52: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	42, // 53: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
+	55, // 54: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
+	42, // 55: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
+	42, // 56: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
+	55, // 57: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	55, // 58: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	55, // 59: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
+	49, // 60: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
+	49, // 61: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	49, // 62: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	55, // 63: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
+	55, // 64: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
+	55, // 65: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
+	54, // 66: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
+	52, // 67: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
+	55, // 68: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
+	0,  // 69: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
+	12, // 70: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
+	14, // 71: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
+	22, // 72: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
+	25, // 73: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
+	27, // 74: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
+	29, // 75: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
+	31, // 76: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
+	33, // 77: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
+	36, // 78: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
+	38, // 79: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
+	40, // 80: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
+	43, // 81: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
+	45, // 82: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
+	47, // 83: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
+	50, // 84: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
+	11, // 85: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
+	13, // 86: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
+	15, // 87: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
+	23, // 88: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
+	26, // 89: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
+	28, // 90: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
+	30, // 91: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
+	32, // 92: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
+	34, // 93: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
+	37, // 94: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
+	39, // 95: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
+	41, // 96: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
+	44, // 97: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
+	46, // 98: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
+	48, // 99: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
+	51, // 100: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
+	85, // [85:101] is the sub-list for method output_type
+	69, // [69:85] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_notifier_v1_notifier_proto_init() }
@@ -4885,24 +5077,24 @@ func file_notifier_v1_notifier_proto_init() {
 	if File_notifier_v1_notifier_proto != nil {
 		return
 	}
-	file_notifier_v1_notifier_proto_msgTypes[10].OneofWrappers = []any{
+	file_notifier_v1_notifier_proto_msgTypes[12].OneofWrappers = []any{
 		(*GetRequest_Id)(nil),
 		(*GetRequest_Key)(nil),
 	}
-	file_notifier_v1_notifier_proto_msgTypes[20].OneofWrappers = []any{
+	file_notifier_v1_notifier_proto_msgTypes[22].OneofWrappers = []any{
 		(*CancelRequest_Id)(nil),
 		(*CancelRequest_Key)(nil),
 	}
-	file_notifier_v1_notifier_proto_msgTypes[25].OneofWrappers = []any{}
 	file_notifier_v1_notifier_proto_msgTypes[27].OneofWrappers = []any{}
-	file_notifier_v1_notifier_proto_msgTypes[50].OneofWrappers = []any{}
+	file_notifier_v1_notifier_proto_msgTypes[29].OneofWrappers = []any{}
+	file_notifier_v1_notifier_proto_msgTypes[52].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_notifier_v1_notifier_proto_rawDesc), len(file_notifier_v1_notifier_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   53,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1,0 +1,66 @@
+package api
+
+import (
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/ingress/strictjson"
+)
+
+// checkSize limits the part of a notification that is not attachments. It runs before
+// decoding, because decoded data takes many times its encoded size.
+func checkSize(body []byte) error {
+	size := len(body)
+	if size <= calls.MaxBody {
+		return nil
+	}
+	d := strictjson.NewEnvelope(body)
+	err := d.Whole(func(name string) error {
+		value, err := d.Raw()
+		if name == "attachments" {
+			size -= len(value)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return calls.CheckSize(size)
+}
+
+func (p *parsed) attachments(d *strictjson.Decoder) error {
+	if d.Null() {
+		return nil
+	}
+	return d.Items(func() error {
+		var f notifier.Attachment
+		err := d.Members(func(name string) error {
+			switch name {
+			case "filename":
+				return d.String(&f.Filename)
+			case "content_type":
+				return d.String(&f.ContentType)
+			case "content_id":
+				return d.String(&f.ContentID)
+			case "content":
+				return d.Base64(&f.Content)
+			}
+			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: filename, content_type, content_id, content")
+		})
+		if p.req.Attachments = append(p.req.Attachments, f); err == nil && len(p.req.Attachments) > request.MaxAttachments {
+			return request.Check(&p.req)
+		}
+		return err
+	})
+}
+
+func appendAttachment(b []byte, f *notifier.AttachmentView) []byte {
+	o := object{b: append(b, '{')}
+	o.text("filename", f.Filename)
+	o.text("content_type", f.ContentType)
+	if f.ContentID != "" {
+		o.text("content_id", f.ContentID)
+	}
+	o.int("size", int64(f.Size))
+	return append(o.b, '}')
+}

@@ -1,0 +1,141 @@
+package email
+
+import (
+	"bufio"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"slices"
+
+	"github.com/emersion/go-message/textproto"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// base64Line is the number of bytes that encode to one 76-character line.
+const base64Line = 57
+
+// entity is a MIME part whose body is encoded as it is written. Concurrent attempts can
+// therefore share one copy of a file.
+type entity struct {
+	header    textproto.Header
+	writeBody func(io.Writer) error
+}
+
+// attach completes a message whose other headers are in w. The structure is
+// mixed(related(text, inline files), other files), without containers of a single part.
+func (m *message) attach(w *writer, c *content, call *channels.Call, token string) error {
+	if call.Attachments == nil || len(*call.Attachments) == 0 {
+		return errors.New("the attachments are no longer stored")
+	}
+	key := call.Delivery.EffectKey
+	root, err := textEntity(c, key, token)
+	if err != nil {
+		return err
+	}
+	var related, mixed []entity
+	for _, f := range *call.Attachments {
+		parts, disposition := &mixed, "attachment"
+		if f.ContentID != "" && c.HTML != "" {
+			parts, disposition = &related, "inline"
+		}
+		part, err := fileEntity(f, disposition)
+		if err != nil {
+			return err
+		}
+		*parts = append(*parts, part)
+	}
+	root = combine("mixed", key, combine("related", key, root, related), mixed)
+	if err := textproto.WriteHeader(w, root.header); err != nil {
+		return err
+	}
+	// A dry run measures the body for the SIZE parameter, and fails before any connection.
+	m.writeRest = root.writeBody
+	return m.writeRest(&m.restSize)
+}
+
+// byteCounter counts and discards the bytes written to it.
+type byteCounter int64
+
+func (n *byteCounter) Write(b []byte) (int, error) {
+	*n += byteCounter(len(b))
+	return len(b), nil
+}
+
+// textEntity returns the body that the email would have without attachments.
+func textEntity(c *content, effectKey, token string) (entity, error) {
+	var text writer
+	if err := text.body(c, effectKey, token); err != nil {
+		return entity{}, err
+	}
+	r := bufio.NewReader(&text)
+	header, err := textproto.ReadHeader(r)
+	if err != nil {
+		return entity{}, err
+	}
+	body, err := io.ReadAll(r)
+	return entity{header, func(w io.Writer) error {
+		_, err := w.Write(body)
+		return err
+	}}, err
+}
+
+// fileEntity avoids go-message's Writer, which rejects text files in other charsets than UTF-8
+// and does not encode file names by RFC 2231.
+func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
+	media, params, err := mime.ParseMediaType(f.ContentType)
+	if err != nil {
+		return entity{}, fmt.Errorf("invalid attachment type: %w", err)
+	}
+	var h textproto.Header
+	if f.ContentID != "" {
+		h.Set("Content-ID", "<"+f.ContentID+">")
+	}
+	h.Set("Content-Transfer-Encoding", "base64")
+	// Folding could alter spaces in a quoted name. FormatMediaType returns no line breaks.
+	h.AddRaw([]byte("Content-Disposition: " + mime.FormatMediaType(disposition, map[string]string{"filename": f.Filename}) + crlf))
+	h.Set("Content-Type", mime.FormatMediaType(media, params))
+	return entity{h, func(w io.Writer) error {
+		var line []byte
+		for chunk := range slices.Chunk(f.Content, base64Line) {
+			line = append(base64.StdEncoding.AppendEncode(line[:0], chunk), crlf...)
+			if _, err := w.Write(line); err != nil {
+				return err
+			}
+		}
+		return nil
+	}}, nil
+}
+
+// combine returns a multipart entity of first and rest, or first if rest is empty.
+func combine(subtype, effectKey string, first entity, rest []entity) entity {
+	if len(rest) == 0 {
+		return first
+	}
+	// Neither base64 nor quoted-printable output contains "=_".
+	params := map[string]string{"boundary": "=_" + notifier.Child(subtype, effectKey)[:32]}
+	if subtype == "related" {
+		params["type"], _, _ = mime.ParseMediaType(first.header.Get("Content-Type")) // RFC 2387 section 3.1
+	}
+	var h textproto.Header
+	h.Set("Content-Type", mime.FormatMediaType("multipart/"+subtype, params))
+	return entity{h, func(w io.Writer) error {
+		parts := textproto.NewMultipartWriter(w)
+		if err := parts.SetBoundary(params["boundary"]); err != nil {
+			return err
+		}
+		for _, part := range append([]entity{first}, rest...) {
+			body, err := parts.CreatePart(part.header)
+			if err == nil {
+				err = part.writeBody(body)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return parts.Close()
+	}}
+}

@@ -1,0 +1,39 @@
+package delivery_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
+)
+
+// flakyFiles fails the first three attachment loads.
+type flakyFiles struct {
+	*faultyLedger
+	loads atomic.Int32
+}
+
+func (l *flakyFiles) Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error) {
+	if l.loads.Add(1) <= 3 {
+		return nil, errors.New("unavailable")
+	}
+	return l.faultyLedger.Attachments(ctx, id)
+}
+
+func TestAttachments_FailedLoadUsesNoAttempt(t *testing.T) {
+	t.Parallel()
+	const policy = "\nexpires_after: 1h\nchannels: [{channel: email, account: main}]\nattachments: {max_bytes: 1}\nretry: {max_attempts: 1, max_unknown: 1}"
+	for _, order := range []string{"claim_first", "send_first"} {
+		runScenario(t, order, "order: "+order+policy, func(s *scenario) {
+			req := noteRequest("k")
+			req.Attachments = []notifier.Attachment{{Filename: "a.txt", ContentType: "text/plain", Content: []byte("a")}}
+			s.send(req)
+			time.Sleep(10 * time.Second)
+			s.wantCalls("k:main", 3*time.Second)
+		}, func(_ *testing.T, c *delivery.Config) { c.Ledger = &flakyFiles{faultyLedger: c.Ledger.(*faultyLedger)} })
+	}
+}

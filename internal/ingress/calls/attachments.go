@@ -1,0 +1,30 @@
+package calls
+
+import (
+	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/policy"
+)
+
+// maxAttachmentBody fits the largest attachments in base64, with line breaks and JSON escapes.
+const maxAttachmentBody = 16 << 20
+
+// policyReader is an optional capability of a Reader.
+type policyReader interface{ Policies() *policy.Set }
+
+// SendLimit returns the size limit of a caller's send request. It does not vary with
+// max_bytes, so a replay still succeeds after that setting is lowered.
+func (d *Desk) SendLimit(who *Caller) int {
+	r, ok := d.Reader.(policyReader)
+	if ok && r.Policies().AllowsAttachments(func(typ string) bool { return request.MatchType(who.Types, typ) }) {
+		return maxAttachmentBody
+	}
+	return MaxBody
+}
+
+// CheckSize limits the encoded size of a notification without its attachments.
+func CheckSize(size int) error {
+	if size > MaxBody {
+		return TooLarge("notification, not counting attachments,", MaxBody)
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package request
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/policy"
+)
+
+func roleProblem(role notifier.Role) string {
+	switch role {
+	case "", notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc:
+		return ""
+	}
+	return "must be to, cc or bcc"
+}
+
+// addressLists is an email's content with the To and Cc lists added. Its zero value applies
+// to no address.
+type addressLists struct {
+	content notifier.Content
+	// shared is false if bcc is the only role in use. The other recipients then do not see
+	// each other, so adding a bcc address never changes their emails.
+	shared bool
+}
+
+// shownTo reports whether an address's email shows the lists.
+func (l addressLists) shownTo(a *entry) bool {
+	return l.content != nil && (l.shared || a.Role == notifier.RoleBcc)
+}
+
+// listAddresses returns the lists for the addresses of p.Channels[channel], if any has a role.
+// Invalid addresses are left out.
+func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []entry, content notifier.Content) (l addressLists, err error) {
+	if p.Channels[channel].Channel != notifier.ChannelEmail || !slices.ContainsFunc(addresses, func(a entry) bool { return a.Role != "" }) {
+		return l, nil
+	}
+	canFallBack := p.Route == policy.RouteFirst && channel < len(p.Channels)-1
+	lists := map[notifier.Role][]notifier.Address{}
+	for _, a := range addresses {
+		if problem := roleProblem(a.Role); problem != "" {
+			return l, invalid(a.at()+".role", problem)
+		}
+		if canFallBack && (a.Role == notifier.RoleCc || a.Role == notifier.RoleBcc) {
+			return l, invalid(a.at()+".role", "cc and bcc are not allowed when the type falls back from email, because a sent copy would prevent the fallback; send the copy as a separate notification")
+		}
+		if a.Role == notifier.RoleBcc || r.Kinds[a.channel].CheckAddress(a.Address) != nil {
+			continue
+		}
+		list := notifier.RoleTo
+		if a.Role != "" {
+			list, l.shared = a.Role, true
+		}
+		lists[list] = append(lists[list], notifier.Address{Value: a.Value, Name: a.Name})
+	}
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(content, &fields); err != nil {
+		return l, fmt.Errorf("add the address lists: %w", err)
+	}
+	for role, list := range lists {
+		fields[string(role)], _ = json.Marshal(list) // strings always encode
+	}
+	l.content, err = json.Marshal(fields)
+	return l, err
+}

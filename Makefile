@@ -141,6 +141,10 @@ bench-load: servers ## benchmark against a stateless proxy; BENCH="-soak 10m" tr
 	go run ./cmd/notifier bench -pending 1000000 $(BENCH)
 	go run ./servertest/with -- sh -c 'go run ./cmd/notifier bench -ledger "$$LEDGER" -claims "$$CLAIMS" -pending 1000000 $(BENCH)'
 
+.PHONY: bench-retention
+bench-retention: ## measure the SQLite file and accept latency over ten retention periods
+	go test -count=1 -v -run Retention_FileStopsGrowing ./internal/server/service -per-period 10000
+
 .PHONY: bench-bulk
 bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 	go test -count=1 -parallel 1 -v -run BulkActions_AtScale ./delivery -bulk 100000

@@ -98,6 +98,8 @@ func route(path string) target {
 		return target{path, read, (*handler).events, true}
 	case "/v1/pauses":
 		return target{path, read + ", " + post, (*handler).pauses, true}
+	case "/v1/erasures":
+		return target{path, post, (*handler).forget, true}
 	case "/v1/suppression-imports":
 		return target{path, post, (*handler).importSuppressions, true}
 	case "/v1/suppressions":

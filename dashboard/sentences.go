@@ -64,7 +64,7 @@ var sayings = map[notifier.Reason]saying{
 }
 
 // unbuilt are the reasons that no part of this version gives: nothing can be found by them.
-var unbuilt = []notifier.Reason{notifier.ReasonNotAllowed, notifier.ReasonForgotten}
+var unbuilt = []notifier.Reason{notifier.ReasonNotAllowed}
 
 // findable are the reasons that a delivery can have, by name.
 func findable() []notifier.Reason {

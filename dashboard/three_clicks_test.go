@@ -94,7 +94,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonGaveUp, bring: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		says: nothingCame + "nothing is to be done."},
 	{reason: notifier.ReasonNotAllowed, never: onCallPage},
-	{reason: notifier.ReasonForgotten, never: onCallPage},
+	{reason: notifier.ReasonForgotten, bring: forgotten, says: nothingCame + "nothing is to be done."},
 
 	// Of attempts alone.
 	{reason: notifier.ReasonUnreachable, bring: toStranger, account: "direct", says: nothingCame + "if it stays so, check your own network and DNS."},
@@ -149,11 +149,21 @@ func (s *stage) neverGiven(t *testing.T, row *reasonRow) {
 	}
 }
 
+// forgotten erases a scheduled notification.
+func forgotten(t *testing.T, s *stage, r *reasonRow) {
+	n := s.send(t, s.running, r, order{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
+	s.ask(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})
+	n.given(t, r)
+}
+
 // finds goes the way of a person. A reason of deliveries can be looked for as well.
 func (s *stage) finds(t *testing.T, row *reasonRow) {
 	t.Helper()
 	sent := s.sentFor(row)
 	want, asked := string(row.reason)+": "+row.says, map[string]string{"q": string(row.reason), "day": sent.day}
+	if row.reason == notifier.ReasonForgotten { // the recipient is erased
+		asked["q"], asked["reason"] = "", string(row.reason)
+	}
 	if got := sentenceOn(sent.open(t, asked), row.reason); got != want {
 		t.Errorf("got the sentence %q\nwant %q", got, want)
 	}

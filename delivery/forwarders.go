@@ -154,6 +154,13 @@ func (e *Engine) SuppressAll(_ context.Context, s notifier.Suppression, addresse
 	return e.suppressions.Import(s, addresses)
 }
 
+// Forget cancels and erases the notifications of s.Recipient, which must be the only filter.
+// Done counts erased notifications, and Refused those still in flight. Repeat the call with the
+// returned cursor until that is empty. by names the operator.
+func (e *Engine) Forget(ctx context.Context, s notifier.Selection, by string) (notifier.Acted, error) {
+	return e.admin.Forget(ctx, s, by)
+}
+
 // Unsuppress removes a suppression and records who removed it and why. It is idempotent.
 func (e *Engine) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
 	return e.suppressions.Remove(tenant, id, by, why)

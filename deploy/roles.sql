@@ -17,6 +17,7 @@
 -- deleting outcomes, attempts or evidence, so they cannot make a sent message appear
 -- unsent. However, nodes enforce retention. Their credentials can therefore delete
 -- idempotency keys early, and drop daily partitions that ended at least a day ago.
+-- They can also erase the content and addresses of finished notifications.
 --
 -- All other roles lose access, including roles with default privileges on new tables,
 -- such as Supabase's API roles. Because each daily partition is a new table, the script
@@ -116,6 +117,11 @@ GRANT EXECUTE ON FUNCTION make_partitions(date, date), drop_partitions(date) TO 
 ALTER FUNCTION make_partitions(date, date) SET search_path = public, pg_temp;
 ALTER FUNCTION drop_partitions(date) SET search_path = public, pg_temp;
 
+-- Content retention and "notifier forget".
+GRANT EXECUTE ON FUNCTION erase_notifications(uuid[], timestamptz, boolean) TO notifier_node;
+GRANT SELECT, UPDATE (nid) ON retention_cursor TO notifier_node;
+GRANT SELECT, INSERT, DELETE ON retention_deferred TO notifier_node;
+
 -- Readers must not see link_secret, which would let them forge unsubscribe links.
 GRANT SELECT ON ALL TABLES IN SCHEMA public TO notifier_reader;
 REVOKE ALL ON link_secret FROM notifier_reader;
@@ -141,7 +147,8 @@ BEGIN
         JOIN tables t ON t.oid = d.refobjid WHERE c.relkind = 'S'
       UNION ALL
       SELECT 'FUNCTION ' || p.oid::regprocedure, p.proowner, p.proacl FROM pg_proc p
-        WHERE p.oid IN ('make_partitions(date, date)'::regprocedure, 'drop_partitions(date)'::regprocedure)
+        WHERE p.oid IN ('make_partitions(date, date)'::regprocedure, 'drop_partitions(date)'::regprocedure,
+          'erase_notifications(uuid[], timestamptz, boolean)'::regprocedure)
     )
     SELECT DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE', t.name, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
       FROM things t, aclexplode(t.acl) a WHERE a.grantee <> t.owner AND a.grantee <> ALL (ours)

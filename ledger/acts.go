@@ -96,10 +96,10 @@ func (s *Standing) Redrive(r *notifier.Redrive, now time.Time) (expires time.Tim
 		err = conflict("", "only expired, rejected, dead or unknown deliveries can be redriven")
 	case s.Settled:
 		err = conflict("", "the outcome has since become known: the provider accepted the message")
+	case s.NoContent:
+		err = conflict("", "the content has been removed by retention.content or because the recipient was forgotten: send a new notification")
 	case !d.Redrivable(s.Order) && s.Said != notifier.OutcomeNotSent.String():
 		err = conflict("", "the message may have arrived, and claim_first never sends twice: first resolve the delivery as not sent")
-	case s.NoContent:
-		err = conflict("", "the content has been removed because its retention period ended: send a new notification")
 	case !expires.IsZero() && !expires.After(now) && !r.ExpiresAt.IsZero():
 		err = &notifier.Error{Code: notifier.CodeInvalid, Field: "expires_at", Message: "must be in the future"}
 	case !expires.IsZero() && !expires.After(now):

@@ -289,7 +289,7 @@ func (a *act) each(ctx context.Context, path string, body map[string]any) (*sums
 }
 
 // confirmed prompts for confirmation. It returns false if stdin is not a terminal.
-func (a *act) confirmed(would *sums) bool {
+func (a *act) confirmed(would fmt.Stringer) bool {
 	if in, err := os.Stdin.Stat(); err != nil || in.Mode()&os.ModeCharDevice == 0 {
 		return false
 	}

@@ -247,7 +247,7 @@ func TestRun_LikelyMistakes(t *testing.T) {
 	}{
 		"no command":         {nil, 2, "commands: demo, init, check"},
 		"unknown command":    {[]string{"srve"}, 2, `unknown command "srve"; commands: demo, init, check`},
-		"command to come":    {[]string{"forget"}, 2, "forget is not supported yet"},
+		"forget nobody":      {[]string{"forget"}, 2, "forget requires -recipient"},
 		"unknown flag":       {[]string{"serve", "-port", "1"}, 2, `"notifier serve -h" lists the flags`},
 		"too many arguments": {[]string{"status", "a", "b"}, 2, `unexpected argument "b"`},
 

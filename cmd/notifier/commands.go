@@ -174,6 +174,11 @@ func actCommands() []command {
 			about:   "resends dead, unknown, expired or rejected deliveries",
 			example: "notifier redrive -type order_shipped -state dead -since 2h -dry-run",
 			reads:   clientReads, words: words,
+		}, {
+			name: "forget", args: "-recipient R [-dry-run] [-yes] [-json]", run: (command).forget,
+			about:   "cancels a recipient's notifications and permanently erases their addresses and content",
+			example: "notifier forget -recipient u_42 -dry-run",
+			reads:   clientReads,
 		},
 	}
 }
@@ -213,19 +218,12 @@ func otherCommands() []command {
 	}
 }
 
-// later is every command that is not built yet: refused by name, so that a
-// script learns the difference between a slip and a feature to wait for.
-var later = [...]string{"forget"}
-
 // find returns the command of a name.
 func find(name string) (command, error) {
 	for _, c := range commands() {
 		if c.name == name {
 			return c, nil
 		}
-	}
-	if slices.Contains(later[:], name) {
-		return command{}, wrongUsage("%s is not supported yet; %s", name, known())
 	}
 	if meant := nearest.Word(name, commandNames()); meant != "" {
 		return command{}, wrongUsage("unknown command %q; %s; did you mean %q?", name, known(), meant)

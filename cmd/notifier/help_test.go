@@ -32,7 +32,6 @@ func TestHelp_OfNoCommand(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"nonsense": `unknown command "nonsense"; commands: demo, init`,
-		"forget":   "forget is not supported yet; commands: demo, init",
 		"sned":     `did you mean "send"?`,
 	} {
 		if _, stderr, code := newCLI(t, nil).run("help", name); code != 2 || !strings.Contains(stderr, want) {

@@ -73,6 +73,7 @@ func Run(t *testing.T, open Open) {
 		{"T10 expire", expireRows},
 		{"T11 redrive", redriveRows},
 		{"bulk", bulkRows},
+		{"erasure", erasureRows},
 		{"entity", entityRows},
 		{"fanout", fanoutRows},
 		{"route", routeRows},

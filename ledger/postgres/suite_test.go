@@ -76,6 +76,7 @@ func (p *emptied) give(t *testing.T, c *pgx.Conn) {
 	// What a long queue leaves behind is read a slice at a time by those who sweep
 	// after it: the next test is to find a short one.
 	const empty = `TRUNCATE q; DELETE FROM fanout; DELETE FROM entity; DELETE FROM route;
+		DELETE FROM retention_deferred; UPDATE retention_cursor SET nid = DEFAULT;
 		DELETE FROM region; DELETE FROM idem; DELETE FROM notification; DELETE FROM delivery; DELETE FROM later; DELETE FROM outcome; DELETE FROM attempt_end;
 		DELETE FROM event; DELETE FROM event_inbox; DELETE FROM event_feed;
 		DELETE FROM evidence; DELETE FROM receipt; DELETE FROM directory; DELETE FROM tally; DELETE FROM tally_added; DELETE FROM revoked_session; DELETE FROM pause; DELETE FROM suppression; UPDATE mark SET n = 0, recent = '{}'`

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +17,7 @@ import (
 func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]notifier.Unsettled, error) {
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, o.lane, o.ord, d.terms
 		FROM outcome o JOIN delivery d ON d.nid = o.nid AND d.ch = o.ch JOIN terms t ON t.id = d.terms
-		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND t.body::jsonb ->> 'unknown' = 'lookup'
+		WHERE o.state = 'unknown' AND o.finished_at >= $1 AND t.body::jsonb ->> 'unknown' = 'lookup' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT $2`
@@ -59,5 +60,6 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 			return nil, err
 		}
 	}
-	return out, nil
+	// A delivery may have been erased between the two queries.
+	return slices.DeleteFunc(out, func(u notifier.Unsettled) bool { return u.Content == nil }), nil
 }

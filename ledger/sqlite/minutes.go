@@ -10,7 +10,7 @@ import (
 )
 
 // What happened in each minute, as the engine has added it up. It is kept for as long as
-// the records are: for good.
+// the records are.
 
 // addedFor is how long the last number of a process is remembered.
 const addedFor = 24 * time.Hour

@@ -113,7 +113,8 @@ func (w *writer) settledBefore(owner notifier.Owner, h notifier.Hold, closed str
 // idempotent.
 func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
+		SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(erased, '', ?8), iif(erased AND instr(?9, '://'), '', ?9), ?10, ?11
+		FROM (SELECT (SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `) AS erased) WHERE true ON CONFLICT DO NOTHING`
 	if len(evidence) == 0 {
 		return nil
 	}

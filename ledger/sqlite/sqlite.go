@@ -57,6 +57,7 @@ type Ledger struct {
 	// group to gather.
 	ops     chan *op
 	permits chan *op
+	direct  chan *op // runs outside a transaction
 	closing chan struct{}
 	ended   chan struct{}
 	close   sync.Once
@@ -100,7 +101,7 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter()}
+	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter()}
 	var w *writer
 	l.place.path = path
 	if l.place.file, err = locked.itself.Stat(); err == nil {
@@ -148,6 +149,7 @@ func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
 		"wal_autocheckpoint(" + strconv.Itoa(checkpointPages) + ")",
 		"journal_size_limit(" + strconv.Itoa(journalBytes) + ")",
 		"temp_store(MEMORY)",
+		"secure_delete(ON)", // always, because rows leave copies when they move between pages
 	} {
 		if err := c.script("PRAGMA " + setting); err != nil {
 			return nil, errors.Join(fmt.Errorf("set %s: %w", setting, err), c.close())

@@ -18,7 +18,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, d.redrive_of + 1
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
 			CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` CROSS JOIN lane l ON l.id = d.lane
-		WHERE o.state = 'unknown' AND o.finished_at >= ? AND t.json ->> '$.unknown' = 'lookup'
+		WHERE o.state = 'unknown' AND o.finished_at >= ? AND t.json ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT ?`

@@ -100,6 +100,9 @@ func (l *Ledger) loop(w *writer) {
 		select {
 		case o := <-l.permits:
 			l.commit(w, []*op{o})
+		case o := <-l.direct:
+			o.err = o.run(w)
+			close(o.done)
 		case o := <-l.ops:
 			group = l.gather(w, append(group[:0], o))
 			l.commit(w, group)

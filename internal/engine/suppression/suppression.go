@@ -126,6 +126,9 @@ func (m *Manager) List(ctx context.Context, f notifier.SuppressionFilter) ([]not
 // address was registered again later, or if the account reports implausibly many invalid
 // addresses.
 func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) error {
+	if d.Address.Value == "" {
+		return nil // the address was erased
+	}
 	if cause == notifier.CauseInvalidAddress {
 		if since.IsZero() {
 			since = time.Now()

@@ -25,6 +25,7 @@ var scopes = map[string]calls.Scope{
 	"ListFanouts":      calls.ScopeRead,
 	"Cancel":           calls.ScopeSend,
 	"CancelAll":        calls.ScopeSend,
+	"Forget":           calls.ScopeOperate,
 	"Resolve":          calls.ScopeOperate,
 	"ResolveAll":       calls.ScopeOperate,
 	"Redrive":          calls.ScopeOperate,

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -63,7 +62,7 @@ func (c *checker) notYet() {
 		path  []any
 		value any
 	}{
-		{at("retention", "content"), c.Retention.Content}, {at("seal_keys"), c.SealKeys}, {at("only"), c.Only},
+		{at("only"), c.Only},
 	} {
 		if !empty(f.value) {
 			c.bad(f.path, "not supported yet; remove this setting")
@@ -207,27 +206,6 @@ func (c *checker) acceptedSettings(shared bool) {
 			c.bad(at("accepted_settings", i), "unsupported setting %q; allowed: %s", name, strings.Join(allowed, ", "))
 		}
 	}
-}
-
-// RecordsByDefault is how long records are kept where nothing is said.
-const RecordsByDefault = 2160 * time.Hour
-
-func (c *checker) retention(shared bool) {
-	c.RecordsKept = RecordsByDefault
-	if c.Retention.Records == "" {
-		return
-	}
-	path := at("retention", "records")
-	if !shared {
-		c.bad(path, "not supported yet with a SQLite ledger; remove this setting")
-		return
-	}
-	d, err := time.ParseDuration(c.Retention.Records)
-	if err != nil || d < 24*time.Hour {
-		c.bad(path, "invalid retention period %q: must be a duration of at least 24h, such as 2160h", c.Retention.Records)
-		return
-	}
-	c.RecordsKept = d
 }
 
 // accounts checks every account, and opens it, which finds key files that

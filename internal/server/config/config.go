@@ -42,7 +42,7 @@ type File struct {
 	PoliciesDir  string `yaml:"policies"`
 	TemplatesDir string `yaml:"templates"`
 	Retention    struct {
-		Content any    `yaml:"content"`
+		Content string `yaml:"content"`
 		Records string `yaml:"records"`
 	} `yaml:"retention"`
 	SealKeys any      `yaml:"seal_keys"`
@@ -75,8 +75,8 @@ type Settings struct {
 	Source string
 	// LedgerFile is the path of the SQLite file; empty: the ledger is in Postgres.
 	LedgerFile string
-	// RecordsKept is how long a Postgres ledger keeps what is finished.
-	RecordsKept time.Duration
+	// RecordsKept and ContentKept are the retention periods. Zero means no limit.
+	RecordsKept, ContentKept time.Duration
 
 	doc *strictyaml.Document
 	// unread says that the file is no YAML: what it would have held is not known.

@@ -62,14 +62,18 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 // remembered warns of caps that count for longer than the ledger knows what was
 // spent: it is what they are filled from when Redis has lost its data.
 func (c *crossChecker) remembered(p *policy.Policy) {
-	if !c.accounts || c.LedgerFile != "" { // an embedded ledger keeps everything
+	if !c.accounts || c.RecordsKept == 0 {
 		return
+	}
+	when := "if Redis loses its data"
+	if c.LedgerFile != "" {
+		when = "after a restart"
 	}
 	for i, limit := range p.Caps {
 		if needs := limit.Window + 24*time.Hour; needs > c.RecordsKept {
 			c.found = append(c.found, p.Warning(at("caps", i, "window"),
-				"caps[%d].window: %s is too long for the retention period of %s: the frequency cap cannot be fully rebuilt if Redis loses its data; set retention.records to %s or more",
-				i, limit.Window, c.RecordsKept, needs))
+				"caps[%d].window: %s is too long for the retention period of %s: the frequency cap cannot be fully rebuilt %s; set retention.records to %s or more",
+				i, limit.Window, c.RecordsKept, when, needs))
 		}
 	}
 }

@@ -5,17 +5,55 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// maintainPostgres drops old records every hour until ctx ends.
-func maintainPostgres(ctx context.Context, l *postgres.Ledger, keep time.Duration, log *slog.Logger) {
+// retentionInterval is how often a retention job that has caught up looks for more work.
+const retentionInterval = time.Minute
+
+// enforceRetention calls expire until ctx ends, unless keep is zero. While there is a backlog,
+// it rests as long as each call took, which leaves the ledger time for sending.
+func enforceRetention(ctx context.Context, expire func(context.Context, time.Duration) (more bool, err error), keep time.Duration, log *slog.Logger) {
+	for keep > 0 {
+		began, rest := time.Now(), retentionInterval
+		more, err := store.Query(ctx, func(ctx context.Context) (bool, error) { return expire(ctx, keep) })
+		if err != nil && ctx.Err() == nil {
+			log.Error("failed to enforce retention", "err", err)
+		}
+		if more {
+			rest = time.Since(began)
+		}
+		select {
+		case <-time.After(rest):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// maintainSQLite removes old content and records until ctx ends.
+func maintainSQLite(ctx context.Context, l *sqlite.Ledger, c *config.Settings, log *slog.Logger) {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	jobs.Go(func() { enforceRetention(ctx, l.ExpireContent, c.ContentKept, log) })
+	enforceRetention(ctx, l.ExpireRecords, c.RecordsKept, log)
+}
+
+// maintainPostgres removes old content, and drops old records every hour, until ctx ends.
+func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Settings, log *slog.Logger) {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	jobs.Go(func() { enforceRetention(ctx, l.ExpireContent, c.ContentKept, log) })
 	tick := time.NewTicker(time.Hour)
 	defer tick.Stop()
 	for {
-		dropOld(ctx, l, keep, log)
+		dropOld(ctx, l, c.RecordsKept, log)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

@@ -79,7 +79,7 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	s.close = append(s.close, client.Close)
 	s.useRedis(client, l.LedgerID(), c.AcceptedSettings...)
 	s.audit = auditPostgres(l, c.AcceptedSettings)
-	s.maintain = func(ctx context.Context, log *slog.Logger) { maintainPostgres(ctx, l, c.RecordsKept, log) }
+	s.maintain = func(ctx context.Context, log *slog.Logger) { maintainPostgres(ctx, l, c, log) }
 	return s, nil
 }
 
@@ -109,7 +109,8 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 	return &stores{logNames: func(log *slog.Logger) {
 		log.Info("using the embedded SQLite ledger", "ledger", c.LedgerFile, "claims", c.Claims)
 	},
-		ledger: l, claims: claims.NewMemory(), caps: caps.NewMemory(), rates: pacing.NewMemory(), embedded: true, close: []func() error{l.Close}}, nil
+		ledger: l, claims: claims.NewMemory(), caps: caps.NewMemory(), rates: pacing.NewMemory(), embedded: true, close: []func() error{l.Close},
+		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
 }
 
 // pauseRestored places the pause that keeps claim-first from sending again what

@@ -15,6 +15,10 @@ listen: {http: "127.0.0.1:8080", grpc: "127.0.0.1:8090"}
 # supports one process; use Postgres for multiple nodes.
 ledger: sqlite:notifier.db
 
+# Finished notifications lose their content after 7 days and are deleted after 90.
+# A message cannot be redriven without its content.
+retention: {content: 168h, records: 2160h}
+
 # These settings are shown with their defaults.
 # claims: memory
 # policies: policies        # one file per message type

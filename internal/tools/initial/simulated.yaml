@@ -5,6 +5,7 @@
 listen: {http: "127.0.0.1:8080", grpc: "127.0.0.1:8090"}
 public_url: "http://127.0.0.1:8080"   # base URL for delivery receipts and unsubscribe links
 ledger: sqlite:notifier.db
+retention: {content: 168h, records: 2160h}   # 7 and 90 days after a notification finishes
 log: {level: info, format: text}
 
 # Provider accounts, by channel and name. The credentials were generated for this

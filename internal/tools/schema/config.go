@@ -30,7 +30,8 @@ func configFields() map[string]field {
 		"policies":           {doc: "The policy directory."},
 		"templates":          {doc: "The template directory."},
 		"retention":          {doc: "How long data is kept."},
-		"retention.records":  {doc: "How long Postgres keeps finished records, at least 24h."},
+		"retention.records":  {doc: "How long finished notifications are kept, at least 24h."},
+		"retention.content":  {doc: "How long the content of finished notifications is kept, at least 1h."},
 		"log":                {doc: "Logging settings."},
 		"log.level":          {doc: "The lowest level to log.", enum: enum("debug", "info", "warn", "error")},
 		"log.format":         {doc: "The log format.", enum: enum("json", "text")},
@@ -57,9 +58,8 @@ func configFields() map[string]field {
 		"api_keys.sha256":         {doc: "The SHA-256 hash of the API key, in hex.", required: true},
 		"api_keys.repeats_within": {doc: "How long the caller may retry a request. Each type's dedupe_window must cover it."},
 
-		"retention.content": {reserved: true},
-		"seal_keys":         {reserved: true},
-		"only":              {reserved: true},
+		"seal_keys": {reserved: true},
+		"only":      {reserved: true},
 	}
 	for path, f := range providerFields() {
 		fields["channels."+path] = f

@@ -1,3 +1,3 @@
 ledger: sqlite:notifier.db
 claims: redis://:hunter2@redis:6379/0 # want: claims: Redis requires a Postgres ledger; with SQLite, set claims: memory
-retention: {records: 24h} # want: retention.records: not supported yet with a SQLite ledger; remove this setting
+retention: {records: 24h}

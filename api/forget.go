@@ -1,0 +1,46 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/ingress/strictjson"
+)
+
+// forget serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.
+func (h *handler) forget(w *recorder, r *http.Request) error {
+	who, err := h.authorize(r, ScopeOperate)
+	if err != nil {
+		return err
+	}
+	if err := checkQuery(r, nil, nil); err != nil {
+		return err
+	}
+	body, err := h.readBody(w, r)
+	if err != nil {
+		return err
+	}
+	var e calls.Erasure
+	d := strictjson.NewDecoder(body)
+	err = d.Whole(func(name string) error {
+		switch name {
+		case "recipient":
+			return d.IDText(&e.Recipient, request.MaxRecipient)
+		case "cursor":
+			return d.Text(&e.Cursor, calls.MaxCursor)
+		case "dry_run":
+			return d.Yes(&e.DryRun)
+		}
+		return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run")
+	})
+	if err != nil {
+		return err
+	}
+	erased, err := h.desk.Forget(r.Context(), who, e)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, &erased)
+}

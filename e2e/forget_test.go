@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/tools/clitest"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+	"github.com/notifier/notifier/servertest"
+)
+
+// forgotten appears in the recipient, address and content of every message to be erased.
+const forgotten = "zq7private"
+
+// Erasure races with sends, the server is killed before it completes, and the command finishes it.
+func TestForget_LeavesNoTrace(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"sqlite", "postgres"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			testForget(t, ledger == "postgres")
+		})
+	}
+}
+
+func testForget(t *testing.T, shared bool) {
+	bin, sim := buildBinary(t), startProviders(t)
+	s, stored := startForgetServer(t, bin, sim, shared)
+	personal := func(name string, n int) message {
+		return message{Key: fmt.Sprint("k-", n), Type: []string{"note", "digest"}[n%2], Recipient: name, Data: map[string]string{"text": "hello " + name},
+			To: map[string][]map[string]string{"webhook": {{"url": fmt.Sprintf("%s/hooks/%s/%d", sim.HTTPURL(), name, n)}}}}
+	}
+	messages := make([]message, sized(240, 1000)) // more than one page
+	for i := range messages {
+		if messages[i] = personal(forgotten, i); i%3 == 2 {
+			messages[i].SendAt = time.Now().Add(30 * time.Minute)
+		}
+	}
+	s.settled([]string{s.sendThrough(personal("bystander", len(messages)), false)})
+	sim.Watch(func(r *simulate.Request) {
+		if !containsText(r.Body, forgotten) {
+			t.Errorf("the provider received erased content: %q", r.Body)
+		}
+	})
+	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultHang, Times: 1}})
+	batch := s.postBatch(messages[20:])
+	var racing sync.WaitGroup
+	racing.Go(func() {
+		for _, m := range messages[:20] {
+			if _, err := s.send(m); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	defer racing.Wait()
+	clitest.Eventually(t, "sending has begun", func() bool { return len(sim.Effects()) > 5 })
+	forget := func() *exec.Cmd {
+		return exec.CommandContext(t.Context(), bin, "forget", "-recipient", forgotten, "-yes", "-server", s.url())
+	}
+	interrupted := forget()
+	if err := interrupted.Start(); err != nil {
+		t.Fatal(err)
+	}
+	clitest.Eventually(t, "erasure has begun", func() bool {
+		n, ok := s.notification(batch[len(batch)-1].ID)
+		return ok && n.Recipient == ""
+	})
+	s.kill()
+	_, _ = interrupted.Process.Kill(), interrupted.Wait()
+	s.start()
+	racing.Wait()
+	t.Logf("after the restart: %v", forgetByGRPC(t, s))
+	out, err := forget().CombinedOutput()
+	if t.Logf("rerun: %s", out); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, r := range s.postBatch(messages) {
+		if r.Status != http.StatusOK {
+			t.Fatalf("got %+v, want a replay", r)
+		}
+	}
+	var feed json.RawMessage
+	clitest.Eventually(t, "the feed has the cancellations", func() bool {
+		_, err := s.ask(http.MethodGet, "/v1/events?limit=1000", "", &feed)
+		return err == nil && bytes.Contains(feed, []byte(notifier.ReasonForgotten))
+	})
+	for place, data := range map[string][]byte{"ledger": stored(), "event feed": feed} {
+		if containsText(data, forgotten) || !containsText(data, "bystander") {
+			t.Errorf("the %s must contain the bystander's data and none of the forgotten recipient's", place)
+		}
+	}
+	if strings.Contains(s.logged(), forgotten) {
+		t.Error("the log contains the forgotten recipient's data")
+	}
+	checkForgottenSends(t, sim.Effects()[1:])
+}
+
+// checkForgottenSends checks that each address received only one delivery.
+func checkForgottenSends(t *testing.T, effects []simulate.Entry) {
+	deliveries := map[string]string{}
+	for _, e := range effects {
+		if first, ok := deliveries[e.Address]; ok && first != e.Delivery || !strings.Contains(e.Address, forgotten) {
+			t.Errorf("the provider received a misaddressed or duplicate message: %+v", e)
+		}
+		deliveries[e.Address] = e.Delivery
+	}
+}
+
+// containsText also finds text in hexadecimal, which is how pg_dump writes binary columns.
+func containsText(data []byte, text string) bool {
+	return bytes.Contains(data, []byte(text)) || bytes.Contains(data, hex.AppendEncode(nil, []byte(text)))
+}
+
+func forgetByGRPC(t *testing.T, s *server) *notifierv1.ForgetResponse {
+	conn, err := grpc.NewClient(s.wire(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	got, err := notifierv1.NewPrivacyServiceClient(conn).Forget(t.Context(), &notifierv1.ForgetRequest{Recipient: forgotten})
+	if err != nil || got.InFlight > 0 && got.NextCursor == "" {
+		t.Fatalf("got %v, %v, want a cursor while notifications are in flight", got, err)
+	}
+	return got
+}
+
+// startForgetServer starts a server with an event feed. stored returns the bytes of its ledger.
+func startForgetServer(t *testing.T, bin string, sim *simulate.Server, shared bool) (s *server, stored func() []byte) {
+	shortLease := strings.NewReplacer("send_timeout: 1m", "send_timeout: 2s", "lease: 2m", "lease: 3s")
+	dir := installation(t, sim, 0, map[string]string{
+		"note": shortLease.Replace(quickPolicy(notifier.OrderSendFirst, 1000)), "digest": shortLease.Replace(quickPolicy(notifier.OrderClaimFirst, 1000))})
+	listenForGRPC(t, dir)
+	read := func(name string) []byte {
+		data, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return data
+	}
+	clitest.WriteFiles(t, dir, map[string]string{configName: string(read(configName)) + "tenants: {default: {events: {}}}\nretention: {content: 1h, records: 48h}\n"})
+	if !shared {
+		s = newServer(t, bin, dir)
+		s.start()
+		return s, func() []byte { return append(read("notifier.db-wal"), read("notifier.db")...) }
+	}
+	database := servertest.SharedPostgres(t).Database(t)
+	s = newCluster(t, bin, dir, 1, database, database, servertest.SharedRedis(t).URL()).nodes[0]
+	migrate := exec.Command(bin, "migrate", "-events")
+	migrate.Dir, migrate.Env = s.dir, append(os.Environ(), listenVariable+"=127.0.0.1:0")
+	if out, err := migrate.CombinedOutput(); err != nil {
+		t.Fatalf("migrate -events: %v\n%s", err, out)
+	}
+	return s, func() []byte {
+		dump, err := servertest.SharedPostgres(t).Dump(database)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return dump
+	}
+}

@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// Forget cancels and erases the notifications of sel.Recipient. Acted.Done counts the erased
+// notifications, and Acted.Refused those that cannot be erased yet because a delivery is in
+// flight. The erasure is complete when Acted.Next is empty.
+//
+// The recipient is erased in the same commit as the rest of a notification, so after a crash
+// the search finds exactly the notifications that remain.
+func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string) (out notifier.Acted, err error) {
+	if sel.Recipient == "" || sel.Filter != (notifier.Filter{Recipient: sel.Recipient}) {
+		return out, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: "is required, and is the only way to select notifications for erasure"}
+	}
+	q := notifier.Search{Tenant: sel.Tenant, Filter: sel.Filter, Limit: bulkPage}
+	if _, q.Before, err = parseCursor(sel.Cursor, 1); err != nil {
+		return out, err
+	}
+	eraser, err := s.ledger.Eraser(ctx)
+	if err != nil {
+		return out, err
+	}
+	for began := time.Now(); ; {
+		page, err := store.Read(ctx, func(ctx context.Context) (notifier.Page, error) { return s.ledger.Searcher.Search(ctx, q) })
+		inFlight := 0
+		if err == nil && !sel.DryRun && len(page.IDs) > 0 {
+			inFlight, err = s.erase(ctx, eraser, sel.Tenant, page.IDs, by)
+		}
+		if err != nil {
+			return out, err
+		}
+		out.Done, out.Refused = out.Done+len(page.IDs)-inFlight, out.Refused+inFlight
+		if inFlight > 0 {
+			out.Next = cmp.Or(out.Next, formatCursor(0, q.Before)) // the next call repeats this page
+		}
+		if q.Before = page.Next; q.Before.IsZero() {
+			break
+		}
+		if time.Since(began) >= bulkTimeLimit {
+			out.Next = cmp.Or(out.Next, formatCursor(0, q.Before))
+			break
+		}
+	}
+	if sel.DryRun {
+		return out, nil
+	}
+	s.log.Info("recipient data erased", "tenant", sel.Tenant, "erased", out.Done, "in_flight", out.Refused, "by", by)
+	if out.Next != "" {
+		return out, nil
+	}
+	// Scrub even if nothing was erased, because an earlier call may have crashed before this step.
+	return out, s.ledger.Scrub(ctx)
+}
+
+// erase erases notifications, cancelling them where necessary, and returns how many remain.
+func (s *Service) erase(ctx context.Context, eraser store.Eraser, tenant string, ids []notifier.ID, by string) (remaining int, err error) {
+	eraseFinished := func(ctx context.Context) ([]notifier.ID, error) { return eraser.Erase(ctx, ids) }
+	if ids, err = store.Read(ctx, eraseFinished); err != nil || len(ids) == 0 {
+		return 0, err
+	}
+	var targets []target
+	q := notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unfinished: true},
+		Collect: func(n *notifier.Notification, d *notifier.DeliveryState) { targets = append(targets, targetIn(n, d)) }}
+	for _, id := range ids {
+		if err := s.collect(ctx, &q, id); err != nil {
+			return 0, err
+		}
+	}
+	if _, _, err := s.cancel(tenant, targets, notifier.Cancellation{Reason: notifier.ReasonForgotten, By: by}); err != nil {
+		return 0, err
+	}
+	ids, err = store.Read(ctx, eraseFinished)
+	return len(ids), err
+}

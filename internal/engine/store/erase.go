@@ -1,0 +1,46 @@
+package store
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
+
+// Eraser removes personal data from notifications. It keeps idempotency keys, digests and
+// outcomes, so a replayed request still sends nothing.
+type Eraser interface {
+	// Erase erases the finished notifications among ids in one commit and returns the unfinished
+	// ones, whose content a worker may still read. It is idempotent and checks no tenant.
+	Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error)
+}
+
+// Scrubber is an Eraser whose files keep copies of erased data until Scrub is called.
+type Scrubber interface {
+	Scrub(ctx context.Context) error
+}
+
+// Eraser returns the ledger's Eraser, or an API error if erasure is not available. It requires
+// a finished upgrade, because older nodes would store the text of late receipts again.
+func (l *Ledger) Eraser(ctx context.Context) (Eraser, error) {
+	eraser, ok := l.Ledger.(Eraser)
+	if !ok || l.Searcher == nil || l.upgrader == nil {
+		return nil, Unsupported("erasure")
+	}
+	if finished, err := Read(ctx, l.upgrader.UpgradeFinished); err != nil || finished {
+		return eraser, err
+	}
+	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable,
+		Message: `erasure requires a finished upgrade: upgrade all nodes, run "notifier migrate -finish", then retry`}
+}
+
+// Scrub removes copies of erased data from the ledger's files, if the ledger can.
+func (l *Ledger) Scrub(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if scrubber, ok := l.Ledger.(Scrubber); ok {
+		if err := scrubber.Scrub(ctx); err != nil {
+			return WriteError(err)
+		}
+	}
+	return nil
+}

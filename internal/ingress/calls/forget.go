@@ -1,0 +1,50 @@
+package calls
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/request"
+)
+
+// forgetter is a Canceller that can also erase a recipient's notifications.
+type forgetter interface {
+	Forget(ctx context.Context, s notifier.Selection, by string) (notifier.Acted, error)
+}
+
+// Erasure is a request to cancel and erase a recipient's notifications.
+type Erasure struct {
+	Recipient, Cursor string
+	DryRun            bool
+}
+
+// Erased is the result of one call to Forget. It counts notifications.
+type Erased struct {
+	Erased   int  `json:"erased"`
+	InFlight int  `json:"in_flight"`
+	DryRun   bool `json:"dry_run,omitzero"`
+	// NextCursor is empty when the erasure is complete.
+	NextCursor string `json:"next_cursor"`
+}
+
+// Forget cancels and erases a recipient's notifications of all types.
+func (d *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
+	if err := checkTexts(text{"recipient", e.Recipient, request.MaxRecipient}, text{"cursor", e.Cursor, MaxCursor}); err != nil {
+		return Erased{}, err
+	}
+	engine, ok := d.Canceller.(forgetter)
+	switch {
+	case e.Recipient == "":
+		return Erased{}, invalid("recipient", "is required")
+	case who.MayType("") != nil:
+		return Erased{}, &notifier.Error{Code: notifier.CodeForbidden, Message: "erasure covers all message types; use an API key that is not restricted by types"}
+	case !ok:
+		return Erased{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support erasure"}
+	}
+	got, err := engine.Forget(ctx, notifier.Selection{Tenant: who.Tenant, Filter: notifier.Filter{Recipient: e.Recipient}, Cursor: e.Cursor, DryRun: e.DryRun}, who.Name)
+	if err != nil {
+		return Erased{}, fmt.Errorf("forget recipient: %w", err)
+	}
+	return Erased{Erased: got.Done, InFlight: got.Refused, DryRun: e.DryRun, NextCursor: got.Next}, nil
+}

@@ -1,0 +1,23 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/notifier/notifier/internal/ingress/calls"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// privacyService implements notifier.v1.PrivacyService.
+type privacyService struct {
+	notifierv1.UnsafePrivacyServiceServer
+	desk *calls.Desk
+}
+
+// Forget cancels and erases a recipient's notifications.
+func (s *privacyService) Forget(ctx context.Context, in *notifierv1.ForgetRequest) (*notifierv1.ForgetResponse, error) {
+	got, err := s.desk.Forget(ctx, callerOf(ctx), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
+	if err != nil {
+		return nil, err
+	}
+	return &notifierv1.ForgetResponse{Erased: int32(got.Erased), InFlight: int32(got.InFlight), DryRun: got.DryRun, NextCursor: got.NextCursor}, nil
+}

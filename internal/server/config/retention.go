@@ -1,0 +1,29 @@
+package config
+
+import "time"
+
+// RecordsByDefault is the default of retention.records with Postgres.
+const RecordsByDefault = 2160 * time.Hour
+
+// retention validates the retention periods. SQLite has no default, so that an upgrade
+// deletes nothing.
+func (c *checker) retention(shared bool) {
+	c.RecordsKept = c.retentionPeriod("records", c.Retention.Records, 24*time.Hour, "2160h")
+	c.ContentKept = c.retentionPeriod("content", c.Retention.Content, time.Hour, "168h")
+	if shared && c.RecordsKept == 0 {
+		c.RecordsKept = RecordsByDefault
+	}
+	if !empty(c.SealKeys) {
+		c.bad(at("seal_keys"), "notifier does not encrypt stored content; remove this setting, keep the ledger on encrypted storage and set retention.content")
+	}
+}
+
+// retentionPeriod returns 0 if the value is empty or invalid.
+func (c *checker) retentionPeriod(name, value string, least time.Duration, example string) time.Duration {
+	d, err := time.ParseDuration(value)
+	if value != "" && (err != nil || d < least) {
+		c.bad(at("retention", name), "invalid retention period %q: must be a duration of at least %.0fh, such as %s", value, least.Hours(), example)
+		return 0
+	}
+	return d
+}

@@ -1,0 +1,132 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"flag"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger/ledgertest"
+	"github.com/notifier/notifier/ledger/sqlite"
+)
+
+var perPeriod = flag.Int("per-period", 0, "measure TestRetention_FileStopsGrowing with this many messages per retention period")
+
+// The test runs ten retention periods on a simulated clock. "make bench-retention" runs it with
+// more messages, and compares it with a ledger that keeps everything.
+func TestRetention_FileStopsGrowing(t *testing.T) {
+	t.Parallel()
+	const period, steps = 24 * time.Hour, 5
+	loads := []*steadyLoad{newSteadyLoad(t, period)}
+	if *perPeriod > 0 {
+		loads = append(loads, newSteadyLoad(t, 0))
+	}
+	for range 10 * steps {
+		for _, l := range loads { // alternate, so that both see the same machine load
+			l.step(period/steps, max(*perPeriod, 300)/steps)
+		}
+	}
+	for _, l := range loads {
+		var sizes []int64
+		for of := range slices.Chunk(l.sizes, steps) {
+			sizes = append(sizes, of[steps-1]/1000)
+		}
+		slices.Sort(l.latencies)
+		n := len(l.latencies)
+		t.Logf("retention %v: kB after each period %v; accept p50 %v, p99 %v; cleanup outlasted the load by %v", l.keep, sizes, l.latencies[n/2], l.latencies[n*99/100], l.lag)
+		if l.keep > 0 && sizes[9] > sizes[2]*4/3 {
+			t.Errorf("the file grew from %d to %d kB in seven periods", sizes[2], sizes[9])
+		}
+		if wrong := l.ledger.Check(t.Context()); len(wrong) > 0 {
+			t.Error(wrong)
+		}
+	}
+}
+
+// steadyLoad sends messages through a SQLite ledger while retention runs.
+type steadyLoad struct {
+	t         *testing.T
+	path      string
+	clock     *ledgertest.Clock
+	ledger    *sqlite.Ledger
+	keep, lag time.Duration
+	sizes     []int64
+	latencies []time.Duration
+}
+
+func newSteadyLoad(t *testing.T, keep time.Duration) *steadyLoad {
+	l := &steadyLoad{t: t, path: filepath.Join(t.TempDir(), "notifier.db"), clock: ledgertest.NewClock(), keep: keep}
+	var err error
+	if l.ledger, err = sqlite.Open(t.Context(), l.path, sqlite.WithClock(l.clock.Now)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.ledger.Close() })
+	return l
+}
+
+// step advances the clock and sends n messages, 20 at a time, while retention catches up.
+func (l *steadyLoad) step(d time.Duration, n int) {
+	l.clock.Add(d)
+	var cleanup, senders sync.WaitGroup
+	cleanup.Go(func() { l.catchUp(l.ledger.ExpireContent, l.keep/2) })
+	cleanup.Go(func() { l.catchUp(l.ledger.ExpireRecords, l.keep) })
+	latencies := make([]time.Duration, n)
+	for own := range slices.Chunk(latencies, n/20) {
+		senders.Go(func() {
+			for i := range own {
+				own[i] = l.send()
+			}
+		})
+	}
+	senders.Wait()
+	sent := time.Now()
+	cleanup.Wait()
+	l.lag += time.Since(sent)
+	_, sweepErr := l.ledger.Sweep(l.t.Context(), 1, false) // writes the search index
+	checkpointErr := l.ledger.Scrub(l.t.Context())
+	file, err := os.Stat(l.path)
+	if err = errors.Join(sweepErr, checkpointErr, err); err != nil {
+		l.t.Fatal(err)
+	}
+	l.sizes, l.latencies = append(l.sizes, file.Size()), append(l.latencies, latencies...)
+}
+
+func (l *steadyLoad) catchUp(expire func(context.Context, time.Duration) (bool, error), keep time.Duration) {
+	ctx, stop := context.WithCancel(l.t.Context())
+	defer stop()
+	enforceRetention(ctx, func(ctx context.Context, keep time.Duration) (more bool, err error) {
+		if more, err = expire(ctx, keep); err != nil {
+			l.t.Error(err)
+		}
+		if !more {
+			stop()
+		}
+		return more, err
+	}, keep, slog.New(slog.DiscardHandler))
+}
+
+// send stores one sent message and returns how long its acceptance took.
+func (l *steadyLoad) send() time.Duration {
+	key, began := rand.Text(), time.Now()
+	stored, err := l.ledger.Accept(l.t.Context(), []notifier.Intent{{
+		Tenant: "shop", Key: key, Type: "note", Recipient: key, Order: notifier.OrderSendFirst, KeepFor: 24 * time.Hour,
+		Lease:      notifier.FirstLease{Owner: "me", Count: 1},
+		Deliveries: []notifier.Delivery{{Address: notifier.Address{Value: key}, EffectKey: key, Content: make([]byte, 300), Terms: notifier.Terms{Lease: time.Minute}}},
+	}})
+	took := time.Since(began)
+	if err == nil {
+		_, err = l.ledger.Complete(l.t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateSent}})
+	}
+	if err != nil {
+		l.t.Error(err)
+	}
+	return took
+}

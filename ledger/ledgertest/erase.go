@@ -1,0 +1,113 @@
+package ledgertest
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+type eraser interface {
+	ledger.Contents
+	Erase(context.Context, []notifier.ID) ([]notifier.ID, error)
+	ExpireContent(context.Context, time.Duration) (bool, error)
+}
+
+func (w *world) erase(ids ...notifier.ID) []notifier.ID {
+	w.Helper()
+	unfinished, err := optional[eraser](w).Erase(w.ctx, ids)
+	w.noError(err)
+	return unfinished
+}
+
+func (w *world) hasContent(id notifier.DeliveryID) bool {
+	w.Helper()
+	_, err := optional[eraser](w).Content(w.ctx, tenant, id)
+	if !notFound(err) {
+		w.noError(err)
+	}
+	return err == nil
+}
+
+// rejected stores a delivery that can be redriven.
+func (w *world) rejected(key string) notifier.DeliveryID {
+	w.accept(w.withFiles(key, "receipt"))
+	h := w.hold(me)
+	w.complete(me, rejection(h, notifier.ReasonBadContent))
+	return h.ID
+}
+
+var erasureRows = []row{
+	{"erase removes personal data and keeps the key", func(w *world) {
+		in := w.withFiles("k", "private")
+		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
+		id := w.accept(in)[0].ID
+		attempt := notifier.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
+		first := w.hold(me)
+		w.giveBack(me, notifier.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
+		w.witness(me, notifier.Evidence{Hold: first, Kind: notifier.EvidenceLate, Attempt: attempt})
+		h := w.hold(me)
+		diff(w, "unfinished", w.erase(id), []notifier.ID{id})
+		diff(w, "content in flight", w.hasContent(h.ID), true)
+		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
+		_, err := w.acts().Resolve(w.ctx, tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
+		w.noError(err)
+
+		diff(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
+		w.witness(me, notifier.Evidence{Hold: h, Kind: notifier.EvidenceLate, Attempt: attempt})
+		if shown, err := json.Marshal(w.read(id)); err != nil || strings.Contains(string(shown), "private") {
+			w.Errorf("got %s, %v, want no personal data", shown, err)
+		}
+		d, _, err := w.l.Delivery(w.ctx, h.ID)
+		w.noError(err)
+		diff(w, "address", d.Address, notifier.Address{})
+		w.wantState(h.ID, notifier.StateUnknown, notifier.ReasonReplyLost, 2)
+		w.wantFiles(id, nil)
+		lookups, err := w.l.Unsettled(w.ctx, w.clock.Now().Add(-time.Hour), 9)
+		w.noError(err)
+		diff(w, "lookups", len(lookups), 0)
+		_, err = w.redrive(h.ID)
+		w.wantConflict("redrive", err, "content has been removed")
+		diff(w, "replayed", w.accept(in)[0].Replayed, true)
+		w.wantNone("after the replay", w.lease(9, me))
+	}},
+	{"either a redrive or a concurrent erasure wins", func(w *world) {
+		optional[eraser](w)
+		for _, key := range strings.Split("abcdefgh", "") {
+			id := w.rejected(key)
+			var redriving sync.WaitGroup
+			var err error
+			redriving.Go(func() { _, err = w.redrive(id) })
+			erased := len(w.erase(id.Notification)) == 0
+			redriving.Wait()
+			if erased {
+				w.wantConflict("redrive", err, "content has been removed")
+			} else if l := w.again(me); len(l.Content) == 0 || l.Address.Value == "" {
+				w.Errorf("the redrive is empty: %+v", l)
+			}
+		}
+	}},
+	{"content expires one period after the last delivery ends", func(w *world) {
+		early, late := w.rejected("early"), w.rejected("late")
+		redrive := w.redriven(late)
+		after := func(d time.Duration, want ...bool) {
+			w.Helper()
+			w.pass(d)
+			_, err := optional[eraser](w).ExpireContent(w.ctx, time.Hour)
+			w.noError(err)
+			diff(w, "content", []bool{w.hasContent(early), w.hasContent(late), w.hasContent(redrive)}, want)
+		}
+		after(59*time.Minute, true, true, true)
+		after(2*time.Minute, false, true, true)
+		after(30*time.Minute, false, true, true)
+		w.cancel(redrive)
+		after(59*time.Minute, false, true, true)
+		after(time.Minute, false, false, false)
+		w.wantFiles(late.Notification, nil)
+		diff(w, "recipient", w.read(early.Notification).Recipient, "u_42")
+	}},
+}

@@ -1,0 +1,104 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// Fragments of statements about the finished notification whose ID is ?1.
+const (
+	itsNumber     = `(SELECT ` + numbered + ` FROM outcome WHERE nid = ?1 LIMIT 1)`
+	itsDeliveries = `(SELECT d FROM outcome WHERE nid = ?1)`
+	// Receipts are matched by provider_id, so it stays unless it is a URL, which may contain the address.
+	noProviderText = `provider_status = '', provider_id = iif(instr(provider_id, '://'), '', provider_id)`
+)
+
+// Erase removes the recipient, addresses, content and provider responses of finished
+// notifications, and returns the unfinished ones. It is meant for the delivery engine.
+func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
+	err = l.write(ctx, func(w *writer) error {
+		unfinished = nil
+		for _, id := range ids {
+			switch open, err := w.first(`SELECT 1 FROM queue WHERE nid = ? LIMIT 1`, id[:]); {
+			case err != nil:
+				return err
+			case open != nil:
+				unfinished = append(unfinished, id)
+			default:
+				if err := w.erase(id); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("erase notifications: %w", err)
+	}
+	return unfinished, nil
+}
+
+func (w *writer) erase(id notifier.ID) error {
+	if err := w.eraseContent(id); err != nil {
+		return err
+	}
+	return w.execFor(id,
+		`UPDATE notification SET recipient = '' WHERE n = `+itsNumber,
+		`UPDATE delivery SET address = '{"value":""}', collapse_id = '' WHERE d IN `+itsDeliveries,
+		`UPDATE outcome SET `+noProviderText+` WHERE nid = ?1`,
+		`UPDATE attempt SET `+noProviderText+` WHERE nid = ?1`,
+		`UPDATE evidence SET `+noProviderText+`, why = '' WHERE nid = ?1`,
+		`DELETE FROM receipt WHERE nid = ?1`,
+	)
+}
+
+func (w *writer) eraseContent(id notifier.ID) error {
+	return w.execFor(id,
+		`UPDATE delivery SET content = NULL WHERE content IS NOT NULL AND d IN `+itsDeliveries,
+		`DELETE FROM attachment WHERE nid = ?1`,
+	)
+}
+
+// execFor runs statements whose only parameter is a notification's ID.
+func (w *writer) execFor(id notifier.ID, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := w.exec(statement, id[:]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scrubWait is how long one attempt of Scrub blocks writes while it waits for readers.
+const scrubWait = 100 * time.Millisecond
+
+// Scrub empties the write-ahead log, which holds copies of erased data. It retries until no
+// reader needs the log or ctx ends. It is meant for the delivery engine.
+func (l *Ledger) Scrub(ctx context.Context) error {
+	for {
+		var result row
+		err := l.hand(ctx, l.direct, func(w *writer) (err error) {
+			if err = w.setBusyTimeout(scrubWait); err == nil {
+				result, err = w.first(`PRAGMA wal_checkpoint(TRUNCATE)`)
+			}
+			return errors.Join(err, w.setBusyTimeout(busyTimeout))
+		})
+		if err != nil || result.int(0) == 0 {
+			return err
+		}
+		select {
+		case <-time.After(4 * scrubWait):
+		case <-ctx.Done():
+			return &notifier.Error{Code: notifier.CodeLedgerUnavailable,
+				Message: "the records are erased, but a reader such as a backup is keeping copies in the write-ahead log; retry when it has finished"}
+		}
+	}
+}
+
+func (w *writer) setBusyTimeout(d time.Duration) error {
+	return w.script(fmt.Sprintf("PRAGMA busy_timeout(%d)", d.Milliseconds()))
+}

@@ -1,0 +1,152 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// storeSent accepts intents and ends them as sent, with the address in the provider's response.
+func storeSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notifier.ID) {
+	t.Helper()
+	for i := range intents {
+		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
+	}
+	stored, err := l.Accept(t.Context(), intents)
+	must(t, err)
+	var ends []notifier.Completion
+	for _, s := range stored {
+		ids = append(ids, s.ID)
+		ends = append(ends, notifier.Completion{Hold: s.Leased[0].Hold(), State: notifier.StateSent, Called: true,
+			Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent, ProviderStatus: s.Leased[0].Address.Value}})
+	}
+	_, err = l.Complete(t.Context(), "me", ends)
+	must(t, err)
+	return ids
+}
+
+// Erasing in random order makes SQLite move the remaining rows between pages.
+func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
+	t.Parallel()
+	path, random := filepath.Join(t.TempDir(), "notifier.db"), rand.New(rand.NewPCG(1, 2))
+	l, err := Open(t.Context(), path)
+	must(t, err)
+	defer l.Close()
+	intents := make([]notifier.Intent, 3000)
+	for i := range intents {
+		in := intent(strconv.Itoa(i))
+		in.Recipient, in.Deliveries[0].Address.Value = fmt.Sprintf("PRIVATE-r%d.", i), fmt.Sprintf("PRIVATE-a%d.", i)
+		in.Deliveries[0].Content = []byte(strings.Repeat(fmt.Sprintf("PRIVATE-c%d.", i)+strings.Repeat(" ", 80), 1+random.IntN(1<<random.IntN(8))))
+		intents[i] = in
+	}
+	ids, erased := storeSent(t, l, intents...), map[string]bool{}
+	for numbers := range slices.Chunk(random.Perm(len(ids)), 750) {
+		var batch []notifier.ID
+		for _, i := range numbers {
+			batch, erased[strconv.Itoa(i)] = append(batch, ids[i]), true
+		}
+		_, err := l.Erase(t.Context(), batch)
+		must(t, err)
+		must(t, l.Scrub(t.Context()))
+		var left []string
+		for _, name := range []string{path, path + "-wal"} {
+			file, err := os.ReadFile(name)
+			must(t, err)
+			for _, m := range regexp.MustCompile(`PRIVATE-.(\d+)\.`).FindAllSubmatch(file, -1) {
+				if erased[string(m[1])] {
+					left = append(left, string(m[0]))
+				}
+			}
+		}
+		if len(left) > 0 {
+			t.Errorf("after %d erasures, the files contain %q", len(erased), slices.Compact(left))
+		}
+	}
+}
+
+func TestScrub_FailsWhileAReaderNeedsTheLog(t *testing.T) {
+	t.Parallel()
+	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
+	must(t, err)
+	defer l.Close()
+	tx, err := l.reads.BeginTx(t.Context(), nil)
+	must(t, err)
+	must(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
+	storeSent(t, l, intent("k"))
+	ctx, cancel := context.WithTimeout(t.Context(), 2*scrubWait)
+	defer cancel()
+	if l.Scrub(ctx) == nil {
+		t.Error("got no error")
+	}
+	must(t, tx.Rollback())
+	must(t, l.Scrub(t.Context()))
+}
+
+func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	path, now := filepath.Join(t.TempDir(), "notifier.db"), time.Now()
+	var l *Ledger
+	// after restarts the ledger later, expires records and checks which remain.
+	after := func(d time.Duration, want ...notifier.ID) {
+		t.Helper()
+		if l != nil {
+			must(t, l.Close())
+		}
+		now = now.Add(d)
+		var err error
+		l, err = Open(t.Context(), path, WithClock(func() time.Time { return now }))
+		must(t, err)
+		must(t, l.list(t.Context()))
+		for more := true; more; {
+			more, err = l.ExpireRecords(t.Context(), day)
+			must(t, err)
+		}
+		page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: notifier.Filter{Recipient: "u_1"}, Limit: 9})
+		if wrong := l.Check(t.Context()); err != nil || len(wrong) > 0 || !slices.Equal(page.IDs, want) {
+			t.Fatalf("got %v, %v, %q, want %v", page.IDs, err, wrong, want)
+		}
+	}
+	keyed := func(key string, window time.Duration) notifier.Intent {
+		in := intent(key)
+		in.Recipient, in.KeepFor = "u_1", window
+		in.Attachments = []notifier.Attachment{{Content: make([]byte, retentionBytes+1)}}
+		return in
+	}
+	after(0)
+	defer func() { must(t, l.Close()) }()
+	ids := storeSent(t, l, keyed("reused", time.Hour), keyed("long", 5*day))
+	open, err := l.Accept(t.Context(), []notifier.Intent{keyed("open", time.Hour)})
+	must(t, err)
+	must(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: notifier.Tally{From: now}}, {Tenant: "b", Tally: notifier.Tally{From: now}}}))
+	after(day/2, open[0].ID, ids[1], ids[0])
+	reused := storeSent(t, l, keyed("reused", 4*day))[0]
+	after(3*day, reused, open[0].ID, ids[1])
+	if got, err := l.Accept(t.Context(), []notifier.Intent{keyed("reused", 0), keyed("long", 0)}); err != nil || !got[0].Replayed || !got[1].Replayed {
+		t.Fatalf("got %+v, %v, want two replays", got, err)
+	}
+	after(2*day, open[0].ID)
+	_, err = l.CancelFor(t.Context(), "shop", []notifier.DeliveryID{{Notification: open[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+	must(t, err)
+	after(2 * day)
+	for _, table := range []string{"idem", "notification", "delivery", "outcome", "evidence", "attachment", "tally", "retention_deferred"} {
+		var n int
+		if err := l.reads.QueryRow(`SELECT count(*) FROM ` + table).Scan(&n); err != nil || n > 0 {
+			t.Errorf("%s has %d rows, %v", table, n, err)
+		}
+	}
+	after(0)
+	after(0, storeSent(t, l, keyed("long", time.Hour))...)
+	after(2 * day)
+}

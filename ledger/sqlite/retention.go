@@ -1,0 +1,159 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// retentionBatch is how many new, and how many deferred, notifications a retention job visits
+// per commit. It is small because other writes wait for that commit.
+const retentionBatch = 100
+
+// retentionBytes is how many bytes of attachments a job overwrites before it defers the rest
+// of a batch.
+const retentionBytes = 4 << 20
+
+// retentionJob removes data of notifications that have been idle for a retention period.
+type retentionJob struct {
+	name string
+	keep time.Duration
+	// idleSince is an SQL expression for when the period of the notification ?1 starts, given
+	// the time ?2 and the period ?3. It is ?2 if the notification is unfinished.
+	idleSince string
+	remove    func(*writer, notifier.ID) error
+}
+
+const lastEnd = `iif(EXISTS (SELECT 1 FROM queue WHERE nid = ?1), ?2, (SELECT max(finished_at) FROM outcome WHERE nid = ?1))`
+
+// ExpireContent erases the content of some notifications that finished at least keep ago. Call
+// it again while more is true.
+func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error) {
+	err = l.write(ctx, func(w *writer) (err error) {
+		more, err = w.runRetention(&retentionJob{"content", keep, lastEnd, (*writer).eraseContent})
+		return err
+	})
+	if err != nil {
+		return false, fmt.Errorf("erase old content: %w", err)
+	}
+	return more, nil
+}
+
+// ExpireRecords deletes some notifications that finished at least keep ago and whose
+// idempotency key has expired. Call it again while more is true.
+func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
+	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
+		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
+	err = l.write(ctx, func(w *writer) (err error) {
+		if more, err = w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords}); err != nil || more {
+			return err
+		}
+		if more, err = w.trimDirectory(w.now.Add(-keep)); err != nil || more {
+			return err
+		}
+		more, err = w.trimTallies(w.now.Add(-keep))
+		return err
+	})
+	if err != nil {
+		return false, fmt.Errorf("delete old records: %w", err)
+	}
+	return more, nil
+}
+
+// runRetention visits one batch of notifications, and defers those that are not idle yet.
+func (w *writer) runRetention(job *retentionJob) (more bool, err error) {
+	const postpone = `INSERT INTO retention_deferred (job, since, nid) VALUES (?, ?, ?)`
+	cutoff := w.now.Add(-job.keep)
+	ids, err := w.takeRetentionBatch(job.name, cutoff)
+	if err != nil {
+		return false, err
+	}
+	inspect, overwritten := `SELECT `+job.idleSince+`, (SELECT length(data) FROM attachment WHERE nid = ?1), ?3`, int64(0)
+	for _, id := range ids {
+		r, err := w.first(inspect, id[:], micros(w.now), job.keep.Microseconds())
+		if err != nil {
+			return false, err
+		}
+		if since := r.int(0); since > micros(cutoff) || overwritten > retentionBytes {
+			_, err = w.exec(postpone, job.name, since, id[:])
+		} else {
+			overwritten += r.int(1)
+			err = job.remove(w, id)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return len(ids) >= retentionBatch || overwritten > retentionBytes, nil
+}
+
+// takeRetentionBatch advances a job's cursor over notifications accepted before cutoff, and
+// returns them along with the deferred ones that are due.
+func (w *writer) takeRetentionBatch(job string, cutoff time.Time) (ids []notifier.ID, err error) {
+	const (
+		unvisited = ` WHERE nid > coalesce((SELECT nid FROM retention_cursor WHERE job = ?1), x'') AND nid < ?2`
+		fresh     = `SELECT nid FROM outcome` + unvisited + ` UNION SELECT nid FROM queue` + unvisited + ` ORDER BY 1 LIMIT ?3`
+		advance   = `INSERT OR REPLACE INTO retention_cursor (job, nid) VALUES (?, ?)`
+		due       = `DELETE FROM retention_deferred WHERE (job, since, nid) IN (
+			SELECT job, since, nid FROM retention_deferred WHERE job = ? AND since <= ? LIMIT ?) RETURNING nid`
+	)
+	add := func(r row) error {
+		ids = append(ids, idOf(r.bytes(0)))
+		return nil
+	}
+	end := ledger.Lowest(cutoff.UnixMilli())
+	if err = w.rows(fresh, add, job, end[:], int64(retentionBatch)); err == nil && len(ids) > 0 {
+		_, err = w.exec(advance, job, ids[len(ids)-1][:])
+	}
+	if err == nil {
+		err = w.rows(due, add, job, micros(cutoff), int64(retentionBatch))
+	}
+	return ids, err
+}
+
+func (w *writer) deleteRecords(id notifier.ID) error {
+	return w.execFor(id,
+		`DELETE FROM idem WHERE (tenant, key, n) = (SELECT tenant, key, n FROM notification WHERE n = `+itsNumber+`)`,
+		`DELETE FROM notification WHERE n = `+itsNumber,
+		`DELETE FROM delivery WHERE d IN `+itsDeliveries,
+		`DELETE FROM attachment WHERE nid = ?1`,
+		`DELETE FROM attempt WHERE nid = ?1`,
+		`DELETE FROM evidence WHERE nid = ?1`,
+		`DELETE FROM route WHERE nid = ?1`,
+		`DELETE FROM outcome WHERE nid = ?1`, // last, because the other rows are found through it
+	)
+}
+
+// trimDirectory deletes the oldest segment of the search index if it ends before cutoff.
+// Searches scan the notifications that outlive their segment. The newest segment always stays,
+// because it marks where indexing continues.
+func (w *writer) trimDirectory(cutoff time.Time) (deleted bool, err error) {
+	const oldest = `SELECT since FROM (SELECT since, until FROM directory WHERE page = 0 ORDER BY since LIMIT 1)
+		WHERE until < ? AND since < (SELECT max(since) FROM directory WHERE page = 0)`
+	r, err := w.first(oldest, cutoff.UnixMilli())
+	for page := int64(0); page <= ledger.TypesPage && r != nil && err == nil; page++ {
+		_, err = w.exec(`DELETE FROM directory WHERE page = ? AND since = ?`, page, r.int(0))
+	}
+	return r != nil, err
+}
+
+// trimTallies deletes some of the dashboard's counts from before cutoff. It skips from tenant
+// to tenant, because the primary key does not start with the time.
+func (w *writer) trimTallies(cutoff time.Time) (more bool, err error) {
+	const (
+		limit = 10 * retentionBatch
+		key   = `tenant, span, minute, type, channel, state, reason`
+		trim  = `WITH RECURSIVE tenants(name) AS (SELECT min(tenant) FROM tally
+				UNION ALL SELECT (SELECT min(tenant) FROM tally WHERE tenant > name) FROM tenants WHERE name IS NOT NULL)
+			DELETE FROM tally WHERE (` + key + `) IN (SELECT ` + key + ` FROM tenants CROSS JOIN tally ON tenant = name AND span = ? AND minute < ? LIMIT ?)`
+	)
+	for _, span := range ledger.TallySpans {
+		if n, err := w.exec(trim, span, ledger.MinuteOf(cutoff)-span, int64(limit)); err != nil || n == limit {
+			return true, err
+		}
+	}
+	return false, nil
+}

@@ -160,7 +160,7 @@ func TestPaths(t *testing.T) {
 		{"GET", "/v1", 404, notifier.CodeNotFound, ""},
 		{"POST", "/v1//notifications", 404, notifier.CodeNotFound, ""},
 		{"POST", "/v1/notifications/", 404, notifier.CodeNotFound, ""},
-		{"POST", "/v1/batches", 404, notifier.CodeNotFound, ""},
+		{"POST", "/v1/batch", 404, notifier.CodeNotFound, ""},
 		{"GET", "/debug/pprof/", 404, notifier.CodeNotFound, ""},
 		{"GET", "/v1/notifications/a/b", 404, notifier.CodeNotFound, ""},
 		{"GET", "/v1/notifications/a%2Fb", 404, notifier.CodeNotFound, ""},

@@ -65,10 +65,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 		log.Info("schema is up to date", "applied", applied)
 	}
 
-	tracer, err := tracing.Open(ctx, p.getenv, thisBuild().Version)
-	if err != nil {
-		return err
-	}
+	tracer := tracing.Open(ctx, p.getenv, thisBuild().Version, log)
 	defer func() { err = errors.Join(err, tracer.Close()) }()
 	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored})
 	if err != nil {

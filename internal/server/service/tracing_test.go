@@ -51,10 +51,7 @@ func TestService_Traces(t *testing.T) {
 	server := httptest.NewServer(got)
 	defer server.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
-	tracer, err := tracing.Open(t.Context(), os.Getenv, "v0.0.0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	tracer := tracing.Open(t.Context(), os.Getenv, "v0.0.0", slog.New(slog.DiscardHandler))
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
 	s, err := service.Open(t.Context(), project(t, "127.0.0.1:0"), service.Options{Log: slog.New(slog.DiscardHandler), Tracer: tracer})

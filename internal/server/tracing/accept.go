@@ -81,12 +81,14 @@ func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.A
 	made := err == nil && !acc.Replayed
 	caller := callerOf(ctx)
 	var answered []trace.Link
-	if caller.IsSampled() || !made {
+	if caller.IsValid() || !made {
 		var leadsTo []trace.Link
 		if err == nil {
 			leadsTo = append(leadsTo, acceptance(acc.ID).link())
 		}
-		answered = append(answered, trace.Link{SpanContext: span(trace.ContextWithRemoteSpanContext(context.Background(), caller), "request", leadsTo...)})
+		if request := span(trace.ContextWithRemoteSpanContext(context.Background(), caller), "request", leadsTo...); request.IsSampled() {
+			answered = append(answered, trace.Link{SpanContext: request})
+		}
 	}
 	if made {
 		span(acceptance(acc.ID).root(context.Background()), "accept", answered...)

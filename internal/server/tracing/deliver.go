@@ -18,7 +18,7 @@ func (t *Tracer) Called(l *notifier.Leased, a notifier.Attempt, leased, ended ti
 		keyID.String(l.ID.Notification.String()), keyDelivery.String(l.ID.String()), keyType.String(l.Type), keyOrder.String(string(l.Order)),
 		keyChannel.String(string(l.Lane.Channel)), keyAccount.String(l.Lane.Account), keyFence.Int64(l.Fence),
 		keyOutcome.String(a.Outcome.String()), keyReason.String(string(a.Reason)))}
-	ctx := trace.ContextWithRemoteSpanContext(context.Background(), accepted.context())
+	ctx := t.childOf(accepted)
 	if l.Tries > 0 || l.Fails > 0 {
 		ctx = attempt(l.Hold()).root(context.Background())
 		options = append(options, trace.WithLinks(accepted.link()))

@@ -10,23 +10,16 @@
 package tracing
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net/url"
-	"strconv"
-	"strings"
+	"log/slog"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // flushTime is how long Close waits for a collector.
@@ -37,68 +30,45 @@ const flushTime = 5 * time.Second
 type Tracer struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
+	sampler  sdktrace.Sampler
 }
 
-// Open returns a tracer as the standard variables OTEL_… say, or nil if they name no
-// collector. The exporter reads from the environment itself how to reach it.
-func Open(ctx context.Context, getenv func(string) string, version string) (*Tracer, error) {
-	named := "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
-	if getenv(named) == "" {
-		named = "OTEL_EXPORTER_OTLP_ENDPOINT"
+// Open returns a tracer configured by the standard OTEL_* variables, or nil if they name
+// no usable collector. As the OpenTelemetry specification requires, an invalid value is
+// logged and ignored. The exporter reads its own settings from the process environment.
+func Open(ctx context.Context, getenv func(string) string, version string, log *slog.Logger) *Tracer {
+	env := environment{getenv, log}
+	if !env.enabled() {
+		return nil
 	}
-	endpoint := getenv(named)
-	if endpoint == "" || getenv("OTEL_TRACES_EXPORTER") == "none" || strings.EqualFold(getenv("OTEL_SDK_DISABLED"), "true") {
-		return nil, nil
-	}
-	// The exporter would drop every span without a word.
-	if u, err := url.Parse(endpoint); err == nil && !serverurl.PortExists(u.Port()) {
-		return nil, fmt.Errorf("%s: invalid port %s: must be between 1 and 65535", named, u.Port())
-	}
-	sampler, err := sampler(getenv("OTEL_TRACES_SAMPLER"), getenv("OTEL_TRACES_SAMPLER_ARG"))
+	exporter, err := otlptrace.New(ctx, env.client())
 	if err != nil {
-		return nil, err
+		log.Warn("tracing disabled: invalid OTEL_EXPORTER_OTLP_* settings", "error", err)
+		return nil
 	}
-	var client otlptrace.Client
-	switch protocol := cmp.Or(getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), getenv("OTEL_EXPORTER_OTLP_PROTOCOL"), "http/protobuf"); protocol {
-	case "http/protobuf":
-		client = otlptracehttp.NewClient()
-	case "grpc":
-		client = otlptracegrpc.NewClient()
-	default:
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_PROTOCOL: %q is not supported: must be http/protobuf or grpc", protocol)
-	}
-	exporter, err := otlptrace.New(ctx, client)
-	if err != nil {
-		return nil, fmt.Errorf("create trace exporter for OTEL_EXPORTER_OTLP_ENDPOINT: %w", err)
-	}
-	// Attributes of the environment come last and win, such as OTEL_SERVICE_NAME.
+	// Attributes from the environment, such as OTEL_SERVICE_NAME, take precedence. After
+	// an error, the resource still has the valid attributes.
 	about, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithHost(),
 		resource.WithAttributes(attribute.String("service.name", "notifier"), attribute.String("service.version", version)), resource.WithFromEnv())
 	if err != nil {
-		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+		log.Warn("invalid entries in OTEL_RESOURCE_ATTRIBUTES ignored: use key=value,key=value", "error", err)
 	}
-	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(about),
-		sdktrace.WithIDGenerator(generator{}), sdktrace.WithSampler(sampler))
-	return &Tracer{provider, provider.Tracer("github.com/notifier/notifier")}, nil
+	return newTracer(env.sampler(), sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
 }
 
-// sampler decides by the trace's id alone, so that all nodes decide alike about what
-// belongs to one trace.
-func sampler(name, arg string) (sdktrace.Sampler, error) {
-	switch name {
-	case "", "always_on", "parentbased_always_on":
-		return sdktrace.AlwaysSample(), nil
-	case "always_off", "parentbased_always_off":
-		return sdktrace.NeverSample(), nil
-	case "traceidratio", "parentbased_traceidratio":
-		share, err := strconv.ParseFloat(cmp.Or(arg, "1"), 64)
-		if err != nil || !(share >= 0 && share <= 1) {
-			return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG: invalid ratio %q: must be between 0 and 1", arg)
-		}
-		return sdktrace.TraceIDRatioBased(share), nil
-	default:
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER: %q is not supported: must be always_on, always_off or traceidratio, optionally prefixed with parentbased_", name)
-	}
+func newTracer(sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOption) *Tracer {
+	provider := sdktrace.NewTracerProvider(append(options, sdktrace.WithIDGenerator(generator{}), sdktrace.WithSampler(sampler))...)
+	return &Tracer{provider, provider.Tracer("github.com/notifier/notifier"), sampler}
+}
+
+// childOf returns a context whose parent is a root span that another node may have
+// started. The sampling decision for a root depends only on its trace ID, so it can be
+// recomputed here.
+func (t *Tracer) childOf(root named) context.Context {
+	ctx := context.Background()
+	decision := t.sampler.ShouldSample(sdktrace.SamplingParameters{ParentContext: ctx, TraceID: root.trace}).Decision
+	flags := trace.TraceFlags(0).WithSampled(decision == sdktrace.RecordAndSample)
+	return trace.ContextWithRemoteSpanContext(ctx, root.context().WithTraceFlags(flags))
 }
 
 // Close sends what is left, and gives up after some seconds.

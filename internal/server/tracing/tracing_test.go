@@ -3,6 +3,10 @@ package tracing
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/notifier/notifier"
 )
@@ -17,8 +22,7 @@ import (
 // inMemory returns a tracer whose spans are kept in memory.
 func inMemory() (*Tracer, *tracetest.InMemoryExporter) {
 	kept := tracetest.NewInMemoryExporter()
-	provider := sdktrace.NewTracerProvider(sdktrace.WithSyncer(kept), sdktrace.WithIDGenerator(generator{}))
-	return &Tracer{provider, provider.Tracer("test")}, kept
+	return newTracer(sdktrace.AlwaysSample(), sdktrace.WithSyncer(kept)), kept
 }
 
 // A later attempt and a receipt may come days afterwards, on another node: each is a
@@ -83,31 +87,84 @@ func TestAccepter_RepeatsAndRefusals(t *testing.T) {
 }
 
 func TestOpen_Environment(t *testing.T) {
-	t.Parallel()
-	const on = "OTEL_EXPORTER_OTLP_ENDPOINT"
-	for name, c := range map[string]struct {
-		env  map[string]string
-		want string
+	for _, c := range []struct {
+		name, value string
+		on          bool
+		warning     string
 	}{
-		"nothing":          {nil, "off"},
-		"disabled":         {map[string]string{on: "http://127.0.0.1:1", "OTEL_SDK_DISABLED": "true"}, "off"},
-		"none":             {map[string]string{on: "http://127.0.0.1:1", "OTEL_TRACES_EXPORTER": "none"}, "off"},
-		"no such port":     {map[string]string{on: "http://127.0.0.1:65536"}, on + ": invalid port 65536: must be between 1 and 65535"},
-		"port of traces":   {map[string]string{on: "http://127.0.0.1:1", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "http://127.0.0.1:0"}, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: invalid port 0"},
-		"no such protocol": {map[string]string{on: "http://127.0.0.1:1", "OTEL_EXPORTER_OTLP_PROTOCOL": "http/json"}, `OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" is not supported: must be http/protobuf or grpc`},
-		"no such sampler":  {map[string]string{on: "http://127.0.0.1:1", "OTEL_TRACES_SAMPLER": "x"}, `OTEL_TRACES_SAMPLER: "x" is not supported`},
-		"no share":         {map[string]string{on: "http://127.0.0.1:1", "OTEL_TRACES_SAMPLER": "traceidratio", "OTEL_TRACES_SAMPLER_ARG": "5"}, `OTEL_TRACES_SAMPLER_ARG: invalid ratio "5": must be between 0 and 1`},
+		{"OTEL_EXPORTER_OTLP_ENDPOINT", "", false, ""},
+		{"OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:65536", false, "between 1 and 65535"},
+		{"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://127.0.0.1:0", false, "between 1 and 65535"},
+		{"OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:port", false, "must be a URL"},
+		{"OTEL_SDK_DISABLED", "TRUE", false, ""},
+		{"OTEL_SDK_DISABLED", "yes", true, "true, false"},
+		{"OTEL_TRACES_EXPORTER", "None", false, ""},
+		{"OTEL_TRACES_EXPORTER", "zipkin", true, "otlp, none"},
+		{"OTEL_EXPORTER_OTLP_PROTOCOL", "GRPC", true, ""},
+		{"OTEL_EXPORTER_OTLP_PROTOCOL", "http/json", true, "http/protobuf, grpc"},
+		{"OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "udp", true, "http/protobuf, grpc"},
+		{"OTEL_TRACES_SAMPLER", "xray", true, "parentbased_traceidratio"},
+		{"OTEL_TRACES_SAMPLER_ARG", "5", true, "between 0 and 1"},
+		{"OTEL_TRACES_SAMPLER_ARG", "NaN", true, "between 0 and 1"},
+		{"OTEL_RESOURCE_ATTRIBUTES", "team", true, "key=value"},
 	} {
-		tracer, err := Open(t.Context(), func(key string) string { return c.env[key] }, "")
-		got := "on"
-		switch {
-		case err != nil:
-			got = err.Error()
-		case tracer == nil:
-			got = "off"
-		}
-		if !strings.HasPrefix(got, c.want) {
-			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		t.Run(c.name+"="+c.value, func(t *testing.T) {
+			collector := httptest.NewServer(http.NotFoundHandler())
+			defer collector.Close()
+			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
+			t.Setenv("OTEL_TRACES_SAMPLER", "traceidratio")
+			t.Setenv(c.name, c.value)
+			var log strings.Builder
+			tracer := Open(t.Context(), os.Getenv, "", slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
+			defer tracer.Close()
+			if on := tracer != nil; on != c.on {
+				t.Errorf("tracing enabled: got %t, want %t", on, c.on)
+			}
+			if got := log.String(); strings.Contains(got, c.name) != (c.warning != "") || !strings.Contains(got, c.warning) {
+				t.Errorf("got the log %q, want the warning %q", got, c.warning)
+			}
+		})
+	}
+}
+
+func samplerFor(name, arg string) sdktrace.Sampler {
+	env := map[string]string{"OTEL_TRACES_SAMPLER": name, "OTEL_TRACES_SAMPLER_ARG": arg}
+	return environment{func(key string) string { return env[key] }, slog.New(slog.DiscardHandler)}.sampler()
+}
+
+// Each case traces a request, its replay and the first attempt. The notification's trace
+// is either complete or absent.
+func TestSampler_Parent(t *testing.T) {
+	t.Parallel()
+	const all, requests, notification = "request accept request call attempt", "request request", "accept call attempt"
+	for _, c := range []struct{ sampler, arg, sampled, unsampled string }{
+		{"", "", all, notification},
+		{"unknown", "", all, notification},
+		{"always_on", "", all, all},
+		{"always_off", "", "", ""},
+		{"traceidratio", "0", "", ""},
+		{"traceidratio", "-1", all, all},
+		{"parentbased_always_on", "", all, notification},
+		{"parentbased_always_off", "", requests, ""},
+		{"parentbased_traceidratio", "0", requests, ""},
+		{"parentbased_traceidratio", "1", all, notification},
+	} {
+		for flags, want := range map[trace.TraceFlags]string{trace.FlagsSampled: c.sampled, 0: c.unsampled} {
+			kept := tracetest.NewInMemoryExporter()
+			tracer := newTracer(samplerFor(c.sampler, c.arg), sdktrace.WithSyncer(kept))
+			ctx := trace.ContextWithRemoteSpanContext(t.Context(), digest(nil).context().WithTraceFlags(flags))
+			for _, replayed := range []bool{false, true} {
+				next := accepting(func(notifier.Request) (notifier.Accepted, error) { return notifier.Accepted{Replayed: replayed}, nil })
+				_, _ = tracer.Accepter(next).Accept(ctx, notifier.Request{})
+			}
+			tracer.Called(&notifier.Leased{}, notifier.Attempt{}, time.Now(), time.Now())
+			var names []string
+			for _, s := range kept.GetSpans() {
+				names = append(names, strings.TrimSpace(s.Name))
+			}
+			if got := strings.Join(names, " "); got != want {
+				t.Errorf("%s(%s), parent flags %s: got the spans %q, want %q", c.sampler, c.arg, flags, got, want)
+			}
 		}
 	}
 }
@@ -116,10 +173,7 @@ func TestOpen_Environment(t *testing.T) {
 // own form.
 func TestAcceptance_SampledEvenly(t *testing.T) {
 	t.Parallel()
-	s, err := sampler("traceidratio", "0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := samplerFor("traceidratio", "0.5")
 	sampled := 0
 	for i := range 1000 {
 		id := notifier.NewID(time.UnixMilli(int64(i)), uint16(i), [8]byte{byte(i), byte(i >> 8)})

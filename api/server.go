@@ -42,7 +42,7 @@ func NewServer(addr string, h http.Handler) *http.Server {
 		DisableGeneralOptionsHandler: true,
 		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 	}
-	watch(s, peers.New())
+	watch(s, peers.ForListener())
 	return s
 }
 

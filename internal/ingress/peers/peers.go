@@ -49,6 +49,8 @@ type Conn interface {
 // be changed before the first connection.
 type Peers struct {
 	Max, MaxPerAddress, MaxArriving int
+	// ceiling, if positive, is a limit that applies even when no connection can be evicted.
+	ceiling int
 
 	mu        sync.Mutex
 	all       map[Conn]*Peer
@@ -83,6 +85,10 @@ func (ps *Peers) Add(c Conn) *Peer {
 	}
 	if len(ps.all) >= ps.Max {
 		ps.end(ps.toEnd(Waiting, Arriving))
+	}
+	if ps.ceiling > 0 && len(ps.all) >= ps.ceiling {
+		ps.end(p)
+		return p
 	}
 	ps.all[c] = p
 	if ps.addresses[p.from] == nil {

@@ -84,7 +84,7 @@ type Server struct {
 
 // New returns a server. The caller listens, serves and shuts down.
 func New(cfg Config) *Server {
-	s := &Server{desk: cfg.Desk, log: cfg.Desk.Log, connections: peers.New(),
+	s := &Server{desk: cfg.Desk, log: cfg.Desk.Log, connections: peers.ForListener(),
 		arriving: newSeats(maxArriving), standing: newSeats(maxStanding),
 		slots: make(chan struct{}, maxInFlight), open: make(chan struct{}, maxOpen), ending: make(chan struct{})}
 	options := []grpc.ServerOption{

@@ -12,6 +12,7 @@ import (
 
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/ingress/peers"
 	"github.com/notifier/notifier/internal/ingress/rpc"
 	"github.com/notifier/notifier/internal/server/config"
 )
@@ -48,6 +49,9 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	}
 	if certificates != nil {
 		l.scheme = "https"
+	}
+	if limit := peers.ForListener().Max; limit < peers.MaxPeers {
+		b.log.Warn("connection limit reduced to fit the file descriptor limit; raise it with ulimit -n or LimitNOFILE", "connections", limit)
 	}
 	all, admin := b.handlers(c, l.ring, l.draining)
 	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, certificates, b.log); err != nil {

@@ -34,6 +34,7 @@ const (
 	ScopeRead    = calls.ScopeRead
 	ScopeOperate = calls.ScopeOperate
 	ScopeEvents  = calls.ScopeEvents
+	ScopeMetrics = calls.ScopeMetrics
 )
 
 // What a handler is made of. Other doors of the service are made of the same.

@@ -115,13 +115,12 @@ func (h *handler) readyz(w *recorder, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: degraded, Faults: h.desk.Faults()})
 }
 
-// metrics serves /metrics. They span tenants, so that with keys it takes one
-// with the scope operate.
+// metrics serves /metrics. The metrics span tenants.
 func (h *handler) metrics(w *recorder, r *http.Request) error {
 	if h.cfg.Metrics == nil {
 		return notServed("metrics are not served on this listener")
 	}
-	if _, err := h.authorize(r, ScopeOperate); err != nil {
+	if _, err := h.authorize(r, ScopeMetrics); err != nil {
 		return err
 	}
 	h.cfg.Metrics.ServeHTTP(w, r)

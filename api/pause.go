@@ -30,7 +30,7 @@ func (h *handler) pauses(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	list, err := h.desk.Pauses(r.Context(), ended)
+	list, err := h.desk.Pauses(r.Context(), who, ended)
 	if err != nil {
 		return err
 	}

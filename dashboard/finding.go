@@ -80,7 +80,7 @@ func (d *Dashboard) pauseFindings(v *visit) (all []finding) {
 	if !d.seesPauses(v.who) {
 		return nil
 	}
-	list, err := d.desk.Pauses(v.Context(), false)
+	list, err := d.desk.Pauses(v.Context(), v.who, false)
 	if err != nil {
 		d.untold(v, err)
 		return []finding{{Text: "Nobody can tell now what is paused", Tone: "doubt", Act: "See what is stopped", Path: "/stopped"}}

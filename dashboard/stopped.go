@@ -76,7 +76,7 @@ func (d *Dashboard) stopped(v *visit) (result, error) {
 		body.Untold = "Who paused what, and why, is shown to keys with the scope operate."
 		return result{page: "stopped", title: "Stopped", body: body}, nil
 	}
-	list, err := d.desk.Pauses(v.Context(), false)
+	list, err := d.desk.Pauses(v.Context(), v.who, false)
 	if err != nil {
 		body.Untold, body.Blind = d.untold(v, err), true
 	}

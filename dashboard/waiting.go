@@ -14,7 +14,7 @@ const waitsLong = time.Minute
 
 // waiting counts what waits, for those who may know.
 func (d *Dashboard) waiting(v *visit) ([]notifier.Backlog, error) {
-	if d.cfg.Queue == nil || v.who.May(calls.ScopeOperate) != nil {
+	if d.cfg.Queue == nil || v.who.May(calls.ScopeMetrics) != nil {
 		return nil, nil
 	}
 	return d.backlog.ask(v.Context(), "", func(ctx context.Context) ([]notifier.Backlog, error) { return d.cfg.Queue.Late(ctx, waitsLong) })

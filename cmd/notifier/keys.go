@@ -32,11 +32,12 @@ type madeKey struct {
 
 // keyItem is an api.Key by the names that notifier.yaml has for it.
 type keyItem struct {
-	Name   string      `json:"name"`
-	Tenant string      `json:"tenant"`
-	Scopes []api.Scope `json:"scopes"`
-	Types  []string    `json:"types,omitempty"`
-	SHA256 string      `json:"sha256"`
+	Name       string      `json:"name"`
+	Tenant     string      `json:"tenant"`
+	Scopes     []api.Scope `json:"scopes"`
+	Types      []string    `json:"types,omitempty"`
+	TenantOnly bool        `json:"tenant_only,omitempty"`
+	SHA256     string      `json:"sha256"`
 }
 
 // keys makes an API key. It prints the line for the configuration and does not
@@ -46,7 +47,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 	var item keyItem
 	f.StringVar(&item.Name, "name", "", "unique `name` of the API key, usually the calling service, such as orders")
 	f.StringVar(&item.Tenant, "tenant", "", "`tenant` that owns the API key; other tenants cannot see its notifications")
-	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events", func(s string) error {
+	f.Func("scopes", "comma-separated `scopes` to grant: send, read, operate, events, metrics", func(s string) error {
 		for _, scope := range words(s) {
 			item.Scopes = append(item.Scopes, api.Scope(scope))
 		}
@@ -56,6 +57,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 		item.Types = append(item.Types, words(s)...)
 		return nil
 	})
+	f.BoolVar(&item.TenantOnly, "tenant-only", false, "confine the operate scope to the tenant's own pauses")
 	file := f.String("config", configName, "configuration `FILE` to check for duplicate key names; it is not modified")
 	asJSON := f.Bool("json", false, "print the API key and its configuration entry as JSON")
 	got, err := c.parse(f, args, "new")
@@ -143,6 +145,9 @@ func (k *keyItem) line() string {
 			types[i] = yamlText(t)
 		}
 		line += ", types: [" + strings.Join(types, ", ") + "]"
+	}
+	if k.TenantOnly {
+		line += ", tenant_only: true"
 	}
 	return line + fmt.Sprintf(", sha256: %q}", k.SHA256) // a hash without letters would be a number
 }

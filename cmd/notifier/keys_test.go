@@ -52,7 +52,7 @@ func TestKeys_LineIsReadBack(t *testing.T) {
 	c := newCLI(t, nil)
 	for _, name := range []string{"orders", "no", "7", "a: b", "{x}", "Ann's #1", `back\slash "quoted"`, "naïve ☃", "a\nb", "<&>"} {
 		var made madeKey
-		if err := json.Unmarshal([]byte(c.ok("keys", "new", "-json", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
+		if err := json.Unmarshal([]byte(c.ok("keys", "new", "-json", "-tenant-only", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
 			t.Fatal(err)
 		}
 		clitest.WriteFiles(t, dir, map[string]string{configName: "api_keys:\n  " + made.Line + "\n"})
@@ -61,7 +61,7 @@ func TestKeys_LineIsReadBack(t *testing.T) {
 			t.Errorf("%q: got %v, %v from %s", name, problems, err, made.Line)
 			continue
 		}
-		want := []api.Key{{Name: name, Tenant: name, Scopes: []api.Scope{api.ScopeSend, api.ScopeOperate}, Types: []string{"order_*", "[ab]*", "null"}, SHA256: clitest.HashKey(made.Key)}}
+		want := []api.Key{{Name: name, Tenant: name, TenantOnly: true, Scopes: []api.Scope{api.ScopeSend, api.ScopeOperate}, Types: []string{"order_*", "[ab]*", "null"}, SHA256: clitest.HashKey(made.Key)}}
 		if d := cmp.Diff(want, cfg.APIKeys); d != "" {
 			t.Errorf("%q (-want +got):\n%s", name, d)
 		}

@@ -5,7 +5,7 @@ scrape_configs:
   # The rules and dashboards select all jobs whose names start with "notifier". Use one
   # job per installation, such as notifier-staging, and reserve the prefix for them.
   - job_name: notifier
-    # notifier.key must contain only an API key with the operate scope.
+    # notifier.key must contain only an API key with the metrics scope.
     authorization: {credentials_file: notifier.key}
     static_configs: [{targets: ["node1:8080", "node2:8080", "node3:8080"]}]
 # In Alertmanager, route severity="page" to the on-call engineer and severity="ticket"

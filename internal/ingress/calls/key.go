@@ -19,6 +19,7 @@ const (
 	ScopeRead    Scope = "read"
 	ScopeOperate Scope = "operate"
 	ScopeEvents  Scope = "events"
+	ScopeMetrics Scope = "metrics"
 )
 
 // Key is an API key as the configuration holds it: the hash, not the secret.
@@ -35,6 +36,9 @@ type Key struct {
 	// RepeatsWithin is the longest time after which the caller may retry a request. The
 	// configuration is invalid if a type that it can send has a shorter dedupe_window.
 	RepeatsWithin time.Duration `yaml:"repeats_within"`
+	// TenantOnly confines the operate scope to Tenant: the key creates and ends only that
+	// tenant's pauses, and needs the metrics scope to read metrics.
+	TenantOnly bool `yaml:"tenant_only"`
 }
 
 // Problems returns what is wrong with the key, one *notifier.Error with its
@@ -51,11 +55,11 @@ func (k Key) Problems() []error {
 		wrong("tenant", "an API key requires a tenant")
 	}
 	if len(k.Scopes) == 0 {
-		wrong("scopes", "an API key requires at least one scope; allowed: send, read, operate, events")
+		wrong("scopes", "an API key requires at least one scope; allowed: send, read, operate, events, metrics")
 	}
 	for i, s := range k.Scopes {
-		if s != ScopeSend && s != ScopeRead && s != ScopeOperate && s != ScopeEvents {
-			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: send, read, operate, events", s)
+		if s != ScopeSend && s != ScopeRead && s != ScopeOperate && s != ScopeEvents && s != ScopeMetrics {
+			wrong(fmt.Sprintf("scopes[%d]", i), "unknown scope %q; allowed: send, read, operate, events, metrics", s)
 		}
 	}
 	for i, p := range k.Types {

@@ -1,8 +1,10 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -19,8 +21,9 @@ const (
 )
 
 // Pauses lists the active pauses or, if ended is true, those that ended in the last
-// 30 days. Like metrics, pauses span tenants.
-func (d *Desk) Pauses(ctx context.Context, ended bool) (list []notifier.Pause, err error) {
+// 30 days. A caller confined to its tenant sees the pauses that can affect the tenant:
+// its own and those for all tenants.
+func (d *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
 	if ended {
 		list, err = d.Pauser.PausesEnded(ctx, time.Now().Add(-endedFor))
 	} else {
@@ -29,10 +32,14 @@ func (d *Desk) Pauses(ctx context.Context, ended bool) (list []notifier.Pause, e
 	if err != nil {
 		return nil, fmt.Errorf("list pauses: %w", err)
 	}
+	if who.TenantOnly {
+		list = slices.DeleteFunc(slices.Clone(list), func(p notifier.Pause) bool { return p.Tenant != "" && p.Tenant != who.Tenant })
+	}
 	return list, nil
 }
 
 // Pause creates a pause. An API key restricted to some types can pause only those.
+// For an API key confined to its tenant, p.Tenant defaults to that tenant.
 func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
 	err := checkTexts(text{"type", p.Type, request.MaxType}, text{"channel", string(p.Channel), request.MaxLabel},
 		text{"account", p.Account, request.MaxLabel}, text{"tenant", p.Tenant, MaxTenant}, text{"why", p.Why, MaxWhy})
@@ -41,6 +48,12 @@ func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifi
 	}
 	if err := who.MayType(p.Type); err != nil {
 		return p, err
+	}
+	// An empty request stays invalid, rather than pausing the whole tenant.
+	if who.TenantOnly && p.Selects() {
+		if p.Tenant = cmp.Or(p.Tenant, who.Tenant); p.Tenant != who.Tenant {
+			return p, outsideTenant(who)
+		}
 	}
 	if err := d.Ring.checkTenant(p.Tenant); err != nil {
 		return p, err
@@ -68,19 +81,30 @@ func (d *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifie
 	return ended, nil
 }
 
-// mayResume checks the API key's type restriction against the pause.
+// mayResume checks the API key's tenant and type restrictions against the pause.
 func (d *Desk) mayResume(ctx context.Context, who *Caller, id string) error {
-	if len(who.Types) == 0 {
+	if len(who.Types) == 0 && !who.TenantOnly {
 		return nil
 	}
-	list, err := d.Pauses(ctx, false)
-	if err != nil {
-		return err
-	}
-	for i := range list {
-		if list[i].ID == id {
+	for _, ended := range []bool{false, true} {
+		list, err := d.Pauses(ctx, who, ended)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(list, func(p notifier.Pause) bool { return p.ID == id }); i >= 0 {
+			if who.TenantOnly && list[i].Tenant != who.Tenant {
+				return outsideTenant(who)
+			}
 			return who.MayType(list[i].Type)
 		}
+		if !who.TenantOnly {
+			return nil // the pause is not active, and the caller may read all ended ones
+		}
 	}
-	return nil // it is over, or there is none
+	return missing(&notifier.Error{Code: notifier.CodeNotFound, Message: "pause not found"})
+}
+
+func outsideTenant(who *Caller) error {
+	return &notifier.Error{Code: notifier.CodeForbidden, Field: "tenant",
+		Message: fmt.Sprintf("this API key can create and end pauses only for the tenant %q; use an API key without tenant_only", who.Tenant)}
 }

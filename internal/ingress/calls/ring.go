@@ -28,11 +28,14 @@ type Caller struct {
 	Scopes []Scope
 	// Types are patterns of the message types that it may send and read; none: all.
 	Types []string
+	// TenantOnly confines ScopeOperate to Tenant. See Key.TenantOnly.
+	TenantOnly bool
 }
 
-// May returns an error unless the caller has the scope.
+// May returns an error unless the caller has the scope. ScopeOperate includes
+// ScopeMetrics, except for a caller confined to its tenant: metrics span tenants.
 func (c *Caller) May(s Scope) error {
-	if slices.Contains(c.Scopes, s) {
+	if slices.Contains(c.Scopes, s) || s == ScopeMetrics && !c.TenantOnly && slices.Contains(c.Scopes, ScopeOperate) {
 		return nil
 	}
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: authorization, Details: map[string]any{"scope": string(s)},
@@ -106,7 +109,7 @@ func newKeyring(keys []Key, open bool) *keyring {
 		if err != nil || len(b) != sha256.Size {
 			continue
 		}
-		ring.locks = append(ring.locks, lock{[sha256.Size]byte(b), Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types}})
+		ring.locks = append(ring.locks, lock{[sha256.Size]byte(b), Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types, TenantOnly: k.TenantOnly}})
 	}
 	return ring
 }

@@ -9,7 +9,7 @@ import (
 
 // ListPauses lists the pauses in force, or those that have ended.
 func (s *service) ListPauses(ctx context.Context, in *notifierv1.ListPausesRequest) (*notifierv1.ListPausesResponse, error) {
-	list, err := s.desk.Pauses(ctx, in.Ended)
+	list, err := s.desk.Pauses(ctx, callerOf(ctx), in.Ended)
 	if err != nil {
 		return nil, err
 	}

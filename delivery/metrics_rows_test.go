@@ -123,19 +123,23 @@ var metricRows = []struct {
 		req.SendAt = time.Now().Add(time.Hour)
 		open().accept(req)
 	}},
-	{"notifier_oldest_due_seconds", "apns", func(_ *testing.T, open opener) {
-		w := open(withSlots(1))
-		w.provider.answer = func(ctx context.Context, _ int, _ *channels.Call) channels.Result {
-			<-ctx.Done()
-			return lostReply
-		}
-		w.accept(request("nudge", "takes the only slot"))
-		w.accept(request("nudge", "waits"))
-	}},
+	{"notifier_oldest_due_seconds", "apns", waitForSlot},
+	{"notifier_queue_delay_seconds", "normal", waitForSlot},
 	{"notifier_unknown_deliveries", "nudge", lose("nudge")},
 	{"notifier_unknown_oldest_seconds", "nudge", lose("nudge")},
 	{"notifier_pauses", "operator", pauseNudges},
 	{"notifier_degraded", "paused", pauseNudges},
+}
+
+// waitForSlot leaves a delivery due while another one occupies the only slot.
+func waitForSlot(_ *testing.T, open opener) {
+	w := open(withSlots(1))
+	w.provider.answer = func(ctx context.Context, _ int, _ *channels.Call) channels.Result {
+		<-ctx.Done()
+		return lostReply
+	}
+	w.accept(request("nudge", "takes the only slot"))
+	w.accept(request("nudge", "waits"))
 }
 
 // refuse makes the provider reject a message until it has no attempts left.

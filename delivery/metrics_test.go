@@ -53,7 +53,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 }
 
 // ledgerGauges are computed from the ledger and have no series while it is empty.
-var ledgerGauges = []string{"notifier_deliveries", "notifier_oldest_due_seconds", "notifier_unknown_deliveries", "notifier_unknown_oldest_seconds"}
+var ledgerGauges = []string{"notifier_deliveries", "notifier_oldest_due_seconds", "notifier_queue_delay_seconds", "notifier_unknown_deliveries", "notifier_unknown_oldest_seconds"}
 
 // Every metric must have a row in metricRows.
 func TestMetrics_EachHasARow(t *testing.T) {
@@ -113,6 +113,7 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 		"reason":  append(words(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},
 		"order":   {"claim_first", "send_first"}, "effects": {"0", "1", "2", "more"},
+		"priority":  {"high", "normal", "bulk"},
 		"hop":       {"api", "claim", "receipt"},
 		"cause":     append(words(notifier.PauseCauses[:]), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
 		"assertion": {"hidden_resend", "permit_twice", "call_without_permit", "late_first_byte", "claim_conflict", "unasked_answer"},

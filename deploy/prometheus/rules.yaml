@@ -50,9 +50,17 @@ groups:
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieracceptsnothing
 
       # Deliveries blocked by a provider or Redis outage do not count as due. They have
-      # separate alerts below.
+      # separate alerts below. A bulk backlog is expected under a rate limit, so it is
+      # exempt unless another priority is late too, or a late account has stopped sending.
       - alert: NotifierOldestDue
-        expr: max by (job, channel) (notifier_oldest_due_seconds) > 300
+        expr: |
+          max by (job, channel) (notifier_oldest_due_seconds) > 300
+            unless on (job, channel) (
+              notifier_queue_delay_seconds{priority="bulk"}
+                unless on (job, channel) notifier_queue_delay_seconds{priority!="bulk"} > 300
+                unless on (job, channel) (
+                  notifier_queue_delay_seconds > 300
+                    unless on (job, channel, account) increase(notifier_attempts_total{outcome="sent"}[5m]) > 0))
         for: 5m
         keep_firing_for: 5m
         labels: {severity: page}

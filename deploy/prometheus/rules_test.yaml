@@ -162,6 +162,27 @@ tests:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 11m, exp_samples: [
           {labels: '{alertname="NotifierOldestDue"}', value: 1}]}
 
+  # email: only bulk is late. apns: normal is late too. sms: one of two accounts has stalled.
+  - name: "NotifierOldestDue: a bulk backlog is exempt while its account is sending"
+    interval: 1m
+    input_series:
+      - {series: 'notifier_oldest_due_seconds{job="notifier", instance="a", channel="email"}', values: '0+60x40'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="email", account="main", outcome="sent"}', values: '0+600x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="email", account="main", priority="bulk"}', values: '0+60x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="email", account="main", priority="normal"}', values: '2x40'}
+      - {series: 'notifier_oldest_due_seconds{job="notifier", instance="a", channel="apns"}', values: '0+60x40'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="apns", account="main", outcome="sent"}', values: '0+600x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="apns", account="main", priority="bulk"}', values: '0+60x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="apns", account="main", priority="normal"}', values: '0+60x40'}
+      - {series: 'notifier_oldest_due_seconds{job="notifier", instance="a", channel="sms"}', values: '0+60x40'}
+      - {series: 'notifier_attempts_total{job="notifier", instance="a", channel="sms", account="main", outcome="sent"}', values: '0+600x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="sms", account="main", priority="bulk"}', values: '0+60x40'}
+      - {series: 'notifier_queue_delay_seconds{job="notifier", instance="a", channel="sms", account="other", priority="bulk"}', values: '0+60x40'}
+    promql_expr_test:
+      - {expr: 'count by (channel) (count_over_time(ALERTS{alertname="NotifierOldestDue", alertstate="firing"}[40m]))', eval_time: 40m, exp_samples: [
+          {labels: '{channel="apns"}', value: 1},
+          {labels: '{channel="sms"}', value: 1}]}
+
   - name: "NotifierCredentialsRefused: every probe is rejected"
     interval: 1m
     input_series:

@@ -2,13 +2,14 @@ package stats
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/clock"
+	"github.com/notifier/notifier/internal/engine/store"
 )
 
 const (
@@ -19,6 +20,7 @@ const (
 var (
 	deliveriesDesc = prometheus.NewDesc("notifier_deliveries", "Deliveries that are unfinished or have an unknown outcome.", []string{"channel", "state", "reason"}, nil)
 	oldestDueDesc  = prometheus.NewDesc("notifier_oldest_due_seconds", "How long the oldest due delivery has waited.", []string{"channel"}, nil)
+	queueDelayDesc = prometheus.NewDesc("notifier_queue_delay_seconds", "How long the first due delivery of an account and priority has waited.", []string{"channel", "account", "priority"}, nil)
 	unknownDesc    = prometheus.NewDesc("notifier_unknown_deliveries", "Unresolved deliveries with an unknown outcome.", []string{"type"}, nil)
 	unknownAgeDesc = prometheus.NewDesc("notifier_unknown_oldest_seconds", "Age of the oldest unresolved delivery with an unknown outcome.", []string{"type"}, nil)
 )
@@ -29,25 +31,26 @@ type BacklogReader interface {
 	Unknowns(ctx context.Context) ([]notifier.Unknowns, error)
 }
 
-// NewBacklogCollector returns a collector that exports r's counts as gauges. It reads them
-// at scrape time and caches them for a few seconds.
-func NewBacklogCollector(r BacklogReader, c *clock.Ledger) prometheus.Collector {
-	return &backlogCollector{reader: r, clock: c}
+// NewBacklogCollector returns a collector that exports r's counts and l's queue delays as
+// gauges. It reads them at scrape time and caches them for a few seconds.
+func NewBacklogCollector(r BacklogReader, l *store.Ledger) prometheus.Collector {
+	return &backlogCollector{reader: r, ledger: l}
 }
 
 type backlogCollector struct {
 	reader BacklogReader
-	clock  *clock.Ledger
+	ledger *store.Ledger
 
 	mu        sync.Mutex
 	refreshed time.Time
 	backlog   []notifier.Backlog
+	lanes     map[notifier.Lane]time.Time
 	unknowns  []notifier.Unknowns
 }
 
 // Describe implements prometheus.Collector.
 func (c *backlogCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{deliveriesDesc, oldestDueDesc, unknownDesc, unknownAgeDesc} {
+	for _, d := range []*prometheus.Desc{deliveriesDesc, oldestDueDesc, queueDelayDesc, unknownDesc, unknownAgeDesc} {
 		ch <- d
 	}
 }
@@ -63,7 +66,7 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	oldest, now := map[notifier.Channel]float64{}, c.clock.Now()
+	oldest, now := map[notifier.Channel]float64{}, c.ledger.Clock.Now()
 	for _, b := range c.backlog {
 		gauge(deliveriesDesc, float64(b.Count), string(b.Channel), string(b.State), string(b.Reason))
 		if !b.OldestDue.IsZero() {
@@ -72,6 +75,11 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for channel, seconds := range oldest {
 		gauge(oldestDueDesc, seconds, string(channel))
+	}
+	for lane, due := range c.lanes {
+		if _, waiting := oldest[lane.Channel]; waiting && !due.After(now) {
+			gauge(queueDelayDesc, now.Sub(due).Seconds(), string(lane.Channel), lane.Account, string(lane.Priority))
+		}
 	}
 	for _, u := range c.unknowns {
 		gauge(unknownDesc, float64(u.Count), u.Type)
@@ -85,6 +93,11 @@ func (c *backlogCollector) refresh() {
 	c.refreshed = time.Now()
 	if backlog, err := c.reader.Backlog(ctx); err == nil {
 		c.backlog = backlog
+	}
+	if !slices.ContainsFunc(c.backlog, func(b notifier.Backlog) bool { return !b.OldestDue.IsZero() }) {
+		c.lanes = nil
+	} else if lanes, err := c.ledger.Lanes(ctx); err == nil {
+		c.lanes = lanes
 	}
 	if unknowns, err := c.reader.Unknowns(ctx); err == nil {
 		c.unknowns = unknowns

@@ -35,13 +35,15 @@ common() {
 	os=$(go env GOHOSTOS) arch=$(go env GOHOSTARCH)
 	binary "$os" "$arch"
 	local notifier=$work/bin/${os}_$arch/notifier
-	mkdir -p "$to/completions" "$to/man" "$to/examples"
+	mkdir -p "$to/completions" "$to/man" "$to/examples" "$to/api"
 	"$notifier" completion bash >"$to/completions/notifier.bash"
 	"$notifier" completion zsh >"$to/completions/_notifier"
 	"$notifier" completion fish >"$to/completions/notifier.fish"
 	"$notifier" manual >"$to/man/notifier.1"
-	cp LICENSE README.md "$to"
-	cp -r examples/policies examples/templates "$to/examples"
+	cp LICENSE README.md CHANGELOG.md "$to"
+	cp -r examples/{policies,templates,data,reconcile} "$to/examples"
+	cp api/openapi.json "$to/api"
+	cp --parents proto/notifier/v1/*.proto "$to"
 	cp -r deploy "$to/deploy"
 
 	# Packages keep the ledger in a directory that the service can write to, and the
@@ -87,7 +89,8 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 	binary "$os" "$arch"
 	folder=$work/notifier_${VERSION}_${os}_$arch
 	cp -r "$work/common" "$folder"
-	cp "$work/bin/${os}_$arch/notifier" "$folder"
+	GOOS=$os GOARCH=$arch release/licenses.sh >"$work/bin/${os}_$arch/THIRD_PARTY_LICENSES"
+	cp "$work/bin/${os}_$arch"/{notifier,THIRD_PARTY_LICENSES} "$folder"
 	archive "$folder"
 	materials "$folder/notifier" >"$out/$(basename "$folder").cdx.json"
 	[ "$os" != linux ] || packages "$arch"

@@ -36,6 +36,10 @@ contents:
   - {src: common/completions/_notifier, dst: /usr/share/zsh/site-functions/_notifier, packager: rpm}
 
   - {src: common/README.md, dst: /usr/share/doc/notifier/README.md}
+  - {src: common/CHANGELOG.md, dst: /usr/share/doc/notifier/CHANGELOG.md}
+  - {src: binary/THIRD_PARTY_LICENSES, dst: /usr/share/doc/notifier/THIRD_PARTY_LICENSES, file_info: {mode: 0644}}
+  - {src: common/api, dst: /usr/share/doc/notifier/api, type: tree}
+  - {src: common/proto, dst: /usr/share/doc/notifier/proto, type: tree}
   - {src: common/examples, dst: /usr/share/doc/notifier/examples, type: tree}
   - {src: common/deploy, dst: /usr/share/doc/notifier/deploy, type: tree}
   - {src: common/LICENSE, dst: /usr/share/doc/notifier/copyright, packager: deb}

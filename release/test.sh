@@ -41,6 +41,9 @@ dist=$work/here/dist
 
 say 'test the archive'
 tar -xzf "$dist"/*.tar.gz -C "$work"
+for file in THIRD_PARTY_LICENSES api/openapi.json proto/notifier/v1/*.proto deploy/helm/notifier/Chart.yaml; do
+	test -s "$work"/notifier_*/"$file" || fail "the archive lacks $file"
+done
 demo "$(echo "$work"/notifier_*/notifier)"
 
 # Redirect the module URL to the local clone for this command, and reuse the local

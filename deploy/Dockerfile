@@ -1,6 +1,5 @@
 # Builds a distroless, non-root image with the binary and CA certificates. Run this from
-# the repository root. Without the build arguments, "notifier version" prints Go's build
-# info.
+# the repository root. The build arguments set the output of "notifier version".
 #   docker build -f deploy/Dockerfile -t notifier \
 #     --build-arg VERSION="v$(release/version.sh)" --build-arg COMMIT="$(git rev-parse HEAD)" .
 FROM golang:1.26 AS build
@@ -11,7 +10,12 @@ COPY . .
 ARG VERSION=
 ARG COMMIT=
 RUN CGO_ENABLED=0 go build -trimpath -tags disable_grpc_modules -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" -o /notifier ./cmd/notifier
+RUN mkdir /data && release/licenses.sh >/THIRD_PARTY_LICENSES
 
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /notifier /notifier
+COPY --from=build /src/LICENSE /THIRD_PARTY_LICENSES /usr/share/doc/notifier/
+# For SQLite, mount a volume here and set "ledger: sqlite:/var/lib/notifier/notifier.db".
+# A new named volume inherits this directory's owner.
+COPY --from=build --chown=65532:65532 /data /var/lib/notifier
 ENTRYPOINT ["/notifier"]

@@ -58,6 +58,7 @@ services:
 
   postgres:
     image: postgres:15
+    restart: unless-stopped
     environment: {POSTGRES_USER: notifier, POSTGRES_DB: notifier, POSTGRES_PASSWORD: "${PGPASSWORD:-notifier}"}
     command: [postgres, -cconfig_file=/etc/notifier/postgresql.conf, "-clisten_addresses=*"]
     volumes: ["./postgresql.conf:/etc/notifier/postgresql.conf:ro", "postgres:/var/lib/postgresql/data"]
@@ -67,6 +68,7 @@ services:
 
   redis:
     image: redis:7
+    restart: unless-stopped
     command: [redis-server, /etc/notifier/redis.conf]
     volumes: ["./redis.conf:/etc/notifier/redis.conf:ro", "redis:/data"]
     healthcheck: {test: [CMD, redis-cli, ping], interval: 2s, retries: 30}

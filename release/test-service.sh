@@ -58,6 +58,10 @@ test -s /usr/share/bash-completion/completions/notifier
 test -s "$(sed -n '1s/.*schema=//p' "$config")"
 gzip --test /usr/share/man/man1/notifier.1.gz
 
+step 'systemctl reload reloads the configuration'
+systemctl reload notifier
+within 20 sh -c 'journalctl --no-pager -u notifier | grep -q "configuration reloaded"'
+
 step 'the demo runs'
 (cd "$(mktemp -d)" && notifier demo -once >/tmp/demo.log 2>&1) || { cat /tmp/demo.log; false; }
 

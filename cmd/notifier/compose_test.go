@@ -49,6 +49,7 @@ func TestDeploy_ConfigurationAndComposeFit(t *testing.T) {
 	var compose struct {
 		Services map[string]struct {
 			Command     []string          `yaml:"command"`
+			Restart     string            `yaml:"restart"`
 			Environment map[string]string `yaml:"environment"`
 		} `yaml:"services"`
 	}
@@ -64,6 +65,11 @@ func TestDeploy_ConfigurationAndComposeFit(t *testing.T) {
 			if _, ok := s.Environment[name]; !ok {
 				t.Errorf("%s is not given %s, which the configuration asks for", node, name)
 			}
+		}
+	}
+	for name, s := range compose.Services {
+		if job := name == "migrate" || name == "roles"; job == (s.Restart == "unless-stopped") {
+			t.Errorf("%s has restart: %q; servers must restart and jobs must not", name, s.Restart)
 		}
 	}
 	if owner := compose.Services["migrate"].Environment["PGUSER"]; owner == compose.Services["node1"].Environment["PGUSER"] {

@@ -50,6 +50,9 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if certificates != nil {
 		l.scheme = "https"
 	}
+	if len(c.APIKeys) == 0 {
+		b.log.Warn("authentication disabled: without api_keys, every loopback client has full access, including a local reverse proxy")
+	}
 	if limit := peers.ForListener().Max; limit < peers.MaxPeers {
 		b.log.Warn("connection limit reduced to fit the file descriptor limit; raise it with ulimit -n or LimitNOFILE", "connections", limit)
 	}

@@ -47,6 +47,18 @@ if [ "$(cat grpcurl.version 2>/dev/null)" != "$grpcurl" ]; then
 	echo "$grpcurl" >grpcurl.version
 fi
 
+# Prefer an installed or prebuilt Helm, because compiling it takes minutes.
+if [ ! -x helm ]; then
+	if command -v helm >/dev/null; then
+		ln -sfn "$(command -v helm)" helm
+	elif command -v micromamba >/dev/null; then
+		micromamba create -q -y -p "$PWD/helm-env" --override-channels -c conda-forge kubernetes-helm=4.2.0
+		ln -sfn helm-env/bin/helm helm
+	else
+		GOBIN=$PWD go install helm.sh/helm/v4/cmd/helm@v4.2.4
+	fi
+fi
+
 if ! cmp -s package-lock.json installed.json; then
 	npm ci --omit=optional --ignore-scripts --no-audit --no-fund --loglevel=error
 	cp package-lock.json installed.json

@@ -1,0 +1,17 @@
+# Example values for one webhook type. docs/kubernetes.md creates the Secret.
+image: {repository: registry.example.com/notifier, tag: "1.0.0"}
+secrets: [notifier]
+config:
+  api_keys:
+    - {name: orders, tenant: shop, scopes: [send, read], sha256: "file:orders.sha256"}
+  channels:
+    webhook:
+      out: {secrets: {default: ["file:webhook.secret"]}}
+files:
+  policies/hello.yaml: |
+    order: send_first
+    expires_after: 1h
+    channels: [{channel: webhook}]
+    data: {name: {required: true}}
+  templates/hello/webhook.yaml: |
+    body: {text: "Hello, {{.name}}"}

@@ -1,0 +1,70 @@
+{{- if eq .Values.mode "postgres" }}
+{{- $pg := .Values.postgres }}
+{{- $_ := required "postgres.secret is required: name a Secret with the keys ledger-url and redis-url" $pg.secret }}
+{{- if and $pg.ownerSecret (not $pg.rolesSQL) }}
+  {{- fail "postgres.ownerSecret requires the grants for new tables: add --set-file postgres.rolesSQL=deploy/roles.sql" }}
+{{- end }}
+{{- $name := print (include "notifier.name" .) "-migrate" }}
+{{- $image := include "notifier.image" . }}
+{{- $migrate := list "migrate" "-config" "/etc/notifier/notifier.yaml" }}
+{{- $args := $migrate }}
+{{- range .Values.config.tenants }}
+  {{- if hasKey (default dict .) "events" }}
+    {{- $args = append $migrate "-events" }}
+  {{- end }}
+{{- end }}
+{{- $steps := list (dict "name" "migrate" "image" $image "args" $args) }}
+{{- if $pg.rolesSQL }}
+  {{- $psql := list "psql" "-v" "ON_ERROR_STOP=1" "-f" "/etc/notifier/roles.sql" "$(LEDGER_URL)" }}
+  {{- $steps = append $steps (dict "name" "roles" "image" $pg.psqlImage "command" $psql) }}
+{{- end }}
+{{- if eq $pg.finishUpgrade .Values.image.tag }}
+  {{- $steps = append $steps (dict "name" "finish" "image" $image "args" (append $migrate "-finish")) }}
+{{- end }}
+# Hooks run before the release's ConfigMap exists, so the job has its own.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  notifier.yaml: |
+    ledger: ${LEDGER_URL}
+    claims: ${REDIS_URL}
+  roles.sql: {{ quote $pg.rolesSQL }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 3
+  template:
+    spec:
+      {{- include "notifier.podSettings" . | nindent 6 }}
+      restartPolicy: Never
+      # All steps but the last are init containers, so that they run in order.
+      {{- range $field, $containers := dict "initContainers" (initial $steps) "containers" (list (last $steps)) }}
+      {{- if $containers }}
+      {{ $field }}:
+        {{- range $containers }}
+        - {{ toYaml . | indent 10 | trim }}
+          {{- include "notifier.containerSettings" $ | nindent 10 }}
+          env:
+            - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ $pg.ownerSecret | default $pg.secret | quote }}, key: ledger-url}}}
+            - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote $pg.secret }}, key: redis-url}}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/notifier, readOnly: true}
+        {{- end }}
+      {{- end }}
+      {{- end }}
+      volumes:
+        {{- include "notifier.configVolume" . | nindent 8 }}
+              - configMap: {name: {{ $name }}}
+{{- end }}

@@ -1,0 +1,105 @@
+{{- $postgres := eq .Values.mode "postgres" }}
+{{- $tls := .Values.config.tls }}
+apiVersion: apps/v1
+kind: {{ $postgres | ternary "Deployment" "StatefulSet" }}
+metadata:
+  name: {{ include "notifier.name" . }}
+  labels: {{ include "notifier.labels" . }}
+spec:
+  {{- if $postgres }}
+  replicas: {{ .Values.postgres.replicas }}
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  {{- else }}
+  # SQLite allows one process. A StatefulSet stops the old pod before it starts the new one.
+  replicas: 1
+  serviceName: {{ include "notifier.name" . }}
+  # With the default policy, a pod that cannot start blocks the upgrade that fixes it.
+  podManagementPolicy: Parallel
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: {{ quote .Values.sqlite.size }}}
+        {{- with .Values.sqlite.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+  {{- end }}
+  selector:
+    matchLabels: {{ include "notifier.labels" . }}
+  template:
+    metadata:
+      labels: {{ include "notifier.labels" . }}
+      annotations:
+        # Replaces the pods after a change that may need a restart.
+        checksum/config: {{ omit .Values.config "api_keys" | toJson | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "notifier.podSettings" . | nindent 6 }}
+      affinity: {{ toJson .Values.affinity }}
+      # 5 s for the preStop hook and 45 s for the server to drain.
+      terminationGracePeriodSeconds: 50
+      containers:
+        - name: notifier
+          image: {{ include "notifier.image" . | quote }}
+          args: [serve, -config, /etc/notifier/notifier.yaml]
+          {{- include "notifier.containerSettings" . | nindent 10 }}
+          {{- if or $postgres .Values.env }}
+          env:
+            {{- if $postgres }}
+            - {name: LEDGER_URL, valueFrom: {secretKeyRef: {name: {{ quote .Values.postgres.secret }}, key: ledger-url}}}
+            - {name: REDIS_URL, valueFrom: {secretKeyRef: {name: {{ quote .Values.postgres.secret }}, key: redis-url}}}
+            {{- end }}
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- end }}
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: admin, containerPort: 8081}
+            - {name: grpc, containerPort: 8090}
+          # A SQLite ledger is migrated before the port opens, which may take minutes.
+          startupProbe:
+            {{- include "notifier.probe" (dict "tls" $tls "path" "/healthz") | nindent 12 }}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            {{- include "notifier.probe" (dict "tls" $tls "path" "/healthz") | nindent 12 }}
+            failureThreshold: 6
+          readinessProbe:
+            {{- include "notifier.probe" (dict "tls" $tls "path" "/readyz") | nindent 12 }}
+            periodSeconds: 5
+          # Keep accepting requests until the Service has stopped routing to this pod.
+          lifecycle:
+            preStop: {sleep: {seconds: 5}}
+          volumeMounts:
+            - {name: config, mountPath: /etc/notifier, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+            {{- if not $postgres }}
+            - {name: data, mountPath: /var/lib/notifier}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- include "notifier.configVolume" . | nindent 8 }}
+              - configMap:
+                  name: {{ include "notifier.name" . }}
+                  items:
+                    - {key: notifier.yaml, path: notifier.yaml}
+                    {{- range $path, $_ := .Values.files }}
+                    - {key: {{ include "notifier.fileKey" $path }}, path: {{ $path }}}
+                    {{- end }}
+{{- if $postgres }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "notifier.name" . }}
+  labels: {{ include "notifier.labels" . }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ include "notifier.labels" . }}
+{{- end }}

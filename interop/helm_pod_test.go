@@ -1,0 +1,134 @@
+//go:build interop
+
+package interop
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// manifest has the fields of a Kubernetes object that are needed to run its pod locally.
+type manifest struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		Template struct {
+			Metadata struct{ Annotations map[string]string }
+			Spec     podSpec
+		}
+	}
+}
+
+type podSpec struct {
+	GracePeriod    int         `yaml:"terminationGracePeriodSeconds"`
+	InitContainers []container `yaml:"initContainers"`
+	Containers     []container
+	Volumes        []struct {
+		Projected struct {
+			Sources []struct {
+				Secret    struct{ Name string }
+				ConfigMap struct {
+					Name  string
+					Items []struct{ Key, Path string }
+				} `yaml:"configMap"`
+			}
+		}
+	}
+}
+
+type container struct {
+	Command, Args []string
+	Env           []struct {
+		Name string
+		From struct {
+			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
+		} `yaml:"valueFrom"`
+	}
+	Startup   probe `yaml:"startupProbe"`
+	Liveness  probe `yaml:"livenessProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+	Lifecycle struct {
+		PreStop struct{ Sleep struct{ Seconds int } } `yaml:"preStop"`
+	}
+}
+
+type probe struct {
+	HTTP struct{ Path, Scheme string } `yaml:"httpGet"`
+}
+
+// objects holds the manifests of a release by "Kind/name".
+type objects map[string]manifest
+
+// localPod runs a pod's containers as local processes. It replaces mount paths with
+// temporary directories, and listen addresses with free loopback ports.
+type localPod struct {
+	t            *testing.T
+	secrets      map[string]map[string]string
+	config, data string
+}
+
+// mount writes or updates the projected volume as the kubelet does: each top-level name
+// links into ..data, a symbolic link that is swapped atomically.
+func (p localPod) mount(release objects, spec podSpec) {
+	p.t.Helper()
+	files := map[string]string{}
+	for _, volume := range spec.Volumes {
+		for _, source := range volume.Projected.Sources {
+			maps.Copy(files, p.secrets[source.Secret.Name])
+			data := release["ConfigMap/"+source.ConfigMap.Name].Data
+			if source.ConfigMap.Items == nil {
+				maps.Copy(files, data)
+			}
+			for _, item := range source.ConfigMap.Items {
+				files[item.Path] = data[item.Key]
+			}
+		}
+	}
+	local := strings.NewReplacer("/var/lib/notifier", p.data, "0.0.0.0:8080", "127.0.0.1:0", "0.0.0.0:8081", "127.0.0.1:0", "0.0.0.0:8090", "127.0.0.1:0")
+	tree := fstest.MapFS{}
+	for name, text := range files {
+		tree[name] = &fstest.MapFile{Data: []byte(local.Replace(text))}
+		top, _, _ := strings.Cut(name, "/")
+		if err := os.Symlink("..data/"+top, filepath.Join(p.config, top)); err != nil && !errors.Is(err, fs.ErrExist) {
+			p.t.Fatal(err)
+		}
+	}
+	version, err := os.MkdirTemp(p.config, "..version")
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	link := filepath.Join(p.config, "..data")
+	if err := errors.Join(os.CopyFS(version, tree), os.Symlink(filepath.Base(version), link+"_tmp"), os.Rename(link+"_tmp", link)); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// envArgs returns the arguments with which env(1) runs the container.
+func (p localPod) envArgs(c container) (args []string) {
+	p.t.Helper()
+	if c.Command == nil {
+		bin, err := binary()
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		c.Command = []string{bin}
+	}
+	pairs := []string{"/etc/notifier", p.config}
+	for _, v := range c.Env {
+		value := p.secrets[v.From.Secret.Name][v.From.Secret.Key]
+		args, pairs = append(args, v.Name+"="+value), append(pairs, "$("+v.Name+")", value)
+	}
+	expand := strings.NewReplacer(pairs...)
+	for _, arg := range slices.Concat(c.Command, c.Args) {
+		args = append(args, expand.Replace(arg))
+	}
+	return args
+}

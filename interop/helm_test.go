@@ -1,0 +1,210 @@
+//go:build interop
+
+package interop
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/notifier/notifier/servertest"
+)
+
+// helmArgs returns the arguments of a Helm command on the chart with the example values.
+func helmArgs(command string, flags ...string) []string {
+	return append([]string{command, "../deploy/helm/notifier", "--kube-version=1.30.0", "--values=../deploy/helm/example.yaml"}, flags...)
+}
+
+func commandOutput(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), name, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return string(out)
+}
+
+func renderChart(t *testing.T, flags ...string) objects {
+	t.Helper()
+	out := commandOutput(t, cached(t, "helm"), append(helmArgs("template", flags...), "--name-template=notifier")...)
+	release := objects{}
+	for decoder := yaml.NewDecoder(strings.NewReader(out)); ; {
+		var m manifest
+		if err := decoder.Decode(&m); errors.Is(err, io.EOF) {
+			return release
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		release[m.Kind+"/"+m.Metadata.Name] = m
+	}
+}
+
+func TestHelm_RenderedServerDelivers(t *testing.T) {
+	t.Parallel()
+	const postgres = "--set=mode=postgres,postgres.secret=stores"
+	for name, c := range map[string]struct {
+		workload string
+		flags    []string
+		jobSteps int
+		role     string
+	}{
+		"sqlite":   {"StatefulSet/notifier", nil, 0, ""},
+		"postgres": {"Deployment/notifier", []string{postgres, "--set=postgres.finishUpgrade=0.9.0"}, 1, ""},
+		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner,postgres.finishUpgrade=1.0.0",
+			"--set-file=postgres.rolesSQL=../deploy/roles.sql"}, 3, "node"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.shop.events={}",
+				"--set=config.api_keys[0].scopes={send,events}")
+			commandOutput(t, cached(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
+			release := renderChart(t, flags...)
+			hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
+			secrets := map[string]map[string]string{"notifier": {"orders.sha256": hash("old"), "webhook.secret": "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}}
+			if c.jobSteps > 0 {
+				runMigrationJob(t, release, secrets, c.jobSteps, c.role)
+			}
+
+			spec := release[c.workload].Spec.Template.Spec
+			server, pod := spec.Containers[0], localPod{t, secrets, t.TempDir(), t.TempDir()}
+			if left := spec.GracePeriod - server.Lifecycle.PreStop.Sleep.Seconds; left < 45 {
+				t.Errorf("the server has %d s to drain, want 45", left)
+			}
+			pod.mount(release, spec)
+			line, err := start(t, pod.data, "env", pod.envArgs(server)...).ReadString('\n')
+			if err != nil {
+				t.Fatalf("the server did not start: %v", err)
+			}
+			base := strings.TrimPrefix(strings.TrimSpace(line), "listening on ")
+			for _, p := range []probe{server.Startup, server.Liveness, server.Readiness} {
+				if got := statusWithKey(t, "", "GET", base+p.HTTP.Path, ""); got != http.StatusOK {
+					t.Errorf("probe %q: got %d, want 200", p.HTTP.Path, got)
+				}
+			}
+
+			var received atomic.Value
+			receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				received.Store(string(body))
+			}))
+			defer receiver.Close()
+			deliver := func(key, want string) {
+				t.Helper()
+				body := hello(key, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL))
+				if got := statusWithKey(t, key, "POST", base+"/v1/notifications", body); got != http.StatusAccepted {
+					t.Fatalf("send: got %d, want 202", got)
+				}
+				eventually(t, "the webhook contains "+want, func() bool { return strings.Contains(fmt.Sprint(received.Load()), want) })
+			}
+			deliver("old", "Hello, ")
+
+			upgraded := renderChart(t, append(flags, `--set=files.templates/hello/webhook\.yaml=body: {text: Welcome}`)...)
+			if diff := cmp.Diff(release[c.workload], upgraded[c.workload]); diff != "" {
+				t.Errorf("editing a template replaces the pods:\n%s", diff)
+			}
+			secrets["notifier"]["orders.sha256"] = hash("new")
+			pod.mount(upgraded, spec)
+			eventually(t, "the new API key reads the event feed", func() bool { return statusWithKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
+			deliver("new", "Welcome")
+		})
+	}
+}
+
+// runMigrationJob creates the stores, adds their URLs to secrets and runs the job twice,
+// as an installation and an upgrade do. If role is set, the nodes' URL uses it.
+func runMigrationJob(t *testing.T, release objects, secrets map[string]map[string]string, wantSteps int, role string) {
+	t.Helper()
+	owner := servertest.SharedPostgres(t).Database(t)
+	node, err := url.Parse(owner)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if role != "" {
+		node.User = url.User(role)
+	}
+	secrets["owner"] = map[string]string{"ledger-url": owner}
+	secrets["stores"] = map[string]string{"ledger-url": node.String(), "redis-url": servertest.NewRedis(t).URL()}
+
+	spec := release["Job/notifier-migrate"].Spec.Template.Spec
+	steps := slices.Concat(spec.InitContainers, spec.Containers)
+	if len(steps) != wantSteps {
+		t.Fatalf("the job has %d steps, want %d", len(steps), wantSteps)
+	}
+	pod := localPod{t, secrets, t.TempDir(), t.TempDir()}
+	pod.mount(release, spec)
+	for _, step := range slices.Repeat(steps, 2) {
+		commandOutput(t, "env", pod.envArgs(step)...)
+	}
+	if role != "" {
+		commandOutput(t, "env", "NODE_PASSWORD=test", "psql", "-v", "ON_ERROR_STOP=1", "-f", "../deploy/node.sql", owner)
+	}
+}
+
+func statusWithKey(t *testing.T, key, method, url, body string) int {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	if key != "" {
+		req.Header.Set("Authorization", "Bearer "+key)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
+
+func TestHelm_ProbesFollowTLS(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"mode=sqlite":                  "HTTP",
+		"config.tls.cert_file=tls.crt": "HTTPS",
+		"config.tls.cert_file=tls.crt,config.tls.client_ca_file=ca.crt": "",
+	} {
+		server := renderChart(t, "--set="+values)["StatefulSet/notifier"].Spec.Template.Spec.Containers[0]
+		if got := server.Readiness.HTTP.Scheme; got != want {
+			t.Errorf("%s: got the scheme %q, want %q", values, got, want)
+		}
+	}
+}
+
+func TestHelm_InvalidValues(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]string{
+		"--set-json=config.api_keys=[]":  "config.api_keys is required",
+		"--set=config.api_keys=null":     "api_keys",
+		"--set=config.listen.http=:80":   "config.listen is set by the chart",
+		"--set=image.tag=":               "image.tag is required",
+		"--set=mode=mysql":               "sqlite",
+		"--set=replicas=2":               "replicas",
+		"--set=files=null":               "files is required",
+		"--set=files.polices/hello=text": "polices/hello",
+		"--set=mode=postgres":            "postgres.secret is required",
+		"--set=postgres.secret=stores":   "requires mode: postgres",
+		"--set=mode=postgres,postgres.secret=a,postgres.ownerSecret=b": "postgres.rolesSQL",
+	} {
+		out, err := exec.CommandContext(t.Context(), cached(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: got %v, %s; want an error with %q", flag, err, out, want)
+		}
+	}
+}

@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -18,6 +20,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/tools/clitest"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
@@ -258,12 +261,45 @@ func demoServesUntilInterrupted(t *testing.T, bin string) {
 		t.Errorf("a request like the one it shows: got %s, want 202", resp.Status)
 	}
 	playsInTheLab(t, out)
+	r.checkTraffic(m[1])
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	r.ends(0)
 	r.leavesNothing()
 	r.removesFolder()
+}
+
+// checkTraffic waits until the event feed has the outcomes of the background traffic.
+func (r *demoRun) checkTraffic(serverURL string) {
+	r.t.Helper()
+	for _, want := range []string{
+		"order_shipped apns suppressed capped", "weekly_digest email unknown", "weekly_digest email sent",
+		"receipt email rejected invalid_address", "receipt email sent", "login_code apns rejected",
+		"login_code sms (sent|delivered)", "price_drop fcm sent", "payment_event webhook sent",
+	} {
+		clitest.Eventually(r.t, "the event feed has "+want, func() bool {
+			resp, err := http.Get(serverURL + "/v1/events?limit=1000")
+			if err != nil {
+				r.t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			var page notifier.EventPage
+			if err := json.NewDecoder(resp.Body).Decode(&page); err != nil {
+				r.t.Fatal(err)
+			}
+			var outcomes strings.Builder
+			for _, e := range page.Events {
+				if strings.HasPrefix(e.Key, "shop/") || e.Type == "weekly_digest" {
+					fmt.Fprintln(&outcomes, e.Type, e.Channel, e.State, e.Reason)
+				}
+			}
+			return regexp.MustCompile(want).MatchString(outcomes.String())
+		})
+	}
+	if out, _ := r.printed(); strings.Contains(out, "A simulated request failed") {
+		r.t.Errorf("the traffic had an error:\n%s", out)
+	}
 }
 
 // The dashboard and the lab are announced before the first scene and respond from then on.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier/internal/tools/child"
@@ -99,13 +100,21 @@ func (d *demo) because(err error) error {
 	return err
 }
 
-// serve keeps the server and the lab running until ctx is cancelled.
+// serve keeps the server and the lab running until ctx is cancelled, and sends background
+// traffic. It runs after the checks, which must see only the scenes' requests.
 func (d *demo) serve(ctx context.Context) error {
+	app := shop{serverURL: d.Server.URL, simulatorURL: d.Simulator.URL}
+	if err := d.SetFaults(ctx, app.faults()...); err != nil {
+		return err
+	}
 	d.out.text(`
 The API is available at %[1]s until Ctrl-C. In a browser:
 
   %[1]s/  the dashboard: the outcome of each message
   %[3]s/  the lab: inject a failure at each hop
+
+A simulated shop now sends light traffic with occasional faults for %.0[4]f hours.
+Its idempotency keys start with shop/.
 
 Run this twice in another terminal:
 
@@ -117,13 +126,18 @@ Run this twice in another terminal:
          "data": {"order_id": "1", "carrier": "DHL"}}'
 
 The second request is a replay and sends nothing. To inspect the ledger, the
-provider log, the simulated inboxes and the metrics:
+provider log, the event feed and the metrics:
 
   curl '%[1]s/v1/notifications?key=demo/1'
-  curl %[2]s/_simulate/effects
-  curl %[2]s/_simulate/inbox
+  curl -s %[2]s/_simulate/effects | grep you@example.com
+  curl '%[1]s/v1/events?limit=3'
   curl %[1]s/metrics
-`, d.Server.URL, d.Simulator.URL, d.lab.URL)
+`, d.Server.URL, d.Simulator.URL, d.lab.URL, trafficDuration.Hours())
+	ctx, cancel := context.WithCancel(ctx)
+	var traffic sync.WaitGroup
+	defer traffic.Wait()
+	defer cancel()
+	traffic.Go(func() { runTraffic(ctx, d.out, app.routine(), app.incidents()) })
 	select {
 	case <-ctx.Done():
 		return nil

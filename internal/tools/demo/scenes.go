@@ -19,7 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/stage"
 )
 
-// The example types that the scenes send.
+// The example types that the demo sends.
 const (
 	orderShipped = "order_shipped" // send_first: apns, fcm, webpush, email
 	loginCode    = "login_code"    // send_first: apns, then sms
@@ -27,6 +27,7 @@ const (
 	weeklyDigest = "weekly_digest" // claim_first: email
 	priceDrop    = "price_drop"    // claim_first: apns, fcm
 	appointment  = "appointment"   // send_first: sms
+	receipt      = "receipt"       // send_first: email
 )
 
 // Scene is one thing that goes wrong, and what comes of it.

@@ -16,6 +16,11 @@ const defaults = `# Short retry delays for the demo. The default starts at 5s.
 retry: {initial: 100ms, factor: 2, max: 1s}
 `
 
+// sharedTemplates is the directory that contains the receipt's layout.
+const sharedTemplates = "_shared"
+
+const enableEvents = "tenants: {default: {events: {}}}\n"
+
 // demo is one run: its stage, and what was asked of the server there.
 type demo struct {
 	out *story
@@ -76,11 +81,11 @@ func (d *demo) open(ctx context.Context, listen string) error {
 
 // configure writes the examples' policies, with short waits.
 func (d *demo) configure(listen string) error {
-	files, err := initial.Examples(orderShipped, loginCode, weeklyDigest, priceDrop, paymentEvent, appointment)
+	files, err := initial.Examples(orderShipped, loginCode, weeklyDigest, priceDrop, paymentEvent, appointment, receipt, sharedTemplates)
 	if err != nil {
 		return err
 	}
-	return d.Configure(listen, append(files, initial.File{Name: "policies/_defaults.yaml", Content: []byte(defaults)})...)
+	return d.Configure(listen, enableEvents, append(files, initial.File{Name: "policies/_defaults.yaml", Content: []byte(defaults)})...)
 }
 
 // expect notes where the story goes another way than it is told.

@@ -61,7 +61,7 @@ func (w *world) open(ctx context.Context) error {
 			initial.File{Name: "policies/" + string(order) + ".yaml", Content: fmt.Appendf(nil, policyText, order, `, collapse: "order-{{.order_id}}"`)},
 			initial.File{Name: "policies/" + string(order) + plain + ".yaml", Content: fmt.Appendf(nil, policyText, order, "")})
 	}
-	if err := w.Configure(stage.AnyPort, files...); err != nil {
+	if err := w.Configure(stage.AnyPort, "", files...); err != nil {
 		return err
 	}
 	return w.StartServer(ctx)

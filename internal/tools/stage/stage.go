@@ -47,9 +47,9 @@ func (s *Stage) Open(ctx context.Context, name string) (err error) {
 	return nil
 }
 
-// Configure writes what the server serves from: policies and templates, and the accounts
-// of "init -simulated" with the ports that the providers were given.
-func (s *Stage) Configure(listen string, files ...initial.File) error {
+// Configure writes files and the configuration of "init -simulated", with the simulator's
+// actual ports and with extraYAML appended.
+func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error {
 	content, err := initial.SimulatedConfiguration(s.Dir, initial.Addresses{
 		APNs: strings.TrimPrefix(s.Simulator.Printed("apns "), "https://"),
 		FCM:  strings.TrimPrefix(s.Simulator.Printed("fcm "), "https://"),
@@ -63,6 +63,7 @@ func (s *Stage) Configure(listen string, files ...initial.File) error {
 	if listen != initial.HTTPAddress || CanListen(initial.GRPCAddress) != nil {
 		content = bytes.ReplaceAll(content, []byte(initial.GRPCAddress), []byte(AnyPort))
 	}
+	content = append(content, extraYAML...)
 	for _, file := range append(files, initial.File{Name: config.FileName, Content: content, Secret: true}) {
 		if err := file.Write(s.Dir); err != nil {
 			return err

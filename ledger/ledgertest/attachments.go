@@ -49,6 +49,27 @@ var attachmentRows = []row{
 		}
 		diff(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
 	}},
+	{"erasure removes the files and every copy of the cc list", func(w *world) {
+		in := w.intent("k", notifier.OrderSendFirst, 3)
+		in.Attachments = w.withFiles("k", "private").Attachments
+		for i, role := range []notifier.Role{notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc} {
+			d := &in.Deliveries[i]
+			d.Address.Role, d.Terms.Attachments, d.Content = role, true, []byte(`{"cc":[{"value":"private@example.com"}]}`)
+		}
+		id := w.accept(in)[0].ID
+		for _, l := range w.lease(3, me) {
+			w.wantFiles(id, in.Attachments) // an unfinished copy still needs them
+			w.complete(me, w.sent(l.Hold()))
+			w.erase(id)
+		}
+		w.wantFiles(id, nil)
+		for _, state := range w.read(id).Deliveries {
+			d, _, err := w.l.Delivery(w.ctx, state.ID)
+			w.noError(err)
+			diff(w, "content", string(d.Content), "")
+			diff(w, "address", d.Address, notifier.Address{})
+		}
+	}},
 	{"a replay does not replace the files", func(w *world) {
 		first := w.withFiles("k", "first")
 		id := w.accept(first, w.withFiles("k", "same batch"))[0].ID

@@ -16,43 +16,41 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// Unsubscriber opens the links of mails. link is what stands behind
-// notifier.UnsubscribePath; one that is not ours is an *notifier.Error with
-// CodeNotFound.
+// Unsubscriber resolves the unsubscribe links in emails. link is the part of the path after
+// notifier.UnsubscribePath. An invalid link returns a *notifier.Error with CodeNotFound.
 type Unsubscriber interface {
-	// Unsubscription returns what a link stands for, and changes nothing.
+	// Unsubscription returns the suppression that a link would create, without storing it.
 	Unsubscription(link string) (notifier.Suppression, error)
-	// Unsubscribe places it, once however often it is said. how is evidence.
+	// Unsubscribe stores the suppression, with how in its evidence. It is idempotent.
 	Unsubscribe(ctx context.Context, link, how string) (notifier.Suppression, error)
 }
 
-// maxForm is the most that a mailbox provider or our own page has to say.
+// maxForm is the size limit of an unsubscribe request body, in bytes.
 const maxForm = 8 << 10
 
-// How somebody unsubscribed.
+// Unsubscribe methods, as stored in the suppression's evidence.
 const (
 	byOneClick = "by one-click POST"
 	byPage     = "by the button of its page"
-	// pageField is what our page's button sends along.
+	// pageField is the form field that identifies a POST from the confirmation page.
 	pageField = "from"
 )
 
-// unsubscribe serves the links of mails. A POST is what unsubscribes, from a
-// mailbox provider (RFC 8058 section 3.2) or from the page's button. A GET, which
-// programs that look for harm in a mail make of every link, shows that page. The
-// link is all the authority that either needs.
+// unsubscribe serves unsubscribe links. Only a POST unsubscribes, either from a mailbox
+// provider (RFC 8058 section 3.2) or from the confirmation page. A GET only shows that page,
+// because email scanners fetch every link. The link itself authorizes both requests.
 func (h *handler) unsubscribe(w *recorder, r *http.Request) error {
 	if h.cfg.Links == nil {
-		return writePage(w, http.StatusNotFound, viewUnknown, "")
+		return writePage(w, http.StatusNotFound, viewInvalidLink, "")
 	}
 	link := strings.TrimPrefix(r.URL.Path, notifier.UnsubscribePath)
 	var s notifier.Suppression
 	var err error
-	view := viewAsk
+	v := viewConfirm
 	if r.Method == http.MethodPost {
 		var how string
-		if how, err = h.readForm(w, r); err == nil {
-			view = viewDone
+		if how, err = h.readUnsubscribeMethod(w, r); err == nil {
+			v = viewDone
 			s, err = h.cfg.Links.Unsubscribe(r.Context(), link, how)
 		}
 	} else {
@@ -61,12 +59,12 @@ func (h *handler) unsubscribe(w *recorder, r *http.Request) error {
 	if err != nil {
 		return h.unsubscribeFailed(w, r, err)
 	}
-	return writePage(w, http.StatusOK, view, mailboxShown(s.Address.Value))
+	return writePage(w, http.StatusOK, v, maskMailbox(s.Address.Value))
 }
 
-// mailboxShown is a mailbox by which its owner tells it from his others, and by
-// which nobody can write to it.
-func mailboxShown(mailbox string) string {
+// maskMailbox hides most of the local part, so that the recipient can recognize the address
+// but the page does not disclose it.
+func maskMailbox(mailbox string) string {
 	at := strings.LastIndexByte(mailbox, '@')
 	if at < 1 {
 		return notifier.Redact(mailbox)
@@ -74,25 +72,27 @@ func mailboxShown(mailbox string) string {
 	return mailbox[:1] + "…" + mailbox[at:]
 }
 
-// unsubscribeFailed answers a person, who has no use for a problem document.
+// unsubscribeFailed reports invalid links and server errors as HTML pages, because recipients
+// open the link in a browser. It returns other errors to the caller.
 func (h *handler) unsubscribeFailed(w *recorder, r *http.Request, err error) error {
 	e := calls.Shown(err)
 	status, _ := StatusOf(e.Code)
 	if status < http.StatusInternalServerError {
 		if e.Code == notifier.CodeNotFound {
-			return writePage(w, status, viewUnknown, "")
+			return writePage(w, status, viewInvalidLink, "")
 		}
 		return err
 	}
 	h.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "unsubscribe", slog.String("code", string(e.Code)), slog.Any("error", err))
-	// A mailbox provider that makes its POST again is answered as the first time.
+	// Unsubscribing is idempotent, so the mailbox provider can safely retry.
 	w.Header().Set("Retry-After", "60")
-	return writePage(w, http.StatusServiceUnavailable, viewLater, "")
+	return writePage(w, http.StatusServiceUnavailable, viewUnavailable, "")
 }
 
-// readForm reads the body, whatever its form, and returns who sent it. A
-// provider that words its POST in another way still speaks for the person.
-func (h *handler) readForm(w *recorder, r *http.Request) (how string, err error) {
+// readUnsubscribeMethod reads the body and returns byPage or byOneClick. It accepts any
+// content, so that a nonstandard POST from a mailbox provider still unsubscribes the
+// recipient.
+func (h *handler) readUnsubscribeMethod(w *recorder, r *http.Request) (how string, err error) {
 	body, err := h.readUpTo(w, r, maxForm)
 	if err != nil {
 		return "", err
@@ -104,22 +104,21 @@ func (h *handler) readForm(w *recorder, r *http.Request) (how string, err error)
 	return how, nil
 }
 
-// view is what the page says.
-type view struct {
+// unsubscribeView is the text of one state of the unsubscribe page.
+type unsubscribeView struct {
 	Title, Text string
-	// Ask shows the button.
-	Ask bool
+	ShowButton  bool
 }
 
 var (
-	viewAsk     = view{"Unsubscribe?", "Messages of this type will no longer be sent to", true}
-	viewDone    = view{"You are unsubscribed", "Messages of this type will no longer be sent to", false}
-	viewUnknown = view{"This link is not valid", "The link may be incomplete. Open it again from the original message, or copy the entire link into your browser.", false}
-	viewLater   = view{"Something went wrong", "You are not unsubscribed. Please try again in a few minutes.", false}
+	viewConfirm     = unsubscribeView{"Unsubscribe from these emails?", "If you unsubscribe, we will stop sending emails of this type to", true}
+	viewDone        = unsubscribeView{"You are unsubscribed", "We will no longer send emails of this type to", false}
+	viewInvalidLink = unsubscribeView{"This link is not valid", "The link may be incomplete. Open it again from the original email, or copy the entire link into your browser.", false}
+	viewUnavailable = unsubscribeView{"Something went wrong", "You are not unsubscribed yet. Please try again in a few minutes.", false}
 )
 
-// style is all that the page loads, by its hash.
-const style = `:root{color-scheme:light dark;font:1.0625rem/1.5 system-ui,sans-serif}
+// pageStyle is the inline style sheet. The Content Security Policy allows it by hash.
+const pageStyle = `:root{color-scheme:light dark;font:1.0625rem/1.5 system-ui,sans-serif}
 body{max-width:28rem;margin:15vh auto 0;padding:0 1.5rem}
 h1{font-size:1.5rem;line-height:1.25;margin:0 0 .75rem}
 p{margin:0 0 1.5rem;overflow-wrap:anywhere}
@@ -127,8 +126,8 @@ button{font:inherit;font-weight:600;padding:.625rem 1.25rem;border:0;border-radi
 button:hover{background:#1e40af}
 button:focus-visible{outline:3px solid #93c5fd;outline-offset:2px}`
 
-// The form has no action: it goes to where the page came from, under whatever
-// path a proxy has put it.
+// The form has no action, so it posts to the page's own URL, even behind a proxy that adds a
+// path prefix.
 var pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
 <html lang="en">
 <head>
@@ -141,7 +140,7 @@ var pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
 <main>
 <h1>{{.Title}}</h1>
 <p>{{.Text}}{{with .Address}} <strong>{{.}}</strong>.{{end}}</p>
-{{- if .Ask}}
+{{- if .ShowButton}}
 <form method="post"><button name="{{.Field}}" value="page">Unsubscribe</button></form>
 {{- end}}
 </main>
@@ -149,24 +148,24 @@ var pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
 </html>
 `))
 
-var pagePolicy = func() string {
-	sum := sha256.Sum256([]byte(style))
+var pageCSP = func() string {
+	sum := sha256.Sum256([]byte(pageStyle))
 	return "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) +
 		"'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 }()
 
-func writePage(w http.ResponseWriter, status int, v view, address string) error {
+func writePage(w http.ResponseWriter, status int, v unsubscribeView, address string) error {
 	var b bytes.Buffer
 	err := pageTemplate.Execute(&b, struct {
-		view
+		unsubscribeView
 		Address, Field string
 		Style          template.CSS
-	}{v, address, pageField, style})
+	}{v, address, pageField, pageStyle})
 	if err != nil {
 		return fmt.Errorf("render unsubscribe page: %w", err)
 	}
 	hd := w.Header()
-	hd.Set("Content-Security-Policy", pagePolicy)
+	hd.Set("Content-Security-Policy", pageCSP)
 	hd.Set("Referrer-Policy", "no-referrer")
 	hd.Set("X-Robots-Tag", "noindex")
 	write(w, status, "text/html; charset=utf-8", b.Bytes())

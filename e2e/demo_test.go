@@ -260,7 +260,7 @@ func demoServesUntilInterrupted(t *testing.T, bin string) {
 	if resp.StatusCode != http.StatusAccepted {
 		t.Errorf("a request like the one it shows: got %s, want 202", resp.Status)
 	}
-	playsInTheLab(t, out)
+	runLabScenario(t, out)
 	r.checkTraffic(m[1])
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -333,13 +333,13 @@ func demoServesPagesDuringScenes(t *testing.T, bin string) {
 	r.removesFolder()
 }
 
-// playsInTheLab sends the form of the page that the demo names: the command is the program
-// of the lab's processes too.
-func playsInTheLab(t *testing.T, printed string) {
+// runLabScenario submits the lab's form, to check that the real binary can start the lab's
+// processes.
+func runLabScenario(t *testing.T, printed string) {
 	t.Helper()
 	at := demoLab.FindStringSubmatch(printed)
 	if at == nil {
-		t.Fatalf("it does not say where the lab is:\n%s", printed)
+		t.Fatalf("the output has no lab URL:\n%s", printed)
 	}
 	read := func(resp *http.Response, err error) string {
 		t.Helper()
@@ -358,8 +358,8 @@ func playsInTheLab(t *testing.T, printed string) {
 		t.Fatal("the lab's form has no token")
 	}
 	page := read(http.PostForm(at[1], url.Values{"token": {token[1]}, "hop": {"service"}, "play": {"no-ledger"}}))
-	if n := strings.Count(page, `data-came="claim_first: twice"`); n != 1 {
-		t.Errorf("a service that stores nothing was killed, and claim_first did not come twice:\n%s", page)
+	if n := strings.Count(page, `data-outcome="claim_first: twice"`); n != 1 {
+		t.Errorf("want a claim_first duplicate after the stateless proxy is killed:\n%s", page)
 	}
 }
 

@@ -19,31 +19,31 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// Address is where the lab answers, if nothing else does.
+// Address is the lab's default listen address.
 const Address = "127.0.0.1:8088"
 
-// Lab serves its page. Its processes start when something is played for the first time.
+// Lab serves the lab page. Its child processes start when the first scenario runs.
 type Lab struct {
-	// URL is where the page is.
+	// URL is the base URL of the page.
 	URL string
 
 	server *http.Server
 	ring   *calls.Ring
-	// token goes along with each form.
+	// token is the CSRF token in every form.
 	token string
 	hops  []hop
-	// ends is over when the lab closes.
-	ends  context.Context
-	close context.CancelFunc
+	// lifetime is cancelled by Close.
+	lifetime context.Context
+	cancel   context.CancelFunc
 
-	// turn is held by whoever plays: a process that is killed is killed for all.
-	turn  chan struct{}
-	world *world
+	// runLock guards env. Scenarios run one at a time because they kill shared processes.
+	runLock chan struct{}
+	env     *environment
 
 	mu sync.Mutex
-	// results are the last ones, by the address of their page.
+	// results holds the latest result of each scenario, by URL path.
 	results map[string]*result
-	// dashboard is that of the lab's server, which has another port after each start.
+	// dashboard is the URL of the lab's server. Its port changes on every restart.
 	dashboard string
 }
 
@@ -56,75 +56,75 @@ func Open(addr string) (*Lab, error) {
 		}
 	}
 	l := &Lab{URL: "http://" + listener.Addr().String(), ring: calls.NewRing(nil), token: rand.Text(), hops: hops(),
-		turn: make(chan struct{}, 1), results: map[string]*result{}}
-	l.ends, l.close = context.WithCancel(context.Background())
+		runLock: make(chan struct{}, 1), results: map[string]*result{}}
+	l.lifetime, l.cancel = context.WithCancel(context.Background())
 	l.server = &http.Server{Handler: l.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 	go func() { _ = l.server.Serve(listener) }() // until Close
 	return l, nil
 }
 
-// Close ends what is being played, and the processes, and removes their folder.
+// Close cancels any running scenario, stops the processes and removes their directory.
 func (l *Lab) Close() error {
-	l.close()
+	l.cancel()
 	err := l.server.Close()
-	l.turn <- struct{}{}
-	return errors.Join(err, l.clear())
+	l.runLock <- struct{}{}
+	return errors.Join(err, l.closeEnvironment())
 }
 
-// clear ends the processes, if there are any. The caller has the turn.
-func (l *Lab) clear() error {
-	w := l.world
-	if l.world = nil; w == nil {
+// closeEnvironment stops the processes, if any. The caller must hold runLock.
+func (l *Lab) closeEnvironment() error {
+	env := l.env
+	if l.env = nil; env == nil {
 		return nil
 	}
-	return w.close()
+	return env.close()
 }
 
-// play plays a failure and keeps what came of it. A browser that goes away does not end
-// it. After one that did not work, the next begins with new processes: it may have left a
-// fault or a pause behind.
-func (l *Lab) play(ctx context.Context, at string, c *choice) (err error) {
+// run runs a scenario and stores its result under path. Once it has started, cancelling ctx
+// does not stop it. A failed run discards the environment, which may still have a fault or a
+// pause.
+func (l *Lab) run(ctx context.Context, path string, s *scenario) (err error) {
 	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
+	case l.runLock <- struct{}{}:
+		defer func() { <-l.runLock }()
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-l.ends.Done():
-		return l.ends.Err()
+	case <-l.lifetime.Done():
+		return l.lifetime.Err()
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, l.clear())
+			err = errors.Join(err, l.closeEnvironment())
 		}
 	}()
-	if l.world != nil && !l.world.lives() {
-		if err := l.clear(); err != nil {
+	if l.env != nil && !l.env.running() {
+		if err := l.closeEnvironment(); err != nil {
 			return err
 		}
 	}
-	if l.world == nil {
-		l.world = &world{}
-		if err := l.world.open(l.ends); err != nil {
+	if l.env == nil {
+		l.env = &environment{}
+		if err := l.env.open(l.lifetime); err != nil {
 			return err
 		}
 	}
-	got, err := l.world.play(l.ends, c)
+	got, err := l.env.run(l.lifetime, s)
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.results[at], l.dashboard = got, l.world.Server.URL
+	l.results[path], l.dashboard = got, l.env.Server.URL
 	return nil
 }
 
-// playAll plays every failure there is.
-func (l *Lab) playAll(ctx context.Context) error {
+// runAll runs every scenario.
+func (l *Lab) runAll(ctx context.Context) error {
 	for i := range l.hops {
 		h := &l.hops[i]
-		for j := range h.Choices {
-			if err := l.play(ctx, pathOf(h, &h.Choices[j]), &h.Choices[j]); err != nil {
-				return fmt.Errorf("%s, %s: %w", h.Name, h.Choices[j].Name, err)
+		for j := range h.Scenarios {
+			if err := l.run(ctx, pathOf(h, &h.Scenarios[j]), &h.Scenarios[j]); err != nil {
+				return fmt.Errorf("%s, %s: %w", h.Name, h.Scenarios[j].Name, err)
 			}
 		}
 	}

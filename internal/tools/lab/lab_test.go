@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// openLab is a lab whose processes and folder are gone when the test is over.
+// openLab opens a lab and checks at cleanup that its directory is removed.
 func openLab(t *testing.T) *Lab {
 	t.Helper()
 	l, err := Open("127.0.0.1:0")
@@ -21,55 +21,54 @@ func openLab(t *testing.T) *Lab {
 	}
 	t.Cleanup(func() {
 		dir := ""
-		l.turn <- struct{}{}
-		if l.world != nil {
-			dir = l.world.Dir
+		l.runLock <- struct{}{}
+		if l.env != nil {
+			dir = l.env.Dir
 		}
-		<-l.turn
+		<-l.runLock
 		if err := l.Close(); err != nil {
 			t.Error(err)
 		}
 		if _, err := os.Stat(dir); dir != "" && !os.IsNotExist(err) {
-			t.Errorf("the folder %s is left behind: %v", dir, err)
+			t.Errorf("directory %s was not removed: %v", dir, err)
 		}
 	})
 	return l
 }
 
-// Every failure is played over real processes, with its guard and without, for both
-// orders. What has to come of it is docs/guarantee.md's word.
+// Every scenario runs against real processes. The expected counts follow docs/guarantee.md.
 func TestLab_EveryFailure(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: the processes that this test needs are not started")
 	}
 	l := openLab(t)
-	// accepted, requests at the provider, messages that the person sees
+	// notifications accepted, provider requests, messages seen
 	want := map[string][2]Counts{
-		"app same-key":       {{1, 1, 1}, {1, 1, 1}}, // a repeated key makes no second notification
+		"app same-key":       {{1, 1, 1}, {1, 1, 1}}, // a replay creates no notification
 		"app new-key":        {{2, 2, 2}, {2, 2, 2}},
 		"balancer ledger":    {{1, 1, 1}, {1, 1, 1}},
 		"balancer no-ledger": {{2, 2, 2}, {2, 2, 2}},
-		"service ledger":     {{1, 1, 1}, {1, 1, 1}}, // accepted is on disk
+		"service ledger":     {{1, 1, 1}, {1, 1, 1}}, // accepted notifications are durable
 		"service no-ledger":  {{1, 2, 2}, {1, 2, 2}},
-		"worker arrived":     {{1, 1, 1}, {1, 2, 2}}, // at most one request; a repeat if the first had arrived
-		"worker not-arrived": {{1, 1, 0}, {1, 2, 1}}, // lost; sent again
+		"worker arrived":     {{1, 1, 1}, {1, 2, 2}}, // send_first duplicates the message
+		"worker not-arrived": {{1, 1, 0}, {1, 2, 1}}, // claim_first loses it; send_first retries
 		"provider order":     {{1, 1, 1}, {1, 2, 2}},
 		"provider no-order":  {{1, 2, 2}, {1, 2, 2}},
 		"device collapse":    {{2, 2, 1}, {2, 2, 1}}, // two pushes, one shown
 		"device no-collapse": {{2, 2, 2}, {2, 2, 2}},
 	}
-	if err := l.playAll(t.Context()); err != nil {
+	if err := l.runAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	got := map[string][2]Counts{}
 	for _, h := range l.hops {
-		for _, c := range h.Choices {
-			columns := l.results[pathOf(&h, &c)].Columns
-			got[h.Name+" "+c.Name] = [2]Counts{columns[0].Got, columns[1].Got}
+		for _, s := range h.Scenarios {
+			columns := l.results[pathOf(&h, &s)].Columns
+			got[h.Name+" "+s.Name] = [2]Counts{columns[0].Actual, columns[1].Actual}
 			for _, col := range columns {
-				if !col.Kept() {
-					t.Errorf("%s %s, %s: the page expects %v and shows %v", h.Name, c.Name, col.Order, col.Promise.Counts, col.Got)
+				if !col.AsExpected() {
+					t.Errorf("%s %s, %s: the page expects %v and shows %v", h.Name, s.Name, col.Order, col.Expected.Counts, col.Actual)
 				}
 			}
 		}
@@ -79,43 +78,42 @@ func TestLab_EveryFailure(t *testing.T) {
 	}
 }
 
-// After a process has died by itself, the next play has new ones.
-func TestLab_GoesOnAfterADeath(t *testing.T) {
+func TestLab_RestartsAfterProcessExit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("-short: the processes that this test needs are not started")
 	}
 	l := openLab(t)
-	c := &l.hops[1].Choices[0]
+	s := &l.hops[1].Scenarios[0]
 	for range 2 {
-		if err := l.play(t.Context(), "here", c); err != nil {
+		if err := l.run(t.Context(), "here", s); err != nil {
 			t.Fatal(err)
 		}
-		l.world.Simulator.Kill()
+		l.env.Simulator.Kill()
 	}
 }
 
-// What is not a form of the page plays nothing, and is told what is wrong.
-func TestLab_RefusesWhatIsNotItsForm(t *testing.T) {
+// Invalid requests get an error message and start no processes.
+func TestLab_ValidatesRequests(t *testing.T) {
 	t.Parallel()
 	l := openLab(t)
 	for name, tc := range map[string]struct {
 		method, target, host string
 		form                 url.Values
 		status               int
-		says                 string
+		wantText             string
 	}{
-		"the page":             {"GET", "/", "", nil, 200, "Every hop can cause a duplicate"},
-		"a hop of it":          {"GET", "/?hop=worker&play=not-arrived", "", nil, 200, `value="not-arrived" checked`},
-		"no such page":         {"GET", "/worker", "", nil, 404, "Page not found"},
-		"no such hop":          {"GET", "/?hop=proxy", "", nil, 400, "must be one of app, balancer, service, worker, provider, device."},
-		"no such choice":       {"GET", "/?hop=app&play=never", "", nil, 400, "must be one of same-key, new-key."},
-		"every hop, by GET":    {"GET", "/every", "", nil, 404, "Page not found"},
-		"every hop, no token":  {"POST", "/every", "", url.Values{}, 403, "nothing was run"},
-		"another method":       {"DELETE", "/", "", nil, 405, "Use GET or POST"},
-		"somebody else's name": {"GET", "/", "lab.example.com", nil, 403, "only available on localhost"},
-		"no token":             {"POST", "/", "", url.Values{"hop": {"app"}, "play": {"new-key"}}, 403, "nothing was run"},
-		"nothing chosen":       {"POST", "/", "", url.Values{"token": {l.token}, "hop": {"app"}}, 400, "must be one of same-key, new-key."},
+		"the page":          {"GET", "/", "", nil, 200, "Every hop can cause a duplicate"},
+		"selected scenario": {"GET", "/?hop=worker&play=not-arrived", "", nil, 200, `value="not-arrived" checked`},
+		"no such page":      {"GET", "/worker", "", nil, 404, "Page not found"},
+		"no such hop":       {"GET", "/?hop=proxy", "", nil, 400, "must be one of app, balancer, service, worker, provider, device."},
+		"no such scenario":  {"GET", "/?hop=app&play=never", "", nil, 400, "must be one of same-key, new-key."},
+		"run all, by GET":   {"GET", "/every", "", nil, 404, "Page not found"},
+		"run all, no token": {"POST", "/every", "", url.Values{}, 403, "nothing was run"},
+		"another method":    {"DELETE", "/", "", nil, 405, "Use GET or POST"},
+		"foreign host":      {"GET", "/", "lab.example.com", nil, 403, "only available on localhost"},
+		"no token":          {"POST", "/", "", url.Values{"hop": {"app"}, "play": {"new-key"}}, 403, "nothing was run"},
+		"missing scenario":  {"POST", "/", "", url.Values{"token": {l.token}, "hop": {"app"}}, 400, "must be one of same-key, new-key."},
 	} {
 		r := httptest.NewRequest(tc.method, tc.target, strings.NewReader(tc.form.Encode()))
 		r.Host = "127.0.0.1:8088"
@@ -127,16 +125,16 @@ func TestLab_RefusesWhatIsNotItsForm(t *testing.T) {
 		}
 		w := httptest.NewRecorder()
 		l.handler().ServeHTTP(w, r)
-		if w.Code != tc.status || !strings.Contains(w.Body.String(), tc.says) {
-			t.Errorf("%s: got %d, want %d and %q in\n%s", name, w.Code, tc.status, tc.says, w.Body)
+		if w.Code != tc.status || !strings.Contains(w.Body.String(), tc.wantText) {
+			t.Errorf("%s: got %d, want %d and %q in\n%s", name, w.Code, tc.status, tc.wantText, w.Body)
 		}
 	}
-	if l.world != nil {
+	if l.env != nil {
 		t.Error("processes were started")
 	}
 }
 
-// Another program may have the port: then the lab takes another.
+// If its port is in use, the lab listens on a free one.
 func TestOpen_TakenPort(t *testing.T) {
 	t.Parallel()
 	first := openLab(t)

@@ -19,33 +19,32 @@ var files embed.FS
 
 var pages = template.Must(template.ParseFS(files, "pages/lab.html"))
 
-// page is what the template shows.
+// page is the template data.
 type page struct {
 	Token, Problem string
 	Hops           []hop
-	// Hop and Choice are what is looked at, and Result what came of it when it was last
-	// played; nil: it was not.
+	// Hop and Scenario are the current selection. Result is nil until that scenario has run.
 	Hop       *hop
-	Choice    *choice
+	Scenario  *scenario
 	Result    *result
 	Dashboard string
 	results   map[string]*result
 }
 
-// pathOf is the address of a choice, and of what came of it.
-func pathOf(h *hop, c *choice) string {
-	return "/?" + url.Values{"hop": {h.Name}, "play": {c.Name}}.Encode()
+// pathOf returns the URL path and query of a scenario's page.
+func pathOf(h *hop, s *scenario) string {
+	return "/?" + url.Values{"hop": {h.Name}, "play": {s.Name}}.Encode()
 }
 
-// Path is pathOf for the template, which has no pointers.
-func (p *page) Path(h hop, c choice) string { return pathOf(&h, &c) }
+// Path is pathOf for the template, which ranges over values.
+func (p *page) Path(h hop, s scenario) string { return pathOf(&h, &s) }
 
-// Number counts from one.
+// Number converts an index to a one-based number.
 func (p *page) Number(i int) int { return i + 1 }
 
-// Came are the columns of what was last played; none: it was not.
-func (p *page) Came(h hop, c choice) []*column {
-	if r := p.results[pathOf(&h, &c)]; r != nil {
+// Columns returns a scenario's latest result, or nil if it has not run.
+func (p *page) Columns(h hop, s scenario) []*column {
+	if r := p.results[pathOf(&h, &s)]; r != nil {
 		return r.Columns
 	}
 	return nil
@@ -61,7 +60,7 @@ func (l *Lab) handler() http.Handler {
 	mux.HandleFunc("/", l.serve)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		dashboard.SetHeaders(w.Header())
-		// A name of somebody else's that leads here must not bring their scripts along.
+		// Reject other host names to prevent DNS rebinding.
 		if l.ring.CheckHost(r.Host) != nil {
 			http.Error(w, "the lab is only available on localhost: open "+l.URL, http.StatusForbidden)
 			return
@@ -70,82 +69,82 @@ func (l *Lab) handler() http.Handler {
 	})
 }
 
-// wrong is a request that came to nothing, in a sentence for the page.
-type wrong struct {
+// pageError is an error message for the page, with its HTTP status.
+type pageError struct {
 	status  int
 	message string
 }
 
-// everyPath is where the form goes that lets every hop fail.
-const everyPath = "/every"
+// runAllPath is the target of the form that runs all scenarios.
+const runAllPath = "/every"
 
-// serve shows the page, and plays what its forms ask for.
+// serve renders the page on GET and runs the selected scenarios on POST.
 func (l *Lab) serve(w http.ResponseWriter, r *http.Request) {
-	h, c := &l.hops[0], &l.hops[0].Choices[0]
-	problem := l.check(w, r)
-	if problem == nil && r.URL.Path != everyPath {
-		h, c, problem = l.chosen(r)
+	h, s := &l.hops[0], &l.hops[0].Scenarios[0]
+	problem := l.validateRequest(w, r)
+	if problem == nil && r.URL.Path != runAllPath {
+		h, s, problem = l.selectScenario(r)
 	}
 	if problem != nil || r.Method != http.MethodPost {
-		l.show(w, h, c, problem)
+		l.renderPage(w, h, s, problem)
 		return
 	}
 	var err error
-	to := pathOf(h, c) + "#result"
-	if r.URL.Path == everyPath {
-		to, err = "/#all", l.playAll(r.Context())
+	to := pathOf(h, s) + "#result"
+	if r.URL.Path == runAllPath {
+		to, err = "/#all", l.runAll(r.Context())
 	} else {
-		err = l.play(r.Context(), pathOf(h, c), c)
+		err = l.run(r.Context(), pathOf(h, s), s)
 	}
 	if err != nil {
-		l.show(w, h, c, &wrong{http.StatusInternalServerError, "The scenario failed: " + err.Error() + ". The next run restarts the lab's processes."})
+		l.renderPage(w, h, s, &pageError{http.StatusInternalServerError, "The scenario failed: " + err.Error() + ". The next run restarts the lab's processes."})
 		return
 	}
 	http.Redirect(w, r, to, http.StatusSeeOther)
 }
 
-// check says what is wrong with a request, whatever it chooses. It reads the form.
-func (l *Lab) check(w http.ResponseWriter, r *http.Request) *wrong {
-	posts := r.Method == http.MethodPost
+// validateRequest parses the form and checks the path, the method and the CSRF token.
+func (l *Lab) validateRequest(w http.ResponseWriter, r *http.Request) *pageError {
+	isPost := r.Method == http.MethodPost
 	switch {
-	case r.URL.Path != "/" && (r.URL.Path != everyPath || !posts):
-		return &wrong{http.StatusNotFound, "Page not found. Choose a hop below."}
-	case r.Method != http.MethodGet && r.Method != http.MethodHead && !posts:
-		return &wrong{http.StatusMethodNotAllowed, "Method not allowed. Use GET or POST."}
+	case r.URL.Path != "/" && (r.URL.Path != runAllPath || !isPost):
+		return &pageError{http.StatusNotFound, "Page not found. Choose a hop below."}
+	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isPost:
+		return &pageError{http.StatusMethodNotAllowed, "Method not allowed. Use GET or POST."}
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 	if err := r.ParseForm(); err != nil {
-		return &wrong{http.StatusBadRequest, "The form could not be parsed, so nothing was run."}
+		return &pageError{http.StatusBadRequest, "The form could not be parsed, so nothing was run."}
 	}
-	if posts && (!dashboard.FromHere(r) || subtle.ConstantTimeCompare([]byte(r.PostForm.Get("token")), []byte(l.token)) == 0) {
-		return &wrong{http.StatusForbidden, "The form has expired or came from another site, so nothing was run. Try again."}
+	if isPost && (!dashboard.FromHere(r) || subtle.ConstantTimeCompare([]byte(r.PostForm.Get("token")), []byte(l.token)) == 0) {
+		return &pageError{http.StatusForbidden, "The form has expired or came from another site, so nothing was run. Try again."}
 	}
 	return nil
 }
 
-// chosen finds the hop and the choice that a request names. Who only looks may leave them
-// out, and is shown the first.
-func (l *Lab) chosen(r *http.Request) (*hop, *choice, *wrong) {
-	posts := r.Method == http.MethodPost
+// selectScenario returns the requested hop and scenario. Both are required in a POST, and
+// otherwise default to the first.
+func (l *Lab) selectScenario(r *http.Request) (*hop, *scenario, *pageError) {
+	isPost := r.Method == http.MethodPost
 	h := &l.hops[0]
-	if name := r.Form.Get("hop"); name != "" || posts {
+	if name := r.Form.Get("hop"); name != "" || isPost {
 		i := slices.IndexFunc(l.hops, func(h hop) bool { return h.Name == name })
 		if i < 0 {
 			allowed := names(l.hops, func(h hop) string { return h.Name })
-			return h, &h.Choices[0], &wrong{http.StatusBadRequest, fmt.Sprintf("Unknown hop %q: must be one of %s.", name, allowed)}
+			return h, &h.Scenarios[0], &pageError{http.StatusBadRequest, fmt.Sprintf("Unknown hop %q: must be one of %s.", name, allowed)}
 		}
 		h = &l.hops[i]
 	}
-	c := &h.Choices[0]
-	if name := r.Form.Get("play"); name != "" || posts {
-		i := slices.IndexFunc(h.Choices, func(c choice) bool { return c.Name == name })
+	s := &h.Scenarios[0]
+	if name := r.Form.Get("play"); name != "" || isPost {
+		i := slices.IndexFunc(h.Scenarios, func(s scenario) bool { return s.Name == name })
 		if i < 0 {
-			allowed := names(h.Choices, func(c choice) string { return c.Name })
-			return h, c, &wrong{http.StatusBadRequest, fmt.Sprintf("Hop %s has no scenario %q: play must be one of %s.", h.Name, name, allowed)}
+			allowed := names(h.Scenarios, func(s scenario) string { return s.Name })
+			return h, s, &pageError{http.StatusBadRequest, fmt.Sprintf("Hop %s has no scenario %q: play must be one of %s.", h.Name, name, allowed)}
 		}
-		c = &h.Choices[i]
+		s = &h.Scenarios[i]
 	}
-	return h, c, nil
+	return h, s, nil
 }
 
 func names[T any](all []T, name func(T) string) string {
@@ -156,16 +155,15 @@ func names[T any](all []T, name func(T) string) string {
 	return strings.Join(list, ", ")
 }
 
-// show writes the page.
-func (l *Lab) show(w http.ResponseWriter, h *hop, c *choice, problem *wrong) {
-	p := &page{Token: l.token, Hops: l.hops, Hop: h, Choice: c}
+func (l *Lab) renderPage(w http.ResponseWriter, h *hop, s *scenario, problem *pageError) {
+	p := &page{Token: l.token, Hops: l.hops, Hop: h, Scenario: s}
 	status := http.StatusOK
 	if problem != nil {
 		p.Problem, status = problem.message, problem.status
 	}
 	var b bytes.Buffer
 	l.mu.Lock()
-	p.results, p.Result, p.Dashboard = l.results, l.results[pathOf(h, c)], l.dashboard
+	p.results, p.Result, p.Dashboard = l.results, l.results[pathOf(h, s)], l.dashboard
 	err := pages.ExecuteTemplate(&b, "lab.html", p)
 	l.mu.Unlock()
 	if err != nil {
@@ -174,5 +172,5 @@ func (l *Lab) show(w http.ResponseWriter, h *hop, c *choice, problem *wrong) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // the browser may have gone
+	_, _ = w.Write(b.Bytes()) // the client may have disconnected
 }

@@ -18,15 +18,15 @@ import (
 	"github.com/notifier/notifier/internal/tools/bench"
 )
 
-// TestMain also is the program that the lab starts as its processes: the same packages run
-// there as in the command.
+// TestMain lets the test binary act as the lab's child processes, using the same packages as
+// the notifier command.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || strings.HasPrefix(os.Args[1], "-") {
 		os.Exit(m.Run())
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	run := map[string]func(context.Context, []string) error{"simulate": runProviders, "serve": runServer, "bench": runChain}[os.Args[1]]
+	run := map[string]func(context.Context, []string) error{"simulate": runProviders, "serve": runServer, "bench": runProxy}[os.Args[1]]
 	if err := run(ctx, os.Args[2:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -67,7 +67,7 @@ func runServer(ctx context.Context, args []string) error {
 	return errors.Join(s.Run(ctx, func() { fmt.Println("listening on", s.URL()) }), s.Close())
 }
 
-func runChain(ctx context.Context, args []string) error {
+func runProxy(ctx context.Context, args []string) error {
 	cfg, _, err := config.Read(args[len(args)-1]+"/"+config.FileName, true, os.Getenv)
 	if err != nil {
 		return err

@@ -10,37 +10,37 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// Counts are what came of a message: how many notifications were accepted, how many
-// requests the provider received, and how many messages the person sees.
+// Counts are the numbers of notifications accepted, requests received by the provider and
+// messages seen by the recipient.
 type Counts struct{ Accepted, Requests, Seen int }
 
-// result is a failure that was played.
+// result is the outcome of one scenario run.
 type result struct {
 	Steps   []string
 	Columns []*column
 }
 
-// column is what came of the message of one order.
+// column is the result for one order.
 type column struct {
-	Order   notifier.Order
-	Got     Counts
-	Promise promise
-	// Requests say what the provider did with each.
+	Order    notifier.Order
+	Actual   Counts
+	Expected expectation
+	// Requests describes how the provider handled each request.
 	Requests []string
-	// Ends are the ledger's last words on each notification.
-	Ends []end
+	// FinalStates has one entry per notification in the ledger.
+	FinalStates []finalState
 }
 
-// end is how a notification ended. Path leads to it in the dashboard.
-type end struct{ Path, State string }
+// finalState is a notification's final state and the path of its dashboard page.
+type finalState struct{ Path, State string }
 
-// Kept reports whether the counts are those that are promised.
-func (c *column) Kept() bool { return c.Got == c.Promise.Counts }
+// AsExpected reports whether the actual counts match the expected ones.
+func (c *column) AsExpected() bool { return c.Actual == c.Expected.Counts }
 
-// Does says what the order does. The bare chain, which has no ledger, knows none.
-func (c *column) Does() string {
+// Guarantee describes the order's guarantee. The proxy has no ledger and offers none.
+func (c *column) Guarantee() string {
 	switch {
-	case len(c.Ends) == 0:
+	case len(c.FinalStates) == 0:
 		return "does not apply to the proxy"
 	case c.Order == notifier.OrderClaimFirst:
 		return "at most once"
@@ -48,9 +48,9 @@ func (c *column) Does() string {
 	return "at least once"
 }
 
-// Came says how often the person has the message.
-func (c *column) Came() string {
-	switch c.Got.Seen {
+// Outcome describes how many times the recipient saw the message.
+func (c *column) Outcome() string {
+	switch c.Actual.Seen {
 	case 0:
 		return "lost"
 	case 1:
@@ -58,12 +58,12 @@ func (c *column) Came() string {
 	case 2:
 		return "twice"
 	}
-	return fmt.Sprint(c.Got.Seen, " times")
+	return fmt.Sprint(c.Actual.Seen, " times")
 }
 
-// Tone is how it looks.
+// Tone returns the CSS class for the outcome.
 func (c *column) Tone() string {
-	switch c.Got.Seen {
+	switch c.Actual.Seen {
 	case 0:
 		return "bad"
 	case 1:
@@ -72,60 +72,61 @@ func (c *column) Tone() string {
 	return "doubt"
 }
 
-// play plays a failure for both orders, waits until all of it has ended, and counts.
-func (w *world) play(ctx context.Context, c *choice) (*result, error) {
-	if c.by == byChain && w.chain == nil {
-		if err := w.startChain(ctx); err != nil {
+// run runs a scenario for both orders, waits for the deliveries to finish and counts the
+// results.
+func (env *environment) run(ctx context.Context, s *scenario) (*result, error) {
+	if s.route == byProxy && env.proxy == nil {
+		if err := env.startProxy(ctx); err != nil {
 			return nil, err
 		}
 	}
-	r := w.newRound(c.by)
-	if err := c.play(r, ctx); err != nil {
+	r := env.newRound(s.route)
+	if err := s.run(r, ctx); err != nil {
 		return nil, err
 	}
 	out := &result{}
 	for i, m := range r.messages {
-		col := &column{Order: orders[i], Promise: c.Promises[i]}
-		if err := r.count(ctx, m, col); err != nil {
+		col := &column{Order: orders[i], Expected: s.Expectations[i]}
+		if err := r.countResults(ctx, m, col); err != nil {
 			return nil, err
 		}
 		out.Columns = append(out.Columns, col)
 	}
 	out.Steps = r.steps
-	return out, w.SetFaults(ctx)
+	return out, env.SetFaults(ctx)
 }
 
-// count reads from the ledger and from the providers' log what came of a message. The
-// bare chain has no ledger: what it accepted are its answers that say so.
-func (r *round) count(ctx context.Context, m *message, c *column) error {
-	if r.by == byChain {
-		for _, status := range m.answers {
+// countResults fills c from the ledger and the provider log. The proxy has no ledger, so its
+// 202 responses count as accepted notifications.
+func (r *round) countResults(ctx context.Context, m *message, c *column) error {
+	if r.route == byProxy {
+		for _, status := range m.statuses {
 			if status == http.StatusAccepted {
-				c.Got.Accepted++
+				c.Actual.Accepted++
 			}
 		}
-	} else if err := r.ended(ctx, m, c); err != nil {
+	} else if err := r.awaitFinalStates(ctx, m, c); err != nil {
 		return err
 	}
 	requests, err := r.requests(m)
-	c.Got.Requests, c.Got.Seen = len(requests), len(simulate.Collapse(requests))
+	c.Actual.Requests, c.Actual.Seen = len(requests), len(simulate.Collapse(requests))
 	for i := range requests {
-		did := "not processed"
+		handling := "not processed"
 		if requests[i].TookEffect {
-			did = "accepted"
+			handling = "accepted"
 		}
-		c.Requests = append(c.Requests, did)
+		c.Requests = append(c.Requests, handling)
 	}
 	return err
 }
 
-// ended waits until all notifications of a message have ended.
-func (r *round) ended(ctx context.Context, m *message, c *column) error {
+// awaitFinalStates waits for a message's notifications to finish and records them in c.
+func (r *round) awaitFinalStates(ctx context.Context, m *message, c *column) error {
 	known := map[notifier.ID]bool{}
 	for _, key := range m.keys {
 		var n *notifier.Notification
 		err := r.Until(ctx, key+" finishes", func() (ok bool, err error) {
-			n, err = r.find(ctx, key)
+			n, err = r.findByKey(ctx, key)
 			return n != nil && n.State.Finished(), err
 		})
 		if err != nil {
@@ -133,9 +134,9 @@ func (r *round) ended(ctx context.Context, m *message, c *column) error {
 		}
 		if !known[n.ID] {
 			known[n.ID] = true
-			c.Ends = append(c.Ends, end{"/notifications/" + n.ID.String(), phrase.WithReason(string(n.State), n.Deliveries[0].Reason)})
+			c.FinalStates = append(c.FinalStates, finalState{"/notifications/" + n.ID.String(), phrase.WithReason(string(n.State), n.Deliveries[0].Reason)})
 		}
 	}
-	c.Got.Accepted = len(known)
+	c.Actual.Accepted = len(known)
 	return nil
 }

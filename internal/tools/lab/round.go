@@ -22,49 +22,49 @@ import (
 type route int
 
 const (
-	byMail      route = iota // by notifier: a mailbox shows every copy
-	byPush                   // by notifier, with a collapse id of the policy's
-	byPlainPush              // by notifier, without
-	byChain                  // by the bare chain, as a push
+	byEmail     route = iota // email through notifier; the inbox shows every duplicate
+	byPush                   // push through notifier, with the policy's collapse ID
+	byPlainPush              // push through notifier, with the default collapse ID
+	byProxy                  // push through the stateless proxy
 )
 
-// round is one play of a failure: the same happens to a message of each order.
+// round is one run of a scenario. It applies the same failure to one message per order.
 type round struct {
-	*world
-	by       route
+	*environment
+	route    route
 	messages [2]*message
-	// steps tell what was done.
+	// steps describes the run for the page.
 	steps []string
 }
 
-// message is what one order has to send in a round.
+// message is a round's test message for one order.
 type message struct {
 	request apiclient.Request
-	// channel and address are where it goes, by which the providers' log names it.
+	// channel and address identify the message in the provider log.
 	channel, address string
-	// keys are those that it was asked for under.
+	// keys are the idempotency keys used so far.
 	keys []string
-	// answers are the status codes of the answers that the app has read.
-	answers []int
+	// statuses are the HTTP status codes that the app received.
+	statuses []int
 }
 
-// newRound makes two messages that nobody has had yet.
-func (w *world) newRound(by route) *round {
-	w.rounds++
-	r := &round{world: w, by: by}
+// newRound creates one message per order, each for a new recipient.
+func (env *environment) newRound(route route) *round {
+	env.rounds++
+	r := &round{environment: env, route: route}
 	for i, order := range orders {
-		who := fmt.Sprintf("%s-%d", strings.ReplaceAll(string(order), "_", "-"), w.rounds)
-		m := &message{channel: "email", address: who + "@example.com"}
+		recipient := fmt.Sprintf("%s-%d", strings.ReplaceAll(string(order), "_", "-"), env.rounds)
+		m := &message{channel: "email", address: recipient + "@example.com"}
 		field := "address"
-		if by != byMail {
-			token := sha256.Sum256([]byte(who))
+		if route != byEmail {
+			token := sha256.Sum256([]byte(recipient))
 			m.channel, m.address, field = "apns", hex.EncodeToString(token[:]), "token"
 		}
 		typ := string(order)
-		if by == byPlainPush {
-			typ += plain
+		if route == byPlainPush {
+			typ += plainSuffix
 		}
-		m.request = apiclient.Request{Type: typ, Recipient: who, Data: map[string]any{"order_id": fmt.Sprint(w.rounds)},
+		m.request = apiclient.Request{Type: typ, Recipient: recipient, Data: map[string]any{"order_id": fmt.Sprint(env.rounds)},
 			To: map[string][]any{m.channel: {map[string]any{field: m.address}}}}
 		m.newKey()
 		r.messages[i] = m
@@ -72,21 +72,21 @@ func (w *world) newRound(by route) *round {
 	return r
 }
 
-// newKey has the app ask under a key that it has not used before.
+// newKey makes later requests use a new idempotency key.
 func (m *message) newKey() {
 	m.keys = append(m.keys, fmt.Sprintf("%s/%d", m.request.Recipient, len(m.keys)+1))
 }
 
-func (r *round) say(format string, args ...any) {
+func (r *round) addStep(format string, args ...any) {
 	r.steps = append(r.steps, fmt.Sprintf(format, args...))
 }
 
-// ask is the app that asks once for a message, under its newest key. wait has the answer
-// wait for the message to be sent.
-func (r *round) ask(ctx context.Context, m *message, wait bool) (status int, err error) {
+// submit posts a message with its latest idempotency key. If wait is true, the server delays
+// its response until the delivery finishes.
+func (r *round) submit(ctx context.Context, m *message, wait bool) (status int, err error) {
 	to, header := r.Server, map[string]string{"Idempotency-Key": m.keys[len(m.keys)-1]}
-	if r.by == byChain {
-		to = r.chain
+	if r.route == byProxy {
+		to = r.proxy
 	}
 	if wait {
 		header["Prefer"] = "wait=30"
@@ -101,46 +101,46 @@ func (r *round) ask(ctx context.Context, m *message, wait bool) (status int, err
 	return a.Status, nil
 }
 
-// askBoth asks for both messages, the same number of times at once.
-func (r *round) askBoth(ctx context.Context, times int) error {
+// submitBoth posts the given number of concurrent copies of each message.
+func (r *round) submitBoth(ctx context.Context, copies int) error {
 	for _, m := range r.messages {
-		statuses, errs := make([]int, times), make([]error, times)
-		var asked sync.WaitGroup
-		for i := range times {
-			asked.Go(func() { statuses[i], errs[i] = r.ask(ctx, m, false) })
+		statuses, errs := make([]int, copies), make([]error, copies)
+		var wg sync.WaitGroup
+		for i := range copies {
+			wg.Go(func() { statuses[i], errs[i] = r.submit(ctx, m, false) })
 		}
-		asked.Wait()
-		for i := range times {
+		wg.Wait()
+		for i := range copies {
 			if errs[i] != nil {
 				return errs[i]
 			}
 		}
-		slices.Sort(statuses) // who of them was first is chance
+		slices.Sort(statuses) // concurrent responses arrive in any order
 		slices.Reverse(statuses)
-		m.answers = append(m.answers, statuses...)
+		m.statuses = append(m.statuses, statuses...)
 	}
 	return nil
 }
 
-// askInVain asks for both messages and gives up when something has come about that comes
-// before their answers. then is done while the app still waits.
-func (r *round) askInVain(ctx context.Context, what string, so func() (bool, error), then func()) error {
-	asking, giveUp := context.WithCancel(ctx)
-	var asked sync.WaitGroup
-	defer asked.Wait()
-	defer giveUp()
+// submitAndAbandon posts both messages, waits for condition, calls beforeCancel and then
+// cancels the requests. The caller must ensure that no response arrives first.
+func (r *round) submitAndAbandon(ctx context.Context, what string, condition func() (bool, error), beforeCancel func()) error {
+	requestCtx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
 	for _, m := range r.messages {
-		asked.Go(func() { _, _ = r.ask(asking, m, true) }) // there is no answer
+		wg.Go(func() { _, _ = r.submit(requestCtx, m, true) }) // no response is expected
 	}
-	if err := r.Until(ctx, what, so); err != nil {
+	if err := r.Until(ctx, what, condition); err != nil {
 		return err
 	}
-	then()
+	beforeCancel()
 	return nil
 }
 
-// hold pauses all mail, so that what is accepted is not sent before release.
-func (r *round) hold(ctx context.Context) (release func() error, err error) {
+// pauseEmail pauses the email channel until release is called.
+func (r *round) pauseEmail(ctx context.Context) (release func() error, err error) {
 	pause := map[string]string{"channel": "email", "why": "the lab is delaying responses"}
 	a, err := stage.Call(ctx, http.MethodPost, r.Server.URL+"/v1/pauses", nil, pause)
 	if err != nil {
@@ -151,7 +151,7 @@ func (r *round) hold(ctx context.Context) (release func() error, err error) {
 		return nil, fmt.Errorf("%w to a pause: %d %s", stage.ErrAnswer, a.Status, a.Body)
 	}
 	return func() error {
-		a, err := stage.Call(ctx, http.MethodDelete, r.Server.URL+"/v1/pauses/"+placed.ID+"?why=played", nil, nil)
+		a, err := stage.Call(ctx, http.MethodDelete, r.Server.URL+"/v1/pauses/"+placed.ID+"?why=scenario+finished", nil, nil)
 		if err == nil && a.Status/100 != 2 {
 			err = fmt.Errorf("%w when lifting a pause: %d %s", stage.ErrAnswer, a.Status, a.Body)
 		}
@@ -159,8 +159,8 @@ func (r *round) hold(ctx context.Context) (release func() error, err error) {
 	}, nil
 }
 
-// find reads the notification of a key; nil: there is none.
-func (r *round) find(ctx context.Context, key string) (*notifier.Notification, error) {
+// findByKey returns the notification with an idempotency key, or nil if there is none.
+func (r *round) findByKey(ctx context.Context, key string) (*notifier.Notification, error) {
 	a, err := stage.Call(ctx, http.MethodGet, r.Server.URL+"/v1/notifications?key="+url.QueryEscape(key), nil, nil)
 	if err != nil {
 		return nil, err
@@ -175,11 +175,11 @@ func (r *round) find(ctx context.Context, key string) (*notifier.Notification, e
 	return list.Notifications[0], nil
 }
 
-// stored reports whether the ledger has a notification of each message.
+// stored returns a condition that is true once the ledger has both messages.
 func (r *round) stored(ctx context.Context) func() (bool, error) {
 	return func() (bool, error) {
 		for _, m := range r.messages {
-			if n, err := r.find(ctx, m.keys[0]); n == nil || err != nil {
+			if n, err := r.findByKey(ctx, m.keys[0]); n == nil || err != nil {
 				return false, err
 			}
 		}
@@ -187,7 +187,7 @@ func (r *round) stored(ctx context.Context) func() (bool, error) {
 	}
 }
 
-// received reports whether the providers have a request of each message.
+// received reports whether the provider has received both messages.
 func (r *round) received() (bool, error) {
 	for _, m := range r.messages {
 		if got, err := r.requests(m); len(got) == 0 || err != nil {
@@ -197,19 +197,19 @@ func (r *round) received() (bool, error) {
 	return true, nil
 }
 
-// requests are the lines about a message in the providers' log.
-func (r *round) requests(m *message) (of []simulate.Entry, err error) {
+// requests returns the provider log entries for a message.
+func (r *round) requests(m *message) (matching []simulate.Entry, err error) {
 	entries, err := r.Log()
 	for i := range entries {
 		if entries[i].Channel == m.channel && entries[i].Address == m.address {
-			of = append(of, entries[i])
+			matching = append(matching, entries[i])
 		}
 	}
-	return of, err
+	return matching, err
 }
 
-// fail has the same go wrong with both messages at their provider.
-func (r *round) fail(ctx context.Context, fault simulate.Fault) error {
+// injectFault sets the same provider fault for both messages.
+func (r *round) injectFault(ctx context.Context, fault simulate.Fault) error {
 	var faults []simulate.Fault
 	for _, m := range r.messages {
 		fault.Channel, fault.Address = m.channel, m.address

@@ -1,11 +1,11 @@
 // Optional enhancement: runs a scenario without reloading the page.
 "use strict";
 
-const main = document.getElementById("main"), news = document.getElementById("news");
-let playing = false;
+const main = document.getElementById("main"), announcement = document.getElementById("announcement");
+let running = false;
 
-// say shows a problem above the form.
-function say(text) {
+// showError displays a message above the form.
+function showError(text) {
   main.querySelector(".problem")?.remove();
   const p = document.createElement("p");
   p.className = "problem";
@@ -16,27 +16,27 @@ function say(text) {
 
 document.addEventListener("submit", async (event) => {
   event.preventDefault();
-  if (playing) return;
-  playing = true;
+  if (running) return;
+  running = true;
   const form = event.target, button = form.querySelector("button"), label = button.textContent;
   button.setAttribute("aria-disabled", "true");
   button.textContent = "Running: this takes a few seconds…";
-  news.textContent = "Running";
+  announcement.textContent = "Running";
   try {
-    const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    const response = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
     main.replaceChildren(...page.getElementById("main").childNodes);
     document.title = page.title;
-    if (answer.ok) history.replaceState(null, "", answer.url);
+    if (response.ok) history.replaceState(null, "", response.url);
     main.querySelector(`form[action="${form.getAttribute("action")}"] button`).focus({ preventScroll: true });
-    const every = form.className === "every";
-    main.querySelector(every ? "#all" : "#result")?.scrollIntoView({ block: "nearest" });
-    news.textContent = every ? "All scenarios finished" : [...main.querySelectorAll("[data-came]")].map((e) => e.dataset.came).join(", ");
+    const runAll = form.className === "run-all";
+    main.querySelector(runAll ? "#all" : "#result")?.scrollIntoView({ block: "nearest" });
+    announcement.textContent = runAll ? "All scenarios finished" : [...main.querySelectorAll("[data-outcome]")].map((e) => e.dataset.outcome).join(", ");
   } catch {
-    say("The lab is not responding. Check that the demo is still running.");
-    news.textContent = "";
+    showError("The lab is not responding. Check that the demo is still running.");
+    announcement.textContent = "";
     button.removeAttribute("aria-disabled");
     button.textContent = label;
   }
-  playing = false;
+  running = false;
 });

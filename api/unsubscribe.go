@@ -122,6 +122,7 @@ const pageStyle = `:root{color-scheme:light dark;font:1.0625rem/1.5 system-ui,sa
 body{max-width:28rem;margin:15vh auto 0;padding:0 1.5rem}
 h1{font-size:1.5rem;line-height:1.25;margin:0 0 .75rem}
 p{margin:0 0 1.5rem;overflow-wrap:anywhere}
+strong{display:inline-block}
 button{font:inherit;font-weight:600;padding:.625rem 1.25rem;border:0;border-radius:.375rem;background:#1d4ed8;color:#fff;cursor:pointer}
 button:hover{background:#1e40af}
 button:focus-visible{outline:3px solid #93c5fd;outline-offset:2px}`

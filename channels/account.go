@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/notifier/notifier/internal/provider/tunnel"
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
@@ -20,6 +21,9 @@ type AccountConfig struct {
 	// errors count as unknown outcomes. The setting has no effect without Endpoint, or on
 	// email and webhook accounts.
 	TrustEndpoint bool `yaml:"trust_endpoint"`
+	// Proxy is the http or https URL of an outbound proxy, optionally with a user and
+	// password. All of the account's HTTP requests are tunnelled through it with CONNECT.
+	Proxy string `yaml:"proxy"`
 	// CAFile holds PEM certificates that are trusted instead of the system's.
 	CAFile string `yaml:"ca_file"`
 	// AllowPrivate permits connections to non-public addresses, and connections
@@ -114,6 +118,11 @@ func Wrong(field, format string, args ...any) *FieldError {
 // channel's New function does.
 func (c AccountConfig) Validate() []*FieldError {
 	var wrong []*FieldError
+	if c.Proxy != "" {
+		if _, err := tunnel.New(c.Proxy, nil); err != nil {
+			wrong = append(wrong, Wrong("proxy", "%v", err))
+		}
+	}
 	if c.MaxInFlight < 0 {
 		wrong = append(wrong, Wrong("max_in_flight", "%d is negative: must be at least 1, or omitted for the default", c.MaxInFlight))
 	}

@@ -43,16 +43,31 @@ func NewClient(cfg AccountConfig, p Protocol) (*http.Client, error) {
 	var transport http.RoundTripper
 	switch p {
 	case HTTP1:
-		transport = SingleShot{Base: newHTTP1(cfg, tlsConfig)}
+		transport = SingleShot{Base: newHTTP1(cfg, tlsConfig, cfg.ProviderDialer(tlsConfig))}
 	case HTTP2:
 		transport = postTransport{newPoster(cfg, tlsConfig)}
 	default:
 		return nil, fmt.Errorf("create client: unknown protocol %d", p)
 	}
+	return withoutRedirects(transport), nil
+}
+
+// NewURLClient is like [NewClient] with HTTP1, for URLs that third parties supply. Even with a
+// proxy, it resolves each host locally and blocks private addresses unless cfg allows them. If
+// cfg has an Endpoint, the caller must send every request there.
+func NewURLClient(cfg AccountConfig) (*http.Client, error) {
+	tlsConfig, err := cfg.TLS()
+	if err != nil {
+		return nil, err
+	}
+	return withoutRedirects(SingleShot{Base: newHTTP1(cfg, tlsConfig, cfg.urlDialer(tlsConfig))}), nil
+}
+
+func withoutRedirects(transport http.RoundTripper) *http.Client {
 	return &http.Client{
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}, nil
+	}
 }
 
 // TLS returns the account's TLS configuration. It requires TLS 1.2 or later and,
@@ -73,7 +88,7 @@ func (c AccountConfig) TLS() (*tls.Config, error) {
 	return t, nil
 }
 
-func newHTTP1(cfg AccountConfig, t *tls.Config) http.RoundTripper {
+func newHTTP1(cfg AccountConfig, t *tls.Config, dial dialFunc) http.RoundTripper {
 	idle := cfg.MaxInFlight
 	if idle == 0 {
 		idle = defaultIdleConns
@@ -82,7 +97,7 @@ func newHTTP1(cfg AccountConfig, t *tls.Config) http.RoundTripper {
 	protocols.SetHTTP1(true)
 	return &http.Transport{
 		Proxy:                  nil,
-		DialContext:            Dialer(cfg.AllowPrivate),
+		DialContext:            dial,
 		TLSClientConfig:        t,
 		TLSHandshakeTimeout:    handshakeTimeout,
 		Protocols:              protocols,

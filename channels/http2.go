@@ -46,7 +46,7 @@ func NewPoster(cfg AccountConfig) (*Poster, error) {
 }
 
 func newPoster(cfg AccountConfig, t *tls.Config) *Poster {
-	return &Poster{client: streams.NewClient(Dialer(cfg.AllowPrivate), t), trustRefusals: !cfg.mayBeProxy()}
+	return &Poster{client: streams.NewClient(cfg.ProviderDialer(t), t), trustRefusals: !cfg.mayBeProxy()}
 }
 
 // Post sends r to addr (host:port). On success, g.Answer returns the response. An

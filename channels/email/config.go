@@ -66,6 +66,9 @@ func (c Config) Validate() []*channels.FieldError {
 	if len(bad) == 0 {
 		wrong = append(wrong, c.checkOAuth(srv.user, srv.password)...)
 	}
+	if c.Proxy != "" && c.OAuth.TokenURL == "" && c.ReceiptProvider != "ses" {
+		wrong = append(wrong, channels.Wrong("proxy", "applies only to oauth.token_url and receipt_provider: ses, because SMTP connects directly; remove it"))
+	}
 	wrong = append(wrong, c.checkHeaders()...)
 	if c.KeyWindow < 0 {
 		wrong = append(wrong, channels.Wrong("key_window", "%s is negative: use the time for which the provider remembers idempotency keys, such as 24h", c.KeyWindow))

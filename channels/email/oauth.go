@@ -97,7 +97,7 @@ func newTokens(cfg Config) (*tokens, error) {
 	// does not disable the automatic retries of net/http.
 	client := &http.Client{
 		Timeout:       tokenTimeout,
-		Transport:     &http.Transport{DialContext: channels.Dialer(cfg.AllowPrivate), TLSClientConfig: tlsConfig, IdleConnTimeout: time.Minute},
+		Transport:     &http.Transport{DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, IdleConnTimeout: time.Minute},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	scopes := strings.Fields(o.Scope)

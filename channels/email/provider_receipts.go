@@ -45,7 +45,7 @@ func (s *Sender) configureReceipts(cfg Config) error {
 		return err
 	}
 	s.webhook, _ = mailhook.New(cfg.webhookConfig(), &http.Transport{
-		DialContext: channels.Dialer(cfg.AllowPrivate), TLSClientConfig: tlsConfig, TLSHandshakeTimeout: tokenTimeout, DisableKeepAlives: true,
+		DialContext: cfg.ProviderDialer(tlsConfig), TLSClientConfig: tlsConfig, TLSHandshakeTimeout: tokenTimeout, DisableKeepAlives: true,
 	})
 	return nil
 }

@@ -42,7 +42,7 @@ func New(cfg Config) (*Sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	hc, err := channels.NewClient(cfg.AccountConfig, channels.HTTP1)
+	hc, err := channels.NewURLClient(cfg.AccountConfig)
 	if err != nil {
 		return nil, err
 	}

@@ -47,7 +47,7 @@ func New(cfg Config) (*Sender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the VAPID key %w", err)
 	}
-	hc, err := channels.NewClient(cfg.AccountConfig, channels.HTTP1)
+	hc, err := channels.NewURLClient(cfg.AccountConfig)
 	if err != nil {
 		return nil, err
 	}

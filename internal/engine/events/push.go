@@ -33,6 +33,7 @@ type Webhook struct {
 	URL          string
 	Secret       string
 	AllowPrivate bool
+	Proxy        string
 }
 
 // pusher posts one tenant's events in order, at least once.
@@ -47,7 +48,7 @@ type pusher struct {
 
 func (s *Service) newPusher(tenant string, hook Webhook) (*pusher, error) {
 	sender, err := webhook.New(webhook.Config{
-		AccountConfig: channels.AccountConfig{AllowPrivate: hook.AllowPrivate},
+		AccountConfig: channels.AccountConfig{AllowPrivate: hook.AllowPrivate, Proxy: hook.Proxy},
 		Secrets:       map[string][]string{"default": {hook.Secret}},
 	})
 	if err != nil {

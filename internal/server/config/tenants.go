@@ -30,6 +30,7 @@ type Events struct {
 	URL          string `yaml:"url"`
 	Secret       string `yaml:"secret"`
 	AllowPrivate bool   `yaml:"allow_private"`
+	Proxy        string `yaml:"proxy"`
 }
 
 // The bounds of max_per_second are those of an account.
@@ -66,13 +67,16 @@ func (c *checker) tenants() {
 
 func (c *checker) eventWebhook(path []any, e *Events) {
 	if e.URL == "" {
-		c.bad(join(path, "url"), "is required with secret or allow_private; use events: {} for a feed without webhooks")
+		c.bad(join(path, "url"), "is required with the other webhook settings; use events: {} for a feed without webhooks")
 		return
 	}
 	if problem, ok := errors.AsType[*notifier.Error](webhook.Kind{}.CheckAddress(notifier.Address{Value: e.URL})); ok {
 		c.bad(join(path, "url"), "%s", problem.Message)
 	} else if !e.AllowPrivate && !strings.HasPrefix(strings.ToLower(spelling.URL(e.URL)), "https:") {
 		c.bad(join(path, "url"), "must use https unless allow_private is true")
+	}
+	for _, problem := range (channels.AccountConfig{Proxy: e.Proxy}).Validate() {
+		c.bad(join(path, problem.Field), "%s", problem.Message)
 	}
 	if e.Secret == "" {
 		c.bad(join(path, "secret"), "is required with url: use whsec_ followed by 32 random bytes in base64")

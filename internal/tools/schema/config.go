@@ -44,6 +44,7 @@ func configFields() map[string]field {
 		"tenants.events.url":           {doc: "The URL that events are posted to."},
 		"tenants.events.secret":        {doc: "The whsec_ signing secret. Required with url."},
 		"tenants.events.allow_private": {doc: "Allows http and private addresses in url."},
+		"tenants.events.proxy":         {doc: "The URL of an outbound HTTP proxy."},
 
 		"region":       {doc: "The name of this installation's region. The ledger records it permanently."},
 		"regions":      {doc: "All regions, by name."},
@@ -78,6 +79,7 @@ func accountFields() map[string]field {
 	return map[string]field{
 		"endpoint":       {doc: "An alternative provider URL, such as a region, simulator or proxy."},
 		"trust_endpoint": {doc: "Declares that endpoint never rejects a request after forwarding it."},
+		"proxy":          {doc: "The URL of an outbound proxy for HTTP requests, such as http://proxy.internal:3128."},
 		"ca_file":        {doc: "CA certificates to trust instead of the system's."},
 		"allow_private":  {doc: "Allows requests to private addresses."},
 		"max_in_flight":  {doc: "The maximum number of concurrent requests per node.", min: "1"},

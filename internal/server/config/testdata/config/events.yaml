@@ -1,6 +1,6 @@
 tenants:
   a: {events: {}}
-  b: {events: {allow_private: true}} # want: tenants.b.events.url: is required with secret or allow_private; use events: {} for a feed without webhooks
+  b: {events: {allow_private: true}} # want: tenants.b.events.url: is required with the other webhook settings; use events: {} for a feed without webhooks
   c: {events: {url: "https://example.com"}} # want: tenants.c.events.secret: is required with url: use whsec_ followed by 32 random bytes in base64
   d:
     events:

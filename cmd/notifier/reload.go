@@ -4,40 +4,60 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/policy"
 )
 
-// reloader has a service take in what people have written since it was started.
+const (
+	watchInterval = time.Second
+	// watchRetry is the delay before the watch retries valid files that could not be applied,
+	// for example because the ledger was unavailable.
+	watchRetry = 30 * time.Second
+)
+
+// reloader applies configuration changes to a running service.
 type reloader struct {
-	// started is what the service was opened with, and policies are those that it has now.
-	started  *config.Project
-	policies *policy.Set
-	service  *service.Service
-	getenv   func(string) string
-	log      *slog.Logger
+	// active is the project that the service is using.
+	active  *config.Project
+	watcher *config.Watcher
+	// retry is nil unless a retry is scheduled.
+	retry   <-chan time.Time
+	service *service.Service
+	getenv  func(string) string
+	log     *slog.Logger
 }
 
 // serve runs the service, and reloads once that is ready.
-func (r *reloader) serve(ctx context.Context, wishes <-chan struct{}, ready func()) error {
+func (r *reloader) serve(ctx context.Context, hangups <-chan struct{}, ready func()) error {
 	reloads, stop := context.WithCancel(ctx)
 	var reloading sync.WaitGroup
 	defer reloading.Wait()
 	defer stop()
 	return r.service.Run(ctx, func() {
 		ready()
-		reloading.Go(func() { r.run(reloads, wishes) })
+		reloading.Go(func() { r.run(reloads, hangups) })
 	})
 }
 
-// run reloads at every wish, until ctx ends.
-func (r *reloader) run(ctx context.Context, wishes <-chan struct{}) {
+// run reloads at every SIGHUP and, with watch: true, when a file changes. It ends with ctx.
+func (r *reloader) run(ctx context.Context, hangups <-chan struct{}) {
+	var polls <-chan time.Time
 	for {
+		if r.active.Watch {
+			polls = time.After(watchInterval)
+		}
 		select {
-		case <-wishes:
+		case <-hangups:
 			r.reload(ctx)
+		case <-r.retry:
+			r.reload(ctx)
+		case <-polls:
+			if r.watcher.Poll() {
+				r.reload(ctx)
+			}
 		case <-ctx.Done():
 			return
 		}
@@ -48,13 +68,15 @@ func (r *reloader) run(ctx context.Context, wishes <-chan struct{}) {
 // it has. Whoever changed the files is not there to be answered, so the log says each
 // mistake with its place.
 func (r *reloader) reload(ctx context.Context) {
-	const refused = "reload failed: keeping the previous policies, templates and API keys"
-	next, waiting, err := r.started.Reload(r.getenv)
+	const refused = "reload failed: keeping the previous configuration"
+	r.retry = nil
+	next, waiting, err := r.active.Reload(r.getenv)
 	if err != nil {
 		r.service.RecordReload(false)
 		r.log.Error(refused, "err", err)
 		return
 	}
+	r.watcher = config.NewWatcher(next)
 	for _, p := range next.Problems {
 		level := slog.LevelError
 		if p.Warning {
@@ -63,7 +85,9 @@ func (r *reloader) reload(ctx context.Context) {
 		r.log.Log(ctx, level, p.Message, slog.String("at", p.Place()))
 	}
 	if err = next.Unusable(); err == nil {
-		err = r.service.Reload(ctx, next)
+		if err = r.service.Reload(ctx, next); err != nil && r.active.Watch {
+			r.retry = time.After(watchRetry)
+		}
 	}
 	r.service.RecordReload(err == nil)
 	if err != nil {
@@ -73,8 +97,8 @@ func (r *reloader) reload(ctx context.Context) {
 	if len(waiting) > 0 {
 		r.log.Warn("changes to "+next.Source+" require a restart", "fields", waiting)
 	}
-	added, removed, changed := compared(r.policies, next.Policies)
-	r.policies = next.Policies
+	added, removed, changed := compared(r.active.Policies, next.Policies)
+	r.active = next
 	r.log.Info("configuration reloaded", "policies", len(next.Policies.Types()), "templates", len(next.Templates.All()),
 		"api_keys", len(next.APIKeys), "added", added, "removed", removed, "changed", changed)
 }

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/internal/server/tracing"
 )
@@ -77,7 +78,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 			log.Info("shutting down on SIGHUP", "why", why.Error())
 		}
 	})()
-	r := &reloader{started: pr, policies: pr.Policies, service: s, getenv: p.getenv, log: log}
+	r := &reloader{active: pr, watcher: config.NewWatcher(pr), service: s, getenv: p.getenv, log: log}
 	return r.serve(ctx, hangups, func() { printAddresses(p.stdout, s) })
 }
 

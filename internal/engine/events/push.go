@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,24 +39,56 @@ type Webhook struct {
 
 // pusher posts one tenant's events in order, at least once.
 type pusher struct {
-	tenant, url string
-	ledger      store.EventLog
-	sender      *webhook.Sender
-	failures    prometheus.Counter
-	log         *slog.Logger
-	due         chan struct{}
+	tenant   string
+	ledger   store.EventLog
+	target   atomic.Pointer[target]
+	failures prometheus.Counter
+	log      *slog.Logger
+	due      chan struct{}
 }
 
-func (s *Service) newPusher(tenant string, hook Webhook) (*pusher, error) {
+// target is a webhook with the sender that signs its requests.
+type target struct {
+	Webhook
+	sender *webhook.Sender
+}
+
+func newTarget(hook Webhook) (*target, error) {
 	sender, err := webhook.New(webhook.Config{
 		AccountConfig: channels.AccountConfig{AllowPrivate: hook.AllowPrivate, Proxy: hook.Proxy},
 		Secrets:       map[string][]string{"default": {hook.Secret}},
 	})
+	return &target{hook, sender}, err
+}
+
+func (s *Service) newPusher(tenant string, hook Webhook) (*pusher, error) {
+	t, err := newTarget(hook)
 	if err != nil {
 		return nil, err
 	}
-	return &pusher{tenant: tenant, url: hook.URL, ledger: s.ledger, sender: sender, due: make(chan struct{}, 1),
-		failures: s.metrics.pushFailures.WithLabelValues(tenant), log: s.log.With("tenant", tenant)}, nil
+	p := &pusher{tenant: tenant, ledger: s.ledger, due: make(chan struct{}, 1),
+		failures: s.metrics.pushFailures.WithLabelValues(tenant), log: s.log.With("tenant", tenant)}
+	p.target.Store(t)
+	return p, nil
+}
+
+// PrepareWebhooks returns a function that applies new settings to the existing webhooks. It
+// neither adds nor removes any. Requests in flight finish with their old settings.
+func (s *Service) PrepareWebhooks(tenants map[string]Webhook) (commit func(), err error) {
+	changed := map[*pusher]*target{}
+	for tenant, p := range s.pushers {
+		if hook := tenants[tenant]; hook.URL != "" && hook != p.target.Load().Webhook {
+			if changed[p], err = newTarget(hook); err != nil {
+				return nil, fmt.Errorf("open the event webhook of tenant %q: %w", tenant, err)
+			}
+		}
+	}
+	return func() {
+		for p, next := range changed {
+			_ = p.target.Swap(next).sender.Close() // closes only idle connections
+			p.log.Info("event webhook updated")
+		}
+	}, nil
 }
 
 func (p *pusher) wake() {
@@ -66,7 +99,7 @@ func (p *pusher) wake() {
 }
 
 func (p *pusher) run(ctx context.Context) {
-	defer p.sender.Close()
+	defer func() { _ = p.target.Load().sender.Close() }()
 	for {
 		select {
 		case <-p.due:
@@ -133,8 +166,9 @@ func (p *pusher) post(ctx context.Context, push *feed.Push) (channels.Result, er
 	if err != nil {
 		return channels.Result{}, fmt.Errorf("encode events: %w", err)
 	}
-	return p.sender.Send(ctx, &channels.Call{Guard: new(channels.Guard), Fence: int64(push.Failures) + 1, Delivery: &notifier.Delivery{
-		Address: notifier.Address{Value: p.url}, Content: body, EffectKey: notifier.Child(push.After.String() + page.NextCursor),
+	t := p.target.Load()
+	return t.sender.Send(ctx, &channels.Call{Guard: new(channels.Guard), Fence: int64(push.Failures) + 1, Delivery: &notifier.Delivery{
+		Address: notifier.Address{Value: t.URL}, Content: body, EffectKey: notifier.Child(push.After.String() + page.NextCursor),
 	}}), nil
 }
 

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"crypto/sha256"
+	"encoding/json"
 	"maps"
 	"slices"
 
@@ -16,7 +18,7 @@ import (
 )
 
 // Channels is the part "channels" of the configuration: accounts by name. A
-// channel is a field here and a line in All.
+// channel is a field here and a line in both All and updated.
 type Channels struct {
 	APNs    map[string]apns.Config    `yaml:"apns"`
 	FCM     map[string]fcm.Config     `yaml:"fcm"`
@@ -42,7 +44,10 @@ func (c *Channels) All() []Channel {
 // report what becomes of them to an installation that is reached at publicURL.
 func (c *Channels) reportTo(publicURL string) {
 	for name, a := range c.SMS {
-		a.ReceiptURL = api.ReceiptURL(publicURL, notifier.ChannelSMS, name)
+		a.ReceiptURL = ""
+		if publicURL != "" {
+			a.ReceiptURL = api.ReceiptURL(publicURL, notifier.ChannelSMS, name)
+		}
 		c.SMS[name] = a
 	}
 }
@@ -71,6 +76,60 @@ type Account struct {
 	Open func() (channels.Channel, error)
 	// Common is what the configuration of every account has.
 	Common channels.AccountConfig
+
+	// encoded holds all of the account's settings, and files lists the files that Open reads.
+	encoded []byte
+	files   []string
+}
+
+// AccountVersion returns a value that changes with an account's settings and key files.
+func (c *Settings) AccountVersion(a Account) Digest {
+	h := sha256.New()
+	h.Write(a.encoded)
+	for _, path := range a.files {
+		digest, ok := c.files[path]
+		if !ok {
+			digest = c.retiredFiles[path]
+		}
+		h.Write(digest[:])
+	}
+	return Digest(h.Sum(nil))
+}
+
+// keyFile returns the file with an account's credentials, or "" if it has none.
+func keyFile(c any) string {
+	switch c := c.(type) {
+	case apns.Config:
+		return c.KeyFile
+	case fcm.Config:
+		return c.CredentialsFile
+	}
+	return ""
+}
+
+// updated returns the accounts of c with their settings from next. The engine fixes the set of
+// accounts and their limits at startup, so those are kept.
+func (c *Channels) updated(next *Channels) Channels {
+	return Channels{
+		APNs:    updateAccounts(c.APNs, next.APNs, func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		FCM:     updateAccounts(c.FCM, next.FCM, func(a *fcm.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		WebPush: updateAccounts(c.WebPush, next.WebPush, func(a *webpush.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		Email:   updateAccounts(c.Email, next.Email, func(a *email.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		SMS:     updateAccounts(c.SMS, next.SMS, func(a *sms.Config) *channels.AccountConfig { return &a.AccountConfig }),
+		Webhook: updateAccounts(c.Webhook, next.Webhook, func(a *webhook.Config) *channels.AccountConfig { return &a.AccountConfig }),
+	}
+}
+
+func updateAccounts[C any](running, next map[string]C, common func(*C) *channels.AccountConfig) map[string]C {
+	updated := maps.Clone(running)
+	for name, old := range running {
+		if a, ok := next[name]; ok {
+			to, from := common(&a), common(&old)
+			to.MaxInFlight, to.MaxPerSecond, to.RetryBudget, to.Breaker = from.MaxInFlight, from.MaxPerSecond, from.RetryBudget, from.Breaker
+			updated[name] = a
+		}
+	}
+	return updated
 }
 
 func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Channel](
@@ -78,6 +137,7 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 ) Channel {
 	ch := Channel{Kind: kind, Accounts: make(map[string]Account, len(configs))}
 	for name, c := range configs {
+		encoded, _ := json.Marshal(c) // strings and finite numbers always encode
 		ch.Accounts[name] = Account{
 			Validate: c.Validate,
 			Open:     func() (channels.Channel, error) { return open(c) },
@@ -85,6 +145,8 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 			LooksUp:  looksUp(c),
 			Keyed:    isKeyed(c),
 			Doubts:   doubts(c),
+			encoded:  encoded,
+			files:    []string{common(c).CAFile, keyFile(c)},
 		}
 	}
 	return ch

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -58,6 +57,8 @@ type File struct {
 		Level  string `yaml:"level"`
 		Format string `yaml:"format"`
 	} `yaml:"log"`
+	// Watch reloads the project when one of its files changes.
+	Watch bool `yaml:"watch"`
 }
 
 // builtIn is what holds where the file says nothing: all of it embedded, on loopback.
@@ -82,6 +83,9 @@ type Settings struct {
 	// unread says that the file is no YAML: what it would have held is not known.
 	unread  bool
 	secrets []string
+	// files records what was read. retiredFiles records what earlier loads read, because an
+	// account that a reload removed stays open until the restart.
+	files, retiredFiles snapshot
 	// reloading is true if the settings were read for a running server.
 	reloading bool
 }
@@ -95,7 +99,8 @@ func Read(file string, required bool, getenv func(string) string) (*Settings, []
 
 func read(from Sources, getenv func(string) string) (*Settings, []strictyaml.Problem, error) {
 	file, required := from.File, from.Required
-	src, err := os.ReadFile(file)
+	files := snapshot{}
+	src, err := disk{files}.ReadFile(file)
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case missing && required && misnamed(file) != "":
@@ -105,14 +110,14 @@ func read(from Sources, getenv func(string) string) (*Settings, []strictyaml.Pro
 	case err != nil && !missing:
 		return nil, nil, fmt.Errorf("read the configuration: %w", err)
 	}
-	c := &Settings{File: builtIn(), Source: file, reloading: from.reloading}
+	c := &Settings{File: builtIn(), Source: file, files: files, reloading: from.reloading}
 	if missing {
 		c.Source = ""
 	}
 	var problems []strictyaml.Problem
 	c.doc, problems = strictyaml.Decode(file, src, c.File)
 	c.unread = c.doc.Empty() && len(problems) > 0
-	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv}
+	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: files}
 	e.walk(reflect.ValueOf(c.File).Elem(), nil)
 	c.secrets = e.secrets
 	c.PoliciesDir, c.TemplatesDir = e.path(c.PoliciesDir), e.path(c.TemplatesDir)

@@ -35,6 +35,7 @@ type expander struct {
 	doc    *strictyaml.Document
 	dir    string
 	getenv func(string) string
+	files  snapshot
 
 	problems []strictyaml.Problem
 	// secrets are the values that came from elsewhere. Whoever keeps a value
@@ -61,6 +62,7 @@ func (e *expander) walk(v reflect.Value, path []any) {
 			e.walk(v.Field(i), join(path, name))
 			if f := v.Field(i); f.Kind() == reflect.String && strings.HasSuffix(name, "_file") {
 				f.SetString(e.path(f.String()))
+				e.files.record(f.String())
 			}
 		}
 	case reflect.Pointer:
@@ -111,6 +113,7 @@ func (e *expander) text(s string, path []any) string {
 // file returns what a file holds, without the line break at its end.
 func (e *expander) file(name string, path []any) string {
 	name = e.path(strings.TrimPrefix(name, "//"))
+	e.files.record(name)
 	b, err := os.ReadFile(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

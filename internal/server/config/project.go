@@ -50,9 +50,9 @@ func Load(from Sources, getenv func(string) string) (*Project, error) {
 		p.TemplatesDir = from.TemplatesDir
 	}
 	var more []strictyaml.Problem
-	p.Policies, more = policy.Load(disk{}, filepath.ToSlash(p.PoliciesDir))
+	p.Policies, more = policy.Load(disk{p.files}, filepath.ToSlash(p.PoliciesDir))
 	p.Problems = append(p.Problems, more...)
-	p.Templates, more = templates.Load(disk{}, filepath.ToSlash(p.TemplatesDir))
+	p.Templates, more = templates.Load(disk{p.files}, filepath.ToSlash(p.TemplatesDir))
 	p.Problems = append(p.Problems, more...)
 	// Folders that are looked at by themselves are not held to accounts.
 	alone := p.Source == "" && (from.PoliciesDir != "" || from.TemplatesDir != "")

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -8,21 +10,21 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// Reload reads the project anew for a process that runs by p. Such a process takes in
-// policies, templates and API keys, from wherever the files say now that they are. All
-// else of the result is p's, and waiting names what the files say otherwise: that takes a
-// restart. The whole is checked as Load checks it, and what is taken in is also held to
-// what the process goes on with, such as its accounts. An error says that nothing could
-// be read.
+// Reload rereads the project for a server that is running with p. The result has the new values
+// of the reloadable settings, and p's values of all others. waiting names the changed settings
+// that require a restart. The new policies are validated against both the new files and the
+// result. An error means that the files could not be read.
 func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []string, err error) {
-	next, err = Load(Sources{File: p.Source, Required: true, reloading: true}, getenv)
+	next, err = loadConsistent(Sources{File: p.Source, Required: true, reloading: true}, getenv)
 	if err != nil || next.Errors() > 0 {
 		return next, nil, err
 	}
-	waiting = differences(reflect.ValueOf(*p.File), reflect.ValueOf(*next.File), "")
-	file, settings := *p.File, *p.Settings
-	file.APIKeys, file.PoliciesDir, file.TemplatesDir = next.APIKeys, next.PoliciesDir, next.TemplatesDir
-	settings.File, settings.doc = &file, next.doc
+	settings := *p.Settings
+	settings.File, settings.doc, settings.files = p.File.updated(next.File), next.doc, next.files
+	settings.retiredFiles = snapshot{}
+	maps.Copy(settings.retiredFiles, p.retiredFiles)
+	maps.Copy(settings.retiredFiles, p.files)
+	waiting = differences(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
 	next.Settings = &settings
 
 	for _, problem := range next.crossCheck(true) {
@@ -35,8 +37,35 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 	return next, waiting, nil
 }
 
-// reloaded are the fields that take no restart.
-var reloaded = []string{"policies", "templates", "api_keys"}
+// loadConsistent repeats Load if a file changes meanwhile, so that an atomic update of a
+// directory never yields a mix of old and new files.
+func loadConsistent(from Sources, getenv func(string) string) (*Project, error) {
+	for range 3 {
+		if p, err := Load(from, getenv); err != nil || p.files.equal(p.files.rescan()) {
+			return p, err
+		}
+	}
+	return nil, errors.New("the files kept changing while they were being read; reload again")
+}
+
+// updated returns a copy of f with the reloadable settings of next.
+func (f *File) updated(next *File) *File {
+	u := *f
+	u.APIKeys, u.PoliciesDir, u.TemplatesDir = next.APIKeys, next.PoliciesDir, next.TemplatesDir
+	u.Channels = f.Channels.updated(&next.Channels)
+	u.Channels.reportTo(f.PublicURL)
+	if f.TLS.CertFile != "" && next.TLS.CertFile != "" {
+		u.TLS = next.TLS
+	}
+	u.Tenants = maps.Clone(f.Tenants)
+	for name, t := range u.Tenants {
+		if events := next.Tenants[name].Events; t.Events.hasWebhook() && events.hasWebhook() {
+			t.Events = events
+			u.Tenants[name] = t
+		}
+	}
+	return &u
+}
 
 // differences names the fields in which two configurations differ, as deep as they are
 // named in the file. It shows no values.
@@ -47,7 +76,6 @@ func differences(a, b reflect.Value, path string) (names []string) {
 		for i := range a.NumField() {
 			name, options, _ := strings.Cut(a.Type().Field(i).Tag.Get("yaml"), ",")
 			switch {
-			case path == "" && slices.Contains(reloaded, name):
 			case options == "inline":
 				names = append(names, differences(a.Field(i), b.Field(i), path)...)
 			case a.Type().Field(i).IsExported() && name != "-":

@@ -33,6 +33,8 @@ type Events struct {
 	Proxy        string `yaml:"proxy"`
 }
 
+func (e *Events) hasWebhook() bool { return e != nil && e.URL != "" }
+
 // The bounds of max_per_second are those of an account.
 const (
 	minTenantRate = 0.01

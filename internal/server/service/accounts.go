@@ -2,37 +2,72 @@ package service
 
 import (
 	"fmt"
+	"log/slog"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/provider/rotation"
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// openAccounts opens every account. The function that it returns closes them.
-func openAccounts(c *config.Channels) (map[notifier.Channel]map[string]delivery.Account, func(), error) {
-	var opened []channels.Channel
-	closeAll := func() {
-		for _, ch := range opened {
-			// Idle connections are let go; there is nothing to lose or to report.
-			_ = ch.Close()
-		}
-	}
-	all := map[notifier.Channel]map[string]delivery.Account{}
-	for _, of := range c.All() {
-		accounts := map[string]delivery.Account{}
-		for _, name := range of.AccountNames() {
-			ch, err := of.Accounts[name].Open()
+// accounts holds the open provider accounts by their full names, such as "email.main".
+type accounts map[string]*openAccount
+
+type openAccount struct {
+	channel rotation.Channel
+	version config.Digest
+}
+
+func fullName(ch config.Channel, name string) string { return string(ch.Kind.Channel()) + "." + name }
+
+// open adds every configured account, and returns them with their limits for the engine.
+func (all accounts) open(c *config.Settings) (map[notifier.Channel]map[string]delivery.Account, error) {
+	byChannel := map[notifier.Channel]map[string]delivery.Account{}
+	for _, of := range c.Channels.All() {
+		byName := map[string]delivery.Account{}
+		for name, a := range of.Accounts {
+			ch, err := a.Open()
 			if err != nil {
-				closeAll()
-				return nil, nil, fmt.Errorf("open account %s.%s: %w", of.Kind.Channel(), name, err)
+				return nil, fmt.Errorf("open account %s: %w", fullName(of, name), err)
 			}
-			opened = append(opened, ch)
-			accounts[name] = limited(ch, of.Accounts[name].Common)
+			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a)}
+			all[fullName(of, name)], byName[name] = opened, limited(opened.channel, a.Common)
 		}
-		all[of.Kind.Channel()] = accounts
+		byChannel[of.Kind.Channel()] = byName
 	}
-	return all, closeAll, nil
+	return byChannel, nil
+}
+
+// prepare reopens the accounts whose settings or key files have changed, and returns a function
+// that activates them. The others keep their connections and access tokens. A channel connects on
+// first use, so it needs no cleanup if commit is never called.
+func (all accounts) prepare(c *config.Settings, log *slog.Logger) (commit func(), err error) {
+	var changes commits
+	for _, of := range c.Channels.All() {
+		for name, a := range of.Accounts {
+			current, version := all[fullName(of, name)], c.AccountVersion(a)
+			if current == nil || current.version == version {
+				continue
+			}
+			ch, err := a.Open()
+			if err != nil {
+				return nil, fmt.Errorf("open account %s: %w", fullName(of, name), err)
+			}
+			changes = append(changes, func() {
+				current.channel.Replace(ch)
+				current.version = version
+				log.Info("account updated", "channel", string(of.Kind.Channel()), "account", name)
+			})
+		}
+	}
+	return changes.apply, nil
+}
+
+func (all accounts) close() {
+	for _, a := range all {
+		_ = a.channel.Close() // only idle connections remain
+	}
 }
 
 // limited is an account with the limits of its configuration.

@@ -12,10 +12,10 @@ import (
 // certificates are the files of tls as they were read last. They are looked at with
 // each new connection, so that a certificate is exchanged without a restart.
 type certificates struct {
-	files config.TLSFiles
-	log   *slog.Logger
+	log *slog.Logger
 
-	mu sync.Mutex
+	mu    sync.Mutex
+	files config.TLSFiles
 	// read is what the files were like when they were read last, also in vain.
 	read fileStates
 	// current is what they were when they could last be used.
@@ -40,6 +40,23 @@ func readCertificates(f config.TLSFiles, log *slog.Logger) (*certificates, error
 	var err error
 	c.current, err = f.Load()
 	return c, err
+}
+
+// prepare reads the files even if their sizes and times are unchanged, and returns a function that
+// activates them. c is nil if the server does not use TLS.
+func (c *certificates) prepare(f config.TLSFiles) (commit func(), err error) {
+	if c == nil {
+		return func() {}, nil
+	}
+	next, err := readCertificates(f, c.log)
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.files, c.read, c.current = next.files, next.read, next.current
+	}, nil
 }
 
 // server is the configuration of a server that speaks one protocol.

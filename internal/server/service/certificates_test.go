@@ -47,4 +47,16 @@ func TestCertificates_OldOnesServeUntilTheNewFit(t *testing.T) {
 	if c.latest() == first {
 		t.Error("the new files are not in use")
 	}
+
+	files.CertFile = filepath.Join(dir, "chain.pem")
+	write(files.CertFile, append(cert, cert...))
+	commit, err := c.prepare(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := len(c.latest().Certificates[0].Certificate)
+	commit()
+	if after := len(c.latest().Certificates[0].Certificate); before != 1 || after != 2 {
+		t.Errorf("got a chain of %d before the reload and %d after it, want 1 and 2", before, after)
+	}
 }

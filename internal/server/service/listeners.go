@@ -27,6 +27,8 @@ type listeners struct {
 	// onHTTP, onAdmin and onGRPC are what the servers listen on.
 	onHTTP, onAdmin, onGRPC net.Listener
 	scheme                  string
+	// certificates is nil without TLS.
+	certificates *certificates
 	// ring has the API keys.
 	ring *calls.Ring
 	// draining is closed when no more notifications are taken.
@@ -48,7 +50,7 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 		}
 	}
 	if certificates != nil {
-		l.scheme = "https"
+		l.scheme, l.certificates = "https", certificates
 	}
 	if len(c.APIKeys) == 0 {
 		b.log.Warn("authentication disabled: without api_keys, every loopback client has full access, including a local reverse proxy")

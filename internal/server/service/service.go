@@ -36,8 +36,7 @@ type Service struct {
 	health    *health
 	listeners *listeners
 	log       *slog.Logger
-	// closeAccounts lets go of the accounts' connections.
-	closeAccounts func()
+	accounts  accounts
 }
 
 // Options are what a service is told beside its configuration.
@@ -54,7 +53,7 @@ type Options struct {
 // Open opens everything that a project names, which has to be usable. Whoever opens
 // a service closes it.
 func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err error) {
-	s := &Service{log: o.Log, closeAccounts: func() {}}
+	s := &Service{log: o.Log, accounts: accounts{}}
 	// The ledger, claims and caps.
 	if s.stores, err = openStores(ctx, p.Settings); err != nil {
 		return nil, err
@@ -73,11 +72,10 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		}
 	}
 
-	accounts, closeAccounts, err := openAccounts(&p.Channels)
+	accounts, err := s.accounts.open(p.Settings)
 	if err != nil {
 		return nil, err
 	}
-	s.closeAccounts = closeAccounts
 
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -139,28 +137,13 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	return s, nil
 }
 
-// Reload has every request from now on held to the policies, templates and API keys of
-// a project, which has to be usable with all else that the service was opened with:
-// config.Project.Reload makes such a one. What was accepted keeps its terms. After an
-// error the service goes on with what it has. Run has called ready.
-func (s *Service) Reload(ctx context.Context, p *config.Project) error {
-	if err := s.engine.Adopt(ctx, p.Policies, p.Templates); err != nil {
-		return fmt.Errorf("apply policies: %w", err)
-	}
-	s.listeners.ring.Replace(p.APIKeys)
-	if s.listeners.ring.RejectsAll() {
-		s.log.Warn("last API key removed: all callers are rejected until you add a key and reload; restarting without api_keys disables authentication on loopback")
-	}
-	return nil
-}
-
 // Close closes everything that Open opened, the last first. Run has ended, or was
 // never called.
 func (s *Service) Close() error {
 	if s.listeners != nil {
 		s.listeners.close()
 	}
-	s.closeAccounts()
+	s.accounts.close()
 	return s.stores.Close()
 }
 

@@ -29,6 +29,7 @@ func configFields() map[string]field {
 		"accepted_settings":  {doc: "Postgres and Redis settings not to warn about."},
 		"policies":           {doc: "The policy directory."},
 		"templates":          {doc: "The template directory."},
+		"watch":              {doc: "Reloads when the configuration, a policy, a template or a referenced file changes."},
 		"retention":          {doc: "How long data is kept."},
 		"retention.records":  {doc: "How long finished notifications are kept, at least 24h."},
 		"retention.content":  {doc: "How long the content of finished notifications is kept, at least 1h."},

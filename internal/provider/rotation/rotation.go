@@ -1,0 +1,133 @@
+// Package rotation replaces an account's channel while the account is in use.
+package rotation
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+)
+
+// Channel forwards each call to the channel that is current when the call starts.
+type Channel interface {
+	channels.Channel
+	// Replace makes next current. It must have the same type as the previous channel, which is
+	// closed when its last call returns.
+	Replace(next channels.Channel)
+}
+
+// Wrap returns a Channel that starts with ch. It is a [channels.Looker] or a [channels.Receiver]
+// only if ch is, because the engine queries the ledger on behalf of such channels.
+func Wrap(ch channels.Channel) Channel {
+	f := &forwarder{current: newGeneration(ch)}
+	_, looks := ch.(channels.Looker)
+	_, receives := ch.(channels.Receiver)
+	switch {
+	case looks && receives:
+		return struct {
+			*forwarder
+			looker
+			receiver
+		}{f, looker{f}, receiver{f}}
+	case looks:
+		return struct {
+			*forwarder
+			looker
+		}{f, looker{f}}
+	case receives:
+		return struct {
+			*forwarder
+			receiver
+		}{f, receiver{f}}
+	}
+	return f
+}
+
+// generation is a channel with a reference count: one per call, plus one while it is current.
+type generation struct {
+	channels.Channel
+	references atomic.Int64
+}
+
+func newGeneration(ch channels.Channel) *generation {
+	g := &generation{Channel: ch}
+	g.references.Store(1)
+	return g
+}
+
+func (g *generation) release() {
+	if g.references.Add(-1) == 0 {
+		_ = g.Close() // only idle connections remain
+	}
+}
+
+type forwarder struct {
+	mu      sync.RWMutex
+	current *generation
+}
+
+func (f *forwarder) acquire() *generation {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	f.current.references.Add(1)
+	return f.current
+}
+
+func (f *forwarder) Replace(next channels.Channel) {
+	f.mu.Lock()
+	previous := f.current
+	f.current = newGeneration(next)
+	f.mu.Unlock()
+	previous.release()
+}
+
+func (f *forwarder) Send(ctx context.Context, c *channels.Call) channels.Result {
+	g := f.acquire()
+	defer g.release()
+	return g.Send(ctx, c)
+}
+
+func (f *forwarder) Close() error {
+	g := f.acquire()
+	defer g.release()
+	return g.Close()
+}
+
+func (f *forwarder) CheckAddress(a notifier.Address) error {
+	g := f.acquire()
+	defer g.release()
+	if checker, ok := g.Channel.(channels.AddressChecker); ok {
+		return checker.CheckAddress(a)
+	}
+	return nil
+}
+
+func (f *forwarder) KeyWindow() (window time.Duration, scope string) {
+	// The pre-send check calls this and must not do I/O, so avoid release, which may close.
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if keyed, ok := f.current.Channel.(channels.Keyed); ok {
+		return keyed.KeyWindow()
+	}
+	return 0, ""
+}
+
+type looker struct{ f *forwarder }
+
+func (l looker) Lookup(ctx context.Context, d *notifier.Delivery, since time.Time) (channels.Found, error) {
+	g := l.f.acquire()
+	defer g.release()
+	return g.Channel.(channels.Looker).Lookup(ctx, d, since)
+}
+
+type receiver struct{ f *forwarder }
+
+func (r receiver) Receipts(url string, header http.Header, body []byte) ([]notifier.Receipt, error) {
+	g := r.f.acquire()
+	defer g.release()
+	return g.Channel.(channels.Receiver).Receipts(url, header, body)
+}

@@ -1,0 +1,44 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/notifier/notifier/internal/server/config"
+)
+
+// commits activates prepared changes. None of them can fail.
+type commits []func()
+
+func (c commits) apply() {
+	for _, commit := range c {
+		commit()
+	}
+}
+
+// Reload applies a usable project returned by config.Project.Reload. If it returns an error,
+// nothing has changed. Call it only after Run has called ready, and not concurrently.
+func (s *Service) Reload(ctx context.Context, p *config.Project) error {
+	accounts, err := s.accounts.prepare(p.Settings, s.log)
+	if err != nil {
+		return err
+	}
+	webhooks, err := s.events.PrepareWebhooks(eventWebhooks(p.Tenants))
+	if err != nil {
+		return err
+	}
+	certificates, err := s.listeners.certificates.prepare(p.TLS)
+	if err != nil {
+		return err
+	}
+	// Adopt takes effect at once, so it must be the last step that can fail.
+	if err := s.engine.Adopt(ctx, p.Policies, p.Templates); err != nil {
+		return fmt.Errorf("apply policies: %w", err)
+	}
+	commits{accounts, webhooks, certificates}.apply()
+	s.listeners.ring.Replace(p.APIKeys)
+	if s.listeners.ring.RejectsAll() {
+		s.log.Warn("last API key removed: all callers are rejected until you add a key and reload; restarting without api_keys disables authentication on loopback")
+	}
+	return nil
+}

@@ -63,13 +63,10 @@ var sayings = map[notifier.Reason]saying{
 	notifier.ReasonLedgerRewound: {"the restored ledger had forgotten an attempt", "find out from the provider's log what was sent since the backup"},
 }
 
-// unbuilt are the reasons that no part of this version gives: nothing can be found by them.
-var unbuilt = []notifier.Reason{notifier.ReasonNotAllowed}
-
 // findable are the reasons that a delivery can have, by name.
 func findable() []notifier.Reason {
 	all := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:])
-	return slices.Sorted(slices.Values(slices.DeleteFunc(all, func(r notifier.Reason) bool { return slices.Contains(unbuilt, r) })))
+	return slices.Sorted(slices.Values(all))
 }
 
 // advice is the one sentence on a reason: its word, how many effects are possible, and

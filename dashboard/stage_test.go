@@ -61,6 +61,7 @@ func newStage(t *testing.T) *stage {
 		s.config += fmt.Sprintf("    %s: {secrets: {default: [%q]}, %s}\n", name, s.providers.Files().WebhookSecret, more)
 	}
 	s.config += "api_keys:\n" + keyLine("on-call", apiKey, "send, read, operate") + keyLine("shop", appKey, "send, read")
+	s.config += "only: [sms, 'http://127.0.0.1:*', 'https://127.0.0.1:*']\n"
 	files := fstest.MapFS{config.FileName: {Data: []byte(s.config)},
 		"templates/note/webhook.yaml": {Data: []byte("body: {text: hello}\n")}, "templates/note/sms.yaml": {Data: []byte("text: hello\n")}}
 	var faults []simulate.Fault

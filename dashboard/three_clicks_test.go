@@ -3,7 +3,6 @@ package dashboard_test
 import (
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -22,8 +21,6 @@ const mostClicks = 3
 // person has to find who knows the recipient and the day.
 type reasonRow struct {
 	reason notifier.Reason
-	// never is the page that says that this version does not give the reason.
-	never string
 	// says is the whole sentence.
 	says string
 	// bring brings it about.
@@ -43,7 +40,6 @@ const (
 	nothingCame = "nothing has reached the person; "
 	lookInLog   = "look for it in the provider's own log, then say below whether it arrived."
 	byItself    = "nothing is to be done, it goes on by itself."
-	onCallPage  = "../docs/on-call.md"
 )
 
 var reasonRows = []reasonRow{
@@ -94,7 +90,9 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonStale, bring: afterNewerVersion, says: nothingCame + "nothing is to be done."},
 	{reason: notifier.ReasonGaveUp, bring: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		says: nothingCame + "nothing is to be done."},
-	{reason: notifier.ReasonNotAllowed, never: onCallPage},
+	{reason: notifier.ReasonNotAllowed, says: nothingCame + "nothing is to be done.", bring: func(t *testing.T, s *stage, r *reasonRow) {
+		s.send(t, s.running, r, order{url: strings.Replace(s.providers.HTTPURL(), "127.0.0.1", "localhost", 1)}).given(t, r)
+	}},
 	{reason: notifier.ReasonForgotten, bring: forgotten, says: nothingCame + "nothing is to be done."},
 
 	// Of attempts alone.
@@ -122,39 +120,10 @@ func TestThreeClicks(t *testing.T) {
 		row := &reasonRows[at]
 		t.Run(string(r), func(t *testing.T) {
 			t.Parallel()
-			if row.never != "" {
-				s.neverGiven(t, row)
-				return
-			}
 			row.bring(t, s, row)
 			s.finds(t, row)
 		})
 	}
-}
-
-// neverGiven holds a row to the page that it names, and to what can be looked for.
-func (s *stage) neverGiven(t *testing.T, row *reasonRow) {
-	t.Helper()
-	page, err := os.ReadFile(row.never)
-	if err != nil {
-		t.Fatal(err)
-	}
-	says := func(line string) bool {
-		return strings.Contains(line, "`"+string(row.reason)+"`") && strings.Contains(line, "Reserved and currently unused")
-	}
-	if !slices.ContainsFunc(strings.Split(string(page), "\n"), says) {
-		t.Errorf("%s does not list the reason as unused", row.never)
-	}
-	if slices.Contains(choices(s.person(t).get(t, "/find"), "reason"), string(row.reason)) {
-		t.Error("one can look for it")
-	}
-}
-
-// forgotten erases a scheduled notification.
-func forgotten(t *testing.T, s *stage, r *reasonRow) {
-	n := s.send(t, s.running, r, order{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
-	s.ask(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})
-	n.given(t, r)
 }
 
 // finds goes the way of a person. A reason of deliveries can be looked for as well.

@@ -32,6 +32,9 @@ type Config struct {
 	Templates *templates.Set
 	Kinds     map[notifier.Channel]channels.Kind
 	Accounts  map[notifier.Channel]map[string]Account
+	// Allow, if not nil, is called at the start of every attempt. If it returns false, the
+	// delivery ends as suppressed with ReasonNotAllowed. It must be safe for concurrent use.
+	Allow func(notifier.Channel, notifier.Address) bool
 	// PublicURL is the base URL of unsubscribe links, without a trailing slash. LinkSecret
 	// comes from the ledger and encrypts the links. Both are required if a policy enables
 	// unsubscribe links in emails.
@@ -64,6 +67,10 @@ func (c *Config) setDefaults() {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
+}
+
+func (c *Config) allows(d *notifier.Delivery) bool {
+	return c.Allow == nil || c.Allow(d.Lane.Channel, d.Address)
 }
 
 // Claims stores expiring locks that stop two workers from sending the same delivery at once. It

@@ -15,6 +15,7 @@ var (
 	errExpired       = errors.New("the delivery has expired")
 	errCancelled     = errors.New("the delivery's fan-out was cancelled")
 	errSuppressed    = errors.New("the recipient is suppressed")
+	errNotAllowed    = errors.New("the address is not on the allowlist")
 	errPaused        = errors.New("the delivery is paused")
 	errPausesStale   = errors.New("the list of active pauses is out of date")
 	errQuietHours    = errors.New("quiet hours are in effect")
@@ -41,6 +42,8 @@ func (w *work) precheck() error {
 		return errCancelled
 	case w.lease.Suppressed != "":
 		return errSuppressed
+	case !w.e.cfg.allows(&w.lease.Delivery):
+		return errNotAllowed
 	case w.e.pauses.Paused(&w.lease.Delivery):
 		return errPaused
 	case w.e.pauses.Stale(now):
@@ -65,6 +68,9 @@ func (w *work) abort(cause error) {
 		return
 	case errors.Is(cause, errSuppressed):
 		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression})
+		return
+	case errors.Is(cause, errNotAllowed):
+		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonNotAllowed})
 		return
 	case errors.Is(cause, errResendUnsafe):
 		w.finish(notifier.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost})

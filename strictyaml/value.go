@@ -118,8 +118,24 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, path []any) {
 			d.unknown[n] = append(d.unknown[n], meant(k.Value, names))
 			continue
 		}
-		d.value(n.Content[i+1], f, join(path, k.Value))
+		if !ignoredEmpty(n.Content[i+1], v.Type(), k.Value) {
+			d.value(n.Content[i+1], f, join(path, k.Value))
+		}
 	}
+}
+
+// ignoredEmpty reports whether n is "", [] or {} and the named field of t has the tag
+// empty:"ignore", which treats these values as omitted. For a pointer, {} is still decoded.
+func ignoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
+	if n.Value != "" || len(n.Content) > 0 {
+		return false
+	}
+	for i := range t.NumField() {
+		if f := t.Field(i); f.Tag.Get("yaml") == name && f.Tag.Get("empty") == "ignore" {
+			return n.Kind != yaml.MappingNode || f.Type.Kind() != reflect.Pointer
+		}
+	}
+	return false
 }
 
 func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path []any) {

@@ -47,7 +47,8 @@ func Stops(l *notifier.Leased, ch channels.Channel, r *notifier.Return, now time
 // the retry was rejected or never sent. A rejection proves nothing, because the receiver may
 // reject a retry for the very reason that it already has the message.
 func FinalState(l *notifier.Leased, s notifier.State, r notifier.Reason) (notifier.State, notifier.Reason) {
-	if Unresolved(l) && (s == notifier.StateRejected || s == notifier.StateExpired || r == notifier.ReasonCapped || r == notifier.ReasonSuppression) {
+	blocked := r == notifier.ReasonCapped || r == notifier.ReasonSuppression || r == notifier.ReasonNotAllowed
+	if Unresolved(l) && (s == notifier.StateRejected || s == notifier.StateExpired || blocked) {
 		return notifier.StateUnknown, notifier.ReasonReplyLost
 	}
 	return s, r

@@ -42,7 +42,6 @@ func at(path ...any) []any { return path }
 // check returns what is wrong with the values.
 func (c *Settings) check() []strictyaml.Problem {
 	k := &checker{Settings: c}
-	k.notYet()
 	k.listen()
 	k.tls()
 	k.publicURL()
@@ -52,22 +51,8 @@ func (c *Settings) check() []strictyaml.Problem {
 	k.accounts()
 	k.keys()
 	k.tenants()
+	k.only()
 	return k.problems
-}
-
-// notYet refuses by name what is written and not honoured. A value that is
-// empty says what holds anyway.
-func (c *checker) notYet() {
-	for _, f := range []struct {
-		path  []any
-		value any
-	}{
-		{at("only"), c.Only},
-	} {
-		if !empty(f.value) {
-			c.bad(f.path, "not supported yet; remove this setting")
-		}
-	}
 }
 
 func empty(v any) bool {

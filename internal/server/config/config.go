@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/api"
+	"github.com/notifier/notifier/internal/engine/allowlist"
 	"github.com/notifier/notifier/strictyaml"
 )
 
@@ -45,7 +46,7 @@ type File struct {
 		Records string `yaml:"records"`
 	} `yaml:"retention"`
 	SealKeys any      `yaml:"seal_keys"`
-	Only     any      `yaml:"only"`
+	Only     []string `yaml:"only" empty:"ignore"`
 	Channels Channels `yaml:"channels"`
 	// Region is the name of this installation among Regions. Both are optional.
 	Region  string            `yaml:"region"`
@@ -76,6 +77,8 @@ type Settings struct {
 	Source string
 	// LedgerFile is the path of the SQLite file; empty: the ledger is in Postgres.
 	LedgerFile string
+	// Allowlist is the parsed form of Only.
+	Allowlist allowlist.List
 	// RecordsKept and ContentKept are the retention periods. Zero means no limit.
 	RecordsKept, ContentKept time.Duration
 

@@ -21,7 +21,7 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 	}
 	settings := *p.Settings
 	settings.File, settings.doc, settings.files = p.File.updated(next.File), next.doc, next.files
-	settings.retiredFiles = snapshot{}
+	settings.Allowlist, settings.retiredFiles = next.Allowlist, snapshot{}
 	maps.Copy(settings.retiredFiles, p.retiredFiles)
 	maps.Copy(settings.retiredFiles, p.files)
 	waiting = differences(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
@@ -51,7 +51,7 @@ func loadConsistent(from Sources, getenv func(string) string) (*Project, error) 
 // updated returns a copy of f with the reloadable settings of next.
 func (f *File) updated(next *File) *File {
 	u := *f
-	u.APIKeys, u.PoliciesDir, u.TemplatesDir = next.APIKeys, next.PoliciesDir, next.TemplatesDir
+	u.APIKeys, u.PoliciesDir, u.TemplatesDir, u.Only = next.APIKeys, next.PoliciesDir, next.TemplatesDir, next.Only
 	u.Channels = f.Channels.updated(&next.Channels)
 	u.Channels.reportTo(f.PublicURL)
 	if f.TLS.CertFile != "" && next.TLS.CertFile != "" {

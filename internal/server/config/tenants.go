@@ -22,7 +22,7 @@ type Tenant struct {
 	// second; nil: no limit. What a burst may be is said at rates.Limit.
 	MaxPerSecond *float64 `yaml:"max_per_second"`
 	// Events enables the tenant's event feed if it is not nil.
-	Events *Events `yaml:"events"`
+	Events *Events `yaml:"events" empty:"ignore"`
 }
 
 // Events configures the optional webhook of an event feed.

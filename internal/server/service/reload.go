@@ -19,6 +19,9 @@ func (c commits) apply() {
 // Reload applies a usable project returned by config.Project.Reload. If it returns an error,
 // nothing has changed. Call it only after Run has called ready, and not concurrently.
 func (s *Service) Reload(ctx context.Context, p *config.Project) error {
+	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
+		return err
+	}
 	accounts, err := s.accounts.prepare(p.Settings, s.log)
 	if err != nil {
 		return err
@@ -35,6 +38,8 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	if err := s.engine.Adopt(ctx, p.Policies, p.Templates); err != nil {
 		return fmt.Errorf("apply policies: %w", err)
 	}
+	// Set the allowlist first, in case the same reload switches to a real provider.
+	s.setAllowlist(p.Allowlist)
 	commits{accounts, webhooks, certificates}.apply()
 	s.listeners.ring.Replace(p.APIKeys)
 	if s.listeners.ring.RejectsAll() {

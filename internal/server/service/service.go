@@ -11,12 +11,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/engine/allowlist"
 	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/ingress/calls"
@@ -37,6 +39,7 @@ type Service struct {
 	listeners *listeners
 	log       *slog.Logger
 	accounts  accounts
+	allowlist atomic.Pointer[allowlist.List]
 }
 
 // Options are what a service is told beside its configuration.
@@ -66,6 +69,10 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	if err := store.CheckRegion(ctx, s.stores.ledger, p.Region); err != nil {
 		return nil, err
 	}
+	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
+		return nil, err
+	}
+	s.setAllowlist(p.Allowlist)
 	if o.Restored {
 		if err := s.stores.pauseRestored(ctx, s.log); err != nil {
 			return nil, err
@@ -99,6 +106,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		Templates:   p.Templates,
 		Kinds:       p.Channels.Kinds(),
 		Accounts:    accounts,
+		Allow:       s.allows,
 		PublicURL:   p.PublicURL,
 		LinkSecret:  s.stores.ledger.LinkSecret(),
 		SoleOwner:   s.stores.embedded,

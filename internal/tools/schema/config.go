@@ -29,6 +29,7 @@ func configFields() map[string]field {
 		"accepted_settings":  {doc: "Postgres and Redis settings not to warn about."},
 		"policies":           {doc: "The policy directory."},
 		"templates":          {doc: "The template directory."},
+		"only":               {doc: "The addresses that may be sent to, such as *@example.com or +1555*. An empty list allows all."},
 		"watch":              {doc: "Reloads when the configuration, a policy, a template or a referenced file changes."},
 		"retention":          {doc: "How long data is kept."},
 		"retention.records":  {doc: "How long finished notifications are kept, at least 24h."},
@@ -62,7 +63,6 @@ func configFields() map[string]field {
 		"api_keys.repeats_within": {doc: "How long the caller may retry a request. Each type's dedupe_window must cover it."},
 
 		"seal_keys": {reserved: true},
-		"only":      {reserved: true},
 	}
 	for path, f := range providerFields() {
 		fields["channels."+path] = f

@@ -78,7 +78,7 @@ func TestFiles(t *testing.T) {
 		"subject_missing": "email", "unknown_field": "email", "wrong_type": "email"} {
 		check(kind, "templates/testdata/bad/"+dir+"/*/*.yaml", false)
 	}
-	for _, name := range []string{"accounts", "keys", "not_yet", "unknown_field", "wrong_type"} {
+	for _, name := range []string{"accounts", "keys", "retention", "unknown_field", "wrong_type"} {
 		check("config", "internal/server/config/testdata/config/"+name+".yaml", false)
 	}
 }

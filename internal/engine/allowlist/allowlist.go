@@ -1,0 +1,109 @@
+// Package allowlist restricts the addresses that a staging server sends to.
+package allowlist
+
+import (
+	"errors"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+// List holds the entries of the "only" setting. An empty List allows every address.
+type List []Entry
+
+// Allows reports whether the address may be sent to.
+func (l List) Allows(ch notifier.Channel, a notifier.Address) bool {
+	return len(l) == 0 || slices.ContainsFunc(l, func(e Entry) bool { return slices.Contains(e.channels, ch) && e.matches(a.Value) })
+}
+
+// Entry is a parsed pattern. It applies only to the channels that its form implies, so that
+// "+1555*" does not match +1555@example.org.
+type Entry struct {
+	channels []notifier.Channel
+	matches  func(address string) bool
+}
+
+var (
+	emailPattern  = regexp.MustCompile(`^[^\s@,<>]+@[a-z0-9*][a-z0-9*._-]*$`)
+	numberPattern = regexp.MustCompile(`^\+[0-9*]+$`)
+	tokenPattern  = regexp.MustCompile(`^[\w:-]{16}[\w:*-]*$`)
+	urlPattern    = regexp.MustCompile(`^((?i:https?)://[^\s/?#@,]+)(/[^\s?#]*)?$`)
+
+	numberSeparators = strings.NewReplacer(" ", "", "-", "", ".", "", "(", "", ")", "")
+)
+
+// Parse parses a channel name or an address pattern, in which * matches any characters.
+func Parse(pattern string) (Entry, error) {
+	if ch := notifier.Channel(pattern); slices.Contains(notifier.Channels[:], ch) {
+		return Entry{[]notifier.Channel{ch}, func(string) bool { return true }}, nil
+	}
+	if strings.Contains(pattern, "://") {
+		return parseURL(pattern)
+	}
+	if p := foldEmail(pattern); emailPattern.MatchString(p) {
+		return newEntry(p, foldEmail, notifier.ChannelEmail), nil
+	}
+	if p := numberSeparators.Replace(spelling.Number(pattern)); numberPattern.MatchString(p) {
+		return newEntry(p, spelling.Number, notifier.ChannelSMS), nil
+	}
+	if p := foldToken(pattern); tokenPattern.MatchString(p) {
+		return newEntry(p, foldToken, notifier.ChannelAPNs, notifier.ChannelFCM), nil
+	}
+	return Entry{}, errors.New("must be an email address (*@example.com), a number (+1555*), a URL (https://*.example.com), at least 16 characters of a device token, or a channel name")
+}
+
+func foldEmail(s string) string { return strings.ToLower(spelling.Mailbox(s)) }
+
+// foldToken lowercases hexadecimal APNs tokens. FCM tokens are case-sensitive.
+func foldToken(s string) string {
+	if s = spelling.DeviceToken(s); strings.Trim(s, "0123456789abcdefABCDEF*") == "" {
+		return strings.ToLower(s)
+	}
+	return s
+}
+
+func newEntry(pattern string, normalize func(string) string, channels ...notifier.Channel) Entry {
+	re := compile(pattern)
+	return Entry{channels, func(address string) bool { return re.MatchString(normalize(address)) }}
+}
+
+// parseURL matches the origin and the path separately, so that a * in the host never matches
+// part of the path.
+func parseURL(pattern string) (Entry, error) {
+	invalid := errors.New("must be an http or https URL without credentials, a query or a fragment, such as https://*.example.com/hooks/*")
+	parts := urlPattern.FindStringSubmatch(spelling.Trim(pattern))
+	if parts == nil {
+		return Entry{}, invalid
+	}
+	base, anyPort := strings.CutSuffix(parts[1], ":*")
+	origin := spelling.Origin(base)
+	path, err := url.PathUnescape(parts[2])
+	if origin == "" || err != nil {
+		return Entry{}, invalid
+	}
+	if anyPort {
+		origin = origin[:strings.LastIndexByte(origin, ':')] + ":*"
+	}
+	if path == "" || path == "/" {
+		path = "*"
+	}
+	origins, paths := compile(origin), compile(path)
+	return Entry{[]notifier.Channel{notifier.ChannelWebhook, notifier.ChannelWebPush}, func(address string) bool {
+		u, err := url.Parse(spelling.URL(address))
+		if err != nil {
+			return false
+		}
+		// JoinPath resolves ".." segments, as the receiver would.
+		resolved := (&url.URL{Path: "/" + u.Path}).JoinPath().Path
+		return origins.MatchString(spelling.Origin(address)) && paths.MatchString(resolved)
+	}}, nil
+}
+
+func compile(pattern string) *regexp.Regexp {
+	quoted := regexp.QuoteMeta(strings.ToValidUTF8(pattern, "\uFFFD"))
+	return regexp.MustCompile("^" + strings.ReplaceAll(quoted, `\*`, ".*") + "$")
+}

@@ -1,1 +1,0 @@
-only: ["*@example.com"] # want: only: not supported yet; remove this setting

@@ -17,7 +17,8 @@ func (h *handler) post(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuery(r, nil, []string{"dry_run"}); err != nil {
+	dryRun, err := isDryRun(r)
+	if err != nil {
 		return err
 	}
 	if err := checkJSON(r.Header); err != nil {
@@ -31,6 +32,9 @@ func (h *handler) post(w *recorder, r *http.Request) error {
 	req, err := readRequest(r, body)
 	if err != nil {
 		return err
+	}
+	if dryRun {
+		return h.dryRun(w, r, who, req)
 	}
 	acc, err := h.desk.Accept(r.Context(), who, req, start)
 	if err != nil {

@@ -26,7 +26,7 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 		switch {
 		case slices.Contains(allowed, name):
 		case slices.Contains(unsupported, name):
-			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "the parameter is not supported yet"}
+			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}
 		default:
 			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Clip(name),
 				Message: "unknown query parameter; allowed: " + allowedList(allowed)}

@@ -31,13 +31,7 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	if err := notifier.CheckKey(req.Key); err != nil {
 		return notifier.Accepted{}, err
 	}
-	in, ignored, err := e.rules.Load().Intent(&req, e.ledger.Clock.Now(), time.Now())
-	if err == nil && len(in.Attachments) > 0 && e.ledger.Files == nil {
-		err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "attachments", Message: "this ledger does not support attachments"}
-	}
-	if err == nil && in.NeedsUpgrade() {
-		err = e.ledger.RequireUpgrade(ctx)
-	}
+	in, ignored, err := e.buildIntent(ctx, &req)
 	if err != nil {
 		return e.replayOrReject(&req, err)
 	}
@@ -71,6 +65,18 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	n := newNotification(&in, &stored)
 	e.admin.AnnotateWaits(n)
 	return notifier.Accepted{ID: stored.ID, Ignored: ignored, Fresh: n}, nil
+}
+
+// buildIntent validates and renders a request, and checks that the ledger supports its features.
+func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request) (in notifier.Intent, ignored []string, err error) {
+	in, ignored, err = e.rules.Load().Intent(req, e.ledger.Clock.Now(), time.Now())
+	if err == nil && len(in.Attachments) > 0 && e.ledger.Files == nil {
+		err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "attachments", Message: "this ledger does not support attachments"}
+	}
+	if err == nil && in.NeedsUpgrade() {
+		err = e.ledger.RequireUpgrade(ctx)
+	}
+	return in, ignored, err
 }
 
 // newNotification builds the API view of a newly accepted notification without reading it

@@ -100,7 +100,7 @@ func serviceCommands() []command {
 func clientCommands() []command {
 	return []command{
 		{
-			name: "send", args: "-type T -recipient R -key K -to channel=address… [-data name=value…] [-data name:=JSON…] [-data @FILE] [-wait 10s]", run: (command).send,
+			name: "send", args: "-type T -recipient R -key K -to channel=address… [-data name=value…] [-data name:=JSON…] [-data @FILE] [-wait 10s | -dry-run]", run: (command).send,
 			about:   "sends a notification through a running server",
 			example: "notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s",
 			reads:   clientReads,

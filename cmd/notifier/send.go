@@ -106,6 +106,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 		}
 		return nil
 	})
+	dryRun := f.Bool("dry-run", false, "validate and render the notification on the server without storing or sending it")
 	wait := f.Duration("wait", 0, "wait up to this `duration` for all deliveries to finish; exit with code 3 unless the notification was sent")
 	if _, err := c.parse(f, args); err != nil {
 		return err
@@ -122,6 +123,9 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	if (m.Entity == "") != (m.Version == 0) {
 		return wrongUsage("send: -entity and -version must be used together, such as -entity order-42 -version 3")
 	}
+	if *dryRun && *wait != 0 {
+		return wrongUsage("send: -wait cannot be used with -dry-run, which sends nothing")
+	}
 	if *wait < 0 {
 		return wrongUsage("send: -wait %s is negative; use a duration such as 10s", *wait)
 	}
@@ -133,10 +137,14 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	m.To, m.Data = to.to, data.data
-	return cl.send(ctx, p, &m, *wait)
+	return cl.send(ctx, p, &m, *wait, *dryRun)
 }
 
-func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wait time.Duration) error {
+func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wait time.Duration, dryRun bool) error {
+	path := "/v1/notifications"
+	if dryRun {
+		path += "?dry_run=true"
+	}
 	body, err := json.Marshal(m)
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
@@ -149,7 +157,7 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 		header.Set("Prefer", "wait="+strconv.Itoa(int(held/time.Second)))
 	}
 	done := p.working(began, "send: waiting for the server")
-	a, err := c.call(ctx, http.MethodPost, "/v1/notifications", header, body, held)
+	a, err := c.call(ctx, http.MethodPost, path, header, body, held)
 	done()
 	if err != nil {
 		return err

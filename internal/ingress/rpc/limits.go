@@ -18,7 +18,7 @@ import (
 // messageLimit returns the size limit in bytes of a method's request message.
 func (s *Server) messageLimit(ctx context.Context, method string) int {
 	switch method {
-	case "Send":
+	case "Send", "DryRun":
 		return s.desk.SendLimit(callerOf(ctx))
 	case "SendBatch":
 		return calls.MaxBatchBytes

@@ -110,6 +110,7 @@ func New(cfg Config) *Server {
 	s.grpc.RegisterService(s.guarded(notifierv1.CapService_ServiceDesc, scopes), &capService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.PrivacyService_ServiceDesc, scopes), &privacyService{desk: s.desk})
 	s.grpc.RegisterService(s.guarded(notifierv1.EventService_ServiceDesc, scopes), &eventService{desk: s.desk})
+	s.grpc.RegisterService(s.guarded(notifierv1.DryRunService_ServiceDesc, scopes), &dryRunService{desk: s.desk})
 	s.health = newHealth(s.desk, s.grpc)
 	s.grpc.RegisterService(s.guarded(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)

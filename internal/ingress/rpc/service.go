@@ -16,6 +16,7 @@ import (
 var scopes = map[string]calls.Scope{
 	"Send":             calls.ScopeSend,
 	"SendBatch":        calls.ScopeSend,
+	"DryRun":           calls.ScopeSend,
 	"Get":              calls.ScopeRead,
 	"List":             calls.ScopeRead,
 	"ListCaps":         calls.ScopeRead,
@@ -49,16 +50,8 @@ type service struct {
 // after it the request is stored, and no error but a fault of ours is given.
 func (s *service) Send(ctx context.Context, in *notifierv1.SendRequest) (*notifierv1.SendResponse, error) {
 	arrived, who := time.Now(), callerOf(ctx)
-	md, _ := metadata.FromIncomingContext(ctx)
-	key, inHeader, err := calls.HeaderKey(md.Get(calls.KeyHeader))
+	req, err := readKeyedRequest(ctx, in)
 	if err != nil {
-		return nil, err
-	}
-	req, err := readRequest(in)
-	if err != nil {
-		return nil, err
-	}
-	if req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != ""); err != nil {
 		return nil, err
 	}
 	acc, err := s.desk.Accept(ctx, who, req, arrived)
@@ -71,6 +64,20 @@ func (s *service) Send(ctx context.Context, in *notifierv1.SendRequest) (*notifi
 		return nil, err
 	}
 	return &notifierv1.SendResponse{Notification: notification(n), Replayed: acc.Replayed, Ignored: n.Ignored, Waited: held}, nil
+}
+
+// readKeyedRequest decodes a request whose idempotency key may be in the call's metadata.
+func readKeyedRequest(ctx context.Context, in *notifierv1.SendRequest) (req notifier.Request, err error) {
+	md, _ := metadata.FromIncomingContext(ctx)
+	key, inHeader, err := calls.HeaderKey(md.Get(calls.KeyHeader))
+	if err != nil {
+		return req, err
+	}
+	if req, err = readRequest(in); err != nil {
+		return req, err
+	}
+	req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != "")
+	return req, err
 }
 
 // readRequest is what a message asks for, held to the limits that are the same for all.

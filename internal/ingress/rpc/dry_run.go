@@ -1,0 +1,35 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// dryRunService implements notifier.v1.DryRunService.
+type dryRunService struct {
+	notifierv1.UnsafeDryRunServiceServer
+	desk *calls.Desk
+}
+
+// DryRun validates and renders a request without storing it.
+func (s *dryRunService) DryRun(ctx context.Context, in *notifierv1.DryRunRequest) (*notifierv1.DryRunResponse, error) {
+	if in.Notification == nil {
+		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "notification", Message: "is required"}
+	}
+	req, err := readKeyedRequest(ctx, in.Notification)
+	if err != nil {
+		return nil, err
+	}
+	n, contents, err := s.desk.DryRun(ctx, callerOf(ctx), req)
+	if err != nil {
+		return nil, err
+	}
+	out := &notifierv1.DryRunResponse{Notification: notification(n), Ignored: n.Ignored}
+	for _, content := range contents {
+		out.Contents = append(out.Contents, string(content))
+	}
+	return out, nil
+}

@@ -116,6 +116,19 @@ func (f *forwarder) KeyWindow() (window time.Duration, scope string) {
 	return 0, ""
 }
 
+func (f *forwarder) MessageID(d *notifier.Delivery) string {
+	g := f.acquire()
+	defer g.release()
+	if email, ok := g.Channel.(messageIdentifier); ok {
+		return email.MessageID(d)
+	}
+	return ""
+}
+
+type messageIdentifier interface {
+	MessageID(*notifier.Delivery) string
+}
+
 type looker struct{ f *forwarder }
 
 func (l looker) Lookup(ctx context.Context, d *notifier.Delivery, since time.Time) (channels.Found, error) {

@@ -2,6 +2,7 @@ package rotation
 
 import (
 	"context"
+	"reflect"
 	"testing"
 
 	"github.com/notifier/notifier/channels"
@@ -52,6 +53,12 @@ func TestWrap_Capabilities(t *testing.T) {
 	for _, ch := range []channels.Channel{new(apns.Sender), new(email.Sender), new(sms.Sender), new(webhook.Sender)} {
 		if got, want := capabilities(Wrap(ch)), capabilities(ch); got != want {
 			t.Errorf("%T: got lookups and receipts %v, want %v", ch, got, want)
+		}
+		for i := range reflect.TypeOf(ch).NumMethod() {
+			// Only "notifier check -live" calls Check, on a channel of its own.
+			if name := reflect.TypeOf(ch).Method(i).Name; name != "Check" && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
+				t.Errorf("%T.%s is not forwarded", ch, name)
+			}
 		}
 	}
 }

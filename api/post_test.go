@@ -143,7 +143,7 @@ func TestPost_BeforeTheBody(t *testing.T) {
 		code             notifier.Code
 		field            string
 	}{
-		{"backend without dry runs", "?dry_run=true", shipped, []string{"Idempotency-Key", "k"}, 400, notifier.CodeUnsupportedField, "dry_run"},
+		{"dry run", "?dry_run=yes", shipped, nil, 400, notifier.CodeInvalid, "dry_run"},
 		{"parameter", "?x=1", shipped, nil, 400, notifier.CodeUnknownField, "x"},
 		{"bad query", "?a=%zz", shipped, nil, 400, notifier.CodeInvalid, "a"},
 		{"second content type", "", shipped, []string{"Content-Type", "text/plain"}, 415, notifier.CodeUnsupportedMediaType, "Content-Type"},

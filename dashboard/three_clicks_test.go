@@ -126,6 +126,13 @@ func TestThreeClicks(t *testing.T) {
 	}
 }
 
+// forgotten erases a scheduled notification.
+func forgotten(t *testing.T, s *stage, r *reasonRow) {
+	n := s.send(t, s.running, r, order{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
+	s.ask(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})
+	n.given(t, r)
+}
+
 // finds goes the way of a person. A reason of deliveries can be looked for as well.
 func (s *stage) finds(t *testing.T, row *reasonRow) {
 	t.Helper()

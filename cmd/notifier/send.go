@@ -162,6 +162,9 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 	if err != nil {
 		return err
 	}
+	if dryRun {
+		return printDryRun(p, a.Body)
+	}
 	n, err := apiclient.Notification(a.Body)
 	if err != nil {
 		return err
@@ -185,6 +188,17 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 		}
 		return &notSo{fmt.Sprintf(`send: %s is %s: "%s" shows why`, n.ID, so, c.seeStatus(n.ID.String()))}
 	}
+	return nil
+}
+
+func printDryRun(p *process, body []byte) error {
+	var result struct {
+		DryRun bool `json:"dry_run"`
+	}
+	if json.Unmarshal(body, &result) != nil || !result.DryRun {
+		return errors.New("the response is not a dry run, so the notification may have been sent; check whether a proxy removes the query string")
+	}
+	fmt.Fprintf(p.stdout, "%s\n", body)
 	return nil
 }
 

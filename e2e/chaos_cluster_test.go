@@ -46,6 +46,20 @@ type arena struct {
 
 func newArena(t *testing.T, bin string, sim *simulate.Server, failover bool, env ...string) *arena {
 	t.Helper()
+	policies := map[string]string{}
+	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
+		policies[string(order)] = chaosPolicy(order, sized("4s", "1s"))
+		// Lease and call outlast the stores that a fault takes away.
+		policies[string(order)+"_long"] = chaosPolicy(order, "20s")
+		policies[string(order)+"_routed"] = routePolicy(order, "email", 5*time.Second, 20*time.Second)
+	}
+	dir := installation(t, sim, 0, policies)
+	return startArena(t, bin, dir, chaosNodes, sim, failover, env...)
+}
+
+// startArena starts the stores and the nodes for the installation in dir.
+func startArena(t *testing.T, bin, dir string, nodes int, sim *simulate.Server, failover bool, env ...string) *arena {
+	t.Helper()
 	a := &arena{t: t, sim: sim, postgres: servertest.NewPostgres(t)}
 	database := a.postgres.Database(t)
 	a.toLedger = servertest.NewProxy(t, a.postgres.Addr())
@@ -58,15 +72,7 @@ func newArena(t *testing.T, bin string, sim *simulate.Server, failover bool, env
 		a.toRedis = servertest.NewProxy(t, a.redis.Addr())
 		claims = a.toRedis.URL(a.redis.URL())
 	}
-	policies := map[string]string{}
-	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
-		policies[string(order)] = chaosPolicy(order, sized("4s", "1s"))
-		// Lease and call outlast the stores that a fault takes away.
-		policies[string(order)+"_long"] = chaosPolicy(order, "20s")
-		policies[string(order)+"_routed"] = routePolicy(order, "email", 5*time.Second, 20*time.Second)
-	}
-	dir := installation(t, sim, 0, policies)
-	a.cluster = newCluster(t, bin, dir, chaosNodes, database, a.toLedger.URL(database), claims, env...)
+	a.cluster = newCluster(t, bin, dir, nodes, database, a.toLedger.URL(database), claims, env...)
 	for _, s := range a.nodes {
 		s.client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 2 * time.Second}
 	}

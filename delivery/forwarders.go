@@ -18,6 +18,12 @@ func (e *Engine) Notification(ctx context.Context, tenant string, id notifier.ID
 	return e.admin.Notification(ctx, tenant, id)
 }
 
+// Notifications is like Notification for many distinct IDs, and omits those that are not found.
+// It returns errors.ErrUnsupported if the ledger can only read one at a time.
+func (e *Engine) Notifications(ctx context.Context, tenant string, ids []notifier.ID) ([]*notifier.Notification, error) {
+	return e.admin.Notifications(ctx, tenant, ids)
+}
+
 // ByKey is like Notification but finds the notification by its idempotency key.
 func (e *Engine) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
 	return e.admin.ByKey(ctx, tenant, key)

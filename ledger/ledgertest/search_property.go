@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -20,6 +21,7 @@ func searchSeeds(n int) []row {
 			for range 3 {
 				h.happen(30)
 				h.compare(25)
+				h.compareBatchRead()
 			}
 		}})
 	}
@@ -138,6 +140,29 @@ func (h *history) compare(n int) {
 			}
 		}
 		diff(h.world, fmt.Sprintf("%+v", f), h.pages(notifier.Search{Filter: f, Limit: pick(h, 1, 2, 7, 500)}), want)
+	}
+}
+
+// compareBatchRead checks that reading notifications together equals reading them singly.
+func (h *history) compareBatchRead() {
+	h.Helper()
+	reader, ok := h.l.(interface {
+		Notifications(context.Context, string, []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
+	})
+	if !ok {
+		return
+	}
+	want := map[notifier.ID]*notifier.Notification{}
+	for _, id := range h.ids {
+		want[id] = h.read(id)
+	}
+	ids := append(slices.Clone(h.ids), notifier.NewID(h.clock.Now().AddDate(0, 0, -1), 0, [8]byte{}))
+	for name, want := range map[string]map[notifier.ID]*notifier.Notification{tenant: want, "other": {}} {
+		got, err := reader.Notifications(h.ctx, name, ids)
+		if err != nil {
+			h.Fatalf("read the notifications of %s: %v", name, err)
+		}
+		diff(h.world, "notifications of "+name, got, want)
 	}
 }
 

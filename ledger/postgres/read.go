@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -37,12 +34,24 @@ func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 	return l.read(ctx, nid, &tenant)
 }
 
-// read reads a notification, of a tenant or of any, in one snapshot, from the primary: a
-// standby may not have heard yet of what its own caller was told.
-func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (n *notifier.Notification, err error) {
-	const find = `SELECT n.nid, n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments
-		FROM notification n JOIN policy p ON p.id = n.policy
-		WHERE n.nid = $1 AND n.nid BETWEEN $day AND ($2::text IS NULL OR n.tenant = $2)`
+// Notifications is like Notification for many distinct IDs, with a fixed number of queries
+// per day of acceptance. IDs that are not found are omitted.
+func (l *Ledger) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
+	return l.readAll(ctx, ids, &tenant)
+}
+
+// read returns one notification. A nil tenant matches any tenant.
+func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (*notifier.Notification, error) {
+	found, err := l.readAll(ctx, []notifier.ID{id}, tenant)
+	if err == nil && found[id] == nil {
+		err = ledger.NoSuch("notification")
+	}
+	return found[id], err
+}
+
+// readAll reads notifications in one snapshot. It uses the primary, because a standby may lack
+// a notification that was just accepted.
+func (l *Ledger) readAll(ctx context.Context, ids []notifier.ID, tenant *string) (_ map[notifier.ID]*notifier.Notification, err error) {
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return nil, err
@@ -52,29 +61,20 @@ func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (n *n
 		return nil, fmt.Errorf("read a notification: %w", err)
 	}
 	defer func() { err = errors.Join(err, tx.Rollback(context.WithoutCancel(ctx))) }()
-	n = new(notifier.Notification)
-	var nid [16]byte
-	var accepted time.Time
-	var files []byte
-	var sendAt, expiresAt pgtype.Timestamptz
-	err = tx.QueryRow(ctx, onDay(find, dayOf(id)), [16]byte(id), tenant).Scan(&nid, &n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion,
-		&accepted, &sendAt, &expiresAt, &n.Repeats, &files)
-	if err == nil {
-		n.Attachments, err = attachment.DecodeList(files)
+	nids := make([][16]byte, len(ids))
+	for i, id := range ids {
+		nids[i] = id
 	}
-	if errors.Is(err, pgx.ErrNoRows) {
-		return nil, ledger.NoSuch("notification")
+	found := make(map[notifier.ID]*notifier.Notification, len(ids))
+	for _, day := range nidsByDay(nids) {
+		t := timeline{tx: tx, now: now, ids: day}
+		notifications, err := t.read(ctx, tenant)
+		if err != nil {
+			return nil, fmt.Errorf("read a notification: %w", err)
+		}
+		for _, n := range notifications {
+			found[n.ID] = n
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read a notification: %w", err)
-	}
-	n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = nid, accepted.UTC(), timeOf(sendAt), timeOf(expiresAt)
-	t := timeline{tx: tx, now: now, id: n.ID}
-	if err = t.read(ctx); err == nil {
-		err = t.records.Show(n)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read notification %v: %w", n.ID, err)
-	}
-	return n, nil
+	return found, nil
 }

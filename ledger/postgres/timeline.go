@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,34 +10,69 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
 	"github.com/notifier/notifier/ledger"
 )
 
-// timeline reads what is recorded of the deliveries of one notification.
+// timeline reads the deliveries of notifications that were accepted on the same day.
 type timeline struct {
 	tx  pgx.Tx
 	now time.Time
-	id  notifier.ID
-	// records are the deliveries, by ordinal.
-	records ledger.Records
+	ids [][16]byte
+	// records holds the deliveries of each notification.
+	records map[notifier.ID]ledger.Records
+	// id is the notification of the current row.
+	id notifier.ID
 }
 
-func (t *timeline) read(ctx context.Context) error {
+// read returns the notifications that exist and, unless tenant is nil, belong to it.
+func (t *timeline) read(ctx context.Context, tenant *string) ([]*notifier.Notification, error) {
+	found, err := t.notifications(ctx, tenant)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	t.records = make(map[notifier.ID]ledger.Records, len(found))
 	for _, table := range []func(context.Context) error{t.facts, t.evidence, t.tried, t.outcomes, t.waiting, t.queue} {
 		if err := table(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	for _, n := range found {
+		if err := t.records[n.ID].Show(n); err != nil {
+			return nil, fmt.Errorf("%v: %w", n.ID, err)
+		}
+	}
+	return found, nil
 }
 
-// each runs a query about the notification, on its day, and calls row with every row.
+func (t *timeline) notifications(ctx context.Context, tenant *string) (found []*notifier.Notification, err error) {
+	const find = `SELECT n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments
+		FROM notification n JOIN policy p ON p.id = n.policy
+		WHERE n.nid = s.id AND n.nid BETWEEN $day AND ($2::text IS NULL OR n.tenant = $2)`
+	var n notifier.Notification
+	var files []byte
+	var accepted, sendAt, expiresAt pgtype.Timestamptz
+	columns := []any{&n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion, &accepted, &sendAt, &expiresAt, &n.Repeats, &files}
+	err = t.each(ctx, find, columns, func() (err error) {
+		if n.Attachments, err = attachment.DecodeList(files); err != nil {
+			return err
+		}
+		n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = t.id, timeOf(accepted), timeOf(sendAt), timeOf(expiresAt)
+		found = append(found, new(n))
+		return nil
+	}, tenant)
+	return found, err
+}
+
+// each runs a subquery for every notification ID, s.id, and calls row with every result.
+// OFFSET 0 forces one index lookup per ID and keeps the subquery's order.
 func (t *timeline) each(ctx context.Context, text string, into []any, row func() error, args ...any) error {
-	rows, err := t.tx.Query(ctx, onDay(text, dayOf(t.id)), append([]any{[16]byte(t.id)}, args...)...)
+	text = `SELECT s.id, r.* FROM unnest($1::uuid[]) s(id) CROSS JOIN LATERAL (` + text + ` OFFSET 0) r`
+	rows, err := t.tx.Query(ctx, onDay(text, dayOf(t.ids[0])), append([]any{t.ids}, args...)...)
 	if err != nil {
 		return err
 	}
-	_, err = pgx.ForEachRow(rows, into, row)
+	_, err = pgx.ForEachRow(rows, append([]any{(*[16]byte)(&t.id)}, into...), row)
 	return err
 }
 
@@ -44,7 +80,7 @@ func (t *timeline) facts(ctx context.Context) error {
 	const facts = `SELECT l.channel, l.account, d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
 			coalesce((SELECT (t.body::json ->> 'hop')::int FROM terms t WHERE t.id = d.terms), 0)
 		FROM delivery d JOIN lane l ON l.id = d.lane
-		WHERE d.nid = $1 AND d.nid BETWEEN $day ORDER BY d.ch`
+		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane
 	var address, collapse, effect, content []byte
 	var of *uint16
@@ -54,10 +90,10 @@ func (t *timeline) facts(ctx context.Context) error {
 		if err := f.unpack(address, collapse, effect); err != nil {
 			return err
 		}
-		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records))}
+		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), redriveOf(f.ID, of)
 		f.Terms.Hop = hop
-		t.records = append(t.records, ledger.Record{Delivery: f.Delivery})
+		t.records[t.id] = append(t.records[t.id], ledger.Record{Delivery: f.Delivery})
 		return nil
 	})
 }
@@ -72,7 +108,7 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 	)
 	columns := append([]any{&ch, &a.Fence, &a.Worker, &a.Outcome, &a.Reason, &a.ProviderStatus, &a.ProviderID, &started, &finished}, more...)
 	return t.each(ctx, text, columns, func() error {
-		r, err := t.records.At(ch)
+		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err
 		}
@@ -83,7 +119,7 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 }
 
 func (t *timeline) evidence(ctx context.Context) error {
-	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why FROM evidence WHERE nid = $1 AND nid BETWEEN $day AND kind <> 'lookup_none' ORDER BY at`
+	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why FROM evidence WHERE nid = s.id AND nid BETWEEN $day AND kind <> 'lookup_none' ORDER BY at`
 	var l ledger.Learned
 	return t.attempts(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a
@@ -93,7 +129,7 @@ func (t *timeline) evidence(ctx context.Context) error {
 
 func (t *timeline) tried(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
-		FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day ORDER BY ch, fence`
+		FROM attempt_end WHERE nid = s.id AND nid BETWEEN $day ORDER BY ch, fence`
 	var maybe bool
 	return t.attempts(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: maybe})
@@ -102,7 +138,7 @@ func (t *timeline) tried(ctx context.Context) error {
 
 func (t *timeline) outcomes(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called
-		FROM outcome WHERE nid = $1 AND nid BETWEEN $day`
+		FROM outcome WHERE nid = s.id AND nid BETWEEN $day`
 	var end ledger.End
 	return t.attempts(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.End = &ledger.End{State: end.State, Reason: end.Reason, Called: end.Called, Attempt: a}
@@ -111,12 +147,12 @@ func (t *timeline) outcomes(ctx context.Context) error {
 
 // waiting reads what waits for a time or for something else.
 func (t *timeline) waiting(ctx context.Context) error {
-	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END FROM later WHERE nid = $1`
+	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END FROM later WHERE nid = s.id`
 	var ch int
 	var due time.Time
 	var reason notifier.Reason
 	return t.each(ctx, wait, []any{&ch, &due, &reason}, func() error {
-		r, err := t.records.At(ch)
+		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err
 		}
@@ -132,7 +168,7 @@ func (t *timeline) waiting(ctx context.Context) error {
 // too, and would look for it through the whole index, which begins with the lane.
 func (t *timeline) queue(ctx context.Context) error {
 	const open = `SELECT q.* FROM delivery d CROSS JOIN LATERAL (SELECT q.ch, q.fence, q.owner, q.status, q.due, q.leased_at FROM q
-		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q WHERE d.nid = $1 AND d.nid BETWEEN $day`
+		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q WHERE d.nid = s.id AND d.nid BETWEEN $day`
 	var (
 		ch       int
 		a        notifier.AttemptView
@@ -141,7 +177,7 @@ func (t *timeline) queue(ctx context.Context) error {
 		leasedAt pgtype.Timestamptz
 	)
 	return t.each(ctx, open, []any{&ch, &a.Fence, &a.Worker, &status, &due, &leasedAt}, func() error {
-		r, err := t.records.At(ch)
+		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,6 +22,24 @@ func (s *Service) Notification(ctx context.Context, tenant string, id notifier.I
 	}
 	s.AnnotateWaits(n)
 	return n, nil
+}
+
+// Notifications returns the notifications that exist, in the order of ids. It returns
+// errors.ErrUnsupported unless the ledger is a store.BatchReader.
+func (s *Service) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
+	if s.ledger.Batches == nil {
+		return nil, errors.ErrUnsupported
+	}
+	found, err := store.Read(ctx, func(ctx context.Context) (map[notifier.ID]*notifier.Notification, error) {
+		return s.ledger.Batches.Notifications(ctx, tenant, ids)
+	})
+	for _, id := range ids {
+		if n := found[id]; n != nil {
+			s.AnnotateWaits(n)
+			all = append(all, n)
+		}
+	}
+	return all, err
 }
 
 // ByKey is like Notification but finds the notification by its idempotency key.

@@ -14,6 +14,12 @@ type Upgrader interface {
 	UpgradeFinished(ctx context.Context) (bool, error)
 }
 
+// BatchReader reads many notifications at once, which saves a remote ledger's round trips.
+type BatchReader interface {
+	// Notifications omits the IDs that the tenant does not have. The IDs must be distinct.
+	Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
+}
+
 // Admitter keeps an old update about an entity from being sent after a newer one.
 type Admitter interface {
 	// Admit decides whether a leased delivery may be attempted. It returns ReasonNone if so,

@@ -22,6 +22,7 @@ type Ledger struct {
 
 	// Each of these is nil if the ledger does not implement the interface.
 	Searcher   ledger.Searcher
+	Batches    BatchReader
 	Resolver   ledger.Resolver
 	Redriver   ledger.Redriver
 	Tallier    ledger.Tallier
@@ -41,6 +42,7 @@ type Ledger struct {
 func New(l ledger.Ledger) *Ledger {
 	s := &Ledger{Ledger: l}
 	s.Searcher, _ = l.(ledger.Searcher)
+	s.Batches, _ = l.(BatchReader)
 	s.Resolver, _ = l.(ledger.Resolver)
 	s.Redriver, _ = l.(ledger.Redriver)
 	s.Tallier, _ = l.(ledger.Tallier)

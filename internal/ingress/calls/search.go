@@ -49,15 +49,8 @@ func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifie
 		return out, fmt.Errorf("search for notifications: %w", who.among(err))
 	}
 	out.Since = s.Since.UTC()
-	for _, id := range ids.IDs {
-		n, err := d.Reader.Notification(ctx, who.Tenant, id)
-		if e := asError(err); e != nil && e.Code == notifier.CodeNotFound {
-			continue // its day was dropped meanwhile
-		}
-		if err != nil {
-			return out, fmt.Errorf("read notification %s: %w", id, err)
-		}
-		out.Notifications = append(out.Notifications, n)
+	if out.Notifications, err = d.readAll(ctx, who.Tenant, ids.IDs); err != nil {
+		return out, err
 	}
 	if !ids.Next.IsZero() {
 		out.Next = ids.Next.String()

@@ -20,6 +20,10 @@ FUZZ_ONLY := /(policy|templates|pure) |Key|ParseID
 # Deliveries queued per order (claim_first, send_first) in each "make outages" scenario.
 ORDERS := 50000
 
+# The size of "make prove".
+NOTIFICATIONS := 100000
+FAULTS := 210
+
 # The commit that "make upgrade" upgrades from.
 PREVIOUS_RELEASE := 1a055ab
 
@@ -62,6 +66,12 @@ times: servers ## run the tests and report the time per package and test
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
 	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./e2e)
+
+.PHONY: prove
+prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
+prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
+prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
+	$(call played,TestProve,./e2e)
 
 outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
 outages: servers ## measure five 5-minute provider outages with 100,000 deliveries on three nodes (for one: ARGS='-run TestOutages/503')

@@ -1,0 +1,129 @@
+package e2e
+
+import (
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/servertest"
+)
+
+const (
+	ledgerResponseLost = "Postgres response lost"
+	redisResponseLost  = "Redis response lost"
+)
+
+type proveFault struct {
+	name   string
+	inject func()
+}
+
+func (p *proof) faultKinds() []proveFault {
+	return []proveFault{
+		{"node killed", p.killNode},
+		{"node suspended beyond its leases", p.suspendNode},
+		{"all running nodes killed and Redis flushed", p.killAllAndFlush},
+		{"relay killed", func() { p.killRelay(); p.startRelay() }},
+		{"Postgres crashed", func() { p.require(errors.Join(p.postgres.Immediate(), p.postgres.Restart())) }},
+		{"Redis flushed", func() { p.require(p.redis.Flush()) }},
+		{ledgerResponseLost, p.loseLedgerResponse},
+		{redisResponseLost, func() { p.armed[p.toRedis.DropReply(servertest.Contains("eval"), 1)] = redisResponseLost }},
+		{"provider responses lost", p.loseProviderResponses},
+		{"API responses lost", func() { p.lostResponses.Add(2) }},
+	}
+}
+
+func (p *proof) require(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// rejectedToken is a device for which every push fails, so that its route falls back.
+var rejectedToken = strings.Repeat("e", 64)
+
+// providerBehavior delays responses so that faults interrupt requests in flight.
+func providerBehavior() []simulate.Fault {
+	return []simulate.Fault{
+		{Address: rejectedToken, Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge, Reason: "PayloadTooLarge"},
+		{Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond},
+	}
+}
+
+func (p *proof) loseProviderResponses() {
+	var faults []simulate.Fault
+	for _, channel := range []string{"apns", "email", "webhook"} {
+		for _, delivered := range []bool{true, false} {
+			faults = append(faults, simulate.Fault{Channel: channel, Kind: simulate.FaultDropReply, Effect: &delivered, Times: 1})
+		}
+	}
+	p.sim.SetFaults(append(faults, providerBehavior()...))
+}
+
+func (p *proof) loseLedgerResponse() {
+	steps := [...]string{"accept", "lease", "permit", "complete"}
+	statement := statementOf[steps[rand.N(len(steps))]]
+	p.armed[p.toLedger.DropReply(servertest.Contains(statement), 1)] = ledgerResponseLost
+}
+
+// discountUntriggered removes the faults that no request triggered from the counts.
+func (p *proof) discountUntriggered() {
+	for triggered, name := range p.armed {
+		select {
+		case <-triggered:
+		default:
+			p.faults[name]--
+		}
+	}
+}
+
+// kill fails the test if the node has already exited, as it does when an invariant is violated.
+func (p *proof) kill(s *server) {
+	if s.kill(); s.cmd.ProcessState.Exited() {
+		p.t.Errorf("a node ended with %s:\n%s", s.cmd.ProcessState, s.logTail())
+	}
+}
+
+func (p *proof) killNode() {
+	s := <-p.available
+	p.kill(s)
+	s.start()
+	p.available <- s
+}
+
+// killAllAndFlush leaves the ledger as the only record of the requests in flight.
+func (p *proof) killAllAndFlush() {
+	var victims cluster
+	for range max(1, len(p.available)) {
+		victims.nodes = append(victims.nodes, <-p.available)
+	}
+	victims.each(p.kill)
+	p.require(p.redis.Flush())
+	victims.each((*server).start)
+	for _, s := range victims.nodes {
+		p.available <- s
+	}
+}
+
+// suspendNode stops a node while later faults continue. In a full run, a quarter of the
+// suspensions also outlast the node's permits.
+func (p *proof) suspendNode() {
+	length := proveLease + time.Second
+	if measured && rand.N(4) == 0 {
+		length += 11 * time.Second
+	}
+	s := <-p.available
+	p.require(s.cmd.Process.Signal(syscall.SIGSTOP))
+	p.background.Go(func() {
+		time.Sleep(length)
+		if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+			p.t.Error(err)
+		}
+		p.available <- s
+	})
+}

@@ -1,0 +1,199 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/tools/clitest"
+)
+
+// Three nodes deliver a mixed load through random faults and operator actions. Both
+// "notifier reconcile" and checkLog then verify the guarantees from the provider's log.
+func TestProve(t *testing.T) {
+	alone(t)
+	p := newProof(t, buildBinary(t, "faultpoint"))
+	faults := p.faultKinds()
+	p.run(proveSetting(t, "NOTIFICATIONS", 400), proveSetting(t, "FAULTS", len(faults)), faults)
+	v := p.verify()
+	for _, problem := range slices.Concat(v.broken, v.disagreements) {
+		t.Error(problem)
+	}
+	if v.exitCode != 0 {
+		t.Errorf("reconcile exited with %d: %+v", v.exitCode, v.report.Violations)
+	}
+	p.sound()
+	t.Logf("\n%s", p.markdown(v))
+}
+
+// proveSetting returns a size that "make prove" passes in the environment.
+func proveSetting(t *testing.T, name string, fallback int) int {
+	text := os.Getenv("NOTIFIER_PROVE_" + name)
+	if text == "" {
+		return fallback
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		t.Fatalf("invalid %s %q: must be a positive number", name, text)
+	}
+	return n
+}
+
+const (
+	proveNodes = 3
+	proveLease = 4 * time.Second
+	// proveWindow is the number of rounds that may be waiting to be accepted.
+	proveWindow = 4
+)
+
+// A proof is one run of the load and the faults.
+type proof struct {
+	*arena
+	bin   string
+	began time.Time
+	// balancer is the URL through which the client, the relay and the operator reach the nodes.
+	balancer string
+	api      *client.Client
+	outbox   *pgxpool.Pool
+	// killRelay kills the current relay process and waits for it.
+	killRelay func()
+	// available holds the nodes that are not suspended.
+	available chan *server
+	// background tracks senders and suspensions.
+	background sync.WaitGroup
+
+	notifications int
+	// requests counts the provider's requests.
+	requests atomic.Int64
+	// lostResponses is the number of API responses that the balancer has yet to discard.
+	lostResponses   atomic.Int64
+	faults, actions map[string]int
+	// armed names the faults that wait for a matching request, which closes the channel.
+	armed map[<-chan struct{}]string
+}
+
+func newProof(t *testing.T, bin string) *proof {
+	p := &proof{bin: bin, began: time.Now(), available: make(chan *server, proveNodes),
+		faults: map[string]int{}, actions: map[string]int{}, armed: map[<-chan struct{}]string{}}
+	sim := startProvidersWith(t, simulate.Config{Arrived: func(simulate.Entry) { p.requests.Add(1) }})
+	sim.SetFaults(providerBehavior())
+	dir := installation(t, sim, 0, provePolicies())
+	for _, account := range []string{"shop: {", "main: {", "out: {"} {
+		replaceInConfig(t, dir, account, account+"breaker: {probe: 1s}, ") // recover before the next fault
+	}
+	p.arena = startArena(t, bin, dir, proveNodes, sim, false)
+	for _, s := range p.nodes {
+		p.available <- s
+	}
+	p.startBalancer()
+	p.openOutbox()
+	p.startRelay()
+	t.Cleanup(func() {
+		p.killRelay()
+		p.background.Wait()
+	})
+	return p
+}
+
+// startBalancer forwards each request to a random running node, which may be suspended.
+func (p *proof) startBalancer() {
+	transport := &http.Transport{ResponseHeaderTimeout: 15 * time.Second}
+	balancer := httptest.NewServer(&httputil.ReverseProxy{
+		Transport: transport,
+		Rewrite: func(r *httputil.ProxyRequest) {
+			for _, i := range rand.Perm(proveNodes) {
+				if host, ok := strings.CutPrefix(p.nodes[i].url(), "http://"); ok {
+					r.Out.URL.Scheme, r.Out.URL.Host = "http", host
+				}
+			}
+		},
+		ModifyResponse: func(r *http.Response) error {
+			if n := p.lostResponses.Load(); n > 0 && r.Request.Method == http.MethodPost && p.lostResponses.CompareAndSwap(n, n-1) {
+				return errNoAnswer
+			}
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	p.t.Cleanup(transport.CloseIdleConnections)
+	p.t.Cleanup(balancer.Close)
+	p.balancer = balancer.URL
+	var err error
+	if p.api, err = client.New(client.Config{URL: p.balancer}); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// run divides the load into one round per fault, and returns when every delivery has finished.
+func (p *proof) run(notifications, rounds int, kinds []proveFault) {
+	p.notifications = notifications
+	stopOperator := p.startOperator()
+	defer stopOperator()
+	window := make(chan struct{}, proveWindow)
+	for round := range rounds {
+		from, to := round*notifications/rounds, (round+1)*notifications/rounds
+		window <- struct{}{}
+		interval := time.After(sized(100*time.Millisecond, 1500*time.Millisecond))
+		before := p.requests.Load()
+		p.background.Go(func() {
+			defer func() { <-window }()
+			p.send(from, to)
+		})
+		// Aim for a moment with requests in flight. An earlier fault may still prevent them.
+		target := before + 1 + rand.N(int64(to-from)/3+1)
+		clitest.Within(proveLease, func() bool { return p.requests.Load() >= target })
+		if round%len(kinds) == 0 {
+			rand.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+			p.logProgress(fmt.Sprintf("%d of %d faults", round, rounds))
+		}
+		kind := kinds[round%len(kinds)]
+		kind.inject()
+		p.faults[kind.name]++
+		<-interval
+	}
+	p.logProgress("draining")
+	p.background.Wait()
+	clitest.Eventually(p.t, "the outbox is empty", func() bool { return p.countOutbox() == 0 })
+	p.logProgress("all accepted")
+	stopOperator()
+	p.awaitIdle()
+	p.discountUntriggered()
+	// A graceful shutdown records the late results of nodes that were suspended.
+	p.each(func(s *server) { s.end() })
+	p.nodes[0].start()
+	p.logProgress("verifying")
+}
+
+// awaitIdle waits for all deliveries to finish, for as long as the provider receives requests.
+// A restarted node has an empty retry budget, so it schedules its retries a second apart.
+func (p *proof) awaitIdle() {
+	for seen := int64(-1); seen != p.requests.Load(); {
+		seen = p.requests.Load()
+		time.Sleep(sized(0, 3*time.Second))
+	}
+	p.atRest()
+}
+
+func (p *proof) logProgress(stage string) {
+	p.t.Logf("%s: %s, %d provider requests, %d in the outbox", time.Since(p.began).Round(time.Second), stage, p.requests.Load(), p.countOutbox())
+}
+
+// withTimeout returns a context that limits a call's retries.
+func (p *proof) withTimeout() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(p.t.Context(), clitest.Timeout)
+}

@@ -1,0 +1,174 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/language"
+	textmessage "golang.org/x/text/message"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// A verdict holds the results of "notifier reconcile" and of the harness's own checks.
+type verdict struct {
+	report   *reconcile.Report
+	exitCode int
+	// broken lists the harness's findings, and disagreements its differences from the report.
+	broken, disagreements []string
+	totals                map[notifier.Order]*proveTotals
+}
+
+// sharedTotals are the figures that both checkers compute.
+type sharedTotals struct {
+	Notifications, Messages, Duplicates, Requested, Unknown, UnknownArrived, Unfinished int
+}
+
+type proveTotals struct {
+	sharedTotals
+	arrived, byFallback, withdrawn, lost int
+}
+
+func (p *proof) verify() *verdict {
+	url := p.nodes[0].url()
+	report, exit := runReconcile(p.t, p.bin, url, "-slack", "0s", "-stuck-after", "0s", "-exclusive", "-provider-log", providerLog(p.sim))
+	p.logProgress("reconciled")
+	v := &verdict{report: report, exitCode: exit.ExitCode(), totals: map[notifier.Order]*proveTotals{bothOrders[0]: {}, bothOrders[1]: {}}}
+	notifications, log := p.readAll(url), p.sim.Effects()
+	for _, b := range checkLog(log, notifications) {
+		v.broken = append(v.broken, b.String())
+	}
+	effects := map[string]int{}
+	for i := range log {
+		if log[i].TookEffect {
+			effects[log[i].Delivery]++
+		}
+	}
+	for i := range notifications {
+		if problem := v.totals[notifications[i].Order].add(&notifications[i], effects, p.message(i).Version == 1); problem != "" {
+			timeline, _ := json.Marshal(notifications[i])
+			v.broken = append(v.broken, fmt.Sprintf("%s: %s", problem, timeline))
+		}
+	}
+	for order, totals := range v.totals {
+		if diff := cmp.Diff(totals.sharedTotals, sumRows(report, order)); diff != "" {
+			v.disagreements = append(v.disagreements, fmt.Sprintf("%s (-harness +reconcile):\n%s", order, diff))
+		}
+	}
+	return v
+}
+
+// readAll returns the notifications by number, and requires exactly one for each key.
+func (p *proof) readAll(url string) []notifier.Notification {
+	api, err := client.New(client.Config{URL: url})
+	p.require(err)
+	all := make([]notifier.Notification, p.notifications)
+	for cursor, more := "", true; more; more = cursor != "" {
+		var page []notifier.Notification
+		page, cursor = p.search(api, "limit=500&cursor="+cursor)
+		for _, n := range page {
+			i, err := strconv.Atoi(n.Key)
+			if p.require(err); !all[i].ID.IsZero() {
+				p.t.Errorf("key %s created both %s and %s", n.Key, all[i].ID, n.ID)
+			}
+			all[i] = n
+		}
+	}
+	if i := slices.IndexFunc(all, func(n notifier.Notification) bool { return n.ID.IsZero() }); i >= 0 {
+		p.t.Fatalf("key %d is not in the ledger", i)
+	}
+	return all
+}
+
+// add counts a notification that should arrive once, and describes any broken guarantee.
+func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, superseded bool) (problem string) {
+	messages, requested, withdrawn := 0, 0, false
+	for _, d := range n.Deliveries {
+		count := effects[d.ID.String()]
+		if messages > 0 && d.RedriveOf != (notifier.DeliveryID{}) {
+			requested += min(count, 1)
+		}
+		if messages == 0 && d.Hop > 1 {
+			t.byFallback += min(count, 1)
+		}
+		if d.State == notifier.StateUnknown {
+			t.Unknown++
+			t.UnknownArrived += min(count, 1)
+		}
+		messages += count
+		withdrawn = withdrawn || d.State == notifier.StateCancelled || superseded && d.Reason == notifier.ReasonStale
+	}
+	duplicates := max(0, messages-1-requested)
+	t.Notifications++
+	t.Messages += messages
+	t.Requested += requested
+	t.Duplicates += duplicates
+	t.Unfinished += n.Counts[notifier.StatePending] + n.Counts[notifier.StateSending]
+	switch {
+	case messages > 0:
+		if t.arrived++; n.Order == notifier.OrderClaimFirst && duplicates > 0 {
+			return "duplicated"
+		}
+	case withdrawn:
+		t.withdrawn++
+	default:
+		if t.lost++; n.Order == notifier.OrderSendFirst || n.State != notifier.StateUnknown {
+			return "lost"
+		}
+	}
+	return ""
+}
+
+func sumRows(report *reconcile.Report, order notifier.Order) (sum sharedTotals) {
+	for _, row := range report.Rows {
+		if c := row.Provider; row.Order == order && c != nil {
+			sum.Notifications += row.Notifications
+			sum.Unfinished += row.Open + row.Stuck
+			sum.Messages += c.Messages
+			sum.Duplicates += c.Duplicates
+			sum.Requested += c.Requested
+			sum.Unknown += c.Unknown
+			sum.UnknownArrived += c.UnknownArrived
+		}
+	}
+	return sum
+}
+
+// markdown returns the results for docs/guarantee.md.
+func (p *proof) markdown(v *verdict) string {
+	var b strings.Builder
+	printer := textmessage.NewPrinter(language.English)
+	row := func(name string, claimFirst, sendFirst int) {
+		b.WriteString(printer.Sprintf("| %s | %d | %d |\n", name, claimFirst, sendFirst))
+	}
+	c, s := v.totals[notifier.OrderClaimFirst], v.totals[notifier.OrderSendFirst]
+	b.WriteString("| | `claim_first` | `send_first` |\n|---|---:|---:|\n")
+	row("Notifications", c.Notifications, s.Notifications)
+	row("Arrived", c.arrived, s.arrived)
+	row("Arrived through a fallback", c.byFallback, s.byFallback)
+	row("Cancelled or superseded", c.withdrawn, s.withdrawn)
+	row("**Lost**", c.lost, s.lost)
+	row("**Duplicates**", c.Duplicates, s.Duplicates)
+	row("Duplicates that an operator requested", c.Requested, s.Requested)
+	row("Unknown outcomes", c.Unknown, s.Unknown)
+	row("Unknown outcomes that arrived", c.UnknownArrived, s.UnknownArrived)
+	row("**Stuck**", c.Unfinished, s.Unfinished)
+	var faults, actions []string
+	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
+		faults = append(faults, fmt.Sprintf("%s (%d)", name, p.faults[name]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.actions)) {
+		actions = append(actions, phrase.Count(p.actions[name], name))
+	}
+	fmt.Fprintf(&b, "\nFaults: %s.\nOperator actions: %s.\nThe run took %s.\n", strings.Join(faults, ", "), strings.Join(actions, ", "), time.Since(p.began).Round(time.Second))
+	return b.String()
+}

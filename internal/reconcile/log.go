@@ -44,7 +44,7 @@ func NewLog() (*Log, error) {
 	if l.tx, err = db.Begin(); err != nil {
 		return nil, storageError(errors.Join(err, db.Close()))
 	}
-	_, err = l.tx.Exec(`PRAGMA cache_size = -16000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER)`)
+	_, err = l.tx.Exec(`PRAGMA cache_size = -4000; CREATE TABLE record (key TEXT, message TEXT, copy TEXT, at INTEGER, failed INTEGER)`)
 	if err == nil {
 		l.insert, err = l.tx.Prepare(`INSERT INTO record VALUES (?, ?, ?, ?, ?)`)
 	}

@@ -61,12 +61,17 @@ var graph = map[string]imports{
 	"internal/text/textfile": {},
 	"internal/text/keyfile":  {ours: []string{"internal/text/textfile"}},
 	"strictyaml":             {ours: []string{"internal/text/nearest", "internal/text/textfile"}, theirs: []string{yaml}},
-	"pure":                   {},
+	"pure":                   {ours: []string{"internal/text/localize"}, theirs: []string{"github.com/rivo/uniseg"}},
 	"policy":                 {ours: []string{".", "strictyaml", "pure", "internal/provider/channeltable", "internal/text/textfile"}},
-	"templates":              {ours: []string{".", "strictyaml", "pure", "internal/provider/channeltable", "internal/text/spelling", "internal/text/textfile"}},
+	"templates": {
+		ours: []string{
+			".", "strictyaml", "pure", "internal/provider/channeltable", "internal/text/spelling", "internal/text/textfile",
+			"internal/provider/pushoptions", "internal/text/localize",
+		},
+	},
 
 	// channeltable has a row for each channel. Its tests hold it to notifier.proto.
-	"internal/provider/channeltable": {ours: []string{"."}, tests: []string{"proto/notifier/v1", protobuf}},
+	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions"}, tests: []string{"proto/notifier/v1", protobuf}},
 
 	// servertest starts the servers that tests run against; no product code
 	// imports it. redisscript is how claims and caps talk to Redis.
@@ -95,23 +100,59 @@ var graph = map[string]imports{
 	"caps/capstest":   {ours: []string{"caps", "internal/tools/storeclock"}},
 
 	// streams speaks HTTP/2 to the push providers.
-	"internal/provider/streams": {theirs: []string{http2}},
-	"channels":                  {ours: []string{".", "strictyaml", "internal/text/keyfile", "internal/text/serverurl", "internal/provider/streams", "internal/text/textfile"}, tests: []string{http2}},
-	"channels/push":             {ours: []string{"."}},
+	"internal/provider/streams":   {theirs: []string{http2}},
+	"internal/provider/mailevent": {},
+	"internal/provider/mailhook": {
+		ours: []string{".", "channels", "internal/provider/mailevent"},
+		tests: []string{
+			"github.com/standard-webhooks/standard-webhooks", "internal/engine/account", "internal/engine/enginetest",
+			"internal/engine/evidence", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression", "ledger/postgres",
+			"ledger/sqlite", "servertest",
+		},
+	},
+	"internal/provider/pushoptions": {},
+	"internal/provider/rotation": {
+		ours:  []string{".", "channels"},
+		tests: []string{"channels/apns", "channels/email", "channels/sms", "channels/webhook"},
+	},
+	"internal/provider/tunnel":            {ours: []string{"internal/text/serverurl"}, tests: []string{"internal/provider/tunnel/tunneltest"}},
+	"internal/provider/tunnel/tunneltest": {},
+	"channels": {
+		ours: []string{
+			".", "strictyaml", "internal/text/keyfile", "internal/text/serverurl", "internal/provider/streams", "internal/text/textfile",
+			"internal/provider/tunnel",
+		},
+		tests: []string{http2, "internal/provider/tunnel/tunneltest"},
+	},
+	"channels/push": {ours: []string{".", "internal/provider/pushoptions", "strictyaml"}},
 	"channels/apns": {
-		ours:   []string{".", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml", "internal/provider/channeltable", "internal/text/keyfile", "internal/text/textfile"},
+		ours: []string{
+			".", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml", "internal/provider/channeltable",
+			"internal/text/keyfile", "internal/text/textfile", "internal/provider/pushoptions",
+		},
 		theirs: []string{"github.com/sideshow/apns2", http2},
 		tests:  []string{"channels/channelstest", "channels/simulate", jwt},
 	},
 	"channels/fcm": {
-		ours:   []string{".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "internal/provider/channeltable", "internal/text/keyfile", "internal/text/textfile"},
+		ours: []string{
+			".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "internal/provider/channeltable",
+			"internal/text/keyfile", "internal/text/textfile", "internal/provider/pushoptions",
+		},
 		theirs: []string{firebase, "golang.org/x/oauth2", "google.golang.org/api/option"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
 	"channels/email": {
-		ours:   []string{".", "internal/text/serverurl", "internal/text/spelling", "channels", "templates", "strictyaml", "internal/provider/channeltable", "internal/text/textfile"},
-		theirs: []string{"github.com/wneessen/go-mail", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl", "golang.org/x/oauth2"},
-		tests:  []string{"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks"},
+		ours: []string{
+			".", "internal/text/serverurl", "internal/text/spelling", "channels", "templates", "strictyaml", "internal/provider/channeltable",
+			"internal/text/textfile", "internal/provider/mailevent", "internal/provider/mailhook",
+		},
+		theirs: []string{
+			"github.com/wneessen/go-mail", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl", "golang.org/x/oauth2",
+			"github.com/emersion/go-message",
+		},
+		tests: []string{
+			"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks", "internal/ingress/request",
+		},
 	},
 	"channels/sms": {
 		ours:   []string{".", "internal/text/spelling", "channels", "internal/provider/channeltable"},
@@ -124,7 +165,10 @@ var graph = map[string]imports{
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
 	"channels/webpush": {
-		ours:   []string{".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml", "internal/provider/channeltable", "internal/text/keyfile"},
+		ours: []string{
+			".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml",
+			"internal/provider/channeltable", "internal/text/keyfile", "internal/provider/pushoptions",
+		},
 		theirs: []string{"github.com/SherClockHolmes/webpush-go"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
@@ -137,33 +181,61 @@ var graph = map[string]imports{
 	},
 	"channels/channelstest": {ours: []string{".", "channels", "channels/simulate"}, theirs: []string{gocmp}},
 
-	"ledger":                 {ours: []string{"."}},
-	"internal/storage/route": {ours: []string{".", "ledger"}},
+	"ledger":                      {ours: []string{"."}},
+	"internal/storage/route":      {ours: []string{".", "ledger"}},
+	"internal/storage/action":     {ours: []string{"."}},
+	"internal/storage/attachment": {ours: []string{"."}},
+	"internal/storage/fanout":     {ours: []string{".", "ledger"}},
+	"internal/storage/feed":       {ours: []string{".", "ledger"}},
 	"ledger/sqlite": {
-		ours:   []string{".", "ledger", "internal/storage/route"},
+		ours: []string{
+			".", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
+			"internal/storage/feed",
+		},
 		theirs: []string{"modernc.org/sqlite", "modernc.org/libc", sys},
 		tests:  []string{"ledger/ledgertest"},
 	},
 	"ledger/postgres": {
-		ours:   []string{".", "internal/text/serverurl", "ledger", "internal/storage/route"},
+		ours: []string{
+			".", "internal/text/serverurl", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment",
+			"internal/storage/fanout", "internal/storage/feed",
+		},
 		theirs: []string{pgx, sys},
 		tests:  []string{"ledger/ledgertest", "servertest"},
 	},
-	"ledger/ledgertest": {ours: []string{".", "ledger", "internal/storage/route"}, theirs: []string{gocmp}},
+	"ledger/ledgertest": {
+		ours: []string{
+			".", "ledger", "internal/storage/route", "internal/engine/store", "internal/storage/action", "internal/storage/fanout",
+			"internal/storage/feed",
+		},
+		theirs: []string{gocmp},
+	},
 
 	// request is between the doors and the engine: what makes a request good is
 	// known here, so that every door has the same limits.
-	"internal/ingress/request": {ours: []string{".", "policy", "templates", "channels", "internal/provider/channeltable", "internal/text/nearest", "internal/text/spelling"}, theirs: []string{jsonv2}},
+	"internal/ingress/request": {
+		ours: []string{
+			".", "policy", "templates", "channels", "internal/provider/channeltable", "internal/text/nearest", "internal/text/spelling",
+			"internal/provider/pushoptions", "internal/storage/attachment", "pure",
+		},
+		theirs: []string{jsonv2},
+	},
 	// strictjson reads what callers send, for every door.
 	"internal/ingress/strictjson": {ours: []string{".", "internal/ingress/request", "internal/text/spelling", "internal/text/textfile"}, theirs: []string{jsonv2}},
 	"internal/ingress/peers":      {},
 	// calls is what every door does for its callers once it has read a request.
-	"internal/ingress/calls": {ours: []string{".", "internal/ingress/request"}, theirs: []string{prometheus}},
+	"internal/ingress/calls": {
+		ours:   []string{".", "internal/ingress/request", "internal/engine/workers", "internal/storage/fanout", "policy"},
+		theirs: []string{prometheus, "golang.org/x/sync"},
+	},
 	// account keeps the limits of one provider account for the engine.
 	"internal/engine/account": {ours: []string{".", "channels", "rates"}},
 	// The engine's components. Only delivery connects them, and none of them imports it.
 	"internal/engine/admin": {
-		ours:  []string{".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression", "internal/ingress/request"},
+		ours: []string{
+			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
+			"internal/engine/suppression", "internal/ingress/request", "internal/storage/action",
+		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/batch": {},
@@ -188,28 +260,53 @@ var graph = map[string]imports{
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/store": {
-		ours:  []string{".", "internal/engine/clock", "ledger", "internal/storage/route"},
+		ours: []string{
+			".", "internal/engine/clock", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/fanout",
+			"internal/storage/feed",
+		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/suppression": {
 		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/ingress/request", "ledger"},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	"internal/engine/entity":   {ours: []string{".", "internal/engine/store"}},
-	"internal/engine/keyed":    {ours: []string{".", "channels"}},
-	"internal/engine/fallback": {ours: []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/pause", "internal/engine/stats", "internal/engine/store"}},
+	"internal/engine/entity":    {ours: []string{".", "internal/engine/store"}},
+	"internal/engine/keyed":     {ours: []string{".", "channels"}},
+	"internal/engine/fallback":  {ours: []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/pause", "internal/engine/stats", "internal/engine/store"}},
+	"internal/engine/allowlist": {ours: []string{".", "internal/text/spelling"}},
+	"internal/engine/events": {
+		ours:   []string{".", "channels", "channels/webhook", "internal/engine/store", "internal/storage/feed"},
+		theirs: []string{prometheus},
+		tests:  []string{"ledger/ledgertest", "ledger/sqlite"},
+	},
+	"internal/engine/fanouts": {
+		ours:  []string{".", "internal/engine/store", "internal/ingress/request", "internal/storage/fanout"},
+		tests: []string{"ledger/sqlite"},
+	},
+	"internal/engine/filecache": {
+		ours:   []string{".", "internal/engine/store", "internal/storage/attachment"},
+		theirs: []string{"golang.org/x/sync"},
+	},
+	"internal/engine/workers": {},
 	"delivery": {
 		ours: []string{
-			".", "ledger", "policy", "templates", "claims", "caps", "rates", "channels", "internal/engine/account", "internal/ingress/request", "internal/text/spelling",
-			"internal/engine/admin", "internal/engine/batch", "internal/engine/clock", "internal/engine/coord", "internal/engine/evidence",
-			"internal/engine/pause", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression",
-			"internal/engine/entity", "internal/engine/fallback", "internal/engine/keyed",
+			".", "ledger", "policy", "templates", "claims", "caps", "rates", "channels", "internal/engine/account",
+			"internal/ingress/request", "internal/text/spelling", "internal/engine/admin", "internal/engine/batch", "internal/engine/clock",
+			"internal/engine/coord", "internal/engine/evidence", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
+			"internal/engine/suppression", "internal/engine/entity", "internal/engine/fallback", "internal/engine/keyed",
+			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/workers", "internal/storage/attachment",
 		},
 		theirs: []string{prometheus},
-		tests:  []string{"ledger/sqlite", "ledger/postgres", "channels/simulate", "strictyaml", "servertest", "redisscript", "internal/ingress/calls"},
+		tests: []string{
+			"ledger/sqlite", "ledger/postgres", "channels/simulate", "strictyaml", "servertest", "redisscript", "internal/ingress/calls",
+			"internal/storage/action",
+		},
 	},
 	"api": {
-		ours:   []string{".", "internal/text/spelling", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request", "internal/ingress/peers", "internal/ingress/strictjson"},
+		ours: []string{
+			".", "internal/text/spelling", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request",
+			"internal/ingress/peers", "internal/ingress/strictjson", "internal/storage/fanout",
+		},
 		theirs: []string{prometheus, jsonv2},
 		// What the tests ask and are answered is held to openapi.json.
 		tests: []string{openapi},
@@ -228,11 +325,15 @@ var graph = map[string]imports{
 	// proto is the gRPC API for programs in Go, generated; internal/ingress/rpc serves it.
 	"proto/notifier/v1": {theirs: []string{grpc, protobuf}},
 	"internal/ingress/rpc": {
-		ours:   []string{".", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request", "internal/ingress/peers", "internal/ingress/strictjson", "proto/notifier/v1"},
+		ours: []string{
+			".", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request", "internal/ingress/peers",
+			"internal/ingress/strictjson", "proto/notifier/v1", "internal/storage/fanout",
+		},
 		theirs: []string{grpc, protobuf, "google.golang.org/genproto/googleapis/rpc"},
 		// Both doors are held to each other, over a whole engine.
 		tests: []string{
 			"api", "delivery", "ledger/sqlite", "claims", "caps", "channels", "channels/webhook", "policy", "templates", prometheus,
+			"internal/tools/clitest",
 		},
 	},
 	// config reads what an installation says, and checks it by the packages that it
@@ -240,30 +341,64 @@ var graph = map[string]imports{
 	"internal/server/config": {
 		ours: []string{
 			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook", "channels/webpush",
-			"internal/provider/channeltable", "internal/text/keyfile", "internal/text/nearest", "internal/ingress/request", "internal/text/serverurl", "internal/text/textfile", "ledger/postgres", "policy",
-			"pure", "redisaudit", "redisscript", "strictyaml", "templates",
+			"internal/provider/channeltable", "internal/text/keyfile", "internal/text/nearest", "internal/ingress/request",
+			"internal/text/serverurl", "internal/text/textfile", "ledger/postgres", "policy", "pure", "redisaudit", "redisscript",
+			"strictyaml", "templates", "internal/engine/allowlist", "internal/ingress/calls", "internal/text/spelling",
 		},
 	},
 	// service opens everything that an installation names, and runs it.
 	"internal/server/service": {
 		ours: []string{
-			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/ingress/calls", "internal/server/config", "internal/ingress/rpc", "internal/server/tracing",
-			"ledger/postgres", "ledger/sqlite", "rates", "redisaudit", "redisscript",
-			"internal/engine/store",
+			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/ingress/calls", "internal/server/config",
+			"internal/ingress/rpc", "internal/server/tracing", "ledger/postgres", "ledger/sqlite", "rates", "redisaudit", "redisscript",
+			"internal/engine/store", "internal/engine/allowlist", "internal/engine/events", "internal/ingress/peers",
+			"internal/provider/rotation",
 		},
 		theirs: []string{prometheus, goredis},
-		tests:  []string{"ledger", "policy", "servertest", pgx, protobuf, otlp},
+		tests: []string{
+			"ledger", "policy", "servertest", pgx, protobuf, otlp, "channels/simulate", "internal/provider/tunnel/tunneltest",
+			"ledger/ledgertest", "proto/notifier/v1", grpc,
+		},
 	},
 	// tracing tells an OpenTelemetry collector what the service does.
 	"internal/server/tracing": {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{otel, grpc}},
 	"examples":                {},
+	"internal/relay": {
+		ours: []string{
+			".", "client", "internal/text/keyfile", "internal/text/phrase", "internal/text/serverurl", "internal/text/spelling",
+			"internal/text/textfile",
+		},
+		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", jsonv2, pgx, prometheus},
+		tests:  []string{"client/outbox", "github.com/nats-io/nkeys", "internal/relay/relaytest", "internal/tools/clitest", "servertest"},
+	},
+	"internal/relay/relaytest": {
+		ours:   []string{"client/outbox", "servertest"},
+		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", pgx},
+	},
+	"internal/reconcile": {
+		ours:   []string{".", "internal/reconcile/providerlog", "internal/text/phrase"},
+		theirs: []string{"modernc.org/sqlite"},
+	},
+	"internal/reconcile/providerlog": {
+		ours:   []string{".", "internal/provider/mailevent", "internal/text/spelling"},
+		theirs: []string{"golang.org/x/text"},
+	},
+	"examples/shop": {ours: []string{"client", "client/outbox"}, theirs: []string{pgx}},
+	"client": {
+		ours:   []string{".", "internal/text/serverurl"},
+		theirs: []string{"github.com/standard-webhooks/standard-webhooks"},
+	},
+	"client/outbox": {ours: []string{".", "client"}},
 
 	// What the commands share with the demo and the bench.
 	"internal/tools/apiclient": {ours: []string{"."}},
 	"internal/text/nearest":    {},
 	"internal/text/phrase":     {ours: []string{"."}},
-	"internal/tools/initial":   {ours: []string{"channels/simulate", "examples", "internal/tools/schema"}},
-	"internal/tools/child":     {},
+	"internal/text/localize": {
+		theirs: []string{"github.com/bep/golocales", "github.com/bojanz/currency", "github.com/cockroachdb/apd", "golang.org/x/text"},
+	},
+	"internal/tools/initial": {ours: []string{"channels/simulate", "examples", "internal/tools/schema"}},
+	"internal/tools/child":   {},
 	// stage is a folder with a server and simulated providers, on which the demo and the lab play.
 	"internal/tools/stage": {ours: []string{".", "channels/simulate", "internal/tools/apiclient", "internal/tools/child", "internal/server/config", "internal/tools/initial"}},
 	// Its tests play over a server and a bare chain that they run as processes of their own.
@@ -278,7 +413,9 @@ var graph = map[string]imports{
 		},
 	},
 	"internal/tools/schema": {
-		ours:   []string{".", "policy", "strictyaml", "internal/provider/channeltable", "internal/server/config"},
+		ours: []string{
+			".", "policy", "strictyaml", "internal/provider/channeltable", "internal/server/config", "internal/provider/pushoptions",
+		},
 		theirs: []string{"github.com/invopop/jsonschema"},
 		tests:  []string{yaml, "github.com/santhosh-tekuri/jsonschema/v6"},
 	},
@@ -294,15 +431,15 @@ var graph = map[string]imports{
 	},
 	"cmd/notifier": {
 		ours:   []string{everything},
-		theirs: []string{prometheus, jsonv2, sys, goredis},
+		theirs: []string{prometheus, jsonv2, sys, goredis, "golang.org/x/text"},
 		tests:  []string{yaml, "golang.org/x/net/html", grpc, "github.com/santhosh-tekuri/jsonschema/v6"},
 	},
 	// e2e has only tests. They run the binary and inspect its stores, metrics and manual.
 	"e2e": {
 		ours: []string{everything},
 		tests: []string{
-			pgx, yaml, prometheus, promql, "github.com/prometheus/procfs", sys, "modernc.org/sqlite", "modernc.org/libc",
-			grpc, protobuf, "google.golang.org/genproto/googleapis/rpc",
+			pgx, yaml, prometheus, promql, "github.com/prometheus/procfs", sys, "modernc.org/sqlite", "modernc.org/libc", grpc, protobuf,
+			"google.golang.org/genproto/googleapis/rpc", "github.com/emersion/go-smtp", "golang.org/x/text",
 		},
 	},
 	"internal/tools/clitest": {ours: []string{"."}},
@@ -316,7 +453,12 @@ var graph = map[string]imports{
 	"compat/v1a055ab": {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml, grpc, protobuf, "github.com/chromedp/chromedp"}},
 	"compat/generate": {},
 	// interop runs the command against programs that others wrote.
-	"interop": {tests: []string{".", "channels/simulate", "servertest", "github.com/standard-webhooks/standard-webhooks", "golang.org/x/oauth2"}},
+	"interop": {
+		tests: []string{
+			".", "channels/simulate", "servertest", "github.com/standard-webhooks/standard-webhooks", "golang.org/x/oauth2",
+			"internal/tools/clitest", yaml,
+		},
+	},
 }
 
 // TestImports reads every Go file of the module, whatever its build tags.

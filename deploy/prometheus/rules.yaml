@@ -69,7 +69,6 @@ groups:
           description: Check that enough nodes are running and that the account's rate and concurrency limits are high enough.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifieroldestdue
 
-      # Credentials are loaded at startup, so a fix requires a restart.
       - alert: NotifierCredentialsRefused
         expr: |
           max by (job, channel, account) (notifier_breaker_state) > 0
@@ -79,7 +78,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.job }}: the provider is rejecting the credentials for {{ $labels.channel }}.{{ $labels.account }}"
-          description: Deliveries through this account are blocked. Fix its key, password or sender, and restart the nodes.
+          description: Deliveries through this account are blocked. Fix its key, password or sender, and reload or restart the nodes.
           runbook_url: https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercredentialsrefused
 
       # An idle account's circuit breaker stays open until there is a delivery to probe

@@ -199,7 +199,7 @@ tests:
           - exp_labels: {job: notifier, channel: apns, account: shop, severity: page}
             exp_annotations:
               summary: "notifier: the provider is rejecting the credentials for apns.shop"
-              description: "Deliveries through this account are blocked. Fix its key, password or sender, and restart the nodes."
+              description: "Deliveries through this account are blocked. Fix its key, password or sender, and reload or restart the nodes."
               runbook_url: "https://github.com/notifier/notifier/blob/main/docs/on-call.md#notifiercredentialsrefused"
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [

@@ -124,10 +124,10 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value, path []any) {
 	}
 }
 
-// ignoredEmpty reports whether n is "", [] or {} and the named field of t has the tag
+// ignoredEmpty reports whether n is null, "", [] or {} and the named field of t has the tag
 // empty:"ignore", which treats these values as omitted. For a pointer, {} is still decoded.
 func ignoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
-	if n.Value != "" || len(n.Content) > 0 {
+	if n.Value != "" && !isNull(n) || len(n.Content) > 0 {
 		return false
 	}
 	for i := range t.NumField() {

@@ -42,7 +42,7 @@ type File struct {
 	PoliciesDir  string `yaml:"policies"`
 	TemplatesDir string `yaml:"templates"`
 	Retention    struct {
-		Content string `yaml:"content"`
+		Content string `yaml:"content" empty:"ignore"`
 		Records string `yaml:"records"`
 	} `yaml:"retention"`
 	SealKeys any      `yaml:"seal_keys"`

@@ -10,7 +10,7 @@ import (
 func TestRead_FormerlyReservedSettings(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"[]", `""`, "{}", "null"} {
-		dir := write(t, map[string]string{FileName: fmt.Sprintf("only: %[1]s\ntenants: {default: {events: %[1]s}}\n", value)})
+		dir := write(t, map[string]string{FileName: fmt.Sprintf("only: %[1]s\nseal_keys: %[1]s\nretention: {content: %[1]s}\ntenants: {default: {events: %[1]s}}\n", value)})
 		c, problems, err := Read(filepath.Join(dir, FileName), true, testEnv)
 		if err != nil || len(problems) > 0 {
 			t.Fatalf("%s: got %v, %v", value, problems, err)

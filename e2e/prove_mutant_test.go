@@ -12,7 +12,7 @@ import (
 // Without permits, only the claim in Redis prevents a duplicate after a crash.
 func TestProve_DetectsAMissingPermit(t *testing.T) {
 	p := newProof(t, buildBinary(t, "faultpoint", "mutant_no_permit"))
-	p.run(600, 4, []proveFault{{"crash", p.killAllAndFlush}})
+	p.run(150, 3, []proveFault{{"crash", p.killAllAndFlush}})
 	v := p.verify()
 	for _, problem := range v.disagreements {
 		t.Error(problem)

@@ -49,27 +49,27 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *config.Project)) {
 func TestSignOut_RevokesCopiedCookie(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, p *config.Project) {
-		nodes := []*running{begin(t, p, service.Options{})}
+		nodes := []*running{startService(t, p, service.Options{})}
 		if p.LedgerFile == "" {
-			nodes = append(nodes, begin(t, p, service.Options{}))
+			nodes = append(nodes, startService(t, p, service.Options{}))
 		}
 		wantStatus := func(cookies map[string]string, status int) {
 			t.Helper()
 			for _, node := range nodes {
-				browser := node.person(t)
+				browser := node.signIn(t)
 				browser.cookies = cookies
 				browser.get(t, "/policies").wantText(t, status)
 			}
 		}
-		user, colleague := nodes[0].person(t), nodes[0].person(t)
+		user, colleague := nodes[0].signIn(t), nodes[0].signIn(t)
 		copied := maps.Clone(user.cookies)
 		wantStatus(copied, http.StatusOK)
 		user.send(t, "/policies", "", nil).wantText(t, http.StatusOK, "Sign in")
 		wantStatus(copied, http.StatusUnauthorized)
 
-		nodes[0].person(t).send(t, "/policies", "", nil) // prunes only outdated revocations
+		nodes[0].signIn(t).send(t, "/policies", "", nil) // prunes only outdated revocations
 		nodes[0].end()
-		nodes[0] = begin(t, p, service.Options{})
+		nodes[0] = startService(t, p, service.Options{})
 		wantStatus(copied, http.StatusUnauthorized)
 		wantStatus(colleague.cookies, http.StatusOK)
 	})
@@ -104,7 +104,7 @@ func TestSession_LedgerOutage(t *testing.T) {
 		store := &stallingSessions{revoked: map[[32]byte]bool{}}
 		cfg := newFake(t).config(keys()...)
 		cfg.Sessions = store
-		user, copied := visit(cfg), visit(cfg)
+		user, copied := newSite(cfg), newSite(cfg)
 		signIn := func() {
 			t.Helper()
 			form := url.Values{"token": {user.get(t, "/").token()}, "key": {"looks"}}
@@ -136,8 +136,8 @@ func TestSession_LedgerOutage(t *testing.T) {
 func TestContent_StaysSecretAfterPolicyChange(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, p *config.Project) {
-		node := begin(t, p, service.Options{})
-		user := node.person(t)
+		node := startService(t, p, service.Options{})
+		user := node.signIn(t)
 		const pin = "pin-271828"
 		sendUnder := func(key, options string) (page string) {
 			t.Helper()
@@ -148,7 +148,7 @@ func TestContent_StaysSecretAfterPolicyChange(t *testing.T) {
 				t.Fatal(err)
 			}
 			var n notifier.Notification
-			node.ask(t, apiKey, http.MethodPost, "/v1/notifications",
+			node.callAPI(t, apiKey, http.MethodPost, "/v1/notifications",
 				`{"type": "login", "recipient": "u", "to": {"email": [{"address": "ann@example.com"}]}, "data": {"pin": "`+pin+`"}}`, &n, "Idempotency-Key", key)
 			return "/notifications/" + n.ID.String()
 		}

@@ -8,8 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// browse opens a page. The one before may load itself anew at that moment, which the
-// browser then does instead.
+// browse opens a page. It retries if a reload of the previous page aborts the navigation.
 func browse(t *testing.T, ctx context.Context, url string) {
 	t.Helper()
 	for {
@@ -23,8 +22,8 @@ func browse(t *testing.T, ctx context.Context, url string) {
 	}
 }
 
-// look returns what an expression gives in a browser.
-func look[T any](t *testing.T, ctx context.Context, expression string) T {
+// evaluate returns the value of a JavaScript expression.
+func evaluate[T any](t *testing.T, ctx context.Context, expression string) T {
 	t.Helper()
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))
 	if err != nil {

@@ -11,59 +11,57 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// shownContent is a message as the person sees it.
-type shownContent struct {
-	// Hidden says why nothing is shown, and then all else is empty.
+// contentView is a message as its recipient sees it.
+type contentView struct {
+	// Hidden explains why the content is not shown. If it is set, the other fields are empty.
 	Hidden string
-	// Title, Subtitle and Text are a push, the subject and text of a mail, or a text message.
+	// An email's subject is its Title.
 	Title, Subtitle, Text string
-	// Facts are what else there is, such as a mail's sender.
+	// Facts are further labelled fields, such as an email's sender.
 	Facts [][2]string
-	// Frame is the address at which a mail's page is shown; empty: it has none.
+	// Frame is the path of an email's HTML preview, if any.
 	Frame string
 	// Raw is a webhook's body.
 	Raw string
 }
 
-// contentTime is how long a page waits for what all deliveries of a notification say.
-const contentTime = 5 * time.Second
+// contentTimeout limits the time to read the details of all deliveries on a page.
+const contentTimeout = 5 * time.Second
 
-// unreadable stands in the place of what the ledger did not tell in time.
-const unreadable = "The content cannot be read now."
+const contentUnavailable = "The content cannot be read now."
 
-// content shows what a delivery says, unless that has secrets. When reading is over, the
-// ledger is not asked any more.
-func (d *Dashboard) content(reading context.Context, v *visit, n *notifier.Notification, one *notifier.DeliveryState) *shownContent {
-	if reason := d.secrets(n.Type); reason != "" {
-		return &shownContent{Hidden: reason}
+// content returns a delivery's message unless it may contain secrets.
+func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState) *contentView {
+	if reason := d.whyHidden(n.Type); reason != "" {
+		return &contentView{Hidden: reason}
 	}
 	if d.cfg.Archive == nil {
-		return &shownContent{Hidden: "This ledger cannot show what messages say."}
+		return &contentView{Hidden: "This ledger cannot show what messages say."}
 	}
-	if reading.Err() != nil {
-		return &shownContent{Hidden: unreadable}
+	if ctx.Err() != nil {
+		return &contentView{Hidden: contentUnavailable}
 	}
-	c, err := d.cfg.Archive.Content(reading, v.who.Tenant, one.ID)
-	own, ok := errors.AsType[*notifier.Error](err)
-	if ok && own.Code == notifier.CodeForbidden {
-		return &shownContent{Hidden: sentence(own.Message)}
+	c, err := d.cfg.Archive.Content(ctx, v.who.Tenant, delivery.ID)
+	apiErr, ok := errors.AsType[*notifier.Error](err)
+	if ok && apiErr.Code == notifier.CodeForbidden {
+		return &contentView{Hidden: sentence(apiErr.Message)}
 	}
-	if ok && own.Code == notifier.CodeNotFound || err == nil && len(c) == 0 {
-		return &shownContent{Hidden: "The content is no longer kept."}
+	if ok && apiErr.Code == notifier.CodeNotFound || err == nil && len(c) == 0 {
+		return &contentView{Hidden: "The content is no longer kept."}
 	}
 	if err != nil {
-		d.shown(v.Request, err)
-		return &shownContent{Hidden: unreadable}
+		d.report(v.Request, err)
+		return &contentView{Hidden: contentUnavailable}
 	}
-	shown := readContent(one.Channel, c)
-	if shown.Frame != "" {
-		shown.Frame = mailPath(one.ID)
+	view := parseContent(delivery.Channel, c)
+	if view.Frame != "" {
+		view.Frame = previewPath(delivery.ID)
 	}
-	return shown
+	return view
 }
 
-// secrets says why the content of a type is not shown; empty: it may be.
-func (d *Dashboard) secrets(name string) string {
+// whyHidden explains why the content of a type is hidden, or returns "" if it is not.
+func (d *Dashboard) whyHidden(name string) string {
 	p := d.policy(name)
 	if p == nil {
 		return "The policy of this type is not known here. It may say that the content has secrets, so that is not shown."
@@ -74,14 +72,13 @@ func (d *Dashboard) secrets(name string) string {
 	return ""
 }
 
-// said is what the contents of all channels have in common to show. Each channel
-// fills some of it.
-type said struct {
+// contentFields is the union of the displayed fields of all channels.
+type contentFields struct {
 	Title, Subtitle, Body, Image, URL string
-	// Of mails and text messages.
+	// Email and SMS.
 	Subject, Text, HTML, From string
 	ReplyTo                   string `json:"reply_to"`
-	// Payload is of APNs, Notification and APNs of FCM.
+	// APNs uses Payload. FCM uses the remaining fields.
 	Payload      *applePayload
 	Notification *struct{ Title, Body, Image string }
 	APNs         *struct{ Payload applePayload }
@@ -90,7 +87,6 @@ type said struct {
 	}
 }
 
-// applePayload is a push in Apple's form.
 type applePayload struct {
 	APS struct {
 		Alert *struct{ Title, Subtitle, Body string }
@@ -98,18 +94,18 @@ type applePayload struct {
 	Image, URL string
 }
 
-// readContent finds in a channel's own form what a person sees.
-func readContent(channel notifier.Channel, c notifier.Content) *shownContent {
-	var s said
+// parseContent extracts the visible parts of a channel's stored content.
+func parseContent(channel notifier.Channel, c notifier.Content) *contentView {
+	var s contentFields
 	if channel == notifier.ChannelWebhook || json.Unmarshal(c, &s) != nil {
-		return &shownContent{Raw: pretty(c)}
+		return &contentView{Raw: indentJSON(c)}
 	}
 	if p := s.Payload; p != nil {
-		s.apple(p)
+		s.setAlert(p)
 		s.Image, s.URL = p.Image, p.URL
 	}
 	if s.APNs != nil {
-		s.apple(&s.APNs.Payload)
+		s.setAlert(&s.APNs.Payload)
 	}
 	if n := s.Notification; n != nil {
 		s.Title, s.Body, s.Image = n.Title, n.Body, n.Image
@@ -117,7 +113,7 @@ func readContent(channel notifier.Channel, c notifier.Content) *shownContent {
 	if s.WebPush != nil {
 		s.URL = s.WebPush.Options.Link
 	}
-	out := &shownContent{Title: s.Title + s.Subject, Subtitle: s.Subtitle, Text: s.Body + s.Text}
+	out := &contentView{Title: s.Title + s.Subject, Subtitle: s.Subtitle, Text: s.Body + s.Text}
 	for _, f := range [][2]string{{"From", s.From}, {"Reply to", s.ReplyTo}, {"Picture", s.Image}, {"Leads to", s.URL}} {
 		if f[1] != "" {
 			out.Facts = append(out.Facts, f)
@@ -127,19 +123,18 @@ func readContent(channel notifier.Channel, c notifier.Content) *shownContent {
 		out.Frame = s.HTML
 	}
 	if out.Title+out.Subtitle+out.Text+out.Frame == "" {
-		out.Raw = pretty(c)
+		out.Raw = indentJSON(c)
 	}
 	return out
 }
 
-func (s *said) apple(p *applePayload) {
+func (s *contentFields) setAlert(p *applePayload) {
 	if a := p.APS.Alert; a != nil {
 		s.Title, s.Subtitle, s.Body = a.Title, a.Subtitle, a.Body
 	}
 }
 
-// pretty is JSON in lines.
-func pretty(c notifier.Content) string {
+func indentJSON(c notifier.Content) string {
 	var b bytes.Buffer
 	if json.Indent(&b, c, "", "  ") != nil {
 		return string(c)

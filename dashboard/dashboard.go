@@ -84,13 +84,13 @@ type Config struct {
 type Dashboard struct {
 	cfg    Config
 	desk   *calls.Desk
-	seal   seal
+	signer signer
 	log    *slog.Logger
 	assets map[string]asset
 
-	tallies  recent[[]notifier.Tally]
-	backlog  recent[[]notifier.Backlog]
-	toSettle recent[[]notifier.ToSettle]
+	tallies  cache[[]notifier.Tally]
+	backlog  cache[[]notifier.Backlog]
+	toSettle cache[[]notifier.ToSettle]
 }
 
 // New returns a dashboard. It panics without a Desk.
@@ -104,15 +104,15 @@ func New(cfg Config) *Dashboard {
 	if cfg.Log == nil {
 		cfg.Log = slog.Default()
 	}
-	return &Dashboard{cfg: cfg, desk: cfg.Desk, seal: newSeal(cfg.Secret), log: cfg.Log, assets: readAssets()}
+	return &Dashboard{cfg: cfg, desk: cfg.Desk, signer: newSigner(cfg.Secret), log: cfg.Log, assets: readAssets()}
 }
 
 // groups are what a person may do something about, if the ledger can tell.
-func (d *Dashboard) groups(v *visit) ([]notifier.ToSettle, error) {
+func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
 	if d.cfg.Settler == nil {
 		return nil, nil
 	}
-	return d.toSettle.ask(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.ToSettle, error) {
+	return d.toSettle.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.ToSettle, error) {
 		return d.cfg.Settler.ToSettle(ctx, v.who.Tenant)
 	})
 }

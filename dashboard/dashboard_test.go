@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// pathsOf are all pages that a fake has something for.
+// pathsOf returns the pages for which f has data.
 func pathsOf(f *fake) []string {
 	paths := []string{"/", "/find", "/find?q=u_42", "/settle", "/settle?type=weekly_digest", "/stopped", "/policies"}
 	for _, n := range f.notifications {
@@ -25,7 +25,7 @@ func pathsOf(f *fake) []string {
 	return paths
 }
 
-// Each page has one heading above all others, and says something, whatever works.
+// Every page renders with one h1, even if dependencies are missing or failing.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	bare := func(c *dashboard.Config) {
@@ -36,17 +36,17 @@ func TestPages(t *testing.T) {
 		broken error
 		change func(*dashboard.Config)
 	}{
-		{"all works", nil, func(*dashboard.Config) {}},
-		{"nothing more than the API", nil, bare},
-		{"the ledger is away", errors.New("no route to 10.0.0.7"), func(*dashboard.Config) {}},
+		{"healthy", nil, func(*dashboard.Config) {}},
+		{"no optional dependencies", nil, bare},
+		{"ledger unavailable", errors.New("no route to 10.0.0.7"), func(*dashboard.Config) {}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			f := badDay(t, time.Now())
+			f := incident(t, time.Now())
 			f.broken = tc.broken
 			cfg := f.config()
 			tc.change(&cfg)
-			s := visit(cfg)
+			s := newSite(cfg)
 			for _, path := range pathsOf(f) {
 				w := s.get(t, path)
 				reads := strings.HasPrefix(path, "/notifications/") || strings.HasPrefix(path, "/find")
@@ -57,7 +57,7 @@ func TestPages(t *testing.T) {
 					t.Errorf("%s: got %d headings, want 1", path, n)
 				}
 				if strings.Contains(w.Body.String(), "10.0.0.7") {
-					t.Errorf("%s tells what is for the log", path)
+					t.Errorf("%s reveals an internal error", path)
 				}
 			}
 		})
@@ -67,35 +67,35 @@ func TestPages(t *testing.T) {
 func TestOverview(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	f := badDay(t, now)
-	s := visit(f.config())
+	f := incident(t, now)
+	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "sms.main has sent nothing for 8 min: the provider refuses our credentials",
 		"3 of weekly_digest may or may not have arrived, oldest 12 min Settle them", "1,204 of order_shipped were given up, oldest 3 h",
 		"Sent 321,600", "Unknown 3", "Failed 1,204", "Repeats caught 17")
 
 	f.accounts[2].State = notifier.AccountWorking
 	if got := s.get(t, "/").text("h1"); got != "3 of weekly_digest may or may not have arrived, oldest 12 min" {
-		t.Errorf("got %q first, want what a person has to settle", got)
+		t.Errorf("got %q first, want the unresolved deliveries", got)
 	}
 	f.backlog = []notifier.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-3 * time.Minute)},
 		{Channel: notifier.ChannelAPNs, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 9, OldestDue: now.Add(-time.Second)}}
-	if got := visit(f.config()).get(t, "/").text("h1"); got != "1,240 on email are due and not sent, oldest 3 min" {
-		t.Errorf("got %q first, want what is due and not sent", got)
+	if got := newSite(f.config()).get(t, "/").text("h1"); got != "1,240 on email are due and not sent, oldest 3 min" {
+		t.Errorf("got %q first, want the overdue deliveries", got)
 	}
 	f.broken = &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger takes no writes"}
 	if got := s.get(t, "/").text("h1"); got != "Nothing is accepted now: the ledger takes no writes" {
 		t.Errorf("got %q first, want that nothing is accepted", got)
 	}
-	if got := visit(newFake(t).config()).get(t, "/").text("h1"); got != "All is well" {
+	if got := newSite(newFake(t).config()).get(t, "/").text("h1"); got != "All is well" {
 		t.Errorf("got %q on a good day", got)
 	}
 }
 
-// What one types into the one field leads to the notification, or lists those of a recipient.
-func TestFind(t *testing.T) {
+// The search field opens a notification by ID or key, or lists a recipient's.
+func TestSearch(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	n := f.notifications[0]
 	page := "/notifications/" + n.ID.String()
 	for typed, want := range map[string]string{
@@ -129,14 +129,14 @@ func TestNotification(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(12 * time.Hour) // until noon
-		f := badDay(t, time.Now())
-		s := visit(f.config())
-		page := func(i int) answer { return s.get(t, "/notifications/"+f.notifications[i].ID.String()) }
+		f := incident(t, time.Now())
+		s := newSite(f.config())
+		page := func(i int) response { return s.get(t, "/notifications/"+f.notifications[i].ID.String()) }
 		unknown := "May or may not have arrived: the connection broke before the answer came"
 		for i, want := range []string{"Sent once; APNs took it 11:55:02", unknown, unknown, unknown,
 			"Not sent yet: the provider asked for patience, next attempt 12:09:00", "Sent to 1 of 3 addresses, 2 not sent"} {
 			if got := page(i).text("h1"); got != want {
-				t.Errorf("got the answer %q, want %q", got, want)
+				t.Errorf("got summary %q, want %q", got, want)
 			}
 		}
 		page(0).wantText(t, http.StatusOK, "5 min ago. 2 repeated requests were caught, and sent nothing.", "Now 20 % off")
@@ -146,8 +146,8 @@ func TestNotification(t *testing.T) {
 	})
 }
 
-// What was sent again counts together with what may have arrived before.
-func TestNotification_SentAgain(t *testing.T) {
+// A redrive's summary includes the possible effects of the original.
+func TestNotification_Redriven(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	now := time.Now()
@@ -156,22 +156,22 @@ func TestNotification_SentAgain(t *testing.T) {
 			Acts: []notifier.ActView{{At: now, Act: notifier.ActNotSent, By: "ann"}, {At: now, Act: notifier.ActRedrive, By: "ann"}}},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, State: notifier.StateSent, PossibleEffects: 1})
 	n.Deliveries[1].RedriveOf = n.Deliveries[0].ID
-	w := visit(f.config()).get(t, "/notifications/"+n.ID.String())
+	w := newSite(f.config()).get(t, "/notifications/"+n.ID.String())
 	if got := w.text("h1"); got != "Sent, and may have arrived up to 2 times" {
-		t.Errorf("got the answer %q", got)
+		t.Errorf("got summary %q", got)
 	}
 	w.wantText(t, http.StatusOK, "Not sent, as ann found out A person had it sent again, as another delivery below.", "Made when a person had it sent again")
 }
 
-// A mail is shown without what could run, load or lead anywhere.
-func TestMail(t *testing.T) {
+// The preview has no scripts, remote resources or links.
+func TestEmailPreview(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	n := f.notifications[1]
 	frame := s.get(t, "/notifications/"+n.ID.String()).all("iframe")[0]
 	if _, there := attrs(frame)["sandbox"]; !there || attr(frame, "sandbox") != "" {
-		t.Errorf("the frame may do something: %v", frame.Attr)
+		t.Errorf("the frame is not sandboxed: %v", frame.Attr)
 	}
 	w := s.get(t, attr(frame, "src"))
 	want := `<h1 style="color:#0a0">Your week</h1><p>Three <a>articles</a>.</p><img alt="">`
@@ -187,11 +187,11 @@ func TestMail(t *testing.T) {
 	}
 }
 
-// What people do reaches the engine once, with their words, and the page says so.
-func TestActs(t *testing.T) {
+// Each action reaches the engine once, with its reason, and is confirmed.
+func TestActions(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	unknown, waiting, many := f.notifications[1], f.notifications[4], f.notifications[5]
 	page := func(n *notifier.Notification) string { return "/notifications/" + n.ID.String() }
 	why := url.Values{"why": {"in their log"}}
@@ -216,13 +216,13 @@ func TestActs(t *testing.T) {
 	}
 }
 
-// A group is acted on as a whole, and nothing beside it.
-func TestActs_Group(t *testing.T) {
+// A group action applies to exactly the deliveries of the group.
+func TestActions_Group(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
+	f := incident(t, time.Now())
 	other := f.notifications[3]
 	other.Deliveries[0].Account = "second"
-	s := visit(f.config())
+	s := newSite(f.config())
 	form := formWith(t, s.get(t, "/settle"), "weekly_digest")
 	s.send(t, "/settle", form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Why: say what you found out")
 	s.send(t, "/settle", form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose what is to be done with them.")
@@ -232,15 +232,15 @@ func TestActs_Group(t *testing.T) {
 	}
 }
 
-// Forms with a mistake do nothing, say what is wrong, and keep what was typed.
-func TestActs_Mistakes(t *testing.T) {
+// An invalid form changes nothing, shows the error and keeps the input.
+func TestActions_InvalidForms(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	w := s.send(t, "/stopped", "pause", url.Values{"why": {"the shop is closed"}})
 	w.wantText(t, http.StatusBadRequest, "Choose a type, a channel or an account to pause.")
 	if !strings.Contains(w.Body.String(), `value="the shop is closed"`) {
-		t.Error("what was typed is gone")
+		t.Error("the input was lost")
 	}
 	page := "/notifications/" + f.notifications[1].ID.String()
 	resolve := "resolve " + f.notifications[1].Deliveries[0].ID.String()

@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// fake is an engine that knows what it is told, and keeps what is asked of it.
+// fake is an engine that returns fixed data and records actions.
 type fake struct {
 	mu            sync.Mutex
 	notifications []*notifier.Notification
@@ -28,11 +28,11 @@ type fake struct {
 	degraded      []string
 	backlog       []notifier.Backlog
 	policies      *policy.Set
-	// broken is what everything that reads answers with; nil: it works.
+	// broken is the error that all reads return.
 	broken error
-	// slow is how long everything takes that reads more than a notification.
+	// slow delays all reads except those of notifications.
 	slow time.Duration
-	// acts are the calls that change something, in words.
+	// acts describes the recorded actions.
 	acts []string
 	next uint16
 }
@@ -48,7 +48,7 @@ func newFake(t testing.TB) *fake {
 	return &fake{policies: set, contents: map[notifier.DeliveryID]notifier.Content{}}
 }
 
-func (f *fake) did(words string) {
+func (f *fake) record(words string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.acts = append(f.acts, words)
@@ -60,7 +60,7 @@ func (f *fake) done() []string {
 	return slices.Clone(f.acts)
 }
 
-// add adds a notification with the deliveries that it has, and fills in the rest.
+// add stores a notification and fills in its derived fields.
 func (f *fake) add(n notifier.Notification, deliveries ...notifier.DeliveryState) *notifier.Notification {
 	f.next++
 	n.ID = notifier.NewID(n.AcceptedAt, f.next, [8]byte{})
@@ -117,7 +117,7 @@ func (f *fake) Search(_ context.Context, s notifier.Search) (page notifier.Page,
 	return page, f.broken
 }
 
-// read is how a question ends that the ledger answers in its own time.
+// read simulates the latency and failure of a ledger query.
 func (f *fake) read(ctx context.Context) error {
 	select {
 	case <-time.After(f.slow):
@@ -153,14 +153,14 @@ func (f *fake) AccountViews() []notifier.AccountView { return f.accounts }
 func (f *fake) Policies() *policy.Set                { return f.policies }
 
 func (f *fake) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
-	f.did("pause " + p.Type + string(p.Channel) + p.Account + " by " + p.By + ": " + p.Why)
+	f.record("pause " + p.Type + string(p.Channel) + p.Account + " by " + p.By + ": " + p.Why)
 	p.ID, p.Since = notifier.PausePrefix+"new", time.Now()
 	f.pauses = append(f.pauses, p)
 	return p, nil
 }
 
 func (f *fake) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
-	f.did("resume " + id + " by " + by + ": " + why)
+	f.record("resume " + id + " by " + by + ": " + why)
 	at := slices.IndexFunc(f.pauses, func(p notifier.Pause) bool { return p.ID == id })
 	if at < 0 {
 		return notifier.Pause{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such pause"}
@@ -176,7 +176,7 @@ func (f *fake) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error)
 }
 
 func (f *fake) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
-	f.did("cancel by " + by.By + ": " + by.Why)
+	f.record("cancel by " + by.By + ": " + by.Why)
 	return f.Notification(ctx, tenant, id)
 }
 
@@ -201,7 +201,7 @@ func (f *fake) Resolve(_ context.Context, _ string, r notifier.Resolution) (*not
 	if r.Force {
 		word += " by force"
 	}
-	f.did("resolve as " + word + ": " + r.Why)
+	f.record("resolve as " + word + ": " + r.Why)
 	return f.delivery(r.ID), false, nil
 }
 
@@ -216,7 +216,7 @@ func (f *fake) ResolveAll(ctx context.Context, s notifier.Selection, r notifier.
 	return a, err
 }
 
-// selected are the deliveries that somebody acts on at once.
+// selected returns the deliveries that a bulk action applies to.
 func (f *fake) selected(s notifier.Selection) (ids []notifier.DeliveryID) {
 	for _, n := range f.notifications {
 		for i := range n.Deliveries {
@@ -229,7 +229,7 @@ func (f *fake) selected(s notifier.Selection) (ids []notifier.DeliveryID) {
 }
 
 func (f *fake) Redrive(_ context.Context, _ string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
-	f.did("redrive: " + r.Why)
+	f.record("redrive: " + r.Why)
 	return f.delivery(r.ID), false, nil
 }
 
@@ -242,7 +242,7 @@ func (f *fake) RedriveAll(ctx context.Context, s notifier.Selection, r notifier.
 	return a, err
 }
 
-// config is a dashboard over the fake, with API keys or without.
+// config returns the configuration of a dashboard over f.
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
 	desk := calls.NewDesk(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
 		Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})

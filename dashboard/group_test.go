@@ -11,24 +11,23 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// What is done about a group on a real service reaches all of it, but nothing that a
-// person has found out about before.
-func TestActs_GroupOnService(t *testing.T) {
+// A group action skips deliveries that were already resolved.
+func TestActions_GroupOnService(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	s.providers.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
 	by := &running{url: s.url}
-	var last *sent
+	var last *tracked
 	for _, key := range []string{"a", "b", "c"} {
 		s.send(t, "note", key, "/"+key)
 		var list struct{ Notifications []notifier.Notification }
-		by.ask(t, apiKey, http.MethodGet, "/v1/notifications?key="+key, "", &list)
-		last = &sent{by: by, id: list.Notifications[0].ID.String()}
+		by.callAPI(t, apiKey, http.MethodGet, "/v1/notifications?key="+key, "", &list)
+		last = &tracked{by: by, id: list.Notifications[0].ID.String()}
 		last.until(t, "it has ended", ended)
 	}
 	s.providers.SetFaults(nil)
 
-	p := by.person(t)
+	p := by.signIn(t)
 	page := "/notifications/" + last.id
 	p.send(t, page, formWith(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "It is kept as not sent.")
 	groups := p.get(t, "/settle")

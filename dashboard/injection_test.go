@@ -14,15 +14,14 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// hostile are texts that would end an attribute, an element, a script, a style, a header
-// or a parameter, or begin one.
+// hostile strings try to break out of an attribute, element, script, header or parameter.
 var hostile = []string{
 	`"><script>alert(1)</script>`, `' onfocus='alert(1)`, `</title></textarea><img src=x onerror=alert(1)>`, "a\r\nSet-Cookie: x=y",
 	`&type=login_code#x?note=1`, `{{.Token}}`, `javascript:alert(1)`, `</script><!--`, `%22%3E%00`, `../../v1/pauses`,
 }
 
-// said has one text in each field that somebody outside can write to.
-func said(t *testing.T, text string, now time.Time) *fake {
+// withText returns a fake with text in every field that holds external input.
+func withText(t *testing.T, text string, now time.Time) *fake {
 	t.Helper()
 	f := newFake(t)
 	quoted, err := json.Marshal(text)
@@ -46,26 +45,26 @@ func said(t *testing.T, text string, now time.Time) *fake {
 	return f
 }
 
-// bones is a page without what it says: its elements with the names of their
-// attributes, and where it leads without the values of parameters.
-func bones(a answer) (all []string) {
+// skeleton returns a page's elements, attribute names and link targets, without text or
+// parameter values.
+func skeleton(a response) (all []string) {
 	for n := range a.page.Descendants() {
 		if n.Type != html.ElementNode {
 			continue
 		}
-		bone := n.Data
+		element := n.Data
 		for _, at := range n.Attr {
-			bone += " " + at.Key
+			element += " " + at.Key
 			if at.Key == "href" || at.Key == "src" || at.Key == "action" {
-				bone += "=" + leads(at.Val)
+				element += "=" + linkTarget(at.Val)
 			}
 		}
-		all = append(all, bone)
+		all = append(all, element)
 	}
 	return all
 }
 
-func leads(address string) string {
+func linkTarget(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return "nowhere: " + err.Error()
@@ -79,20 +78,19 @@ func leads(address string) string {
 	return out
 }
 
-// What a caller, a provider or a colleague has written is text on every page, and
-// nothing else: pages, headers and links are the same whatever it is.
-func TestPages_WhatOthersWriteIsText(t *testing.T) {
+// External input never changes the structure, links or headers of a page.
+func TestPages_EscapeUntrustedText(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	plain := said(t, "harmless", now)
-	usual := visit(plain.config())
+	plain := withText(t, "harmless", now)
+	usual := newSite(plain.config())
 	for _, text := range hostile {
-		f := said(t, text, now)
-		s := visit(f.config())
+		f := withText(t, text, now)
+		s := newSite(f.config())
 		for _, path := range append(pathsOf(plain), "/find?q={}", "/find?type={}&state={}&within={}&cursor={}", "/settle?type={}", "/stopped?type={}", "/?note={}", "/sign-in?next={}") {
 			want := usual.get(t, strings.ReplaceAll(path, "{}", "harmless"))
 			got := s.get(t, strings.ReplaceAll(path, "{}", url.QueryEscape(text)))
-			if diff := cmp.Diff(bones(want), bones(got)); diff != "" {
+			if diff := cmp.Diff(skeleton(want), skeleton(got)); diff != "" {
 				t.Errorf("%q changes %s:\n%s", text, path, diff)
 			}
 			if diff := cmp.Diff(want.Header(), got.Header()); diff != "" {

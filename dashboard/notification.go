@@ -17,7 +17,7 @@ type notificationPage struct {
 	// Answer is what one wants to know, in a sentence.
 	Answer                 string
 	Key, Recipient         string
-	Accepted, Send, Expiry stamp
+	Accepted, Send, Expiry timestamp
 	Order                  string
 	// Expired says that what is sent again needs a new expiry.
 	Expired bool
@@ -37,19 +37,19 @@ type card struct {
 	// Resolvable and Redrivable say what a person may do about it.
 	Resolvable, Redrivable bool
 	// Early is until when the provider may still answer; zero: that time is over.
-	Early    stamp
+	Early    timestamp
 	Timeline []event
 	// Content is what it says; nil: only what changes was asked for.
-	Content *shownContent
+	Content *contentView
 }
 
 // settleAfter is how long after its end a delivery is settled without force.
 const settleAfter = time.Hour
 
 // notification shows one by its id.
-func (d *Dashboard) notification(v *visit) (result, error) {
-	if id, ordinal, ok := mailOf(v.rest); ok {
-		return d.mail(v, id, ordinal)
+func (d *Dashboard) notification(v *request) (result, error) {
+	if id, ordinal, ok := splitPreviewPath(v.rest); ok {
+		return d.emailPreview(v, id, ordinal)
 	}
 	if _, err := notifier.ParseDeliveryID(v.rest); err == nil {
 		return result{to: idPath(v.rest)}, nil
@@ -59,12 +59,12 @@ func (d *Dashboard) notification(v *visit) (result, error) {
 		return result{}, err
 	}
 	a := &answers{now: v.now, policy: d.policy(n.Type)}
-	body := &notificationPage{Notification: n, Answer: a.notification(n), Key: hidden(n.Key), Recipient: hidden(n.Recipient),
-		Accepted: stampOf(n.AcceptedAt, v.now), Expiry: stampOf(n.ExpiresAt, v.now), Order: orders[n.Order].short}
+	body := &notificationPage{Notification: n, Answer: a.notification(n), Key: maskAddresses(n.Key), Recipient: maskAddresses(n.Recipient),
+		Accepted: newTimestamp(n.AcceptedAt, v.now), Expiry: newTimestamp(n.ExpiresAt, v.now), Order: orders[n.Order].short}
 	if n.SendAt.After(n.AcceptedAt) {
-		body.Send = stampOf(n.SendAt, v.now)
+		body.Send = newTimestamp(n.SendAt, v.now)
 	}
-	reading, stop := context.WithTimeout(v.Context(), contentTime)
+	reading, stop := context.WithTimeout(v.Context(), contentTimeout)
 	defer stop()
 	body.Expired = !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(v.now)
 	for i := range n.Deliveries {
@@ -73,7 +73,7 @@ func (d *Dashboard) notification(v *visit) (result, error) {
 		c := d.card(v, n, one, a)
 		if v.Header.Get(partHeader) == "" { // what a message says stays as it is
 			c.Content = d.content(reading, v, n, one)
-			if c.Content.Hidden == unreadable {
+			if c.Content.Hidden == contentUnavailable {
 				stop()
 			}
 		}
@@ -83,7 +83,7 @@ func (d *Dashboard) notification(v *visit) (result, error) {
 }
 
 // card shows a delivery.
-func (d *Dashboard) card(v *visit, n *notifier.Notification, one *notifier.DeliveryState, a *answers) card {
+func (d *Dashboard) card(v *request, n *notifier.Notification, one *notifier.DeliveryState, a *answers) card {
 	c := card{DeliveryState: one, Tone: tones[one.State], Answer: a.delivery(one), Step: phrase.RouteStep(n, one), Timeline: timeline(one, v.now)}
 	switch {
 	case did(one, notifier.ActRedrive):
@@ -101,7 +101,7 @@ func (d *Dashboard) card(v *visit, n *notifier.Notification, one *notifier.Deliv
 	needsResolution := !c.Redrivable && one.Redrivable(notifier.OrderSendFirst)
 	c.Resolvable = (unknown || needsResolution) && !did(one, notifier.ActNotSent) && !did(one, notifier.ActRedrive)
 	if until := endedAt(one).Add(settleAfter); c.Resolvable && unknown && until.After(v.now) {
-		c.Early = stampOf(until, v.now)
+		c.Early = newTimestamp(until, v.now)
 	}
 	return c
 }

@@ -28,10 +28,10 @@ type overviewPage struct {
 const findingsShown = 8
 
 // overview shows the worst thing now, and the last day in numbers.
-func (d *Dashboard) overview(v *visit) (result, error) {
+func (d *Dashboard) overview(v *request) (result, error) {
 	body := &overviewPage{Accounts: d.accounts(v.now)}
 	since := v.now.UTC().Truncate(tallyStep).Add(tallyStep - tallyTime)
-	tallies := later(func() ([]notifier.Tally, error) { return d.talliesSince(v, since) })
+	tallies := async(func() ([]notifier.Tally, error) { return d.talliesSince(v, since) })
 	all, blind := d.findings(v)
 	body.Blind = blind
 	if len(all) > 0 {
@@ -52,21 +52,21 @@ func (d *Dashboard) overview(v *visit) (result, error) {
 }
 
 // talliesSince counts what became of the tenant's deliveries, if the ledger can.
-func (d *Dashboard) talliesSince(v *visit, since time.Time) ([]notifier.Tally, error) {
+func (d *Dashboard) talliesSince(v *request, since time.Time) ([]notifier.Tally, error) {
 	if d.cfg.Tallier == nil {
 		return nil, nil
 	}
-	return d.tallies.ask(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
+	return d.tallies.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
 		return d.cfg.Tallier.Tallies(ctx, v.who.Tenant, since, tallyStep)
 	})
 }
 
 // untold says why a part of a page is missing.
-func (d *Dashboard) untold(v *visit, err error) string {
+func (d *Dashboard) untold(v *request, err error) string {
 	if own, ok := errors.AsType[*notifier.Error](err); ok && own.Code == notifier.CodeNotFound {
 		return "This ledger cannot tell."
 	}
-	d.shown(v.Request, err)
+	d.report(v.Request, err)
 	return "This cannot be read now: the ledger does not answer."
 }
 
@@ -74,5 +74,5 @@ func (d *Dashboard) untold(v *visit, err error) string {
 type accountRow struct {
 	notifier.AccountView
 	Tone, Says   string
-	Since, Until stamp
+	Since, Until timestamp
 }

@@ -35,13 +35,13 @@ type page struct {
 }
 
 // of fills in who looks.
-func (p *page) of(d *Dashboard, who *calls.Caller, session string) {
+func (p *page) setCaller(d *Dashboard, who *calls.Caller, session string) {
 	p.Who, p.HasKeys, p.Token = who, who != nil && session != "", d.token(session)
 	p.MayOperate = who != nil && who.May(calls.ScopeOperate) == nil
 }
 
 // Now is when the page was made.
-func (p *page) Now() stamp { return stampOf(p.now, p.now) }
+func (p *page) Now() timestamp { return newTimestamp(p.now, p.now) }
 
 // Current marks the page in the navigation on which one is.
 func (p *page) Current(path string) template.HTMLAttr {
@@ -86,7 +86,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, of resu
 
 // functions are what the pages call.
 var functions = template.FuncMap{
-	"number":        number,
+	"number":        formatCount,
 	"findLane":      func(l lane) string { return findPath("type", l.Type, "channel", string(l.Channel), "within", "24h") },
 	"accountAdvice": func(a accountRow) string { return sayings[a.Why].do },
 }

@@ -31,7 +31,7 @@ type policyValue struct{ Name, Value, Source string }
 type policiesPage struct{ Rows []policyRow }
 
 // showPolicies shows the rules of each type.
-func (d *Dashboard) showPolicies(v *visit) (result, error) {
+func (d *Dashboard) showPolicies(v *request) (result, error) {
 	body := &policiesPage{}
 	for _, name := range d.types(v.who) {
 		p := d.policy(name)
@@ -43,9 +43,9 @@ func (d *Dashboard) showPolicies(v *visit) (result, error) {
 
 // window says how long a key is remembered, and a message worth sending.
 func window(p *policy.Policy) string {
-	text := fmt.Sprintf("For %s the same key is the same message, and sends nothing new.", exactly(p.DedupeWindow))
+	text := fmt.Sprintf("For %s the same key is the same message, and sends nothing new.", formatDuration(p.DedupeWindow))
 	if p.ExpiresAfter > 0 {
-		return text + fmt.Sprintf(" What could not be sent within %s is not sent any more.", exactly(p.ExpiresAfter))
+		return text + fmt.Sprintf(" What could not be sent within %s is not sent any more.", formatDuration(p.ExpiresAfter))
 	}
 	return text + " It does not expire."
 }
@@ -59,7 +59,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 			name += "." + c.Account
 		}
 		if c.GiveUpAfter > 0 {
-			name += " (for up to " + exactly(c.GiveUpAfter) + ")"
+			name += " (for up to " + formatDuration(c.GiveUpAfter) + ")"
 		}
 		if p.Route == policy.RouteFirst && len(channels) > 0 {
 			name = "then " + name
@@ -72,7 +72,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 	}
 	expires := "never"
 	if p.ExpiresAfter > 0 {
-		expires = exactly(p.ExpiresAfter)
+		expires = formatDuration(p.ExpiresAfter)
 	}
 	r := p.Retry
 	unknowns := fmt.Sprint(r.MaxUnknown)
@@ -91,15 +91,15 @@ func valuesOf(p *policy.Policy) []policyValue {
 		{"route", string(p.Route), p.Source("route")},
 		{"sequence", cmp.Or(p.Sequence, p.Type), p.Source("sequence")},
 		{"quiet_hours", quiet, p.Source("quiet_hours")},
-		{"dedupe_window", exactly(p.DedupeWindow), p.Source("dedupe_window")},
+		{"dedupe_window", formatDuration(p.DedupeWindow), p.Source("dedupe_window")},
 		{"expires_after", expires, p.Source("expires_after")},
 		{"unknown", string(p.Unknown), p.Source("unknown")},
 		{"redis_down", string(p.RedisDown), p.Source("redis_down")},
-		{"retry", fmt.Sprintf("after %s, then %g times as long, at most %s", exactly(r.Initial), r.Factor, exactly(r.Max)), p.Source("retry")},
+		{"retry", fmt.Sprintf("after %s, then %g times as long, at most %s", formatDuration(r.Initial), r.Factor, formatDuration(r.Max)), p.Source("retry")},
 		{"retry.max_attempts", fmt.Sprint(r.MaxAttempts), p.Source("retry", "max_attempts")},
 		{"retry.max_unknown", unknowns, p.Source("retry", "max_unknown")},
-		{"lease", exactly(p.Lease), p.Source("lease")},
-		{"tombstone", exactly(p.Tombstone), p.Source("tombstone")},
+		{"lease", formatDuration(p.Lease), p.Source("lease")},
+		{"tombstone", formatDuration(p.Tombstone), p.Source("tombstone")},
 		{"priority", string(p.Priority), p.Source("priority")},
 		{"unsubscribe", fmt.Sprint(p.Unsubscribe), p.Source("unsubscribe")},
 		{"ignore_complaints", fmt.Sprint(p.IgnoreComplaints), p.Source("ignore_complaints")},
@@ -122,7 +122,7 @@ func limitsOf(p *policy.Policy) (all []string) {
 		if c.Then == notifier.CapDefer {
 			then = "the rest waits"
 		}
-		all = append(all, fmt.Sprintf("%s: %d within %s for each %s, on %s; %s", c.Name, c.Limit, exactly(c.Window), strings.Join(c.Per, " and "), on, then))
+		all = append(all, fmt.Sprintf("%s: %d within %s for each %s, on %s; %s", c.Name, c.Limit, formatDuration(c.Window), strings.Join(c.Per, " and "), on, then))
 	}
 	return all
 }

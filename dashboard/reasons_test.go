@@ -10,12 +10,11 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The page of a notification has a sentence on each reason: its word, how many effects
-// are possible, and what to do.
+// Every reason is explained with its possible effects and the next step.
 func TestNotification_EveryReason(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	s := visit(f.config())
+	s := newSite(f.config())
 	states := map[notifier.Reason]notifier.State{}
 	for _, r := range notifier.WaitReasons {
 		states[r] = notifier.StatePending

@@ -11,20 +11,20 @@ import (
 
 // confirmOriginalDuringRedrive redrives an unknown delivery during a pause, then
 // records a late success for the original before resuming.
-func confirmOriginalDuringRedrive(t *testing.T, s *stage, r *reasonRow) {
+func confirmOriginalDuringRedrive(t *testing.T, s *reasonEnv, r *reasonRow) {
 	node, project := s.node(t, servertest.NewRedis(t))
-	n := s.send(t, node, r, order{})
+	n := s.send(t, node, r, message{})
 	n.until(t, "the original has finished", ended)
 	deliveries := func() []notifier.DeliveryState {
 		var got notifier.Notification
-		node.ask(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &got)
+		node.callAPI(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &got)
 		return got.Deliveries
 	}
 	original := deliveries()[0]
 
 	var pause notifier.Pause
-	node.ask(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &pause)
-	node.ask(t, apiKey, http.MethodPost, "/v1/deliveries/"+original.ID.String()+"/redrive", `{"why": "a test"}`, &struct{}{})
+	node.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &pause)
+	node.callAPI(t, apiKey, http.MethodPost, "/v1/deliveries/"+original.ID.String()+"/redrive", `{"why": "a test"}`, &struct{}{})
 
 	l, err := postgres.Open(t.Context(), project.Ledger)
 	if err != nil {
@@ -40,6 +40,6 @@ func confirmOriginalDuringRedrive(t *testing.T, s *stage, r *reasonRow) {
 		t.Fatal(err)
 	}
 
-	node.ask(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
+	node.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
 	eventually(t, func() bool { return ended(&deliveries()[1]) }, func() string { return "the redrive has finished" })
 }

@@ -13,7 +13,7 @@ import (
 func TestNotification_ExplainsRoute(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	s := visit(f.config())
+	s := newSite(f.config())
 	expiry := time.Now().Add(time.Hour)
 	gaveUp := notifier.DeliveryState{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp}
 	sent := notifier.DeliveryState{State: notifier.StateSent, PossibleEffects: 1}
@@ -46,31 +46,31 @@ func quietNow() string {
 	return fmt.Sprintf("quiet_hours: {from: %q, to: %q, zone: UTC}", now.Add(-time.Hour).Format("15:04"), now.Add(3*time.Hour).Format("15:04"))
 }
 
-func (s *stage) sendVersion(t *testing.T, r *reasonRow, version int) *sent {
-	return s.send(t, s.running, r, order{key: fmt.Sprint(r.reason, version), more: fmt.Sprintf(`, "entity": "e", "version": %d`, version)})
+func (s *reasonEnv) sendVersion(t *testing.T, r *reasonRow, version int) *tracked {
+	return s.send(t, s.running, r, message{key: fmt.Sprint(r.reason, version), more: fmt.Sprintf(`, "entity": "e", "version": %d`, version)})
 }
 
-func afterNewerVersion(t *testing.T, s *stage, r *reasonRow) {
+func afterNewerVersion(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.sendVersion(t, r, 2)
-	s.sendVersion(t, r, 1).given(t, r)
+	s.sendVersion(t, r, 1).waitForReason(t, r)
 }
 
-func whileOlderVersionInFlight(t *testing.T, s *stage, r *reasonRow) {
-	occupySlot := func(o order) {
-		receiver := s.lateReceiver(t)
+func whileOlderVersionInFlight(t *testing.T, s *reasonEnv, r *reasonRow) {
+	occupySlot := func(o message) {
+		receiver := s.newStalledReceiver(t)
 		o.url = receiver.URL
 		s.send(t, s.running, r, o)
 		eventually(t, func() bool { return receiver.waiting.Load() > 0 }, func() string { return "the receiver is called" })
 	}
-	occupySlot(order{more: `, "entity": "e", "version": 1`})
-	s.sendVersion(t, r, 2).given(t, r)
+	occupySlot(message{more: `, "entity": "e", "version": 1`})
+	s.sendVersion(t, r, 2).waitForReason(t, r)
 	// Fill the account's other slot, so that version 2 is not leased again while the test
 	// reads its page. The replay makes it the row's latest notification.
-	occupySlot(order{key: "second slot", recipient: "others"})
-	s.sendVersion(t, r, 2).given(t, r)
+	occupySlot(message{key: "second slot", recipient: "others"})
+	s.sendVersion(t, r, 2).waitForReason(t, r)
 }
 
-func behindPausedStep(t *testing.T, s *stage, r *reasonRow) {
+func behindPausedStep(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.pause(t, r)
-	s.send(t, s.running, r, order{fallback: "+4930123457"})
+	s.send(t, s.running, r, message{fallback: "+4930123457"})
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // visit is a request of somebody who may look.
-type visit struct {
+type request struct {
 	*http.Request
 	who *calls.Caller
 	// rest is what follows the path of the route.
@@ -36,9 +36,9 @@ type result struct {
 type route struct {
 	// path ends with a slash where more may follow.
 	path string
-	show func(*Dashboard, *visit) (result, error)
+	show func(*Dashboard, *request) (result, error)
 	// act does what a form wants; nil: there is none. It takes the scope operate.
-	act func(*Dashboard, *visit, url.Values) (result, error)
+	act func(*Dashboard, *request, url.Values) (result, error)
 }
 
 // routes are the pages. Those that the navigation names come first.
@@ -78,7 +78,7 @@ func (d *Dashboard) Serves(path string) bool {
 
 // ServeHTTP answers with a page, whatever happens.
 func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	headers(w.Header())
+	SetHeaders(w.Header())
 	if name, ok := strings.CutPrefix(r.URL.Path, assetPath); ok {
 		d.serveAsset(w, r, name)
 		return
@@ -98,16 +98,16 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	}
 	who, session, err := d.signedIn(r, p.now)
 	if err != nil {
-		p.Problem = wordsOf(d.shown(r, err))
+		p.Problem = errorText(d.report(r, err))
 	}
-	p.of(d, who, session)
+	p.setCaller(d, who, session)
 	switch {
 	case r.URL.Path == signInPath:
 		return d.signIn(w, r, p, session)
 	case r.URL.Path == signOutPath:
 		return d.signOut(w, r, p, session)
 	case who == nil:
-		return d.askToSignIn(w, r, p)
+		return d.promptSignIn(w, r, p)
 	}
 	if err := who.May(calls.ScopeRead); err != nil {
 		return err
@@ -116,16 +116,16 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	if of == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Message: "There is no such page."}
 	}
-	v := &visit{Request: r, who: who, rest: rest, now: p.now}
+	v := &request{Request: r, who: who, rest: rest, now: p.now}
 	if r.Method == http.MethodPost {
 		return d.act(w, v, of, p, session)
 	}
-	p.Note = d.note(r.URL.Query().Get("note"), session, p.now)
+	p.Note = d.readFlash(r.URL.Query().Get("note"), session, p.now)
 	return d.show(w, v, of, p, http.StatusOK)
 }
 
 // show writes the page of a route.
-func (d *Dashboard) show(w http.ResponseWriter, v *visit, of *route, p *page, status int) error {
+func (d *Dashboard) show(w http.ResponseWriter, v *request, of *route, p *page, status int) error {
 	got, err := of.show(d, v)
 	if err != nil {
 		return err
@@ -135,13 +135,13 @@ func (d *Dashboard) show(w http.ResponseWriter, v *visit, of *route, p *page, st
 		return nil
 	}
 	if got.mail != "" {
-		return writeMail(w, got.mail)
+		return writePreview(w, got.mail)
 	}
 	return p.write(w, v.Request, status, got)
 }
 
 // act does what a form wants. A mistake in it is shown on the page that it came from.
-func (d *Dashboard) act(w http.ResponseWriter, v *visit, of *route, p *page, session string) error {
+func (d *Dashboard) act(w http.ResponseWriter, v *request, of *route, p *page, session string) error {
 	if of.act == nil {
 		return &notifier.Error{Code: notifier.CodeInvalid, Message: "This page has no form to send."}
 	}
@@ -153,13 +153,13 @@ func (d *Dashboard) act(w http.ResponseWriter, v *visit, of *route, p *page, ses
 	if err == nil {
 		got, err = of.act(d, v, form)
 	}
-	d.toSettle.forget(v.who.Tenant)
+	d.toSettle.invalidate(v.who.Tenant)
 	if err == nil {
-		http.Redirect(w, v.Request, d.noted(got.to, session, got.note, p.now), http.StatusSeeOther)
+		http.Redirect(w, v.Request, d.withFlash(got.to, session, got.note, p.now), http.StatusSeeOther)
 		return nil
 	}
-	shown := d.shown(v.Request, err)
-	p.Problem, p.typed = wordsOf(shown), form
+	shown := d.report(v.Request, err)
+	p.Problem, p.typed = errorText(shown), form
 	if again := d.show(w, v, of, p, statusOf(shown)); again != nil {
 		return errors.Join(err, again)
 	}
@@ -168,8 +168,8 @@ func (d *Dashboard) act(w http.ResponseWriter, v *visit, of *route, p *page, ses
 
 // fail answers with a page that says what is wrong.
 func (d *Dashboard) fail(w http.ResponseWriter, r *http.Request, p *page, err error) {
-	e := d.shown(r, err)
-	p.Problem = wordsOf(e)
+	e := d.report(r, err)
+	p.Problem = errorText(e)
 	if err := p.write(w, r, statusOf(e), result{page: "problem", title: "This did not work"}); err != nil {
 		d.log.LogAttrs(r.Context(), slog.LevelError, "failed to render dashboard page", slog.Any("error", err))
 		http.Error(w, "failed to render the page", http.StatusInternalServerError)
@@ -177,7 +177,7 @@ func (d *Dashboard) fail(w http.ResponseWriter, r *http.Request, p *page, err er
 }
 
 // shown is what a person may read of an error. What is our fault is logged.
-func (d *Dashboard) shown(r *http.Request, err error) *notifier.Error {
+func (d *Dashboard) report(r *http.Request, err error) *notifier.Error {
 	e := calls.Shown(err)
 	if calls.Ours(e.Code) && r.Context().Err() == nil {
 		d.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
@@ -186,7 +186,7 @@ func (d *Dashboard) shown(r *http.Request, err error) *notifier.Error {
 }
 
 // wordsOf is an error as a sentence, with the field that is at fault.
-func wordsOf(e *notifier.Error) string {
+func errorText(e *notifier.Error) string {
 	if e.Code == notifier.CodeInternal {
 		return "The server failed. Its log says why."
 	}

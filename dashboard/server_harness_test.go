@@ -19,17 +19,17 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// apiKey is that of the person on call.
+// apiKey has all scopes that the dashboard uses.
 const apiKey = "key-of-on-call"
 
-// server is a whole service in this process, with simulated providers behind it.
+// server is an in-process service with simulated providers.
 type server struct {
 	url       string
 	providers *simulate.Server
 }
 
-// startServer runs a service with two types: of note nobody gets a second copy, and
-// alert is given up after one attempt.
+// startServer runs a service with two types: note is at-most-once, and alert is at-least-once
+// with a single attempt.
 func startServer(t *testing.T) *server {
 	t.Helper()
 	dir := t.TempDir()
@@ -44,7 +44,7 @@ func startServer(t *testing.T) *server {
 	})), providers}
 }
 
-// simulated starts simulated providers, and returns a configuration that leads to them.
+// simulated starts simulated providers and returns a configuration that uses them.
 func simulated(t *testing.T, dir string) (*simulate.Server, string) {
 	t.Helper()
 	providers, err := simulate.Start(simulate.Config{Dir: dir})
@@ -61,13 +61,13 @@ func simulated(t *testing.T, dir string) (*simulate.Server, string) {
 	return providers, strings.NewReplacer(initial.HTTPAddress+`", grpc`, `127.0.0.1:0", grpc`, initial.GRPCAddress, "127.0.0.1:0").Replace(string(file))
 }
 
-// keyLine is an API key in a configuration.
+// keyLine returns an entry of api_keys.
 func keyLine(name, secret, scopes string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return "  - {name: " + name + ", tenant: default, scopes: [" + scopes + "], sha256: " + hex.EncodeToString(sum[:]) + "}\n"
 }
 
-// load writes files of an installation, and reads its configuration as the service does.
+// load writes a project's files and loads its configuration.
 func load(t *testing.T, dir, name string, files fstest.MapFS) *config.Project {
 	t.Helper()
 	if err := os.CopyFS(dir, files); err != nil {
@@ -83,22 +83,22 @@ func load(t *testing.T, dir, name string, files fstest.MapFS) *config.Project {
 	return p
 }
 
-// run runs a service until the test is over, and returns its address.
+// run starts a service and returns its URL.
 func run(t *testing.T, p *config.Project) string {
 	t.Helper()
-	return begin(t, p, service.Options{}).url
+	return startService(t, p, service.Options{}).url
 }
 
-// running is a service that runs until the test is over, or is ended before.
+// running is a service that stops at the end of the test.
 type running struct {
 	url string
-	// stop tells it to end, and end waits until it has.
+	// stop begins the shutdown. end also waits for it.
 	stop, end func()
 	service   *service.Service
 }
 
-// begin runs a service, and returns when it accepts notifications.
-func begin(t *testing.T, p *config.Project, o service.Options) *running {
+// startService starts a service and waits until it is ready.
+func startService(t *testing.T, p *config.Project, o service.Options) *running {
 	t.Helper()
 	o.Log = slog.New(slog.DiscardHandler)
 	s, err := service.Open(t.Context(), p, o)
@@ -127,7 +127,7 @@ func begin(t *testing.T, p *config.Project, o service.Options) *running {
 	return &running{s.URL(), stop, end, s}
 }
 
-// send has a notification sent by webhook, and does not wait for it.
+// send submits a webhook notification without waiting for its outcome.
 func (s *server) send(t *testing.T, typ, key, path string) {
 	t.Helper()
 	body := `{"type": "` + typ + `", "recipient": "u_1", "to": {"webhook": [{"url": "` + s.providers.HTTPURL() + path + `"}]}, "data": {"text": "hello"}}`
@@ -146,7 +146,7 @@ func (s *server) send(t *testing.T, typ, key, path string) {
 	}
 }
 
-// open sends a notification, and opens its page by its key.
+// open sends a notification and opens its page.
 func (s *server) open(t *testing.T, ctx context.Context, typ, key string) {
 	t.Helper()
 	s.send(t, typ, key, "/"+key)

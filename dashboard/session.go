@@ -40,8 +40,7 @@ type Sessions interface {
 	SessionRevoked(ctx context.Context, digest [32]byte) (bool, error)
 }
 
-// cookieName is the name of the cookie. Browsers hold __Host- to HTTPS, this host and
-// the path /.
+// cookieName uses the __Host- prefix if possible, which binds the cookie to HTTPS and this host.
 func (d *Dashboard) cookieName() string {
 	if d.cfg.TLS {
 		return "__Host-notifier"
@@ -49,8 +48,8 @@ func (d *Dashboard) cookieName() string {
 	return "notifier"
 }
 
-// cookie is a session's; an empty value ends it. Where a proxy has the TLS, browsers are to
-// send it by HTTPS alone too.
+// cookie returns the session cookie. An empty value deletes it. The cookie is also Secure
+// behind a proxy that terminates TLS.
 func (d *Dashboard) cookie(r *http.Request, value string) *http.Cookie {
 	c := &http.Cookie{Name: d.cookieName(), Value: value, Path: "/", MaxAge: int(sessionTime.Seconds()),
 		HttpOnly: true, Secure: d.cfg.TLS || r.Header.Get("X-Forwarded-Proto") == "https", SameSite: http.SameSiteStrictMode}
@@ -64,7 +63,7 @@ func (d *Dashboard) cookie(r *http.Request, value string) *http.Cookie {
 func (d *Dashboard) newSession(ctx context.Context, key string, now time.Time) string {
 	sign := func(lifetime time.Duration, suffix string) string {
 		payload := strconv.FormatInt(now.Add(lifetime).Unix(), 10) + "-" + rand.Text() + suffix
-		return payload + "." + d.seal.of("session", payload, keyHash(sha256.Sum256([]byte(key))))
+		return payload + "." + d.signer.sign("session", payload, keyHash(sha256.Sum256([]byte(key))))
 	}
 	session := sign(sessionTime, "")
 	if _, err := d.isRevoked(ctx, session); err != nil {
@@ -92,7 +91,7 @@ func (d *Dashboard) signedIn(r *http.Request, now time.Time) (who *calls.Caller,
 	if end, err := strconv.ParseInt(expiry, 10, 64); err != nil || now.Unix() >= end {
 		return nil, "", nil
 	}
-	who = d.desk.Ring.Holder(func(sum [sha256.Size]byte) bool { return d.seal.holds(mac, "session", payload, keyHash(sum)) })
+	who = d.desk.Ring.Holder(func(sum [sha256.Size]byte) bool { return d.signer.verify(mac, "session", payload, keyHash(sum)) })
 	if who == nil {
 		return nil, "", nil
 	}

@@ -8,21 +8,20 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// signInForm is the page that asks for an API key.
 type signInForm struct {
-	// Next is the address that somebody wanted to see.
+	// Next is the path to open after signing in.
 	Next string
 }
 
-// askToSignIn shows the form in place of the page that was asked for.
-func (d *Dashboard) askToSignIn(w http.ResponseWriter, r *http.Request, p *page) error {
+// promptSignIn shows the sign-in form instead of the requested page.
+func (d *Dashboard) promptSignIn(w http.ResponseWriter, r *http.Request, p *page) error {
 	next := r.URL.RequestURI()
 	if r.Method == http.MethodPost {
 		next = r.URL.Path
 		p.Problem = "You are no longer signed in, and nothing was done."
 	}
-	// A browser leaves the cookie out when another site's link leads here, such as that
-	// of an alert in a chat. When a page of ours leads on, the cookie comes along.
+	// Browsers omit the SameSite cookie when they follow a link from another site, such as an
+	// alert in a chat. A refresh from our own page includes it.
 	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 		next = signInPath + "?next=" + url.QueryEscape(next)
 		w.Header().Set("Refresh", "0;url="+next)
@@ -31,7 +30,7 @@ func (d *Dashboard) askToSignIn(w http.ResponseWriter, r *http.Request, p *page)
 	return p.write(w, r, http.StatusUnauthorized, result{page: "signin", title: "Sign in", body: signInForm{next}})
 }
 
-// signIn takes an API key, and answers with a cookie.
+// signIn exchanges an API key for a session cookie.
 func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, session string) error {
 	form := r.URL.Query()
 	if r.Method == http.MethodPost {
@@ -41,16 +40,16 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		}
 	}
 	next := form.Get("next")
-	if !d.local(next) {
+	if !d.isLocal(next) {
 		next = "/"
 	}
 	if p.Who != nil {
 		http.Redirect(w, r, next, http.StatusSeeOther)
 		return nil
 	}
-	ask := result{page: "signin", title: "Sign in", body: signInForm{next}}
+	prompt := result{page: "signin", title: "Sign in", body: signInForm{next}}
 	if r.Method != http.MethodPost {
-		return p.write(w, r, http.StatusOK, ask)
+		return p.write(w, r, http.StatusOK, prompt)
 	}
 	key := strings.TrimSpace(form.Get("key"))
 	who, err := d.desk.Ring.Authenticate([]string{"Bearer " + key}, r.Host)
@@ -58,12 +57,12 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		err = who.May(calls.ScopeRead)
 	}
 	if err != nil {
-		e := d.shown(r, err)
-		p.Problem = wordsOf(e)
+		e := d.report(r, err)
+		p.Problem = errorText(e)
 		if key == "" {
 			p.Problem = "Enter an API key."
 		}
-		return p.write(w, r, statusOf(e), ask)
+		return p.write(w, r, statusOf(e), prompt)
 	}
 	http.SetCookie(w, d.cookie(r, d.newSession(r.Context(), key, p.now)))
 	http.Redirect(w, r, next, http.StatusSeeOther)
@@ -86,8 +85,8 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, ses
 	return nil
 }
 
-// local reports whether an address is that of a page of ours, and leads nowhere else.
-func (d *Dashboard) local(address string) bool {
+// isLocal reports whether address is a dashboard path, which prevents open redirects.
+func (d *Dashboard) isLocal(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "" && u.Host == "" && u.User == nil && strings.HasPrefix(address, "/") &&
 		!strings.HasPrefix(address, "//") && !strings.Contains(address, `\`) && d.Serves(u.Path)

@@ -27,8 +27,8 @@ func keys() []calls.Key {
 
 func TestSignIn(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config(keys()...))
+	f := incident(t, time.Now())
+	s := newSite(f.config(keys()...))
 	for _, path := range pathsOf(f) {
 		s.get(t, path).wantText(t, http.StatusUnauthorized, "Sign in")
 	}
@@ -38,17 +38,16 @@ func TestSignIn(t *testing.T) {
 	if len(s.cookies) > 0 {
 		t.Errorf("got the cookies %v without a key", s.cookies)
 	}
-	// One is led to the page that one wanted.
+	// Signing in leads to the requested page.
 	s.send(t, "/settle?type=weekly_digest", "", url.Values{"key": {" looks "}}).wantText(t, http.StatusOK, "Only weekly_digest is shown")
-	s.send(t, "/", "", nil) // the one form of the frame signs out
+	s.send(t, "/", "", nil) // signs out
 	s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 }
 
-// Nobody is led to another site after signing in.
-func TestSignIn_LeadsNowhereElse(t *testing.T) {
+func TestSignIn_NoOpenRedirect(t *testing.T) {
 	t.Parallel()
 	for _, next := range []string{"https://example.com/", "//example.com", `/\example.com`, "/v1/notifications", "javascript:alert(1)", ""} {
-		s := visit(newFake(t).config(keys()...))
+		s := newSite(newFake(t).config(keys()...))
 		w := s.do(t, http.MethodPost, "/sign-in", url.Values{"token": {s.get(t, "/").token()}, "next": {next}, "key": {"looks"}})
 		if got := w.Header().Get("Location"); w.Code != http.StatusSeeOther || got != "/" {
 			t.Errorf("%q: got %d to %q, want /", next, w.Code, got)
@@ -56,20 +55,20 @@ func TestSignIn_LeadsNowhereElse(t *testing.T) {
 	}
 }
 
-// A session ends by itself, and with its key. Until then every node knows it.
+// A session is valid on every node until it expires or its API key is removed.
 func TestSession(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t)
 		cfg := f.config(keys()...)
-		s := visit(cfg)
+		s := newSite(cfg)
 		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "All is well")
-		other := visit(f.config(keys()...))
+		other := newSite(f.config(keys()...))
 		other.cookies = s.cookies
 		other.get(t, "/").wantText(t, http.StatusOK, "All is well")
 		for _, value := range s.cookies {
 			if strings.Contains(value, "looks") || strings.Contains(value, keys()[0].SHA256) {
-				t.Errorf("the cookie tells the key: %s", value)
+				t.Errorf("the cookie reveals the key: %s", value)
 			}
 		}
 		time.Sleep(12*time.Hour - time.Second)
@@ -88,7 +87,7 @@ func TestSession_Cookie(t *testing.T) {
 	for _, tls := range []bool{false, true} {
 		cfg := newFake(t).config(keys()...)
 		cfg.TLS = tls
-		s := visit(cfg)
+		s := newSite(cfg)
 		token := s.get(t, "/").token()
 		c := s.do(t, http.MethodPost, "/sign-in", url.Values{"token": {token}, "key": {"looks"}}).Result().Cookies()[0]
 		behind := s.do(t, http.MethodPost, "/sign-in", url.Values{"token": {token}, "key": {"looks"}}, "Cookie", "", "X-Forwarded-Proto", "https").Result().Cookies()[0]
@@ -102,10 +101,10 @@ func TestSession_Cookie(t *testing.T) {
 	}
 }
 
-// A link in a chat brings no cookie along. The page then asks again by itself.
+// A cross-site link carries no cookie, so the page reloads itself.
 func TestSignIn_FromAnotherSite(t *testing.T) {
 	t.Parallel()
-	s := visit(newFake(t).config(keys()...))
+	s := newSite(newFake(t).config(keys()...))
 	s.send(t, "/", "", url.Values{"key": {"looks"}})
 	mine := s.cookies
 	s.cookies = map[string]string{}
@@ -117,19 +116,19 @@ func TestSignIn_FromAnotherSite(t *testing.T) {
 	}
 }
 
-// Keys see and do what they may by the API.
+// An API key has the same permissions as in the API.
 func TestScopes(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
+	f := incident(t, time.Now())
 	enter := func(name string) *site {
-		s := visit(f.config(keys()...))
+		s := newSite(f.config(keys()...))
 		s.send(t, "/", "", url.Values{"key": {name}})
 		return s
 	}
 	looks, acts, digests := enter("looks"), enter("acts"), enter("digests")
 	for _, path := range pathsOf(f) {
-		if w := looks.get(t, path); w.Code != http.StatusOK || len(w.all("form")) > 2 { // to find, and to sign out
-			t.Errorf("%s: got %d and %d forms for one who only looks", path, w.Code, len(w.all("form")))
+		if w := looks.get(t, path); w.Code != http.StatusOK || len(w.all("form")) > 2 { // search and sign-out
+			t.Errorf("%s: got %d and %d forms for a read-only key", path, w.Code, len(w.all("form")))
 		}
 		acts.get(t, path).wantText(t, http.StatusOK)
 	}
@@ -143,7 +142,7 @@ func TestScopes(t *testing.T) {
 		w := digests.get(t, path)
 		w.wantText(t, http.StatusOK, "weekly_digest")
 		if strings.Contains(w.text("main"), "order_shipped") {
-			t.Errorf("%s tells of other types: %s", path, w.text("main"))
+			t.Errorf("%s shows other types: %s", path, w.text("main"))
 		}
 	}
 	digests.send(t, "/stopped", "pause", url.Values{"type": {"order_shipped"}}).wantText(t, http.StatusForbidden, "this API key cannot access this message type")
@@ -152,19 +151,18 @@ func TestScopes(t *testing.T) {
 	}
 }
 
-// Without API keys only this machine is served.
+// Without API keys, only loopback host names are accepted.
 func TestHost(t *testing.T) {
 	t.Parallel()
-	s := visit(newFake(t).config())
+	s := newSite(newFake(t).config())
 	s.do(t, http.MethodGet, "/", nil, "Host", "rebound.example.com").wantText(t, http.StatusForbidden, "accepts only loopback host names")
 	s.do(t, http.MethodGet, "/", nil, "Host", "127.0.0.1:8080").wantText(t, http.StatusOK, "All is well")
 }
 
-// Forms of other sites, and those of another session, do nothing.
-func TestForms_OfOthers(t *testing.T) {
+func TestForms_RejectCrossSite(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	token := url.Values{"token": {s.get(t, "/stopped").token()}, "form": {"pause"}, "type": {"login_code"}}
 	for name, headers := range map[string][]string{
 		"another site":         {"Sec-Fetch-Site", "cross-site"},
@@ -194,8 +192,8 @@ func TestForms_OfOthers(t *testing.T) {
 
 func TestHeaders(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
-	s := visit(f.config())
+	f := incident(t, time.Now())
+	s := newSite(f.config())
 	for _, path := range append(pathsOf(f), "/nothing", "/assets/style.css", "/assets/nothing") {
 		h := s.get(t, path).Header()
 		want := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
@@ -207,6 +205,6 @@ func TestHeaders(t *testing.T) {
 		}
 	}
 	if !dashboard.New(f.config()).Serves("/") || dashboard.New(f.config()).Serves("/v1/notifications") {
-		t.Error("the paths are not those of the pages")
+		t.Error("Serves does not separate dashboard paths from API paths")
 	}
 }

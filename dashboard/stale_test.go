@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// A page that can no longer renew itself says so, and why.
+// A page that cannot refresh shows a warning.
 func TestBrowser_Stale(t *testing.T) {
 	t.Parallel()
 	var broken atomic.Bool
@@ -28,13 +28,13 @@ func TestBrowser_Stale(t *testing.T) {
 	ctx := browser.Open(t)
 	browse(t, ctx, s.URL)
 	broken.Store(true)
-	// A minute passes, so that the next failure is one too many.
-	look[any](t, ctx, `(() => { const now = Date.now; Date.now = () => now() + 60000; })()`)
+	// Advance the clock, so that the next failure exceeds the grace period.
+	evaluate[any](t, ctx, `(() => { const now = Date.now; Date.now = () => now() + 60000; })()`)
 	if _, err := chromedp.Run(ctx, chromedp.Poll[bool](`!document.getElementById("stale").hidden`)); err != nil {
 		t.Fatal(err)
 	}
 	const want = "The server cannot show this page now. What you see is of "
-	if got := look[string](t, ctx, `document.getElementById("stale").textContent`); len(got) < len(want) || got[:len(want)] != want {
+	if got := evaluate[string](t, ctx, `document.getElementById("stale").textContent`); len(got) < len(want) || got[:len(want)] != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // event is a line of a timeline.
 type event struct {
-	At           stamp
+	At           timestamp
 	What, Detail string
 	// Advice is the sentence on the reason of an attempt.
 	Advice string
@@ -34,14 +34,14 @@ func timeline(d *notifier.DeliveryState, now time.Time) (all []event) {
 		all = append(all, attemptEvent(d, &d.Attempts[i], now))
 	}
 	for _, r := range d.Receipts {
-		e := event{At: stampOf(r.At, now), What: "Receipt: " + string(r.State), Detail: details(r.ProviderStatus, r.ProviderID, "")}
+		e := event{At: newTimestamp(r.At, now), What: "Receipt: " + string(r.State), Detail: details(r.ProviderStatus, r.ProviderID, "")}
 		if r.Complaint {
 			e.What = "Receipt: the person called it unwanted"
 		}
 		all = append(all, e)
 	}
 	for _, act := range d.Acts {
-		all = append(all, event{At: stampOf(act.At, now), What: act.By + " " + actWords[act.Act], Detail: hidden(act.Why)})
+		all = append(all, event{At: newTimestamp(act.At, now), What: act.By + " " + actWords[act.Act], Detail: maskAddresses(act.Why)})
 	}
 	sortByTime(all)
 	return all
@@ -57,9 +57,9 @@ func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView, now time.T
 	e := event{What: sentenceStart(fmt.Sprintf(attemptWords[a.Outcome], providers[d.Channel])), Detail: details(a.ProviderStatus, a.ProviderID, a.Worker)}
 	began, ended := cmp.Or(a.StartedAt, a.FinishedAt), cmp.Or(a.FinishedAt, a.StartedAt)
 	if began != nil {
-		e.At = stampOf(*began, now)
+		e.At = newTimestamp(*began, now)
 		if took := ended.Sub(*began); a.FinishedAt != nil && took >= time.Second {
-			e.What += ", after " + span(took)
+			e.What += ", after " + roundDuration(took)
 		}
 	}
 	if a.Late {
@@ -87,7 +87,7 @@ func attemptAdvice(a *notifier.AttemptView) string {
 // details are what a provider said, its id for the message, and the process that asked.
 func details(status, id, worker string) string {
 	var parts []string
-	for _, p := range []struct{ name, value string }{{"answer", hidden(status)}, {"id", id}, {"worker", worker}} {
+	for _, p := range []struct{ name, value string }{{"answer", maskAddresses(status)}, {"id", id}, {"worker", worker}} {
 		if p.value != "" {
 			parts = append(parts, p.name+" "+p.value)
 		}

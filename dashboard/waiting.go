@@ -13,17 +13,17 @@ import (
 const waitsLong = time.Minute
 
 // waiting counts what waits, for those who may know.
-func (d *Dashboard) waiting(v *visit) ([]notifier.Backlog, error) {
+func (d *Dashboard) waiting(v *request) ([]notifier.Backlog, error) {
 	if d.cfg.Queue == nil || v.who.May(calls.ScopeMetrics) != nil {
 		return nil, nil
 	}
-	return d.backlog.ask(v.Context(), "", func(ctx context.Context) ([]notifier.Backlog, error) { return d.cfg.Queue.Late(ctx, waitsLong) })
+	return d.backlog.get(v.Context(), "", func(ctx context.Context) ([]notifier.Backlog, error) { return d.cfg.Queue.Late(ctx, waitsLong) })
 }
 
 // waitingFindings are about what is due and is not being sent, although nothing that is
 // known holds it: too few slots, or no node that runs. The queue spans tenants, as the
 // metrics do, and takes the same scope.
-func (d *Dashboard) waitingFindings(v *visit, backlog func() ([]notifier.Backlog, error)) (all []finding) {
+func (d *Dashboard) waitingFindings(v *request, backlog func() ([]notifier.Backlog, error)) (all []finding) {
 	list, err := backlog()
 	if err != nil {
 		d.untold(v, err)
@@ -34,7 +34,7 @@ func (d *Dashboard) waitingFindings(v *visit, backlog func() ([]notifier.Backlog
 		if b.State != notifier.StatePending || b.Reason != notifier.ReasonDue || b.OldestDue.IsZero() || waits < waitsLong {
 			continue
 		}
-		all = append(all, finding{Text: fmt.Sprintf("%s on %s are due and not sent, oldest %s", number(int64(b.Count)), b.Channel, span(waits)), Tone: "bad",
+		all = append(all, finding{Text: fmt.Sprintf("%s on %s are due and not sent, oldest %s", formatCount(int64(b.Count)), b.Channel, roundDuration(waits)), Tone: "bad",
 			Act: "Show them", Path: findPath("channel", string(b.Channel), "state", string(b.State), "reason", string(b.Reason), "within", "7d")})
 	}
 	return all

@@ -11,8 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// Answers about notifications that are rare, and not wrong.
-func TestNotification_Odd(t *testing.T) {
+func TestNotification_UnusualSummaries(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	now := time.Now()
@@ -24,25 +23,24 @@ func TestNotification_Odd(t *testing.T) {
 		"Sent to 0 of 2 addresses, 1 may or may not have arrived, 1 not sent": {unknown, settled},
 	} {
 		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, deliveries...)
-		if got := visit(f.config()).get(t, "/notifications/"+n.ID.String()).text("h1"); got != want {
+		if got := newSite(f.config()).get(t, "/notifications/"+n.ID.String()).text("h1"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
 
-// silent is an engine that cannot tell what is paused.
-type silent struct{ calls.Pauser }
+type unreadablePauses struct{ calls.Pauser }
 
-func (silent) Pauses(context.Context) ([]notifier.Pause, error) {
+func (unreadablePauses) Pauses(context.Context) ([]notifier.Pause, error) {
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger cannot be read now"}
 }
 
-// Nobody is told that all is well when nobody knows.
+// The dashboard does not report a healthy state that it cannot verify.
 func TestPauses_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
-	cfg.Desk.Pauser = silent{cfg.Desk.Pauser}
-	s := visit(cfg)
+	cfg.Desk.Pauser = unreadablePauses{cfg.Desk.Pauser}
+	s := newSite(cfg)
 	if got := s.get(t, "/").text("h1"); got != "Nobody can tell now what is paused" {
 		t.Errorf("got %q", got)
 	}
@@ -53,28 +51,27 @@ func TestPauses_Unreadable(t *testing.T) {
 	}
 }
 
-// hidden is an engine that cannot tell what waits.
-type hidden struct{}
+type unreadableQueue struct{}
 
-func (hidden) Late(context.Context, time.Duration) ([]notifier.Backlog, error) {
+func (unreadableQueue) Late(context.Context, time.Duration) ([]notifier.Backlog, error) {
 	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger cannot be read now"}
 }
 
 func TestBacklog_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
-	cfg.Queue = hidden{}
-	if got := visit(cfg).get(t, "/").text("h1"); got != "Whether messages wait to be sent cannot be read now" {
+	cfg.Queue = unreadableQueue{}
+	if got := newSite(cfg).get(t, "/").text("h1"); got != "Whether messages wait to be sent cannot be read now" {
 		t.Errorf("got %q", got)
 	}
 }
 
-// Where there is more than the ledger counts, the pages say so.
-func TestToSettle_More(t *testing.T) {
+// Counts that reached the limit are shown as lower bounds.
+func TestAttention_TruncatedCounts(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
+	f := incident(t, time.Now())
 	f.toSettle[1].More = true
-	s := visit(f.config())
+	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 of order_shipped were given up, oldest over 3 h")
 	s.get(t, "/settle").wantText(t, http.StatusOK, "At least 1,204 of order_shipped were given up", "3 of weekly_digest may or may not have arrived")
 }

@@ -11,11 +11,9 @@ import (
 	"time"
 )
 
-// assetPath is below what the style sheet and the scripts are served.
 const assetPath = "/assets/"
 
-// uPlot is by Leon Sorokin and contributors, version 1.6.32 as on npm, with its licence
-// beside it. It draws the one chart.
+// The assets include uPlot 1.6.32, by Leon Sorokin and contributors, with its license.
 //
 //go:embed assets
 var assetFiles embed.FS
@@ -25,7 +23,7 @@ type asset struct {
 	tag  string
 }
 
-// readAssets reads all that browsers load, by the path below assetPath.
+// readAssets returns the embedded files by their path below assetPath.
 func readAssets() map[string]asset {
 	all := map[string]asset{}
 	err := fs.WalkDir(assetFiles, "assets", func(name string, entry fs.DirEntry, err error) error {
@@ -38,13 +36,22 @@ func readAssets() map[string]asset {
 		return err
 	})
 	if err != nil {
-		panic(err) // they are in the binary
+		panic(err) // embedded files are always readable
 	}
 	return all
 }
 
-// serveAsset serves a file to anybody. Browsers ask each time whether it has changed:
-// after an upgrade an old script must not meet new pages.
+// Assets serves the dashboard's style sheets, scripts and icon below /assets/.
+func Assets() http.Handler {
+	d := &Dashboard{assets: readAssets()}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		SetHeaders(w.Header())
+		d.serveAsset(w, r, strings.TrimPrefix(r.URL.Path, assetPath))
+	})
+}
+
+// serveAsset serves a file without authentication. Browsers must revalidate it, so that an old
+// script never runs on new pages after an upgrade.
 func (d *Dashboard) serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 	file, ok := d.assets[name]
 	if !ok || r.Method != http.MethodGet && r.Method != http.MethodHead {

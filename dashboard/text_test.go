@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The table has every reason that there is, and no other.
 func TestSayings_EveryReason(t *testing.T) {
 	t.Parallel()
 	all := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])
@@ -26,7 +25,7 @@ func TestSayings_EveryReason(t *testing.T) {
 	}
 }
 
-// The table has every word that /readyz can say, as docs/on-call.md lists them.
+// Every degraded component in the runbook has an explanation.
 func TestPartSayings_EveryWord(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/on-call.md")
@@ -49,14 +48,14 @@ func TestPartSayings_EveryWord(t *testing.T) {
 func TestWords(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000"} {
-		if got := number(in); got != want {
+		if got := formatCount(in); got != want {
 			t.Errorf("number(%d): got %q, want %q", in, got, want)
 		}
 	}
 	for in, want := range map[string]string{
 		"login/ann@example.com/1": "login/a…m/1", "+15555550100": "+…0", "order-42/shipped": "order-42/shipped", "550 <somebody.long@example.com> is unknown": "550 <some….com> is unknown",
 	} {
-		if got := hidden(in); got != want {
+		if got := maskAddresses(in); got != want {
 			t.Errorf("hidden(%q): got %q, want %q", in, got, want)
 		}
 	}

@@ -34,9 +34,9 @@ func (f *finding) Pause() string {
 // findings are what is wrong now, the worst first: nothing is accepted, nothing is sent,
 // something may have been lost, somebody has stopped something. With blind, nobody can
 // tell what waits for a person.
-func (d *Dashboard) findings(v *visit) (all []finding, blind bool) {
-	toSettle := later(func() ([]notifier.ToSettle, error) { return d.groups(v) })
-	backlog := later(func() ([]notifier.Backlog, error) { return d.waiting(v) })
+func (d *Dashboard) findings(v *request) (all []finding, blind bool) {
+	toSettle := async(func() ([]notifier.ToSettle, error) { return d.groups(v) })
+	backlog := async(func() ([]notifier.Backlog, error) { return d.waiting(v) })
 	parts, err := d.desk.Ready(v.Context())
 	if err != nil {
 		all = append(all, finding{Text: "Nothing is accepted now: " + strings.TrimSuffix(calls.Shown(err).Message, "."), Tone: "bad", Act: "See what is stopped", Path: "/stopped"})
@@ -76,7 +76,7 @@ func (d *Dashboard) partFindings(parts []string, operator bool) (grave, light []
 }
 
 // pauseFindings are what people have paused, for those who may know.
-func (d *Dashboard) pauseFindings(v *visit) (all []finding) {
+func (d *Dashboard) pauseFindings(v *request) (all []finding) {
 	if !d.seesPauses(v.who) {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (d *Dashboard) pauseFindings(v *visit) (all []finding) {
 	for i := range list {
 		p := &list[i]
 		if p.Cause == notifier.PauseOperator {
-			all = append(all, finding{Text: fmt.Sprintf("Paused for %s, by %s: %s", span(v.now.Sub(p.Since)), p.By, paused(p)), Tone: "doubt", Act: "Resume", Path: "/stopped"})
+			all = append(all, finding{Text: fmt.Sprintf("Paused for %s, by %s: %s", roundDuration(v.now.Sub(p.Since)), p.By, paused(p)), Tone: "doubt", Act: "Resume", Path: "/stopped"})
 		}
 	}
 	return all
@@ -148,7 +148,7 @@ func settleFindings(groups []notifier.ToSettle, who *calls.Caller, now time.Time
 		if key.state == notifier.StateDead {
 			says, f.Act = "were given up", "Send them again"
 		}
-		age := span(now.Sub(oldest[key]))
+		age := roundDuration(now.Sub(oldest[key]))
 		if more[key] {
 			age = "over " + age
 		}

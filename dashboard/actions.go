@@ -29,7 +29,7 @@ func wishOf(form url.Values, now time.Time) (calls.Wish, error) {
 }
 
 // actOnNotification cancels a notification, or settles or sends again one of its deliveries.
-func (d *Dashboard) actOnNotification(v *visit, form url.Values) (result, error) {
+func (d *Dashboard) actOnNotification(v *request, form url.Values) (result, error) {
 	w, err := wishOf(form, v.now)
 	if err != nil {
 		return result{}, err
@@ -52,7 +52,7 @@ func (d *Dashboard) actOnNotification(v *visit, form url.Values) (result, error)
 	return out, err
 }
 
-func (d *Dashboard) cancel(v *visit, w *calls.Wish) (note string, err error) {
+func (d *Dashboard) cancel(v *request, w *calls.Wish) (note string, err error) {
 	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, w)
 	if err != nil {
 		return "", err
@@ -65,7 +65,7 @@ func (d *Dashboard) cancel(v *visit, w *calls.Wish) (note string, err error) {
 }
 
 // resolve keeps what a person has found out about a delivery.
-func (d *Dashboard) resolve(v *visit, id, found string, w *calls.Wish) (note string, err error) {
+func (d *Dashboard) resolve(v *request, id, found string, w *calls.Wish) (note string, err error) {
 	for _, a := range groupActs {
 		if a.Value == found && a.found != nil {
 			_, err := d.desk.Resolve(v.Context(), v.who, id, a.found.resolution(*w))

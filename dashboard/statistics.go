@@ -70,7 +70,7 @@ type day struct {
 }
 
 type hour struct {
-	From stamp
+	From timestamp
 	counts
 }
 
@@ -128,7 +128,7 @@ func (d *day) draw(steps []counts, since, now time.Time) {
 		c.Sent, c.Unknown, c.Failed = append(c.Sent, s.Sent), append(c.Unknown, s.Unknown), append(c.Failed, s.Failed)
 		if i%tallyGroup == tallyGroup-1 {
 			if group != (counts{}) {
-				d.Hours = append(d.Hours, hour{stampOf(since.Add(time.Duration(i+1-tallyGroup)*tallyStep), now), group})
+				d.Hours = append(d.Hours, hour{newTimestamp(since.Add(time.Duration(i+1-tallyGroup)*tallyStep), now), group})
 			}
 			group = counts{}
 		}

@@ -18,7 +18,7 @@ type answers struct {
 }
 
 // clock is a time within a sentence.
-func (a *answers) clock(t time.Time) string { return stampOf(t, a.now).Clock() }
+func (a *answers) clock(t time.Time) string { return newTimestamp(t, a.now).Clock() }
 
 // notification is the answer about all that is still to be counted: what a person has
 // sent again is told by the delivery as which it was.

@@ -13,25 +13,24 @@ import (
 	"github.com/notifier/notifier/dashboard"
 )
 
-// site is a dashboard with a person before it, who has a browser without scripts.
+// site is a dashboard client that behaves like a browser without JavaScript.
 type site struct {
 	http.Handler
 	cookies map[string]string
 }
 
-func visit(cfg dashboard.Config) *site {
+func newSite(cfg dashboard.Config) *site {
 	return &site{dashboard.New(cfg), map[string]string{}}
 }
 
-// answer is what a browser was given, with the page that was in it.
-type answer struct {
+// response is a recorded response with its parsed HTML.
+type response struct {
 	*httptest.ResponseRecorder
 	page *html.Node
 }
 
-// do sends a request with its headers as name and value in turn, as a browser does that
-// is on a page of this site.
-func (s *site) do(t testing.TB, method, path string, form url.Values, headers ...string) answer {
+// do sends a same-origin request. headers holds alternating names and values.
+func (s *site) do(t testing.TB, method, path string, form url.Values, headers ...string) response {
 	t.Helper()
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(form.Encode()))
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
@@ -59,17 +58,16 @@ func (s *site) do(t testing.TB, method, path string, form url.Values, headers ..
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer{w, page}
+	return response{w, page}
 }
 
-func (s *site) get(t testing.TB, path string) answer {
+func (s *site) get(t testing.TB, path string) response {
 	t.Helper()
 	return s.do(t, http.MethodGet, path, nil)
 }
 
-// send fills in the form of a page whose hidden field "form" has a value, or the first
-// one, and sends it to where it belongs. It follows where that leads.
-func (s *site) send(t testing.TB, path, name string, fields url.Values) answer {
+// send submits the named form of a page, or its first POST form, and follows the redirect.
+func (s *site) send(t testing.TB, path, name string, fields url.Values) response {
 	t.Helper()
 	from := s.get(t, path)
 	for _, form := range from.all("form") {
@@ -96,10 +94,10 @@ func (s *site) send(t testing.TB, path, name string, fields url.Values) answer {
 		return w
 	}
 	t.Fatalf("%s has no form %q: %s", path, name, from.text("main"))
-	return answer{}
+	return response{}
 }
 
-// all are the elements of a kind below a node.
+// all returns the descendants with a tag name.
 func all(under *html.Node, kind string) (found []*html.Node) {
 	for n := range under.Descendants() {
 		if n.Type == html.ElementNode && n.Data == kind {
@@ -109,7 +107,7 @@ func all(under *html.Node, kind string) (found []*html.Node) {
 	return found
 }
 
-func (a answer) all(kind string) []*html.Node { return all(a.page, kind) }
+func (a response) all(kind string) []*html.Node { return all(a.page, kind) }
 
 func attr(n *html.Node, name string) string {
 	at := slices.IndexFunc(n.Attr, func(a html.Attribute) bool { return a.Key == name })
@@ -119,7 +117,7 @@ func attr(n *html.Node, name string) string {
 	return n.Attr[at].Val
 }
 
-// textOf is what can be read below a node, with single blanks.
+// textOf returns the text below a node, with whitespace collapsed.
 func textOf(under *html.Node) string {
 	var b strings.Builder
 	for n := range under.Descendants() {
@@ -130,16 +128,16 @@ func textOf(under *html.Node) string {
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
-// text is what can be read in the first element of a kind.
-func (a answer) text(kind string) string {
+// text returns the text of the first element with a tag name.
+func (a response) text(kind string) string {
 	if found := a.all(kind); len(found) > 0 {
 		return textOf(found[0])
 	}
 	return ""
 }
 
-// token is that of the forms of a page.
-func (a answer) token() string {
+// token returns the page's CSRF token.
+func (a response) token() string {
 	for _, input := range a.all("input") {
 		if attr(input, "name") == "token" {
 			return attr(input, "value")
@@ -148,16 +146,16 @@ func (a answer) token() string {
 	return ""
 }
 
-// wantText checks the status of an answer, and that its page says all of some texts.
-func (a answer) wantText(t testing.TB, status int, texts ...string) {
+// wantText checks the status and that the page contains all texts.
+func (a response) wantText(t testing.TB, status int, texts ...string) {
 	t.Helper()
-	said := a.text("main")
+	got := a.text("main")
 	if a.Code != status {
-		t.Errorf("got status %d, want %d: %s", a.Code, status, said)
+		t.Errorf("got status %d, want %d: %s", a.Code, status, got)
 	}
 	for _, text := range texts {
-		if !strings.Contains(said, text) {
-			t.Errorf("the page does not say %q: %s", text, said)
+		if !strings.Contains(got, text) {
+			t.Errorf("the page does not contain %q: %s", text, got)
 		}
 	}
 }
@@ -170,8 +168,8 @@ func attrs(n *html.Node) map[string]string {
 	return all
 }
 
-// formWith is the name of the first form that has a word in it.
-func formWith(t testing.TB, a answer, word string) string {
+// formWith returns the first form name that contains word.
+func formWith(t testing.TB, a response, word string) string {
 	t.Helper()
 	for _, input := range a.all("input") {
 		if attr(input, "name") == "form" && strings.Contains(attr(input, "value"), word) {

@@ -7,18 +7,14 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The forms of the pages are the only ones that are taken: a page of somebody else's
-// must not be able to act through the browser of a person who has signed in. The cookie
-// is not sent along with what other sites ask for, the browser says where a form came
-// from, and each form has a token that others cannot read.
+// Three measures prevent cross-site request forgery: a SameSite cookie, a check of the
+// request's origin, and a token in each form.
 
-// maxForm is the most that a form may have, in bytes.
-const maxForm = 64 << 10
+const maxFormBytes = 64 << 10
 
-// fromHere reports whether a form came from a page of this host, as far as the browser
-// says. Where there is no TLS, browsers leave Sec-Fetch-Site out, and hide the Origin of
-// pages that send no referrer: then the token alone decides.
-func fromHere(r *http.Request) bool {
+// FromHere reports whether the headers of r are consistent with a same-origin request. Without
+// TLS, browsers omit Sec-Fetch-Site and may hide Origin, so callers must also check a token.
+func FromHere(r *http.Request) bool {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" {
 		return site == "same-origin"
 	}
@@ -30,26 +26,27 @@ func fromHere(r *http.Request) bool {
 	return err == nil && u.Host == r.Host
 }
 
-// token is that of the forms of a session.
-func (d *Dashboard) token(session string) string { return d.seal.of("form", session) }
+// token returns a session's CSRF token.
+func (d *Dashboard) token(session string) string { return d.signer.sign("form", session) }
 
-// readForm reads a form of ours.
+// readForm parses a form and verifies its origin and token.
 func (d *Dashboard) readForm(w http.ResponseWriter, r *http.Request, session string) (url.Values, error) {
-	if !fromHere(r) {
+	if !FromHere(r) {
 		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "This form came from another site, and nothing was done. Use the forms of these pages."}
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Message: "This form could not be read, and nothing was done. Load the page again."}
 	}
-	if !d.seal.holds(r.PostForm.Get("token"), "form", session) {
+	if !d.signer.verify(r.PostForm.Get("token"), "form", session) {
 		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "This form is out of date, and nothing was done. Load the page again, and repeat what you did."}
 	}
 	return r.PostForm, nil
 }
 
-// headers are those of every answer.
-func headers(h http.Header) {
+// SetHeaders sets the security headers of every response. They forbid external resources,
+// framing and caching.
+func SetHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "+
 		"frame-ancestors 'none'; base-uri 'none'; form-action 'self'")
 	h.Set("X-Content-Type-Options", "nosniff")

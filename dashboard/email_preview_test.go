@@ -2,7 +2,7 @@ package dashboard
 
 import "testing"
 
-func TestCleanMail(t *testing.T) {
+func TestSanitizeHTML(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
 		`<p>a</p><script>b</script><p>c</p>`:                                         `<p>a</p><p>c</p>`,
@@ -10,7 +10,7 @@ func TestCleanMail(t *testing.T) {
 		`<noscript><a href="https://example.com/">b</a></noscript><p>c</p>`:          `<p>c</p>`,
 		`<style>p { color: red }</style><a href="https://example.com/" id="x">b</a>`: `<style>p { color: red }</style><a id="x">b</a>`,
 	} {
-		if got := cleanMail(page); got != want {
+		if got := sanitizeHTML(page); got != want {
 			t.Errorf("%s:\ngot  %s\nwant %s", page, got, want)
 		}
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The form says by what was searched, also by a type whose policy is gone.
-func TestFind_TypeIsGone(t *testing.T) {
+// The form keeps a selected type whose policy has been removed.
+func TestSearch_RemovedType(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.add(notifier.Notification{Type: "retired", Recipient: "u_1", AcceptedAt: time.Now()}, notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
-	w := visit(f.config()).get(t, "/find?type=retired")
+	w := newSite(f.config()).get(t, "/find?type=retired")
 	w.wantText(t, http.StatusOK, "retired to u_1")
 	for _, option := range all(w.all("select")[0], "option") {
 		if _, chosen := attrs(option)["selected"]; chosen && textOf(option) == "retired" {
@@ -24,21 +24,20 @@ func TestFind_TypeIsGone(t *testing.T) {
 	t.Errorf("the form does not name the type: %s", textOf(w.all("select")[0]))
 }
 
-// searches answers a search for a recipient and one for an address.
+// searches returns fixed results for a recipient search and an address search.
 type searches struct{ recipient, address notifier.Page }
 
-func (s searches) Search(_ context.Context, asked notifier.Search) (notifier.Page, error) {
-	if asked.Address != "" {
+func (s searches) Search(_ context.Context, query notifier.Search) (notifier.Page, error) {
+	if query.Address != "" {
 		return s.address, nil
 	}
 	return s.recipient, nil
 }
 
-// What went to an address is found also where there is too much to look through for a
-// recipient of that name, and beside what such a recipient got.
-func TestFind_Address(t *testing.T) {
+// Address and recipient matches are merged, even if one search stops at its row limit.
+func TestSearch_Address(t *testing.T) {
 	t.Parallel()
-	f := badDay(t, time.Now())
+	f := incident(t, time.Now())
 	ids := make([]notifier.ID, 4) // the newest first
 	for i := range ids {
 		ids[i] = f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now().Add(-time.Duration(i) * time.Hour)},
@@ -55,7 +54,7 @@ func TestFind_Address(t *testing.T) {
 	} {
 		cfg := f.config()
 		cfg.Desk.Searcher = c.searches
-		w := visit(cfg).get(t, "/find?q=ann%40example.com")
+		w := newSite(cfg).get(t, "/find?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
 		older := len(all(w.all("section")[0], "p")) > 1
 		if rows := len(all(w.all("section")[0], "li")); rows != c.rows || older != c.more {

@@ -11,19 +11,19 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// stamp is a time as a page shows it: in UTC, as logs have it.
-type stamp struct{ at, now time.Time }
+// timestamp formats a time in UTC, like the logs.
+type timestamp struct{ at, now time.Time }
 
-func stampOf(at, now time.Time) stamp { return stamp{at.UTC(), now.UTC()} }
+func newTimestamp(at, now time.Time) timestamp { return timestamp{at.UTC(), now.UTC()} }
 
-// IsZero reports whether there is a time at all.
-func (s stamp) IsZero() bool { return s.at.IsZero() }
+// IsZero reports whether the time is unset.
+func (s timestamp) IsZero() bool { return s.at.IsZero() }
 
-// Full is the time for programs.
-func (s stamp) Full() string { return s.at.Format(time.RFC3339) }
+// Full returns the time in RFC 3339 format.
+func (s timestamp) Full() string { return s.at.Format(time.RFC3339) }
 
-// Clock is the time of the day, and of another day the day as well.
-func (s stamp) Clock() string {
+// Clock returns the time of day, with the date unless it is today.
+func (s timestamp) Clock() string {
 	switch {
 	case s.at.Format(time.DateOnly) == s.now.Format(time.DateOnly):
 		return s.at.Format(time.TimeOnly)
@@ -34,18 +34,18 @@ func (s stamp) Clock() string {
 }
 
 // Minute is Clock without the seconds.
-func (s stamp) Minute() string {
+func (s timestamp) Minute() string {
 	if s.at.Format(time.DateOnly) == s.now.Format(time.DateOnly) {
 		return s.at.Format("15:04")
 	}
 	return s.at.Format("2 Jan 15:04")
 }
 
-// Age is how long ago it was.
-func (s stamp) Age() string { return span(s.now.Sub(s.at)) }
+// Age returns the time elapsed since.
+func (s timestamp) Age() string { return roundDuration(s.now.Sub(s.at)) }
 
-// span is a length of time, as exactly as a person wants to know it.
-func span(d time.Duration) string {
+// roundDuration formats a duration in its largest unit.
+func roundDuration(d time.Duration) string {
 	switch {
 	case d < time.Second:
 		return "1 s"
@@ -59,8 +59,8 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/(24*time.Hour))
 }
 
-// exactly is a length of time that somebody has set.
-func exactly(d time.Duration) string {
+// formatDuration formats a configured duration exactly.
+func formatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	if d >= 2*day && d%day == 0 {
 		return fmt.Sprintf("%d days", d/day)
@@ -81,8 +81,8 @@ func exactly(d time.Duration) string {
 	return strings.Join(parts, " ")
 }
 
-// number is a count with its thousands set apart.
-func number(n int64) string {
+// formatCount formats n with thousands separators.
+func formatCount(n int64) string {
 	digits := fmt.Sprint(n)
 	for at := len(digits) - 3; at > 0 && digits[at-1] != '-'; at -= 3 {
 		digits = digits[:at] + "," + digits[at:]
@@ -90,15 +90,15 @@ func number(n int64) string {
 	return digits
 }
 
-// counted is a number at the beginning of a sentence. With more, not all were counted.
+// counted formats a count that starts a sentence. more marks it as a lower bound.
 func counted(n int64, more bool) string {
 	if more {
-		return "At least " + number(n)
+		return "At least " + formatCount(n)
 	}
-	return number(n)
+	return formatCount(n)
 }
 
-// sentence begins a text with a capital, and ends it with a full stop.
+// sentence capitalizes s and ends it with a period.
 func sentence(s string) string {
 	if s == "" {
 		return ""
@@ -111,15 +111,15 @@ func sentence(s string) string {
 	return s + "."
 }
 
-// reachable is what somebody could be written to at: a mailbox, or a telephone number.
-var reachable = regexp.MustCompile(`[^\s/:;,<>"'@]+@[^\s/:;,<>"'@]+|\+[0-9][0-9 ()-]{5,}[0-9]`)
+// addressPattern matches email addresses and phone numbers.
+var addressPattern = regexp.MustCompile(`[^\s/:;,<>"'@]+@[^\s/:;,<>"'@]+|\+[0-9][0-9 ()-]{5,}[0-9]`)
 
-// hidden leaves out the middle of the addresses in what callers and providers wrote.
-func hidden(s string) string {
-	return reachable.ReplaceAllStringFunc(s, notifier.Redact)
+// maskAddresses masks the addresses in text from clients and providers.
+func maskAddresses(s string) string {
+	return addressPattern.ReplaceAllStringFunc(s, notifier.Redact)
 }
 
-// providers are who is called on each channel.
+// providers names each channel's provider.
 var providers = map[notifier.Channel]string{
 	notifier.ChannelAPNs:    "APNs",
 	notifier.ChannelFCM:     "FCM",

@@ -67,7 +67,7 @@ func (d *Dashboard) accounts(now time.Time) (rows []accountRow) {
 		return nil
 	}
 	for _, a := range d.cfg.Accounts.AccountViews() {
-		r := accountRow{AccountView: a, Tone: "good", Says: "works", Since: stampOf(a.Since, now), Until: stampOf(a.Until, now)}
+		r := accountRow{AccountView: a, Tone: "good", Says: "works", Since: newTimestamp(a.Since, now), Until: newTimestamp(a.Until, now)}
 		if a.State != notifier.AccountWorking {
 			r.Tone, r.Says = "bad", sayings[a.Why].why
 		}

@@ -71,7 +71,7 @@ type row struct {
 	State                   notifier.State
 	Tone                    string
 	Channels                string
-	Accepted                stamp
+	Accepted                timestamp
 	Repeats                 int
 }
 
@@ -79,7 +79,7 @@ type row struct {
 const pageLength = 50
 
 // find searches by id, key or recipient, and lists what is newest where nothing is asked.
-func (d *Dashboard) find(v *visit) (result, error) {
+func (d *Dashboard) find(v *request) (result, error) {
 	q := v.URL.Query()
 	form := findFormOf(q)
 	if to := idPath(form.Q); to != "" {
@@ -92,7 +92,7 @@ func (d *Dashboard) find(v *visit) (result, error) {
 	}
 	filter, when, err := form.filter(v.now)
 	if err != nil {
-		body.Mistake = wordsOf(calls.Shown(err))
+		body.Mistake = errorText(calls.Shown(err))
 		return result{page: "find", title: "Find", body: body}, nil
 	}
 	body.When = when
@@ -103,7 +103,7 @@ func (d *Dashboard) find(v *visit) (result, error) {
 	}
 	found, err := d.search(v, filter, cursor)
 	if e := calls.Shown(err); err != nil && !calls.Ours(e.Code) {
-		body.Mistake = wordsOf(e)
+		body.Mistake = errorText(e)
 	} else if err != nil {
 		return result{}, err
 	}
@@ -136,7 +136,7 @@ func idPath(typed string) string {
 }
 
 // byKey is the notification with a key, which stands on the first page; nil: there is none.
-func (d *Dashboard) byKey(v *visit, key, cursor string) (*notifier.Notification, error) {
+func (d *Dashboard) byKey(v *request, key, cursor string) (*notifier.Notification, error) {
 	if key == "" || cursor != "" || notifier.CheckKey(key) != nil {
 		return nil, nil
 	}
@@ -170,19 +170,19 @@ func (f *findForm) filter(now time.Time) (s notifier.Filter, when string, err er
 			return s, "", wrong("ended", "the hour of a group, such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
 		}
 		s.EndedUntil, s.Unhandled = s.EndedSince.Add(time.Hour), true
-		when = "To settle of " + stampOf(s.EndedSince, now).Minute() + " to " + stampOf(s.EndedUntil, now).Minute()
+		when = "To settle of " + newTimestamp(s.EndedSince, now).Minute() + " to " + newTimestamp(s.EndedUntil, now).Minute()
 	}
 	return s, when, nil
 }
 
 // search looks for a recipient, and if it looks like one, for an address too.
-func (d *Dashboard) search(v *visit, f notifier.Filter, cursor string) (calls.Found, error) {
+func (d *Dashboard) search(v *request, f notifier.Filter, cursor string) (calls.Found, error) {
 	if d.desk.Searcher == nil {
 		return calls.Found{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "this ledger finds notifications by their id and key alone"}
 	}
 	s := notifier.Search{Limit: pageLength, Filter: f}
 	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
-	if err != nil || !reachable.MatchString(f.Recipient) {
+	if err != nil || !addressPattern.MatchString(f.Recipient) {
 		return found, err
 	}
 	s.Recipient, s.Address = "", f.Recipient
@@ -214,8 +214,8 @@ func (d *Dashboard) row(n *notifier.Notification, now time.Time) row {
 			on = append(on, ch)
 		}
 	}
-	return row{ID: n.ID, Type: n.Type, Recipient: hidden(n.Recipient), Answer: a.notification(n), State: n.State, Tone: tones[n.State],
-		Channels: strings.Join(on, ", "), Accepted: stampOf(n.AcceptedAt, now), Repeats: n.Repeats}
+	return row{ID: n.ID, Type: n.Type, Recipient: maskAddresses(n.Recipient), Answer: a.notification(n), State: n.State, Tone: tones[n.State],
+		Channels: strings.Join(on, ", "), Accepted: newTimestamp(n.AcceptedAt, now), Repeats: n.Repeats}
 }
 
 // findPath is the address of a search.

@@ -26,7 +26,7 @@ type groupRow struct {
 	notifier.ToSettle
 	// Name is that of the group's form.
 	Name, Count, Why, Tone string
-	From, To, Oldest       stamp
+	From, To, Oldest       timestamp
 	// Find leads to the notifications.
 	Find string
 	// Acts are what can be done about all of them.
@@ -36,7 +36,7 @@ type groupRow struct {
 }
 
 // settle lists the groups: first what may have arrived, then by number.
-func (d *Dashboard) settle(v *visit) (result, error) {
+func (d *Dashboard) settle(v *request) (result, error) {
 	body := &settlePage{Type: v.URL.Query().Get("type"), RenderedAt: v.now.UTC().Format(time.RFC3339)}
 	out := result{page: "settle", title: "To settle", body: body}
 	if d.cfg.Settler == nil {
@@ -62,7 +62,7 @@ func (d *Dashboard) settle(v *visit) (result, error) {
 
 func (d *Dashboard) groupRow(g notifier.ToSettle, now time.Time) groupRow {
 	r := groupRow{ToSettle: g, Name: groupName(&g), Count: counted(g.Count, g.More), Why: sayings[g.Reason].why, Tone: tones[g.State],
-		From: stampOf(g.Hour, now), To: stampOf(g.Hour.Add(time.Hour), now), Oldest: stampOf(g.Oldest, now),
+		From: newTimestamp(g.Hour, now), To: newTimestamp(g.Hour.Add(time.Hour), now), Oldest: newTimestamp(g.Oldest, now),
 		Find: findPath("type", g.Type, "channel", string(g.Channel), "state", string(g.State), "reason", string(g.Reason), "within", "30d",
 			"account", g.Account, "ended", g.Hour.UTC().Format(time.RFC3339)),
 		Early: g.State == notifier.StateUnknown && now.Before(g.Hour.Add(time.Hour+settleAfter))}
@@ -100,7 +100,7 @@ func readGroup(name string) (g notifier.ToSettle, err error) {
 }
 
 // actOnGroup does the same about all deliveries of a group.
-func (d *Dashboard) actOnGroup(v *visit, form url.Values) (result, error) {
+func (d *Dashboard) actOnGroup(v *request, form url.Values) (result, error) {
 	g, err := readGroup(form.Get("form"))
 	if err != nil {
 		return result{}, err
@@ -132,12 +132,12 @@ func (d *Dashboard) actOnGroup(v *visit, form url.Values) (result, error) {
 
 // saysOf is the note on what was done about a group.
 func saysOf(g *notifier.ToSettle, act *groupAct, done int, all *notifier.Acted) string {
-	text := fmt.Sprintf("%s of %s: %s.", number(int64(done)), g.Type, act.done)
+	text := fmt.Sprintf("%s of %s: %s.", formatCount(int64(done)), g.Type, act.done)
 	if all.Refused > 0 && len(all.Refusals) > 0 {
-		text += fmt.Sprintf(" %s left as they are: %s", number(int64(all.Refused)), sentence(all.Refusals[0].Detail))
+		text += fmt.Sprintf(" %s left as they are: %s", formatCount(int64(all.Refused)), sentence(all.Refusals[0].Detail))
 	}
 	if all.Skipped > 0 {
-		text += fmt.Sprintf(" %s skipped because an earlier redrive created them.", number(int64(all.Skipped)))
+		text += fmt.Sprintf(" %s skipped because an earlier redrive created them.", formatCount(int64(all.Skipped)))
 	}
 	if all.Next != "" {
 		text += " There are more: do the same again."

@@ -38,7 +38,7 @@ func (s *stoppedPage) Any() bool {
 type pauseRow struct {
 	notifier.Pause
 	What         string
-	Since, Until stamp
+	Since, Until timestamp
 }
 
 type partRow struct{ Says, Do string }
@@ -52,7 +52,7 @@ type endOption struct {
 var pauseEnds = []endOption{{"", "until resumed", 0}, {"1h", "for 1 hour", time.Hour}, {"4h", "for 4 hours", 4 * time.Hour}, {"24h", "for 24 hours", 24 * time.Hour}}
 
 // stopped lists what is not being sent, and since when.
-func (d *Dashboard) stopped(v *visit) (result, error) {
+func (d *Dashboard) stopped(v *request) (result, error) {
 	body := &stoppedPage{Types: d.types(v.who), Channels: notifier.Channels[:], Ends: pauseEnds, Type: v.URL.Query().Get("type")}
 	parts, err := d.desk.Ready(v.Context())
 	if err != nil {
@@ -81,7 +81,7 @@ func (d *Dashboard) stopped(v *visit) (result, error) {
 		body.Untold, body.Blind = d.untold(v, err), true
 	}
 	for _, p := range list {
-		body.Pauses = append(body.Pauses, pauseRow{p, paused(&p), stampOf(p.Since, v.now), stampOf(p.Until, v.now)})
+		body.Pauses = append(body.Pauses, pauseRow{p, paused(&p), newTimestamp(p.Since, v.now), newTimestamp(p.Until, v.now)})
 	}
 	return result{page: "stopped", title: "Stopped", body: body}, nil
 }
@@ -110,7 +110,7 @@ func paused(p *notifier.Pause) string {
 }
 
 // actOnPauses places a pause, or ends one.
-func (d *Dashboard) actOnPauses(v *visit, form url.Values) (result, error) {
+func (d *Dashboard) actOnPauses(v *request, form url.Values) (result, error) {
 	if d.desk.Pauser == nil {
 		return result{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "nothing is paused here"}
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/notifier/notifier"
 )
 
-const digestMail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
+const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
  "html": "<h1 style='color:#0a0'>Your week</h1><p>Three <a href='https://example.com/1'>articles</a>.</p><img src='https://example.com/pixel.png' alt=''><script>alert(1)</script>"}`
 
-// badDay is a fake on a day on which much went wrong.
-func badDay(t testing.TB, now time.Time) *fake {
+// incident returns a fake with many simultaneous problems.
+func incident(t testing.TB, now time.Time) *fake {
 	t.Helper()
 	f := newFake(t)
 	ago := func(d time.Duration) *time.Time { at := now.Add(-d); return &at }
@@ -27,7 +27,7 @@ func badDay(t testing.TB, now time.Time) *fake {
 		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: who, AcceptedAt: now.Add(-12 * time.Minute)},
 			notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", Address: "a…m", State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 				PossibleEffects: 1, Attempts: []notifier.AttemptView{attempt(12*time.Minute, notifier.OutcomeUnknown, notifier.ReasonReplyLost, "")}})
-		f.contents[n.Deliveries[0].ID] = notifier.Content(digestMail)
+		f.contents[n.Deliveries[0].ID] = notifier.Content(digestEmail)
 	}
 	next := now.Add(9 * time.Minute)
 	f.add(notifier.Notification{Type: "login_code", Recipient: "ann@example.com", AcceptedAt: now.Add(-time.Minute)},

@@ -27,31 +27,31 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-// appKey is that of an application: what it cancels was not cancelled by a person.
+// appKey lacks the operate scope, so its cancellations have the reason caller.
 const appKey = "key-of-an-application"
 
-// stage is a service on which every reason comes about, with all that it takes.
-type stage struct {
+// reasonEnv is a service that can produce every reason.
+type reasonEnv struct {
 	*running
 	providers *simulate.Server
-	// dir has the files of the installation, and config is what notifier.yaml says.
+	// dir holds the project, and config is the content of notifier.yaml.
 	dir, config string
 
 	mu   sync.Mutex
-	sent map[notifier.Reason]*sent
+	sent map[notifier.Reason]*tracked
 }
 
-// sent is the last notification of a row.
-type sent struct {
+// tracked is a notification that a test has sent.
+type tracked struct {
 	by  *running
 	id  string
 	day string
 }
 
-// newStage starts the service, after an earlier process that died.
-func newStage(t *testing.T) *stage {
+// newReasonEnv starts the service on the ledger of a crashed process.
+func newReasonEnv(t *testing.T) *reasonEnv {
 	t.Helper()
-	s := &stage{dir: t.TempDir(), sent: map[notifier.Reason]*sent{}}
+	s := &reasonEnv{dir: t.TempDir(), sent: map[notifier.Reason]*tracked{}}
 	s.providers, s.config = simulated(t, s.dir)
 	for name, more := range map[string]string{
 		"slow": "allow_private: true, max_per_second: 0.01", "broken": "allow_private: true, breaker: {after: 1, probe: 1h}",
@@ -77,15 +77,15 @@ func newStage(t *testing.T) *stage {
 	}
 	s.providers.SetFaults(faults)
 	p := load(t, s.dir, config.FileName, files)
-	s.earlier(t, p)
-	s.running = begin(t, p, service.Options{})
+	s.runEarlierProcesses(t, p)
+	s.running = startService(t, p, service.Options{})
 	for _, one := range s.sent {
 		one.by = s.running
 	}
 	return s
 }
 
-// typeFile is the policy of the row's type. What waits does so for longer than a test.
+// typeFile returns the policy of the row's type. Its delays outlast the test.
 func (r *reasonRow) typeFile() string {
 	text := "order: " + string(cmp.Or(r.order, notifier.OrderClaimFirst)) + "\n" + r.policy + "\n"
 	for _, line := range []string{"channels: [{channel: webhook, template: note, account: " + cmp.Or(r.account, "out") + "}]", "retry: {initial: 1h}", "expires_after: 24h"} {
@@ -96,8 +96,8 @@ func (r *reasonRow) typeFile() string {
 	return text
 }
 
-// person is somebody who has signed in.
-func (s *running) person(t *testing.T) *site {
+// signIn returns a client with a session.
+func (s *running) signIn(t *testing.T) *site {
 	t.Helper()
 	to, err := url.Parse(s.url)
 	if err != nil {
@@ -108,8 +108,8 @@ func (s *running) person(t *testing.T) *site {
 	return p
 }
 
-// ask asks the API, and reads the answer into out if that is not nil.
-func (s *running) ask(t *testing.T, key, method, path, body string, out any, headers ...string) int {
+// callAPI sends a request and decodes the response into out, unless out is nil.
+func (s *running) callAPI(t *testing.T, key, method, path, body string, out any, headers ...string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader(body))
 	if err != nil {
@@ -127,7 +127,7 @@ func (s *running) ask(t *testing.T, key, method, path, body string, out any, hea
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	said, err := io.ReadAll(res.Body)
+	data, err := io.ReadAll(res.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,29 +135,29 @@ func (s *running) ask(t *testing.T, key, method, path, body string, out any, hea
 		return res.StatusCode
 	}
 	if res.StatusCode >= http.StatusMultipleChoices {
-		t.Fatalf("%s %s: got %s: %s", method, path, res.Status, said)
+		t.Fatalf("%s %s: got %s: %s", method, path, res.Status, data)
 	}
-	if err := json.Unmarshal(said, out); err != nil {
-		t.Fatalf("%s %s: %v: %s", method, path, err, said)
+	if err := json.Unmarshal(data, out); err != nil {
+		t.Fatalf("%s %s: %v: %s", method, path, err, data)
 	}
 	return res.StatusCode
 }
 
-// order is a notification to be sent. What is empty follows from the row.
-type order struct {
+// message describes a notification. Empty fields default to values from the row.
+type message struct {
 	key, recipient, url string
-	// number is that of a telephone, in place of the url.
+	// number is a phone number to use instead of the url.
 	number string
 	// fallback is a phone number in addition to the url.
 	fallback string
-	// more are further fields of the request.
+	// more holds additional JSON fields.
 	more string
-	// copies is to how many addresses it goes; 0: one.
+	// copies is the number of addresses. Zero means one.
 	copies int
 }
 
-// request is the order as the API takes it.
-func (s *stage) request(r *reasonRow, o order) string {
+// request returns the JSON body for a message.
+func (s *reasonEnv) request(r *reasonRow, o message) string {
 	at := cmp.Or(o.url, s.providers.HTTPURL()) + "/" + string(r.reason)
 	to := fmt.Sprintf(`"webhook": [{"url": %q}`, at)
 	for i := 1; i < o.copies; i++ {
@@ -172,63 +172,63 @@ func (s *stage) request(r *reasonRow, o order) string {
 	return fmt.Sprintf(`{"type": %q, "recipient": %q, "to": {%s]}%s}`, r.reason, cmp.Or(o.recipient, string(r.reason)), to, o.more)
 }
 
-// send has a notification of the row sent by a service.
-func (s *stage) send(t *testing.T, by *running, r *reasonRow, o order) *sent {
+// send submits a notification of the row's type.
+func (s *reasonEnv) send(t *testing.T, by *running, r *reasonRow, o message) *tracked {
 	t.Helper()
 	var n notifier.Notification
-	by.ask(t, apiKey, http.MethodPost, "/v1/notifications", s.request(r, o), &n, "Idempotency-Key", cmp.Or(o.key, string(r.reason)))
-	one := &sent{by, n.ID.String(), n.AcceptedAt.UTC().Format(time.DateOnly)}
+	by.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", s.request(r, o), &n, "Idempotency-Key", cmp.Or(o.key, string(r.reason)))
+	one := &tracked{by, n.ID.String(), n.AcceptedAt.UTC().Format(time.DateOnly)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent[r.reason] = one
 	return one
 }
 
-// sentFor is the last notification of a row.
-func (s *stage) sentFor(r *reasonRow) *sent {
+// sentFor returns the row's latest notification.
+func (s *reasonEnv) sentFor(r *reasonRow) *tracked {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sent[r.reason]
 }
 
-// until waits for what the API says of a notification.
-func (n *sent) until(t *testing.T, what string, ok func(*notifier.DeliveryState) bool) {
+// until waits until the notification's first delivery satisfies ok.
+func (n *tracked) until(t *testing.T, what string, ok func(*notifier.DeliveryState) bool) {
 	t.Helper()
 	var now notifier.Notification
 	eventually(t, func() bool {
 		now = notifier.Notification{}
-		n.by.ask(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &now)
+		n.by.callAPI(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &now)
 		return ok(&now.Deliveries[0])
 	}, func() string { return fmt.Sprintf("%s: %+v", what, now) })
 }
 
-// patience is after how long something hangs. Nothing is timed by it.
-const patience = time.Minute
+// waitTimeout only detects hangs.
+const waitTimeout = time.Minute
 
-// eventually waits until something is so, and otherwise says how it is.
-func eventually(t *testing.T, ok func() bool, is func() string) {
+// eventually polls until ok returns true.
+func eventually(t *testing.T, ok func() bool, describe func() string) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for hangs := time.After(patience); !ok(); {
+	for timeout := time.After(waitTimeout); !ok(); {
 		select {
 		case <-tick.C:
-		case <-hangs:
-			t.Fatalf("after %s still not so: %s", patience, is())
+		case <-timeout:
+			t.Fatalf("timed out after %s: %s", waitTimeout, describe())
 		}
 	}
 }
 
-// late is a receiver that takes its time with the first word of each connection: what is
-// to be sent to it has its permit, and has not passed the gate.
-type late struct {
+// stalledReceiver blocks TLS handshakes. A delivery to it has its permit but has not passed
+// the gate.
+type stalledReceiver struct {
 	*httptest.Server
 	waiting atomic.Int32
-	// open lets everybody in.
+	// open unblocks all handshakes.
 	open func()
 }
 
-func (s *stage) lateReceiver(t *testing.T) *late {
+func (s *reasonEnv) newStalledReceiver(t *testing.T) *stalledReceiver {
 	t.Helper()
 	files := s.providers.Files()
 	cert, err := tls.LoadX509KeyPair(files.CertFile, files.KeyFile)
@@ -236,7 +236,7 @@ func (s *stage) lateReceiver(t *testing.T) *late {
 		t.Fatal(err)
 	}
 	opened := make(chan struct{})
-	l := &late{Server: httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})), open: sync.OnceFunc(func() { close(opened) })}
+	l := &stalledReceiver{Server: httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})), open: sync.OnceFunc(func() { close(opened) })}
 	l.Config.ErrorLog = log.New(io.Discard, "", 0)
 	l.TLS = &tls.Config{Certificates: []tls.Certificate{cert}, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		l.waiting.Add(1)

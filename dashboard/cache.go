@@ -1,0 +1,111 @@
+package dashboard
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+// Many operators refresh the same pages during an outage, so they share each query.
+const (
+	// cacheTTL is the minimum time for which a result is reused.
+	cacheTTL = 3 * time.Second
+	// ttlFactor extends the TTL to a multiple of the query's duration, so that a slow query does
+	// not run continuously.
+	ttlFactor    = 4
+	queryTimeout = 10 * time.Second
+	// During a refresh, the previous result is served if its age is below both maxStale and
+	// staleFactor times the duration of its query.
+	staleFactor = 200
+	maxStale    = time.Minute
+)
+
+// cache holds the latest result of a query for each key. The zero value is ready to use.
+type cache[T any] struct {
+	mu      sync.Mutex
+	entries map[string]*cacheEntry[T]
+}
+
+type cacheEntry[T any] struct {
+	at    time.Time
+	took  time.Duration
+	value T
+	err   error
+	// refreshing is closed when the running query ends. It is nil if none is running.
+	refreshing chan struct{}
+}
+
+func (e *cacheEntry[T]) ttl() time.Duration {
+	if e.err != nil {
+		return cacheTTL
+	}
+	return max(cacheTTL, ttlFactor*e.took)
+}
+
+func (e *cacheEntry[T]) usableWhileStale() bool {
+	return e.err == nil && time.Since(e.at) < min(staleFactor*e.took, maxStale)
+}
+
+// get returns the cached result or runs query. The query continues if ctx is cancelled,
+// because other requests may be waiting for it.
+func (c *cache[T]) get(ctx context.Context, key string, query func(context.Context) (T, error)) (T, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entries[key]
+	if e == nil {
+		if c.entries == nil {
+			c.entries = map[string]*cacheEntry[T]{}
+		}
+		e = &cacheEntry[T]{}
+		c.entries[key] = e
+	}
+	if e.refreshing == nil && time.Since(e.at) >= e.ttl() {
+		e.refreshing = make(chan struct{})
+		go c.refresh(context.WithoutCancel(ctx), e, query)
+	}
+	if next := e.refreshing; next != nil && !e.usableWhileStale() {
+		c.mu.Unlock()
+		select {
+		case <-next:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+		if err := ctx.Err(); err != nil {
+			var zero T
+			return zero, err
+		}
+	}
+	return e.value, e.err
+}
+
+func (c *cache[T]) refresh(ctx context.Context, e *cacheEntry[T], query func(context.Context) (T, error)) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	began := time.Now()
+	value, err := recovering(ctx, query)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.value, e.err, e.at, e.took = value, err, time.Now(), time.Since(began)
+	close(e.refreshing)
+	e.refreshing = nil
+}
+
+// recovering runs query and converts a panic to an error. net/http recovers only from panics
+// in the goroutine of the handler.
+func recovering[T any](ctx context.Context, query func(context.Context) (T, error)) (value T, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	return query(ctx)
+}
+
+// invalidate discards the result for a key.
+func (c *cache[T]) invalidate(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.entries, key)
+}

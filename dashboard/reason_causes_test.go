@@ -1,0 +1,210 @@
+package dashboard_test
+
+import (
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/ledger/sqlite"
+	"github.com/notifier/notifier/redisscript"
+	"github.com/notifier/notifier/servertest"
+)
+
+// Each function here causes a reason and returns once the API reports it.
+
+// waitForReason waits until the delivery or one of its attempts has the row's reason.
+func (n *tracked) waitForReason(t *testing.T, r *reasonRow) {
+	t.Helper()
+	n.until(t, "the reason is "+string(r.reason), func(d *notifier.DeliveryState) bool {
+		return d.Reason == r.reason || slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool { return a.Reason == r.reason })
+	})
+}
+
+func ended(d *notifier.DeliveryState) bool { return d.State.Finished() }
+
+func sendOne(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{}).waitForReason(t, r)
+}
+
+// secondOfTwo sends a second notification after the first has ended.
+func secondOfTwo(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{key: string(r.reason) + "/first"}).until(t, "the first has ended", ended)
+	sendOne(t, s, r)
+}
+
+func forTomorrow(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(24*time.Hour).Format(time.RFC3339) + `"`}).waitForReason(t, r)
+}
+
+func bySMS(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{number: "+4930123456"}).waitForReason(t, r)
+}
+
+// toUntrustedServer sends to a receiver with an untrusted certificate.
+func toUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
+	stranger := s.newStalledReceiver(t)
+	stranger.open()
+	s.send(t, s.running, r, message{url: stranger.URL}).waitForReason(t, r)
+}
+
+func (s *reasonEnv) pause(t *testing.T, r *reasonRow) {
+	t.Helper()
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &notifier.Pause{})
+}
+
+func whilePaused(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.pause(t, r)
+	sendOne(t, s, r)
+}
+
+func afterSuppression(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "`+string(r.reason)+`"}`, &notifier.Suppression{})
+	sendOne(t, s, r)
+}
+
+// cancelledWith cancels a scheduled notification with an API key.
+func cancelledWith(key string) func(*testing.T, *reasonEnv, *reasonRow) {
+	return func(t *testing.T, s *reasonEnv, r *reasonRow) {
+		n := s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
+		s.callAPI(t, key, http.MethodDelete, "/v1/notifications/"+n.id+"?why=a+test", "", &struct{}{})
+		n.waitForReason(t, r)
+	}
+}
+
+// pausedInTheCall pauses a type between the permit and the first byte of the request.
+func pausedInTheCall(t *testing.T, s *reasonEnv, r *reasonRow) {
+	receiver := s.newStalledReceiver(t)
+	n := s.send(t, s.running, r, message{url: receiver.URL})
+	eventually(t, func() bool { return receiver.waiting.Load() > 0 }, func() string { return "the receiver is called" })
+	s.pause(t, r)
+	receiver.open()
+	n.waitForReason(t, r)
+}
+
+// byEarlierProcess waits for a reason that runEarlierProcesses caused.
+func byEarlierProcess(t *testing.T, s *reasonEnv, r *reasonRow) { s.sentFor(r).waitForReason(t, r) }
+
+// permits is the size of an account's permit window.
+const permits = 32
+
+// runEarlierProcesses simulates two earlier processes. The first starts on a restored ledger
+// and shuts down while deliveries wait for permits. The second leases those, records one
+// permit and crashes.
+func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
+	t.Helper()
+	first := startService(t, p, service.Options{Restored: true})
+	s.rewound(t, first)
+
+	receiver := s.newStalledReceiver(t)
+	drained := rowOf(notifier.ReasonDrain)
+	s.send(t, first, drained, message{key: "before", recipient: "others", url: receiver.URL, copies: permits})
+	eventually(t, func() bool { return receiver.waiting.Load() == permits }, func() string { return "all permits are ahead of their calls" })
+	for _, r := range []notifier.Reason{notifier.ReasonDrain, notifier.ReasonLeaseLapsed, notifier.ReasonWorkerLost} {
+		s.send(t, first, rowOf(r), message{url: receiver.URL}).until(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
+	}
+	first.stop()
+	again := s.request(drained, message{url: receiver.URL})
+	eventually(t, func() bool {
+		return first.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", again, nil, "Idempotency-Key", string(drained.reason)) == http.StatusServiceUnavailable
+	}, func() string { return "the engine drains" })
+	receiver.open()
+	first.end()
+
+	l, err := sqlite.Open(t.Context(), p.LedgerFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	const second notifier.Owner = "the second process"
+	leased, err := l.Lease(t.Context(), notifier.Lane{Channel: notifier.ChannelWebhook, Account: "late", Priority: notifier.PriorityNormal}, permits, second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := slices.IndexFunc(leased, func(d notifier.Leased) bool { return d.Type == string(notifier.ReasonWorkerLost) })
+	if len(leased) != 3 || at < 0 {
+		t.Fatalf("got %d leases, want those of the three that were handed back", len(leased))
+	}
+	if ok, err := l.Permit(t.Context(), second, []notifier.Permit{{Hold: leased[at].Hold(), For: time.Minute}}); err != nil || !ok[0] {
+		t.Fatalf("got no permit: %v, %v", ok, err)
+	}
+}
+
+// rewound sends a notification during the pause that follows a restore, then resumes.
+func (s *reasonEnv) rewound(t *testing.T, by *running) {
+	t.Helper()
+	n := s.send(t, by, rowOf(notifier.ReasonLedgerRewound), message{})
+	var paused struct{ Pauses []notifier.Pause }
+	by.callAPI(t, apiKey, http.MethodGet, "/v1/pauses", "", &paused)
+	if len(paused.Pauses) != 1 {
+		t.Fatalf("got the pauses %+v, want one", paused)
+	}
+	by.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+paused.Pauses[0].ID+"?why=a+test", "", &struct{}{})
+	n.until(t, "it is sent", ended)
+}
+
+func rowOf(reason notifier.Reason) *reasonRow {
+	return &reasonRows[slices.IndexFunc(reasonRows, func(r reasonRow) bool { return r.reason == reason })]
+}
+
+// node starts a service on Postgres and Redis.
+func (s *reasonEnv) node(t *testing.T, redis *servertest.Redis) (*running, *config.Project) {
+	t.Helper()
+	text := strings.Replace(s.config, "ledger: sqlite:notifier.db", "ledger: "+servertest.SharedPostgres(t).Database(t)+"\nclaims: "+redis.URL(), 1)
+	name := filepath.Base(t.Name()) + ".yaml"
+	p := load(t, s.dir, name, fstest.MapFS{name: {Data: []byte(text)}})
+	if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
+		t.Fatal(err)
+	}
+	return startService(t, p, service.Options{}), p
+}
+
+func withoutRedis(t *testing.T, s *reasonEnv, r *reasonRow) {
+	redis := servertest.NewRedis(t)
+	node, _ := s.node(t, redis)
+	if err := redis.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	s.send(t, node, r, message{}).waitForReason(t, r)
+}
+
+// besideClaim makes an attempt find the claim of a crashed node.
+func besideClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
+	redis := servertest.NewRedis(t)
+	node, p := s.node(t, redis)
+	n := s.send(t, node, r, message{})
+	n.until(t, "one attempt has ended", func(d *notifier.DeliveryState) bool { return len(d.Attempts) > 0 && d.State == notifier.StatePending })
+
+	l, err := postgres.Open(t.Context(), p.Ledger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	store := claims.NewRedis(redisscript.NewRunner(redis.Client()), l.LedgerID())
+	claim := claims.Claim{Key: notifier.EffectKey("default", string(r.reason), notifier.ChannelWebhook, s.providers.HTTPURL()+"/"+string(r.reason)), Fence: 1, Owner: "a node that died"}
+	eventually(t, func() bool {
+		a, err := store.Acquire(t.Context(), claim, time.Hour)
+		return err == nil && a.Status == claims.StatusGranted
+	}, func() string { return "the claim is free" })
+	n.waitForReason(t, r)
+}
+
+// forgotten erases a scheduled notification.
+func forgotten(t *testing.T, s *reasonEnv, r *reasonRow) {
+	n := s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
+	s.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})
+	n.waitForReason(t, r)
+}
+
+// toUnlistedHost sends to a host name that is not on the allowlist.
+func toUnlistedHost(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{url: strings.Replace(s.providers.HTTPURL(), "127.0.0.1", "localhost", 1)}).waitForReason(t, r)
+}

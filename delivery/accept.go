@@ -191,7 +191,7 @@ func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slo
 func (e *Engine) handleReplay(req *notifier.Request, in *notifier.Intent, first *notifier.Stored) (notifier.Accepted, error) {
 	differs, ignored := request.Compare(in.Parts, first.Parts)
 	if !in.Repeats(first.Fingerprint) {
-		e.stats.Mismatches.WithLabelValues(e.typeLabel(req.Type)).Inc()
+		e.stats.RecordKeyConflict(req.Tenant, e.typeLabel(req.Type))
 		return notifier.Accepted{}, &notifier.Error{
 			Code: notifier.CodeKeyReused, Field: "key",
 			Message: fmt.Sprintf("this idempotency key was already used for a different request (%s); use a new key for each notification", first.ID),

@@ -64,7 +64,7 @@ func conflict(field, message string) error {
 // Resolve checks whether the resolution is allowed. already is true if the same
 // resolution is already stored.
 func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool, err error) {
-	unknown, failed := s.State == notifier.StateUnknown, s.State == notifier.StateRejected || s.State == notifier.StateExpired
+	unknown, failed := s.State == notifier.StateUnknown, s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead
 	switch {
 	case s.Said == Said(r.Sent).String():
 		return true, nil
@@ -73,7 +73,7 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	case s.State == "":
 		return false, conflict("", "the delivery has not ended yet, so it cannot be resolved")
 	case !unknown && (r.Sent || !failed):
-		return false, conflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, rejected or expired")
+		return false, conflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected or expired")
 	case s.Settled:
 		return false, conflict("", "the outcome has since become known: the provider accepted the message")
 	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):

@@ -166,7 +166,7 @@ func actCommands() []command {
 			reads:   clientReads, words: words,
 		}, {
 			name: "resolve", args: "(ID | " + filter + ") -sent | -not-sent [-redrive] [-expires TIME] [-force] [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).resolve,
-			about:   "marks unknown deliveries as sent or not sent, and expired or rejected ones as not sent",
+			about:   "marks unknown deliveries as sent or not sent, and failed ones as not sent",
 			example: `notifier resolve -type weekly_digest -sent -why "in the provider's log" -dry-run`,
 			reads:   clientReads, words: words,
 		}, {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -34,6 +35,17 @@ func group(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notif
 }
 
 var toSettleRows = []row{
+	{"a dead delivery resolved as not sent leaves the list and can still be redriven", func(w *world) {
+		dead := w.ends("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
+		if _, err := w.resolve(dead.ID, true); err == nil {
+			w.Error("a dead delivery was resolved as sent")
+		}
+		if _, err := w.resolve(dead.ID, false); err != nil {
+			w.Fatal(err)
+		}
+		w.wantToSettle()
+		w.redriven(dead.ID)
+	}},
 	{"what ended unknown or dead is there, by the hour and the reason", func(w *world) {
 		at := w.clock.Now()
 		for i := range 3 {
@@ -93,6 +105,19 @@ var toSettleRows = []row{
 }
 
 var contentRows = []row{
+	{"a stored delivery has its address and effect key", func(w *world) {
+		stored, ok := w.l.(store.StoredDeliveries)
+		if !ok {
+			return // only the built-in ledgers support it
+		}
+		in := w.intent("k", sendFirst, 2)
+		got, err := stored.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
+		if err != nil {
+			w.Fatal(err)
+		}
+		diff(w, "address", got.Address, in.Deliveries[1].Address)
+		diff(w, "effect key", got.EffectKey, in.Deliveries[1].EffectKey)
+	}},
 	{"what was rendered is there before and after it was sent, and of what is sent again", func(w *world) {
 		in := w.intent("k", sendFirst, 2)
 		in.Deliveries[1].Content = notifier.Content(`{"title":"Another"}`)

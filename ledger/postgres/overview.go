@@ -48,24 +48,41 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 
 // Content returns the rendered content of a tenant's delivery, unless it is secret.
 func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error) {
-	const find = `SELECT d.content, d.terms FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
-	var c []byte
+	d, err := l.StoredDelivery(ctx, tenant, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case d.Content == nil:
+		return nil, ledger.NoContent()
+	case d.Terms.Secret:
+		return nil, ledger.SecretContent()
+	}
+	return d.Content, nil
+}
+
+// StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
+// even if they are secret. It is meant for the delivery engine.
+func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
+	const find = `SELECT d.address, d.effect_key, d.content, d.terms FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
+	var address, effectKey, c []byte
 	var termsID int32
-	err := l.reads.QueryRow(ctx, onDay(find, dayOf(id.Notification)), [16]byte(id.Notification), id.Ordinal, text(tenant)).Scan(&c, &termsID)
+	err := l.reads.QueryRow(ctx, onDay(find, dayOf(id.Notification)), [16]byte(id.Notification), id.Ordinal, text(tenant)).Scan(&address, &effectKey, &c, &termsID)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")
 	case err != nil:
 		return nil, fmt.Errorf("read the content of %v: %w", id, err)
-	case c == nil:
-		return nil, ledger.NoContent()
 	}
 	terms, err := l.words.termsFor(ctx, l.reads, termsID, "")
 	if err != nil {
 		return nil, fmt.Errorf("read the policy settings of %v: %w", id, err)
 	}
-	if terms.Secret {
-		return nil, ledger.SecretContent()
+	d := &notifier.Delivery{ID: id, Terms: terms, Content: c}
+	if d.EffectKey, err = unpack(effectKey); err != nil {
+		return nil, fmt.Errorf("decode the effect key of %v: %w", id, err)
 	}
-	return c, nil
+	if d.Address, err = unpackAddress(address); err != nil {
+		return nil, fmt.Errorf("decode the address of %v: %w", id, err)
+	}
+	return d, nil
 }

@@ -42,24 +42,38 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]notifier.ToSett
 
 // Content returns the rendered content of a tenant's delivery, unless it is secret.
 func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error) {
-	const find = `SELECT d.content, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
+	d, err := l.StoredDelivery(ctx, tenant, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case d.Content == nil:
+		return nil, ledger.NoContent()
+	case d.Terms.Secret:
+		return nil, ledger.SecretContent()
+	}
+	return d.Content, nil
+}
+
+// StoredDelivery returns the address, effect key, terms and content of a tenant's delivery,
+// even if they are secret. It is meant for the delivery engine.
+func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
+	const find = `SELECT d.address, d.effect_key, d.content, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
 		CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
-	var c, encodedTerms []byte
-	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&c, &encodedTerms)
+	var address, effectKey, c, encodedTerms []byte
+	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &encodedTerms)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")
 	case err != nil:
 		return nil, fmt.Errorf("read the content of %v: %w", id, err)
-	case c == nil:
-		return nil, ledger.NoContent()
 	}
 	var terms notifier.Terms
 	if err := json.Unmarshal(encodedTerms, &terms); err != nil {
 		return nil, fmt.Errorf("decode the policy settings of %v: %w", id, err)
 	}
-	if terms.Secret {
-		return nil, ledger.SecretContent()
+	d := &notifier.Delivery{ID: id, EffectKey: string(effectKey), Terms: terms, Content: c}
+	if err := json.Unmarshal(address, &d.Address); err != nil {
+		return nil, fmt.Errorf("decode the address of %v: %w", id, err)
 	}
-	return c, nil
+	return d, nil
 }

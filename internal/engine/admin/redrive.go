@@ -53,6 +53,7 @@ func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) (
 		}
 		t := &targets[i]
 		s.log.Info("delivery redriven", "delivery", t.id.String(), "as", created.ID.String(), "by", r.By, "why", r.Why)
+		s.stats.RecordRedrive(tenant, t.typ, t.channel)
 		if created.Maybe > 0 {
 			s.stats.RecordPossibleDuplicate(t.typ, t.channel, stats.CauseOperator)
 		}

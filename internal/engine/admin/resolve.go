@@ -47,17 +47,19 @@ func (s *Service) resolve(tenant string, targets []target, r notifier.Resolution
 			end := t.end(tenant, notifier.StateSent, notifier.ReasonNone)
 			end.Previous = &notifier.DeliveryState{State: t.state, Reason: t.reason, EndedAt: t.endedAt}
 			s.stats.RecordEnd(&end)
+		} else {
+			s.stats.RecordNotSent(t.end(tenant, t.state, t.reason), t.endedAt)
 		}
 	}
 	return results, nil
 }
 
 // ResolveAll records whether the selected deliveries were sent, and returns a cursor if it runs
-// out of time. By default it selects unknown deliveries; the filter may select expired or
+// out of time. By default it selects unknown deliveries; the filter may select dead, expired or
 // rejected deliveries instead. If redrive is not nil, deliveries resolved as not sent are also
 // sent again.
 func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r notifier.Resolution, redrive *notifier.Redrive) (notifier.Acted, error) {
-	err := checkState(&sel.Filter, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected)
+	err := checkState(&sel.Filter, notifier.StateUnknown, notifier.StateDead, notifier.StateExpired, notifier.StateRejected)
 	if err != nil {
 		return notifier.Acted{}, err
 	}

@@ -148,6 +148,7 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 		return fmt.Errorf("store receipt: %w", err)
 	}
 	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.Redact(r.ProviderStatus, d.Address))
+	s.stats.RecordReceipt(d, state)
 	s.recordStateChange(ctx, d, state, r)
 	if s.observer != nil {
 		s.observer.Received(r, began, time.Now())

@@ -33,11 +33,15 @@ type End struct {
 	// TalliesOnly updates the dashboard's per-minute counts but skips the log line and the metric
 	// of finished deliveries.
 	TalliesOnly bool
+
+	// followsAnother is true for a redrive or a later step of a route.
+	followsAnother bool
 }
 
 // EndOf returns an End that identifies d and has the given state and reason.
 func EndOf(d *notifier.Delivery, state notifier.State, reason notifier.Reason) End {
-	return End{ID: d.ID, Tenant: d.Tenant, Type: d.Type, Order: d.Order, Lane: d.Lane, Address: d.Address, State: state, Reason: reason}
+	return End{ID: d.ID, Tenant: d.Tenant, Type: d.Type, Order: d.Order, Lane: d.Lane, Address: d.Address, State: state, Reason: reason,
+		followsAnother: d.Terms.Hop > 1 || d.RedriveOf != notifier.DeliveryID{}}
 }
 
 func (e *End) tallyKey(state notifier.State, reason notifier.Reason) tallyKey {
@@ -49,8 +53,10 @@ func (e *End) tallyKey(state notifier.State, reason notifier.Reason) tallyKey {
 func (r *Recorder) RecordEnd(e *End) {
 	if e.Previous != nil {
 		r.tallies.retractUnknown(e)
+		r.supplementChange(e)
 	} else {
 		r.countEffects(e)
+		r.supplementEnd(e)
 	}
 	if !e.State.Finished() {
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
 // Recorder records engine events. It is safe for concurrent use.
@@ -23,6 +24,7 @@ type Recorder struct {
 	tallies    *tallies
 	lookalikes *lookalikes
 	watchers   watchers
+	deferred   deferredReads
 	// unverified queues finished deliveries whose number of possible sends must be checked
 	// against the ledger.
 	unverified chan effectCount
@@ -48,13 +50,19 @@ func New(l *store.Ledger, owner notifier.Owner, embedded bool, log *slog.Logger)
 func (r *Recorder) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { r.tallies.run(ctx) })
+	wg.Go(func() { r.runDeferredReads(ctx) })
 	r.verifyEffects(ctx)
 	wg.Wait()
 }
 
 // Flush writes the remaining per-minute counts to the ledger at shutdown. Call it only after Run
 // has returned.
-func (r *Recorder) Flush(ctx context.Context) { r.tallies.flush(ctx, finalFlushTimeout) }
+func (r *Recorder) Flush(ctx context.Context) {
+	readCtx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	r.processDeferredReads(readCtx)
+	r.tallies.flush(ctx, finalFlushTimeout)
+}
 
 // RequestFlush triggers an early write of the per-minute counts to the ledger, so that the
 // dashboard shows fresh numbers. It does not block.
@@ -68,6 +76,7 @@ func (r *Recorder) RequestFlush() {
 // RecordAccept counts a newly accepted notification.
 func (r *Recorder) RecordAccept(in *notifier.Intent) {
 	r.accepted.WithLabelValues(in.Type).Inc()
+	r.supplement(in.Tenant, in.Type, "").add(tally.Notifications, 1)
 	if r.lookalikes.observe(in) {
 		r.lookalikeRequests.WithLabelValues(in.Type).Inc()
 	}
@@ -97,6 +106,8 @@ func (r *Recorder) RecordAttempt(l *notifier.Leased, res *channels.Result, start
 	// The latency metric excludes intentional waits: it skips a route's fallback channels, and
 	// starts measuring when quiet hours end.
 	if !firstByte.IsZero() && l.Tries == 0 && l.Terms.Hop <= 1 {
-		r.acceptToSend.WithLabelValues(l.Type).Observe(max(0, r.ledger.Clock.FromLocal(firstByte).Sub(l.Terms.Quiet.NextAllowed(l.SendAt)).Seconds()))
+		waited := max(0, r.ledger.Clock.FromLocal(firstByte).Sub(l.Terms.Quiet.NextAllowed(l.SendAt)))
+		r.acceptToSend.WithLabelValues(l.Type).Observe(waited.Seconds())
+		r.tallies.add(tallyKey{supplementary: true, tenant: l.Tenant, typ: l.Type, state: tally.TimeToSend, reason: tally.BucketOf(waited)})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -56,6 +57,8 @@ type tallyKey struct {
 	channel     notifier.Channel
 	state       notifier.State
 	reason      notifier.Reason
+	// supplementary marks the counts that package tally defines.
+	supplementary bool
 }
 
 func newTallies(l *store.Ledger, owner notifier.Owner, log *slog.Logger) *tallies {
@@ -152,7 +155,11 @@ func (t *tallies) prepareBatch() bool {
 		if len(t.batch) == tallyBatch {
 			break
 		}
-		t.batch = append(t.batch, ledger.TenantTally{Tenant: k.tenant, Tally: notifier.Tally{
+		tenant := k.tenant
+		if k.supplementary {
+			tenant = tally.Tenant(tenant)
+		}
+		t.batch = append(t.batch, ledger.TenantTally{Tenant: tenant, Tally: notifier.Tally{
 			From: ledger.Minute(k.minute), Type: k.typ, Channel: k.channel, State: k.state, Reason: k.reason, Count: n}})
 		delete(t.counts, k)
 	}

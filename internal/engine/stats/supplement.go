@@ -1,0 +1,175 @@
+package stats
+
+import (
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/tally"
+)
+
+// supplement identifies the supplementary counts (see package tally) of one delivery.
+type supplement struct {
+	tallies     *tallies
+	tenant, typ string
+	channel     notifier.Channel
+	at          time.Time
+}
+
+func (r *Recorder) supplement(tenant, typ string, channel notifier.Channel) supplement {
+	return supplement{r.tallies, tenant, typ, channel, r.ledger.Clock.Now()}
+}
+
+func (s supplement) add(state notifier.State, n int64) {
+	s.tallies.addAt(tallyKey{supplementary: true, tenant: s.tenant, typ: s.typ, channel: s.channel, state: state}, s.at, n)
+}
+
+func (s supplement) move(from, to notifier.State) {
+	s.add(from, -1)
+	s.add(to, 1)
+}
+
+// atEndOf returns s for the minute in which d ended, so that a correction changes the same
+// interval as the original count.
+func (s supplement) atEndOf(d *notifier.DeliveryState) supplement {
+	if !d.EndedAt.IsZero() {
+		s.at = d.EndedAt
+	}
+	return s
+}
+
+// RecordKeyConflict counts a request that reused an idempotency key with different content.
+// typeLabel is as in RecordReplay.
+func (r *Recorder) RecordKeyConflict(tenant, typeLabel string) {
+	r.Mismatches.WithLabelValues(typeLabel).Inc()
+	r.supplement(tenant, typeLabel, "").add(tally.KeyConflicts, 1)
+}
+
+// RecordRedrive counts the delivery that a redrive created.
+func (r *Recorder) RecordRedrive(tenant, typ string, channel notifier.Channel) {
+	r.supplement(tenant, typ, channel).add(notifier.StatePending, 1)
+}
+
+// RecordNotSent counts the resolution of a delivery as not sent. e has the delivery's state,
+// which the resolution does not change.
+func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
+	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel).atEndOf(&notifier.DeliveryState{EndedAt: endedAt})
+	if e.State == notifier.StateUnknown {
+		s.move(notifier.StateUnknown, tally.ResolvedNotSent)
+		s.add(tally.PossiblyLost, -1)
+		return
+	}
+	r.readLater(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
+		if mayHaveArrived(d) {
+			s.add(tally.PossiblyLost, -1)
+		}
+	})
+}
+
+// RecordReceipt corrects the counts for the effects of a first receipt that RecordEnd misses,
+// because they involve no change from one final state to another.
+func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.DeliveryState) {
+	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !possiblyLost(previous) {
+		return
+	}
+	s := r.supplement(of.Tenant, of.Type, of.Lane.Channel)
+	r.readLater(of.Tenant, of.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
+		s := s.atEndOf(d)
+		receiptsApply := d.State == notifier.StateSent || d.State == notifier.StateDelivered || d.State == notifier.StateRejected
+		switch {
+		case receiptsApply && endedWithUnknownAttempt(d): // the receipt arrived before the outcome
+			s.move(notifier.StateUnknown, notifier.StateSent)
+		case receiptsApply || d.PossibleEffects == 0:
+			return
+		}
+		s.add(tally.PossiblyLost, -1)
+		if d.Arrived() && mayDuplicate(n, d) {
+			s.add(tally.PossiblyDuplicated, 1)
+		}
+	})
+}
+
+// supplementEnd counts the risks of a delivery that has just ended.
+func (r *Recorder) supplementEnd(e *End) {
+	switch {
+	case e.State == notifier.StateSent && e.EarlierEffects > 0 && e.LastEffect:
+		r.supplement(e.Tenant, e.Type, e.Lane.Channel).add(tally.PossiblyDuplicated, 1)
+	case e.State == notifier.StateSent:
+		if e.EarlierEffects > 0 || e.followsAnother {
+			r.countIfDuplicate(e, 1)
+		}
+	case e.State == notifier.StateUnknown || e.State.Finished() && (e.EarlierEffects > 0 || e.LastEffect):
+		r.supplement(e.Tenant, e.Type, e.Lane.Channel).add(tally.PossiblyLost, 1)
+	}
+}
+
+// supplementChange corrects the counts after evidence has changed a delivery's state.
+func (r *Recorder) supplementChange(e *End) {
+	previous := e.Previous
+	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel).atEndOf(previous)
+	bounced := e.State == notifier.StateRejected
+	switch {
+	case previous.State == notifier.StateUnknown:
+		if resolvedNotSent(previous) {
+			s.move(tally.ResolvedNotSent, notifier.StateUnknown) // retractUnknown subtracts it again
+		} else {
+			s.add(tally.PossiblyLost, -1)
+		}
+		if !bounced {
+			r.countIfDuplicate(e, 1)
+		}
+	case previous.State == notifier.StateRejected:
+		s.add(notifier.StateRejected, -1)
+		if e.State == notifier.StateDelivered {
+			s.add(notifier.StateSent, 1)
+		}
+		r.countIfDuplicate(e, 1)
+	case bounced:
+		s.add(notifier.StateSent, -1)
+		r.countIfDuplicate(e, -1)
+	}
+}
+
+// countIfDuplicate adds delta to the possible duplicates if the delivery is one.
+func (r *Recorder) countIfDuplicate(e *End, delta int64) {
+	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel)
+	r.readLater(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
+		if mayDuplicate(n, d) {
+			s.atEndOf(d).add(tally.PossiblyDuplicated, delta)
+		}
+	})
+}
+
+// mayDuplicate reports whether the recipient may have two copies if d arrived. The other copy
+// is from an earlier attempt, an earlier step of the route, or the original of a redrive.
+func mayDuplicate(n *notifier.Notification, d *notifier.DeliveryState) bool {
+	original := d.RedriveOf
+	for _, earlier := range slices.Backward(n.Deliveries[:d.ID.Ordinal]) {
+		related := earlier.Hop != d.Hop
+		if earlier.ID == original {
+			related, original = true, earlier.RedriveOf
+		}
+		if related && mayHaveArrived(&earlier) {
+			return true
+		}
+	}
+	return d.PossibleEffects > 1
+}
+
+func mayHaveArrived(d *notifier.DeliveryState) bool {
+	return d.Arrived() || d.State == notifier.StateUnknown || d.PossibleEffects > 0 && len(d.Receipts) == 0
+}
+
+func possiblyLost(d *notifier.DeliveryState) bool {
+	return !d.Arrived() && mayHaveArrived(d) && !resolvedNotSent(d)
+}
+
+func resolvedNotSent(d *notifier.DeliveryState) bool {
+	return slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActNotSent })
+}
+
+func endedWithUnknownAttempt(d *notifier.DeliveryState) bool {
+	return slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool {
+		return a.Outcome == notifier.OutcomeUnknown.String() && a.FinishedAt != nil && a.FinishedAt.Equal(d.EndedAt)
+	})
+}

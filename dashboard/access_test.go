@@ -109,7 +109,7 @@ func TestSession_LedgerOutage(t *testing.T) {
 			t.Helper()
 			form := url.Values{"token": {user.get(t, "/").token()}, "key": {"looks"}}
 			user.do(t, http.MethodPost, "/sign-in", form)
-			user.get(t, "/").wantText(t, http.StatusOK, "All is well")
+			user.get(t, "/").wantText(t, http.StatusOK, "No problems detected")
 		}
 		signIn()
 		copied.cookies = maps.Clone(user.cookies)

@@ -7,70 +7,126 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/inspect"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/ledger"
 )
 
-// wishOf reads what all forms about deliveries have.
-func wishOf(form url.Values, now time.Time) (calls.Wish, error) {
-	w := calls.Wish{Why: form.Get("why"), Force: form.Get("force") != ""}
-	if err := calls.CheckWhy(w.Why); err != nil {
-		return w, err
-	}
-	switch form.Get("expires") {
-	case "":
-	case "1h":
-		w.ExpiresAt = now.Add(time.Hour)
-	case "24h":
-		w.ExpiresAt = now.Add(24 * time.Hour)
-	default:
-		return w, &notifier.Error{Code: notifier.CodeInvalid, Field: "expires", Message: "is one of those in the list"}
-	}
-	return w, nil
+// action is a way to handle a failed delivery, or a group of them.
+type action struct {
+	Value, Label string
+	// done is the past participle for the confirmation.
+	done           string
+	resolves, sent bool
+	Redrives       bool
 }
 
-// actOnNotification cancels a notification, or settles or sends again one of its deliveries.
-func (d *Dashboard) actOnNotification(v *request, form url.Values) (result, error) {
-	w, err := wishOf(form, v.now)
+var (
+	resolveSent       = action{Value: "sent", Label: "Resolve as sent", done: "resolved as sent", resolves: true, sent: true}
+	resolveNotSent    = action{Value: "not_sent", Label: "Resolve as not sent", done: "resolved as not sent", resolves: true}
+	resolveAndRedrive = action{Value: "again", Label: "Resolve as not sent and redrive", done: "redriven", resolves: true, Redrives: true}
+	redrive           = action{Value: "redrive", Label: "Redrive", done: "redriven", Redrives: true}
+	dismiss           = action{Value: "dismiss", Label: "Dismiss (resolve as not sent)", done: "dismissed", resolves: true}
+
+	allActions = []action{resolveSent, resolveNotSent, resolveAndRedrive, redrive, dismiss}
+)
+
+var redriveExpiries = []period{{Value: "1h", length: time.Hour}, {Value: "24h", length: 24 * time.Hour}}
+
+// availableActions returns the actions for a failed delivery that has not been redriven.
+func availableActions(order notifier.Order, d *notifier.DeliveryState, mayRedrive bool) (actions []action) {
+	offer := func(a action, allowed bool) {
+		if allowed {
+			actions = append(actions, a)
+		}
+	}
+	open, unknown := !hasAction(d, notifier.ActNotSent), d.State == notifier.StateUnknown
+	needsResolution := open && (unknown || !d.Redrivable(order))
+	offer(resolveSent, open && unknown)
+	offer(resolveNotSent, needsResolution)
+	offer(resolveAndRedrive, needsResolution && mayRedrive)
+	offer(redrive, d.Redrivable(order) && mayRedrive)
+	offer(dismiss, open && !needsResolution && d.State == notifier.StateDead)
+	return actions
+}
+
+// redriveBlocker explains why the ledger would reject a redrive of d even after a resolution.
+// It returns "" if there is no such cause.
+func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details inspect.Details) string {
+	if details.ContentRemoved || erased(n) {
+		return "the content has been removed"
+	}
+	if d.Hop == 0 || n.Order != notifier.OrderClaimFirst {
+		return ""
+	}
+	steps := make([]route.Delivery, len(n.Deliveries))
+	for i := range steps {
+		step, other := &steps[i], &n.Deliveries[i]
+		step.Terms.Hop, step.Lane.Channel = other.Hop, other.Channel
+		if other.State.Finished() {
+			step.Outcome = ledger.Standing{State: other.State, Reason: other.Reason, Settled: other.Arrived(), Maybe: other.PossibleEffects}
+		}
+		if hasAction(other, notifier.ActNotSent) {
+			step.Outcome.Said = notifier.OutcomeNotSent.String()
+		}
+	}
+	if err := route.CheckRedrive(d.Hop, steps); err != nil {
+		return calls.Shown(err).Message
+	}
+	return ""
+}
+
+// parseAction returns the action with the given value, and its parameters from a form.
+func parseAction(value string, form url.Values, now time.Time) (action, *calls.Wish, error) {
+	for _, a := range allActions {
+		if a.Value != value {
+			continue
+		}
+		params := &calls.Wish{Why: form.Get("why"), Force: form.Get("force") != ""}
+		if a.resolves {
+			params.Sent, params.Redrive = &a.sent, a.Redrives
+		}
+		if a.Redrives && form.Get("expires") != "" {
+			expiry, err := parsePeriod("expires", form.Get("expires"), redriveExpiries)
+			if err != nil {
+				return a, nil, err
+			}
+			params.ExpiresAt = now.Add(expiry.length)
+		}
+		return a, params, calls.CheckWhy(params.Why)
+	}
+	return action{}, nil, invalid("", "Choose an action.")
+}
+
+// submitNotification cancels a notification, or resolves or redrives one of its deliveries.
+func (d *Dashboard) submitNotification(v *request, form url.Values) (result, error) {
+	name, id, _ := strings.Cut(form.Get("form"), " ")
+	switch name {
+	case "cancel":
+		return d.cancelNotification(v, form.Get("why"))
+	case "resolve":
+		name = form.Get("found")
+	}
+	a, params, err := parseAction(name, form, v.now)
+	switch {
+	case err != nil:
+	case a.resolves:
+		_, err = d.desk.Resolve(v.Context(), v.who, id, params)
+	default:
+		_, _, err = d.desk.Redrive(v.Context(), v.who, id, params)
+	}
+	return result{to: notificationPath + url.PathEscape(v.rest), flash: "Delivery " + a.done + "."}, err
+}
+
+func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
+	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.Wish{Why: why})
 	if err != nil {
 		return result{}, err
 	}
-	out := result{to: notificationPath + v.rest}
-	act, id, _ := strings.Cut(form.Get("form"), " ")
-	switch act {
-	case "cancel":
-		w.ExpiresAt = time.Time{}
-		out.note, err = d.cancel(v, &w)
-	case "resolve":
-		out.note, err = d.resolve(v, id, form.Get("found"), &w)
-	case "redrive":
-		if _, _, err = d.desk.Redrive(v.Context(), v.who, id, &w); err == nil {
-			out.note = "It is sent again, as a delivery of its own."
-		}
-	default:
-		err = &notifier.Error{Code: notifier.CodeInvalid, Message: "This form says nothing that could be done."}
+	out := result{to: notificationPath + n.ID.String(), flash: "Too late to cancel: all deliveries are in flight or finished."}
+	if c := calls.CancellationOf(n, false); c.Cancelled > 0 {
+		out.flash = fmt.Sprintf("Cancelled %d of %s.", c.Cancelled, countOf(int64(len(c.Deliveries)), ""))
 	}
-	return out, err
-}
-
-func (d *Dashboard) cancel(v *request, w *calls.Wish) (note string, err error) {
-	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, w)
-	if err != nil {
-		return "", err
-	}
-	c := calls.CancellationOf(n, false)
-	if c.Cancelled == 0 {
-		return "It was too late to cancel it.", nil
-	}
-	return fmt.Sprintf("Cancelled: %d of %d.", c.Cancelled, len(c.Deliveries)), nil
-}
-
-// resolve keeps what a person has found out about a delivery.
-func (d *Dashboard) resolve(v *request, id, found string, w *calls.Wish) (note string, err error) {
-	for _, a := range groupActs {
-		if a.Value == found && a.found != nil {
-			_, err := d.desk.Resolve(v.Context(), v.who, id, a.found.resolution(*w))
-			return sentence("It is " + a.done), err
-		}
-	}
-	return "", &notifier.Error{Code: notifier.CodeInvalid, Message: "Choose what you found: whether it arrived."}
+	return out, nil
 }

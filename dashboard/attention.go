@@ -2,7 +2,7 @@ package dashboard
 
 import (
 	"cmp"
-	"fmt"
+	"context"
 	"net/url"
 	"slices"
 	"time"
@@ -10,137 +10,99 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// settlePage is what a person may do something about.
-type settlePage struct {
-	// Untold says why there are no groups.
-	Untold string
-	Type   string
-	Groups []groupRow
-	// RenderedAt is the cutoff for including earlier redrives. It is part of the form, so
-	// submitting the form twice selects the same deliveries.
-	RenderedAt string
+// maxGroups limits the rows of the Needs attention page.
+const maxGroups = 200
+
+// group holds the unresolved deliveries that ended in the same way within one hour.
+type group struct{ notifier.ToSettle }
+
+// Title describes the group in a sentence.
+func (g group) Title() string {
+	title := countOf(g.Count, g.Type)
+	if g.More {
+		title = "At least " + title
+	}
+	if g.State == notifier.StateDead {
+		return title + " ran out of attempts"
+	}
+	return title + " " + plural(g.Count, "has", "have") + " an unknown outcome"
 }
 
-// groupRow is what ended so within an hour: an outage is one row.
-type groupRow struct {
-	notifier.ToSettle
-	// Name is that of the group's form.
-	Name, Count, Why, Tone string
-	From, To, Oldest       timestamp
-	// Find leads to the notifications.
-	Find string
-	// Acts are what can be done about all of them.
-	Acts []groupAct
-	// Early says that the provider may still answer about some.
-	Early bool
+// End returns the end of the group's hour.
+func (g group) End() time.Time { return g.Hour.Add(time.Hour) }
+
+// ID identifies the group in URLs and forms.
+func (g group) ID() string {
+	return url.Values{"type": {g.Type}, "channel": {string(g.Channel)}, "account": {g.Account}, "state": {string(g.State)},
+		"reason": {string(g.Reason)}, "hour": {g.Hour.UTC().Format(time.RFC3339)}}.Encode()
 }
 
-// settle lists the groups: first what may have arrived, then by number.
-func (d *Dashboard) settle(v *request) (result, error) {
-	body := &settlePage{Type: v.URL.Query().Get("type"), RenderedAt: v.now.UTC().Format(time.RFC3339)}
-	out := result{page: "settle", title: "To settle", body: body}
-	if d.cfg.Settler == nil {
-		body.Untold = "This ledger cannot tell what waits for a person. Find lists what ended unknown or dead."
-		return out, nil
-	}
-	groups, err := d.groups(v)
-	if err != nil {
-		body.Untold = d.untold(v, err)
-		return out, nil
-	}
-	for _, g := range groups {
-		if v.who.MayType(g.Type) != nil || body.Type != "" && g.Type != body.Type {
-			continue
-		}
-		body.Groups = append(body.Groups, d.groupRow(g, v.now))
-	}
-	slices.SortStableFunc(body.Groups, func(a, b groupRow) int {
-		return cmp.Or(cmp.Compare(b.State, a.State), b.Hour.Compare(a.Hour), cmp.Compare(b.ToSettle.Count, a.ToSettle.Count))
-	})
-	return out, nil
+// SearchPath returns the search for the group's notifications.
+func (g group) SearchPath() string {
+	return link(searchPath, "type", g.Type, "channel", string(g.Channel), "account", g.Account, "state", string(g.State),
+		"reason", string(g.Reason), "within", "30d", "ended", g.Hour.UTC().Format(time.RFC3339))
 }
 
-func (d *Dashboard) groupRow(g notifier.ToSettle, now time.Time) groupRow {
-	r := groupRow{ToSettle: g, Name: groupName(&g), Count: counted(g.Count, g.More), Why: sayings[g.Reason].why, Tone: tones[g.State],
-		From: newTimestamp(g.Hour, now), To: newTimestamp(g.Hour.Add(time.Hour), now), Oldest: newTimestamp(g.Oldest, now),
-		Find: findPath("type", g.Type, "channel", string(g.Channel), "state", string(g.State), "reason", string(g.Reason), "within", "30d",
-			"account", g.Account, "ended", g.Hour.UTC().Format(time.RFC3339)),
-		Early: g.State == notifier.StateUnknown && now.Before(g.Hour.Add(time.Hour+settleAfter))}
-	order := notifier.Order("")
-	if p := d.policy(g.Type); p != nil {
-		order = p.Order
-	}
-	for _, a := range groupActs {
-		if a.state == g.State && (a.order == "" || a.order == order) {
-			r.Acts = append(r.Acts, a)
-		}
-	}
-	return r
+// filter selects exactly the group's deliveries.
+func (g group) filter() *notifier.Filter {
+	const maxLifetime = 30 * 24 * time.Hour
+	return &notifier.Filter{Type: g.Type, Channel: g.Channel, Account: g.Account, State: g.State, Reason: g.Reason,
+		Since: g.Hour.Add(-maxLifetime), Until: g.End(), EndedSince: g.Hour, EndedUntil: g.End(), Unhandled: true}
 }
 
-// groupName is what a form calls its group.
-func groupName(g *notifier.ToSettle) string {
-	q := url.Values{"type": {g.Type}, "channel": {string(g.Channel)}, "account": {g.Account}, "state": {string(g.State)},
-		"reason": {string(g.Reason)}, "hour": {g.Hour.UTC().Format(time.RFC3339)}}
-	return q.Encode()
-}
-
-// readGroup reads what groupName wrote.
-func readGroup(name string) (g notifier.ToSettle, err error) {
-	q, err := url.ParseQuery(name)
+func parseGroupID(id string) (g group, err error) {
+	q, err := url.ParseQuery(id)
 	if err == nil {
 		g.Hour, err = time.Parse(time.RFC3339, q.Get("hour"))
 	}
-	if err != nil || q.Get("type") == "" {
-		return g, &notifier.Error{Code: notifier.CodeInvalid, Message: "This form names no group. Load the page again."}
-	}
 	g.Type, g.Channel, g.Account = q.Get("type"), notifier.Channel(q.Get("channel")), q.Get("account")
 	g.State, g.Reason = notifier.State(q.Get("state")), notifier.Reason(q.Get("reason"))
+	if err != nil || g.Type == "" || g.State != notifier.StateUnknown && g.State != notifier.StateDead {
+		return g, invalid("", "The form does not identify a group. Reload the page.")
+	}
 	return g, nil
 }
 
-// actOnGroup does the same about all deliveries of a group.
-func (d *Dashboard) actOnGroup(v *request, form url.Values) (result, error) {
-	g, err := readGroup(form.Get("form"))
+// groups returns the groups of the types that the caller may access.
+func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
+	if d.cfg.Settler == nil {
+		return nil, unsupported("listing unresolved deliveries")
+	}
+	all, err := d.unresolved.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.ToSettle, error) {
+		return d.cfg.Settler.ToSettle(ctx, v.who.Tenant)
+	})
 	if err != nil {
-		return result{}, err
+		return nil, err
 	}
-	at := slices.IndexFunc(groupActs, func(a groupAct) bool { return a.Value == form.Get("act") && a.state == g.State })
-	if at < 0 {
-		return result{}, &notifier.Error{Code: notifier.CodeInvalid, Message: "Choose what is to be done with them."}
-	}
-	if form.Get("why") == "" {
-		return result{}, &notifier.Error{Code: notifier.CodeInvalid, Field: "why", Message: "say what you found out: it is kept with each of them"}
-	}
-	wish, err := wishOf(form, v.now)
-	if err != nil {
-		return result{}, err
-	}
-	if cutoff := form.Get("include_redrives_before"); cutoff != "" {
-		if wish.IncludeRedrivesBefore, err = time.Parse(time.RFC3339, cutoff); err != nil {
-			return result{}, &notifier.Error{Code: notifier.CodeInvalid, Message: "The form is invalid. Reload the page."}
-		}
-	}
-	act := &groupActs[at]
-	wish.Filter = filterOf(&g)
-	done, all, err := act.doAll(v.Context(), d.desk, v.who, &wish)
-	if err != nil {
-		return result{}, err
-	}
-	return result{to: "/settle", note: saysOf(&g, act, done, &all)}, nil
+	return slices.DeleteFunc(slices.Clone(all), func(g notifier.ToSettle) bool { return v.who.MayType(g.Type) != nil }), nil
 }
 
-// saysOf is the note on what was done about a group.
-func saysOf(g *notifier.ToSettle, act *groupAct, done int, all *notifier.Acted) string {
-	text := fmt.Sprintf("%s of %s: %s.", formatCount(int64(done)), g.Type, act.done)
-	if all.Refused > 0 && len(all.Refusals) > 0 {
-		text += fmt.Sprintf(" %s left as they are: %s", formatCount(int64(all.Refused)), sentence(all.Refusals[0].Detail))
+type attentionPage struct {
+	Type, Error string
+	Groups      []group
+	// Omitted is the number of groups beyond maxGroups.
+	Omitted int
+}
+
+// showAttention lists the groups, unknown before dead and newest first, or shows one of them.
+func (d *Dashboard) showAttention(v *request) (result, error) {
+	q := v.URL.Query()
+	all, err := d.groups(v)
+	body := &attentionPage{Type: q.Get("type"), Error: d.sectionError(v, err)}
+	for _, unresolved := range all {
+		g := group{unresolved}
+		if q.Has("group") && g.ID() == q.Get("group") {
+			return d.showGroup(v, g)
+		}
+		if body.Type == "" || g.Type == body.Type {
+			body.Groups = append(body.Groups, g)
+		}
 	}
-	if all.Skipped > 0 {
-		text += fmt.Sprintf(" %s skipped because an earlier redrive created them.", formatCount(int64(all.Skipped)))
+	slices.SortStableFunc(body.Groups, func(a, b group) int {
+		return cmp.Or(cmp.Compare(b.State, a.State), b.Hour.Compare(a.Hour), cmp.Compare(b.Count, a.Count))
+	})
+	if len(body.Groups) > maxGroups {
+		body.Groups, body.Omitted = body.Groups[:maxGroups], len(body.Groups)-maxGroups
 	}
-	if all.Next != "" {
-		text += " There are more: do the same again."
-	}
-	return text
+	return result{page: "attention", title: "Needs attention", body: body}, nil
 }

@@ -3,15 +3,20 @@ package dashboard_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
 	"github.com/notifier/notifier"
@@ -20,88 +25,219 @@ import (
 	"github.com/notifier/notifier/servertest/browser"
 )
 
-// A person on call signs in, sees a notification appear, finds it, and does all that a
-// bad day asks for, on a real server.
+// An operator uses every page and action of a real server, behind a proxy with a sub-path.
 func TestBrowser_OnCall(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	ctx := browser.Open(t)
+	target, err := url.Parse(s.url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httptest.NewServer(http.StripPrefix(proxyPrefix, httputil.NewSingleHostReverseProxy(target)))
+	t.Cleanup(proxy.Close)
+	s.url = proxy.URL + proxyPrefix
+	o := &operator{t, browser.Open(t), s}
 
-	browse(t, ctx, s.url+"/find")
-	browser.Do(t, ctx, chromedp.SendKeys(chromedp.CSS("#key"), apiKey), chromedp.Submit(chromedp.CSS("#key")))
-	waitForText(t, ctx, "There is nothing like that")
+	browse(t, o.ctx, s.url+"/find")
+	o.submit("#key", apiKey)
+	o.sees("No notifications found")
 	s.send(t, "note", "first", "/fine")
-	waitForText(t, ctx, "note to u_1") // the page renews itself
+	o.sees("note u_1") // after an automatic refresh
+	o.submit("#q", "first")
+	o.sees("Sent once; accepted by the receiver")
+	o.click(".copy")
+	o.sees("Copied")
 
-	browser.Do(t, ctx, chromedp.SendKeys(chromedp.CSS("#q"), "first"), chromedp.Submit(chromedp.CSS("#q")))
-	waitForText(t, ctx, "Sent once; the receiver took it")
-	waitForText(t, ctx, "Accepted")
+	o.handleFailures()
+	o.pauseAndCancel()
+	o.suppress()
 
-	// A reply is lost. The person has seen that it arrived.
-	s.providers.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
-	s.open(t, ctx, "note", "lost")
-	waitForText(t, ctx, "May or may not have arrived: the connection broke before the answer came")
-	browser.Do(t, ctx, chromedp.Click(chromedp.CSS("details.act summary")), chromedp.Click(chromedp.CSS("input[value=sent]")),
-		chromedp.Click(chromedp.CSS("input[name=force]")), chromedp.SendKeys(chromedp.CSS("details[open] input[name=why]"), "in their log"),
-		chromedp.Click(chromedp.CSS("details[open] button")))
-	waitForText(t, ctx, "It is kept as sent.")
-	waitForText(t, ctx, "on-call found that it arrived")
+	o.visit("/policies", "note at most once")
+	o.click("tbody a")
+	o.sees("retry.max_attempts 1")
+	o.visit("/", "webhook.out working")
+	o.click(`.segments a[href$="7d"]`)
+	o.sees("per 2 h")
+	o.sees("Median") // the legend of a chart
 
-	// One that was given up is sent again.
-	s.open(t, ctx, "alert", "dead")
-	waitForText(t, ctx, "is not tried again: all of its attempts are used up")
-	s.providers.SetFaults(nil)
-	browser.Do(t, ctx, chromedp.Click(chromedp.CSS("details.act summary")), chromedp.Click(chromedp.CSS("details[open] button")))
-	waitForText(t, ctx, "It is sent again, as a delivery of its own.")
-	waitForText(t, ctx, "Sent, and may have arrived up to 2 times; the receiver took it")
-
-	// All accounts work.
-	browse(t, ctx, s.url)
-	waitForText(t, ctx, "apns.shop works fcm.shop works webpush.site works email.main works sms.main works webhook.out works")
-
-	// A type is paused, and resumed.
-	browse(t, ctx, s.url+"/stopped")
-	browser.Do(t, ctx, chromedp.SetValue(chromedp.CSS("#type"), "note"), chromedp.Submit(chromedp.CSS("#why")))
-	waitForText(t, ctx, "Paused: type note")
-	s.open(t, ctx, "note", "held")
-	waitForText(t, ctx, "Not sent yet: a pause holds it")
-	browse(t, ctx, s.url+"/stopped")
-	browser.Do(t, ctx, chromedp.Click(chromedp.CSS("form.line button")))
-	waitForText(t, ctx, "Nothing is stopped.")
-	browse(t, ctx, s.url+"/find?q=held")
-	waitForText(t, ctx, "Sent once; the receiver took it")
-
-	// A link on another site leads to the page, and not to the form to sign in.
+	// A link from another site opens the page without a second sign-in.
 	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `<!doctype html><main><a href="`+s.url+`/find?q=first">an alert</a></main>`)
 	}))
 	defer chat.Close()
-	browse(t, ctx, strings.Replace(chat.URL, "127.0.0.1", "localhost", 1))
-	browser.Do(t, ctx, chromedp.Click(chromedp.CSS("a")))
-	waitForText(t, ctx, "Sent once; the receiver took it")
+	browse(t, o.ctx, strings.Replace(chat.URL, "127.0.0.1", "localhost", 1))
+	o.click("a")
+	o.sees("Sent once; accepted by the receiver")
+	o.click("footer button")
+	o.sees("Sign in")
 }
 
-// sees waits until the page says something.
-func waitForText(t *testing.T, ctx context.Context, text string) {
+// operator drives a browser.
+type operator struct {
+	t   *testing.T
+	ctx context.Context
+	s   *server
+}
+
+func (o *operator) handleFailures() {
+	o.s.providers.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
+	o.finish("note", "unknown", "unknown-group")
+	o.finish("alert", "dead", "dead-group")
+	o.s.providers.SetFaults(nil)
+
+	o.open("unknown", "Outcome unknown: the connection closed")
+	o.click(".resolve summary", "[value=sent]", "[name=force]")
+	o.submit(".resolve [name=why]", "in their log")
+	o.sees("Resolved as sent by on-call in their log")
+
+	o.open("dead", "will not be retried: the retry limit is reached")
+	o.click(".redrive summary", ".redrive button")
+	o.sees("Delivery redriven.")
+	o.waitUntilFinished("dead")
+	o.open("dead", "Sent, and may have arrived up to 2 times")
+
+	o.visit("/attention", "note unknown 1")
+	o.click("tbody a")
+	o.sees("1 note delivery has an unknown outcome")
+	o.click("[value=again]", "[name=force]")
+	o.submit("[name=why]", "not in their log")
+	o.sees("1 note delivery redriven.")
+	o.click("tbody a")
+	o.sees("1 alert delivery ran out of attempts")
+	o.click("[value=dismiss]")
+	o.submit("[name=why]", "obsolete")
+	o.sees("1 alert delivery dismissed.")
+	o.sees("No deliveries need attention.")
+}
+
+func (o *operator) pauseAndCancel() {
+	o.visit("/pauses", "Feed lag")
+	browser.Do(o.t, o.ctx, chromedp.SetValue(chromedp.CSS("[name=type]"), "note"))
+	o.submit("#pause [name=why]", "wrong text")
+	o.sees("Paused: type note")
+	o.s.send(o.t, "note", "held", "/held")
+	o.s.send(o.t, "note", "unwanted", "/unwanted")
+	o.open("unwanted", "Pending: sending is paused")
+	o.click(".cancel summary", ".cancel button")
+	o.sees("Cancelled 1 of 1 delivery.")
+
+	o.callAPI(http.MethodPost, "/v1/fanouts", `{"key": "launch", "type": "note", "data": {"text": "hello"},
+		"recipients": [{"recipient": "u_2", "to": {"webhook": [{"url": "`+o.s.providers.HTTPURL()+`/launch"}]}}]}`, &struct{}{})
+	o.visit("/fanouts", "launch in progress")
+	o.click("tbody a")
+	o.sees("0 of 1 recipients finished")
+	o.click(".cancel summary", ".cancel button")
+	o.sees("Cancelled the fan-out and 1 pending delivery.")
+	o.click("#progress h2 a")
+	o.sees("cancelled operator note u_2")
+
+	o.visit("/pauses", "wrong text")
+	o.click(".action summary", ".action button")
+	o.sees("No active pauses.")
+	o.waitUntilFinished("held")
+	o.open("held", "Sent once")
+}
+
+func (o *operator) suppress() {
+	o.visit("/suppressions", "No suppressions found.")
+	o.click("#add summary")
+	o.submit("#add [name=address]", "ann@example.com")
+	o.sees("a***@example.com operator")
+	o.submit("[role=search] [name=address]", "bob@example.com")
+	o.sees("No suppressions found.")
+	o.submit("[role=search] [name=address]", "ann@example.com")
+	o.sees("a***@example.com operator")
+	o.click(".action summary", ".action button")
+	o.sees("Suppression removed.")
+	o.sees("No suppressions found.")
+}
+
+func (o *operator) callAPI(method, path, body string, out any) {
+	(&running{url: o.s.url}).callAPI(o.t, apiKey, method, path, body, out)
+}
+
+// finish sends notifications and waits for their outcomes.
+func (o *operator) finish(typ string, keys ...string) {
+	for _, key := range keys {
+		o.s.send(o.t, typ, key, "/"+key)
+		o.waitUntilFinished(key)
+	}
+}
+
+func (o *operator) waitUntilFinished(key string) {
+	eventually(o.t, func() bool {
+		var list struct{ Notifications []notifier.Notification }
+		o.callAPI(http.MethodGet, "/v1/notifications?key="+key, "", &list)
+		return list.Notifications[0].State.Finished()
+	}, func() string { return key + " has finished" })
+}
+
+// open opens a notification by its key and waits for a text.
+func (o *operator) open(key, text string) {
+	o.t.Helper()
+	browse(o.t, o.ctx, o.s.url+"/notifications?q="+key)
+	o.sees(text)
+}
+
+// visit follows a link of the sidebar and waits for a text.
+func (o *operator) visit(path, text string) {
+	o.t.Helper()
+	o.click(`header nav a[href$=".` + path + `"]`)
+	o.sees(text)
+}
+
+// click finds and clicks each element in one step, so that a refresh cannot replace it in between.
+func (o *operator) click(selectors ...string) {
+	o.t.Helper()
+	for _, selector := range selectors {
+		script := fmt.Sprintf(`(e => e?.checkVisibility() ? (e.click(), true) : false)(document.querySelector(%q))`, selector)
+		if ok, err := chromedp.Run(o.ctx, chromedp.Evaluate[bool](script, withUserGesture)); !ok || err != nil {
+			o.t.Fatalf("cannot click %s: %v", selector, err)
+		}
+	}
+}
+
+func withUserGesture(p *runtime.EvaluateParams) { p.UserGesture = new(true) }
+
+// submit fills in a field and submits its form, subject to the browser's validation.
+func (o *operator) submit(selector, value string) {
+	o.t.Helper()
+	evaluate[string](o.t, o.ctx, fmt.Sprintf(`(e => (e.value = %q, e.form.requestSubmit(), ""))(document.querySelector(%q))`, value, selector))
+}
+
+// sees waits until the page has loaded and contains a text.
+func (o *operator) sees(text string) {
+	t, ctx := o.t, o.ctx
 	t.Helper()
 	quoted, err := json.Marshal(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	expression := `document.querySelector("main")?.innerText.replace(/\s+/g, " ").includes(` + string(quoted) + `)`
+	expression := `document.readyState === "complete" && document.querySelector("main")?.innerText.replace(/\s+/g, " ").includes(` + string(quoted) + `)`
 	for ctx.Err() == nil {
-		// An error says that the page was left meanwhile.
+		// Polling fails if the browser navigates meanwhile.
 		if ok, err := chromedp.Run(ctx, chromedp.Poll[bool](expression)); ok && err == nil {
 			return
 		}
 	}
 	now, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	t.Fatalf("the page does not say %q: %s", text, evaluate[string](t, now, `document.body.innerText`))
+	t.Fatalf("the page does not contain %q: %s", text, evaluate[string](t, now, `document.body.innerText`))
 }
 
-// No page is wider than its window, and none has a serious fault for those who use a
-// keyboard or a screen reader, by day and by night.
+// checkDensity checks that a laptop's window shows at least 18 notifications.
+func checkDensity(t *testing.T, ctx context.Context) {
+	f := incident(t, time.Now())
+	f.notifications = slices.Repeat(f.notifications, 5)
+	s := httptest.NewServer(dashboard.New(f.config()))
+	defer s.Close()
+	browser.Do(t, ctx, chromedp.EmulateViewport(1440, 900), chromedp.Navigate(s.URL+"/notifications"))
+	if n := evaluate[int](t, ctx, `[...document.querySelectorAll("tbody tr")].filter((r) => r.getBoundingClientRect().bottom <= innerHeight).length`); n < 18 {
+		t.Errorf("got %d visible rows, want at least 18", n)
+	}
+}
+
+// No page overflows its window or has a serious accessibility violation, in either color scheme.
 func TestBrowser_Accessible(t *testing.T) {
 	t.Parallel()
 	f := incident(t, time.Now())
@@ -112,9 +248,10 @@ func TestBrowser_Accessible(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx := browser.Open(t)
+	checkDensity(t, ctx)
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
-	for _, path := range append(pathsOf(f), "/nothing") {
+	for _, path := range append(pathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing") {
 		browser.Do(t, ctx, chromedp.EmulateViewport(390, 844), chromedp.Navigate(s.URL+path))
 		evaluate[any](t, ctx, `document.querySelectorAll("details").forEach((d) => d.open = true)`)
 		evaluate[any](t, ctx, string(axe)+"; null")

@@ -16,8 +16,10 @@ const (
 	// not run continuously.
 	ttlFactor    = 4
 	queryTimeout = 10 * time.Second
-	// During a refresh, the previous result is served if its age is below both maxStale and
-	// staleFactor times the duration of its query.
+	// During a refresh, the previous result is served up to an age of staleFactor times the
+	// duration of its query, but at least minStale and at most maxStale. A page that refreshes
+	// automatically therefore never waits for a query.
+	minStale    = 5 * time.Second
 	staleFactor = 200
 	maxStale    = time.Minute
 )
@@ -45,7 +47,7 @@ func (e *cacheEntry[T]) ttl() time.Duration {
 }
 
 func (e *cacheEntry[T]) usableWhileStale() bool {
-	return e.err == nil && time.Since(e.at) < min(staleFactor*e.took, maxStale)
+	return e.err == nil && time.Since(e.at) < min(max(minStale, staleFactor*e.took), maxStale)
 }
 
 // get returns the cached result or runs query. The query continues if ctx is cancelled,

@@ -28,7 +28,9 @@ type contentView struct {
 // contentTimeout limits the time to read the details of all deliveries on a page.
 const contentTimeout = 5 * time.Second
 
-const contentUnavailable = "The content cannot be read now."
+const contentRemoved = "The content has been removed."
+
+const contentUnavailable = "The content is temporarily unavailable."
 
 // content returns a delivery's message unless it may contain secrets.
 func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState) *contentView {
@@ -36,7 +38,7 @@ func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notific
 		return &contentView{Hidden: reason}
 	}
 	if d.cfg.Archive == nil {
-		return &contentView{Hidden: "This ledger cannot show what messages say."}
+		return &contentView{Hidden: "This ledger does not support reading content."}
 	}
 	if ctx.Err() != nil {
 		return &contentView{Hidden: contentUnavailable}
@@ -47,7 +49,7 @@ func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notific
 		return &contentView{Hidden: sentence(apiErr.Message)}
 	}
 	if ok && apiErr.Code == notifier.CodeNotFound || err == nil && len(c) == 0 {
-		return &contentView{Hidden: "The content is no longer kept."}
+		return &contentView{Hidden: contentRemoved}
 	}
 	if err != nil {
 		d.report(v.Request, err)
@@ -64,10 +66,10 @@ func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notific
 func (d *Dashboard) whyHidden(name string) string {
 	p := d.policy(name)
 	if p == nil {
-		return "The policy of this type is not known here. It may say that the content has secrets, so that is not shown."
+		return "The content is hidden because its type has no policy and may contain secrets."
 	}
 	if names := p.SecretData(); len(names) > 0 {
-		return "The content has secrets (" + strings.Join(names, ", ") + ") and is not shown."
+		return "The content is hidden because it contains secrets (" + strings.Join(names, ", ") + ")."
 	}
 	return ""
 }
@@ -114,7 +116,7 @@ func parseContent(channel notifier.Channel, c notifier.Content) *contentView {
 		s.URL = s.WebPush.Options.Link
 	}
 	out := &contentView{Title: s.Title + s.Subject, Subtitle: s.Subtitle, Text: s.Body + s.Text}
-	for _, f := range [][2]string{{"From", s.From}, {"Reply to", s.ReplyTo}, {"Picture", s.Image}, {"Leads to", s.URL}} {
+	for _, f := range [][2]string{{"From", s.From}, {"Reply to", s.ReplyTo}, {"Image", s.Image}, {"Link", s.URL}} {
 		if f[1] != "" {
 			out.Facts = append(out.Facts, f)
 		}

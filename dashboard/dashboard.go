@@ -1,13 +1,9 @@
-// Package dashboard is the service as people see it: pages that say whether a
-// message was sent, how often, and why not, and with which a person on call pauses,
-// settles and sends again.
+// Package dashboard serves the web console, where operators monitor deliveries, investigate
+// notifications and act on failures.
 //
-// It is a door beside the HTTP and the gRPC API, and hands all that they offer as well
-// to the same calls.Desk. What it needs on top it declares as interfaces of its own,
-// each of which may be missing.
-//
-// The pages are written by the server, need nothing from another host, and work
-// without scripts. With them, a page fetches itself anew every few seconds.
+// Like the HTTP and gRPC APIs, it delegates authorization and actions to a calls.Desk. Pages
+// are rendered on the server, load no external resources and work without JavaScript. All
+// links and redirects are relative, so a reverse proxy can serve them under any path.
 package dashboard
 
 import (
@@ -17,50 +13,57 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/events"
+	"github.com/notifier/notifier/internal/engine/inspect"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/policy"
 )
 
-// Tallier counts what became of a tenant's deliveries, in spans of step since a time.
+// Tallier returns a tenant's delivery counts per interval.
 type Tallier interface {
 	Tallies(ctx context.Context, tenant string, since time.Time, step time.Duration) ([]notifier.Tally, error)
 }
 
-// Settler lists what a person may do something about.
+// Settler lists the unknown and dead deliveries that need attention.
 type Settler interface {
 	ToSettle(ctx context.Context, tenant string) ([]notifier.ToSettle, error)
 }
 
-// Archive has what deliveries say. What is no longer kept is an *notifier.Error with
+// Archive returns the content of deliveries. Removed content is a *notifier.Error with
 // CodeNotFound.
 type Archive interface {
 	Content(ctx context.Context, tenant string, id notifier.DeliveryID) (notifier.Content, error)
 }
 
-// Accounts shows the provider accounts as this process uses them.
+// Accounts returns the state of this node's provider accounts.
 type Accounts interface {
 	AccountViews() []notifier.AccountView
 }
 
-// Queue counts what waits, of all tenants, if something has been due for so long.
+// Queue counts the unfinished deliveries of all tenants if any is overdue by the given time.
+// If it also has delivery.Engine's Backlog method, the overview shows the queue depth.
 type Queue interface {
 	Late(ctx context.Context, by time.Duration) ([]notifier.Backlog, error)
 }
 
-// Clock tells the time that the times of notifications are told by.
+// Clock returns the ledger's time.
 type Clock interface {
 	LedgerTime() time.Time
 }
 
-// Policies has the policies that hold now.
+// Policies returns the active policies.
 type Policies interface {
 	Policies() *policy.Set
 }
 
-// Config is what a dashboard is made of. Of the interfaces each may be nil: then its
-// part of a page says that there is nothing to tell.
+// inspector is implemented by delivery.NewInspector.
+type inspector interface {
+	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (inspect.Details, error)
+}
+
+// Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.
 type Config struct {
-	// Desk does what the APIs offer too. It is required, with its Ring.
+	// Desk and its Ring are required.
 	Desk     *calls.Desk
 	Tallier  Tallier
 	Settler  Settler
@@ -68,14 +71,18 @@ type Config struct {
 	Accounts Accounts
 	Queue    Queue
 	Policies Policies
-	// Clock is the ledger's; nil: it is the same as this node's.
+	// Inspector provides masked addresses and Message-IDs. See delivery.NewInspector.
+	Inspector inspector
+	// Events, if not nil, reports the lag of the event feed.
+	Events *events.Service
+	// Clock defaults to this node's clock.
 	Clock Clock
 	// Sessions stores sign-outs. If it is nil, signing out only deletes the cookie.
 	Sessions Sessions
-	// Secret seals the cookies of those who have signed in. All nodes that share it let
-	// them in; nil: this process alone does.
+	// Secret signs session cookies, and must be the same on all nodes. If it is nil, sessions are
+	// valid only in this process.
 	Secret []byte
-	// TLS says that browsers reach the pages by HTTPS on this very port.
+	// TLS is true if the listener itself serves HTTPS.
 	TLS bool
 	Log *slog.Logger
 }
@@ -88,9 +95,9 @@ type Dashboard struct {
 	log    *slog.Logger
 	assets map[string]asset
 
-	tallies  cache[[]notifier.Tally]
-	backlog  cache[[]notifier.Backlog]
-	toSettle cache[[]notifier.ToSettle]
+	tallies    cache[[]notifier.Tally]
+	backlog    cache[[]notifier.Backlog]
+	unresolved cache[[]notifier.ToSettle]
 }
 
 // New returns a dashboard. It panics without a Desk.
@@ -107,17 +114,6 @@ func New(cfg Config) *Dashboard {
 	return &Dashboard{cfg: cfg, desk: cfg.Desk, signer: newSigner(cfg.Secret), log: cfg.Log, assets: readAssets()}
 }
 
-// groups are what a person may do something about, if the ledger can tell.
-func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
-	if d.cfg.Settler == nil {
-		return nil, nil
-	}
-	return d.toSettle.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.ToSettle, error) {
-		return d.cfg.Settler.ToSettle(ctx, v.who.Tenant)
-	})
-}
-
-// now is what the times that a page shows are held against.
 func (d *Dashboard) now() time.Time {
 	if d.cfg.Clock == nil {
 		return time.Now()
@@ -125,7 +121,7 @@ func (d *Dashboard) now() time.Time {
 	return d.cfg.Clock.LedgerTime()
 }
 
-// policies are those that hold now; nil: nobody knows them.
+// policies returns the active policies, or nil if they are unavailable.
 func (d *Dashboard) policies() *policy.Set {
 	if d.cfg.Policies == nil {
 		return nil
@@ -133,7 +129,7 @@ func (d *Dashboard) policies() *policy.Set {
 	return d.cfg.Policies.Policies()
 }
 
-// policy is that of a type; nil: there is none, or nobody knows.
+// policy returns a type's policy, or nil.
 func (d *Dashboard) policy(name string) *policy.Policy {
 	if set := d.policies(); set != nil {
 		return set.Policy(name)
@@ -141,7 +137,7 @@ func (d *Dashboard) policy(name string) *policy.Policy {
 	return nil
 }
 
-// types are the message types that the caller may see.
+// types returns the message types that the caller may access.
 func (d *Dashboard) types(who *calls.Caller) (names []string) {
 	set := d.policies()
 	if set == nil {

@@ -18,7 +18,8 @@ import (
 
 // pathsOf returns the pages for which f has data.
 func pathsOf(f *fake) []string {
-	paths := []string{"/", "/find", "/find?q=u_42", "/settle", "/settle?type=weekly_digest", "/stopped", "/policies"}
+	paths := []string{"/", "/notifications", "/notifications?q=u_42", "/attention", "/attention?type=weekly_digest", "/pauses", "/policies?type=price_drop",
+		"/suppressions", "/fanouts", "/fanouts?id=" + f.fanouts[0].ID}
 	for _, n := range f.notifications {
 		paths = append(paths, "/notifications/"+n.ID.String())
 	}
@@ -49,15 +50,15 @@ func TestPages(t *testing.T) {
 			s := newSite(cfg)
 			for _, path := range pathsOf(f) {
 				w := s.get(t, path)
-				reads := strings.HasPrefix(path, "/notifications/") || strings.HasPrefix(path, "/find")
+				reads := strings.HasPrefix(path, "/notifications")
 				if want := tc.broken != nil && reads; (w.Code != http.StatusOK) != want {
 					t.Errorf("%s: got status %d: %s", path, w.Code, w.text("main"))
 				}
 				if n := len(w.all("h1")); n != 1 {
 					t.Errorf("%s: got %d headings, want 1", path, n)
 				}
-				if strings.Contains(w.Body.String(), "10.0.0.7") {
-					t.Errorf("%s reveals an internal error", path)
+				if strings.Contains(w.Body.String(), "10.0.0.7") || strings.Contains(w.Body.String(), "ann@example.com") {
+					t.Errorf("%s reveals an internal error or an address", path)
 				}
 			}
 		})
@@ -69,24 +70,28 @@ func TestOverview(t *testing.T) {
 	now := time.Now()
 	f := incident(t, now)
 	s := newSite(f.config())
-	s.get(t, "/").wantText(t, http.StatusOK, "sms.main has sent nothing for 8 min: the provider refuses our credentials",
-		"3 of weekly_digest may or may not have arrived, oldest 12 min Settle them", "1,204 of order_shipped were given up, oldest 3 h",
-		"Sent 321,600", "Unknown 3", "Failed 1,204", "Repeats caught 17")
+	s.get(t, "/?range=15m").wantText(t, http.StatusOK, "Finished 1,203 deliveries Sent 1,200")
+	s.get(t, "/?range=7d").wantText(t, http.StatusOK, "Finished 322,807 deliveries")
+	s.get(t, "/?range=1y").wantText(t, http.StatusBadRequest, "Range: must be one of 15m, 1h, 6h, 24h, 7d.")
+	s.get(t, "/?range=24h").wantText(t, http.StatusOK, "sms.main stopped sending 8 min ago: the provider rejects the account's credentials",
+		"3 weekly_digest deliveries have an unknown outcome (oldest 12 min) Review", "1,204 order_shipped deliveries ran out of attempts (oldest 3 h)",
+		"Sent 321,600", "Unknown 3", "Failed 1,204", "order_shipped at least once send_first 0 17 0")
 
 	f.accounts[2].State = notifier.AccountWorking
-	if got := s.get(t, "/").text("h1"); got != "3 of weekly_digest may or may not have arrived, oldest 12 min" {
+	if got := s.get(t, "/").text("h1"); got != "3 weekly_digest deliveries have an unknown outcome (oldest 12 min)" {
 		t.Errorf("got %q first, want the unresolved deliveries", got)
 	}
 	f.backlog = []notifier.Backlog{{Channel: notifier.ChannelEmail, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 1240, OldestDue: now.Add(-3 * time.Minute)},
 		{Channel: notifier.ChannelAPNs, State: notifier.StatePending, Reason: notifier.ReasonDue, Count: 9, OldestDue: now.Add(-time.Second)}}
-	if got := newSite(f.config()).get(t, "/").text("h1"); got != "1,240 on email are due and not sent, oldest 3 min" {
+	if got := newSite(f.config()).get(t, "/").text("h1"); got != "1,240 email deliveries are overdue (oldest 3 min)" {
 		t.Errorf("got %q first, want the overdue deliveries", got)
 	}
-	f.broken = &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger takes no writes"}
-	if got := s.get(t, "/").text("h1"); got != "Nothing is accepted now: the ledger takes no writes" {
+	newSite(f.config()).get(t, "/").wantText(t, http.StatusOK, "Queue depth 1,249 deliveries", "Oldest due 3 min")
+	f.broken = &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is read-only"}
+	if got := s.get(t, "/").text("h1"); got != "Not accepting notifications: the ledger is read-only" {
 		t.Errorf("got %q first, want that nothing is accepted", got)
 	}
-	if got := newSite(newFake(t).config()).get(t, "/").text("h1"); got != "All is well" {
+	if got := newSite(newFake(t).config()).get(t, "/").text("h1"); got != "No problems detected" {
 		t.Errorf("got %q on a good day", got)
 	}
 }
@@ -101,7 +106,7 @@ func TestSearch(t *testing.T) {
 	for typed, want := range map[string]string{
 		n.ID.String(): page, " " + n.ID.String() + " ": page, n.Deliveries[0].ID.String(): page + "#" + n.Deliveries[0].ID.String(), n.Key: page,
 	} {
-		w := s.get(t, "/find?q="+url.QueryEscape(typed))
+		w := s.get(t, "/notifications?q="+url.QueryEscape(typed))
 		if got := w.Header().Get("Location"); w.Code != http.StatusSeeOther || got != want {
 			t.Errorf("%q: got %d to %q, want %q", typed, w.Code, got, want)
 		}
@@ -113,16 +118,16 @@ func TestSearch(t *testing.T) {
 		return "q=u_42&within=1h&day=" + n.AcceptedAt.UTC().AddDate(0, 0, days).Format(time.DateOnly)
 	}
 	for query, want := range map[string]int{"q=u_42": 2, "": 6, "state=unknown": 3, "type=login_code": 1, "q=nobody": 0, day(-2): 0, day(1): 0} {
-		if got := len(all(s.get(t, "/find?"+query).all("main")[0], "li")); got != want {
+		if got := s.get(t, "/notifications?"+query).rows(); got != want {
 			t.Errorf("%q: got %d rows, want %d", query, got, want)
 		}
 	}
-	s.get(t, "/find?state=lost").wantText(t, http.StatusOK, "State: must be one of pending, sending, sent")
-	s.get(t, "/find?"+day(0)).wantText(t, http.StatusOK, "Accepted on "+n.AcceptedAt.UTC().Format("2 Jan 2006")+", the newest first", "price_drop to u_42")
-	s.get(t, "/find?day=monday").wantText(t, http.StatusOK, "Day: is a date such as 20")
-	s.get(t, "/find?ended=noon").wantText(t, http.StatusOK, "Ended: is the hour of a group, such as 20")
-	s.get(t, "/find?within=year").wantText(t, http.StatusOK, "Within: is one of 1h, 24h, 7d, 30d.")
-	s.get(t, "/find?cursor=x").wantText(t, http.StatusOK, "Cursor: must be the next_cursor of the previous page.")
+	s.get(t, "/notifications?state=lost").wantText(t, http.StatusOK, "State: must be one of pending, sending, sent")
+	s.get(t, "/notifications?"+day(0)).wantText(t, http.StatusOK, "Accepted on "+n.AcceptedAt.UTC().Format("2 Jan 2006")+", newest first", "sent price_drop u_42 apns sent 1 price_drop/u_42")
+	s.get(t, "/notifications?day=monday").wantText(t, http.StatusOK, "Day: must be a date such as 20")
+	s.get(t, "/notifications?ended=noon").wantText(t, http.StatusOK, "Ended: must be a time such as 20")
+	s.get(t, "/notifications?within=year").wantText(t, http.StatusOK, "Within: must be one of 15m, 1h, 6h, 24h, 7d, 30d.")
+	s.get(t, "/notifications?cursor=x").wantText(t, http.StatusOK, "Cursor: must be the next_cursor of the previous page.")
 }
 
 func TestNotification(t *testing.T) {
@@ -132,16 +137,16 @@ func TestNotification(t *testing.T) {
 		f := incident(t, time.Now())
 		s := newSite(f.config())
 		page := func(i int) response { return s.get(t, "/notifications/"+f.notifications[i].ID.String()) }
-		unknown := "May or may not have arrived: the connection broke before the answer came"
-		for i, want := range []string{"Sent once; APNs took it 11:55:02", unknown, unknown, unknown,
-			"Not sent yet: the provider asked for patience, next attempt 12:09:00", "Sent to 1 of 3 addresses, 2 not sent"} {
+		unknown := "Outcome unknown: the connection closed before the response arrived"
+		for i, want := range []string{"Sent once; accepted by APNs at 11:55:02", unknown, unknown, unknown,
+			"Pending: the provider is rate limiting requests, next attempt at 12:09:00", "Sent to 1 of 3 addresses, 2 not sent"} {
 			if got := page(i).text("h1"); got != want {
 				t.Errorf("got summary %q, want %q", got, want)
 			}
 		}
-		page(0).wantText(t, http.StatusOK, "5 min ago. 2 repeated requests were caught, and sent nothing.", "Now 20 % off")
-		page(4).wantText(t, http.StatusOK, "The content has secrets (code) and is not shown.", "a…m")
-		page(5).wantText(t, http.StatusOK, "Sent, and may have arrived up to 2 times; APNs took it 09:01:02", "Not sent: cap per-order")
+		page(0).wantText(t, http.StatusOK, "5 min ago", "Replays absorbed 2", "Provider ID 8d5b1f5e", "Now 20 % off")
+		page(4).wantText(t, http.StatusOK, "hidden because it contains secrets (code).", "a***@example.com")
+		page(5).wantText(t, http.StatusOK, "Sent, and may have arrived up to 2 times; accepted by APNs at 09:01:02", "Not sent: frequency cap per-order")
 		s.get(t, "/notifications/ntf_x").wantText(t, http.StatusNotFound, "Notification not found.")
 	})
 }
@@ -160,7 +165,7 @@ func TestNotification_Redriven(t *testing.T) {
 	if got := w.text("h1"); got != "Sent, and may have arrived up to 2 times" {
 		t.Errorf("got summary %q", got)
 	}
-	w.wantText(t, http.StatusOK, "Not sent, as ann found out A person had it sent again, as another delivery below.", "Made when a person had it sent again")
+	w.wantText(t, http.StatusOK, "Resolved as not sent by ann This delivery was redriven as a new delivery below.", "Queued as a redrive")
 }
 
 // The preview has no scripts, remote resources or links.
@@ -183,7 +188,7 @@ func TestEmailPreview(t *testing.T) {
 	}
 	code := f.notifications[4]
 	for _, path := range []string{n.ID.String() + "/mail/1", n.ID.String() + "/mail/-1", n.ID.String() + "/mail/x", code.ID.String() + "/mail/0"} {
-		s.get(t, "/notifications/"+path).wantText(t, http.StatusNotFound, "There is no such mail.")
+		s.get(t, "/notifications/"+path).wantText(t, http.StatusNotFound, "Email not found.")
 	}
 }
 
@@ -203,12 +208,12 @@ func TestActions(t *testing.T) {
 		return v
 	}
 	resolve := "resolve " + unknown.Deliveries[0].ID.String()
-	s.send(t, page(unknown), resolve, with("found", "sent", "force", "yes")).wantText(t, http.StatusOK, "It is kept as sent.")
-	s.send(t, page(unknown), resolve, with("found", "again")).wantText(t, http.StatusOK, "It is sent again.")
-	s.send(t, page(many), "redrive "+many.Deliveries[1].ID.String(), why).wantText(t, http.StatusOK, "It is sent again, as a delivery of its own.")
-	s.send(t, page(waiting), "cancel", why).wantText(t, http.StatusOK, "It was too late to cancel it.")
-	s.send(t, "/stopped", "resume pau_a1", why).wantText(t, http.StatusOK, "Resumed: type price_drop.")
-	s.send(t, "/stopped", "pause", with("type", "login_code", "until", "1h")).wantText(t, http.StatusOK, "Paused: type login_code.", "by loopback: in their log")
+	s.send(t, page(unknown), resolve, with("found", "sent", "force", "yes")).wantText(t, http.StatusOK, "Delivery resolved as sent.")
+	s.send(t, page(unknown), resolve, with("found", "again")).wantText(t, http.StatusOK, "Delivery redriven.")
+	s.send(t, page(many), "redrive "+many.Deliveries[1].ID.String(), why).wantText(t, http.StatusOK, "Delivery redriven.")
+	s.send(t, page(waiting), "cancel", why).wantText(t, http.StatusOK, "Too late to cancel")
+	s.send(t, "/pauses", "resume pau_a1", why).wantText(t, http.StatusOK, "Resumed: type price_drop.")
+	s.send(t, "/pauses", "pause", with("type", "login_code", "until", "1h")).wantText(t, http.StatusOK, "Paused: type login_code.", "loopback in their log")
 	want := []string{"resolve as sent by force: in their log", "resolve as not sent: in their log", "redrive: in their log", "redrive: in their log",
 		"cancel by loopback: in their log", "resume pau_a1 by loopback: in their log", "pause login_code by loopback: in their log"}
 	if diff := cmp.Diff(want, f.done()); diff != "" {
@@ -223,10 +228,11 @@ func TestActions_Group(t *testing.T) {
 	other := f.notifications[3]
 	other.Deliveries[0].Account = "second"
 	s := newSite(f.config())
-	form := formWith(t, s.get(t, "/settle"), "weekly_digest")
-	s.send(t, "/settle", form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Why: say what you found out")
-	s.send(t, "/settle", form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose what is to be done with them.")
-	s.send(t, "/settle", form, url.Values{"act": {"not_sent"}, "why": {"not in their log"}}).wantText(t, http.StatusOK, "2 of weekly_digest: kept as not sent.")
+	page := s.get(t, "/attention").link("Review")
+	form := formWith(t, s.get(t, page), "weekly_digest")
+	s.send(t, page, form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Note: is required")
+	s.send(t, page, form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
+	s.send(t, page, form, url.Values{"act": {"not_sent"}, "why": {"not in their log"}}).wantText(t, http.StatusOK, "2 weekly_digest deliveries resolved as not sent.")
 	if diff := cmp.Diff([]string{"resolve as not sent: not in their log", "resolve as not sent: not in their log"}, f.done()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
@@ -237,18 +243,28 @@ func TestActions_InvalidForms(t *testing.T) {
 	t.Parallel()
 	f := incident(t, time.Now())
 	s := newSite(f.config())
-	w := s.send(t, "/stopped", "pause", url.Values{"why": {"the shop is closed"}})
+	w := s.send(t, "/pauses", "pause", url.Values{"why": {"the shop is closed"}})
 	w.wantText(t, http.StatusBadRequest, "Choose a type, a channel or an account to pause.")
 	if !strings.Contains(w.Body.String(), `value="the shop is closed"`) {
 		t.Error("the input was lost")
 	}
 	page := "/notifications/" + f.notifications[1].ID.String()
 	resolve := "resolve " + f.notifications[1].Deliveries[0].ID.String()
-	s.send(t, page, resolve, nil).wantText(t, http.StatusBadRequest, "Choose what you found: whether it arrived.")
-	s.send(t, page, resolve, url.Values{"found": {"sent"}, "why": {strings.Repeat("x", calls.MaxWhy+1)}}).wantText(t, http.StatusBadRequest, "Why: must be at most 1024 bytes")
-	s.send(t, page, resolve, url.Values{"found": {"again"}, "expires": {"never"}}).wantText(t, http.StatusBadRequest, "Expires: is one of those in the list.")
-	s.send(t, page, resolve, url.Values{"form": {"burn"}}).wantText(t, http.StatusBadRequest, "This form says nothing that could be done.")
+	s.send(t, page, resolve, nil).wantText(t, http.StatusBadRequest, "Choose an action.")
+	s.send(t, page, resolve, url.Values{"found": {"sent"}, "why": {strings.Repeat("x", calls.MaxWhy+1)}}).wantText(t, http.StatusBadRequest, "Note: must be at most 1024 bytes")
+	s.send(t, page, resolve, url.Values{"found": {"again"}, "expires": {"never"}}).wantText(t, http.StatusBadRequest, "Expires: must be one of 1h, 24h.")
+	s.send(t, page, resolve, url.Values{"form": {"burn"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
 	if got := f.done(); len(got) > 0 {
 		t.Errorf("got %q done", got)
+	}
+}
+
+func TestPaths_OfEarlierReleases(t *testing.T) {
+	t.Parallel()
+	s := newSite(incident(t, time.Now()).config())
+	for path, want := range map[string]string{"/find?state=unknown": "Notifications", "/settle?type=weekly_digest": "Needs attention", "/stopped": "Pauses"} {
+		if got := s.get(t, path).text("h1"); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
 	}
 }

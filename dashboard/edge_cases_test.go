@@ -19,8 +19,8 @@ func TestNotification_UnusualSummaries(t *testing.T) {
 	settled := unknown
 	settled.Acts = []notifier.ActView{{At: now, Act: notifier.ActNotSent, By: "ann"}}
 	for want, deliveries := range map[string][]notifier.DeliveryState{
-		"Sent to nobody: it has no addresses":                                 nil,
-		"Sent to 0 of 2 addresses, 1 may or may not have arrived, 1 not sent": {unknown, settled},
+		"Not sent: the notification has no addresses":     nil,
+		"Sent to 0 of 2 addresses, 1 unknown, 1 not sent": {unknown, settled},
 	} {
 		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, deliveries...)
 		if got := newSite(f.config()).get(t, "/notifications/"+n.ID.String()).text("h1"); got != want {
@@ -32,7 +32,7 @@ func TestNotification_UnusualSummaries(t *testing.T) {
 type unreadablePauses struct{ calls.Pauser }
 
 func (unreadablePauses) Pauses(context.Context) ([]notifier.Pause, error) {
-	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger cannot be read now"}
+	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
 }
 
 // The dashboard does not report a healthy state that it cannot verify.
@@ -41,27 +41,27 @@ func TestPauses_Unreadable(t *testing.T) {
 	cfg := newFake(t).config()
 	cfg.Desk.Pauser = unreadablePauses{cfg.Desk.Pauser}
 	s := newSite(cfg)
-	if got := s.get(t, "/").text("h1"); got != "Nobody can tell now what is paused" {
+	if got := s.get(t, "/").text("h1"); got != "Pauses could not be read" {
 		t.Errorf("got %q", got)
 	}
-	w := s.get(t, "/stopped")
-	w.wantText(t, http.StatusOK, "This cannot be read now: the ledger does not answer.")
-	if strings.Contains(w.text("main"), "Nothing is stopped") {
-		t.Errorf("the page says that nothing is stopped: %s", w.text("main"))
+	w := s.get(t, "/pauses")
+	w.wantText(t, http.StatusOK, "The ledger is unavailable.")
+	if strings.Contains(w.text("main"), "No active pauses") {
+		t.Errorf("the page claims that nothing is paused: %s", w.text("main"))
 	}
 }
 
 type unreadableQueue struct{}
 
 func (unreadableQueue) Late(context.Context, time.Duration) ([]notifier.Backlog, error) {
-	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger cannot be read now"}
+	return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the ledger is unavailable"}
 }
 
 func TestBacklog_Unreadable(t *testing.T) {
 	t.Parallel()
 	cfg := newFake(t).config()
 	cfg.Queue = unreadableQueue{}
-	if got := newSite(cfg).get(t, "/").text("h1"); got != "Whether messages wait to be sent cannot be read now" {
+	if got := newSite(cfg).get(t, "/").text("h1"); got != "The queue could not be read" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -72,6 +72,6 @@ func TestAttention_TruncatedCounts(t *testing.T) {
 	f := incident(t, time.Now())
 	f.toSettle[1].More = true
 	s := newSite(f.config())
-	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 of order_shipped were given up, oldest over 3 h")
-	s.get(t, "/settle").wantText(t, http.StatusOK, "At least 1,204 of order_shipped were given up", "3 of weekly_digest may or may not have arrived")
+	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 order_shipped deliveries ran out of attempts (oldest over 3 h)")
+	s.get(t, "/attention").wantText(t, http.StatusOK, "order_shipped dead ≥ 1,204", "weekly_digest unknown 3")
 }

@@ -28,7 +28,7 @@ func splitPreviewPath(rest string) (id, ordinal string, ok bool) {
 
 // emailPreview returns an email's sanitized HTML.
 func (d *Dashboard) emailPreview(v *request, id, ordinal string) (result, error) {
-	notFound := &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such mail"}
+	notFound := &notifier.Error{Code: notifier.CodeNotFound, Message: "email not found"}
 	n, err := d.desk.Notification(v.Context(), v.who, id)
 	if err != nil {
 		return result{}, err
@@ -46,7 +46,7 @@ func (d *Dashboard) emailPreview(v *request, id, ordinal string) (result, error)
 	if page == "" {
 		return result{}, notFound
 	}
-	return result{mail: sanitizeHTML(page)}, nil
+	return result{preview: sanitizeHTML(page)}, nil
 }
 
 func writePreview(w http.ResponseWriter, page string) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/examples"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -25,6 +26,8 @@ type fake struct {
 	toSettle      []notifier.ToSettle
 	accounts      []notifier.AccountView
 	pauses        []notifier.Pause
+	suppressions  []notifier.Suppression
+	fanouts       []fanout.Fanout
 	degraded      []string
 	backlog       []notifier.Backlog
 	policies      *policy.Set
@@ -129,7 +132,10 @@ func (f *fake) read(ctx context.Context) error {
 
 func (f *fake) Ready(context.Context) ([]string, error) { return f.degraded, f.broken }
 
-func (f *fake) Tallies(ctx context.Context, _ string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {
+func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.Duration) ([]notifier.Tally, error) {
+	if tenant != calls.DefaultTenant {
+		return nil, nil
+	}
 	return f.tallies, f.read(ctx)
 }
 
@@ -242,9 +248,42 @@ func (f *fake) RedriveAll(ctx context.Context, s notifier.Selection, r notifier.
 	return a, err
 }
 
+func (f *fake) Backlog(ctx context.Context) ([]notifier.Backlog, error) { return f.Late(ctx, 0) }
+
+// fakeSuppressor and fakeFanouts implement only reads. The browser test covers the actions.
+type fakeSuppressor struct {
+	calls.Suppressor
+	f *fake
+}
+
+func (s fakeSuppressor) Suppressions(ctx context.Context, _ notifier.SuppressionFilter) ([]notifier.Suppression, error) {
+	return s.f.suppressions, s.f.read(ctx)
+}
+
+type fakeFanouts struct {
+	calls.Fanouts
+	f *fake
+}
+
+func (s fakeFanouts) Recent(ctx context.Context, _ string, _ int) ([]fanout.Fanout, error) {
+	return slices.Clone(s.f.fanouts), s.f.read(ctx)
+}
+
+func (s fakeFanouts) Find(context.Context, string, string) (*fanout.Fanout, error) {
+	return new(s.f.fanouts[0]), nil
+}
+
+func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Progress, error) {
+	if err := s.f.read(ctx); err != nil {
+		return nil, err
+	}
+	return &fanout.Progress{Recipients: 1000, Counts: map[notifier.State]int{notifier.StateSent: 600, notifier.StatePending: 400}}, nil
+}
+
 // config returns the configuration of a dashboard over f.
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
 	desk := calls.NewDesk(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
+		Suppressor: fakeSuppressor{f: f}, Fanouts: fakeFanouts{f: f},
 		Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})
 	return dashboard.Config{Desk: desk, Tallier: f, Settler: f, Archive: f, Accounts: f, Queue: f, Policies: f,
 		Secret: []byte("the same on all nodes"), Log: slog.New(slog.DiscardHandler)}

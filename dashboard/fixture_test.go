@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
 const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
@@ -50,6 +51,8 @@ func incident(t testing.TB, now time.Time) *fake {
 		{Channel: notifier.ChannelEmail, Name: "main", State: notifier.AccountWorking},
 		{Channel: notifier.ChannelSMS, Name: "main", State: notifier.AccountStopped, Why: notifier.ReasonBadCredentials, Since: now.Add(-8 * time.Minute)},
 	}
+	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: "truck-7", Type: "order_shipped", CreatedAt: now, ClosesAt: now.Add(time.Hour)}}
+	f.suppressions = []notifier.Suppression{{ID: "sup_1", Address: notifier.Address{Value: "ann@example.com"}, Cause: notifier.CauseComplaint, At: now}}
 	f.degraded = []string{"paused", "account:sms.main", "redis_config"}
 	f.pauses = []notifier.Pause{{ID: notifier.PausePrefix + "a1", Type: "price_drop", Cause: notifier.PauseOperator, By: "ann", Why: "wrong prices", Since: now.Add(-40 * time.Minute)}}
 	for i := range 90 {

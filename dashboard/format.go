@@ -2,7 +2,7 @@ package dashboard
 
 import (
 	"fmt"
-	"regexp"
+	"net/url"
 	"strings"
 	"time"
 	"unicode"
@@ -90,12 +90,27 @@ func formatCount(n int64) string {
 	return digits
 }
 
-// counted formats a count that starts a sentence. more marks it as a lower bound.
-func counted(n int64, more bool) string {
-	if more {
-		return "At least " + formatCount(n)
+// countOf formats a count of deliveries, such as "3 receipt deliveries". kind may be empty.
+func countOf(n int64, kind string) string {
+	return strings.TrimSpace(formatCount(n)+" "+kind) + " " + plural(n, "delivery", "deliveries")
+}
+
+func plural(n int64, one, other string) string {
+	if n == 1 {
+		return one
 	}
-	return formatCount(n)
+	return other
+}
+
+// link returns path with a query of alternating names and values. It omits empty values.
+func link(path string, params ...string) string {
+	q := url.Values{}
+	for i := 0; i+1 < len(params); i += 2 {
+		if params[i+1] != "" {
+			q.Set(params[i], params[i+1])
+		}
+	}
+	return strings.TrimSuffix(path+"?"+q.Encode(), "?")
 }
 
 // sentence capitalizes s and ends it with a period.
@@ -111,20 +126,17 @@ func sentence(s string) string {
 	return s + "."
 }
 
-// addressPattern matches email addresses and phone numbers.
-var addressPattern = regexp.MustCompile(`[^\s/:;,<>"'@]+@[^\s/:;,<>"'@]+|\+[0-9][0-9 ()-]{5,}[0-9]`)
-
-// maskAddresses masks the addresses in text from clients and providers.
-func maskAddresses(s string) string {
-	return addressPattern.ReplaceAllStringFunc(s, notifier.Redact)
-}
-
-// providers names each channel's provider.
-var providers = map[notifier.Channel]string{
-	notifier.ChannelAPNs:    "APNs",
-	notifier.ChannelFCM:     "FCM",
-	notifier.ChannelWebPush: "the browser's push service",
-	notifier.ChannelEmail:   "the mail server",
-	notifier.ChannelSMS:     "the text message provider",
-	notifier.ChannelWebhook: "the receiver",
+// toneOf returns the CSS class that colors a state.
+func toneOf(s notifier.State) string {
+	switch s {
+	case notifier.StatePending, notifier.StateSending:
+		return "wait"
+	case notifier.StateSent, notifier.StateDelivered:
+		return "good"
+	case notifier.StateUnknown:
+		return "doubt"
+	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead:
+		return "bad"
+	}
+	return "quiet"
 }

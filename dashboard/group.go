@@ -2,64 +2,102 @@ package dashboard
 
 import (
 	"context"
+	"fmt"
+	"net/url"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/ledger"
 )
 
-// groupBack is how long before its end a delivery of a group may have been accepted.
-const groupBack = 30 * 24 * time.Hour
-
-// groupAct is what can be done about the deliveries of a group, or one of them.
-type groupAct struct {
-	Value, Text string
-	// state is that of the group, and order the one of its type that allows it.
-	state notifier.State
-	order notifier.Order
-	done  string
-	// found is a person's word on what ended unknown; nil: there is none, and it is sent
-	// again all the same.
-	found *found
+// groupPage shows a group's newest notifications and the actions that apply to any of them.
+type groupPage struct {
+	group
+	Rows    []notificationRow
+	Actions []action
+	// RedriveBlocker explains why a delivery cannot be redriven, if none can.
+	RedriveBlocker string
+	// Each of these is true if it applies to any of the deliveries.
+	Redrivable, MayHaveArrived, Expired, NeedsForce bool
 }
 
-// found says whether it arrived, and again that it is sent again.
-type found struct{ sent, again bool }
-
-var groupActs = []groupAct{
-	{"sent", "They arrived", notifier.StateUnknown, "", "kept as sent", &found{sent: true}},
-	{"not_sent", "They did not arrive", notifier.StateUnknown, "", "kept as not sent", &found{}},
-	{"again", "They did not arrive: send them again", notifier.StateUnknown, "", "sent again", &found{again: true}},
-	{"redrive", "Nobody can tell: send them again, they may come twice", notifier.StateUnknown, notifier.OrderSendFirst, "sent again", nil},
-	{"redrive", "Send them again", notifier.StateDead, "", "sent again", nil},
-}
-
-// resolution adds to a wish what was found.
-func (f *found) resolution(w calls.Wish) *calls.Wish {
-	w.Sent, w.Redrive = &f.sent, f.again
-	if !f.again {
-		w.ExpiresAt, w.IncludeRedrivesBefore = time.Time{}, time.Time{}
+func (d *Dashboard) showGroup(v *request, g group) (result, error) {
+	filter := g.filter()
+	found, err := d.search(v, *filter, "")
+	for err == nil && len(found.Notifications) == 0 && found.Next != "" { // the search stopped at its row limit
+		found, err = d.search(v, *filter, found.Next)
 	}
-	return &w
+	if err != nil {
+		return result{}, err
+	}
+	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
+	defer cancel()
+	body := &groupPage{group: g, Rows: notificationRows(found.Notifications, v.now),
+		NeedsForce: g.State == notifier.StateUnknown && v.now.Before(g.End().Add(ledger.SettleAfter))}
+	var available []action
+	for _, n := range found.Notifications {
+		for i := range n.Deliveries {
+			delivery := &n.Deliveries[i]
+			if !filter.Picks(delivery) {
+				continue
+			}
+			if !body.Redrivable {
+				body.RedriveBlocker = redriveBlocker(n, delivery, d.inspect(ctx, v, delivery))
+				body.Redrivable = body.RedriveBlocker == ""
+			}
+			body.Expired, body.MayHaveArrived = body.Expired || expired(n, v.now), body.MayHaveArrived || delivery.PossibleEffects > 0
+			available = append(available, availableActions(n.Order, delivery, body.Redrivable)...)
+		}
+	}
+	body.Actions = slices.DeleteFunc(slices.Clone(allActions), func(a action) bool { return !slices.Contains(available, a) })
+	return result{page: "group", title: g.Title(), body: body}, nil
 }
 
-// doAll acts on all that the filter of a wish selects, as far as one call gets, and says
-// for how many it holds now.
-func (a *groupAct) doAll(ctx context.Context, d *calls.Desk, who *calls.Caller, w *calls.Wish) (done int, all notifier.Acted, err error) {
-	if a.found == nil {
-		all, err = d.RedriveAll(ctx, who, w)
-		return all.Done + all.Already, all, err
+// submitGroup applies an action to a group, for as long as one bulk call allows.
+func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
+	g, err := parseGroupID(form.Get("form"))
+	if err != nil {
+		return result{}, err
 	}
-	all, err = d.ResolveAll(ctx, who, a.found.resolution(*w))
-	if a.found.again {
-		return all.Redriven, all, err
+	a, params, err := parseAction(form.Get("act"), form, v.now)
+	if err != nil {
+		return result{}, err
 	}
-	return all.Done + all.Already, all, err
+	if params.Why == "" {
+		return result{}, invalid("why", "is required, and is stored with each delivery")
+	}
+	// The cutoff is the time at which the form was rendered, so submitting it twice selects
+	// the same deliveries.
+	if cutoff := form.Get("include_redrives_before"); cutoff != "" && a.Redrives {
+		if params.IncludeRedrivesBefore, err = time.Parse(time.RFC3339, cutoff); err != nil {
+			return result{}, invalid("", "The form is invalid. Reload the page.")
+		}
+	}
+	params.Filter = g.filter()
+	apply := d.desk.RedriveAll
+	if a.resolves {
+		apply = d.desk.ResolveAll
+	}
+	acted, err := apply(v.Context(), v.who, params)
+	// Once the group is empty, its page shows the list.
+	return result{to: link(attentionPath, "group", g.ID()), flash: describeBulkResult(g, a, &acted)}, err
 }
 
-// filterOf selects the deliveries of a group, and nothing beside them.
-func filterOf(g *notifier.ToSettle) *notifier.Filter {
-	end := g.Hour.Add(time.Hour)
-	return &notifier.Filter{Type: g.Type, Channel: g.Channel, Account: g.Account, State: g.State, Reason: g.Reason,
-		Since: g.Hour.Add(-groupBack), Until: end, EndedSince: g.Hour, EndedUntil: end, Unhandled: true}
+func describeBulkResult(g group, a action, acted *notifier.Acted) string {
+	done := acted.Done + acted.Already
+	if a == resolveAndRedrive {
+		done = acted.Redriven
+	}
+	text := countOf(int64(done), g.Type) + " " + a.done + "."
+	if len(acted.Refusals) > 0 {
+		text += fmt.Sprintf(" %s rejected: %s.", formatCount(int64(acted.Refused)), acted.Refusals[0].Detail)
+	}
+	if acted.Skipped > 0 {
+		text += fmt.Sprintf(" %s skipped because an earlier redrive created them.", formatCount(int64(acted.Skipped)))
+	}
+	if acted.Next != "" {
+		text += " More deliveries remain: submit the form again."
+	}
+	return text
 }

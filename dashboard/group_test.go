@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"testing"
 
-	"golang.org/x/net/html"
-
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 )
@@ -29,16 +27,17 @@ func TestActions_GroupOnService(t *testing.T) {
 
 	p := by.signIn(t)
 	page := "/notifications/" + last.id
-	p.send(t, page, formWith(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "It is kept as not sent.")
-	groups := p.get(t, "/settle")
-	list := p.get(t, linkOn(groups, func(a *html.Node) bool { return textOf(a) == "Show them" }))
-	if len(all(list.all("main")[0], "li")) != 2 {
+	p.send(t, page, formWith(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "Delivery resolved as not sent.")
+	page = p.get(t, "/attention").link("Review")
+	group := p.get(t, page)
+	list := p.get(t, group.link("View all"))
+	if list.rows() != 2 {
 		t.Errorf("want the two of the group: %s", list.text("main"))
 	}
-	form := formWith(t, groups, "note")
+	form := formWith(t, group, "note")
 	again := url.Values{"act": {"again"}, "why": {"not in their log"}}
-	p.send(t, "/settle", form, again).wantText(t, http.StatusOK, "0 of note: sent again. 2 left as they are: ")
+	p.send(t, page, form, again).wantText(t, http.StatusOK, "0 note deliveries redriven. 2 rejected: ")
 	again.Set("force", "yes")
-	p.send(t, "/settle", form, again).wantText(t, http.StatusOK, "2 of note: sent again.")
+	p.send(t, page, form, again).wantText(t, http.StatusOK, "2 note deliveries redriven.")
 	eventually(t, func() bool { return len(s.providers.Effects()) == 5 }, func() string { return "three were sent, and two of them again" })
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/html"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
 // hostile strings try to break out of an attribute, element, script, header or parameter.
@@ -40,6 +41,9 @@ func withText(t *testing.T, text string, now time.Time) *fake {
 		Hour: at.UTC().Truncate(time.Hour), Count: 1, Oldest: at}}
 	f.accounts = []notifier.AccountView{{Channel: notifier.ChannelEmail, Name: text, State: notifier.AccountStopped, Why: notifier.ReasonBreaker, Since: at}}
 	f.pauses = []notifier.Pause{{ID: "pau_1", Type: text, Account: text, Tenant: text, Cause: notifier.PauseOperator, By: text, Why: text, Since: at}}
+	f.fanouts = []fanout.Fanout{{ID: fanout.ID("default", "k"), Key: text, Type: text, CancelledAt: now, CancelledBy: text, CancelledWhy: text}}
+	f.suppressions = []notifier.Suppression{{ID: "sup_1", Recipient: text, Type: text, By: text, Evidence: text}}
+	known.Attachments = []notifier.AttachmentView{{Filename: text, ContentType: text}}
 	f.degraded = []string{text, "account:" + text}
 	f.tallies = []notifier.Tally{{From: now, Type: text, Channel: notifier.ChannelEmail, State: notifier.StateSent, Count: 1}}
 	return f
@@ -87,7 +91,7 @@ func TestPages_EscapeUntrustedText(t *testing.T) {
 	for _, text := range hostile {
 		f := withText(t, text, now)
 		s := newSite(f.config())
-		for _, path := range append(pathsOf(plain), "/find?q={}", "/find?type={}&state={}&within={}&cursor={}", "/settle?type={}", "/stopped?type={}", "/?note={}", "/sign-in?next={}") {
+		for _, path := range append(pathsOf(plain), "/notifications?q={}", "/notifications?type={}&state={}&within={}&cursor={}", "/attention?type={}", "/pauses?type={}", "/suppressions?address={}&cursor={}", "/notifications?account={}", "/?range={}", "/?note={}", "/sign-in?next={}") {
 			want := usual.get(t, strings.ReplaceAll(path, "{}", "harmless"))
 			got := s.get(t, strings.ReplaceAll(path, "{}", url.QueryEscape(text)))
 			if diff := cmp.Diff(skeleton(want), skeleton(got)); diff != "" {
@@ -97,7 +101,7 @@ func TestPages_EscapeUntrustedText(t *testing.T) {
 				t.Errorf("%q changes the headers of %s:\n%s", text, path, diff)
 			}
 		}
-		w := s.send(t, "/stopped", "resume pau_1", url.Values{"why": {"x"}})
+		w := s.send(t, "/pauses", "resume pau_1", url.Values{"why": {"x"}})
 		w.wantText(t, http.StatusOK, strings.Join(strings.Fields("Resumed: type "+text), " "))
 	}
 }

@@ -2,114 +2,189 @@ package dashboard
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/inspect"
+	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/ledger"
 )
 
-// notificationPath is below what each notification has its page.
-const notificationPath = "/notifications/"
-
-// notificationPage is one notification.
 type notificationPage struct {
 	*notifier.Notification
-	// Answer is what one wants to know, in a sentence.
-	Answer                 string
-	Key, Recipient         string
-	Accepted, Send, Expiry timestamp
-	Order                  string
-	// Expired says that what is sent again needs a new expiry.
-	Expired bool
-	// Cancellable says that something of it waits.
-	Cancellable bool
-	Cards       []card
+	Summary     string
+	Identifiers []identifier
+	// Expired is true if a redrive needs a new expiry.
+	Expired, Erased, Cancellable bool
+	Cards                        []deliveryCard
+	JSON                         string
 }
 
-// card is one delivery.
-type card struct {
+// Fanout returns the ID of the fan-out that the notification belongs to, or "".
+func (p *notificationPage) Fanout() string {
+	if id, _, _ := strings.Cut(p.Key, "/"); fanout.ValidID(id) {
+		return id
+	}
+	return ""
+}
+
+// identifier is a value with a copy button.
+type identifier struct{ Label, Value string }
+
+type deliveryCard struct {
 	*notifier.DeliveryState
-	Tone, Answer, Advice string
+	MaskedAddress, Summary, Advice string
 	// Step describes the delivery's place in a route, if any.
-	Step string
-	// Again says that a person had it sent again as this.
-	Again bool
-	// Resolvable and Redrivable say what a person may do about it.
-	Resolvable, Redrivable bool
-	// Early is until when the provider may still answer; zero: that time is over.
-	Early    timestamp
-	Timeline []event
-	// Content is what it says; nil: only what changes was asked for.
+	Step        string
+	Identifiers []identifier
+	// Resolutions and Redrivable are the actions that the ledger would accept.
+	Resolutions []action
+	Redrivable  bool
+	// RedriveBlocker explains why a failed delivery cannot be redriven.
+	RedriveBlocker string
+	// ForceUntil is set while a resolution requires force.
+	ForceUntil time.Time
+	Timeline   []event
+	// Content is nil in an automatic refresh.
 	Content *contentView
 }
 
-// settleAfter is how long after its end a delivery is settled without force.
-const settleAfter = time.Hour
-
-// notification shows one by its id.
-func (d *Dashboard) notification(v *request) (result, error) {
+func (d *Dashboard) showNotification(v *request) (result, error) {
 	if id, ordinal, ok := splitPreviewPath(v.rest); ok {
 		return d.emailPreview(v, id, ordinal)
 	}
 	if _, err := notifier.ParseDeliveryID(v.rest); err == nil {
-		return result{to: idPath(v.rest)}, nil
+		return result{to: pathOfID(v.rest)}, nil
 	}
 	n, err := d.desk.Notification(v.Context(), v.who, v.rest)
 	if err != nil {
 		return result{}, err
 	}
-	a := &answers{now: v.now, policy: d.policy(n.Type)}
-	body := &notificationPage{Notification: n, Answer: a.notification(n), Key: maskAddresses(n.Key), Recipient: maskAddresses(n.Recipient),
-		Accepted: newTimestamp(n.AcceptedAt, v.now), Expiry: newTimestamp(n.ExpiresAt, v.now), Order: orders[n.Order].short}
-	if n.SendAt.After(n.AcceptedAt) {
-		body.Send = newTimestamp(n.SendAt, v.now)
+	s := &summarizer{now: v.now, policy: d.policy(n.Type)}
+	body := &notificationPage{Notification: n, Summary: s.notification(n), Expired: expired(n, v.now), Erased: erased(n),
+		Identifiers: []identifier{{"ID", n.ID.String()}}}
+	if body.JSON, err = maskedJSON(*n); err != nil {
+		return result{}, err
 	}
-	reading, stop := context.WithTimeout(v.Context(), contentTimeout)
-	defer stop()
-	body.Expired = !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(v.now)
+	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
+	defer cancel()
 	for i := range n.Deliveries {
-		one := &n.Deliveries[i]
-		body.Cancellable = body.Cancellable || !one.State.Finished()
-		c := d.card(v, n, one, a)
-		if v.Header.Get(partHeader) == "" { // what a message says stays as it is
-			c.Content = d.content(reading, v, n, one)
-			if c.Content.Hidden == contentUnavailable {
-				stop()
+		delivery := &n.Deliveries[i]
+		body.Cancellable = body.Cancellable || !delivery.State.Finished()
+		details := d.inspect(ctx, v, delivery)
+		card := newDeliveryCard(n, delivery, details, s)
+		switch {
+		case details.ContentRemoved || body.Erased:
+			card.Content = &contentView{Hidden: contentRemoved}
+		case v.Header.Get(refreshHeader) == "":
+			if card.Content = d.content(ctx, v, n, delivery); card.Content.Hidden == contentUnavailable {
+				cancel()
 			}
 		}
-		body.Cards = append(body.Cards, c)
+		body.Cards = append(body.Cards, card)
 	}
-	return result{page: "notification", title: body.Answer, body: body}, nil
+	return result{page: "notification", title: body.Summary, body: body}, nil
 }
 
-// card shows a delivery.
-func (d *Dashboard) card(v *request, n *notifier.Notification, one *notifier.DeliveryState, a *answers) card {
-	c := card{DeliveryState: one, Tone: tones[one.State], Answer: a.delivery(one), Step: phrase.RouteStep(n, one), Timeline: timeline(one, v.now)}
-	switch {
-	case did(one, notifier.ActRedrive):
-		c.Advice = "A person had it sent again, as another delivery below."
-	case did(one, notifier.ActNotSent):
-		c.Advice = "It may be sent again."
-	case c.Step != "" && one.Reason == notifier.ReasonGaveUp:
-		// The general advice would claim that nothing arrived, even if another step did.
-	case one.Reason != notifier.ReasonNone:
-		c.Advice = advice(one.Reason, one.PossibleEffects)
+// inspect returns a delivery's details, which are empty if they cannot be read.
+func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.DeliveryState) inspect.Details {
+	if d.cfg.Inspector == nil || ctx.Err() != nil {
+		return inspect.Details{}
 	}
-	c.Again = one.RedriveOf != notifier.DeliveryID{}
-	c.Redrivable = one.Redrivable(n.Order)
-	unknown := one.State == notifier.StateUnknown
-	needsResolution := !c.Redrivable && one.Redrivable(notifier.OrderSendFirst)
-	c.Resolvable = (unknown || needsResolution) && !did(one, notifier.ActNotSent) && !did(one, notifier.ActRedrive)
-	if until := endedAt(one).Add(settleAfter); c.Resolvable && unknown && until.After(v.now) {
-		c.Early = newTimestamp(until, v.now)
+	details, err := d.cfg.Inspector.Inspect(ctx, v.who.Tenant, delivery)
+	if err != nil {
+		d.report(v.Request, err)
+	}
+	return details
+}
+
+func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details inspect.Details, s *summarizer) deliveryCard {
+	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.delivery(d), Step: phrase.RouteStep(n, d),
+		Identifiers: identifiersOf(d, details), Timeline: timeline(n, d)}
+	if details.Address != "" {
+		c.MaskedAddress = maskAddress(details.Address)
+	}
+	switch {
+	case hasAction(d, notifier.ActRedrive):
+		c.Advice = "This delivery was redriven as a new delivery below."
+	case hasAction(d, notifier.ActNotSent):
+	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
+		// The general advice would claim that nothing arrived, even if another step did.
+	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
+		c.Advice = advice(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
+	case d.Reason != notifier.ReasonNone:
+		c.Advice = advice(d.Reason, d.PossibleEffects)
+	}
+	if !d.Redrivable(notifier.OrderSendFirst) {
+		return c // unfinished, sent, skipped or already redriven
+	}
+	c.RedriveBlocker = redriveBlocker(n, d, details)
+	for _, a := range availableActions(n.Order, d, c.RedriveBlocker == "") {
+		if a.resolves {
+			c.Resolutions = append(c.Resolutions, a)
+		} else {
+			c.Redrivable = true
+		}
+	}
+	if until := d.EndedAt.Add(ledger.SettleAfter); d.State == notifier.StateUnknown && until.After(s.now) {
+		c.ForceUntil = until
 	}
 	return c
 }
 
-// tones are how a state looks: done, waiting, bad, or of no concern.
-var tones = map[notifier.State]string{
-	notifier.StatePending: "wait", notifier.StateSending: "wait",
-	notifier.StateSent: "good", notifier.StateDelivered: "good",
-	notifier.StateUnknown: "doubt", notifier.StateRejected: "bad", notifier.StateExpired: "bad", notifier.StateDead: "bad",
-	notifier.StateSuppressed: "quiet", notifier.StateCancelled: "quiet",
+// identifiersOf returns the values to search for in a provider's log.
+func identifiersOf(d *notifier.DeliveryState, details inspect.Details) (ids []identifier) {
+	add := func(label, value string) {
+		if id := (identifier{label, value}); value != "" && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	add("Delivery ID", d.ID.String())
+	add("Message-ID", details.MessageID)
+	for _, a := range d.Attempts {
+		add("Provider ID", a.ProviderID)
+	}
+	for _, r := range d.Receipts {
+		add("Provider ID", r.ProviderID)
+	}
+	return ids
+}
+
+// erased reports whether the recipient's data was erased. Every request has a recipient.
+func erased(n *notifier.Notification) bool { return n.Recipient == "" }
+
+func expired(n *notifier.Notification, now time.Time) bool {
+	return !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
+}
+
+// maskedJSON returns the API resource, with free text masked as on the rest of the page.
+func maskedJSON(n notifier.Notification) (string, error) {
+	n.Key, n.Recipient, n.Deliveries = maskAddresses(n.Key), maskAddresses(n.Recipient), slices.Clone(n.Deliveries)
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		d.CollapseID = maskAddresses(d.CollapseID)
+		d.Attempts = maskEach(d.Attempts, func(a *notifier.AttemptView) *string { return &a.ProviderStatus })
+		d.Receipts = maskEach(d.Receipts, func(r *notifier.ReceiptView) *string { return &r.ProviderStatus })
+		d.Acts = maskEach(d.Acts, func(a *notifier.ActView) *string { return &a.Why })
+	}
+	var out strings.Builder
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false) // the template escapes it
+	enc.SetIndent("", "  ")
+	err := enc.Encode(n)
+	return out.String(), err
+}
+
+// maskEach returns a copy of items with one field masked.
+func maskEach[T any](items []T, field func(*T) *string) []T {
+	items = slices.Clone(items)
+	for i := range items {
+		text := field(&items[i])
+		*text = maskAddresses(*text)
+	}
+	return items
 }

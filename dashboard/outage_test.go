@@ -40,9 +40,9 @@ func TestNotification_RefreshOmitsContent(t *testing.T) {
 	f := incident(t, time.Now())
 	path := "/notifications/" + f.notifications[0].ID.String()
 	s := newSite(f.config())
-	s.get(t, path).wantText(t, http.StatusOK, "What happened", "Now 20 % off")
+	s.get(t, path).wantText(t, http.StatusOK, "Timeline", "Now 20 % off")
 	part := s.do(t, http.MethodGet, path, nil, "Notifier-Part", "main").Body.String()
-	if !strings.Contains(part, "What happened") || strings.Contains(part, "Now 20 % off") {
+	if !strings.Contains(part, "Timeline") || strings.Contains(part, "Now 20 % off") {
 		t.Errorf("got %s", part)
 	}
 }

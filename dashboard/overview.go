@@ -1,78 +1,87 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
-// overviewPage says what is worst now, and what the last day was like.
-type overviewPage struct {
-	// Worst is what stands first; nil: all is well.
-	Worst *finding
-	Also  []finding
-	// More is how many there are beside these.
-	More int
-	// Day is nil where Untold says why there are no numbers.
-	Day      *day
-	Untold   string
-	Accounts []accountRow
-	// Blind says that nobody can tell what waits for a person: then all that is known
-	// to be well is that nothing is stopped.
-	Blind bool
+// maxAlerts is the number of alerts that are visible without expanding the list.
+const maxAlerts = 4
+
+var overviewRanges = []period{
+	{"15m", "15 min", 15 * time.Minute}, {"1h", "1 hour", time.Hour}, {"6h", "6 hours", 6 * time.Hour},
+	{"24h", "24 hours", 24 * time.Hour}, {"7d", "7 days", 7 * 24 * time.Hour},
 }
 
-// findingsShown is how many findings the overview has room for.
-const findingsShown = 8
+type overviewPage struct {
+	Alerts, MoreAlerts []alert
+	Range              period
+	Ranges             []period
+	// Stats is nil if StatsError is set.
+	Stats      *statistics
+	StatsError string
+	Queue      *queueView
+	Accounts   []notifier.AccountView
+}
 
-// overview shows the worst thing now, and the last day in numbers.
-func (d *Dashboard) overview(v *request) (result, error) {
-	body := &overviewPage{Accounts: d.accounts(v.now)}
-	since := v.now.UTC().Truncate(tallyStep).Add(tallyStep - tallyTime)
-	tallies := async(func() ([]notifier.Tally, error) { return d.talliesSince(v, since) })
-	all, blind := d.findings(v)
-	body.Blind = blind
-	if len(all) > 0 {
-		shown := min(len(all), findingsShown)
-		body.Worst, body.Also, body.More = &all[0], all[1:shown], len(all)-shown
-	}
-	if d.cfg.Tallier == nil {
-		body.Untold = "This ledger cannot tell what became of the deliveries of a day. The metrics count them."
-		return result{page: "overview", title: "Overview", body: body}, nil
-	}
-	list, err := tallies()
+func (d *Dashboard) showOverview(v *request) (result, error) {
+	selected, err := parsePeriod("range", cmp.Or(v.URL.Query().Get("range"), "1h"), overviewRanges)
 	if err != nil {
-		body.Untold = d.untold(v, err)
-	} else {
-		body.Day = sumUp(list, v.who, since, v.now)
+		return result{}, err
 	}
+	stats := async(func() (*statistics, error) { return d.statistics(v, selected) })
+	queue := async(func() (*queueView, error) { return d.queue(v) })
+	alerts := d.alerts(v, queue)
+	visible := min(len(alerts), maxAlerts)
+	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.accounts()}
+	if q, err := queue(); err == nil && q != nil && q.Counted { // an error is among the alerts
+		body.Queue = q
+	}
+	body.Stats, err = stats()
+	body.StatsError = d.sectionError(v, err)
 	return result{page: "overview", title: "Overview", body: body}, nil
 }
 
-// talliesSince counts what became of the tenant's deliveries, if the ledger can.
-func (d *Dashboard) talliesSince(v *request, since time.Time) ([]notifier.Tally, error) {
+// stepFor returns the interval of the charts. Beyond an hour, it is a multiple of 15 minutes,
+// for which the ledger stores sums.
+func stepFor(length time.Duration) time.Duration {
+	switch {
+	case length <= time.Hour:
+		return time.Minute
+	case length <= 24*time.Hour:
+		return 15 * time.Minute
+	}
+	return 2 * time.Hour
+}
+
+// statistics returns the figures of the types that the caller may access.
+func (d *Dashboard) statistics(v *request, p period) (*statistics, error) {
 	if d.cfg.Tallier == nil {
-		return nil, nil
+		return nil, unsupported("statistics")
 	}
-	return d.tallies.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
-		return d.cfg.Tallier.Tallies(ctx, v.who.Tenant, since, tallyStep)
+	step := stepFor(p.length)
+	since := v.now.UTC().Truncate(step).Add(step - p.length)
+	tallies, err := d.tallies.get(v.Context(), p.Value+" "+v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
+		ordinary, err := d.cfg.Tallier.Tallies(ctx, v.who.Tenant, since, step)
+		if err != nil {
+			return nil, err
+		}
+		supplementary, err := d.cfg.Tallier.Tallies(ctx, tally.Tenant(v.who.Tenant), since, step)
+		return slices.Concat(ordinary, supplementary), err
 	})
-}
-
-// untold says why a part of a page is missing.
-func (d *Dashboard) untold(v *request, err error) string {
-	if own, ok := errors.AsType[*notifier.Error](err); ok && own.Code == notifier.CodeNotFound {
-		return "This ledger cannot tell."
+	if err != nil {
+		return nil, err
 	}
-	d.report(v.Request, err)
-	return "This cannot be read now: the ledger does not answer."
-}
-
-// accountRow is a provider account.
-type accountRow struct {
-	notifier.AccountView
-	Tone, Says   string
-	Since, Until timestamp
+	s := summarize(tallies, v.who, since, step, int(p.length/step))
+	for _, t := range s.Types {
+		if policy := d.policy(t.Type); policy != nil {
+			t.Order = policy.Order
+		}
+	}
+	return s, nil
 }

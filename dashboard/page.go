@@ -9,104 +9,175 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// page is what the frame around a page shows.
+// page is the data of every template.
 type page struct {
-	Title, Path string
-	// Who is who looks; nil: nobody has signed in.
-	Who *calls.Caller
-	// HasKeys says that one signs in here, and can sign out.
-	HasKeys    bool
-	MayOperate bool
-	// Token goes along with each form.
+	// Name is the template's name.
+	Name, Title string
+	// Root makes a path relative. Templates that only appear at the top level use "." instead.
+	Root string
+	// Who is nil until the user has signed in.
+	Who                    *calls.Caller
+	HasSession, MayOperate bool
+	// Token is the CSRF token.
 	Token string
-	// Note says what was done, and Problem what was not.
-	Note, Problem string
-	Body          any
+	// Flash confirms an action, and Problem reports an error.
+	Flash, Problem string
+	Body           any
 
-	now time.Time
-	// typed is the form that had a mistake.
-	typed url.Values
+	path string
+	now  time.Time
+	// submitted is the form that was rejected, if any.
+	submitted url.Values
 }
 
-// of fills in who looks.
 func (p *page) setCaller(d *Dashboard, who *calls.Caller, session string) {
-	p.Who, p.HasKeys, p.Token = who, who != nil && session != "", d.token(session)
+	p.Who, p.HasSession, p.Token = who, who != nil && session != "", d.token(session)
 	p.MayOperate = who != nil && who.May(calls.ScopeOperate) == nil
 }
 
-// Now is when the page was made.
-func (p *page) Now() timestamp { return newTimestamp(p.now, p.now) }
+// Now returns when the page was rendered.
+func (p *page) Now() timestamp { return p.At(p.now) }
 
-// Current marks the page in the navigation on which one is.
-func (p *page) Current(path string) template.HTMLAttr {
-	if p.Path == path || path != "/" && strings.HasPrefix(p.Path, path) {
-		return `aria-current="page"`
-	}
-	return ""
+// At prepares a time for display.
+func (p *page) At(t time.Time) timestamp { return newTimestamp(t, p.now) }
+
+type navLink struct {
+	Path, Label string
+	Current     bool
 }
 
-// Typed is what a field had of the form that came back with a mistake. form names it
-// among those of the page, as its field "form" does.
-func (p *page) Typed(form, field string) string {
-	if p.typed.Get("form") != form {
-		return ""
+// Navigation returns the links of the sidebar.
+func (p *page) Navigation() (links []navLink) {
+	current, _ := endpointOf(p.path)
+	for _, e := range endpoints {
+		if e.label != "" {
+			links = append(links, navLink{e.path, e.label, current != nil && path.Clean(current.path) == e.path})
+		}
 	}
-	return p.typed.Get(field)
+	return links
 }
 
-// partHeader is what the script sends that wants the page without its frame.
-const partHeader = "Notifier-Part"
+// formView is one of a page's forms. Its name is submitted in the field "form".
+type formView struct {
+	Name, Token string
+	// Values holds the input if this form was rejected.
+	url.Values
+}
 
-// write writes the page of a result, or the part of it that changes.
-func (p *page) write(w http.ResponseWriter, r *http.Request, status int, of result) error {
-	p.Title, p.Body = of.title, of.body
-	part := "frame"
-	if r.Header.Get(partHeader) != "" {
-		part = "main"
+// Form returns the form whose name consists of the given words.
+func (p *page) Form(words ...string) formView {
+	f := formView{Name: strings.Join(words, " "), Token: p.Token}
+	if p.submitted.Get("form") == f.Name {
+		f.Values = p.submitted
+	}
+	return f
+}
+
+// selectField is a labelled select element whose empty value matches everything.
+type selectField struct {
+	Label, Name, Selected string
+	Options               []string
+}
+
+// newSelect adds selected to the options if it is missing, as for a type that was removed.
+func newSelect(label, name, selected string, options []string) selectField {
+	if selected != "" && !slices.Contains(options, selected) {
+		options = append(slices.Clone(options), selected)
+	}
+	return selectField{label, name, selected, options}
+}
+
+func names[T ~string](values []T) []string {
+	out := make([]string, len(values))
+	for i, v := range values {
+		out[i] = string(v)
+	}
+	return out
+}
+
+// period is a selectable duration.
+type period struct {
+	Value, Label string
+	length       time.Duration
+}
+
+// parsePeriod returns the option with the given value. field names the input in errors.
+func parsePeriod(field, value string, options []period) (period, error) {
+	var allowed []string
+	for _, o := range options {
+		if o.Value == value {
+			return o, nil
+		}
+		allowed = append(allowed, o.Value)
+	}
+	return period{}, invalid(field, "must be one of "+strings.Join(allowed, ", "))
+}
+
+// refreshHeader marks the requests of dashboard.js, which needs no layout.
+const refreshHeader = "Notifier-Part"
+
+func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res result) error {
+	p.Name, p.Title, p.Body = res.page, res.title, res.body
+	entry := "layout"
+	if r.Header.Get(refreshHeader) != "" {
+		entry = "main"
 	}
 	var b bytes.Buffer
-	if err := pages[of.page].ExecuteTemplate(&b, part, p); err != nil {
-		return fmt.Errorf("render page %s: %w", of.page, err)
+	if err := pages[res.page].ExecuteTemplate(&b, entry, p); err != nil {
+		return fmt.Errorf("render page %s: %w", res.page, err)
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	if of.page == "notification" {
-		// Its mails are shown in frames.
+	if res.page == "notification" { // for email previews
 		w.Header().Set("Content-Security-Policy", w.Header().Get("Content-Security-Policy")+"; frame-src 'self'")
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // a browser that has gone is not told
+	_, _ = w.Write(b.Bytes()) // fails only if the client has disconnected
 	return nil
 }
 
-// functions are what the pages call.
-var functions = template.FuncMap{
-	"number":        formatCount,
-	"findLane":      func(l lane) string { return findPath("type", l.Type, "channel", string(l.Channel), "within", "24h") },
-	"accountAdvice": func(a accountRow) string { return sayings[a.Why].do },
+var templateFuncs = template.FuncMap{
+	"count":       formatCount,
+	"duration":    formatDuration,
+	"round":       roundDuration,
+	"plural":      plural,
+	"tone":        toneOf,
+	"guarantee":   guaranteeOf,
+	"mask":        maskAddresses,
+	"maskAddress": maskAddress,
+	"pauseScope":  pauseScope,
+	"select":      newSelect,
+	"reasons":     searchableReasons,
+	"channels":    func() []string { return names(notifier.Channels[:]) },
+	"states":      func() []string { return names(notifier.States[:]) },
+	"causes":      func() []string { return names(notifier.SuppressionCauses[:]) },
+	"meaning":     func(r notifier.Reason) string { return sentence(reasons[r].meaning) },
+	"nextStep":    func(r notifier.Reason) string { return sentence(reasons[r].nextStep) },
 }
 
 //go:embed pages
 var pageFiles embed.FS
 
-// pages has a template for each file in pages, with the frame around it.
+// pages holds each page's template, combined with the layout and partials.
 var pages = parsePages()
 
 func parsePages() map[string]*template.Template {
-	frame := template.Must(template.New("frame").Funcs(functions).ParseFS(pageFiles, "pages/frame.html", "pages/parts.html"))
-	names, err := fs.Glob(pageFiles, "pages/*.html")
+	layout := template.Must(template.New("layout").Funcs(templateFuncs).ParseFS(pageFiles, "pages/layout.html", "pages/partials.html"))
+	files, err := fs.Glob(pageFiles, "pages/*.html")
 	if err != nil {
 		panic(err)
 	}
 	all := map[string]*template.Template{}
-	for _, file := range names {
-		if name := strings.TrimSuffix(path.Base(file), ".html"); name != "frame" && name != "parts" {
-			all[name] = template.Must(template.Must(frame.Clone()).ParseFS(pageFiles, file))
+	for _, file := range files {
+		if name := strings.TrimSuffix(path.Base(file), ".html"); name != "layout" && name != "partials" {
+			all[name] = template.Must(template.Must(layout.Clone()).ParseFS(pageFiles, file))
 		}
 	}
 	return all

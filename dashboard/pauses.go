@@ -1,134 +1,105 @@
 package dashboard
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/events"
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// stoppedPage is what is not being sent now.
-type stoppedPage struct {
-	// Refusing says why nothing is accepted; empty: it is.
-	Refusing string
-	Pauses   []pauseRow
-	// Untold says why no pauses are listed, and Blind that this may hide some.
-	Untold   string
-	Blind    bool
-	Accounts []accountRow
-	Parts    []partRow
-	// What can be chosen in the form.
-	Types    []string
-	Channels []notifier.Channel
-	Names    []string
-	Ends     []endOption
-	// Type is chosen already.
-	Type string
+var pauseDurations = []period{{"1h", "1 hour", time.Hour}, {"4h", "4 hours", 4 * time.Hour}, {"24h", "24 hours", 24 * time.Hour}}
+
+// pausesPage shows everything that can hold up deliveries or events.
+type pausesPage struct {
+	Problems []degradation
+	Pauses   []notifier.Pause
+	Accounts []notifier.AccountView
+	// Events is nil if the tenant has no event feed.
+	Events                   *events.Status
+	PausesError, EventsError string
+
+	// The options of the form. Type is preselected.
+	Types, AccountNames []string
+	Durations           []period
+	Type                string
 }
 
-// Any reports whether anything is stopped.
-func (s *stoppedPage) Any() bool {
-	return s.Refusing != "" || len(s.Pauses)+len(s.Accounts)+len(s.Parts) > 0
-}
-
-type pauseRow struct {
-	notifier.Pause
-	What         string
-	Since, Until timestamp
-}
-
-type partRow struct{ Says, Do string }
-
-// endOption is when something ends by itself.
-type endOption struct {
-	Value, Text string
-	after       time.Duration
-}
-
-var pauseEnds = []endOption{{"", "until resumed", 0}, {"1h", "for 1 hour", time.Hour}, {"4h", "for 4 hours", 4 * time.Hour}, {"24h", "for 24 hours", 24 * time.Hour}}
-
-// stopped lists what is not being sent, and since when.
-func (d *Dashboard) stopped(v *request) (result, error) {
-	body := &stoppedPage{Types: d.types(v.who), Channels: notifier.Channels[:], Ends: pauseEnds, Type: v.URL.Query().Get("type")}
-	parts, err := d.desk.Ready(v.Context())
-	if err != nil {
-		body.Refusing = sentence(calls.Shown(err).Message)
+func (d *Dashboard) showPauses(v *request) (result, error) {
+	feed := async(func() (*events.Status, error) { return d.eventStatus(v) })
+	body := &pausesPage{Problems: d.health(v), Accounts: d.accounts(), Types: d.types(v.who), Durations: pauseDurations}
+	if typ := v.URL.Query().Get("type"); slices.Contains(body.Types, typ) {
+		body.Type = typ
 	}
-	for _, a := range d.accounts(v.now) {
-		if !slices.Contains(body.Names, a.Name) {
-			body.Names = append(body.Names, a.Name)
-		}
-		if a.State != notifier.AccountWorking {
-			body.Accounts = append(body.Accounts, a)
+	for _, a := range body.Accounts {
+		if !slices.Contains(body.AccountNames, a.Name) {
+			body.AccountNames = append(body.AccountNames, a.Name)
 		}
 	}
-	operator := d.seesPauses(v.who)
-	for _, word := range parts {
-		if p := partOf(word); !d.isAccount(word) && (word != "paused" || !operator) {
-			body.Parts = append(body.Parts, partRow{p.says, p.do})
-		}
+	var err error
+	if body.PausesError = "Listing pauses requires the operate scope."; d.seesPauses(v) {
+		body.Pauses, err = d.desk.Pauses(v.Context(), v.who, false)
+		body.PausesError = d.sectionError(v, err)
 	}
-	if !operator {
-		body.Untold = "Who paused what, and why, is shown to keys with the scope operate."
-		return result{page: "stopped", title: "Stopped", body: body}, nil
-	}
-	list, err := d.desk.Pauses(v.Context(), v.who, false)
-	if err != nil {
-		body.Untold, body.Blind = d.untold(v, err), true
-	}
-	for _, p := range list {
-		body.Pauses = append(body.Pauses, pauseRow{p, paused(&p), newTimestamp(p.Since, v.now), newTimestamp(p.Until, v.now)})
-	}
-	return result{page: "stopped", title: "Stopped", body: body}, nil
+	body.Events, err = feed()
+	body.EventsError = d.sectionError(v, err)
+	return result{page: "pauses", title: "Pauses", body: body}, nil
 }
 
-// seesPauses reports whether the caller may read the pauses. They span tenants, so that
-// they take the same scope as in the API.
-func (d *Dashboard) seesPauses(who *calls.Caller) bool {
-	return d.desk.Pauser != nil && who.May(calls.ScopeOperate) == nil
+func (d *Dashboard) eventStatus(v *request) (*events.Status, error) {
+	if d.cfg.Events == nil {
+		return nil, nil
+	}
+	switch status, err := d.cfg.Events.Status(v.Context(), v.who.Tenant); {
+	case err == nil:
+		return &status, nil
+	case calls.Shown(err).Code == notifier.CodeNotFound:
+		return nil, nil
+	default:
+		return nil, err
+	}
 }
 
-// paused says what a pause holds.
-func paused(p *notifier.Pause) string {
+// seesPauses reports whether the caller may list pauses.
+func (d *Dashboard) seesPauses(v *request) bool { return d.desk.Pauser != nil && v.mayOperate() }
+
+// pauseScope describes the deliveries that a pause applies to.
+func pauseScope(p notifier.Pause) string {
 	if !p.Selects() {
-		return "everything"
+		return "all deliveries"
 	}
 	var parts []string
-	for _, f := range [][2]string{{"type", p.Type}, {"channel", string(p.Channel)}, {"account", p.Account}, {"tenant", p.Tenant}} {
+	for _, f := range [][2]string{{"type", p.Type}, {"channel", string(p.Channel)}, {"account", p.Account}, {"tenant", p.Tenant}, {"order", string(p.Order)}} {
 		if f[1] != "" {
 			parts = append(parts, f[0]+" "+f[1])
 		}
 	}
-	if p.Order != "" {
-		parts = append(parts, "every "+string(p.Order)+" type")
-	}
 	return strings.Join(parts, ", ")
 }
 
-// actOnPauses places a pause, or ends one.
-func (d *Dashboard) actOnPauses(v *request, form url.Values) (result, error) {
+// submitPause creates or ends a pause.
+func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 	if d.desk.Pauser == nil {
-		return result{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "nothing is paused here"}
+		return result{}, unsupported("pauses")
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "resume "); ok {
 		p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"))
-		return result{to: "/stopped", note: "Resumed: " + paused(&p) + "."}, err
+		return result{to: pausesPath, flash: "Resumed: " + pauseScope(p) + "."}, err
 	}
 	p := notifier.Pause{Type: form.Get("type"), Channel: notifier.Channel(form.Get("channel")), Account: form.Get("account"), Why: form.Get("why")}
 	if !p.Selects() {
-		return result{}, &notifier.Error{Code: notifier.CodeInvalid, Message: "Choose a type, a channel or an account to pause."}
+		return result{}, invalid("", "Choose a type, a channel or an account to pause.")
 	}
-	at := slices.IndexFunc(pauseEnds, func(e endOption) bool { return e.Value == form.Get("until") })
-	if at < 0 {
-		return result{}, &notifier.Error{Code: notifier.CodeInvalid, Field: "until", Message: "is one of those in the list"}
-	}
-	if after := pauseEnds[at].after; after > 0 {
-		p.Until = v.now.Add(after)
+	if form.Get("until") != "" {
+		duration, err := parsePeriod("until", form.Get("until"), pauseDurations)
+		if err != nil {
+			return result{}, err
+		}
+		p.Until = v.now.Add(duration.length)
 	}
 	p, err := d.desk.Pause(v.Context(), v.who, p)
-	return result{to: "/stopped", note: fmt.Sprintf("Paused: %s. No new attempts begin, on any node.", paused(&p))}, err
+	return result{to: pausesPath, flash: "Paused: " + pauseScope(p) + "."}, err
 }

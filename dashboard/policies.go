@@ -3,55 +3,59 @@ package dashboard
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/policy"
 )
 
-// orderWords are what an order means, in a few words and in a sentence.
-type orderWords struct{ short, long string }
-
-var orders = map[notifier.Order]orderWords{
-	notifier.OrderClaimFirst: {"never comes twice, may be lost", "It is recorded, then sent: it never comes twice, and may be lost when something breaks in between."},
-	notifier.OrderSendFirst:  {"never lost, may come twice", "It is sent, then recorded: it is never lost, and may come twice when something breaks in between."},
+// guaranteeOf names the delivery guarantee of an order.
+func guaranteeOf(order notifier.Order) string {
+	if order == notifier.OrderClaimFirst {
+		return "at most once"
+	}
+	return "at least once"
 }
 
-// policyRow is a type with its rules.
+type policiesPage struct {
+	Rows []policyRow
+	// Selected is the policy whose settings are listed, if any.
+	Selected *policyRow
+}
+
 type policyRow struct {
 	*policy.Policy
-	Short, Order, Window string
-	Values               []policyValue
-	Limits               []string
+	Settings []setting
 }
 
-// policyValue is a value and where it was written.
-type policyValue struct{ Name, Value, Source string }
+// setting is a policy value and the file and line that set it.
+type setting struct{ Name, Value, Source string }
 
-type policiesPage struct{ Rows []policyRow }
+// Value returns the named setting.
+func (r policyRow) Value(name string) string {
+	return r.Settings[slices.IndexFunc(r.Settings, func(s setting) bool { return s.Name == name })].Value
+}
 
-// showPolicies shows the rules of each type.
+// CapDescriptions describes each frequency cap in full.
+func (r policyRow) CapDescriptions() []string { return describeCaps(r.Policy) }
+
 func (d *Dashboard) showPolicies(v *request) (result, error) {
 	body := &policiesPage{}
 	for _, name := range d.types(v.who) {
 		p := d.policy(name)
-		body.Rows = append(body.Rows, policyRow{Policy: p, Short: orders[p.Order].short, Order: orders[p.Order].long, Window: window(p),
-			Values: valuesOf(p), Limits: limitsOf(p)})
+		if p == nil {
+			continue // removed by a concurrent reload
+		}
+		row := policyRow{p, settingsOf(p)}
+		if body.Rows = append(body.Rows, row); name == v.URL.Query().Get("type") {
+			body.Selected = &row
+		}
 	}
 	return result{page: "policies", title: "Policies", body: body}, nil
 }
 
-// window says how long a key is remembered, and a message worth sending.
-func window(p *policy.Policy) string {
-	text := fmt.Sprintf("For %s the same key is the same message, and sends nothing new.", formatDuration(p.DedupeWindow))
-	if p.ExpiresAfter > 0 {
-		return text + fmt.Sprintf(" What could not be sent within %s is not sent any more.", formatDuration(p.ExpiresAfter))
-	}
-	return text + " It does not expire."
-}
-
-// valuesOf are the values that hold for a type.
-func valuesOf(p *policy.Policy) []policyValue {
+func settingsOf(p *policy.Policy) []setting {
 	var channels []string
 	for _, c := range p.Channels {
 		name := string(c.Channel)
@@ -85,7 +89,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 			unknowns += fmt.Sprintf("%d (%s)", p.RetryFor(c.Channel).MaxUnknown, c.Channel)
 		}
 	}
-	return []policyValue{
+	return []setting{
 		{"order", string(p.Order), p.Source("order")},
 		{"channels", strings.Join(channels, ", "), p.Source("channels")},
 		{"route", string(p.Route), p.Source("route")},
@@ -95,7 +99,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 		{"expires_after", expires, p.Source("expires_after")},
 		{"unknown", string(p.Unknown), p.Source("unknown")},
 		{"redis_down", string(p.RedisDown), p.Source("redis_down")},
-		{"retry", fmt.Sprintf("after %s, then %g times as long, at most %s", formatDuration(r.Initial), r.Factor, formatDuration(r.Max)), p.Source("retry")},
+		{"retry", fmt.Sprintf("initial %s, factor %g, max %s", formatDuration(r.Initial), r.Factor, formatDuration(r.Max)), p.Source("retry")},
 		{"retry.max_attempts", fmt.Sprint(r.MaxAttempts), p.Source("retry", "max_attempts")},
 		{"retry.max_unknown", unknowns, p.Source("retry", "max_unknown")},
 		{"lease", formatDuration(p.Lease), p.Source("lease")},
@@ -107,8 +111,7 @@ func valuesOf(p *policy.Policy) []policyValue {
 	}
 }
 
-// limitsOf are the caps of a type in words.
-func limitsOf(p *policy.Policy) (all []string) {
+func describeCaps(p *policy.Policy) (all []string) {
 	for _, c := range p.Caps {
 		on := "each channel"
 		if len(c.On) > 0 {
@@ -118,11 +121,7 @@ func limitsOf(p *policy.Policy) (all []string) {
 			}
 			on = strings.Join(names, " and ") + " together"
 		}
-		then := "the rest is not sent"
-		if c.Then == notifier.CapDefer {
-			then = "the rest waits"
-		}
-		all = append(all, fmt.Sprintf("%s: %d within %s for each %s, on %s; %s", c.Name, c.Limit, formatDuration(c.Window), strings.Join(c.Per, " and "), on, then))
+		all = append(all, fmt.Sprintf("%s: %d per %s for each %s, on %s; then %s", c.Name, c.Limit, formatDuration(c.Window), strings.Join(c.Per, " and "), on, c.Then))
 	}
 	return all
 }

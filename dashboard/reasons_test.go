@@ -25,7 +25,7 @@ func TestNotification_EveryReason(t *testing.T) {
 			states[r] = notifier.StateUnknown
 		}
 	}
-	for effects, words := range []string{"nothing has reached the person", "it may have arrived once", "it may have arrived up to 2 times"} {
+	for effects, words := range []string{"nothing has reached the recipient", "the message may have arrived once", "the message may have arrived up to 2 times"} {
 		for r, state := range states {
 			n := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: time.Now()},
 				notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: state, Reason: r, PossibleEffects: effects})
@@ -37,6 +37,6 @@ func TestNotification_EveryReason(t *testing.T) {
 		n := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StatePending, Reason: notifier.ReasonBackoff,
 				Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "not_sent", Reason: r}}})
-		s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, string(r)+": nothing has reached the person; ")
+		s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, string(r)+": nothing has reached the recipient; ")
 	}
 }

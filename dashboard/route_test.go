@@ -33,7 +33,7 @@ func TestNotification_ExplainsRoute(t *testing.T) {
 		n := f.add(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()}, tc.push, tc.sms)
 		page := s.get(t, "/notifications/"+n.ID.String())
 		page.wantText(t, http.StatusOK, tc.want...)
-		if text := page.text("main"); strings.Contains(text, "next attempt") || strings.Contains(text, "redrive") || strings.Contains(text, "gave_up: nothing") {
+		if text := page.text("main"); strings.Contains(text, "next attempt") || strings.Contains(text, "this redrive") || strings.Contains(text, "gave_up: nothing") {
 			t.Errorf("the page has advice that does not apply to a route: %s", text)
 		}
 	}

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strings"
@@ -8,193 +9,176 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-// findPage is a search and what it found.
-type findPage struct {
-	// Asked are the fields of the form.
-	Asked findForm
-	// When is the time that was searched, in words.
-	When string
-	// What can be chosen in it.
-	Types    []string
-	Channels []notifier.Channel
-	States   []notifier.State
-	Reasons  []notifier.Reason
-	Spans    []spanOption
-	Rows     []row
-	// Older is the address of the next page; empty: there is none.
-	Older string
-	// Mistake says what is wrong with the form.
-	Mistake string
+// pageSize is the number of rows on a page.
+const pageSize = 50
+
+var searchRanges = []period{
+	{"15m", "Last 15 min", 15 * time.Minute}, {"1h", "Last hour", time.Hour}, {"6h", "Last 6 hours", 6 * time.Hour},
+	{"24h", "Last 24 hours", 24 * time.Hour}, {"7d", "Last 7 days", calls.SearchFor}, {"30d", "Last 30 days", 30 * 24 * time.Hour},
 }
 
-// findForm is what somebody has typed and chosen. A Day goes before Within.
-type findForm struct {
-	Q, Day, Type, Channel, State, Reason, Within string
-	// Account and Ended, an hour, narrow it to a group of what is to be settled. Links
-	// have them, and the form does not.
-	Account, Ended string
+type searchPage struct {
+	Query  url.Values
+	Types  []string
+	Ranges []period
+	// Chips are the active filters that only links can set.
+	Chips []filterChip
+	// Scope describes the searched time range.
+	Scope string
+	Rows  []notificationRow
+	Pager pager
+	// Invalid explains an invalid filter.
+	Invalid string
 }
 
-// findFormOf reads the form. Whoever names somebody or something is shown more days.
-func findFormOf(q url.Values) findForm {
-	f := findForm{Q: strings.TrimSpace(q.Get("q")), Day: strings.TrimSpace(q.Get("day")), Type: q.Get("type"), Channel: q.Get("channel"),
-		State: q.Get("state"), Reason: q.Get("reason"), Within: q.Get("within"), Account: q.Get("account"), Ended: q.Get("ended")}
-	switch {
-	case f.Within != "":
-	case f.Q != "":
-		f.Within = "7d"
-	default:
-		f.Within = "24h"
+type filterChip struct{ Name, Value, RemovePath string }
+
+// pager holds the paths of the first and next pages, if they exist.
+type pager struct{ Newest, Older string }
+
+func newPager(path string, q url.Values, next string) (p pager) {
+	if q.Get("cursor") != "" {
+		p.Newest = withParam(path, q, "cursor", "")
 	}
-	return f
+	if next != "" {
+		p.Older = withParam(path, q, "cursor", next)
+	}
+	return p
 }
 
-// spanOption is how far back is searched.
-type spanOption struct {
-	Value, Text string
-	Back        time.Duration
+// withParam returns the first page of the query q with one parameter replaced.
+func withParam(path string, q url.Values, name, value string) string {
+	params := []string{name, value}
+	for other := range q {
+		if other != name && other != "cursor" && other != "note" {
+			params = append(params, other, q.Get(other))
+		}
+	}
+	return link(path, params...)
 }
 
-var spans = []spanOption{
-	{"1h", "the last hour", time.Hour},
-	{"24h", "the last 24 hours", 24 * time.Hour},
-	{"7d", "the last 7 days", calls.SearchFor},
-	{"30d", "the last 30 days", 30 * 24 * time.Hour},
-}
-
-// row is a notification in a list.
-type row struct {
-	ID                      notifier.ID
-	Type, Recipient, Answer string
-	State                   notifier.State
-	Tone                    string
-	Channels                string
-	Accepted                timestamp
-	Repeats                 int
-}
-
-// pageLength is how many notifications a page has.
-const pageLength = 50
-
-// find searches by id, key or recipient, and lists what is newest where nothing is asked.
-func (d *Dashboard) find(v *request) (result, error) {
+// trimmedQuery returns the query parameters without the spaces that pasting often adds.
+func (v *request) trimmedQuery() url.Values {
 	q := v.URL.Query()
-	form := findFormOf(q)
-	if to := idPath(form.Q); to != "" {
+	for name := range q {
+		q.Set(name, strings.TrimSpace(q.Get(name)))
+	}
+	return q
+}
+
+// showSearch lists matching notifications. An ID or a unique idempotency key opens its page.
+func (d *Dashboard) showSearch(v *request) (result, error) {
+	q := v.trimmedQuery()
+	if to := pathOfID(q.Get("q")); to != "" {
 		return result{to: to}, nil
 	}
-	body := &findPage{Asked: form, Types: d.types(v.who), Channels: notifier.Channels[:], States: notifier.States[:],
-		Reasons: findable(), Spans: spans}
-	if form.Type != "" && !slices.Contains(body.Types, form.Type) {
-		body.Types = append(body.Types, form.Type) // its policy is gone, and not its messages
+	q.Set("within", cmp.Or(q.Get("within"), "7d"))
+	body := &searchPage{Query: q, Types: d.types(v.who), Ranges: searchRanges}
+	out := result{page: "search", title: "Notifications", body: body}
+	for _, name := range []string{"fanout", "account", "ended"} {
+		if q.Get(name) != "" {
+			body.Chips = append(body.Chips, filterChip{name, q.Get(name), withParam(searchPath, q, name, "")})
+		}
 	}
-	filter, when, err := form.filter(v.now)
-	if err != nil {
-		body.Mistake = errorText(calls.Shown(err))
-		return result{page: "find", title: "Find", body: body}, nil
+	filter, scope, err := parseFilter(q, v.now)
+	var found calls.Found
+	if err == nil {
+		found, err = d.search(v, filter, q.Get("cursor"))
 	}
-	body.When = when
-	cursor := q.Get("cursor")
-	byKey, err := d.byKey(v, form.Q, cursor)
-	if err != nil {
+	if err != nil && calls.Ours(calls.Shown(err).Code) {
 		return result{}, err
 	}
-	found, err := d.search(v, filter, cursor)
-	if e := calls.Shown(err); err != nil && !calls.Ours(e.Code) {
-		body.Mistake = errorText(e)
-	} else if err != nil {
+	body.Invalid = d.sectionError(v, err)
+	switch n, err := d.findByKey(v, q); {
+	case err != nil:
 		return result{}, err
+	case n == nil:
+	case len(found.Notifications) == 0:
+		return result{to: notificationPath + n.ID.String()}, nil
+	case !slices.ContainsFunc(found.Notifications, func(other *notifier.Notification) bool { return other.ID == n.ID }):
+		found.Notifications = slices.Insert(found.Notifications, 0, n)
 	}
-	if byKey != nil && len(found.Notifications) == 0 {
-		return result{to: notificationPath + byKey.ID.String()}, nil
-	}
-	if byKey != nil && !slices.ContainsFunc(found.Notifications, func(n *notifier.Notification) bool { return n.ID == byKey.ID }) {
-		found.Notifications = slices.Insert(found.Notifications, 0, byKey)
-	}
-	for _, n := range found.Notifications {
-		body.Rows = append(body.Rows, d.row(n, v.now))
-	}
-	if found.Next != "" {
-		q.Set("cursor", found.Next)
-		q.Del("note")
-		body.Older = "/find?" + q.Encode()
-	}
-	return result{page: "find", title: "Find", body: body}, nil
+	body.Scope, body.Rows, body.Pager = scope, notificationRows(found.Notifications, v.now), newPager(searchPath, q, found.Next)
+	return out, nil
 }
 
-// idPath is the page of an id that somebody has typed; empty: it is none.
-func idPath(typed string) string {
-	if id, err := notifier.ParseID(typed); err == nil {
+// pathOfID returns the page of a notification, delivery or fan-out ID, or "" for other text.
+func pathOfID(text string) string {
+	if id, err := notifier.ParseID(text); err == nil {
 		return notificationPath + id.String()
 	}
-	if id, err := notifier.ParseDeliveryID(typed); err == nil {
+	if id, err := notifier.ParseDeliveryID(text); err == nil {
 		return notificationPath + id.Notification.String() + "#" + id.String()
+	}
+	if fanout.ValidID(text) {
+		return link(fanoutsPath, "id", text)
 	}
 	return ""
 }
 
-// byKey is the notification with a key, which stands on the first page; nil: there is none.
-func (d *Dashboard) byKey(v *request, key, cursor string) (*notifier.Notification, error) {
-	if key == "" || cursor != "" || notifier.CheckKey(key) != nil {
+// findByKey looks up the search text as an idempotency key, on the first page only.
+func (d *Dashboard) findByKey(v *request, q url.Values) (*notifier.Notification, error) {
+	if q.Get("cursor") != "" || notifier.CheckKey(q.Get("q")) != nil {
 		return nil, nil
 	}
-	return d.desk.ByKey(v.Context(), v.who, key)
+	return d.desk.ByKey(v.Context(), v.who, q.Get("q"))
 }
 
-// filter is what the form asks for, and when says in words of which time. Days are those
-// of UTC, as all times are.
-func (f *findForm) filter(now time.Time) (s notifier.Filter, when string, err error) {
-	s = notifier.Filter{Type: f.Type, Channel: notifier.Channel(f.Channel), Account: f.Account, State: notifier.State(f.State),
-		Reason: notifier.Reason(f.Reason), Recipient: f.Q}
-	wrong := func(field, allowed string) error {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: "is " + allowed}
-	}
-	at := slices.IndexFunc(spans, func(s spanOption) bool { return s.Value == f.Within })
+// parseFilter returns a query's filter and a description of its time range. A day overrides
+// a relative range.
+func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, err error) {
+	f = notifier.Filter{Type: q.Get("type"), Channel: notifier.Channel(q.Get("channel")), Account: q.Get("account"), State: notifier.State(q.Get("state")),
+		Reason: notifier.Reason(q.Get("reason")), Recipient: q.Get("q"), Address: q.Get("address"), Fanout: q.Get("fanout")}
+	within, err := parsePeriod("within", q.Get("within"), searchRanges)
+	scope = "Accepted in the " + strings.ToLower(within.Label)
 	switch {
-	case f.Day != "":
-		if s.Since, err = time.Parse(time.DateOnly, f.Day); err != nil {
-			return s, "", wrong("day", "a date such as "+now.UTC().Format(time.DateOnly))
+	case q.Get("day") != "":
+		if f.Since, err = time.Parse(time.DateOnly, q.Get("day")); err != nil {
+			return f, "", invalid("day", "must be a date such as "+now.UTC().Format(time.DateOnly))
 		}
-		s.Until, when = s.Since.AddDate(0, 0, 1), "Accepted on "+s.Since.Format("2 Jan 2006")
-	case at < 0:
-		return s, "", wrong("within", "one of 1h, 24h, 7d, 30d")
-	case spans[at].Back == calls.SearchFor:
-		when = "Accepted in " + spans[at].Text + ", or unfinished" // the default range of a search
+		f.Until, scope = f.Since.AddDate(0, 0, 1), "Accepted on "+f.Since.Format("2 Jan 2006")
+	case err != nil:
+		return f, "", err
+	case within.length != calls.SearchFor:
+		f.Since = now.Add(-within.length)
+	case f.Fanout != "":
+		scope = "Members of the fan-out"
 	default:
-		s.Since, when = now.Add(-spans[at].Back), "Accepted in "+spans[at].Text
+		scope += " or still pending" // the default range of a search
 	}
-	if f.Ended != "" {
-		if s.EndedSince, err = time.Parse(time.RFC3339, f.Ended); err != nil {
-			return s, "", wrong("ended", "the hour of a group, such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
+	if q.Get("ended") != "" {
+		if f.EndedSince, err = time.Parse(time.RFC3339, q.Get("ended")); err != nil {
+			return f, "", invalid("ended", "must be a time such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
 		}
-		s.EndedUntil, s.Unhandled = s.EndedSince.Add(time.Hour), true
-		when = "To settle of " + newTimestamp(s.EndedSince, now).Minute() + " to " + newTimestamp(s.EndedUntil, now).Minute()
+		f.EndedUntil, f.Unhandled = f.EndedSince.Add(time.Hour), true
+		scope = "Unresolved, ended between " + newTimestamp(f.EndedSince, now).Minute() + " and " + newTimestamp(f.EndedUntil, now).Minute()
 	}
-	return s, when, nil
+	return f, scope, nil
 }
 
-// search looks for a recipient, and if it looks like one, for an address too.
+// search returns a page of matches. A recipient that looks like an address also matches addresses.
 func (d *Dashboard) search(v *request, f notifier.Filter, cursor string) (calls.Found, error) {
 	if d.desk.Searcher == nil {
-		return calls.Found{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "this ledger finds notifications by their id and key alone"}
+		return calls.Found{}, unsupported("search, except by ID and idempotency key")
 	}
-	s := notifier.Search{Limit: pageLength, Filter: f}
+	s := notifier.Search{Limit: pageSize, Filter: f}
 	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
-	if err != nil || !addressPattern.MatchString(f.Recipient) {
+	if err != nil || f.Address != "" || !addressPattern.MatchString(f.Recipient) {
 		return found, err
 	}
 	s.Recipient, s.Address = "", f.Recipient
 	more, err := d.desk.Search(v.Context(), v.who, cursor, s)
-	return merged(found, more), err
+	return mergePages(found, more), err
 }
 
-// merged puts the pages of two searches together. It ends where the first of them stopped
-// looking: what the other found beyond that comes with the next page.
-func merged(a, b calls.Found) calls.Found {
+// mergePages combines two searches up to the newer of their cursors. Older matches are left
+// for the next page.
+func mergePages(a, b calls.Found) calls.Found {
 	newestFirst := func(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
-	end, _ := notifier.ParseID(a.Next) // without a next page, it is before all others
+	end, _ := notifier.ParseID(a.Next) // zero, the oldest ID, on the last page
 	if other, _ := notifier.ParseID(b.Next); newestFirst(other, end) < 0 {
 		end, a.Next = other, b.Next
 	}
@@ -203,28 +187,4 @@ func merged(a, b calls.Found) calls.Found {
 	slices.SortFunc(all, func(a, b *notifier.Notification) int { return newestFirst(a.ID, b.ID) })
 	a.Notifications = slices.CompactFunc(all, func(a, b *notifier.Notification) bool { return a.ID == b.ID })
 	return a
-}
-
-// row shows a notification in a line.
-func (d *Dashboard) row(n *notifier.Notification, now time.Time) row {
-	a := &answers{now: now, policy: d.policy(n.Type)}
-	var on []string
-	for i := range n.Deliveries {
-		if ch := string(n.Deliveries[i].Channel); !slices.Contains(on, ch) {
-			on = append(on, ch)
-		}
-	}
-	return row{ID: n.ID, Type: n.Type, Recipient: maskAddresses(n.Recipient), Answer: a.notification(n), State: n.State, Tone: tones[n.State],
-		Channels: strings.Join(on, ", "), Accepted: newTimestamp(n.AcceptedAt, now), Repeats: n.Repeats}
-}
-
-// findPath is the address of a search.
-func findPath(fields ...string) string {
-	q := url.Values{}
-	for i := 0; i+1 < len(fields); i += 2 {
-		if fields[i+1] != "" {
-			q.Set(fields[i], fields[i+1])
-		}
-	}
-	return "/find?" + q.Encode()
 }

@@ -14,8 +14,8 @@ func TestSearch_RemovedType(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.add(notifier.Notification{Type: "retired", Recipient: "u_1", AcceptedAt: time.Now()}, notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
-	w := newSite(f.config()).get(t, "/find?type=retired")
-	w.wantText(t, http.StatusOK, "retired to u_1")
+	w := newSite(f.config()).get(t, "/notifications?type=retired")
+	w.wantText(t, http.StatusOK, "retired u_1")
 	for _, option := range all(w.all("select")[0], "option") {
 		if _, chosen := attrs(option)["selected"]; chosen && textOf(option) == "retired" {
 			return
@@ -48,16 +48,16 @@ func TestSearch_Address(t *testing.T) {
 		rows int
 		more bool
 	}{
-		"the first stopped looking":       {searches{notifier.Page{Next: ids[2]}, notifier.Page{IDs: ids[:2]}}, 2, true},
-		"both found some":                 {searches{notifier.Page{IDs: ids[1:2]}, notifier.Page{IDs: ids[:3]}}, 3, false},
-		"one found what the other has to": {searches{notifier.Page{IDs: ids[:2], Next: ids[1]}, notifier.Page{IDs: ids[2:]}}, 2, true},
+		"one search hit its limit":  {searches{notifier.Page{Next: ids[2]}, notifier.Page{IDs: ids[:2]}}, 2, true},
+		"both found some":           {searches{notifier.Page{IDs: ids[1:2]}, notifier.Page{IDs: ids[:3]}}, 3, false},
+		"matches beyond the cursor": {searches{notifier.Page{IDs: ids[:2], Next: ids[1]}, notifier.Page{IDs: ids[2:]}}, 2, true},
 	} {
 		cfg := f.config()
 		cfg.Desk.Searcher = c.searches
-		w := newSite(cfg).get(t, "/find?q=ann%40example.com")
+		w := newSite(cfg).get(t, "/notifications?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
-		older := len(all(w.all("section")[0], "p")) > 1
-		if rows := len(all(w.all("section")[0], "li")); rows != c.rows || older != c.more {
+		older := w.link("Older") != ""
+		if rows := w.rows(); rows != c.rows || older != c.more {
 			t.Errorf("%s: got %d rows, more %v; want %d, %v", name, rows, older, c.rows, c.more)
 		}
 	}

@@ -32,14 +32,14 @@ func (d *Dashboard) token(session string) string { return d.signer.sign("form", 
 // readForm parses a form and verifies its origin and token.
 func (d *Dashboard) readForm(w http.ResponseWriter, r *http.Request, session string) (url.Values, error) {
 	if !FromHere(r) {
-		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "This form came from another site, and nothing was done. Use the forms of these pages."}
+		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "The form was submitted from another site. Nothing was changed."}
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
-		return nil, &notifier.Error{Code: notifier.CodeInvalid, Message: "This form could not be read, and nothing was done. Load the page again."}
+		return nil, &notifier.Error{Code: notifier.CodeInvalid, Message: "The form is invalid or too large. Reload the page and try again."}
 	}
 	if !d.signer.verify(r.PostForm.Get("token"), "form", session) {
-		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "This form is out of date, and nothing was done. Load the page again, and repeat what you did."}
+		return nil, &notifier.Error{Code: notifier.CodeForbidden, Message: "The form has expired. Reload the page and try again."}
 	}
 	return r.PostForm, nil
 }

@@ -12,80 +12,90 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// visit is a request of somebody who may look.
+const (
+	searchPath       = "/notifications"
+	notificationPath = "/notifications/"
+	attentionPath    = "/attention"
+	fanoutsPath      = "/fanouts"
+	suppressionsPath = "/suppressions"
+	pausesPath       = "/pauses"
+	signInPath       = "/sign-in"
+	signOutPath      = "/sign-out"
+)
+
+// request is an authenticated request.
 type request struct {
 	*http.Request
 	who *calls.Caller
-	// rest is what follows the path of the route.
+	// rest is the part of the path after notificationPath.
 	rest string
 	now  time.Time
 }
 
-// result is what a route gives: a page, or after an act where to go on.
+func (v *request) mayOperate() bool { return v.who.May(calls.ScopeOperate) == nil }
+
+// result is a handler's response: a page, a redirect or an email preview.
 type result struct {
-	// page is the file of the page, and title the beginning of its title.
+	// page names the template that renders body.
 	page, title string
 	body        any
-	// to is the address to go on at, with a note on what was done.
-	to, note string
-	// mail is the page of a mail, which is shown as it is.
-	mail string
+	// to is the path of a redirect, and flash the confirmation to show there.
+	to, flash string
+	preview   string
 }
 
-// route is a page and what its forms do.
-type route struct {
-	// path ends with a slash where more may follow.
+// endpoint is a page and the handler of its forms.
+type endpoint struct {
 	path string
-	show func(*Dashboard, *request) (result, error)
-	// act does what a form wants; nil: there is none. It takes the scope operate.
-	act func(*Dashboard, *request, url.Values) (result, error)
+	// alias is the page's path in earlier releases.
+	alias string
+	// label is the page's name in the navigation.
+	label string
+	show  func(*Dashboard, *request) (result, error)
+	// submit requires the operate scope. It is nil if the page has no form.
+	submit func(*Dashboard, *request, url.Values) (result, error)
 }
 
-// routes are the pages. Those that the navigation names come first.
-var routes = []route{
-	{"/", (*Dashboard).overview, nil},
-	{"/find", (*Dashboard).find, nil},
-	{"/settle", (*Dashboard).settle, (*Dashboard).actOnGroup},
-	{"/stopped", (*Dashboard).stopped, (*Dashboard).actOnPauses},
-	{"/policies", (*Dashboard).showPolicies, nil},
-	{notificationPath, (*Dashboard).notification, (*Dashboard).actOnNotification},
+var endpoints = []endpoint{
+	{"/", "", "Overview", (*Dashboard).showOverview, nil},
+	{searchPath, "/find", "Notifications", (*Dashboard).showSearch, nil},
+	{notificationPath, "", "", (*Dashboard).showNotification, (*Dashboard).submitNotification},
+	{attentionPath, "/settle", "Needs attention", (*Dashboard).showAttention, (*Dashboard).submitGroup},
+	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout},
+	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).submitSuppression},
+	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause},
+	{"/policies", "", "Policies", (*Dashboard).showPolicies, nil},
 }
 
-const (
-	signInPath  = "/sign-in"
-	signOutPath = "/sign-out"
-)
-
-// routeOf returns the route of a path, and what follows it.
-func routeOf(path string) (of *route, rest string) {
-	for i := range routes {
-		r := &routes[i]
-		if path == r.path {
-			return r, ""
-		}
-		if rest, ok := strings.CutPrefix(path, r.path); ok && r.path != "/" && strings.HasSuffix(r.path, "/") {
-			return r, rest
+// endpointOf returns the endpoint of a path, or nil, and the value for request.rest.
+func endpointOf(path string) (_ *endpoint, rest string) {
+	if after, ok := strings.CutPrefix(path, notificationPath); ok {
+		path, rest = notificationPath, after
+	}
+	for i, e := range endpoints {
+		if path == e.path || e.alias != "" && path == e.alias {
+			return &endpoints[i], rest
 		}
 	}
 	return nil, ""
 }
 
-// Serves reports whether a path is one of the dashboard's.
+// Serves reports whether a path belongs to the dashboard.
 func (d *Dashboard) Serves(path string) bool {
-	of, _ := routeOf(path)
-	return of != nil || path == signInPath || path == signOutPath || strings.HasPrefix(path, assetPath)
+	e, _ := endpointOf(path)
+	return e != nil || path == signInPath || path == signOutPath || strings.HasPrefix(path, assetPath)
 }
 
-// ServeHTTP answers with a page, whatever happens.
+// ServeHTTP serves a page or an asset. Errors are rendered as pages too.
 func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	SetHeaders(w.Header())
 	if name, ok := strings.CutPrefix(r.URL.Path, assetPath); ok {
 		d.serveAsset(w, r, name)
 		return
 	}
-	p := &page{Path: r.URL.Path, now: d.now()}
+	p := &page{Root: rootOf(r), path: r.URL.Path, now: d.now()}
 	if err := d.serve(w, r, p); err != nil {
-		d.fail(w, r, p, err)
+		d.writeError(w, r, p, err)
 	}
 }
 
@@ -94,7 +104,7 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 		return err
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPost {
-		return &notifier.Error{Code: notifier.CodeInvalid, Message: "Pages are read with GET, and forms sent with POST."}
+		return invalid("", "The method must be GET, HEAD or POST.")
 	}
 	who, session, err := d.signedIn(r, p.now)
 	if err != nil {
@@ -112,92 +122,75 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	if err := who.May(calls.ScopeRead); err != nil {
 		return err
 	}
-	of, rest := routeOf(r.URL.Path)
-	if of == nil {
-		return &notifier.Error{Code: notifier.CodeNotFound, Message: "There is no such page."}
+	e, rest := endpointOf(r.URL.Path)
+	if e == nil {
+		return &notifier.Error{Code: notifier.CodeNotFound, Message: "Page not found."}
 	}
 	v := &request{Request: r, who: who, rest: rest, now: p.now}
 	if r.Method == http.MethodPost {
-		return d.act(w, v, of, p, session)
+		return d.submit(w, v, e, p, session)
 	}
-	p.Note = d.readFlash(r.URL.Query().Get("note"), session, p.now)
-	return d.show(w, v, of, p, http.StatusOK)
+	p.Flash = d.readFlash(r.URL.Query().Get("note"), session, p.now)
+	return d.show(w, v, e, p, http.StatusOK)
 }
 
-// show writes the page of a route.
-func (d *Dashboard) show(w http.ResponseWriter, v *request, of *route, p *page, status int) error {
-	got, err := of.show(d, v)
-	if err != nil {
+func (d *Dashboard) show(w http.ResponseWriter, v *request, e *endpoint, p *page, status int) error {
+	res, err := e.show(d, v)
+	switch {
+	case err != nil:
 		return err
-	}
-	if got.to != "" {
-		http.Redirect(w, v.Request, got.to, http.StatusSeeOther)
+	case res.to != "":
+		redirect(w, v.Request, res.to)
 		return nil
+	case res.preview != "":
+		return writePreview(w, res.preview)
 	}
-	if got.mail != "" {
-		return writePreview(w, got.mail)
-	}
-	return p.write(w, v.Request, status, got)
+	return p.write(w, v.Request, status, res)
 }
 
-// act does what a form wants. A mistake in it is shown on the page that it came from.
-func (d *Dashboard) act(w http.ResponseWriter, v *request, of *route, p *page, session string) error {
-	if of.act == nil {
-		return &notifier.Error{Code: notifier.CodeInvalid, Message: "This page has no form to send."}
+// submit handles a form. After an error, it shows the form's page again with the input.
+func (d *Dashboard) submit(w http.ResponseWriter, v *request, e *endpoint, p *page, session string) error {
+	if e.submit == nil {
+		return invalid("", "This page does not accept forms.")
 	}
 	form, err := d.readForm(w, v.Request, session)
 	if err == nil {
 		err = v.who.May(calls.ScopeOperate)
 	}
-	var got result
+	var res result
 	if err == nil {
-		got, err = of.act(d, v, form)
+		res, err = e.submit(d, v, form)
+		d.unresolved.invalidate(v.who.Tenant)
 	}
-	d.toSettle.invalidate(v.who.Tenant)
 	if err == nil {
-		http.Redirect(w, v.Request, d.withFlash(got.to, session, got.note, p.now), http.StatusSeeOther)
+		redirect(w, v.Request, d.withFlash(res.to, session, res.flash, p.now))
 		return nil
 	}
-	shown := d.report(v.Request, err)
-	p.Problem, p.typed = errorText(shown), form
-	if again := d.show(w, v, of, p, statusOf(shown)); again != nil {
-		return errors.Join(err, again)
+	public := d.report(v.Request, err)
+	p.Problem, p.submitted = errorText(public), form
+	if showErr := d.show(w, v, e, p, statusOf(public)); showErr != nil {
+		return errors.Join(err, showErr)
 	}
 	return nil
 }
 
-// fail answers with a page that says what is wrong.
-func (d *Dashboard) fail(w http.ResponseWriter, r *http.Request, p *page, err error) {
+// rootOf returns the dashboard's root relative to the requested page, without a trailing slash.
+func rootOf(r *http.Request) string {
+	return "." + strings.Repeat("/..", max(0, strings.Count(r.URL.EscapedPath(), "/")-1))
+}
+
+// redirect sends a relative Location. http.Redirect would make it absolute, which drops the
+// path prefix of a reverse proxy.
+func redirect(w http.ResponseWriter, r *http.Request, path string) {
+	w.Header().Set("Location", rootOf(r)+path)
+	w.WriteHeader(http.StatusSeeOther)
+}
+
+func (d *Dashboard) writeError(w http.ResponseWriter, r *http.Request, p *page, err error) {
 	e := d.report(r, err)
 	p.Problem = errorText(e)
-	if err := p.write(w, r, statusOf(e), result{page: "problem", title: "This did not work"}); err != nil {
+	if err := p.write(w, r, statusOf(e), result{page: "error", title: http.StatusText(statusOf(e))}); err != nil {
 		d.log.LogAttrs(r.Context(), slog.LevelError, "failed to render dashboard page", slog.Any("error", err))
 		http.Error(w, "failed to render the page", http.StatusInternalServerError)
 	}
-}
-
-// shown is what a person may read of an error. What is our fault is logged.
-func (d *Dashboard) report(r *http.Request, err error) *notifier.Error {
-	e := calls.Shown(err)
-	if calls.Ours(e.Code) && r.Context().Err() == nil {
-		d.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
-	}
-	return e
-}
-
-// wordsOf is an error as a sentence, with the field that is at fault.
-func errorText(e *notifier.Error) string {
-	if e.Code == notifier.CodeInternal {
-		return "The server failed. Its log says why."
-	}
-	message := e.Message
-	if named := strings.TrimPrefix(e.Field, "filter."); named != "" && named != "id" && named != "Authorization" && named != "Host" {
-		message = named + ": " + message
-	}
-	return sentence(message)
-}
-
-func statusOf(e *notifier.Error) int {
-	status, _ := calls.StatusOf(e.Code)
-	return status
 }

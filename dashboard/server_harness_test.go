@@ -37,7 +37,7 @@ func startServer(t *testing.T) *server {
 	body := "body: {text: \"{{.text}}\"}\n"
 	common := "channels: [{channel: webhook}]\ndata: {text: {required: true}}\nexpires_after: 1h\n"
 	return &server{run(t, load(t, dir, config.FileName, fstest.MapFS{
-		config.FileName:               {Data: []byte(text + "\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
+		config.FileName:               {Data: []byte(text + "\ntenants: {default: {events: {}}}\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
 		"policies/note.yaml":          {Data: []byte("order: claim_first\n" + common)},
 		"policies/alert.yaml":         {Data: []byte("order: send_first\nretry: {max_attempts: 1, max_unknown: 2}\n" + common)},
 		"templates/note/webhook.yaml": {Data: []byte(body)}, "templates/alert/webhook.yaml": {Data: []byte(body)},
@@ -144,11 +144,4 @@ func (s *server) send(t *testing.T, typ, key, path string) {
 	if res.StatusCode != http.StatusAccepted {
 		t.Fatalf("got %s", res.Status)
 	}
-}
-
-// open sends a notification and opens its page.
-func (s *server) open(t *testing.T, ctx context.Context, typ, key string) {
-	t.Helper()
-	s.send(t, typ, key, "/"+key)
-	browse(t, ctx, s.url+"/find?q="+key)
 }

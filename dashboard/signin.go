@@ -18,14 +18,14 @@ func (d *Dashboard) promptSignIn(w http.ResponseWriter, r *http.Request, p *page
 	next := r.URL.RequestURI()
 	if r.Method == http.MethodPost {
 		next = r.URL.Path
-		p.Problem = "You are no longer signed in, and nothing was done."
+		p.Problem = "Your session has ended, so nothing was changed. Sign in and try again."
 	}
 	// Browsers omit the SameSite cookie when they follow a link from another site, such as an
 	// alert in a chat. A refresh from our own page includes it.
 	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 		next = signInPath + "?next=" + url.QueryEscape(next)
-		w.Header().Set("Refresh", "0;url="+next)
-		return p.write(w, r, http.StatusOK, result{page: "again", title: "One moment", body: signInForm{next}})
+		w.Header().Set("Refresh", "0;url="+rootOf(r)+next)
+		return p.write(w, r, http.StatusOK, result{page: "redirect", title: "Redirecting", body: signInForm{next}})
 	}
 	return p.write(w, r, http.StatusUnauthorized, result{page: "signin", title: "Sign in", body: signInForm{next}})
 }
@@ -44,7 +44,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		next = "/"
 	}
 	if p.Who != nil {
-		http.Redirect(w, r, next, http.StatusSeeOther)
+		redirect(w, r, next)
 		return nil
 	}
 	prompt := result{page: "signin", title: "Sign in", body: signInForm{next}}
@@ -65,7 +65,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		return p.write(w, r, statusOf(e), prompt)
 	}
 	http.SetCookie(w, d.cookie(r, d.newSession(r.Context(), key, p.now)))
-	http.Redirect(w, r, next, http.StatusSeeOther)
+	redirect(w, r, next)
 	return nil
 }
 
@@ -81,7 +81,7 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, ses
 		}
 		http.SetCookie(w, d.cookie(r, ""))
 	}
-	http.Redirect(w, r, signInPath, http.StatusSeeOther)
+	redirect(w, r, signInPath)
 	return nil
 }
 
@@ -89,5 +89,5 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, ses
 func (d *Dashboard) isLocal(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "" && u.Host == "" && u.User == nil && strings.HasPrefix(address, "/") &&
-		!strings.HasPrefix(address, "//") && !strings.Contains(address, `\`) && d.Serves(u.Path)
+		!strings.HasPrefix(address, "//") && !strings.Contains(address, `\`) && !strings.Contains(u.Path, "..") && d.Serves(u.Path)
 }

@@ -32,21 +32,21 @@ func TestSignIn(t *testing.T) {
 	for _, path := range pathsOf(f) {
 		s.get(t, path).wantText(t, http.StatusUnauthorized, "Sign in")
 	}
-	s.send(t, "/settle", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
-	s.send(t, "/settle", "", nil).wantText(t, http.StatusUnauthorized, "Enter an API key.")
-	s.send(t, "/settle", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read scope; the API key has send.")
+	s.send(t, "/attention", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
+	s.send(t, "/attention", "", nil).wantText(t, http.StatusUnauthorized, "Enter an API key.")
+	s.send(t, "/attention", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read scope; the API key has send.")
 	if len(s.cookies) > 0 {
 		t.Errorf("got the cookies %v without a key", s.cookies)
 	}
 	// Signing in leads to the requested page.
-	s.send(t, "/settle?type=weekly_digest", "", url.Values{"key": {" looks "}}).wantText(t, http.StatusOK, "Only weekly_digest is shown")
+	s.send(t, "/attention?type=weekly_digest", "", url.Values{"key": {" looks "}}).wantText(t, http.StatusOK, "Only weekly_digest is shown")
 	s.send(t, "/", "", nil) // signs out
 	s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 }
 
 func TestSignIn_NoOpenRedirect(t *testing.T) {
 	t.Parallel()
-	for _, next := range []string{"https://example.com/", "//example.com", `/\example.com`, "/v1/notifications", "javascript:alert(1)", ""} {
+	for _, next := range []string{"https://example.com/", "//example.com", `/\example.com`, "/v1/notifications", "/assets/../../other", "javascript:alert(1)", ""} {
 		s := newSite(newFake(t).config(keys()...))
 		w := s.do(t, http.MethodPost, "/sign-in", url.Values{"token": {s.get(t, "/").token()}, "next": {next}, "key": {"looks"}})
 		if got := w.Header().Get("Location"); w.Code != http.StatusSeeOther || got != "/" {
@@ -62,21 +62,21 @@ func TestSession(t *testing.T) {
 		f := newFake(t)
 		cfg := f.config(keys()...)
 		s := newSite(cfg)
-		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "All is well")
+		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
 		other := newSite(f.config(keys()...))
 		other.cookies = s.cookies
-		other.get(t, "/").wantText(t, http.StatusOK, "All is well")
+		other.get(t, "/").wantText(t, http.StatusOK, "No problems detected")
 		for _, value := range s.cookies {
 			if strings.Contains(value, "looks") || strings.Contains(value, keys()[0].SHA256) {
 				t.Errorf("the cookie reveals the key: %s", value)
 			}
 		}
 		time.Sleep(12*time.Hour - time.Second)
-		s.get(t, "/").wantText(t, http.StatusOK, "All is well")
+		s.get(t, "/").wantText(t, http.StatusOK, "No problems detected")
 		time.Sleep(time.Second)
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 
-		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "All is well")
+		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
 		cfg.Desk.Ring.Replace(keys()[1:])
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 	})
@@ -108,10 +108,10 @@ func TestSignIn_FromAnotherSite(t *testing.T) {
 	s.send(t, "/", "", url.Values{"key": {"looks"}})
 	mine := s.cookies
 	s.cookies = map[string]string{}
-	w := s.do(t, http.MethodGet, "/find?q=a%26b", nil, "Sec-Fetch-Site", "cross-site")
+	w := s.do(t, http.MethodGet, "/notifications?q=a%26b", nil, "Sec-Fetch-Site", "cross-site")
 	_, next, _ := strings.Cut(w.Header().Get("Refresh"), "url=")
 	s.cookies = mine
-	if got := s.get(t, next).Header().Get("Location"); got != "/find?q=a%26b" {
+	if got := s.get(t, next).Header().Get("Location"); got != "/notifications?q=a%26b" {
 		t.Errorf("got to %q by %q, want the page that was asked for", got, next)
 	}
 }
@@ -132,20 +132,22 @@ func TestScopes(t *testing.T) {
 		}
 		acts.get(t, path).wantText(t, http.StatusOK)
 	}
-	looks.get(t, "/stopped").wantText(t, http.StatusOK, "is shown to keys with the scope operate")
+	looks.get(t, "/pauses").wantText(t, http.StatusOK, "requires the operate scope")
 	token := looks.get(t, "/").token()
-	looks.do(t, http.MethodPost, "/stopped", url.Values{"token": {token}, "form": {"pause"}, "type": {"login_code"}}).
+	looks.do(t, http.MethodPost, "/pauses", url.Values{"token": {token}, "form": {"pause"}, "type": {"login_code"}}).
 		wantText(t, http.StatusForbidden, "This request requires the operate scope; the API key has read.")
 
 	digests.get(t, "/notifications/"+f.notifications[0].ID.String()).wantText(t, http.StatusForbidden, "this API key cannot access this message type; allowed types: weekly_*")
-	for _, path := range []string{"/", "/find", "/settle", "/policies"} {
+	for _, path := range []string{"/", "/notifications", "/attention", "/policies"} {
 		w := digests.get(t, path)
 		w.wantText(t, http.StatusOK, "weekly_digest")
 		if strings.Contains(w.text("main"), "order_shipped") {
 			t.Errorf("%s shows other types: %s", path, w.text("main"))
 		}
 	}
-	digests.send(t, "/stopped", "pause", url.Values{"type": {"order_shipped"}}).wantText(t, http.StatusForbidden, "this API key cannot access this message type")
+	digests.get(t, "/fanouts").wantText(t, http.StatusOK, "No fan-outs")
+	digests.get(t, "/fanouts?id="+f.fanouts[0].ID).wantText(t, http.StatusForbidden)
+	digests.send(t, "/pauses", "pause", url.Values{"type": {"order_shipped"}}).wantText(t, http.StatusForbidden, "this API key cannot access this message type")
 	if got := f.done(); len(got) > 0 {
 		t.Errorf("got %q done", got)
 	}
@@ -156,35 +158,35 @@ func TestHost(t *testing.T) {
 	t.Parallel()
 	s := newSite(newFake(t).config())
 	s.do(t, http.MethodGet, "/", nil, "Host", "rebound.example.com").wantText(t, http.StatusForbidden, "accepts only loopback host names")
-	s.do(t, http.MethodGet, "/", nil, "Host", "127.0.0.1:8080").wantText(t, http.StatusOK, "All is well")
+	s.do(t, http.MethodGet, "/", nil, "Host", "127.0.0.1:8080").wantText(t, http.StatusOK, "No problems detected")
 }
 
 func TestForms_RejectCrossSite(t *testing.T) {
 	t.Parallel()
 	f := incident(t, time.Now())
 	s := newSite(f.config())
-	token := url.Values{"token": {s.get(t, "/stopped").token()}, "form": {"pause"}, "type": {"login_code"}}
+	token := url.Values{"token": {s.get(t, "/pauses").token()}, "form": {"pause"}, "type": {"login_code"}}
 	for name, headers := range map[string][]string{
 		"another site":         {"Sec-Fetch-Site", "cross-site"},
 		"a neighbour":          {"Sec-Fetch-Site", "same-site"},
 		"typed":                {"Sec-Fetch-Site", "none"},
 		"another site, no TLS": {"Sec-Fetch-Site", "", "Origin", "http://example.com"},
 	} {
-		if w := s.do(t, http.MethodPost, "/stopped", token, headers...); w.Code != http.StatusForbidden {
+		if w := s.do(t, http.MethodPost, "/pauses", token, headers...); w.Code != http.StatusForbidden {
 			t.Errorf("%s: got %d", name, w.Code)
 		}
 	}
 	for _, wrong := range []string{"", "x"} {
-		s.do(t, http.MethodPost, "/stopped", url.Values{"token": {wrong}, "form": {"pause"}, "type": {"login_code"}}).
-			wantText(t, http.StatusForbidden, "This form is out of date, and nothing was done.")
+		s.do(t, http.MethodPost, "/pauses", url.Values{"token": {wrong}, "form": {"pause"}, "type": {"login_code"}}).
+			wantText(t, http.StatusForbidden, "The form has expired.")
 	}
-	s.do(t, http.MethodPost, "/policies", token).wantText(t, http.StatusBadRequest, "This page has no form to send.")
-	s.do(t, http.MethodDelete, "/stopped", nil).wantText(t, http.StatusBadRequest, "Pages are read with GET")
+	s.do(t, http.MethodPost, "/policies", token).wantText(t, http.StatusBadRequest, "This page does not accept forms.")
+	s.do(t, http.MethodDelete, "/pauses", nil).wantText(t, http.StatusBadRequest, "The method must be GET")
 	if got := f.done(); len(got) > 0 {
 		t.Errorf("got %q done", got)
 	}
 	for _, headers := range [][]string{{"Sec-Fetch-Site", "", "Origin", "null"}, {"Sec-Fetch-Site", "", "Origin", "http://localhost"}} {
-		if w := s.do(t, http.MethodPost, "/stopped", token, headers...); w.Code != http.StatusSeeOther {
+		if w := s.do(t, http.MethodPost, "/pauses", token, headers...); w.Code != http.StatusSeeOther {
 			t.Errorf("%v: got %d: %s", headers, w.Code, w.text("main"))
 		}
 	}

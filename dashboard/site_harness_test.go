@@ -58,7 +58,46 @@ func (s *site) do(t testing.TB, method, path string, form url.Values, headers ..
 	if err != nil {
 		t.Fatal(err)
 	}
+	for n := range page.Descendants() {
+		for i, a := range n.Attr {
+			if a.Key == "href" || a.Key == "src" || a.Key == "action" {
+				n.Attr[i].Val = resolveLink(t, r, a.Val)
+			}
+		}
+	}
+	if to := w.Header().Get("Location"); to != "" {
+		w.Header().Set("Location", resolveLink(t, r, to))
+	}
+	if to, ok := strings.CutPrefix(w.Header().Get("Refresh"), "0;url="); ok {
+		w.Header().Set("Refresh", "0;url="+resolveLink(t, r, to))
+	}
 	return response{w, page}
+}
+
+// proxyPrefix is the path under which tests pretend that a reverse proxy serves the dashboard.
+const proxyPrefix = "/ops/notify"
+
+// resolveLink returns the absolute path of a link, and checks that it stays below proxyPrefix.
+func resolveLink(t testing.TB, from *http.Request, link string) string {
+	t.Helper()
+	to, err := (&url.URL{Path: proxyPrefix + from.URL.Path}).Parse(link)
+	if err != nil || !strings.HasPrefix(to.String(), proxyPrefix+"/") {
+		t.Fatalf("%s: link %q leaves the proxy's path: %v", from.URL, link, err)
+	}
+	return strings.TrimPrefix(to.String(), proxyPrefix)
+}
+
+// rows returns the number of body rows in all tables.
+func (a response) rows() (n int) {
+	for _, body := range a.all("tbody") {
+		n += len(all(body, "tr"))
+	}
+	return n
+}
+
+// link returns the target of the first link with a text, or "".
+func (a response) link(text string) string {
+	return linkOn(a, func(n *html.Node) bool { return textOf(n) == text })
 }
 
 func (s *site) get(t testing.TB, path string) response {

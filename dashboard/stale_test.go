@@ -33,7 +33,7 @@ func TestBrowser_Stale(t *testing.T) {
 	if _, err := chromedp.Run(ctx, chromedp.Poll[bool](`!document.getElementById("stale").hidden`)); err != nil {
 		t.Fatal(err)
 	}
-	const want = "The server cannot show this page now. What you see is of "
+	const want = "The server returned status 503. This page was last updated at "
 	if got := evaluate[string](t, ctx, `document.getElementById("stale").textContent`); len(got) < len(want) || got[:len(want)] != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

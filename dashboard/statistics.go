@@ -3,140 +3,182 @@ package dashboard
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/storage/tally"
 )
 
-// The overview counts the last day, in steps that the chart shows.
-const (
-	tallyTime = 24 * time.Hour
-	tallyStep = 15 * time.Minute
-	// tallyGroup is how many steps a row of the chart's table has.
-	tallyGroup = 4
-)
+// figures are sums of tallies. docs/dashboard.md defines them.
+type figures struct {
+	// Requests, by result.
+	Notifications, Replays, KeyConflicts int64
+	// Created counts new deliveries, including redrives.
+	Created int64
+	// Each finished delivery is in exactly one of these.
+	Sent, Unknown, Failed, Skipped int64
+	// Subsets of the finished deliveries.
+	PossiblyDuplicated, PossiblyLost, Capped int64
 
-// counts are what became of deliveries. Each number is one group of states.
-type counts struct{ Accepted, Sent, Unknown, Failed, Held int64 }
+	timeToSend [len(tally.Buckets)]int64
+}
 
-// add counts what ended, or was accepted, under the state that it has in a Tally.
-func (c *counts) add(s notifier.State, n int64) {
-	switch s {
+func (f *figures) add(t *notifier.Tally) {
+	switch t.State { // a delivered message is also counted as sent, so that state is ignored
+	case tally.Notifications:
+		f.Notifications += t.Count
+	case "":
+		f.Replays += t.Count
+	case tally.KeyConflicts:
+		f.KeyConflicts += t.Count
 	case notifier.StatePending:
-		c.Accepted += n
+		f.Created += t.Count
 	case notifier.StateSent:
-		c.Sent += n
+		f.Sent += t.Count
 	case notifier.StateUnknown:
-		c.Unknown += n
-	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead:
-		c.Failed += n
+		f.Unknown += t.Count
+	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead, tally.ResolvedNotSent:
+		f.Failed += t.Count
 	case notifier.StateSuppressed, notifier.StateCancelled:
-		c.Held += n
-	case notifier.StateDelivered, notifier.StateSending:
-		// What was delivered has been counted when it was sent.
+		if f.Skipped += t.Count; t.Reason == notifier.ReasonCapped {
+			f.Capped += t.Count
+		}
+	case tally.PossiblyDuplicated:
+		f.PossiblyDuplicated += t.Count
+	case tally.PossiblyLost:
+		f.PossiblyLost += t.Count
+	case tally.TimeToSend:
+		if i := slices.IndexFunc(tally.Buckets[:], func(b tally.Bucket) bool { return b.Name == t.Reason }); i >= 0 {
+			f.timeToSend[i] += t.Count
+		}
 	}
 }
 
-func (c *counts) merge(o counts) {
-	c.Accepted, c.Sent, c.Unknown, c.Failed, c.Held = c.Accepted+o.Accepted, c.Sent+o.Sent, c.Unknown+o.Unknown, c.Failed+o.Failed, c.Held+o.Held
+// correctable returns the figures that later evidence can reduce. They can be negative if a
+// crash lost the original count.
+func (f *figures) correctable() [5]*int64 {
+	return [...]*int64{&f.Sent, &f.Unknown, &f.Failed, &f.PossiblyDuplicated, &f.PossiblyLost}
 }
 
-// known keeps what was settled of the unknown from being more than there were: a process
-// that was killed took the last it had counted along.
-func (c *counts) known() { c.Unknown = max(c.Unknown, 0) }
+// Finished returns the number of deliveries that ended.
+func (f *figures) Finished() int64 { return f.Sent + f.Unknown + f.Failed + f.Skipped }
 
-// bad is by what the worst stands first.
-func (c *counts) bad() int64 { return c.Unknown + c.Failed }
-
-// lane is a type on a channel.
-type lane struct {
-	Type    string
-	Channel notifier.Channel
-	counts
+// percentileBucket returns the bucket that holds a percentile of the time to send, or -1 if
+// there were no attempts.
+func (f *figures) percentileBucket(percent int64) int {
+	var total, seen int64
+	for _, n := range f.timeToSend {
+		total += n
+	}
+	for i, n := range f.timeToSend {
+		if seen += n; n > 0 && seen*100 >= total*percent {
+			return i
+		}
+	}
+	return -1
 }
 
-// day is what became of deliveries in the last day.
-type day struct {
-	counts
-	Repeats int64
-	Lanes   []lane
-	// Hours are the chart as a table, the newest first, without those in which nothing
-	// happened.
-	Hours []hour
-	// Chart is the data of the chart.
-	Chart string
+// TimeToSend formats a percentile of the time to send.
+func (f *figures) TimeToSend(percent int64) string { return bucketLabel(f.percentileBucket(percent)) }
+
+func bucketLabel(i int) string {
+	switch i {
+	case -1:
+		return "–"
+	case len(tally.Buckets) - 1:
+		return "> " + formatDuration(tally.Buckets[i-1].Limit)
+	}
+	return "≤ " + formatDuration(tally.Buckets[i].Limit)
 }
 
-type hour struct {
-	From timestamp
-	counts
+// statistics holds the figures of a time range in total, by type and by interval.
+type statistics struct {
+	Total     figures
+	Types     []*typeFigures
+	Step      time.Duration
+	Intervals []interval
 }
 
-// chart has a number for each step since a time, in seconds.
-type chart struct {
-	Start   int64   `json:"start"`
-	Step    int64   `json:"step"`
-	Sent    []int64 `json:"sent"`
-	Unknown []int64 `json:"unknown"`
-	Failed  []int64 `json:"failed"`
+type typeFigures struct {
+	Type string
+	// Order is empty if the type no longer has a policy.
+	Order notifier.Order
+	figures
 }
 
-// sumUp adds up the tallies since a time that a caller may see.
-func sumUp(all []notifier.Tally, who *calls.Caller, since, now time.Time) *day {
-	d := &day{}
-	lanes := map[[2]string]*lane{}
-	steps := make([]counts, int(tallyTime/tallyStep))
-	for _, t := range all {
-		at := int(t.From.Sub(since) / tallyStep)
-		if who.MayType(t.Type) != nil || t.From.Before(since) || at >= len(steps) {
+type interval struct {
+	From time.Time
+	figures
+}
+
+// summarize sums the tallies that the caller may access over n intervals.
+func summarize(tallies []notifier.Tally, who *calls.Caller, since time.Time, step time.Duration, n int) *statistics {
+	s := &statistics{Step: step, Intervals: make([]interval, n)}
+	byType := map[string]*typeFigures{}
+	for i := range tallies {
+		t := &tallies[i]
+		at := int(t.From.Sub(since) / step)
+		if t.From.Before(since) || at >= n || who.MayType(t.Type) != nil {
 			continue
 		}
-		if t.State == "" {
-			d.Repeats += t.Count
-			continue
+		if byType[t.Type] == nil {
+			byType[t.Type] = &typeFigures{Type: t.Type}
+			s.Types = append(s.Types, byType[t.Type])
 		}
-		key := [2]string{t.Type, string(t.Channel)}
-		if lanes[key] == nil {
-			lanes[key] = &lane{Type: t.Type, Channel: t.Channel}
+		byType[t.Type].add(t)
+		s.Intervals[at].add(t)
+		s.Total.add(t)
+	}
+	for i := range s.Intervals {
+		s.Intervals[i].From = since.Add(time.Duration(i) * step)
+		for _, figure := range s.Intervals[i].correctable() {
+			*figure = max(*figure, 0)
 		}
-		lanes[key].add(t.State, t.Count)
-		steps[at].add(t.State, t.Count)
 	}
-	for i := range steps {
-		steps[i].known()
+	for _, t := range s.Types {
+		for i, figure := range t.correctable() {
+			*s.Total.correctable()[i] -= min(*figure, 0)
+			*figure = max(*figure, 0)
+		}
 	}
-	for _, l := range lanes {
-		l.known()
-		d.Lanes = append(d.Lanes, *l)
-	}
-	slices.SortFunc(d.Lanes, func(a, b lane) int {
-		return cmp.Or(cmp.Compare(b.bad(), a.bad()), cmp.Compare(b.Accepted, a.Accepted), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Channel, b.Channel))
+	slices.SortFunc(s.Types, func(a, b *typeFigures) int {
+		return cmp.Or(cmp.Compare(b.Unknown+b.Failed, a.Unknown+a.Failed), cmp.Compare(b.Created, a.Created), cmp.Compare(a.Type, b.Type))
 	})
-	d.draw(steps, since, now)
-	return d
+	return s
 }
 
-// draw makes the chart and its table of the steps.
-func (d *day) draw(steps []counts, since, now time.Time) {
-	c := chart{Start: since.Unix(), Step: int64(tallyStep / time.Second)}
-	var group counts
-	for i, s := range steps {
-		d.merge(s)
-		group.merge(s)
-		c.Sent, c.Unknown, c.Failed = append(c.Sent, s.Sent), append(c.Unknown, s.Unknown), append(c.Failed, s.Failed)
-		if i%tallyGroup == tallyGroup-1 {
-			if group != (counts{}) {
-				d.Hours = append(d.Hours, hour{newTimestamp(since.Add(time.Duration(i+1-tallyGroup)*tallyStep), now), group})
-			}
-			group = counts{}
-		}
+// Share formats n as a percentage of the finished deliveries. It never rounds to none or all.
+func (s *statistics) Share(n int64) string {
+	total := s.Total.Finished()
+	percent := 100 * float64(n) / float64(max(1, total))
+	switch {
+	case n > 0 && percent < 0.1:
+		return "< 0.1% of finished"
+	case n < total && percent > 99.9:
+		return "> 99.9% of finished"
 	}
-	slices.Reverse(d.Hours)
-	text, err := json.Marshal(c)
-	if err != nil {
-		panic(err) // there are only numbers in it
+	return fmt.Sprintf("%.1f%% of finished", percent)
+}
+
+// ChartData returns the JSON that charts.js draws.
+func (s *statistics) ChartData() (string, error) {
+	var c struct {
+		Times, Sent, Unknown, Failed, Skipped []int64
+		// P50 and P95 are indexes into Buckets, or -1.
+		P50, P95 []int
+		Buckets  []string
 	}
-	d.Chart = string(text)
+	for _, in := range s.Intervals {
+		c.Times, c.Sent, c.Unknown = append(c.Times, in.From.Unix()), append(c.Sent, in.Sent), append(c.Unknown, in.Unknown)
+		c.Failed, c.Skipped = append(c.Failed, in.Failed), append(c.Skipped, in.Skipped)
+		c.P50, c.P95 = append(c.P50, in.percentileBucket(50)), append(c.P95, in.percentileBucket(95))
+	}
+	for i := range tally.Buckets {
+		c.Buckets = append(c.Buckets, bucketLabel(i))
+	}
+	data, err := json.Marshal(c)
+	return string(data), err
 }

@@ -10,23 +10,21 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// answers says in sentences what became of deliveries.
-type answers struct {
+// summarizer describes outcomes in one sentence.
+type summarizer struct {
 	now time.Time
-	// policy is that of their type; nil: it is not known.
+	// policy is nil if the type no longer has one.
 	policy *policy.Policy
 }
 
-// clock is a time within a sentence.
-func (a *answers) clock(t time.Time) string { return newTimestamp(t, a.now).Clock() }
+func (s *summarizer) clock(t time.Time) string { return newTimestamp(t, s.now).Clock() }
 
-// notification is the answer about all that is still to be counted: what a person has
-// sent again is told by the delivery as which it was.
-func (a *answers) notification(n *notifier.Notification) string {
+// notification summarizes all deliveries. A redrive replaces its original.
+func (s *summarizer) notification(n *notifier.Notification) string {
 	var current []*notifier.DeliveryState
-	before := 0 // may have arrived of those that were sent again
+	before := 0 // possible effects of redriven deliveries
 	for i := range n.Deliveries {
-		if d := &n.Deliveries[i]; !did(d, notifier.ActRedrive) {
+		if d := &n.Deliveries[i]; !hasAction(d, notifier.ActRedrive) {
 			current = append(current, d)
 		} else {
 			before += d.PossibleEffects
@@ -35,18 +33,18 @@ func (a *answers) notification(n *notifier.Notification) string {
 	if len(current) == 1 {
 		all := *current[0]
 		all.PossibleEffects += before
-		return a.delivery(&all)
+		return s.delivery(&all)
 	}
 	if len(current) == 0 {
-		return "Sent to nobody: it has no addresses"
+		return "Not sent: the notification has no addresses"
 	}
-	if text := routeAnswer(current); text != "" {
+	if text := routeSummary(current); text != "" {
 		return text
 	}
 	count := map[notifier.State]int{}
 	for _, d := range current {
-		if did(d, notifier.ActNotSent) {
-			continue // a person found out that it was not sent
+		if hasAction(d, notifier.ActNotSent) {
+			continue
 		}
 		count[d.State]++
 	}
@@ -59,7 +57,7 @@ func (a *answers) notification(n *notifier.Notification) string {
 	for _, rest := range []struct {
 		n    int
 		what string
-	}{{unknown, "may or may not have arrived"}, {open, "still to go"}, {len(current) - sent - unknown - open, "not sent"}} {
+	}{{unknown, "unknown"}, {open, "pending"}, {len(current) - sent - unknown - open, "not sent"}} {
 		if rest.n > 0 {
 			text += fmt.Sprintf(", %d %s", rest.n, rest.what)
 		}
@@ -67,9 +65,9 @@ func (a *answers) notification(n *notifier.Notification) string {
 	return text
 }
 
-// routeAnswer names the steps of a route that were sent, or returns "" if there are none.
+// routeSummary names the steps of a route that were sent, or returns "" if there are none.
 // Counting addresses instead would present an unused fallback as a failure.
-func routeAnswer(deliveries []*notifier.DeliveryState) string {
+func routeSummary(deliveries []*notifier.DeliveryState) string {
 	steps := 0
 	for _, d := range deliveries {
 		steps = max(steps, d.Hop)
@@ -82,7 +80,7 @@ func routeAnswer(deliveries []*notifier.DeliveryState) string {
 			return ""
 		case d.State == notifier.StateSent || d.State == notifier.StateDelivered:
 			sent = append(sent, fmt.Sprintf("%s.%s (step %d of %d)", d.Channel, d.Account, d.Hop, steps))
-		case d.PossibleEffects > 0 && !did(d, notifier.ActNotSent):
+		case d.PossibleEffects > 0 && !hasAction(d, notifier.ActNotSent):
 			doubt = "; another delivery may also have arrived"
 		}
 	}
@@ -92,36 +90,36 @@ func routeAnswer(deliveries []*notifier.DeliveryState) string {
 	return "Sent by " + strings.Join(slices.Compact(sent), " and ") + doubt
 }
 
-// delivery is the answer about one: was it sent, how often, and why not.
-func (a *answers) delivery(d *notifier.DeliveryState) string {
+// delivery states whether a delivery was sent, how many times, and why not.
+func (s *summarizer) delivery(d *notifier.DeliveryState) string {
 	switch d.State {
 	case notifier.StateSent:
-		return a.sent(d)
+		return s.sent(d)
 	case notifier.StateDelivered:
-		return a.delivered(d)
+		return s.delivered(d)
 	case notifier.StateSending:
-		return a.sending(d)
+		return s.sending(d)
 	case notifier.StateUnknown:
-		if by := whoSaid(d, notifier.ActNotSent); by != "" {
-			return "Not sent, as " + by + " found out"
+		if by := actor(d, notifier.ActNotSent); by != "" {
+			return "Resolved as not sent by " + by
 		}
-		return times("May or may not have arrived", d.PossibleEffects) + ": " + a.why(d)
+		return "Outcome unknown" + ": " + s.why(d)
 	case notifier.StatePending:
 		if d.PossibleEffects == 0 {
-			return "Not sent yet: " + a.why(d)
+			return "Pending: " + s.why(d)
 		}
-		return sentenceStart(arrivals(d.PossibleEffects)) + ", and is tried again: " + a.why(d)
+		return capitalize(describeEffects(d.PossibleEffects)) + " and will be retried: " + s.why(d)
 	case notifier.StateRejected, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 	}
 	if d.PossibleEffects == 0 || d.State == notifier.StateRejected {
-		return "Not sent: " + a.why(d)
+		return "Not sent: " + s.why(d)
 	}
-	return sentenceStart(arrivals(d.PossibleEffects)) + ", and is not tried again: " + a.why(d)
+	return capitalize(describeEffects(d.PossibleEffects)) + " and will not be retried: " + s.why(d)
 }
 
-func sentenceStart(s string) string { return strings.TrimSuffix(sentence(s), ".") }
+func capitalize(s string) string { return strings.TrimSuffix(sentence(s), ".") }
 
-// times adds how often, where it may have been more than once.
+// times appends the number of possible copies if there can be more than one.
 func times(s string, n int) string {
 	if n > 1 {
 		return fmt.Sprintf("%s up to %d times", s, n)
@@ -129,38 +127,27 @@ func times(s string, n int) string {
 	return s
 }
 
-func (a *answers) sent(d *notifier.DeliveryState) string {
-	how := "Sent once"
+func (s *summarizer) sent(d *notifier.DeliveryState) string {
+	text := "Sent once"
 	if d.PossibleEffects > 1 {
-		how = times("Sent, and may have arrived", d.PossibleEffects)
+		text = times("Sent, and may have arrived", d.PossibleEffects)
 	}
-	if at := takenAt(d); !at.IsZero() {
-		return how + "; " + providers[d.Channel] + " took it " + a.clock(at)
+	if at := sentAt(d); !at.IsZero() {
+		return text + "; accepted by " + providers[d.Channel] + " at " + s.clock(at)
 	}
-	if by := whoSaid(d, notifier.ActSent); by != "" {
-		return "Sent, as " + by + " found out"
+	if by := actor(d, notifier.ActSent); by != "" {
+		return "Resolved as sent by " + by
 	}
-	return how
+	return text
 }
 
-func (a *answers) delivered(d *notifier.DeliveryState) string {
-	how := "Delivered"
+func (s *summarizer) delivered(d *notifier.DeliveryState) string {
+	text := "Delivered"
 	for _, r := range d.Receipts {
 		if r.State == notifier.StateDelivered {
-			how = "Delivered " + a.clock(r.At)
+			text = "Delivered at " + s.clock(r.At)
 			break
 		}
-	}
-	if d.PossibleEffects > 1 {
-		return times(how+", and may have arrived", d.PossibleEffects)
-	}
-	return how + ", once"
-}
-
-func (a *answers) sending(d *notifier.DeliveryState) string {
-	text := "Being sent now"
-	if n := len(d.Attempts); n > 0 && d.Attempts[n-1].StartedAt != nil {
-		text = "Being sent since " + a.clock(*d.Attempts[n-1].StartedAt)
 	}
 	if d.PossibleEffects > 1 {
 		return times(text+", and may have arrived", d.PossibleEffects)
@@ -168,33 +155,44 @@ func (a *answers) sending(d *notifier.DeliveryState) string {
 	return text
 }
 
-// why is what a delivery waits for, or ended by, and when it goes on.
-func (a *answers) why(d *notifier.DeliveryState) string {
+func (s *summarizer) sending(d *notifier.DeliveryState) string {
+	text := "In flight"
+	if n := len(d.Attempts); n > 0 && d.Attempts[n-1].StartedAt != nil {
+		text = "In flight since " + s.clock(*d.Attempts[n-1].StartedAt)
+	}
+	if d.PossibleEffects > 1 {
+		return times(text+", and may have arrived", d.PossibleEffects)
+	}
+	return text
+}
+
+// why describes the reason and, for a pending delivery, the time of the next attempt.
+func (s *summarizer) why(d *notifier.DeliveryState) string {
 	switch {
 	case d.Reason == notifier.ReasonNextChannel:
-		return sayings[d.Reason].why // it has no attempt scheduled
+		return reasons[d.Reason].meaning // it has no attempt scheduled
 	case d.Reason == notifier.ReasonGaveUp && d.RedriveOf == notifier.DeliveryID{}:
 		return "the route skipped or left this step"
 	}
-	why, next := sayings[d.Reason].why, ", next attempt "
+	why, next := reasons[d.Reason].meaning, ", next attempt at "
 	if why == "" {
 		why = string(d.Reason)
 	}
 	if d.Reason == notifier.ReasonCap || d.Reason == notifier.ReasonCapped {
-		next = ", frees "
-		if names := a.caps(d); names != "" {
-			why = "cap " + names
+		next = " until "
+		if names := s.caps(d); names != "" {
+			why = "frequency cap " + names + " is reached"
 		}
 	}
-	if d.State == notifier.StatePending && d.NextAttemptAt != nil && d.NextAttemptAt.After(a.now) {
-		why += next + a.clock(*d.NextAttemptAt)
+	if d.State == notifier.StatePending && d.NextAttemptAt != nil && d.NextAttemptAt.After(s.now) {
+		why += next + s.clock(*d.NextAttemptAt)
 	}
 	return why
 }
 
-// caps are the names of the caps that can have held a delivery back.
-func (a *answers) caps(d *notifier.DeliveryState) string {
-	if a.policy == nil {
+// caps names the frequency caps that can have stopped a delivery.
+func (s *summarizer) caps(d *notifier.DeliveryState) string {
+	if s.policy == nil {
 		return ""
 	}
 	then := notifier.CapSuppress
@@ -202,7 +200,7 @@ func (a *answers) caps(d *notifier.DeliveryState) string {
 		then = notifier.CapDefer
 	}
 	var names []string
-	for _, c := range a.policy.Caps {
+	for _, c := range s.policy.Caps {
 		if c.Then == then && (len(c.On) == 0 || slices.Contains(c.On, d.Channel)) {
 			names = append(names, c.Name)
 		}
@@ -210,8 +208,8 @@ func (a *answers) caps(d *notifier.DeliveryState) string {
 	return strings.Join(names, " or ")
 }
 
-// takenAt is when the provider took the message, the first time.
-func takenAt(d *notifier.DeliveryState) time.Time {
+// sentAt returns when the provider first accepted the message.
+func sentAt(d *notifier.DeliveryState) time.Time {
 	for _, at := range d.Attempts {
 		if at.Outcome == notifier.OutcomeSent.String() && at.FinishedAt != nil {
 			return *at.FinishedAt
@@ -220,27 +218,26 @@ func takenAt(d *notifier.DeliveryState) time.Time {
 	return time.Time{}
 }
 
-// endedAt is when the last attempt ended, of those that decided the outcome.
-func endedAt(d *notifier.DeliveryState) (end time.Time) {
-	for _, at := range d.Attempts {
-		if t := at.FinishedAt; !at.Late && t != nil && t.After(end) {
-			end = *t
-		}
-	}
-	return end
-}
-
-// did reports whether a person did something about a delivery.
-func did(d *notifier.DeliveryState, act notifier.ActKind) bool {
+func hasAction(d *notifier.DeliveryState, act notifier.ActKind) bool {
 	return slices.ContainsFunc(d.Acts, func(v notifier.ActView) bool { return v.Act == act })
 }
 
-// whoSaid is who did something about a delivery; empty: nobody.
-func whoSaid(d *notifier.DeliveryState, act notifier.ActKind) string {
+// actor returns who performed an action, or "" if nobody did.
+func actor(d *notifier.DeliveryState, act notifier.ActKind) string {
 	for _, v := range d.Acts {
 		if v.Act == act {
 			return v.By
 		}
 	}
 	return ""
+}
+
+// providers names each channel's provider.
+var providers = map[notifier.Channel]string{
+	notifier.ChannelAPNs:    "APNs",
+	notifier.ChannelFCM:     "FCM",
+	notifier.ChannelWebPush: "the push service",
+	notifier.ChannelEmail:   "the mail server",
+	notifier.ChannelSMS:     "the SMS provider",
+	notifier.ChannelWebhook: "the receiver",
 }

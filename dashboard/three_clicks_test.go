@@ -31,29 +31,30 @@ type reasonRow struct {
 }
 
 const (
-	oneEffect = "it may have arrived once; "
-	noEffect  = "nothing has reached the person; "
-	checkLog  = "look for it in the provider's own log, then say below whether it arrived."
-	automatic = "nothing is to be done, it goes on by itself."
+	oneEffect = "the message may have arrived once; "
+	noEffect  = "nothing has reached the recipient; "
+	checkLog  = "search the provider's log for the delivery's IDs, then resolve it."
+	automatic = "sending continues automatically."
+	noAction  = "no action is needed."
 )
 
 var reasonRows = []reasonRow{
 	// Pending.
 	{reason: notifier.ReasonDue, account: "slow", cause: secondOfTwo,
-		advice: noEffect + "if it stays so, look whether a node runs, and whether the account's limits are too low."},
+		advice: noEffect + "if this persists, check that a node is running and that the account's limits are high enough."},
 	{reason: notifier.ReasonScheduled, cause: forTomorrow, advice: noEffect + automatic},
 	{reason: notifier.ReasonBackoff, cause: sendOne, order: notifier.OrderSendFirst, fault: simulate.Fault{Kind: simulate.FaultDropReply},
-		advice: oneEffect + "the last attempt below says what went wrong, and it is tried again by itself."},
+		advice: oneEffect + "see the last attempt for the error."},
 	{reason: notifier.ReasonThrottled, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
-		advice: noEffect + "nothing is to be done, but if it comes often, lower the account's max_per_second."},
+		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: secondOfTwo,
-		advice: noEffect + "read the last attempt, check your own network, then look at the provider's status page."},
+		advice: noEffect + "check the last error, your network and the provider's status page."},
 	{reason: notifier.ReasonBadCredentials, cause: bySMS, policy: "channels: [{channel: sms, template: note}]",
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
-		advice: noEffect + "correct the account's key, password or sender, and restart the nodes."},
+		advice: noEffect + "fix the account's key, password or sender."},
 	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: secondOfTwo, advice: noEffect + automatic},
-	{reason: notifier.ReasonPaused, cause: whilePaused, advice: noEffect + "see under Stopped who paused it and why, and resume it there."},
-	{reason: notifier.ReasonRedisDown, cause: withoutRedis, advice: noEffect + "bring Redis back."},
+	{reason: notifier.ReasonPaused, cause: whilePaused, advice: noEffect + "review or resume the pause on the Pauses page."},
+	{reason: notifier.ReasonRedisDown, cause: withoutRedis, advice: noEffect + "restore Redis."},
 	{reason: notifier.ReasonQuietHours, policy: quietNow(), cause: sendOne, advice: noEffect + automatic},
 	{reason: notifier.ReasonEntityBusy, account: "pair", cause: whileOlderVersionInFlight, advice: noEffect + automatic},
 	{reason: notifier.ReasonNextChannel, cause: behindPausedStep, advice: noEffect + automatic,
@@ -68,34 +69,34 @@ var reasonRows = []reasonRow{
 
 	// Other outcomes.
 	{reason: notifier.ReasonRefused, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusForbidden},
-		advice: noEffect + "read its words below: if it refuses many, the account or the template is at fault."},
-	{reason: notifier.ReasonInvalidAddress, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "have the application drop this address."},
-	{reason: notifier.ReasonForbiddenAddress, cause: sendOne, account: "strict", advice: noEffect + "if that is meant, set allow_private on the account."},
+		advice: noEffect + "read the provider's response, and check the account and template if many are rejected."},
+	{reason: notifier.ReasonInvalidAddress, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "remove the address from your application."},
+	{reason: notifier.ReasonForbiddenAddress, cause: sendOne, account: "strict", advice: noEffect + "if this is intended, set allow_private on the account."},
 	{reason: notifier.ReasonBadContent, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
-		advice: noEffect + "correct the template, and have the application send a new one."},
+		advice: noEffect + "fix the template and send a new notification."},
 	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: secondOfTwo,
-		advice: noEffect + "nothing is to be done."},
-	{reason: notifier.ReasonSuppression, cause: afterSuppression, advice: noEffect + "notifier suppressions, with -recipient or -address, says who asked for that."},
+		advice: noEffect + noAction},
+	{reason: notifier.ReasonSuppression, cause: afterSuppression, advice: noEffect + "see the Suppressions page for the cause."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: whilePaused,
-		advice: noEffect + "find out what it waited for: a pause, a provider, Redis, or too low limits."},
+		advice: noEffect + "check for pauses, outages and low account limits."},
 	{reason: notifier.ReasonAttemptsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
-		advice: oneEffect + "find out what went wrong in the attempts below, then send it again."},
-	{reason: notifier.ReasonCaller, cause: cancelledWith(appKey), advice: noEffect + "nothing is to be done."},
-	{reason: notifier.ReasonOperator, cause: cancelledWith(apiKey), advice: noEffect + "nothing is to be done."},
-	{reason: notifier.ReasonStale, cause: afterNewerVersion, advice: noEffect + "nothing is to be done."},
+		advice: oneEffect + "fix the cause of the failed attempts, then redrive."},
+	{reason: notifier.ReasonCaller, cause: cancelledWith(appKey), advice: noEffect + noAction},
+	{reason: notifier.ReasonOperator, cause: cancelledWith(apiKey), advice: noEffect + noAction},
+	{reason: notifier.ReasonStale, cause: afterNewerVersion, advice: noEffect + noAction},
 	{reason: notifier.ReasonGaveUp, cause: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
-		advice: noEffect + "nothing is to be done."},
-	{reason: notifier.ReasonNotAllowed, cause: toUnlistedHost, advice: noEffect + "nothing is to be done."},
-	{reason: notifier.ReasonForgotten, cause: forgotten, advice: noEffect + "nothing is to be done."},
+		advice: noEffect + noAction},
+	{reason: notifier.ReasonNotAllowed, cause: toUnlistedHost, advice: noEffect + noAction},
+	{reason: notifier.ReasonForgotten, cause: forgotten, advice: noEffect + noAction},
 
 	// Attempts only.
-	{reason: notifier.ReasonUnreachable, cause: toUntrustedServer, account: "direct", advice: noEffect + "if it stays so, check your own network and DNS."},
+	{reason: notifier.ReasonUnreachable, cause: toUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
 	{reason: notifier.ReasonGate, account: "late", cause: pausedInTheCall, advice: noEffect + automatic},
-	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: byEarlierProcess, advice: noEffect + "look why: the log, memory, the machine."},
+	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: byEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
 	{reason: notifier.ReasonDrain, account: "late", cause: byEarlierProcess, advice: noEffect + automatic},
 	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: besideClaim,
 		advice: noEffect + automatic},
-	{reason: notifier.ReasonLedgerRewound, cause: byEarlierProcess, advice: oneEffect + "find out from the provider's log what was sent since the backup."},
+	{reason: notifier.ReasonLedgerRewound, cause: byEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},
 }
 
 // Given a recipient and a day, the explanation of any reason is three clicks away.
@@ -145,7 +146,7 @@ func (n *tracked) open(t *testing.T, query map[string]string) response {
 		}
 		at = p.get(t, to)
 	}
-	click(linkOn(at, func(a *html.Node) bool { return textOf(a) == "Find" }))
+	click(linkOn(at, func(a *html.Node) bool { return textOf(a) == "Notifications" }))
 	click(searchURL(t, at, query))
 	for {
 		to := linkOn(at, func(a *html.Node) bool { return attr(a, "href") == "/notifications/"+n.id })

@@ -10,97 +10,110 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// event is a line of a timeline.
+// event is an entry in a delivery's timeline.
 type event struct {
-	At           timestamp
-	What, Detail string
-	// Advice is the sentence on the reason of an attempt.
-	Advice string
+	At                          time.Time
+	Tone, Title, Detail, Advice string
 }
 
-// attemptWords say how an attempt ended, with the provider's name put in.
-var attemptWords = map[string]string{
-	"":                                      "%s is being called",
-	notifier.OutcomeSent.String():           "%s took it",
-	notifier.OutcomeRejected.String():       "%s refused it",
-	notifier.OutcomeInvalidAddress.String(): "%s says that the address is dead",
-	notifier.OutcomeNotSent.String():        "%s did not take it",
-	notifier.OutcomeUnknown.String():        "%s gave no answer to rely on",
+var actionTitles = map[notifier.ActKind]string{
+	notifier.ActCancel: "Cancelled", notifier.ActSent: "Resolved as sent", notifier.ActNotSent: "Resolved as not sent", notifier.ActRedrive: "Redriven",
 }
 
-// timeline is all that happened to a delivery, by time.
-func timeline(d *notifier.DeliveryState, now time.Time) (all []event) {
+// internalReasons are caused by notifier, so their attempts are not attributed to the provider.
+var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.ReasonLeaseLapsed, notifier.ReasonGate, notifier.ReasonDrain,
+	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonForbiddenAddress, notifier.ReasonRedisDown, notifier.ReasonPaused}
+
+// timeline returns a delivery's history, oldest first.
+func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
+	all := []event{creationEvent(n, d)}
+	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || hasAction(d, notifier.ActCancel)
 	for i := range d.Attempts {
-		all = append(all, attemptEvent(d, &d.Attempts[i], now))
+		e := attemptEvent(providers[d.Channel], &d.Attempts[i])
+		e.At = cmp.Or(e.At, all[len(all)-1].At)
+		all, endExplained = append(all, e), endExplained || d.Attempts[i].Reason == d.Reason
+	}
+	if !endExplained {
+		all = append(all, event{At: d.EndedAt, Tone: toneOf(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
 	}
 	for _, r := range d.Receipts {
-		e := event{At: newTimestamp(r.At, now), What: "Receipt: " + string(r.State), Detail: details(r.ProviderStatus, r.ProviderID, "")}
+		e := event{At: r.At, Tone: toneOf(r.State), Title: "Receipt: " + string(r.State), Detail: maskAddresses(r.ProviderStatus)}
 		if r.Complaint {
-			e.What = "Receipt: the person called it unwanted"
+			e.Tone, e.Title = "bad", "Receipt: spam complaint"
 		}
 		all = append(all, e)
 	}
-	for _, act := range d.Acts {
-		all = append(all, event{At: newTimestamp(act.At, now), What: act.By + " " + actWords[act.Act], Detail: maskAddresses(act.Why)})
+	for _, a := range d.Acts {
+		all = append(all, event{At: a.At, Tone: "wait", Title: actionTitles[a.Act] + " by " + a.By, Detail: maskAddresses(a.Why)})
 	}
-	sortByTime(all)
+	// Many receipts have whole seconds, and would otherwise sort before their attempt.
+	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
 	return all
 }
 
-// actWords say what a person did, behind the name of the key.
-var actWords = map[notifier.ActKind]string{
-	notifier.ActCancel: "cancelled it", notifier.ActSent: "found that it arrived", notifier.ActNotSent: "found that it did not arrive",
-	notifier.ActRedrive: "had it sent again",
-}
-
-func attemptEvent(d *notifier.DeliveryState, a *notifier.AttemptView, now time.Time) event {
-	e := event{What: sentenceStart(fmt.Sprintf(attemptWords[a.Outcome], providers[d.Channel])), Detail: details(a.ProviderStatus, a.ProviderID, a.Worker)}
-	began, ended := cmp.Or(a.StartedAt, a.FinishedAt), cmp.Or(a.FinishedAt, a.StartedAt)
-	if began != nil {
-		e.At = newTimestamp(*began, now)
-		if took := ended.Sub(*began); a.FinishedAt != nil && took >= time.Second {
-			e.What += ", after " + roundDuration(took)
+func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {
+	e := event{At: n.AcceptedAt, Tone: "quiet", Title: "Queued"}
+	if d.RedriveOf != (notifier.DeliveryID{}) {
+		e.Title, e.Detail = "Queued as a redrive", "of "+d.RedriveOf.String()
+		for _, a := range n.Deliveries[d.RedriveOf.Ordinal].Acts {
+			if a.Act == notifier.ActRedrive {
+				e.At = a.At
+			}
 		}
-	}
-	if a.Late {
-		e.What += " (learned later)"
-	}
-	if a.Reason != notifier.ReasonNone {
-		e.Advice = attemptAdvice(a)
+	} else if d.Hop > 1 {
+		e.Title = "Queued as a fallback"
 	}
 	return e
 }
 
-// attemptAdvice is the sentence on the reason of an attempt. What is to be done about
-// one that deliveries have too is said of the delivery.
-func attemptAdvice(a *notifier.AttemptView) string {
-	if !slices.Contains(notifier.AttemptReasons[:], a.Reason) {
-		return fmt.Sprintf("%s: %s.", a.Reason, sayings[a.Reason].why)
-	}
+func attemptEvent(provider string, a *notifier.AttemptView) event {
+	var e event
 	effects := 0
-	if a.Outcome == notifier.OutcomeSent.String() || a.Outcome == notifier.OutcomeUnknown.String() {
-		effects = 1
+	switch a.Outcome {
+	case "":
+		e.Tone, e.Title = "wait", "Attempt in flight"
+	case notifier.OutcomeSent.String():
+		e.Tone, e.Title, effects = "good", "Accepted by "+provider, 1
+	case notifier.OutcomeUnknown.String():
+		e.Tone, e.Title, effects = "doubt", "No conclusive response from "+provider, 1
+	case notifier.OutcomeNotSent.String():
+		e.Tone, e.Title = "quiet", "Attempt ended without sending"
+	default:
+		e.Tone, e.Title = "bad", "Rejected by "+provider
 	}
-	return advice(a.Reason, effects)
+	if start := cmp.Or(a.StartedAt, a.FinishedAt); start != nil {
+		e.At = *start
+	}
+	if a.Late && a.FinishedAt != nil {
+		e.At = *a.FinishedAt
+	}
+	switch {
+	case a.Outcome != notifier.OutcomeSent.String() && slices.Contains(internalReasons, a.Reason):
+		e.Title = "Attempt interrupted in notifier"
+	case a.Late && a.StartedAt == nil && a.Outcome == notifier.OutcomeSent.String():
+		e.Title = "Lookup: found in the records of " + provider
+	case a.Late:
+		e.Title += " (late response)"
+	}
+	if slices.Contains(notifier.AttemptReasons[:], a.Reason) {
+		e.Advice = advice(a.Reason, effects)
+	} else if a.Reason != notifier.ReasonNone {
+		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the delivery has the advice
+	}
+	e.Detail = attemptDetail(a)
+	return e
 }
 
-// details are what a provider said, its id for the message, and the process that asked.
-func details(status, id, worker string) string {
+func attemptDetail(a *notifier.AttemptView) string {
 	var parts []string
-	for _, p := range []struct{ name, value string }{{"answer", maskAddresses(status)}, {"id", id}, {"worker", worker}} {
-		if p.value != "" {
-			parts = append(parts, p.name+" "+p.value)
-		}
+	if a.ProviderStatus != "" {
+		parts = append(parts, maskAddresses(a.ProviderStatus))
+	}
+	if a.StartedAt != nil && a.FinishedAt != nil {
+		parts = append(parts, formatDuration(max(time.Millisecond, a.FinishedAt.Sub(*a.StartedAt))))
+	}
+	if a.Worker != "" {
+		parts = append(parts, "worker "+a.Worker)
 	}
 	return strings.Join(parts, " · ")
-}
-
-// sortByTime puts what happened in its order. What has no time has only begun.
-func sortByTime(all []event) {
-	slices.SortStableFunc(all, func(a, b event) int {
-		if a.At.IsZero() || b.At.IsZero() {
-			return 0
-		}
-		return a.At.at.Compare(b.At.at)
-	})
 }

@@ -1,133 +1,118 @@
-// Pages work without this. With it, what changes is fetched anew every few seconds, and
-// the numbers of a day are drawn.
+// Adds automatic refresh and copy buttons. Every page also works without this script.
 "use strict";
 
-const every = 4000; // milliseconds
+const refreshInterval = 4000; // milliseconds
+const all = (selector, root = document) => [...root.querySelectorAll(selector)];
+const clock = (time) => new Date(time).toISOString().slice(11, 19);
+const announce = (text) => { document.getElementById("news").textContent = text; };
 
-// The note on what was done belongs to this one look at the page.
-const here = new URL(location.href);
-if (here.searchParams.has("note")) {
-  here.searchParams.delete("note");
-  history.replaceState(null, "", here);
-}
+// Keep the URL shareable: drop the one-time confirmation and empty filters.
+const pageURL = new URL(location.href);
+pageURL.search = new URLSearchParams([...pageURL.searchParams].filter(([name, value]) => name !== "note" && value !== ""));
+history.replaceState(null, "", pageURL);
 
-const all = (selector, under = document) => [...under.querySelectorAll(selector)];
-
-// busy says that somebody is filling in a form or marking text in a part of the page,
-// which is then left as it is.
-function busy(part) {
+// inUse reports whether the user has opened a form or selected text in a region.
+function inUse(region) {
   const selection = getSelection();
-  return all("details.act", part).some((form) => form.open) ||
-    all("input", part).some((i) => i === document.activeElement || i.value !== i.defaultValue || i.checked !== i.defaultChecked) ||
-    (selection !== null && !selection.isCollapsed && part.contains(selection.anchorNode));
+  return region.querySelector(".action[open]") !== null || (!selection.isCollapsed && region.contains(selection.anchorNode));
 }
 
-// replace puts a new part in the place of an old one. What was open stays open, and what
-// had the focus has it again.
-function replace(part, next) {
-  const open = all("details", part).map((d) => d.open);
-  const stops = "a, button, summary, input, select, [tabindex]";
-  const at = all(stops, part).indexOf(document.activeElement);
-  part.replaceChildren(...next.childNodes);
-  all("details", part).forEach((d, i) => { d.open = open[i] ?? d.open; });
-  if (at >= 0) all(stops, part)[at]?.focus({ preventScroll: true });
+// replaceRegion swaps a region's content, and preserves focus, scrolling and open sections.
+function replaceRegion(region, next) {
+  const focusable = "a, button, summary, input, select, [tabindex]";
+  const focused = all(focusable, region).indexOf(document.activeElement);
+  const open = all("details", region).map((d) => d.open);
+  const scrolled = all(".scroll", region).map((s) => s.scrollLeft);
+  region.replaceChildren(...next.childNodes);
+  all("details", region).forEach((d, i) => { d.open = open[i] ?? d.open; });
+  all(".scroll", region).forEach((s, i) => { s.scrollLeft = scrolled[i] ?? 0; });
+  all(focusable, region)[focused]?.focus({ preventScroll: true });
 }
 
-// shown is what the server wrote last into each part.
-const shown = new Map();
+// rendered holds the HTML that the server last sent for each live region.
+const rendered = new Map(all("[data-live]").map((region) => [region.id, region.innerHTML]));
 
-// renew brings a page up to date, and says whether all of it is.
-function renew(page) {
-  let whole = true;
-  for (const next of all("[data-live]", page)) {
-    const part = document.getElementById(next.id);
-    if (part === null) {
-      // There is more to see than before, such as what was sent again.
-      if (!all("[data-live]").some(busy)) location.reload();
-      return false;
-    }
-    if (next.innerHTML === shown.get(part.id)) continue;
-    if (busy(part)) {
-      whole = false;
+// updateRegions applies a fresh copy of the page, and reports whether every region is current.
+function updateRegions(page) {
+  const regions = all("[data-live]", page);
+  if (regions.length !== rendered.size || regions.some((next) => !rendered.has(next.id))) {
+    // The structure has changed, for example after a redrive.
+    if (!inUse(document.body)) location.reload();
+    return false;
+  }
+  let complete = true;
+  for (const next of regions) {
+    const region = document.getElementById(next.id);
+    if (next.innerHTML === rendered.get(next.id)) continue;
+    if (inUse(region)) {
+      complete = false;
       continue;
     }
-    const was = part.querySelector("[data-news]")?.textContent;
-    shown.set(part.id, next.innerHTML);
-    part.parentElement.className = next.parentElement.className; // it says how the state looks
-    replace(part, next);
-    // Who listens is told what has changed, and not that a minute has passed.
-    const news = part.querySelector("[data-news]")?.textContent;
-    if (news && was && news.replace(/\d+/g, "") !== was.replace(/\d+/g, "")) document.getElementById("news").textContent = news;
+    const headline = () => region.querySelector("[data-announce]")?.textContent ?? "";
+    const before = headline();
+    rendered.set(next.id, next.innerHTML);
+    replaceRegion(region, next);
+    // Screen readers announce a new status, but not a new count or age.
+    if (headline().replace(/\d+/g, "") !== before.replace(/\d+/g, "")) announce(headline());
   }
-  const chart = document.getElementById("chart"), next = page.getElementById("chart");
-  if (chart && next && chart.dataset.chart !== next.dataset.chart) {
-    chart.dataset.chart = next.dataset.chart;
-    draw(chart);
-  }
-  return whole;
+  document.dispatchEvent(new Event("refreshed"));
+  return complete;
 }
 
-// renewed is when the page was last as the server has it.
-let renewed = Date.now();
+let refreshedAt = Date.now();
 
-async function poll() {
-  if (document.hidden) return;
-  const stale = document.getElementById("stale");
-  let why = "The server does not answer.";
+async function refresh() {
+  const warning = document.getElementById("stale");
+  let problem = "The server is not responding.";
   try {
-    const answer = await fetch(here.pathname + here.search, { headers: { "Notifier-Part": "main" }, signal: AbortSignal.timeout(20000) });
-    if (answer.status === 401) {
+    const response = await fetch(pageURL, { headers: { "Notifier-Part": "main" }, signal: AbortSignal.timeout(20000) });
+    if (response.status === 401) {
       location.reload();
       return;
     }
-    if (!answer.ok) {
-      why = "The server cannot show this page now.";
-      throw new Error(answer.statusText);
+    if (!response.ok) {
+      problem = `The server returned status ${response.status}.`;
+      throw new Error(problem);
     }
-    const whole = renew(new DOMParser().parseFromString(await answer.text(), "text/html"));
-    renewed = Date.now();
-    if (whole) document.getElementById("made").textContent = new Date(renewed).toISOString().slice(11, 19);
-    stale.hidden = true;
+    const complete = updateRegions(new DOMParser().parseFromString(await response.text(), "text/html"));
+    refreshedAt = Date.now();
+    if (complete) document.getElementById("updated").textContent = clock(refreshedAt);
+    warning.hidden = true;
   } catch {
-    if (Date.now() - renewed > 3 * every && stale.hidden) {
-      stale.textContent = why + " What you see is of " + new Date(renewed).toISOString().slice(11, 19) + ".";
-      stale.hidden = false;
+    if (Date.now() - refreshedAt > 3 * refreshInterval && warning.hidden) {
+      warning.textContent = `${problem} This page was last updated at ${clock(refreshedAt)} UTC.`;
+      warning.hidden = false;
     }
   }
 }
 
-async function keepPolling() {
-  await poll();
-  setTimeout(keepPolling, every);
+if (rendered.size > 0) {
+  const toggle = document.getElementById("auto-refresh");
+  setTimeout(async function tick() {
+    if (toggle.checked && !document.hidden) await refresh();
+    setTimeout(tick, refreshInterval);
+  }, refreshInterval);
+  toggle.parentElement.hidden = false;
+  toggle.checked = sessionStorage.getItem("auto-refresh") !== "false";
+  toggle.addEventListener("change", () => sessionStorage.setItem("auto-refresh", toggle.checked));
 }
 
-let plot = null;
-
-function draw(chart) {
-  const day = JSON.parse(chart.dataset.chart);
-  const style = getComputedStyle(document.documentElement);
-  const colour = (name) => style.getPropertyValue(name).trim();
-  const times = day.sent.map((_, i) => day.start + i * day.step);
-  const axis = { stroke: colour("--dim"), grid: { stroke: colour("--line"), width: 1 }, ticks: { stroke: colour("--line"), width: 1 } };
-  const line = (label, name, dash) => ({ label, stroke: colour(name), width: 2, dash, points: { show: false } });
-  plot?.destroy();
-  plot = new uPlot({
-    width: chart.clientWidth,
-    height: 220,
-    tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
-    scales: { y: { range: (_, __, max) => [0, Math.max(max, 4)] } },
-    axes: [{ ...axis, size: 32, values: "{HH}:{mm}" }, { ...axis, incrs: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 50000, 100000, 500000, 1000000] }],
-    series: [{ label: "From", value: "{HH}:{mm}" }, line("Sent", "--good"), line("Unknown", "--doubt", [6, 4]), line("Failed", "--bad", [2, 3])],
-  }, [times, day.sent, day.unknown, day.failed], chart);
+// copyText copies an element's text. If it cannot, it leaves the text selected.
+async function copyText(source) {
+  try {
+    await navigator.clipboard.writeText(source.textContent);
+  } catch {
+    // The clipboard API requires HTTPS or localhost.
+    getSelection().selectAllChildren(source);
+    if (!document.execCommand("copy")) return false;
+    getSelection().removeAllRanges();
+  }
+  return true;
 }
 
-const chart = document.getElementById("chart");
-if (chart) {
-  chart.hidden = false;
-  draw(chart);
-  addEventListener("resize", () => draw(chart));
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => draw(chart));
-}
-// A page without parts that change, such as the one to sign in, is left alone.
-for (const part of all("[data-live]")) shown.set(part.id, part.innerHTML);
-if (document.querySelector("[data-live]")) setTimeout(keepPolling, every);
+document.addEventListener("click", async ({ target }) => {
+  if (!target.matches(".copy")) return;
+  target.textContent = await copyText(target.previousElementSibling) ? "Copied" : "Selected";
+  announce(target.textContent);
+  setTimeout(() => { target.textContent = "Copy"; }, 1500);
+});

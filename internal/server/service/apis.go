@@ -73,7 +73,7 @@ func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan
 // dashboard is the pages for people.
 func (b *backend) dashboard(ring *calls.Ring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{Desk: b.desk(ring, draining), Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
-		Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
+		Inspector: delivery.NewInspector(b.Engine), Events: b.events, Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
 }
 
 // desk is the gRPC API without its encoding.

@@ -1,0 +1,55 @@
+package dashboard
+
+import (
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
+
+func invalid(field, message string) error {
+	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
+}
+
+func unsupported(feature string) error {
+	return &notifier.Error{Code: notifier.CodeNotFound, Message: "this server does not support " + feature}
+}
+
+// report logs a server-side error, and returns the form of err that is safe to display.
+func (d *Dashboard) report(r *http.Request, err error) *notifier.Error {
+	e := calls.Shown(err)
+	if calls.Ours(e.Code) && r.Context().Err() == nil {
+		d.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
+	}
+	return e
+}
+
+// sectionError returns the text that replaces a section whose query failed, or "" if err is nil.
+func (d *Dashboard) sectionError(v *request, err error) string {
+	if err == nil {
+		return ""
+	}
+	return errorText(d.report(v.Request, err))
+}
+
+// errorText formats an error as a sentence that names the invalid field.
+func errorText(e *notifier.Error) string {
+	if e.Code == notifier.CodeInternal {
+		return "Internal error. See the server log for details."
+	}
+	switch field := strings.TrimPrefix(e.Field, "filter."); field {
+	case "", "id", "path", "Authorization", "Host":
+		return sentence(e.Message)
+	case "why", "evidence":
+		return sentence("note: " + e.Message) // the label of both fields
+	default:
+		return sentence(field + ": " + e.Message)
+	}
+}
+
+func statusOf(e *notifier.Error) int {
+	status, _ := calls.StatusOf(e.Code)
+	return status
+}

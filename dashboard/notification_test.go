@@ -1,0 +1,93 @@
+package dashboard_test
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/engine/inspect"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
+)
+
+type fixedDetails inspect.Details
+
+func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (inspect.Details, error) {
+	return inspect.Details(d), nil
+}
+
+// Neither a notification nor its group offers a redrive that the ledger would reject.
+func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		typ, recipient string
+		nextStep       notifier.State
+		removed, want  bool
+	}{
+		"unused fallback":             {"price_drop", "u_1", notifier.StateSuppressed, false, true},
+		"fallback sent":               {"price_drop", "u_1", notifier.StateSent, false, false},
+		"fallback pending":            {"price_drop", "u_1", notifier.StatePending, false, false},
+		"fallback sent at least once": {"order_shipped", "u_1", notifier.StateSent, false, true},
+		"content removed":             {"order_shipped", "u_1", notifier.StateSuppressed, true, false},
+		"erased":                      {"order_shipped", "", notifier.StateSuppressed, false, false},
+	} {
+		for _, state := range []notifier.State{notifier.StateDead, notifier.StateUnknown} {
+			f, now := newFake(t), time.Now()
+			n := f.add(notifier.Notification{Type: tc.typ, Recipient: tc.recipient, AcceptedAt: now},
+				notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: state, EndedAt: now},
+				notifier.DeliveryState{Channel: notifier.ChannelSMS, Hop: 2, State: tc.nextStep})
+			f.toSettle = []notifier.ToSettle{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
+			cfg := f.config()
+			cfg.Inspector = fixedDetails{ContentRemoved: tc.removed}
+			s := newSite(cfg)
+			for _, path := range []string{"/notifications/" + n.ID.String(), s.get(t, "/attention").link("Review")} {
+				page := s.get(t, path).Body.String()
+				offered := strings.Contains(page, `value="redrive`) || strings.Contains(page, `value="again"`)
+				if explained := strings.Contains(page, "Redrive is unavailable"); offered != tc.want || explained == tc.want {
+					t.Errorf("%s, %s, %s: got offered=%t, explained=%t", name, state, path, offered, explained)
+				}
+			}
+		}
+	}
+}
+
+func TestNotification_Timeline(t *testing.T) {
+	t.Parallel()
+	f, now := newFake(t), time.Now()
+	n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now, Attachments: []notifier.AttachmentView{{Filename: "week.pdf"}}},
+		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StateDelivered,
+			Attempts: []notifier.AttemptView{{FinishedAt: &now, Outcome: "unknown", Reason: notifier.ReasonWorkerLost}, {FinishedAt: &now, Outcome: "sent", Late: true}},
+			Receipts: []notifier.ReceiptView{{At: now, State: notifier.StateDelivered}}})
+	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt interrupted in notifier worker_lost: a notifier node crashed",
+		"Lookup: found in the records of the SMS provider", "Receipt: delivered", "Attachment week.pdf", `"state": "delivered"`)
+}
+
+// The page shows the Message-ID that the mail server received, until the recipient is erased.
+func TestNotification_MessageIDAndErasure(t *testing.T) {
+	t.Parallel()
+	onBothLedgers(t, func(t *testing.T, p *config.Project) {
+		node := startService(t, p, service.Options{})
+		var n notifier.Notification
+		node.callAPI(t, apiKey, http.MethodPost, "/v1/notifications",
+			`{"key": "k", "type": "login", "recipient": "u", "to": {"email": [{"address": "ann@example.com"}]}, "data": {"pin": "1"}}`, &n)
+		(&tracked{by: node, id: n.ID.String()}).until(t, "it has ended", ended)
+		user, path := node.signIn(t), "/notifications/"+n.ID.String()
+		page := user.get(t, path)
+		page.wantText(t, http.StatusOK, "a***@example.com", "Message-ID <")
+		_, rest, _ := strings.Cut(page.text("main"), "Message-ID <")
+		id, _, _ := strings.Cut(rest, ">")
+		if log, err := os.ReadFile(filepath.Join(filepath.Dir(p.Source), simulate.LogName)); err != nil || !strings.Contains(string(log), id) {
+			t.Errorf("the provider's log lacks %q: %v\n%s", id, err, log)
+		}
+
+		node.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "u"}`, &struct{}{})
+		user.get(t, path).wantText(t, http.StatusOK, "The recipient's data was erased.", "email.main sent", "The content has been removed.")
+		user.get(t, "/notifications").wantText(t, http.StatusOK, "login Erased")
+	})
+}

@@ -1,0 +1,72 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
+
+// overdueAfter is how long a due delivery may wait before the overview shows an alert.
+const overdueAfter = time.Minute
+
+// backlogCounter is a Queue that can count deliveries even if none is overdue.
+type backlogCounter interface {
+	Backlog(ctx context.Context) ([]notifier.Backlog, error)
+}
+
+// queueView describes the unfinished deliveries of all tenants.
+type queueView struct {
+	// Counted is false if the Queue reports only overdue deliveries.
+	Counted bool
+	Depth   int64
+	// OldestDue is how long the oldest due delivery has waited, or zero if none is due.
+	OldestDue time.Duration
+	Rows      []queueRow
+	alerts    []alert
+}
+
+type queueRow struct {
+	notifier.Backlog
+	Deliveries int64
+	Path       string
+}
+
+// queue returns nil unless the caller may read metrics, because the queue spans tenants.
+func (d *Dashboard) queue(v *request) (*queueView, error) {
+	if d.cfg.Queue == nil || v.who.May(calls.ScopeMetrics) != nil {
+		return nil, nil
+	}
+	counter, counted := d.cfg.Queue.(backlogCounter)
+	backlog, err := d.backlog.get(v.Context(), "", func(ctx context.Context) ([]notifier.Backlog, error) {
+		if counted {
+			return counter.Backlog(ctx)
+		}
+		return d.cfg.Queue.Late(ctx, overdueAfter)
+	})
+	if err != nil {
+		return nil, err
+	}
+	q := &queueView{Counted: counted}
+	for _, b := range backlog {
+		if b.State.Finished() || b.Count == 0 {
+			continue
+		}
+		row := queueRow{b, int64(b.Count), link(searchPath, "channel", string(b.Channel), "state", string(b.State), "reason", string(b.Reason), "within", "7d")}
+		q.Rows, q.Depth = append(q.Rows, row), q.Depth+row.Deliveries
+		if b.OldestDue.IsZero() {
+			continue
+		}
+		waited := v.now.Sub(b.OldestDue)
+		if q.OldestDue = max(q.OldestDue, waited); b.Reason == notifier.ReasonDue && waited >= overdueAfter {
+			text := fmt.Sprintf("%s %s overdue (oldest %s)", countOf(row.Deliveries, string(b.Channel)), plural(row.Deliveries, "is", "are"), roundDuration(waited))
+			q.alerts = append(q.alerts, alert{blocking, text, "View", row.Path})
+		}
+	}
+	slices.SortFunc(q.Rows, func(a, b queueRow) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Path, b.Path)) })
+	return q, nil
+}

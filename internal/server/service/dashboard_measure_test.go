@@ -4,14 +4,17 @@ package service
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -21,6 +24,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/delivery"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/ledger/postgres"
@@ -28,33 +32,47 @@ import (
 )
 
 const (
-	// fewRows and manyRows are how many notifications the two ledgers have at first.
-	fewRows, manyRows = 1000, 1_000_000
-	// acceptEvery is how often each of them accepts another meanwhile.
+	// fewRows is the size of the baseline ledger.
+	fewRows = 1000
+	// acceptEvery is the interval at which both services accept notifications meanwhile.
 	acceptEvery = 20 * time.Millisecond
-	// rounds is how often each page is asked for, and pageEvery how often at most: as by a
-	// browser in which it stays open.
+	// Each page is loaded rounds times, at the interval of the automatic refresh.
 	rounds    = 15
 	pageEvery = 4 * time.Second
-	// mostLonger is how many times longer a page may take over the larger one.
-	mostLonger = 2.0
+	// maxRatio limits how much slower a page may be over the large ledger.
+	maxRatio = 2.0
 )
 
-// measuredPages are what people look at, of a ledger with rows notifications.
-func measuredPages(rows int) []string {
-	some := rows * 2 / 3
+var manyRows = flag.Int("rows", 1_000_000, "notifications in the large ledger of TestMeasureDashboard")
+
+const cachedPages = 6
+
+// paths returns the pages to measure. The first cachedPages of them use cached counts.
+func (m *measured) paths(t *testing.T) []string {
+	groups, err := m.engine.ToSettle(t.Context(), calls.DefaultTenant)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := slices.MaxFunc(groups, func(a, b notifier.ToSettle) int { return int(a.Count - b.Count) })
+	group := url.Values{"type": {g.Type}, "channel": {string(g.Channel)}, "account": {g.Account}, "state": {string(g.State)},
+		"reason": {string(g.Reason)}, "hour": {g.Hour.Format(time.RFC3339)}}
+	some := m.rows * 2 / 3
 	return []string{
-		"/", "/settle", "/find", fmt.Sprintf("/find?q=u_%d", some), fmt.Sprintf("/find?q=filled-%d", some), "/find?q=nobody", "/find?q=nobody@example.com",
-		"/find?type=note_3", "/find?type=digest", "/find?state=sent", "/find?state=unknown", "/find?state=rejected", "/find?state=delivered", "/find?state=pending",
-		"/find?reason=attempts_used&within=30d", "/find?channel=webhook&state=dead", "/find?type=note_7&state=unknown&reason=time_out&within=7d",
+		"/attention", "/?range=15m", "/?range=1h", "/?range=6h", "/?range=24h", "/?range=7d",
+		"/attention?group=" + url.QueryEscape(group.Encode()), "/fanouts", "/fanouts?id=" + m.fanout, "/notifications?fanout=" + m.fanout,
+		"/suppressions", "/suppressions?recipient=blocked_7", "/pauses", "/policies?type=note",
+		fmt.Sprintf("/notifications?address=https://example.com/u_%d", some),
+		"/notifications", fmt.Sprintf("/notifications?q=u_%d", some), fmt.Sprintf("/notifications?q=filled-%d", some), "/notifications?q=nobody", "/notifications?q=nobody@example.com",
+		"/notifications?type=note_3", "/notifications?type=digest", "/notifications?state=sent", "/notifications?state=unknown", "/notifications?state=rejected", "/notifications?state=delivered", "/notifications?state=pending",
+		"/notifications?reason=attempts_used&within=30d", "/notifications?channel=webhook&state=dead", "/notifications?type=note_7&state=unknown&reason=time_out&within=7d",
 	}
 }
 
-// Pages take as long over a large ledger as over an almost empty one, while both accept
-// notifications. They take turns, so that whatever else the machine does meets both.
+// Page load time does not grow with the ledger. The two ledgers are measured alternately, so
+// that other load on the machine affects both.
 func TestMeasureDashboard_SQLite(t *testing.T) {
 	var sides [2]*measured
-	for i, rows := range []int{fewRows, manyRows} {
+	for i, rows := range []int{fewRows, *manyRows} {
 		p := measuredProject(t, "")
 		measuredService(t, p, 0).end()
 		fillFile(t, p.LedgerFile, rows)
@@ -67,7 +85,7 @@ func TestMeasureDashboard_Postgres(t *testing.T) {
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "checkpoint_timeout=30min", "shared_buffers=1GB")
 	redis := servertest.NewRedis(t)
 	var sides [2]*measured
-	for i, rows := range []int{fewRows, manyRows} {
+	for i, rows := range []int{fewRows, *manyRows} {
 		url := server.Database(t)
 		if _, err := postgres.Migrate(t.Context(), url); err != nil {
 			t.Fatal(err)
@@ -80,7 +98,7 @@ func TestMeasureDashboard_Postgres(t *testing.T) {
 	compare(t, sides[0], sides[1])
 }
 
-// compare holds each page to its bound.
+// compare checks each page's ratio of median load times.
 func compare(t *testing.T, few, many *measured) {
 	t.Helper()
 	defer few.end()
@@ -92,9 +110,9 @@ func compare(t *testing.T, few, many *measured) {
 	for _, side := range []*measured{few, many} {
 		accepting.Go(func() { side.accept(t, stop) })
 	}
-	small, large := measuredPages(few.rows), measuredPages(many.rows)
-	for i := range 2 { // the two that count what waits for a person
-		t.Logf("%-60s %7.2f ms over %d, %7.2f ms over %d, when nobody has looked for a while", large[i], few.load(t, small[i]), few.rows, many.load(t, large[i]), many.rows)
+	small, large := few.paths(t), many.paths(t)
+	for i := range cachedPages {
+		t.Logf("%-70.70s %7.2f ms over %d, %7.2f ms over %d, with a cold cache", large[i], few.load(t, small[i]), few.rows, many.load(t, large[i]), many.rows)
 	}
 	took := make([][2][]float64, len(small))
 	next := time.NewTicker(pageEvery)
@@ -112,29 +130,27 @@ func compare(t *testing.T, few, many *measured) {
 		}
 	}
 	for i, page := range large {
-		before, after := middling(took[i][0]), middling(took[i][1])
-		t.Logf("%-60s %7.2f ms over %d, %7.2f ms over %d: %.2f times", page, before, few.rows, after, many.rows, after/before)
-		if after > mostLonger*before {
-			t.Errorf("%s takes %.1f times as long over %d notifications, want at most %.0f", page, after/before, many.rows, mostLonger)
+		before, after := median(took[i][0]), median(took[i][1])
+		t.Logf("%-70.70s %7.2f ms over %d, %7.2f ms over %d: %.2f times", page, before, few.rows, after, many.rows, after/before)
+		if after > maxRatio*before {
+			t.Errorf("%s takes %.1f times as long over %d notifications, want at most %.0f", page, after/before, many.rows, maxRatio)
 		}
 	}
 }
 
-func middling(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
+func median(all []float64) float64 { return slices.Sorted(slices.Values(all))[len(all)/2] }
 
-// measured is a service over a ledger with rows notifications, and the pages that it serves.
+// measured is a running service whose ledger started with rows notifications.
 type measured struct {
 	*Service
-	pages *dashboard.Dashboard
-	rows  int
-	// receiver takes what is sent.
+	pages    *dashboard.Dashboard
+	rows     int
+	fanout   string
 	receiver *httptest.Server
-	// end ends the service.
-	end func()
+	end      func()
 }
 
-// measuredProject is an installation that sends notes by webhook, with the stores that
-// it is told to use.
+// measuredProject returns a project that sends webhooks and uses the given stores.
 func measuredProject(t *testing.T, stores string) *config.Project {
 	t.Helper()
 	dir := t.TempDir()
@@ -160,7 +176,7 @@ channels:
 	return p
 }
 
-// measuredService runs a service, and has it send a notification.
+// measuredService starts a service and sends one notification.
 func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
@@ -171,7 +187,8 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	ctx, stop := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
-	b := &backend{Engine: s.engine, accepter: s.engine, metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
+	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
+		metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
 	m := &measured{Service: s, pages: b.dashboard(calls.NewRing(nil), nil, false), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
@@ -194,10 +211,35 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 		t.Fatalf("the service ended before it was ready: %v", err)
 	}
 	m.send(t, "first")
+	if rows > 0 {
+		m.addFanoutAndSuppressions(t, b.desk(calls.NewRing(nil), nil))
+	}
 	return m
 }
 
-// accept has the service accept and send notifications until stop is closed.
+// addFanoutAndSuppressions adds the same data to each ledger. Counting a fan-out takes time in
+// proportion to its own size.
+func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Desk) {
+	const size = 100
+	who, err := desk.Ring.Authenticate(nil, "localhost")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.fanout, _, err = desk.SendFanout(t.Context(), who, &calls.FanoutCall{
+		Shared: notifier.Request{Key: "launch", Type: "note", Data: map[string]any{"text": "hello"}}, Count: size,
+		Decode: func(i int) calls.Item {
+			return calls.Item{Request: notifier.Request{Recipient: fmt.Sprint("member_", i),
+				To: map[notifier.Channel][]notifier.Address{notifier.ChannelWebhook: {{Value: m.receiver.URL}}}}}
+		}})
+	for i := 0; i < size && err == nil; i++ {
+		_, err = desk.Suppress(t.Context(), who, notifier.Suppression{Recipient: fmt.Sprint("blocked_", i)})
+	}
+	if err != nil || m.fanout == "" {
+		t.Fatalf("got fan-out %q, error %v", m.fanout, err)
+	}
+}
+
+// accept submits notifications until stop is closed.
 func (m *measured) accept(t *testing.T, stop <-chan struct{}) {
 	tick := time.NewTicker(acceptEvery)
 	defer tick.Stop()
@@ -218,8 +260,7 @@ func (m *measured) send(t *testing.T, key string) {
 	}
 }
 
-// load asks for a page. It returns how many milliseconds that took, with what the page
-// leads to.
+// load returns the milliseconds to load a page, including redirects.
 func (m *measured) load(t *testing.T, path string) float64 {
 	t.Helper()
 	began := time.Now()
@@ -227,7 +268,7 @@ func (m *measured) load(t *testing.T, path string) float64 {
 		w := httptest.NewRecorder()
 		m.pages.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost"+path, nil))
 		if w.Code == http.StatusSeeOther {
-			path = w.Header().Get("Location")
+			path = strings.TrimPrefix(w.Header().Get("Location"), ".")
 			continue
 		}
 		took := time.Since(began).Seconds() * 1000

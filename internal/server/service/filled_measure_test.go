@@ -13,27 +13,26 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier/internal/storage/tally"
 	"github.com/notifier/notifier/ledger"
 )
 
-// filledTime is how long it took until as many notifications were accepted.
+// filledTime is the period over which the generated notifications were accepted.
 const filledTime = 12 * time.Hour
 
-// filler puts notifications into a ledger that no process has open, as they would stand
-// there had they been accepted one after the other until now: of eight types and now and
-// then a digest, to u_0 and so on. Of each thousand one was refused and one given up, and an
-// outage in the middle has left three in a hundred unknown. A small ledger has enough of each
-// to fill a page.
+// filler generates notifications in a closed ledger: eight common types and a rare one, a few
+// rejected and dead deliveries, and 3% unknown outcomes from one outage. Even a small ledger
+// has enough of each to fill a page.
 type filler struct {
 	rows  int
 	now   time.Time
 	exec  func(text string) error
 	texts []string
-	// blob is how the database writes bytes, in hex.
+	// blob is the format of the database's hexadecimal literals.
 	blob string
 }
 
-// fill runs the statements, and then lists who was written to as the ledger would have.
+// fill runs the statements and builds the search index.
 func (f *filler) fill(t *testing.T) {
 	t.Helper()
 	began := time.Now()
@@ -64,10 +63,10 @@ func (f *filler) fill(t *testing.T) {
 	t.Logf("%d notifications filled in after %s", f.rows, time.Since(began).Round(time.Second))
 }
 
-// seldom is one in how many notifications is a digest: there are some hundred.
+// seldom returns the interval between notifications of the rare type.
 func (f *filler) seldom() int { return max(8, f.rows/125) }
 
-// typeOf is the type of a notification. What the outage has left is of one.
+// typeOf returns the type under which notification i is indexed.
 func (f *filler) typeOf(i int) string {
 	if i%f.seldom() == 7 {
 		return "digest"
@@ -86,14 +85,17 @@ func (f *filler) list(t *testing.T, s *ledger.Stretch) {
 	}
 }
 
-// tallied is what the engine would have counted: what was accepted, and what it ended as.
-const tallied = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count)
-	SELECT 'default', span, minute - minute % span, type, 'webhook', state, reason, sum(n) FROM (
-		SELECT minute, type, state, reason, count(*) AS n FROM filled GROUP BY 1, 2, 3, 4 UNION ALL SELECT minute, type, 'pending', '', count(*) FROM filled GROUP BY 1, 2) s
-	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 2, 3, 4, 6, 7`
+// tallied inserts the per-minute counts that the engine would have written.
+var tallied = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count)
+	SELECT tenant, span, minute - minute % span, type, 'webhook', state, reason, sum(n) FROM (
+		SELECT 'default' AS tenant, minute, type, state, reason, count(*) AS n FROM filled GROUP BY 2, 3, 4, 5
+		UNION ALL SELECT 'default', minute, type, 'pending', '', count(*) FROM filled GROUP BY 2, 3
+		UNION ALL SELECT '` + tally.Tenant("default") + `', minute, type, kind, bucket, count(*) FROM filled
+			CROSS JOIN (SELECT 'notifications' AS kind, '' AS bucket UNION ALL SELECT 'time_to_send', '10ms') k GROUP BY 2, 3, 4, 5) s
+	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 1, 2, 3, 4, 6, 7`
 
-// fillFile fills a ledger of SQLite. What is there of the first notification, which has
-// brought the words that others refer to, is older than it should be.
+// fillFile replaces a SQLite ledger's notifications. It reuses the lane and terms of the first
+// one.
 func fillFile(t *testing.T, path string, rows int) {
 	t.Helper()
 	db, err := sql.Open("sqlite", path)
@@ -125,7 +127,7 @@ func fillFile(t *testing.T, path string, rows int) {
 	}
 }
 
-// fillDatabase fills a ledger of Postgres.
+// fillDatabase is like fillFile for Postgres.
 func fillDatabase(t *testing.T, url string, rows int) {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)
@@ -155,7 +157,7 @@ func fillDatabase(t *testing.T, url string, rows int) {
 		return err
 	}
 	f.fill(t)
-	if err := f.exec(`VACUUM (ANALYZE)`); err != nil { // as it would have done by itself
+	if err := f.exec(`VACUUM (ANALYZE)`); err != nil { // as autovacuum would
 		t.Fatal(err)
 	}
 }

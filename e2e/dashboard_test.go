@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels/simulate"
+)
+
+// Over a finished run, the overview and "notifier reconcile" report the same figures.
+func TestOverview_MatchesReconcile(t *testing.T) {
+	t.Parallel()
+	bin, sim := buildBinary(t), startProviders(t)
+	s := newServer(t, bin, installation(t, sim, 0, map[string]string{
+		"once": quickPolicy(notifier.OrderClaimFirst, 3), "retried": quickPolicy(notifier.OrderSendFirst, 3)}))
+	s.start()
+	for i, typ := range []string{"once", "retried"} {
+		runMixedOutcomes(t, s, sim, typ, 100*i)
+	}
+	s.end() // flushes the counts
+	s.start()
+
+	report, _ := runReconcile(t, bin, s.url(), "-slack", "0s")
+	if len(report.Rows) != 2 {
+		t.Fatalf("got %d reconciled types, want 2", len(report.Rows))
+	}
+	for _, timeRange := range []string{"15m", "24h", "7d"} {
+		page := pageText(t, s.url()+"/?range="+timeRange)
+		for _, r := range report.Rows {
+			const replays, keyConflicts = 2, 1
+			n, resolved := r.States, r.NotSent["resolved"]
+			want := fmt.Sprintln(r.Order, r.Notifications, replays, keyConflicts, r.Deliveries, n["sent"]+n["delivered"], n["unknown"]-resolved,
+				n["rejected"]+n["expired"]+n["dead"]+resolved, n["suppressed"]+n["cancelled"], r.PossiblyDuplicated.Total(), r.PossiblyLost, r.NotSent["capped"])
+			if want = strings.ReplaceAll(want, "\n", " "); !strings.Contains(page, want) {
+				t.Errorf("range %s: the overview lacks the row %q:\n%s", timeRange, want, page)
+			}
+			if r.PossiblyDuplicated.Total() == 0 || r.NotSent["capped"] == 0 || r.Order == notifier.OrderClaimFirst && r.PossiblyLost == 0 {
+				t.Errorf("the run does not exercise every figure: %+v", r)
+			}
+		}
+	}
+}
+
+// runMixedOutcomes causes lost responses, each kind of resolution, a rejection, capped
+// deliveries, two replays and a key conflict.
+func runMixedOutcomes(t *testing.T, s *server, sim *simulate.Server, typ string, next int) {
+	var m message
+	send := func(recipient string, faults ...simulate.Fault) notifier.Notification {
+		sim.SetFaults(faults)
+		next++
+		m = messageTo(sim, typ, "webhook", next)
+		m.Recipient = typ + recipient
+		return s.settled([]string{s.sendThrough(m, false)})[0]
+	}
+	for i, resolution := range []string{"", `"sent": true`, `"sent": false`, `"sent": false, "redrive": true`} {
+		n := send(fmt.Sprint(i), simulate.Fault{Channel: "webhook", Kind: simulate.FaultDropReply, Times: 1})
+		if n.State != notifier.StateUnknown || resolution == "" {
+			continue
+		}
+		res, err := s.ask(http.MethodPost, "/v1/deliveries/"+n.Deliveries[0].ID.String()+"/resolve", `{"force": true, `+resolution+"}", &struct{}{})
+		if err != nil || res.StatusCode >= http.StatusMultipleChoices {
+			t.Fatalf("resolve: %v, %v", res, err)
+		}
+		s.settled([]string{n.ID.String()})
+	}
+	send("rejected", simulate.Fault{Channel: "webhook", Kind: simulate.FaultDeadToken})
+	for range 5 {
+		send("capped")
+	}
+	s.sendThrough(m, false)
+	s.sendThrough(m, false)
+	m.Recipient = "someone else"
+	if _, status, _ := s.post(m); status < http.StatusBadRequest {
+		t.Fatalf("got status %d for a reused key", status)
+	}
+}
+
+// pageText returns a page without its tags.
+func pageText(t *testing.T, url string) string {
+	t.Helper()
+	res, err := http.Get(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	page, err := io.ReadAll(res.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(string(page), " ")
+}

@@ -25,7 +25,7 @@ const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
 type endpoint struct {
 	// prefix is the request body up to the first item.
 	path, prefix string
-	// onResponse, if set, receives the body of each valid response.
+	// onResponse, if set, receives the body of each valid response, possibly concurrently.
 	onResponse func(body []byte)
 }
 
@@ -103,8 +103,25 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 	return results, summarize(results)
 }
 
-// sendRound tries each item once, following a 421, and returns the items to retry.
+// sendRound tries each item once and returns the items to retry. It calls regions
+// concurrently, so that one that stops responding cannot use up the deadline of the others.
 func (c *Client) sendRound(ctx context.Context, to *endpoint, items []*batchItem) (retry []*batchItem) {
+	byServer := map[Region][]*batchItem{}
+	for _, item := range items {
+		byServer[item.server] = append(byServer[item.server], item)
+	}
+	unfinished := make(chan []*batchItem)
+	for _, group := range byServer {
+		go func() { unfinished <- c.sendChunks(ctx, to, group) }()
+	}
+	for range byServer {
+		retry = append(retry, <-unfinished...)
+	}
+	return retry
+}
+
+// sendChunks tries items in order, following a 421, and returns the items to retry.
+func (c *Client) sendChunks(ctx context.Context, to *endpoint, items []*batchItem) (retry []*batchItem) {
 	for len(items) > 0 && ctx.Err() == nil {
 		var chunk []*batchItem
 		chunk, items = nextChunk(items)

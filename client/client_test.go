@@ -215,6 +215,41 @@ func TestSendBatch_SplitsAtLimits(t *testing.T) {
 	}
 }
 
+// stalledHost is a transport on which one host never responds.
+type stalledHost struct {
+	host   string
+	others http.RoundTripper
+}
+
+func (s stalledHost) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Host != s.host {
+		return s.others.RoundTrip(r)
+	}
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestSendBatch_StalledRegionDoesNotFailOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := scriptedClient(t, batchReply(storedBody))
+		c.http.Transport = stalledHost{"eu.invalid", s}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		results, _ := c.SendBatch(ctx, []Message{{Key: "a", Home: "eu"}, {Key: "b"}})
+		if !errors.Is(results[0].Err, ErrMaybeStored) || results[1].Err != nil {
+			t.Errorf("got %v and %v, want only the first message to fail", results[0].Err, results[1].Err)
+		}
+	})
+}
+
+func TestSendFanout_OversizedSharedDataIsNotSent(t *testing.T) {
+	c, s := scriptedClient(t, reply{status: 413})
+	_, _, err := c.SendFanout(t.Context(), Fanout{Key: "k", Data: map[string]any{"text": strings.Repeat("x", 256<<10)}}, make([]Recipient, 10))
+	if e, ok := errors.AsType[*Error](err); !ok || e.Field != "data" || len(s.bodies) > 0 {
+		t.Errorf("got %v after %d requests, want an error for data and no request", err, len(s.bodies))
+	}
+}
+
 func TestSendBatch_MalformedResponseIsNeverSuccess(t *testing.T) {
 	for _, r := range []reply{batchReply(), batchReply("{}"), batchReply(storedBody, storedBody)} {
 		c, _ := scriptedClient(t, r)

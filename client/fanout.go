@@ -8,10 +8,14 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
 )
+
+// maxSharedBytes is the server's limit for an encoded Fanout.
+const maxSharedBytes = 256 << 10
 
 // Fanout describes a message for many recipients. The fields are as in Message. All calls
 // with one Key add to the same fan-out, and must have the same Type and Data.
@@ -73,7 +77,10 @@ func sendFanout[R Recipient | json.RawMessage](ctx context.Context, c *Client, f
 		return "", slices.Repeat([]Result{{Err: err}}, len(recipients)), err
 	}
 	var response struct{ ID string }
+	var mu sync.Mutex
 	to := &endpoint{path: "/v1/fanouts", prefix: prefix, onResponse: func(body []byte) {
+		mu.Lock()
+		defer mu.Unlock()
 		if response.ID == "" {
 			_ = json.Unmarshal(body, &response) // the body was already parsed for its results
 		}
@@ -94,9 +101,9 @@ func (f *Fanout) encodePrefix() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("encode fan-out: %w", err)
 	}
-	if len(shared) > maxMessageBytes {
+	if len(shared) > maxSharedBytes {
 		return "", &Error{Status: http.StatusRequestEntityTooLarge, Code: notifier.CodeRequestTooLarge, Field: "data", WholeBatch: true,
-			Detail: fmt.Sprintf("the shared data exceeds the limit of %d bytes", maxMessageBytes)}
+			Detail: fmt.Sprintf("the shared data exceeds the limit of %d bytes", maxSharedBytes)}
 	}
 	return string(shared[:len(shared)-1]) + `,"recipients":[`, nil
 }

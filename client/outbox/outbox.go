@@ -21,6 +21,9 @@ import (
 //go:embed schema.sql
 var Schema string
 
+// maxMessageBytes is the size above which the relay dead-letters a row.
+const maxMessageBytes = 256 << 10
+
 const insertSQL = `INSERT INTO notifier_outbox (message) VALUES ($1::text::json)`
 
 // Tx is the part of pgx.Tx that Insert uses. The compiler infers Tag.
@@ -29,7 +32,8 @@ type Tx[Tag any] interface {
 }
 
 // Insert adds a message to the outbox within a pgx transaction. It validates only the
-// idempotency key; the server validates the rest when the relay forwards the row.
+// idempotency key and the size, at most 256 KiB of JSON including attachments. The server
+// validates the rest when the relay forwards the row.
 func Insert[Tag any](ctx context.Context, tx Tx[Tag], m client.Message) error {
 	return insert(ctx, tx.Exec, &m)
 }
@@ -46,6 +50,9 @@ func insert[R any](ctx context.Context, exec func(context.Context, string, ...an
 	body, err := json.Marshal(m)
 	if err != nil {
 		return fmt.Errorf("outbox: encode message: %w", err)
+	}
+	if len(body) > maxMessageBytes {
+		return fmt.Errorf("outbox: the message has %d bytes, including attachments; the limit is %d", len(body), maxMessageBytes)
 	}
 	if _, err := exec(ctx, insertSQL, string(body)); err != nil {
 		return fmt.Errorf("outbox: insert message: %w", err)

@@ -95,6 +95,9 @@ func TestPostgres_CommitsOutOfOrder(t *testing.T) {
 	if outbox.Insert(ctx, slow, client.Message{}) == nil {
 		t.Error("Insert accepted a message without a key")
 	}
+	if outbox.Insert(ctx, slow, client.Message{Key: "large", Type: strings.Repeat("x", maxRecordBytes)}) == nil {
+		t.Error("Insert accepted a message that is too large to relay")
+	}
 
 	sqlDB := stdlib.OpenDBFromPool(db.Pool)
 	defer sqlDB.Close()

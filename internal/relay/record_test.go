@@ -61,6 +61,7 @@ func TestJudge(t *testing.T) {
 		{&client.Error{Status: 400, Code: "unknown_type"}, pending, dead, 0},
 		{&client.Error{Status: 400, Code: "unknown_field"}, pending, dead, 0},
 		{&client.Error{Status: 400, Code: "unsupported_field"}, pending, dead, 0},
+		{&client.Error{Status: 400, Code: "invalid", Field: "home"}, pending, dead, 0},
 		{&client.Error{Status: 403, Code: "forbidden"}, pending, dead, 0},
 		{&client.Error{Status: 421, Code: "wrong_region"}, pending, dead, 0},
 		{&client.Error{Status: 429, Code: "rate_limited", RetryAfter: time.Minute}, pending, pending, time.Minute},

@@ -63,6 +63,9 @@ func isFinal(e *client.Error) bool {
 	case notifier.CodeUnknownType, notifier.CodeUnknownField, notifier.CodeUnsupportedField:
 		return false // the producer may have been deployed before the policy or the server
 	}
+	if e.Field == "home" {
+		return false // a node accepts a new region only after its restart
+	}
 	return e.Status == http.StatusBadRequest || e.Status == http.StatusRequestEntityTooLarge || e.Status == http.StatusUnprocessableEntity
 }
 

@@ -30,7 +30,7 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 		if got != code || !strings.Contains(stdout+stderr, want) {
 			t.Fatalf("%v: got exit code %d, want %d and %q:\n%s%s", args, got, code, want, stdout, stderr)
 		}
-		return stdout
+		return stdout + stderr
 	}
 	upload := func(file, typ, key string) []string {
 		return []string{"fanout", filepath.Join(dir, file), "-type", typ, "-key", key, "-data", "text=" + key}
@@ -40,10 +40,13 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 	pause := strings.Fields(expect(0, "pau_", "pause", "-channel", "email"))[0]
 	expect(1, "-ignore", upload("extra.csv", "note", "kept")...)
 	expect(1, "wrong_region", append(upload("good.csv", "note", "kept"), "-home", "us")...)
+	expect(1, "https://us.example.com", "send", "-home", "us", "-type", "note", "-key", "k", "-recipient", "u1", "-to", "email=a@example.com", "-data", "text=a")
 	expect(0, "no fan-outs", "fanouts")
 	expect(1, "typo.csv:3: invalid", upload("typo.csv", "note", "kept")...)
 	expect(0, "1 added, 1 already added", upload("good.csv", "note", "kept")...)
-	expect(0, "2 added", upload("good.csv", "note", "stopped")...)
+	if out := expect(0, "2 added", append(upload("good.csv", "note", "stopped"), "-expires-at", "2099-01-01T00:00:00Z")...); strings.Count(out, "ignored expires_at") != 1 {
+		t.Errorf("want one warning about the expiry, got:\n%s", out)
+	}
 	expect(0, "2 pending", "fanouts", id("stopped"))
 	expect(0, "fan-out cancelled", "cancel", "-fanout", id("stopped"), "-yes")
 	expect(1, "was cancelled", upload("good.csv", "note", "stopped")...)

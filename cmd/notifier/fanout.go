@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -72,6 +73,8 @@ type upload struct {
 	file    *recipientFile
 	summary uploadSummary
 	bar     progressBar
+	// reportedOnce lists the ignored fields that are not reported again.
+	reportedOnce []string
 }
 
 func (u *upload) defineFlags(f *flag.FlagSet) {
@@ -189,9 +192,7 @@ func (u *upload) sendChunk(ctx context.Context, rows []recipientRow) (stop error
 
 // record counts the result of a row. It returns an error if later rows would fail too.
 func (u *upload) record(line int, r *sdk.Result) error {
-	if len(r.Ignored) > 0 {
-		u.report(line, "ignored "+strings.Join(r.Ignored, ", "))
-	}
+	u.reportIgnored(line, r.Ignored)
 	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
 	case r.Replayed:
 		u.summary.Already++
@@ -207,6 +208,20 @@ func (u *upload) record(line int, r *sdk.Result) error {
 		u.reject(line, e)
 	}
 	return nil
+}
+
+// reportIgnored reports the fields of a row that had no effect. Fields that a flag sets are
+// reported once, because a line for every row would hide the rejected rows.
+func (u *upload) reportIgnored(line int, fields []string) {
+	for _, field := range fields {
+		switch {
+		case field != "send_at" && field != "expires_at":
+			u.report(line, "ignored "+field)
+		case !slices.Contains(u.reportedOnce, field):
+			u.reportedOnce = append(u.reportedOnce, field)
+			u.report(line, "ignored "+field+" (not reported again for later rows)")
+		}
+	}
 }
 
 func (u *upload) reject(line int, err error) {

@@ -98,6 +98,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	f.StringVar(&m.SendAt, "send-at", "", "schedule delivery for this `time`, such as 2026-12-01T09:00:00Z")
 	f.StringVar(&m.ExpiresAt, "expires-at", "", "do not send after this `time`")
 	f.StringVar(&m.TimeZone, "time-zone", "", "the recipient's time `zone` for dates and quiet hours, such as Europe/Paris")
+	f.StringVar(&m.Home, "home", "", "the recipient's home `region`; a server in another region rejects the request")
 	f.StringVar(&m.Entity, "entity", "", "the `id` of the object that the notification is about, such as order-42; requires -version")
 	f.Func("version", "the entity's version `number`, at least 1; lower versions are no longer sent", func(s string) (err error) {
 		// Int64Var would read a zero-padded number as octal.

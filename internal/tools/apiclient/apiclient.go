@@ -28,6 +28,7 @@ type Request struct {
 	Entity    string           `json:"entity,omitempty"`
 	Version   int64            `json:"version,omitempty"`
 	TimeZone  string           `json:"time_zone,omitempty"`
+	Home      string           `json:"home,omitempty"`
 
 	Attachments []notifier.Attachment `json:"attachments,omitempty"`
 }

@@ -1,0 +1,88 @@
+package service_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier/internal/storage/fanout"
+	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/ledger/postgres"
+	"github.com/notifier/notifier/servertest"
+)
+
+const postFanout = "POST /v1/fanouts"
+
+func fanoutToAnnAndBob(key string) string {
+	return fmt.Sprintf(`{"type": "claim_first", "key": %q, "recipients": [
+		{"recipient": "u_ann", "to": {"email": [{"address": "ann@example.com"}]}},
+		{"recipient": "u_bob", "to": {"email": [{"address": "bob@example.com"}]}}]}`, key)
+}
+
+// migratedStores returns a new Postgres ledger, and settings that use it with a new Redis.
+func migratedStores(t *testing.T) (ledger, settings string) {
+	t.Helper()
+	ledger = servertest.SharedPostgres(t).Database(t)
+	_, err := postgres.Migrate(t.Context(), ledger)
+	noError(t, err)
+	return ledger, fmt.Sprintf("ledger: %q\nclaims: %q\n", ledger, servertest.NewRedis(t).URL())
+}
+
+func (n *node) awaitProgress(key, counts string) {
+	n.t.Helper()
+	clitest.Eventually(n.t, "the fan-out's counts are "+counts, func() bool {
+		return strings.Contains(n.expect(`"progress"`, "GET /v1/fanouts/"+fanout.ID("default", key), ""), counts)
+	})
+}
+
+func TestFanout_RequiresFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	ledger, stores := migratedStores(t)
+	db, err := pgx.Connect(t.Context(), ledger)
+	noError(t, err)
+	defer db.Close(t.Context())
+	_, err = db.Exec(t.Context(), `DELETE FROM schema_version WHERE version > 1000`)
+	noError(t, err)
+
+	n := startNode(t, stores+simulatedAccounts(startSimulator(t), ""), "email", "apns")
+	if got := n.expect("migrate -finish", postFanout, fanoutToAnnAndBob("a")); !strings.Contains(got, `"status":503`) || strings.Contains(got, "results") {
+		t.Errorf("got %s, want 503 for the whole call", got)
+	}
+	n.expect(`"fanouts":[]`, "GET /v1/fanouts", "")
+	n.expect(`"notifications":[]`, "GET /v1/notifications?type=claim_first", "")
+	n.expect(`"status":202`, "POST /v1/batches", `{"notifications": [`+message("claim_first", "a", toAPNs)+`]}`)
+}
+
+// A forgotten member still counts, and a rerun neither notifies it nor stores its data again.
+func TestFanout_ForgottenMember(t *testing.T) {
+	t.Parallel()
+	_, shared := migratedStores(t)
+	for name, stores := range map[string]string{"sqlite": "", "postgres": shared} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sim := startSimulator(t)
+			n := startNode(t, stores+simulatedAccounts(sim, ""), "email")
+			n.expect(`"status":202`, postFanout, fanoutToAnnAndBob("sent"))
+			n.awaitProgress("sent", `{"sent":2}`)
+			tomorrow := time.Now().AddDate(0, 0, 1).Format(time.RFC3339)
+			n.expect(`"status":202`, postFanout, `{"send_at": "`+tomorrow+`",`+fanoutToAnnAndBob("scheduled")[1:])
+			n.expect(`"erased":2`, "POST /v1/erasures", `{"recipient": "u_ann"}`)
+
+			for key, counts := range map[string]string{"sent": `{"sent":2}`, "scheduled": `{"cancelled":1,"pending":1}`} {
+				if got := n.expect("results", postFanout, fanoutToAnnAndBob(key)); strings.Count(got, `"replayed":true`) != 2 {
+					t.Errorf("rerun %s: got %s, want two replays", key, got)
+				}
+				n.awaitProgress(key, counts)
+				if got := n.expect("u_bob", "GET /v1/notifications?fanout="+fanout.ID("default", key), ""); strings.Contains(got, "u_ann") {
+					t.Errorf("the forgotten recipient is still listed: %s", got)
+				}
+			}
+			if got := len(sim.Effects()); got != 2 {
+				t.Errorf("the provider received %d messages, want 2", got)
+			}
+		})
+	}
+}

@@ -27,7 +27,7 @@ type entity struct {
 
 // attach completes a message whose other headers are in w. The structure is
 // mixed(related(text, inline files), other files), without containers of a single part.
-func (m *message) attach(w *writer, c *content, call *channels.Call, token string) error {
+func (m *message) attach(w *writer, c *content, call *channels.Call, token unsubscribeToken) error {
 	if call.Attachments == nil || len(*call.Attachments) == 0 {
 		return errors.New("the attachments are no longer stored")
 	}
@@ -66,7 +66,7 @@ func (n *byteCounter) Write(b []byte) (int, error) {
 }
 
 // textEntity returns the body that the email would have without attachments.
-func textEntity(c *content, effectKey, token string) (entity, error) {
+func textEntity(c *content, effectKey string, token unsubscribeToken) (entity, error) {
 	var text writer
 	if err := text.body(c, effectKey, token); err != nil {
 		return entity{}, err

@@ -63,7 +63,8 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	}
 	to := spelling.Mailbox(d.Address.Value)
 	w := &writer{}
-	w.mailbox("From", from)
+	token := tokenOfLink(call.Unsubscribe)
+	w.mailbox("From", token.fillName(from))
 	if len(c.To)+len(c.Cc) == 0 {
 		w.mailbox("To", &mail.Address{Name: d.Address.Name, Address: to})
 	} else if err := cmp.Or(w.addressList("To", c.To), w.addressList("Cc", c.Cc)); err != nil {
@@ -74,15 +75,15 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.mailbox("Reply-To", a)
+		w.mailbox("Reply-To", token.fillName(a))
 	}
-	w.text("Subject", c.Subject)
+	w.text("Subject", token.fill(c.Subject))
 	w.header("Date", date(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
 	w.header("Message-ID", messageID(d.EffectKey, from.Address))
 	if root := threadID(d); root != "" {
 		w.header("References", messageID(root, from.Address))
 	}
-	token, err := w.list(call.Unsubscribe, listID(d.Type, from.Address))
+	err := w.list(call.Unsubscribe, listID(d.Type, from.Address))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +92,7 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	if w.custom(s.key, keyPlaceholder, plainKey(d.EffectKey)); s.key.name == "" {
 		w.header("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
-	s.writeTemplateHeaders(w, c.Headers)
+	s.writeTemplateHeaders(w, c.Headers, token)
 	// Suppress out-of-office replies (RFC 3834 section 5).
 	w.header("Auto-Submitted", "auto-generated")
 	w.header("MIME-Version", "1.0")
@@ -155,22 +156,21 @@ func threadID(d *notifier.Delivery) string {
 type writer struct{ bytes.Buffer }
 
 // list writes the List-Id and one-click unsubscribe headers (RFC 2369 section 3.2, RFC
-// 8058 section 3.1). It returns the last path segment of link, which is the
-// recipient's unsubscribe token. It writes nothing if link is empty.
-func (w *writer) list(link, id string) (token string, err error) {
+// 8058 section 3.1). It writes nothing if link is empty.
+func (w *writer) list(link, id string) error {
 	if link == "" {
-		return "", nil
+		return nil
 	}
 	// A URL cannot be folded, so it must fit on one line.
 	if len(link) > maxLink || strings.ContainsFunc(link, func(r rune) bool { return r <= ' ' || r > '~' || r == '<' || r == '>' }) {
-		return "", fmt.Errorf("invalid unsubscribe URL (%d bytes): must be at most %d ASCII characters, without spaces or <>; check public_url", len(link), maxLink)
+		return fmt.Errorf("invalid unsubscribe URL (%d bytes): must be at most %d ASCII characters, without spaces or <>; check public_url", len(link), maxLink)
 	}
 	if id != "" {
 		w.header("List-Id", id)
 	}
 	w.header("List-Unsubscribe", "<"+link+">")
 	w.header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click")
-	return link[strings.LastIndexByte(link, '/')+1:], nil
+	return nil
 }
 
 // header writes a header field, folding it at spaces. value must not contain consecutive
@@ -262,11 +262,8 @@ func mailboxWords(field string, a *mail.Address) []string {
 // body writes the text or HTML part, or both as multipart/alternative with the preferred
 // HTML part last (RFC 2046 section 5.1.4). token replaces the placeholder in unsubscribe
 // links.
-func (w *writer) body(c *content, effectKey, token string) error {
-	plain, html := c.Text, c.HTML
-	if token != "" {
-		plain, html = strings.ReplaceAll(plain, channels.UnsubscribeSlot, token), strings.ReplaceAll(html, channels.UnsubscribeSlot, token)
-	}
+func (w *writer) body(c *content, effectKey string, token unsubscribeToken) error {
+	plain, html := token.fill(c.Text), token.fill(c.HTML)
 	switch {
 	case html == "":
 		return w.part("plain", plain)

@@ -48,15 +48,16 @@ func (c *content) checkHeaders() error {
 
 // writeTemplateHeaders writes headers in name order. The account's id_header and key_header
 // take precedence, because receipts and deduplication depend on them.
-func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string) {
+func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, token unsubscribeToken) {
 	if len(headers) == 0 {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		switch value := headers[name]; {
+		switch value := token.fill(headers[name]); {
 		case strings.EqualFold(name, s.id.name) || strings.EqualFold(name, s.key.name):
-		case isASCII(value) && !strings.Contains(value, "=?"):
-			// Providers parse JSON and URLs in headers, so these are neither encoded nor folded.
+		case isASCII(value) && !strings.Contains(value, "=?") && len(value) <= maxHeaderValue:
+			// Providers parse JSON and URLs in headers, so these are neither encoded nor folded,
+			// unless an unsubscribe token makes the value too long for one line.
 			w.WriteString(name + ": " + value + crlf)
 		default:
 			w.header(name, encodedWords(value, name))

@@ -203,7 +203,7 @@ func (h *handler) serve(w *recorder, r *http.Request, t target) error {
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
-			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/events, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
+			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
 	if !t.allows(r.Method) {
 		w.Header().Set("Allow", t.methods)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -39,6 +40,8 @@ func (c Config) IDHeader() string {
 type Receiver struct {
 	provider mailevent.Provider
 	verifier verifier
+	// warnedMissingID is true once an event without a delivery ID has been logged as a warning.
+	warnedMissingID atomic.Bool
 }
 
 // verifier authenticates a request. Its errors are of type *notifier.Error.
@@ -127,13 +130,23 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 			receipt.State, receipt.Reason = notifier.StateRejected, notifier.ReasonRefused
 		}
 		if receipt.Delivery, err = notifier.ParseDeliveryID(e.Delivery); err != nil {
-			// Other applications may send through the same provider account.
-			slog.Debug("email event without a delivery ID skipped", "provider", string(r.provider), "status", receipt.ProviderStatus)
+			r.logMissingID(&receipt)
 			continue
 		}
 		receipts = append(receipts, receipt)
 	}
 	return receipts, nil
+}
+
+// logMissingID logs a skipped event. The first is a warning, because a provider that drops the
+// ID would otherwise lose every bounce unnoticed. The rest are not, because other applications
+// may send through the same provider account.
+func (r *Receiver) logMissingID(receipt *notifier.Receipt) {
+	log := slog.Warn
+	if r.warnedMissingID.Swap(true) {
+		log = slog.Debug
+	}
+	log("email event without a delivery ID skipped", "provider", string(r.provider), "provider_id", receipt.ProviderID, "status", receipt.ProviderStatus)
 }
 
 func unauthenticated(field, message string) error {

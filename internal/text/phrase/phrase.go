@@ -14,7 +14,7 @@ func Count(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}
-	if stem, ok := strings.CutSuffix(what, "y"); ok {
+	if stem, ok := strings.CutSuffix(what, "y"); ok && strings.TrimRight(stem, "aeiou") == stem {
 		return fmt.Sprintf("%d %sies", n, stem)
 	}
 	if strings.HasSuffix(what, "s") {

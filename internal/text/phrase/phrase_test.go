@@ -12,7 +12,7 @@ func TestCount(t *testing.T) {
 		n    int
 		what string
 		want string
-	}{{1, "policy", "1 policy"}, {0, "policy", "0 policies"}, {2, "address", "2 addresses"}, {25, "possible effect", "25 possible effects"}} {
+	}{{1, "policy", "1 policy"}, {0, "policy", "0 policies"}, {2, "replay", "2 replays"}, {2, "address", "2 addresses"}, {25, "possible effect", "25 possible effects"}} {
 		if got := Count(c.n, c.what); got != c.want {
 			t.Errorf("%d, %q: got %q, want %q", c.n, c.what, got, c.want)
 		}

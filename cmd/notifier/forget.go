@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -82,3 +83,6 @@ func (a *act) erase(ctx context.Context, recipient string, dryRun bool) (total e
 		}
 	}
 }
+
+// formatRecipient formats a notification's recipient, which is empty only after erasure.
+func formatRecipient(id string) string { return cmp.Or(phrase.Printable(id), "(erased)") }

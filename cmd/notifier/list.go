@@ -156,7 +156,7 @@ func printList(w io.Writer, found *listing) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", moment(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), phrase.Printable(n.Recipient), ends(n), phrase.Printable(n.Key))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", moment(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), ends(n), phrase.Printable(n.Key))
 	}
 	return table.Flush()
 }

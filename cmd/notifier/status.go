@@ -87,7 +87,7 @@ func (c *client) find(ctx context.Context, got []string, key string) (json.RawMe
 
 // printTimeline writes a notification for people.
 func printTimeline(w io.Writer, n *notifier.Notification) {
-	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), phrase.Printable(n.Recipient), phrase.Printable(n.Key))
+	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
 	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, moment(&n.AcceptedAt), moment(&n.ExpiresAt))
 	if n.Repeats > 0 {
 		fmt.Fprintf(w, "  %s deduplicated", phrase.Count(n.Repeats, "replay"))

@@ -31,7 +31,7 @@ type Config struct {
 	// listed, and a 421 response is followed only to a listed region. The client never
 	// uses a URL from a response and never fails over to another region.
 	Regions map[string]Region
-	// HTTPClient defaults to http.DefaultClient. Redirects are never followed.
+	// HTTPClient defaults to a client with the default transport. Redirects are never followed.
 	HTTPClient *http.Client
 	// Retry, if set, is called before each retry with the last error and the time since
 	// the call began. Returning false ends the call. Use it to log or limit retries.
@@ -59,7 +59,7 @@ func New(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{server: server, regions: map[string]Region{}, http: cmp.Or(cfg.HTTPClient, http.DefaultClient), retry: cfg.Retry}
+	c := &Client{server: server, regions: map[string]Region{}, http: cmp.Or(cfg.HTTPClient, new(http.Client)), retry: cfg.Retry}
 	for name, r := range cfg.Regions {
 		if name == "" {
 			return nil, errors.New("a region name must not be empty")

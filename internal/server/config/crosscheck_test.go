@@ -60,7 +60,7 @@ func TestLoad_FoldersAlone(t *testing.T) {
 	for _, p := range pr.Problems {
 		t.Errorf("got the problem %s in the examples, which need no accounts to be looked at", p)
 	}
-	if got := len(pr.Policies.Types()); got != 6 {
-		t.Errorf("got %d types, want 6", got)
+	if got := len(pr.Policies.Types()); got != 7 {
+		t.Errorf("got %d types, want 7", got)
 	}
 }

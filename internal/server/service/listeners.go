@@ -41,6 +41,13 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	defer func() {
 		if err != nil {
 			l.close()
+			return
+		}
+		if len(c.APIKeys) == 0 {
+			b.log.Warn("authentication disabled: without api_keys, every loopback client has full access, including a local reverse proxy")
+		}
+		if limit := peers.ForListener().Max; limit < peers.MaxPeers {
+			b.log.Warn("connection limit reduced to fit the file descriptor limit; raise it with ulimit -n or LimitNOFILE", "connections", limit)
 		}
 	}()
 	var certificates *certificates
@@ -51,12 +58,6 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	}
 	if certificates != nil {
 		l.scheme, l.certificates = "https", certificates
-	}
-	if len(c.APIKeys) == 0 {
-		b.log.Warn("authentication disabled: without api_keys, every loopback client has full access, including a local reverse proxy")
-	}
-	if limit := peers.ForListener().Max; limit < peers.MaxPeers {
-		b.log.Warn("connection limit reduced to fit the file descriptor limit; raise it with ulimit -n or LimitNOFILE", "connections", limit)
 	}
 	all, admin := b.handlers(c, l.ring, l.draining)
 	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, certificates, b.log); err != nil {

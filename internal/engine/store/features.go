@@ -40,10 +40,10 @@ type Router interface {
 	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)
 }
 
-// RequireUpgrade returns an API error unless the ledger can store notifications that use
-// fan-outs, push options, entity versions, routes, quiet hours or keyed resends.
+// RequireUpgrade returns an API error unless the ledger can store notifications for which
+// Intent.NeedsUpgrade is true.
 func (l *Ledger) RequireUpgrade(ctx context.Context) error {
-	const features = "attachments, cc, bcc, email headers, fan-outs, push options, entity versions, route: first, quiet_hours and unknown: resend_keyed"
+	const features = "attachments, cc, bcc, email headers, fan-outs, push options, entity versions, route: first, quiet_hours, ignore_complaints and unknown: resend_keyed"
 	if l.upgrader == nil || l.Admitter == nil || l.Router == nil {
 		return &notifier.Error{Code: notifier.CodeUnsupportedField, Message: "this ledger does not support " + features}
 	}

@@ -123,8 +123,8 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 	case m.arrived && repeat == causeFallback:
 		c.Duplicates++
 	case m.messages > 0 || !d.Arrived():
-	case repeat == notifier.ReasonOperator || !r.expectsRecord(d):
-		c.Unchecked++ // a provider may discard a redrive as a duplicate of the original
+	case r.mayBeDiscarded(n, i, matches) || !r.expectsRecord(d):
+		c.Unchecked++
 	default:
 		c.Missing++
 		r.report.addViolation(KindMissing, d.ID.String(), "%s was sent through %s account %s, but is not in the provider log", n.Type, d.Channel, d.Account)
@@ -141,22 +141,33 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 	}
 }
 
-// expectsRecord reports whether the log can identify the delivery and spans every attempt
-// that may have sent it.
-func (r *reconciler) expectsRecord(d *notifier.DeliveryState) (expected bool) {
-	if !r.Log.keyedByDelivery && len(providerIDs(d)) == 0 {
-		return false
-	}
+// mayBeDiscarded reports whether delivery i is a redrive that the provider may have discarded as
+// a duplicate: the original is in the log, or may have arrived outside the log's span. Other hops
+// do not count, because they have different idempotency keys.
+func (r *reconciler) mayBeDiscarded(n *notifier.Notification, i int, matches []match) bool {
+	return repeatCause(n, i, func(j int) bool {
+		d := &n.Deliveries[j]
+		return d.Hop == n.Deliveries[i].Hop && (matches[j].arrived || matches[j].messages == 0 && mayHaveArrived(d) && !r.spans(d))
+	}) == notifier.ReasonOperator
+}
+
+// expectsRecord reports whether the log must contain the delivery if it was sent.
+func (r *reconciler) expectsRecord(d *notifier.DeliveryState) bool {
+	return (r.Log.keyedByDelivery || len(providerIDs(d)) > 0) && r.spans(d)
+}
+
+// spans reports whether the log spans every attempt that may have sent the delivery.
+func (r *reconciler) spans(d *notifier.DeliveryState) (spanned bool) {
 	first, last := r.Log.summary.First.Add(r.Slack), r.Log.summary.Last.Add(-r.Slack)
 	for i := range d.Attempts {
 		if a := &d.Attempts[i]; mayTakeEffect(a) {
 			if a.StartedAt == nil || a.FinishedAt == nil || a.StartedAt.Before(first) || a.FinishedAt.After(last) {
 				return false
 			}
-			expected = true
+			spanned = true
 		}
 	}
-	return expected
+	return spanned
 }
 
 // checkUnmatched handles the records in the range that the scan did not match. They can

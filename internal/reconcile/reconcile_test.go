@@ -45,7 +45,7 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 			case "hop":
 				d.Hop = i + 1
 			case "redrive":
-				d.RedriveOf = deliveryID(i - 1)
+				d.RedriveOf, d.Hop = deliveryID(i-1), n.Deliveries[i-1].Hop
 			case "resolved":
 				d.Acts = []notifier.ActView{{Act: notifier.ActNotSent}}
 			case "bounced":
@@ -54,6 +54,8 @@ func notification(order notifier.Order, deliveries string) *notifier.Notificatio
 				d.NextAttemptAt = &noon
 			case "expired":
 				n.ExpiresAt = noon
+			case "before_log":
+				d.Attempts[0].StartedAt = new(noon.Add(-time.Minute))
 			case "old":
 				n.AcceptedAt = noon.AddDate(0, 0, -3)
 			default:
@@ -109,7 +111,7 @@ func runWithLog(t *testing.T, n *notifier.Notification, o Options, f providerlog
 		t.Fatal(err)
 	}
 	defer log.Close()
-	text = strings.NewReplacer("$0", deliveryID(0).String(), "$1", deliveryID(1).String()).Replace(text)
+	text = strings.NewReplacer("$0", deliveryID(0).String(), "$1", deliveryID(1).String(), "$2", deliveryID(2).String()).Replace(text)
 	if err := log.Load(t.Context(), "log", strings.NewReader(text), &f); err != nil {
 		t.Fatal(err)
 	}
@@ -142,6 +144,10 @@ func TestRun_ComparesWithTheLog(t *testing.T) {
 		"duplicate in ledger":    {order: claim, deliveries: "sent lost id=a", log: ",a,", want: Comparison{Messages: 1}, violations: []Kind{KindDuplicate}},
 		"claim_first on 2 hops":  {order: claim, deliveries: "unknown hop lost, sent hop id=b", log: "$0,a, ,b,", want: Comparison{Messages: 2, Duplicates: 1, Unknown: 1, UnknownArrived: 1}, violations: []Kind{KindDuplicate}, resolved: 1},
 		"requested duplicate":    {order: claim, deliveries: "unknown lost resolved, sent redrive id=b", log: "$0,a, $1,b,", want: Comparison{Messages: 2, Requested: 1, Unknown: 1, UnknownArrived: 1}},
+		"discarded redrive":      {order: send, deliveries: "unknown lost before_log, sent redrive id=b, sent id=c", log: "$2,c,", want: Comparison{Messages: 1, Unchecked: 1, Unknown: 1}},
+		"missing redrive":        {order: send, deliveries: "unknown lost, sent redrive id=b, sent id=c", log: "$2,c,", want: Comparison{Messages: 1, Missing: 1, Unknown: 1}, violations: []Kind{KindMissing}},
+		"missing redrive by ID":  {order: send, deliveries: "unknown lost, sent redrive id=b, sent id=c", log: ",c,", want: Comparison{Messages: 1, Missing: 1, Unknown: 1}, violations: []Kind{KindMissing}},
+		"missing hop redrive":    {order: send, deliveries: "sent hop id=a, rejected hop, sent redrive id=b", log: "$0,a,", want: Comparison{Messages: 1, Missing: 1}, violations: []Kind{KindMissing}},
 		"explained duplicate":    {order: send, deliveries: "sent lost id=b", log: "$0,a, $0,b,", want: Comparison{Messages: 2, Duplicates: 1}},
 		"cancelled but sent":     {order: send, deliveries: "cancelled", log: "$0,a,", want: Comparison{Messages: 1}, violations: []Kind{KindExcess}},
 		"accepted earlier":       {order: send, deliveries: "sent old id=a, sent id=c", log: "$0,a, $0,b, $1,c,", want: Comparison{Messages: 3, Duplicates: 1}, violations: []Kind{KindExcess}},

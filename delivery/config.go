@@ -32,8 +32,9 @@ type Config struct {
 	Templates *templates.Set
 	Kinds     map[notifier.Channel]channels.Kind
 	Accounts  map[notifier.Channel]map[string]Account
-	// Allow, if not nil, is called at the start of every attempt. If it returns false, the
-	// delivery ends as suppressed with ReasonNotAllowed. It must be safe for concurrent use.
+	// Allow, if not nil, is called at the start of every attempt and again just before the send.
+	// If it returns false, the delivery ends as suppressed with ReasonNotAllowed. It must be safe
+	// for concurrent use and must not block.
 	Allow func(notifier.Channel, notifier.Address) bool
 	// PublicURL is the base URL of unsubscribe links, without a trailing slash. LinkSecret
 	// comes from the ledger and encrypts the links. Both are required if a policy enables

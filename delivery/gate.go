@@ -103,6 +103,8 @@ func (w *work) checkGate() error {
 		return errExpired
 	case w.resendUnsafe(now):
 		return errResendUnsafe
+	case !w.e.cfg.allows(&w.lease.Delivery):
+		return errNotAllowed // a reload may have changed both the list and the provider
 	case w.e.pauses.Stale(now):
 		return errPausesStale
 	case w.e.pauses.Paused(&w.lease.Delivery):

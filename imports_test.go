@@ -152,17 +152,18 @@ var graph = map[string]imports{
 		},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks", "internal/ingress/request",
+			"internal/provider/tunnel/tunneltest",
 		},
 	},
 	"channels/sms": {
 		ours:   []string{".", "internal/text/spelling", "channels", "internal/provider/channeltable"},
 		theirs: []string{"golang.org/x/text/unicode/norm"},
-		tests:  []string{"channels/channelstest", "channels/simulate"},
+		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webhook": {
 		ours:   []string{".", "internal/text/serverurl", "internal/text/spelling", "channels", "templates", "strictyaml", "internal/provider/channeltable"},
 		theirs: []string{"github.com/standard-webhooks/standard-webhooks"},
-		tests:  []string{"channels/channelstest", "channels/simulate"},
+		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webpush": {
 		ours: []string{

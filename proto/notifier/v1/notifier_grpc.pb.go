@@ -101,7 +101,8 @@ type NotifierServiceClient interface {
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
 	// operate.
 	RedriveAll(ctx context.Context, in *RedriveAllRequest, opts ...grpc.CallOption) (*RedriveAllResponse, error)
-	// ListPauses lists the pauses of all tenants. Scope: operate.
+	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
+	// pauses and those that apply to every tenant. Scope: operate.
 	ListPauses(ctx context.Context, in *ListPausesRequest, opts ...grpc.CallOption) (*ListPausesResponse, error)
 	// Pause stops new attempts for matching deliveries on all nodes. Notifications are still
 	// accepted. It is idempotent. Scope: operate.
@@ -308,7 +309,8 @@ type NotifierServiceServer interface {
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
 	// operate.
 	RedriveAll(context.Context, *RedriveAllRequest) (*RedriveAllResponse, error)
-	// ListPauses lists the pauses of all tenants. Scope: operate.
+	// ListPauses lists the pauses of all tenants. A tenant_only API key gets only its tenant's
+	// pauses and those that apply to every tenant. Scope: operate.
 	ListPauses(context.Context, *ListPausesRequest) (*ListPausesResponse, error)
 	// Pause stops new attempts for matching deliveries on all nodes. Notifications are still
 	// accepted. It is idempotent. Scope: operate.

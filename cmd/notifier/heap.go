@@ -2,26 +2,22 @@ package main
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"time"
 )
 
 const (
 	// heapGrows is how much the heap may grow above what is alive before it is collected:
 	// what is alive is small, and what each notification leaves behind is not.
 	heapGrows = 40 << 20
-	// heapLook is how often it is looked what is alive.
-	heapLook = 2 * time.Second
 	// leastGrowth and mostGrowth bound the growth as a percentage of what is alive.
 	leastGrowth, mostGrowth = 50, 300
 )
 
-// boundHeap keeps the heap from growing by more than heapGrows until ctx ends. Go wants
-// to be told a percentage of what is alive, so that is looked at anew.
+// boundHeap keeps the heap from growing by more than heapGrows until ctx ends. It updates the
+// GC percentage after each collection, because a burst of uploads multiplies the live heap.
 func boundHeap(ctx context.Context) {
-	look := time.NewTicker(heapLook)
-	defer look.Stop()
 	alive := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for set := 0; ; {
 		metrics.Read(alive)
@@ -31,11 +27,19 @@ func boundHeap(ctx context.Context) {
 			set = to
 		}
 		select {
-		case <-look.C:
+		case <-nextCollection():
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	// The object is a pointer, because tiny pointer-free objects can share an allocation.
+	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
+	return done
 }
 
 // heapGrowth is heapGrows as a percentage of what is alive.

@@ -1,6 +1,21 @@
 package main
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+	"time"
+)
+
+func TestNextCollection(t *testing.T) {
+	t.Parallel()
+	done := nextCollection()
+	runtime.GC()
+	select {
+	case <-done:
+	case <-time.After(time.Minute):
+		t.Error("the collection was not reported")
+	}
+}
 
 func TestHeapGrowth(t *testing.T) {
 	t.Parallel()

@@ -87,8 +87,8 @@ type NotifierServiceClient interface {
 	// send.
 	CancelAll(ctx context.Context, in *CancelAllRequest, opts ...grpc.CallOption) (*CancelAllResponse, error)
 	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
-	// that a "rejected" or "expired" one was not. It is idempotent. A conflicting resolution
-	// returns FAILED_PRECONDITION. Scope: operate.
+	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
+	// resolution returns FAILED_PRECONDITION. Scope: operate.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
 	// ResolveAll resolves deliveries by filter. A large selection takes several calls. Scope:
 	// operate.
@@ -295,8 +295,8 @@ type NotifierServiceServer interface {
 	// send.
 	CancelAll(context.Context, *CancelAllRequest) (*CancelAllResponse, error)
 	// Resolve records an operator's finding on whether an "unknown" delivery was sent, or
-	// that a "rejected" or "expired" one was not. It is idempotent. A conflicting resolution
-	// returns FAILED_PRECONDITION. Scope: operate.
+	// that a "dead", "rejected" or "expired" one was not. It is idempotent. A conflicting
+	// resolution returns FAILED_PRECONDITION. Scope: operate.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
 	// ResolveAll resolves deliveries by filter. A large selection takes several calls. Scope:
 	// operate.

@@ -18,8 +18,8 @@ const (
 	queryTimeout = 10 * time.Second
 	// During a refresh, the previous result is served up to an age of staleFactor times the
 	// duration of its query, but at least minStale and at most maxStale. A page that refreshes
-	// automatically therefore never waits for a query.
-	minStale    = 5 * time.Second
+	// automatically therefore rarely waits for a query.
+	minStale    = 10 * time.Second
 	staleFactor = 200
 	maxStale    = time.Minute
 )

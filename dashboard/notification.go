@@ -67,9 +67,6 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	s := &summarizer{now: v.now, policy: d.policy(n.Type)}
 	body := &notificationPage{Notification: n, Summary: s.notification(n), Expired: expired(n, v.now), Erased: erased(n),
 		Identifiers: []identifier{{"ID", n.ID.String()}}}
-	if body.JSON, err = maskedJSON(*n); err != nil {
-		return result{}, err
-	}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
 	defer cancel()
 	for i := range n.Deliveries {
@@ -87,7 +84,8 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		}
 		body.Cards = append(body.Cards, card)
 	}
-	return result{page: "notification", title: body.Summary, body: body}, nil
+	body.JSON, err = maskedJSON(*n, body.Cards)
+	return result{page: "notification", title: body.Summary, body: body}, err
 }
 
 // inspect returns a delivery's details, which are empty if they cannot be read.
@@ -161,12 +159,13 @@ func expired(n *notifier.Notification, now time.Time) bool {
 	return !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
 }
 
-// maskedJSON returns the API resource, with free text masked as on the rest of the page.
-func maskedJSON(n notifier.Notification) (string, error) {
+// maskedJSON returns the API resource, masked like the rest of the page. Showing the API's
+// mask as well would reveal short addresses in full.
+func maskedJSON(n notifier.Notification, cards []deliveryCard) (string, error) {
 	n.Key, n.Recipient, n.Deliveries = maskAddresses(n.Key), maskAddresses(n.Recipient), slices.Clone(n.Deliveries)
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
-		d.CollapseID = maskAddresses(d.CollapseID)
+		d.Address, d.CollapseID = cards[i].MaskedAddress, maskAddresses(d.CollapseID)
 		d.Attempts = maskEach(d.Attempts, func(a *notifier.AttemptView) *string { return &a.ProviderStatus })
 		d.Receipts = maskEach(d.Receipts, func(r *notifier.ReceiptView) *string { return &r.ProviderStatus })
 		d.Acts = maskEach(d.Acts, func(a *notifier.ActView) *string { return &a.Why })

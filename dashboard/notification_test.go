@@ -79,7 +79,7 @@ func TestNotification_MessageIDAndErasure(t *testing.T) {
 		(&tracked{by: node, id: n.ID.String()}).until(t, "it has ended", ended)
 		user, path := node.signIn(t), "/notifications/"+n.ID.String()
 		page := user.get(t, path)
-		page.wantText(t, http.StatusOK, "a***@example.com", "Message-ID <")
+		page.wantText(t, http.StatusOK, "email.main a***@example.com", `"address": "a***@example.com"`, "Message-ID <")
 		_, rest, _ := strings.Cut(page.text("main"), "Message-ID <")
 		id, _, _ := strings.Cut(rest, ">")
 		if log, err := os.ReadFile(filepath.Join(filepath.Dir(p.Source), simulate.LogName)); err != nil || !strings.Contains(string(log), id) {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/notifier/notifier"
 )
 
-// maxGroups limits the rows of the Needs attention page.
-const maxGroups = 200
+const groupsPerPage = 25
 
 // group holds the unresolved deliveries that ended in the same way within one hour.
 type group struct{ notifier.ToSettle }
@@ -80,8 +80,7 @@ func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
 type attentionPage struct {
 	Type, Error string
 	Groups      []group
-	// Omitted is the number of groups beyond maxGroups.
-	Omitted int
+	Pager       pager
 }
 
 // showAttention lists the groups, unknown before dead and newest first, or shows one of them.
@@ -101,8 +100,14 @@ func (d *Dashboard) showAttention(v *request) (result, error) {
 	slices.SortStableFunc(body.Groups, func(a, b group) int {
 		return cmp.Or(cmp.Compare(b.State, a.State), b.Hour.Compare(a.Hour), cmp.Compare(b.Count, a.Count))
 	})
-	if len(body.Groups) > maxGroups {
-		body.Groups, body.Omitted = body.Groups[:maxGroups], len(body.Groups)-maxGroups
+	start, err := strconv.Atoi(q.Get("cursor"))
+	if err != nil || start < 0 || start >= len(body.Groups) {
+		start = 0 // the list may have shrunk since the previous page
 	}
+	next := ""
+	if body.Groups = body.Groups[start:]; len(body.Groups) > groupsPerPage {
+		body.Groups, next = body.Groups[:groupsPerPage], strconv.Itoa(start+groupsPerPage)
+	}
+	body.Pager = newPager(attentionPath, q, next)
 	return result{page: "attention", title: "Needs attention", body: body}, nil
 }

@@ -3,6 +3,7 @@ package dashboard_test
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,4 +75,16 @@ func TestAttention_TruncatedCounts(t *testing.T) {
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 order_shipped deliveries ran out of attempts (oldest over 3 h)")
 	s.get(t, "/attention").wantText(t, http.StatusOK, "order_shipped dead ≥ 1,204", "weekly_digest unknown 3")
+}
+
+func TestAttention_Pages(t *testing.T) {
+	t.Parallel()
+	f := incident(t, time.Now())
+	f.toSettle = slices.Repeat(f.toSettle, 15)
+	s := newSite(f.config())
+	for path, want := range map[string]int{"/attention": 25, s.get(t, "/attention").link("Older"): 5, "/attention?cursor=30": 25, "/attention?cursor=-1": 25} {
+		if got := s.get(t, path).rows(); got != want {
+			t.Errorf("%s: got %d rows, want %d", path, got, want)
+		}
+	}
 }

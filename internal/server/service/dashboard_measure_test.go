@@ -121,6 +121,10 @@ func compare(t *testing.T, few, many *measured) {
 		<-next.C
 		for i := range small {
 			for turn := range 2 {
+				if i <= cachedPages {
+					// The previous load refreshes its cache in the background, which would slow down this one.
+					time.Sleep(100 * time.Millisecond)
+				}
 				if (turn+round)%2 == 0 {
 					took[i][0] = append(took[i][0], few.load(t, small[i]))
 				} else {

@@ -188,6 +188,7 @@ var graph = map[string]imports{
 	"internal/storage/attachment": {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
+	"internal/storage/tally":      {ours: []string{"."}},
 	"ledger/sqlite": {
 		ours: []string{
 			".", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
@@ -256,7 +257,10 @@ var graph = map[string]imports{
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/stats": {
-		ours:   []string{".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/ingress/request", "ledger", "policy"},
+		ours: []string{
+			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/ingress/request",
+			"ledger", "policy", "internal/storage/tally",
+		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
@@ -289,6 +293,7 @@ var graph = map[string]imports{
 		theirs: []string{"golang.org/x/sync"},
 	},
 	"internal/engine/workers": {},
+	"internal/engine/inspect": {ours: []string{".", "internal/engine/store", "internal/ingress/request"}},
 	"delivery": {
 		ours: []string{
 			".", "ledger", "policy", "templates", "claims", "caps", "rates", "channels", "internal/engine/account",
@@ -296,11 +301,12 @@ var graph = map[string]imports{
 			"internal/engine/coord", "internal/engine/evidence", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/engine/entity", "internal/engine/fallback", "internal/engine/keyed",
 			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/workers", "internal/storage/attachment",
+			"internal/engine/inspect",
 		},
 		theirs: []string{prometheus},
 		tests: []string{
 			"ledger/sqlite", "ledger/postgres", "channels/simulate", "strictyaml", "servertest", "redisscript", "internal/ingress/calls",
-			"internal/storage/action",
+			"internal/storage/action", "internal/reconcile", "internal/storage/tally",
 		},
 	},
 	"api": {
@@ -315,12 +321,15 @@ var graph = map[string]imports{
 	// dashboard is the door for people. Its tests run the whole service, with a browser
 	// in front and simulated providers behind it.
 	"dashboard": {
-		ours:   []string{".", "internal/ingress/calls", "policy", "internal/text/phrase"},
+		ours: []string{
+			".", "internal/ingress/calls", "policy", "internal/text/phrase", "internal/engine/events", "internal/engine/inspect",
+			"internal/storage/fanout", "internal/storage/route", "internal/storage/tally", "ledger",
+		},
 		theirs: []string{"golang.org/x/net/html"},
 		tests: []string{
-			"channels/simulate", "claims", "examples", "internal/server/config", "internal/tools/initial", "internal/server/service", "ledger/postgres", "ledger/sqlite",
-			"redisscript", "servertest", "servertest/browser",
-			"github.com/chromedp/chromedp", "github.com/chromedp/cdproto",
+			"channels/simulate", "claims", "examples", "internal/server/config", "internal/tools/initial", "internal/server/service",
+			"ledger/postgres", "ledger/sqlite", "redisscript", "servertest", "servertest/browser", "github.com/chromedp/chromedp",
+			"github.com/chromedp/cdproto",
 		},
 	},
 	// proto is the gRPC API for programs in Go, generated; internal/ingress/rpc serves it.
@@ -358,7 +367,8 @@ var graph = map[string]imports{
 		theirs: []string{prometheus, goredis},
 		tests: []string{
 			"ledger", "policy", "servertest", pgx, protobuf, otlp, "channels/simulate", "internal/provider/tunnel/tunneltest",
-			"ledger/ledgertest", "proto/notifier/v1", grpc,
+			"ledger/ledgertest", "proto/notifier/v1", grpc, "client", "internal/relay", "internal/relay/relaytest", "internal/storage/fanout",
+			"internal/storage/tally", "internal/tools/clitest",
 		},
 	},
 	// tracing tells an OpenTelemetry collector what the service does.

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,8 +75,12 @@ func TestMigrate_Tallies(t *testing.T) {
 	endAs(t, l, "ann", notifier.StateDead)
 	run(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
 	endAs(t, l, "bob", notifier.StateDead) // a node of the last release
-	if applied, err := postgres.Migrate(t.Context(), url); err != nil || len(applied) != 3 {
-		t.Fatalf("got %q, %v; want three migrations", applied, err)
+	all, err := filepath.Glob("schema/*.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if applied, err := postgres.Migrate(t.Context(), url); err != nil || !slices.Equal(applied, all[11:]) {
+		t.Fatalf("got %q, %v; want every migration from the twelfth", applied, err)
 	}
 	if err := l.AddTallies(t.Context(), "me", 1, counted(time.Now(), 3)); err != nil || sumOf(t, l) != 3 {
 		t.Errorf("got %d, %v; want 3", sumOf(t, l), err)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -291,7 +292,16 @@ func must(t *testing.T, err error) {
 
 // unbound runs a statement whose parameters do not matter.
 func (w *writer) unbound(text string, each func(row)) error {
-	args := make([]any, strings.Count(text, "?"))
+	count := 0
+	for _, rest := range strings.Split(text, "?")[1:] {
+		digits := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]
+		if n, err := strconv.Atoi(digits); err == nil {
+			count = max(count, n)
+		} else {
+			count++
+		}
+	}
+	args := make([]any, count)
 	return w.rows(text, func(r row) error {
 		each(r)
 		return nil

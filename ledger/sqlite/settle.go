@@ -112,9 +112,10 @@ func (w *writer) settledBefore(owner notifier.Owner, h notifier.Hold, closed str
 // Witness stores evidence about attempts whose outcome is already recorded. It is
 // idempotent.
 func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
+	const erased = `(SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `)`
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
-		SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(erased, '', ?8), iif(erased AND instr(?9, '://'), '', ?9), ?10, ?11
-		FROM (SELECT (SELECT recipient = '' FROM notification WHERE n = ` + itsNumber + `) AS erased) WHERE true ON CONFLICT DO NOTHING`
+		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, iif(` + erased + `, '', ?8), iif(instr(?9, '://') AND ` + erased + `, '', ?9), ?10, ?11)
+		ON CONFLICT DO NOTHING`
 	if len(evidence) == 0 {
 		return nil
 	}

@@ -137,6 +137,7 @@ func toneOf(s notifier.State) string {
 		return "doubt"
 	case notifier.StateRejected, notifier.StateExpired, notifier.StateDead:
 		return "bad"
+	case notifier.StateSuppressed, notifier.StateCancelled:
 	}
 	return "quiet"
 }

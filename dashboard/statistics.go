@@ -27,7 +27,8 @@ type figures struct {
 }
 
 func (f *figures) add(t *notifier.Tally) {
-	switch t.State { // a delivered message is also counted as sent, so that state is ignored
+	switch t.State {
+	case notifier.StateSending, notifier.StateDelivered: // already counted as created and as sent
 	case tally.Notifications:
 		f.Notifications += t.Count
 	case "":

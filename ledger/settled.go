@@ -5,7 +5,10 @@ package ledger
 // reports it as sent, or any receipt.
 const SettledSQL = `(e.kind IN ('late', 'lookup', 'person') AND e.outcome = 'sent' OR e.kind LIKE 'receipt%')`
 
-// HandledSQL is an SQL predicate that is true if evidence row e means that an unknown or dead
+// dismissedSQL is true if evidence row e records a redrive or a manual resolution.
+const dismissedSQL = `(e.kind IN ('redrive', 'person'))`
+
+// HandledSQL is an SQL predicate that is true if evidence row e means that an unknown
 // outcome needs no more attention from an operator. It matches everything that
 // SettledSQL does, plus redrives and "not sent" resolutions. The API still shows
 // deliveries in those two cases as unknown, but the metrics exclude them.

@@ -19,8 +19,11 @@ const mostToSettle = 10_000
 // has an evidence row (alias e) matching the given SQL predicate.
 func ToSettle(group func(state notifier.State, handled string, most int) ([]notifier.ToSettle, error)) ([]notifier.ToSettle, error) {
 	var all []notifier.ToSettle
-	for _, state := range []notifier.State{notifier.StateUnknown, notifier.StateDead} {
-		got, err := group(state, HandledSQL, mostToSettle)
+	for _, of := range []struct {
+		state   notifier.State
+		handled string
+	}{{notifier.StateUnknown, HandledSQL}, {notifier.StateDead, dismissedSQL}} {
+		got, err := group(of.state, of.handled, mostToSettle)
 		if err != nil {
 			return nil, err
 		}
@@ -29,7 +32,7 @@ func ToSettle(group func(state notifier.State, handled string, most int) ([]noti
 			counted += got[i].Count
 		}
 		for i := range got {
-			got[i].State, got[i].More = state, counted >= mostToSettle
+			got[i].State, got[i].More = of.state, counted >= mostToSettle
 		}
 		all = append(all, got...)
 	}

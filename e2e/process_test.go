@@ -327,22 +327,19 @@ func (s *server) send(m message) (id string, err error) {
 	return id, err
 }
 
-// sendThrough sends a message and returns its id. When it makes the process
-// die, the process is started again, and the client, if it had no answer,
-// says the same again.
-func (s *server) sendThrough(m message, dies bool) (id string) {
+// sendThrough sends a message and returns its ID. If dies is true, the message triggers a
+// fault point: the server is restarted, and a request without a response is retried.
+func (s *server) sendThrough(m message, dies bool) string {
 	s.t.Helper()
-	answered := make(chan error, 1)
-	go func() {
-		var err error
-		id, err = s.send(m)
-		answered <- err
-	}()
-	if dies {
+	id, _, err := s.post(m)
+	if dies && (err == nil || errors.Is(err, errNoAnswer)) {
 		s.awaitDeath()
 		s.start()
 	}
-	if err := <-answered; err != nil {
+	if errors.Is(err, errNoAnswer) {
+		id, err = s.send(m)
+	}
+	if err != nil {
 		s.t.Fatal(err)
 	}
 	return id

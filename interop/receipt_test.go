@@ -22,7 +22,7 @@ func TestMail_Receipt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	web, smtp, dir := "http://"+freeAddress(t), freeAddress(t), t.TempDir()
+	web, smtp, dir := "http://"+clitest.FreeAddress(t), clitest.FreeAddress(t), t.TempDir()
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
 	eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	if err := os.CopyFS(dir+"/templates", os.DirFS("../examples/templates")); err != nil {

@@ -23,12 +23,20 @@ var Client = &http.Client{
 	Timeout:   10 * time.Second,
 }
 
-// FreeAddress returns an unused loopback address. It avoids the kernel's ephemeral
-// ports and those of servertest, whose servers may be temporarily stopped.
+// FreeAddress reserves an unused loopback TCP address until the test ends. It avoids the
+// kernel's ephemeral ports and those of servertest, whose servers may be temporarily stopped.
+//
+// The UDP port of the same number serves as a lock across processes. Without it, two tests
+// could pick one port before either listens, and one would then talk to the other's server.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	for range 100 {
 		addr := fmt.Sprintf("127.0.0.1:%d", 22_000+rand.IntN(10_000))
+		lock, err := net.ListenPacket("udp", addr)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = lock.Close() })
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
 			continue
@@ -38,7 +46,7 @@ func FreeAddress(t testing.TB) string {
 		}
 		return addr
 	}
-	t.Fatal("no free port in a hundred tries")
+	t.Fatal("no free port after 100 attempts")
 	return ""
 }
 

@@ -323,7 +323,7 @@ var graph = map[string]imports{
 	"dashboard": {
 		ours: []string{
 			".", "internal/ingress/calls", "policy", "internal/text/phrase", "internal/engine/events", "internal/engine/inspect",
-			"internal/storage/fanout", "internal/storage/route", "internal/storage/tally", "ledger",
+			"internal/storage/fanout", "internal/storage/route", "internal/storage/tally", "ledger", "channels",
 		},
 		theirs: []string{"golang.org/x/net/html"},
 		tests: []string{

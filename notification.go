@@ -103,6 +103,9 @@ type DeliveryState struct {
 	Acts []ActView `json:"acts,omitempty"`
 	// EndedAt is when the outcome was recorded, or zero if the delivery is unfinished.
 	EndedAt time.Time `json:"-"`
+	// LookupMiss is set if the provider lookups for an unknown outcome ended without finding the
+	// message. Its FinishedAt and ProviderStatus describe the last lookup.
+	LookupMiss *AttemptView `json:"-"`
 }
 
 // AttemptView is one attempt in a delivery's timeline.

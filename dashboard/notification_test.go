@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/engine/inspect"
 	"github.com/notifier/notifier/internal/server/config"
@@ -66,6 +67,16 @@ func TestNotification_Timeline(t *testing.T) {
 			Receipts: []notifier.ReceiptView{{At: now, State: notifier.StateDelivered}}})
 	newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, "Attempt interrupted in notifier worker_lost: a notifier node crashed",
 		"Lookup: found in the records of the SMS provider", "Receipt: delivered", "Attachment week.pdf", `"state": "delivered"`)
+}
+
+func TestNotification_LookupMiss(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[string]string{"": "Lookup: not found in the records of the SMS provider", channels.ErrNoLookup.Error(): "Lookup skipped"} {
+		f, now := newFake(t), time.Now()
+		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, notifier.DeliveryState{
+			Channel: notifier.ChannelSMS, State: notifier.StateUnknown, LookupMiss: &notifier.AttemptView{FinishedAt: &now, ProviderStatus: status}})
+		newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, want)
+	}
 }
 
 // The page shows the Message-ID that the mail server received, until the recipient is erased.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
 )
 
 // event is an entry in a delivery's timeline.
@@ -35,6 +36,9 @@ func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
 	}
 	if !endExplained {
 		all = append(all, event{At: d.EndedAt, Tone: toneOf(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
+	}
+	if miss := d.LookupMiss; miss != nil && miss.FinishedAt != nil {
+		all = append(all, lookupMissEvent(providers[d.Channel], miss))
 	}
 	for _, r := range d.Receipts {
 		e := event{At: r.At, Tone: toneOf(r.State), Title: "Receipt: " + string(r.State), Detail: maskAddresses(r.ProviderStatus)}
@@ -101,6 +105,15 @@ func attemptEvent(provider string, a *notifier.AttemptView) event {
 		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the delivery has the advice
 	}
 	e.Detail = attemptDetail(a)
+	return e
+}
+
+func lookupMissEvent(provider string, miss *notifier.AttemptView) event {
+	e := event{At: *miss.FinishedAt, Tone: "quiet", Title: "Lookup skipped", Detail: maskAddresses(miss.ProviderStatus)}
+	if miss.ProviderStatus != channels.ErrNoLookup.Error() {
+		e.Tone, e.Title = "doubt", "Lookup: not found in the records of "+provider
+		e.Advice = "The records may be incomplete, so this does not prove that nothing was sent."
+	}
 	return e
 }
 

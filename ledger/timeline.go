@@ -19,8 +19,7 @@ type Record struct {
 	// Delivery must have ID, Lane, Address, CollapseID, RedriveOf and Terms.Hop set, and
 	// Content for SMS.
 	Delivery notifier.Delivery
-	// Learned lists the delivery's evidence in order of arrival, except for provider lookups
-	// that found nothing.
+	// Learned lists the delivery's evidence in order of arrival.
 	Learned []Learned
 	// Tried lists finished attempts that did not end the delivery.
 	Tried []Tried
@@ -165,6 +164,10 @@ func (t *timeline) learned(l *Learned) error {
 	if state, ok := l.Kind.Receipt(); ok {
 		t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: cmp.Or(timeOf(a.StartedAt), came), State: state, Reason: a.Reason,
 			Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID})
+		return nil
+	}
+	if l.Kind == notifier.EvidenceLookupNone {
+		t.shown.LookupMiss = &l.Attempt
 		return nil
 	}
 	e := notifier.Evidence{Kind: l.Kind}

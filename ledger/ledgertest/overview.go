@@ -105,6 +105,16 @@ var toSettleRows = []row{
 }
 
 var contentRows = []row{
+	{"a delivery shows a lookup that found nothing", func(w *world) {
+		if _, ok := w.l.(store.StoredDeliveries); !ok {
+			return // only the built-in ledgers support it
+		}
+		l := w.lostWith(notifier.UnknownLookup)
+		w.witness(me, lookedUp(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		if miss := w.state(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
+			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)
+		}
+	}},
 	{"a stored delivery has its address and effect key", func(w *world) {
 		stored, ok := w.l.(store.StoredDeliveries)
 		if !ok {

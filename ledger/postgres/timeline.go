@@ -119,7 +119,7 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 }
 
 func (t *timeline) evidence(ctx context.Context) error {
-	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why FROM evidence WHERE nid = s.id AND nid BETWEEN $day AND kind <> 'lookup_none' ORDER BY at`
+	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why FROM evidence WHERE nid = s.id AND nid BETWEEN $day ORDER BY at`
 	var l ledger.Learned
 	return t.attempts(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a

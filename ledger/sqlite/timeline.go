@@ -85,7 +85,7 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 
 func (t *timeline) evidence(ctx context.Context) error {
 	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
-		FROM evidence WHERE nid = ? AND kind <> 'lookup_none' ORDER BY at`
+		FROM evidence WHERE nid = ? ORDER BY at`
 	var l ledger.Learned
 	return t.attempts(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a

@@ -8,6 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/batch"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
@@ -40,13 +41,9 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	if len(in.Deliveries) > 0 {
 		faultPoint(acceptBefore, &in.Deliveries[0])
 	}
-	batcher := e.accepts
-	if attachment.Size(in.Attachments) > maxSharedFiles {
-		batcher = e.uploads
-	}
 	// Wait for the commit even if the client disconnects. The commit may lease the new deliveries
 	// to this process, which must then send them.
-	stored, err := batcher.Submit(in)
+	stored, err := e.acceptBatcher(&in).Submit(in)
 	if err != nil {
 		// The notification may have been stored despite the error. In that case its deliveries
 		// are sent once their leases expire, and the client's retry returns the stored
@@ -229,10 +226,15 @@ func (e *Engine) typeLabel(typ string) string {
 	return typ
 }
 
-// isUrgent reports whether a notification is stored ahead of those that are already waiting,
-// such as the items of batches.
-func isUrgent(in notifier.Intent) bool {
-	return len(in.Deliveries) > 0 && in.Deliveries[0].Lane.Priority == notifier.PriorityHigh
+// acceptBatcher returns the batcher that stores a notification.
+func (e *Engine) acceptBatcher(in *notifier.Intent) *batch.Batcher[notifier.Intent, notifier.Stored] {
+	switch {
+	case attachment.Size(in.Attachments) > maxSharedFiles:
+		return e.uploads
+	case len(in.Deliveries) > 0 && in.Deliveries[0].Lane.Priority == notifier.PriorityHigh:
+		return e.urgent
+	}
+	return e.accepts
 }
 
 // maxAcceptDelay is the longest that new notifications are held back to let sending catch up.

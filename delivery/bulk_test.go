@@ -41,7 +41,7 @@ func TestBulkActions_LedgerWithOnlyPublicInterfaces(t *testing.T) {
 var bulkSize = flag.Int("bulk", 600, "the number of rows in TestBulkActions_AtScale")
 
 // The test checks the counts of bulk actions, and logs their durations relative to accepting
-// as many notifications. "make measure-bulk" runs it at full size.
+// as many notifications. "make bench-bulk" runs it at full size.
 func TestBulkActions_AtScale(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {

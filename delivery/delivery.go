@@ -81,6 +81,7 @@ type Engine struct {
 	files        *filecache.Cache
 
 	accepts   *batch.Batcher[notifier.Intent, notifier.Stored]
+	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // accepts with priority high
 	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // accepts with large attachments
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[notifier.Completion]
@@ -192,7 +193,7 @@ const (
 // initBatchers creates the batchers for the four frequent ledger writes.
 func (e *Engine) initBatchers() {
 	accepts := batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: acceptBatch, Timeout: store.Timeout, RetrySingly: true, Limit: e.acceptLimit, Urgent: isUrgent,
+		MaxSize: acceptBatch, Timeout: store.Timeout, RetrySingly: true,
 		Write: func(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
 			stored, err := e.ledger.Accept(ctx, in)
 			e.health.RecordAccept(err)
@@ -213,6 +214,10 @@ func (e *Engine) initBatchers() {
 		accepts.MaxSize = sharedAcceptBatch
 		accepts.Linger, permits.Linger, completes.Linger, returns.Linger = acceptLinger, permitLinger, completeLinger, returnLinger
 	}
+	// High-priority notifications have their own batcher, so that they never wait behind the items
+	// of a fan-out.
+	e.urgent = batch.New(accepts)
+	accepts.Limit = e.acceptLimit
 	e.accepts, e.permits = batch.New(accepts), batch.New(permits)
 	e.completes.Batcher, e.returns.Batcher = batch.New(completes), batch.New(returns)
 }
@@ -224,7 +229,7 @@ func (e *Engine) initBatchers() {
 func (e *Engine) Run(ctx context.Context) error {
 	var batchers sync.WaitGroup
 	stopBatchers := make(chan struct{})
-	for _, run := range []func(<-chan struct{}){e.accepts.Run, e.uploads.Run, e.permits.Run, e.completes.Run, e.returns.Run} {
+	for _, run := range []func(<-chan struct{}){e.accepts.Run, e.urgent.Run, e.uploads.Run, e.permits.Run, e.completes.Run, e.returns.Run} {
 		batchers.Go(func() { run(stopBatchers) })
 	}
 	defer batchers.Wait()

@@ -139,6 +139,29 @@ func (h *heldAccept) Accept(ctx context.Context, in []notifier.Intent) ([]notifi
 	return got, err
 }
 
+func TestAccept_HighPriorityDoesNotWaitForOtherCommits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		held := &heldAccept{committed: make(chan struct{}), hold: make(chan struct{})}
+		w := newWorld(t, withPolicy("code", defaultPolicies["nudge"]+"priority: high\n"), func(c *delivery.Config, _ map[string]string) {
+			held.faultyLedger = c.Ledger.(*faultyLedger)
+			c.Ledger = held
+		})
+		// The delay ensures that this goroutine is receiving when the commit signals.
+		time.AfterFunc(time.Millisecond, func() { _, _ = w.engine.Accept(t.Context(), request("nudge", "slow")) })
+		<-held.committed
+		release := time.AfterFunc(time.Second, func() { close(held.hold) })
+		d := w.settled(w.accept(request("code", "urgent")).ID)
+		if !release.Stop() {
+			t.Fatal("the high-priority notification waited for another commit")
+		}
+		close(held.hold)
+		if d.State != notifier.StateSent {
+			t.Errorf("got %s, want sent", d.State)
+		}
+	})
+}
+
 func TestAccept_ClientDisconnectStrandsNoLease(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

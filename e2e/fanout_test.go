@@ -34,8 +34,7 @@ type fanoutRun struct {
 	peakRSS    uint64
 }
 
-// newFanoutRun starts the cluster. accountOptions is a prefix for the APNs account's YAML fields.
-func newFanoutRun(t *testing.T, accountOptions string) *fanoutRun {
+func newFanoutRun(t *testing.T) *fanoutRun {
 	const policy = "order: claim_first\nchannels: [{channel: apns, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 4s\nexpires_after: 2h\n"
 	r := &fanoutRun{sim: startProviders(t), recipients: sized(1100, 200_000), timeout: sized(clitest.Timeout, 20*time.Minute)}
 	if n, err := strconv.Atoi(os.Getenv("RECIPIENTS")); measured && err == nil {
@@ -43,7 +42,6 @@ func newFanoutRun(t *testing.T, accountOptions string) *fanoutRun {
 	}
 	database := servertest.SharedPostgres(t).Database(t)
 	dir := installation(t, r.sim, 0, map[string]string{"digest": policy + "priority: bulk\n", "code": policy + "priority: high\n"})
-	replaceInConfig(t, dir, "shop: {", "shop: {"+accountOptions)
 	// The faultpoint build recovers a killed node's attempts sooner.
 	r.cluster = newCluster(t, buildBinary(t, sized([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())
 	var err error
@@ -114,7 +112,7 @@ func (r *fanoutRun) recordRSS(nodes ...*server) {
 // each recipient has one notification, and the provider received none twice.
 func TestFanout_Kills(t *testing.T) {
 	t.Parallel()
-	r := newFanoutRun(t, "")
+	r := newFanoutRun(t)
 	points := slices.Sorted(slices.Values(rand.Perm(r.recipients)[:sized(2, 10)]))
 	t.Logf("killing after %v recipients", points)
 	for i, point := range points {

@@ -56,9 +56,8 @@ type Config[I, O any] struct {
 	Admit func(I) bool
 	// Expired reports whether a queued item has waited too long to be admitted.
 	Expired func(I) bool
-	// Urgent reports whether an item may overtake queued items that are not urgent. An item
-	// that does so is exempt from Limit. At most MaxSize/4 items are ahead of their turn at
-	// once, so that the others are not starved.
+	// Urgent reports whether an item may overtake queued items that are not urgent. At most
+	// MaxSize/4 items are ahead of their turn at once, so that the others are not starved.
 	Urgent func(I) bool
 }
 
@@ -130,7 +129,7 @@ func (b *Batcher[I, O]) Submit(in I) (out O, err error) {
 // enqueue adds an item to the queue. The caller holds b.mu.
 func (b *Batcher[I, O]) enqueue(it *item[I, O]) {
 	if it.urgent {
-		for i, queued := range b.head() {
+		for i, queued := range b.queue[:min(len(b.queue), b.cfg.MaxSize/4)] {
 			if !queued.urgent {
 				it.overtook = true
 				b.queue = slices.Insert(b.queue, i, it)
@@ -140,9 +139,6 @@ func (b *Batcher[I, O]) enqueue(it *item[I, O]) {
 	}
 	b.queue = append(b.queue, it)
 }
-
-// head returns the part of the queue into which urgent items are inserted.
-func (b *Batcher[I, O]) head() []*item[I, O] { return b.queue[:min(len(b.queue), b.cfg.MaxSize/4)] }
 
 // Wake makes the batcher check its queue again. Call it when the result of Config.Limit
 // or Config.Admit may have changed.
@@ -254,11 +250,6 @@ func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	limit := b.cfg.MaxSize
 	if b.cfg.Limit != nil && !b.stopped {
 		limit = min(limit, b.cfg.Limit())
-		for i, it := range b.head() {
-			if it.overtook {
-				limit = max(limit, i+1)
-			}
-		}
 	}
 	limit = max(0, limit-size)
 	var items []*item[I, O]

@@ -33,22 +33,14 @@ func recordBatches(cfg Config[int, int], items []int, during func(*Batcher[int, 
 
 func TestBatcher_UrgentItemsOvertake(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		items []int
-		limit int
-		want  [][]int
-	}{
-		"up to a quarter of a batch": {[]int{1, 2, -1, -2, -3, 3}, 8, [][]int{{-1, -2, 1, 2, -3, 3}}},
-		"despite the limit":          {[]int{1, -1, 2}, 0, [][]int{{-1}, {1, 2}}},
-		"not each other":             {[]int{-1, -2, -3}, 0, [][]int{{-1, -2, -3}}},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			cfg := Config[int, int]{MaxSize: 8, Urgent: func(n int) bool { return n < 0 }, Limit: func() int { return c.limit }}
-			if diff := cmp.Diff(c.want, recordBatches(cfg, c.items, func(*Batcher[int, int]) {})); diff != "" {
-				t.Errorf("%s (-want +got):\n%s", name, diff)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := Config[int, int]{MaxSize: 8, Urgent: func(n int) bool { return n < 0 }}
+		got := recordBatches(cfg, []int{1, 2, -1, -2, -3, 3}, func(*Batcher[int, int]) {})
+		// Urgent items keep their order, and only a quarter of a batch overtakes.
+		if diff := cmp.Diff([][]int{{-1, -2, 1, 2, -3, 3}}, got); diff != "" {
+			t.Errorf("batches (-want +got):\n%s", diff)
+		}
+	})
 }
 
 func TestBatcher_GroupsItemsAdmittedOneByOne(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
@@ -43,7 +44,12 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 	expect(1, "https://us.example.com", "send", "-home", "us", "-type", "note", "-key", "k", "-recipient", "u1", "-to", "email=a@example.com", "-data", "text=a")
 	expect(0, "no fan-outs", "fanouts")
 	expect(1, "typo.csv:3: invalid", upload("typo.csv", "note", "kept")...)
-	expect(0, "1 added, 1 already added", upload("good.csv", "note", "kept")...)
+	expect(2, "must be a positive whole number", append(upload("good.csv", "note", "kept"), "-rate", "0")...)
+	began := time.Now()
+	expect(0, "1 added, 1 already added", append(upload("good.csv", "note", "kept"), "-rate", "2")...)
+	if took := time.Since(began); took < time.Second/2 {
+		t.Errorf("-rate 2 sent the second row after %v", took)
+	}
 	if out := expect(0, "2 added", append(upload("good.csv", "note", "stopped"), "-expires-at", "2099-01-01T00:00:00Z")...); strings.Count(out, "ignored expires_at") != 1 {
 		t.Errorf("want one warning about the expiry, got:\n%s", out)
 	}

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -12,12 +11,12 @@ import (
 // Reports the latency of high-priority messages that use the same node and provider account
 // as a fan-out.
 func TestMeasureFanout(t *testing.T) {
-	t.Run("unlimited", func(t *testing.T) { measureFanout(t, "") })
-	t.Run("rate_limited", func(t *testing.T) { measureFanout(t, "max_per_second: 1000, ") })
+	t.Run("unlimited", func(t *testing.T) { measureFanout(t) })
+	t.Run("paced", func(t *testing.T) { measureFanout(t, "-rate", "500") })
 }
 
-func measureFanout(t *testing.T, accountOptions string) {
-	r := newFanoutRun(t, accountOptions)
+func measureFanout(t *testing.T, flags ...string) {
+	r := newFanoutRun(t)
 	n := r.recipients
 	probe := func(phase string, more func(probes int) bool) {
 		began, posted := time.Now(), map[string]time.Time{}
@@ -31,37 +30,26 @@ func measureFanout(t *testing.T, accountOptions string) {
 			accepted = append(accepted, time.Since(posted[m.address()]))
 		}
 		took := time.Since(began).Round(time.Second)
-		t.Cleanup(func() { // after the last phase, so that the phases have no gaps
-			r.nodes[0].settled(ids)
-			for _, e := range r.sim.Effects() {
-				if at, ok := posted[e.Address]; ok {
-					arrived = append(arrived, e.Time.Sub(at))
-				}
+		r.nodes[0].settled(ids)
+		for _, e := range r.sim.Effects() {
+			if at, ok := posted[e.Address]; ok {
+				arrived = append(arrived, e.Time.Sub(at))
 			}
-			if len(arrived) != len(ids) {
-				t.Fatalf("%s: the provider received %d of %d high-priority messages", phase, len(arrived), len(ids))
-			}
-			slices.Sort(accepted)
-			slices.Sort(arrived)
-			p50, p99 := len(ids)/2, len(ids)*99/100
-			t.Logf("%s (%v, %d messages): accepted after p50 %v; at the provider after p50 %v, p99 %v",
-				phase, took, len(ids), accepted[p50], arrived[p50], arrived[p99])
-		})
+		}
+		if len(arrived) != len(ids) {
+			t.Fatalf("%s: the provider received %d of %d high-priority messages", phase, len(arrived), len(ids))
+		}
+		slices.Sort(accepted)
+		slices.Sort(arrived)
+		p50, p99 := len(ids)/2, len(ids)*99/100
+		t.Logf("%s (%v, %d messages): accepted after p50 %v; at the provider after p50 %v, p99 %v",
+			phase, took, len(ids), accepted[p50], arrived[p50], arrived[p99])
 	}
 	probe("idle", func(probes int) bool { return probes < 300 })
-	upload := r.startUpload(r.nodes[0])
-	var uploaded atomic.Bool
-	var uploadErr error
-	go func() {
-		uploadErr = upload.Wait()
-		uploaded.Store(true)
-	}()
+	upload := r.startUpload(r.nodes[0], flags...)
 	r.await("EXISTS (SELECT FROM fanout)")
-	probe("uploading and sending", func(int) bool { return !uploaded.Load() })
-	if !uploaded.Load() || uploadErr != nil {
-		t.Fatalf("the upload failed or timed out: %v: %s", uploadErr, upload.Stderr)
-	}
-	probe("sending", func(probes int) bool { return probes%25 != 0 || r.holds("EXISTS (SELECT FROM q WHERE status = 0)") })
+	probe("during the fan-out", func(probes int) bool { return probes%50 != 0 || r.holds("count(*) < $1 FROM outcome", n-1) })
+	r.finishUpload(upload)
 	r.recordRSS(r.nodes...)
 	t.Logf("%d recipients; peak RSS %d MB", r.recipients, r.peakRSS/1e6)
 }

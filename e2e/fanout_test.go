@@ -58,8 +58,9 @@ func newFanoutRun(t *testing.T) *fanoutRun {
 	return r
 }
 
-func (r *fanoutRun) startUpload(s *server) *exec.Cmd {
+func (r *fanoutRun) startUpload(s *server, flags ...string) *exec.Cmd {
 	cmd := exec.CommandContext(r.t.Context(), s.bin, "fanout", r.file, "-server", s.url(), "-type", "digest", "-key", "week-49", "-data", "text=hello")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Stderr = new(strings.Builder)
 	if err := servertest.Start(cmd); err != nil {
 		r.t.Fatal(err)

@@ -116,7 +116,7 @@ func clientCommands() []command {
 			reads:   clientReads,
 			words:   map[string][]string{"channel": channelNames()},
 		}, {
-			name: "fanout", args: "FILE -type T -key K [-data name=value…] [-column field=header…] [-ignore HEADERS] [-send-at TIME] [-json]", run: (command).fanout,
+			name: "fanout", args: "FILE -type T -key K [-data name=value…] [-column field=header…] [-ignore HEADERS] [-rate N] [-send-at TIME] [-json]", run: (command).fanout,
 			about:   "notifies every recipient in a CSV or JSON Lines file; it is safe to rerun",
 			example: "notifier fanout orders.csv -type order_shipped -key truck-7/departed -data carrier=DHL",
 			reads:   clientReads,

@@ -11,9 +11,11 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/notifier/notifier"
 	sdk "github.com/notifier/notifier/client"
@@ -25,6 +27,8 @@ const (
 	// A chunk of rows is sent when it reaches either limit.
 	chunkRows  = 1000
 	chunkBytes = 2 << 20
+	// chunksPerSecond spreads the rows evenly under -rate.
+	chunksPerSecond = 20
 	// chunkRetryTime is how long a chunk is retried, unless it is only rate-limited.
 	chunkRetryTime = time.Minute
 )
@@ -33,7 +37,7 @@ const (
 func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
-	u := &upload{p: p}
+	u := &upload{p: p, pace: rate.NewLimiter(rate.Inf, chunkRows)}
 	data := dataFlag{in: &input{stdin: p.stdin}}
 	u.defineFlags(f)
 	f.Var(&data, "data", dataUsage)
@@ -73,6 +77,8 @@ type upload struct {
 	file    *recipientFile
 	summary uploadSummary
 	bar     progressBar
+	// pace limits the rows per second. Its burst is the number of rows in a chunk.
+	pace *rate.Limiter
 	// reportedOnce lists the ignored fields that are not reported again.
 	reportedOnce []string
 }
@@ -91,6 +97,14 @@ func (u *upload) defineFlags(f *flag.FlagSet) {
 	f.StringVar(&u.fanout.Home, "home", "", "the home `region` of all recipients in the file")
 	timeFlag(&u.fanout.SendAt, "send-at", "schedule delivery for this `time`, such as 2026-12-01T09:00:00Z")
 	timeFlag(&u.fanout.ExpiresAt, "expires-at", "do not send after this `time`")
+	f.Func("rate", "add at most this `number` of recipients per second (default unlimited)", func(s string) error {
+		n, err := strconv.Atoi(s)
+		if err != nil || n < 1 {
+			return errors.New("must be a positive whole number, such as 500")
+		}
+		u.pace = rate.NewLimiter(rate.Limit(n), min(max(n/chunksPerSecond, 1), chunkRows))
+		return nil
+	})
 	f.Func("column", "assign a column as `field=header`, such as 'recipient=User ID'; the field is recipient, locale, time_zone, a channel or a template variable; may be repeated", u.columns.assign)
 	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.ignore)
 }
@@ -154,7 +168,7 @@ func (u *upload) sendRows(ctx context.Context) error {
 	var chunk []recipientRow
 	size := 0
 	for row := range u.file.rows {
-		if chunk, size = append(chunk, row), size+len(row.item); len(chunk) < chunkRows && size < chunkBytes {
+		if chunk, size = append(chunk, row), size+len(row.item); len(chunk) < u.pace.Burst() && size < chunkBytes {
 			continue
 		}
 		if err := u.sendChunk(ctx, chunk); err != nil {
@@ -177,6 +191,9 @@ func (u *upload) sendChunk(ctx context.Context, rows []recipientRow) (stop error
 		if row.err == nil {
 			items = append(items, row.item)
 		}
+	}
+	if err := u.pace.WaitN(ctx, len(items)); err != nil {
+		return err
 	}
 	id, results, _ := u.client.api.SendFanoutJSON(ctx, u.fanout, items) // each result has its own error
 	u.summary.ID = cmp.Or(id, u.summary.ID)
@@ -255,36 +272,4 @@ func (s *uploadSummary) err() error {
 		return nil
 	}
 	return fmt.Errorf("%s rejected; correct the file and run the same command again", phrase.Count(s.Rejected, "row"))
-}
-
-// progressBar is a reader that shows on a terminal how much of its source has been read.
-type progressBar struct {
-	source io.Reader
-	size   int64 // zero if unknown
-	read   atomic.Int64
-	shown  string
-}
-
-func (b *progressBar) Read(p []byte) (int, error) {
-	n, err := b.source.Read(p)
-	b.read.Add(int64(n))
-	return n, err
-}
-
-func (b *progressBar) draw(p *process, s *uploadSummary) {
-	if !p.watched {
-		return
-	}
-	if b.shown = phrase.Count(s.Added+s.Already+s.Rejected, "row"); b.size > 0 {
-		percent := int(min(99, 100*b.read.Load()/b.size))
-		b.shown = fmt.Sprintf("[%-25s] %2d%%  %s", strings.Repeat("=", percent/4), percent, b.shown)
-	}
-	fmt.Fprint(p.stderr, "\r"+b.shown)
-}
-
-func (b *progressBar) erase(p *process) {
-	if b.shown != "" {
-		fmt.Fprintf(p.stderr, "\r%*s\r", len(b.shown), "")
-		b.shown = ""
-	}
 }

@@ -22,8 +22,8 @@ type Event struct {
 	// Complaint is true if the recipient reported the message as spam.
 	Complaint bool `json:"complaint,omitzero"`
 
-	// Key, Recipient and Address are empty if the notification was erased or is past
-	// retention. Address is not masked, and is set only if Reason is ReasonInvalidAddress.
+	// Recipient and Address are empty if the notification was erased. Past retention, Key is
+	// empty too. Address is not masked, and is set only if Reason is ReasonInvalidAddress.
 	Key       string `json:"key,omitzero"`
 	Recipient string `json:"recipient,omitzero"`
 	Address   string `json:"address,omitzero"`

@@ -189,6 +189,7 @@ var graph = map[string]imports{
 	"internal/storage/fanout":     {ours: []string{".", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
 	"internal/storage/tally":      {ours: []string{"."}},
+	"internal/storage/arrival":    {ours: []string{"."}},
 	"ledger/sqlite": {
 		ours: []string{
 			".", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
@@ -259,7 +260,7 @@ var graph = map[string]imports{
 	"internal/engine/stats": {
 		ours: []string{
 			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/ingress/request",
-			"ledger", "policy", "internal/storage/tally",
+			"ledger", "policy", "internal/storage/tally", "internal/storage/arrival",
 		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -387,7 +388,7 @@ var graph = map[string]imports{
 		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", pgx},
 	},
 	"internal/reconcile": {
-		ours:   []string{".", "internal/reconcile/providerlog", "internal/text/phrase"},
+		ours:   []string{".", "internal/reconcile/providerlog", "internal/text/phrase", "internal/storage/arrival"},
 		theirs: []string{"modernc.org/sqlite"},
 	},
 	"internal/reconcile/providerlog": {
@@ -442,7 +443,7 @@ var graph = map[string]imports{
 	},
 	"cmd/notifier": {
 		ours:   []string{everything},
-		theirs: []string{prometheus, jsonv2, sys, goredis, "golang.org/x/text"},
+		theirs: []string{prometheus, jsonv2, sys, goredis, "golang.org/x/text", "golang.org/x/time"},
 		tests:  []string{yaml, "golang.org/x/net/html", grpc, "github.com/santhosh-tekuri/jsonschema/v6"},
 	},
 	// e2e has only tests. They run the binary and inspect its stores, metrics and manual.

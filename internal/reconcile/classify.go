@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/arrival"
 )
 
 // Causes that only reports use.
@@ -32,9 +33,9 @@ func (r *Row) Add(n *notifier.Notification, stuckBefore time.Time) {
 			} else {
 				r.SentOnce++
 			}
-		case d.State == notifier.StateUnknown && resolvedNotSent(d):
+		case d.State == notifier.StateUnknown && arrival.ResolvedNotSent(d):
 			r.NotSent[causeResolved]++
-		case mayHaveArrived(d) && !resolvedNotSent(d):
+		case arrival.PossiblyLost(d):
 			r.PossiblyLost++
 		default:
 			r.NotSent[d.Reason]++
@@ -56,20 +57,11 @@ func isStuck(n *notifier.Notification, d *notifier.DeliveryState, before time.Ti
 
 func isRedrive(d *notifier.DeliveryState) bool { return d.RedriveOf != notifier.DeliveryID{} }
 
-func resolvedNotSent(d *notifier.DeliveryState) bool {
-	return slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActNotSent })
-}
-
-// mayHaveArrived is false if no attempt can have taken effect or the message bounced.
-func mayHaveArrived(d *notifier.DeliveryState) bool {
-	return d.Arrived() || d.State == notifier.StateUnknown || d.PossibleEffects > 0 && len(d.Receipts) == 0
-}
-
 // duplicateCause returns why delivery i may have caused a duplicate, or "" if it cannot have.
 func duplicateCause(n *notifier.Notification, i int) notifier.Reason {
 	d := &n.Deliveries[i]
 	if d.PossibleEffects <= 1 {
-		return repeatCause(n, i, func(j int) bool { return mayHaveArrived(&n.Deliveries[j]) })
+		return repeatCause(n, i, func(j int) bool { return arrival.Possible(&n.Deliveries[j]) })
 	}
 	for _, a := range d.Attempts {
 		if a.Outcome == notifier.OutcomeUnknown.String() && a.Reason != "" {
@@ -82,21 +74,11 @@ func duplicateCause(n *notifier.Notification, i int) notifier.Reason {
 // repeatCause returns why delivery i repeats an earlier delivery that arrived: it is a
 // redrive, or another hop of the route. It returns "" if there is no such delivery.
 func repeatCause(n *notifier.Notification, i int, arrived func(j int) bool) notifier.Reason {
-	d := &n.Deliveries[i]
-	original := d.RedriveOf
-	for j := i - 1; j >= 0; j-- {
-		earlier := &n.Deliveries[j]
-		related := earlier.Hop != d.Hop
-		if earlier.ID == original {
-			related, original = true, earlier.RedriveOf
-		}
-		if !related || !arrived(j) {
-			continue
-		}
-		if isRedrive(d) {
-			return notifier.ReasonOperator
-		}
-		return causeFallback
+	switch {
+	case !arrival.EarlierCopy(n, i, arrived):
+		return ""
+	case isRedrive(&n.Deliveries[i]):
+		return notifier.ReasonOperator
 	}
-	return ""
+	return causeFallback
 }

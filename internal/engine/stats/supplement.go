@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/arrival"
 	"github.com/notifier/notifier/internal/storage/tally"
 )
 
@@ -60,7 +61,7 @@ func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 		return
 	}
 	r.readLater(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
-		if mayHaveArrived(d) {
+		if arrival.Possible(d) {
 			s.add(tally.PossiblyLost, -1)
 		}
 	})
@@ -69,7 +70,7 @@ func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 // RecordReceipt corrects the counts for the effects of a first receipt that RecordEnd misses,
 // because they involve no change from one final state to another.
 func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.DeliveryState) {
-	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !possiblyLost(previous) {
+	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !arrival.PossiblyLost(previous) {
 		return
 	}
 	s := r.supplement(of.Tenant, of.Type, of.Lane.Channel)
@@ -110,7 +111,7 @@ func (r *Recorder) supplementChange(e *End) {
 	bounced := e.State == notifier.StateRejected
 	switch {
 	case previous.State == notifier.StateUnknown:
-		if resolvedNotSent(previous) {
+		if arrival.ResolvedNotSent(previous) {
 			s.move(tally.ResolvedNotSent, notifier.StateUnknown) // retractUnknown subtracts it again
 		} else {
 			s.add(tally.PossiblyLost, -1)
@@ -143,29 +144,7 @@ func (r *Recorder) countIfDuplicate(e *End, delta int64) {
 // mayDuplicate reports whether the recipient may have two copies if d arrived. The other copy
 // is from an earlier attempt, an earlier step of the route, or the original of a redrive.
 func mayDuplicate(n *notifier.Notification, d *notifier.DeliveryState) bool {
-	original := d.RedriveOf
-	for _, earlier := range slices.Backward(n.Deliveries[:d.ID.Ordinal]) {
-		related := earlier.Hop != d.Hop
-		if earlier.ID == original {
-			related, original = true, earlier.RedriveOf
-		}
-		if related && mayHaveArrived(&earlier) {
-			return true
-		}
-	}
-	return d.PossibleEffects > 1
-}
-
-func mayHaveArrived(d *notifier.DeliveryState) bool {
-	return d.Arrived() || d.State == notifier.StateUnknown || d.PossibleEffects > 0 && len(d.Receipts) == 0
-}
-
-func possiblyLost(d *notifier.DeliveryState) bool {
-	return !d.Arrived() && mayHaveArrived(d) && !resolvedNotSent(d)
-}
-
-func resolvedNotSent(d *notifier.DeliveryState) bool {
-	return slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActNotSent })
+	return d.PossibleEffects > 1 || arrival.EarlierCopy(n, int(d.ID.Ordinal), func(j int) bool { return arrival.Possible(&n.Deliveries[j]) })
 }
 
 func endedWithUnknownAttempt(d *notifier.DeliveryState) bool {

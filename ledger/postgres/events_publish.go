@@ -11,7 +11,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/feed"
-	"github.com/notifier/notifier/ledger"
 )
 
 // asPublisher runs do in a transaction, unless another node is publishing or trimming.
@@ -69,8 +68,7 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 
 // readChanges reads those deliveries of one day that are finished and belong to an active feed.
 func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids []notifier.DeliveryID) ([]feed.Change, error) {
-	const (
-		outcomes = `SELECT s.nid, s.ch, n.tenant, p.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head,
+	const outcomes = `SELECT s.nid, s.ch, n.tenant, p.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head,
 				coalesce(e.state, ''), coalesce(e.reason, ''), coalesce(e.complaint, false)
 			FROM unnest($1::uuid[], $2::int[]) s(nid, ch)
 			CROSS JOIN LATERAL (SELECT tenant, policy FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n
@@ -79,14 +77,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 			CROSS JOIN LATERAL (SELECT type FROM policy WHERE id = n.policy OFFSET 0) p
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = o.lane OFFSET 0) l
 			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ch = s.ch ORDER BY seq DESC LIMIT 1) e ON true`
-		evidence = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at) FROM unnest($1::uuid[], $2::int[]) s(nid, ch)
-			CROSS JOIN LATERAL (SELECT * FROM evidence WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day OFFSET 0) e
-			WHERE e.kind <> 'lookup_none' ORDER BY e.at`
-	)
-	nids, ordinals := make([][16]byte, len(ids)), make([]int32, len(ids))
-	for i, id := range ids {
-		nids[i], ordinals[i] = id.Notification, int32(id.Ordinal)
-	}
+	nids, ordinals := split(ids)
 	rows, err := tx.Query(ctx, onDay(outcomes, day), nids, ordinals, now)
 	if err != nil {
 		return nil, err
@@ -100,24 +91,14 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 		return nil, err
 	}
 	// Outcomes never change, so reading the evidence last gives a consistent result.
-	if rows, err = tx.Query(ctx, onDay(evidence, day), nids, ordinals); err != nil {
+	evidence, err := readEvidence(ctx, tx, ids...)
+	if err != nil {
 		return nil, err
 	}
-	var (
-		id      notifier.DeliveryID
-		word    ledger.Word
-		outcome string
-	)
-	words := map[notifier.DeliveryID][]ledger.Word{}
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id.Notification), &id.Ordinal, &word.Kind, &outcome, &word.Reason, &word.Message, &word.At}, func() error {
-		err := word.Outcome.UnmarshalText([]byte(outcome))
-		words[id] = append(words[id], word)
-		return err
-	})
 	for i := range changes {
-		changes[i].Evidence = words[changes[i].Delivery]
+		changes[i].Evidence = evidence[slices.Index(ids, changes[i].Delivery)]
 	}
-	return changes, err
+	return changes, nil
 }
 
 func appendEvents(ctx context.Context, tx pgx.Tx, now time.Time, changes []feed.Change) error {

@@ -214,9 +214,6 @@ func TestPages_PolicyFields(t *testing.T) {
 		// What a field holds is found by writing it in each form that it may have.
 		for _, form := range []struct{ text, path string }{{"{%s: 1}", "."}, {"[{%s: 1}]", "[]."}, {"{x: {%s: 1}}", ".NAME."}} {
 			found := problems(field + ": " + strings.Replace(form.text, "%s", noField, 1))
-			if slices.ContainsFunc(found, func(p strictyaml.Problem) bool { return strings.HasPrefix(p.Message, field+": not supported yet") }) {
-				continue
-			}
 			for _, sub := range yamlAllows(t, found) {
 				page.names(field + form.path + sub)
 				below++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -53,5 +54,36 @@ func TestPlans_LookTheQueueUp(t *testing.T) {
 		if !strings.Contains(plan, "Index Cond: ((lane = d") || strings.Contains(plan, "Seq Scan on q") {
 			t.Errorf("%s: does not look up the queue by its key:\n%s", name, plan)
 		}
+	}
+}
+
+// Planning the queries that read a notification costs more than running them.
+func TestPlans_ReadsAreCached(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), servertest.SharedPostgres(t).Database(t)
+	if _, err := Migrate(ctx, url); err != nil {
+		t.Fatal(err)
+	}
+	l, err := Open(ctx, url+"&pool_max_conns=1") // plans are cached per connection
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	stored, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst,
+		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const reads = 20
+	for range reads {
+		if _, err := l.Notification(ctx, "shop", stored[0].ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const count = `SELECT count(*) FILTER (WHERE generic_plans > 0), array_agg(statement) FILTER (WHERE custom_plans >= $1) FROM pg_prepared_statements`
+	var cached int
+	var replanned []string
+	if err := l.reads.QueryRow(ctx, count, reads).Scan(&cached, &replanned); err != nil || cached == 0 || len(replanned) > 0 {
+		t.Errorf("got error %v, %d cached plans and %d statements that are planned for every read:\n%s", err, cached, len(replanned), strings.Join(replanned, "\n"))
 	}
 }

@@ -65,9 +65,10 @@ func (t *timeline) notifications(ctx context.Context, tenant *string) (found []*
 }
 
 // each runs a subquery for every notification ID, s.id, and calls row with every result.
-// OFFSET 0 forces one index lookup per ID and keeps the subquery's order.
+// OFFSET 0 forces one index lookup per ID and keeps the subquery's order. The inner SELECT
+// hides the array's length, because Postgres would otherwise plan again for every short array.
 func (t *timeline) each(ctx context.Context, text string, into []any, row func() error, args ...any) error {
-	text = `SELECT s.id, r.* FROM unnest($1::uuid[]) s(id) CROSS JOIN LATERAL (` + text + ` OFFSET 0) r`
+	text = `SELECT s.id, r.* FROM unnest((SELECT $1::uuid[])) s(id) CROSS JOIN LATERAL (` + text + ` OFFSET 0) r`
 	rows, err := t.tx.Query(ctx, onDay(text, dayOf(t.ids[0])), append([]any{t.ids}, args...)...)
 	if err != nil {
 		return err

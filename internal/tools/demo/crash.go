@@ -118,7 +118,16 @@ func (v *volley) shot(i int) (*apiclient.Request, simulate.Fault) {
 	}
 }
 
+// countsFlushTime is long enough for the server to store the dashboard's counts, which it does
+// every second. A crash before that would leave them out of the overview.
+const countsFlushTime = 1500 * time.Millisecond
+
 func (d *demo) killAndRestart(ctx context.Context) error {
+	select {
+	case <-time.After(countsFlushTime):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if err := d.count(ctx, &d.counted); err != nil {
 		return err
 	}

@@ -356,5 +356,5 @@ func drops(recipient string) *apiclient.Request {
 
 func digest(address string) *apiclient.Request {
 	return &apiclient.Request{Type: weeklyDigest, Recipient: address, To: map[string][]any{"email": {map[string]any{"address": address}}},
-		Data: map[string]any{"week": "49", "articles": []any{map[string]any{"title": "On repeats", "url": "https://example.com/49"}}}}
+		Data: map[string]any{"week": "49", "articles": []any{map[string]any{"title": "Ten ways to send once", "url": "https://example.com/49"}}}}
 }

@@ -31,7 +31,7 @@ PREVIOUS_RELEASE := 1a055ab
 ARGS :=
 
 # Packages tested by "make race".
-CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... ./delivery ./ledger/... ./api ./internal/engine/... ./internal/ingress/peers ./internal/ingress/rpc ./internal/server/service
+CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... ./delivery ./ledger/... ./api ./client ./internal/relay ./internal/engine/... ./internal/ingress/peers ./internal/ingress/rpc ./internal/server/service
 
 # Targets that CI runs before the tests, in order.
 CHECKS := servers lint tidy generate fuzz race interop compat

@@ -30,7 +30,8 @@ func (w *work) acquireClaim(ctx context.Context) bool {
 		return true
 	case claims.StatusHeld:
 		w.recordDuplicate(&ans)
-		w.requeueForClaim(ans.Left, notifier.ReasonClaimHeld)
+		// A claim that had a permit lasts as long as a tombstone, but its owner may still release it.
+		w.requeueForClaim(min(ans.Left, w.lease.Terms.Lease), notifier.ReasonClaimHeld)
 	case claims.StatusDone, claims.StatusStale, claims.StatusConflict:
 		w.recordDuplicate(&ans)
 		w.handleClaimAhead(&ans)
@@ -73,7 +74,7 @@ func (w *work) requeueForRedis(cause error) {
 	w.requeue(notifier.Return{Reason: notifier.ReasonRedisDown, After: redisDownDelay(w.e.coord.OutageDuration(), rand.Float64())})
 }
 
-// requeueForClaim postpones the delivery until another attempt's claim has expired. This
+// requeueForClaim postpones the delivery because another attempt holds the claim. This
 // does not count towards max_attempts.
 func (w *work) requeueForClaim(delay time.Duration, reason notifier.Reason) {
 	w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: delay, Unsent: w.permitted, Record: true,

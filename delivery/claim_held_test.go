@@ -1,0 +1,48 @@
+package delivery_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/claims"
+	"github.com/notifier/notifier/delivery"
+)
+
+// lateRelease reports an older attempt's 15-minute claim until the time of its release.
+type lateRelease struct {
+	*claims.Memory
+	at time.Time
+}
+
+func (l lateRelease) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
+	if time.Now().Before(l.at) {
+		return claims.Answer{Status: claims.StatusHeld, Left: 15 * time.Minute}, nil
+	}
+	return l.Memory.Acquire(ctx, c, ttl)
+}
+
+func TestClaim_RetryNoticesLateRelease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore()
+		w := newWorld(t, func(c *delivery.Config, files map[string]string) {
+			s.use(c, files)
+			c.Claims = lateRelease{s.claims.Memory, time.Now().Add(time.Second)}
+		})
+		id := w.accept(request("nudge", "a")).ID
+		time.Sleep(time.Minute)
+		d := w.settled(id)
+		if diff := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, w.ending(d)); diff != "" {
+			t.Fatalf("(-want +got)\n%s", diff)
+		}
+		first, last := d.Attempts[0], d.Attempts[len(d.Attempts)-1]
+		if delay := last.FinishedAt.Sub(*first.FinishedAt); first.Reason != notifier.ReasonClaimHeld || delay > time.Minute {
+			t.Errorf("sent %s after %q, want within a minute of claim_held", delay, first.Reason)
+		}
+	})
+}

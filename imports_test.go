@@ -151,7 +151,7 @@ var graph = map[string]imports{
 			"github.com/emersion/go-message",
 		},
 		tests: []string{
-			"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks", "internal/ingress/request",
+			"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks", "internal/request",
 			"internal/provider/tunnel/tunneltest",
 		},
 	},
@@ -188,7 +188,7 @@ var graph = map[string]imports{
 	"internal/storage/attachment": {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
-	"internal/storage/tally":      {ours: []string{"."}},
+	"internal/tally":              {ours: []string{"."}},
 	"internal/storage/arrival":    {ours: []string{"."}},
 	"ledger/sqlite": {
 		ours: []string{
@@ -216,7 +216,7 @@ var graph = map[string]imports{
 
 	// request is between the doors and the engine: what makes a request good is
 	// known here, so that every door has the same limits.
-	"internal/ingress/request": {
+	"internal/request": {
 		ours: []string{
 			".", "policy", "templates", "channels", "internal/provider/channeltable", "internal/text/nearest", "internal/text/spelling",
 			"internal/provider/pushoptions", "internal/storage/attachment", "pure",
@@ -224,11 +224,11 @@ var graph = map[string]imports{
 		theirs: []string{jsonv2},
 	},
 	// strictjson reads what callers send, for every door.
-	"internal/ingress/strictjson": {ours: []string{".", "internal/ingress/request", "internal/text/spelling", "internal/text/textfile"}, theirs: []string{jsonv2}},
+	"internal/ingress/strictjson": {ours: []string{".", "internal/request", "internal/text/spelling", "internal/text/textfile"}, theirs: []string{jsonv2}},
 	"internal/ingress/peers":      {},
 	// calls is what every door does for its callers once it has read a request.
 	"internal/ingress/calls": {
-		ours:   []string{".", "internal/ingress/request", "internal/engine/workers", "internal/storage/fanout", "policy"},
+		ours:   []string{".", "internal/request", "internal/workers", "internal/storage/fanout", "policy"},
 		theirs: []string{prometheus, "golang.org/x/sync"},
 	},
 	// account keeps the limits of one provider account for the engine.
@@ -237,30 +237,30 @@ var graph = map[string]imports{
 	"internal/engine/admin": {
 		ours: []string{
 			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/ingress/request", "internal/storage/action",
+			"internal/engine/suppression", "internal/request", "internal/storage/action",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/batch": {},
 	"internal/engine/clock": {theirs: []string{sys}},
 	"internal/engine/coord": {
-		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "ledger", "policy", "internal/ingress/request"},
+		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "ledger", "policy", "internal/request"},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	"internal/engine/enginetest": {ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/ingress/request", "ledger", "policy"}},
+	"internal/engine/enginetest": {ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"}},
 	"internal/engine/evidence": {
 		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression"},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/pause": {
-		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/ingress/request"},
+		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request"},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/stats": {
 		ours: []string{
-			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/ingress/request",
-			"ledger", "policy", "internal/storage/tally", "internal/storage/arrival",
+			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request",
+			"ledger", "policy", "internal/tally", "internal/storage/arrival",
 		},
 		theirs: []string{prometheus},
 		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
@@ -273,7 +273,7 @@ var graph = map[string]imports{
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/suppression": {
-		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/ingress/request", "ledger"},
+		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/request", "ledger"},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
 	"internal/engine/entity":    {ours: []string{".", "internal/engine/store"}},
@@ -286,33 +286,33 @@ var graph = map[string]imports{
 		tests:  []string{"ledger/ledgertest", "ledger/sqlite"},
 	},
 	"internal/engine/fanouts": {
-		ours:  []string{".", "internal/engine/store", "internal/ingress/request", "internal/storage/fanout"},
+		ours:  []string{".", "internal/engine/store", "internal/request", "internal/storage/fanout"},
 		tests: []string{"ledger/sqlite"},
 	},
 	"internal/engine/filecache": {
 		ours:   []string{".", "internal/engine/store", "internal/storage/attachment"},
 		theirs: []string{"golang.org/x/sync"},
 	},
-	"internal/engine/workers": {},
-	"internal/engine/inspect": {ours: []string{".", "internal/engine/store", "internal/ingress/request"}},
+	"internal/workers":        {},
+	"internal/engine/inspect": {ours: []string{".", "internal/engine/store", "internal/request"}},
 	"delivery": {
 		ours: []string{
 			".", "ledger", "policy", "templates", "claims", "caps", "rates", "channels", "internal/engine/account",
-			"internal/ingress/request", "internal/text/spelling", "internal/engine/admin", "internal/engine/batch", "internal/engine/clock",
+			"internal/request", "internal/text/spelling", "internal/engine/admin", "internal/engine/batch", "internal/engine/clock",
 			"internal/engine/coord", "internal/engine/evidence", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
 			"internal/engine/suppression", "internal/engine/entity", "internal/engine/fallback", "internal/engine/keyed",
-			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/workers", "internal/storage/attachment",
+			"internal/engine/fanouts", "internal/engine/filecache", "internal/workers", "internal/storage/attachment",
 			"internal/engine/inspect",
 		},
 		theirs: []string{prometheus},
 		tests: []string{
 			"ledger/sqlite", "ledger/postgres", "channels/simulate", "strictyaml", "servertest", "redisscript", "internal/ingress/calls",
-			"internal/storage/action", "internal/reconcile", "internal/storage/tally",
+			"internal/storage/action", "internal/reconcile", "internal/tally",
 		},
 	},
 	"api": {
 		ours: []string{
-			".", "internal/text/spelling", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request",
+			".", "internal/text/spelling", "internal/ingress/calls", "internal/provider/channeltable", "internal/request",
 			"internal/ingress/peers", "internal/ingress/strictjson", "internal/storage/fanout",
 		},
 		theirs: []string{prometheus, jsonv2},
@@ -324,7 +324,7 @@ var graph = map[string]imports{
 	"dashboard": {
 		ours: []string{
 			".", "internal/ingress/calls", "policy", "internal/text/phrase", "internal/engine/events", "internal/engine/inspect",
-			"internal/storage/fanout", "internal/storage/route", "internal/storage/tally", "ledger", "channels",
+			"internal/storage/fanout", "internal/storage/route", "internal/tally", "ledger", "channels",
 		},
 		theirs: []string{"golang.org/x/net/html"},
 		tests: []string{
@@ -337,14 +337,14 @@ var graph = map[string]imports{
 	"proto/notifier/v1": {theirs: []string{grpc, protobuf}},
 	"internal/ingress/rpc": {
 		ours: []string{
-			".", "internal/ingress/calls", "internal/provider/channeltable", "internal/ingress/request", "internal/ingress/peers",
+			".", "internal/ingress/calls", "internal/provider/channeltable", "internal/request", "internal/ingress/peers",
 			"internal/ingress/strictjson", "proto/notifier/v1", "internal/storage/fanout",
 		},
 		theirs: []string{grpc, protobuf, "google.golang.org/genproto/googleapis/rpc"},
 		// Both doors are held to each other, over a whole engine.
 		tests: []string{
 			"api", "delivery", "ledger/sqlite", "claims", "caps", "channels", "channels/webhook", "policy", "templates", prometheus,
-			"internal/tools/clitest",
+			"internal/testkit",
 		},
 	},
 	// config reads what an installation says, and checks it by the packages that it
@@ -352,7 +352,7 @@ var graph = map[string]imports{
 	"internal/server/config": {
 		ours: []string{
 			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook", "channels/webpush",
-			"internal/provider/channeltable", "internal/text/keyfile", "internal/text/nearest", "internal/ingress/request",
+			"internal/provider/channeltable", "internal/text/keyfile", "internal/text/nearest", "internal/request",
 			"internal/text/serverurl", "internal/text/textfile", "ledger/postgres", "policy", "pure", "redisaudit", "redisscript",
 			"strictyaml", "templates", "internal/engine/allowlist", "internal/ingress/calls", "internal/text/spelling",
 		},
@@ -369,7 +369,7 @@ var graph = map[string]imports{
 		tests: []string{
 			"ledger", "policy", "servertest", pgx, protobuf, otlp, "channels/simulate", "internal/provider/tunnel/tunneltest",
 			"ledger/ledgertest", "proto/notifier/v1", grpc, "client", "internal/relay", "internal/relay/relaytest", "internal/storage/fanout",
-			"internal/storage/tally", "internal/tools/clitest",
+			"internal/tally", "internal/testkit",
 		},
 	},
 	// tracing tells an OpenTelemetry collector what the service does.
@@ -381,7 +381,7 @@ var graph = map[string]imports{
 			"internal/text/textfile",
 		},
 		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", jsonv2, pgx, prometheus},
-		tests:  []string{"client/outbox", "github.com/nats-io/nkeys", "internal/relay/relaytest", "internal/tools/clitest", "servertest"},
+		tests:  []string{"client/outbox", "github.com/nats-io/nkeys", "internal/relay/relaytest", "internal/testkit", "servertest"},
 	},
 	"internal/relay/relaytest": {
 		ours:   []string{"client/outbox", "servertest"},
@@ -454,7 +454,7 @@ var graph = map[string]imports{
 			"google.golang.org/genproto/googleapis/rpc", "github.com/emersion/go-smtp", "golang.org/x/text",
 		},
 	},
-	"internal/tools/clitest": {ours: []string{"."}},
+	"internal/testkit": {ours: []string{"."}},
 	// compat holds the packages and the command to what was released. It is no
 	// part of the product, and its folders for releases use all that was exported.
 	"compat": {tests: []string{
@@ -468,7 +468,7 @@ var graph = map[string]imports{
 	"interop": {
 		tests: []string{
 			".", "channels/simulate", "servertest", "github.com/standard-webhooks/standard-webhooks", "golang.org/x/oauth2",
-			"internal/tools/clitest", yaml,
+			"internal/testkit", yaml,
 		},
 	},
 }

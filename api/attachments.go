@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // checkSize limits the part of a notification that is not attachments. It runs before

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/request"
 )
 
 const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, home, attachments, key"

@@ -5,8 +5,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // forget serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.

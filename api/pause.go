@@ -5,8 +5,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 )
 
 const pausePath = "/v1/pauses/"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // parseWish reads a body in which the named fields are allowed.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 )
 
 const suppressionPath = "/v1/suppressions/"

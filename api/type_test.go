@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // A key for some types is told of no others, and of patterns it is told what they hit.

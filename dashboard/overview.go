@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/tally"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 // maxAlerts is the number of alerts that are visible without expanding the list.

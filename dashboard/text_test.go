@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/tally"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 func TestReasons_Complete(t *testing.T) {

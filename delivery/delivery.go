@@ -50,8 +50,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/internal/engine/suppression"
-	"github.com/notifier/notifier/internal/engine/workers"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/workers"
 )
 
 // Engine sends the deliveries of one process. Create it with New and start it with Run.

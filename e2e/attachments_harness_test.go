@@ -20,7 +20,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -45,7 +45,7 @@ func newFileWorld(t *testing.T, ledger string, maxBytes int) *fileWorld {
 	go func() { _ = provider.Serve(l) }()
 	t.Cleanup(func() { _ = provider.Close() })
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		configName: fmt.Sprintf(`listen: {http: "${%s}"}
 ledger: sqlite:notifier.db
 channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, allow_private: true, retry_budget: 1}}}

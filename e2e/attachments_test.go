@@ -17,7 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -141,7 +141,7 @@ func sendFileByGRPC(t *testing.T, service notifierv1.NotifierServiceClient, key 
 func (w *fileWorld) awaitKey(t *testing.T, key string) (n *notifier.Notification) {
 	t.Helper()
 	var err error
-	if !clitest.Within(sized(time.Minute, 10*time.Minute), func() bool {
+	if !testkit.Within(sized(time.Minute, 10*time.Minute), func() bool {
 		n, err = w.api.GetByKey(t.Context(), key)
 		return err != nil || n.State != notifier.StatePending
 	}) || err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/bench"
-	"github.com/notifier/notifier/internal/tools/clitest"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -163,7 +163,7 @@ data: {n: {required: true}}
 expires_after: 1h
 retry: {initial: 50ms, factor: 1, max: 50ms}
 `})
-	clitest.WriteFiles(t, dir, map[string]string{"templates/load/push.yaml": "title: \"{{.n}}\"\n"})
+	testkit.WriteFiles(t, dir, map[string]string{"templates/load/push.yaml": "title: \"{{.n}}\"\n"})
 	s := newServer(t, buildBinary(t), dir)
 	s.start()
 	log := filepath.Join(filepath.Dir(sim.CAFile()), simulate.LogName)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -125,7 +125,7 @@ func exists(name string) bool {
 // struck waits until an armed fault has struck.
 func (a *arena) struck(name string) {
 	a.t.Helper()
-	clitest.Eventually(a.t, name+" strikes", func() bool { return exists(name + ".struck") })
+	testkit.Eventually(a.t, name+" strikes", func() bool { return exists(name + ".struck") })
 }
 
 // release lets go of what holds at an armed fault.
@@ -139,7 +139,7 @@ func (a *arena) release(name string) {
 // say sends a message, as a client does: with the same key to the next node
 // while there is no answer.
 func (a *arena) say(m message, first int) (id string, err error) {
-	ctx, cancel := context.WithTimeout(a.t.Context(), 2*clitest.Timeout)
+	ctx, cancel := context.WithTimeout(a.t.Context(), 2*testkit.Timeout)
 	defer cancel()
 	for n := first; ctx.Err() == nil; n++ {
 		id, _, err = a.nodes[n%len(a.nodes)].post(m)
@@ -162,7 +162,7 @@ func (a *arena) ended(id string) notifier.Notification {
 		a.t.Fatal(err)
 	}
 	var n *notifier.Notification
-	clitest.Eventually(a.t, id+" has ended", func() bool {
+	testkit.Eventually(a.t, id+" has ended", func() bool {
 		got, err := a.ledger.Notification(context.Background(), "default", nid)
 		n = got
 		return err == nil && n.State != notifier.StatePending
@@ -185,7 +185,7 @@ func (a *arena) restartDead() {
 // dead waits until a node has died.
 func (a *arena) dead() {
 	a.t.Helper()
-	clitest.Eventually(a.t, "a node dies", func() bool {
+	testkit.Eventually(a.t, "a node dies", func() bool {
 		return slices.ContainsFunc(a.nodes, func(s *server) bool {
 			select {
 			case <-s.exited:
@@ -205,7 +205,7 @@ func (a *arena) wake(s *server) {
 	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		a.t.Fatal(err)
 	}
-	clitest.Eventually(a.t, "a node that was woken is well", func() bool { return statusOf(strings.TrimPrefix(s.url(), "http://")+"/readyz") == http.StatusOK })
+	testkit.Eventually(a.t, "a node that was woken is well", func() bool { return statusOf(strings.TrimPrefix(s.url(), "http://")+"/readyz") == http.StatusOK })
 	s.end()
 	s.start()
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -264,7 +264,7 @@ func (a *arena) strikeAt(c *chaosCell, m message, n int) string {
 	if lost != nil {
 		select {
 		case <-lost:
-		case <-time.After(clitest.Timeout):
+		case <-time.After(testkit.Timeout):
 			t.Fatalf("%s: no reply was lost", c)
 		}
 	}

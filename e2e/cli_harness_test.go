@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/server/config"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -29,7 +29,7 @@ func newCLI(t *testing.T, env map[string]string) *cli { return &cli{t, env} }
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	c.t.Helper()
 	bin := buildBinary(c.t)
-	ctx, cancel := context.WithTimeout(c.t.Context(), clitest.Timeout)
+	ctx, cancel := context.WithTimeout(c.t.Context(), testkit.Timeout)
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, bin, args...)

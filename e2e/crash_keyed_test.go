@@ -8,7 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // startKeyed starts a webhook receiver that forgets idempotency keys after window, and a
@@ -45,7 +45,7 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	loseFirstResponses(0, 1)
 	// The first message is resent by a new process.
 	ids[0] = s.sendThrough(messageTo(sim, "resend_keyed", "webhook", 0), false)
-	clitest.Eventually(t, "the first request arrives", func() bool { return len(sim.Effects()) > 0 })
+	testkit.Eventually(t, "the first request arrives", func() bool { return len(sim.Effects()) > 0 })
 	s.kill()
 	s.start()
 	// Finish each batch before the next, because only recent first attempts earn retry budget.
@@ -96,7 +96,7 @@ func TestCrash_KeyedResendAfterTheWindow(t *testing.T) {
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultHang}})
 	keyed, plain := messageTo(sim, "resend_keyed", "webhook", 1), messageTo(sim, "resend", "webhook", 2)
 	ids := []string{s.sendThrough(keyed, false), s.sendThrough(plain, false)}
-	clitest.Eventually(t, "both requests arrive", func() bool { return len(sim.Effects()) == 2 })
+	testkit.Eventually(t, "both requests arrive", func() bool { return len(sim.Effects()) == 2 })
 	s.kill()
 	sim.SetFaults(nil)
 	time.Sleep(window)

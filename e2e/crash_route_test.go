@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // pushFailure is one way in which the first hop of a route fails.
@@ -76,7 +76,7 @@ func (f pushFailure) run(t *testing.T, bin string, order notifier.Order, point s
 		for n := range 8 {
 			s.sendThrough(messageTo(sim, "note", "apns", 100+n), false)
 		}
-		clitest.Eventually(t, "the circuit breaker opens", func() bool { return strings.Contains(s.logged(), "circuit breaker opened") })
+		testkit.Eventually(t, "the circuit breaker opens", func() bool { return strings.Contains(s.logged(), "circuit breaker opened") })
 	}
 	m := messageTo(sim, "code", "apns", 1)
 	m.Key = "victim"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -93,7 +93,7 @@ func newCrowdWorld(t *testing.T) *crowdWorld {
 	t.Helper()
 	w := &crowdWorld{crowdSize: crowd, t: t, sim: startProviders(t), bin: buildBinary(t), redis: servertest.NewRedis(t),
 		postgres: servertest.NewPostgres(t, "max_wal_size=8GB", "wal_compression=lz4", "shared_buffers=512MB"),
-		client:   &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}, Timeout: clitest.Timeout}}
+		client:   &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}, Timeout: testkit.Timeout}}
 	t.Cleanup(w.client.CloseIdleConnections)
 	w.sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDelay, Delay: crowdAnswer}})
 	w.gone = servertest.NewProxy(t, strings.TrimPrefix(w.sim.APNsURL(), "https://"))
@@ -282,7 +282,7 @@ func (w *crowdWorld) turn(s *crowdSide, round int) {
 	f.end(w.t)
 	sent := f.of("urgent", span{began, ended})
 	var wire []time.Duration
-	clitest.Eventually(w.t, "all that is urgent is with the provider", func() bool {
+	testkit.Eventually(w.t, "all that is urgent is with the provider", func() bool {
 		wire = onWire(w.sim.Effects(), sent)
 		return len(wire) == len(sent)
 	})

@@ -21,7 +21,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/demo"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
@@ -80,7 +80,7 @@ func (r *demoRun) ends(want int) {
 	r.t.Helper()
 	select {
 	case <-r.exited:
-	case <-time.After(clitest.Timeout):
+	case <-time.After(testkit.Timeout):
 		out, _ := r.printed()
 		r.t.Fatalf("the demo did not end:\n%s", out)
 	}
@@ -93,7 +93,7 @@ func (r *demoRun) ends(want int) {
 // prints waits for a text on stdout.
 func (r *demoRun) prints(text string) {
 	r.t.Helper()
-	clitest.Eventually(r.t, "the demo prints "+text, func() bool {
+	testkit.Eventually(r.t, "the demo prints "+text, func() bool {
 		out, stderr := r.printed()
 		select {
 		case <-r.exited:
@@ -125,7 +125,7 @@ func (r *demoRun) leavesNothing() {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		clitest.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return !runs(pid, r.cmd.Path) })
+		testkit.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return !runs(pid, r.cmd.Path) })
 	}
 }
 
@@ -278,7 +278,7 @@ func (r *demoRun) checkTraffic(serverURL string) {
 		"receipt email rejected invalid_address", "receipt email sent", "login_code apns rejected",
 		"login_code sms (sent|delivered)", "price_drop fcm sent", "payment_event webhook sent",
 	} {
-		clitest.Eventually(r.t, "the event feed has "+want, func() bool {
+		testkit.Eventually(r.t, "the event feed has "+want, func() bool {
 			resp, err := http.Get(serverURL + "/v1/events?limit=1000")
 			if err != nil {
 				r.t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 	"github.com/notifier/notifier/servertest"
 )
@@ -142,7 +142,7 @@ func (c *cluster) fifty(t *testing.T, name string, of [2]*notifierv1.SendRequest
 	for i := range got {
 		all.Go(func() {
 			m, node := of[i%2], i%len(c.nodes)
-			if !clitest.Within(clitest.Timeout, func() (done bool) {
+			if !testkit.Within(testkit.Timeout, func() (done bool) {
 				again, err := false, error(nil)
 				if i/2%2 == 0 {
 					got[i], again, err = c.nodes[node].copyByHTTP(m)
@@ -154,7 +154,7 @@ func (c *cluster) fifty(t *testing.T, name string, of [2]*notifierv1.SendRequest
 				}
 				return !again
 			}) {
-				t.Errorf("%s: copy %d was not answered in %s", name, i, clitest.Timeout)
+				t.Errorf("%s: copy %d was not answered in %s", name, i, testkit.Timeout)
 			}
 		})
 	}

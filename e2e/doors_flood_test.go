@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -156,7 +156,7 @@ func TestDoors_FloodByGRPC(t *testing.T) {
 	honest("among silent connections")
 	calls := sized(1100, 1900) // each may dial, and an address has 2,048 connections
 	flood := stall(t, addr, calls, sized(4<<10, 250<<10))
-	clitest.Eventually(t, "all beyond 1,024 are refused", func() bool { return flood.refused() >= calls-1024 })
+	testkit.Eventually(t, "all beyond 1,024 are refused", func() bool { return flood.refused() >= calls-1024 })
 	honest("among messages that do not arrive")
 	// 1,024 messages of 320 KiB, and as much for all else.
 	if heap := s.metric("go_memstats_heap_inuse_bytes"); heap > float64(sized(200<<20, 640<<20)) {

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -42,7 +42,7 @@ var listensForGRPC = regexp.MustCompile(`(?m)^listening on (\S+) for gRPC$`)
 // wire is where the process listens for gRPC.
 func (s *server) wire() (addr string) {
 	s.t.Helper()
-	clitest.Eventually(s.t, "the server says where it listens for gRPC", func() bool {
+	testkit.Eventually(s.t, "the server says where it listens for gRPC", func() bool {
 		found := listensForGRPC.FindAllStringSubmatch(s.logged(), -1)
 		if len(found) > 0 {
 			addr = found[len(found)-1][1]
@@ -95,7 +95,7 @@ func (s *server) ask(method, path, body string, into any) (*http.Response, error
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // A terminal that closes takes along what reads the log there, and says SIGHUP
@@ -44,10 +44,10 @@ func TestServe_AnswersWhileItDrains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.Eventually(t, "the provider is called", func() bool { return len(sim.Effects()) == 1 })
+	testkit.Eventually(t, "the provider is called", func() bool { return len(sim.Effects()) == 1 })
 	closeTerminal()
 	ready := strings.TrimPrefix(s.url(), "http://") + "/readyz"
-	clitest.Eventually(t, "the node is not ready", func() bool { return statusOf(ready) == http.StatusServiceUnavailable })
+	testkit.Eventually(t, "the node is not ready", func() bool { return statusOf(ready) == http.StatusServiceUnavailable })
 	s.hangUp()
 	m.Key = "b"
 	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "503") {
@@ -58,7 +58,7 @@ func TestServe_AnswersWhileItDrains(t *testing.T) {
 	}
 	select {
 	case <-s.exited:
-	case <-time.After(clitest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the node does not end")
 	}
 	if !s.cmd.ProcessState.Success() {

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -37,7 +37,7 @@ type drill struct {
 }
 
 func newDrill(t *testing.T) *drill {
-	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: clitest.FreeAddress(t)}
+	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: testkit.FreeAddress(t)}
 	d.outageWorld = newOutageWorldOver(t, buildBinary(t), d.postgres.Database(t), d.redis.URL(),
 		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/hurry)) // by default 15 minutes
 	dir := t.TempDir()
@@ -47,7 +47,7 @@ func newDrill(t *testing.T) *drill {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"rules.yaml": hurried(string(rules)),
 		"prometheus.yaml": `
 global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
@@ -56,7 +56,7 @@ scrape_configs: [{job_name: notifier, file_sd_configs: [{files: [targets.json], 
 `})
 	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"),
 		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+d.prometheus))
-	clitest.Eventually(t, "Prometheus is ready", func() bool { return statusOf(d.prometheus+"/-/ready") == http.StatusOK })
+	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(d.prometheus+"/-/ready") == http.StatusOK })
 	d.traffic()
 	return d
 }
@@ -134,7 +134,7 @@ func (d *drill) message(key string, n int) message {
 // ask puts an expression to Prometheus and returns the name of each alert in the result.
 func (d *drill) ask(expr string) (names []string) {
 	d.t.Helper()
-	res, err := clitest.Client.Get("http://" + d.prometheus + "/api/v1/query?query=" + url.QueryEscape(expr))
+	res, err := testkit.Client.Get("http://" + d.prometheus + "/api/v1/query?query=" + url.QueryEscape(expr))
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func (d *drill) quiet(t *testing.T) {
 	d.begin(t)
 	const long = 30 // seconds, in which 15 minutes pass
 	from := time.Now()
-	clitest.Eventually(d.t, "Prometheus has seen all nodes for a while", func() bool {
+	testkit.Eventually(d.t, "Prometheus has seen all nodes for a while", func() bool {
 		return time.Since(from) > long*time.Second && len(d.ask(fmt.Sprintf(`count_over_time(notifier_ready[%ds]) > %d`, long, long/2))) == len(d.nodes)
 	})
 	if fired := d.ask(fmt.Sprintf(`count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[%ds]))`, long)); len(fired) > 0 {
@@ -174,7 +174,7 @@ func (d *drill) await(want ...string) {
 	d.t.Helper()
 	began := time.Now()
 	var fire []string
-	if !clitest.Within(clitest.Timeout, func() bool {
+	if !testkit.Within(testkit.Timeout, func() bool {
 		fire = slices.DeleteFunc(d.ask(`count by (alertname) (ALERTS{alertstate="firing"})`), func(name string) bool { return name == d.besides })
 		for _, name := range fire {
 			if len(want) > 0 && !slices.Contains(want, name) {
@@ -183,7 +183,7 @@ func (d *drill) await(want ...string) {
 		}
 		return slices.Equal(fire, want)
 	}) {
-		d.t.Fatalf("after %v these alerts fire: %v, want %v", clitest.Timeout, fire, want)
+		d.t.Fatalf("after %v these alerts fire: %v, want %v", testkit.Timeout, fire, want)
 	}
 	d.t.Logf("after %v: %v", time.Since(began).Round(time.Second), want)
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // redisAway takes away the primary, while its replica can neither take over nor learn of
@@ -22,7 +22,7 @@ func (d *drill) redisAway(t *testing.T) {
 	d.await("NotifierRedisAway")
 	d.says(t, "NotifierRedisAway", `"redis"`)
 	d.must(d.redis.ReleaseReplica)
-	ctx, cancel := context.WithTimeout(t.Context(), clitest.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	d.must(func() error { return d.redis.WaitPromoted(ctx) })
 	d.must(func() error { return d.redis.Rejoin(ctx) })
@@ -77,7 +77,7 @@ func (d *drill) ledgerPutBack(t *testing.T) {
 func (d *drill) awaitSends(t *testing.T) {
 	t.Helper()
 	before := len(d.sim.Effects())
-	clitest.Eventually(t, "more messages are sent", func() bool { return len(d.sim.Effects()) >= before+20 })
+	testkit.Eventually(t, "more messages are sent", func() bool { return len(d.sim.Effects()) >= before+20 })
 }
 
 // says types the commands of an alert's entry on every node, and holds that the answer has

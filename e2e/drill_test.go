@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // TestDrill runs Prometheus with the rules of deploy/ over three nodes with traffic. Each
@@ -70,7 +70,7 @@ func (d *drill) credentialsRefused(t *testing.T) {
 		t.Errorf("%s: got exit code %d, want 3 and the account's name:\n%s", look[0], code, out)
 	}
 	// A node that restarts twice within five minutes is taken for one that crashes.
-	clitest.Eventually(t, "the first restarts are forgotten", func() bool { return len(d.ask(`ALERTS{alertname="NotifierNodeAway"}`)) == 0 })
+	testkit.Eventually(t, "the first restarts are forgotten", func() bool { return len(d.ask(`ALERTS{alertname="NotifierNodeAway"}`)) == 0 })
 	d.configure("OTHERKEY01", key)
 	for _, s := range d.nodes {
 		for _, line := range mend {

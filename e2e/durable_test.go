@@ -20,7 +20,7 @@ import (
 	"github.com/notifier/notifier/channels/webhook"
 	"github.com/notifier/notifier/claims"
 	"github.com/notifier/notifier/delivery"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
@@ -195,7 +195,7 @@ func stackOver(t *testing.T, opts ...sqlite.Option) http.Handler {
 			t.Error(err)
 		}
 	})
-	clitest.Eventually(t, "the engine accepts", func() bool {
+	testkit.Eventually(t, "the engine accepts", func() bool {
 		_, err := engine.Ready(ctx)
 		return err == nil
 	})

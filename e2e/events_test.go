@@ -21,7 +21,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	sdk "github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -88,7 +88,7 @@ func (c *eventConsumer) follow(ctx context.Context, nodes []*server) {
 
 // awaitStates waits until the last polled event of every delivery matches its state.
 func (c *eventConsumer) awaitStates(notes []notifier.Notification) {
-	clitest.Eventually(c.t, "each delivery's last event matches its state", func() bool {
+	testkit.Eventually(c.t, "each delivery's last event matches its state", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		last := map[notifier.DeliveryID]notifier.Event{}
@@ -127,7 +127,7 @@ func testEventFeed(t *testing.T, shared bool) {
 
 	ids := []string{nodes[0].sendThrough(messageTo(sim, "note", "apns", 0), false)}
 	first := nodes[0].settled(ids)
-	clitest.Eventually(t, "the metrics show the failing receiver", func() bool {
+	testkit.Eventually(t, "the metrics show the failing receiver", func() bool {
 		return slices.ContainsFunc(nodes, func(s *server) bool {
 			return s.metric("notifier_event_webhook_failures_total") > 0 && s.metric("notifier_event_webhook_lag_seconds") > 0
 		})
@@ -151,7 +151,7 @@ func testEventFeed(t *testing.T, shared bool) {
 	c.awaitStates(nodes[0].settled(ids))
 	commit()
 	c.awaitStates(nodes[0].settled(ids))
-	clitest.Eventually(t, "the receiver catches up", func() bool {
+	testkit.Eventually(t, "the receiver catches up", func() bool {
 		backlog := nodes[0].metric("notifier_event_webhook_backlog")
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -180,7 +180,7 @@ func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string,
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{configName: string(text) + "tenants: {default: {events: " + eventWebhook(url, sim) + "}}\n"})
+	testkit.WriteFiles(t, dir, map[string]string{configName: string(text) + "tenants: {default: {events: " + eventWebhook(url, sim) + "}}\n"})
 	if !shared {
 		s := newServer(t, bin, dir)
 		s.start()

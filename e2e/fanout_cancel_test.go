@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
@@ -17,7 +17,7 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0), "note": quickPolicy(notifier.OrderSendFirst, 0)})
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"good.csv":  "recipient,email\nu1,a@example.com\nu2,b@example.com\n",
 		"typo.csv":  "recipient,email\nu1,a@example.com\nu2,b.example.com\n",
 		"extra.csv": "recipient,email,plan\nu1,a@example.com,pro\n",
@@ -83,7 +83,7 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 		t.Fatal(err)
 	}
 	for key, state := range map[string]notifier.State{"kept": "sent", "stopped": "cancelled", "crash-note": "cancelled", "crash-once": "cancelled"} {
-		clitest.Eventually(t, key+" is "+string(state), func() bool {
+		testkit.Eventually(t, key+" is "+string(state), func() bool {
 			f, err := c.GetFanout(t.Context(), id(key))
 			return err == nil && f.Progress.Counts[state] == 2
 		})

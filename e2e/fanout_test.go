@@ -19,7 +19,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -36,7 +36,7 @@ type fanoutRun struct {
 
 func newFanoutRun(t *testing.T) *fanoutRun {
 	const policy = "order: claim_first\nchannels: [{channel: apns, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 4s\nexpires_after: 2h\n"
-	r := &fanoutRun{sim: startProviders(t), recipients: sized(1100, 200_000), timeout: sized(clitest.Timeout, 20*time.Minute)}
+	r := &fanoutRun{sim: startProviders(t), recipients: sized(1100, 200_000), timeout: sized(testkit.Timeout, 20*time.Minute)}
 	if n, err := strconv.Atoi(os.Getenv("RECIPIENTS")); measured && err == nil {
 		r.recipients = n
 	}
@@ -53,7 +53,7 @@ func newFanoutRun(t *testing.T) *fanoutRun {
 	for n := 1; n <= r.recipients; n++ {
 		text = fmt.Appendf(text, "u_%d,%s\n", n, addressOf(r.sim, "apns", n))
 	}
-	clitest.WriteFiles(t, dir, map[string]string{"recipients.csv": string(text)})
+	testkit.WriteFiles(t, dir, map[string]string{"recipients.csv": string(text)})
 	r.file = filepath.Join(dir, "recipients.csv")
 	return r
 }

@@ -19,7 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 	"github.com/notifier/notifier/servertest"
 )
@@ -68,7 +68,7 @@ func testForget(t *testing.T, shared bool) {
 		}
 	})
 	defer racing.Wait()
-	clitest.Eventually(t, "sending has begun", func() bool { return len(sim.Effects()) > 5 })
+	testkit.Eventually(t, "sending has begun", func() bool { return len(sim.Effects()) > 5 })
 	forget := func() *exec.Cmd {
 		return exec.CommandContext(t.Context(), bin, "forget", "-recipient", forgotten, "-yes", "-server", s.url())
 	}
@@ -76,7 +76,7 @@ func testForget(t *testing.T, shared bool) {
 	if err := interrupted.Start(); err != nil {
 		t.Fatal(err)
 	}
-	clitest.Eventually(t, "erasure has begun", func() bool {
+	testkit.Eventually(t, "erasure has begun", func() bool {
 		n, ok := s.notification(batch[len(batch)-1].ID)
 		return ok && n.Recipient == ""
 	})
@@ -96,7 +96,7 @@ func testForget(t *testing.T, shared bool) {
 		}
 	}
 	var feed json.RawMessage
-	clitest.Eventually(t, "the feed has the cancellations", func() bool {
+	testkit.Eventually(t, "the feed has the cancellations", func() bool {
 		_, err := s.ask(http.MethodGet, "/v1/events?limit=1000", "", &feed)
 		return err == nil && bytes.Contains(feed, []byte(notifier.ReasonForgotten))
 	})
@@ -153,7 +153,7 @@ func startForgetServer(t *testing.T, bin string, sim *simulate.Server, shared bo
 		}
 		return data
 	}
-	clitest.WriteFiles(t, dir, map[string]string{configName: string(read(configName)) + "tenants: {default: {events: {}}}\nretention: {content: 1h, records: 48h}\n"})
+	testkit.WriteFiles(t, dir, map[string]string{configName: string(read(configName)) + "tenants: {default: {events: {}}}\nretention: {content: 1h, records: 48h}\n"})
 	if !shared {
 		s = newServer(t, bin, dir)
 		s.start()

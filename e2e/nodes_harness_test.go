@@ -13,7 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
@@ -96,14 +96,14 @@ func (c *cluster) atRest() {
 	}
 	defer l.Close()
 	var backlog []notifier.Backlog
-	if !clitest.Within(clitest.Timeout, func() bool {
+	if !testkit.Within(testkit.Timeout, func() bool {
 		backlog, err = l.Backlog(c.t.Context())
 		backlog = slices.DeleteFunc(backlog, func(b notifier.Backlog) bool {
 			return b.State != notifier.StatePending && b.State != notifier.StateSending
 		})
 		return err == nil && len(backlog) == 0
 	}) {
-		c.t.Fatalf("after %s not everything has ended: %+v, %v", clitest.Timeout, backlog, err)
+		c.t.Fatalf("after %s not everything has ended: %+v, %v", testkit.Timeout, backlog, err)
 	}
 }
 
@@ -143,7 +143,7 @@ func effectsOf(sim *simulate.Server, addresses map[string]bool) (out []simulate.
 // metrics is the node's page of metrics.
 func (s *server) metrics() string {
 	s.t.Helper()
-	res, err := clitest.Client.Get(s.url() + "/metrics")
+	res, err := testkit.Client.Get(s.url() + "/metrics")
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -39,7 +39,7 @@ func TestNodes_LostRedisIsKnownToWhoStartsLater(t *testing.T) {
 					t.Fatal(err)
 				}
 				c.awaitDegraded(t, "redis_data_lost")
-				clitest.Eventually(t, "the caps are rebuilt", func() bool {
+				testkit.Eventually(t, "the caps are rebuilt", func() bool {
 					parts, ready := s.degraded()
 					return ready && !slices.Contains(parts, "caps_rebuilding")
 				})

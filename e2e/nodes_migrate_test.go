@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -138,7 +138,7 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 // pausedOrEnded reads a notification once it shows that a pause holds it, or
 // that none does.
 func pausedOrEnded(s *server, id string) (n notifier.Notification) {
-	clitest.Within(clitest.Timeout, func() (ok bool) {
+	testkit.Within(testkit.Timeout, func() (ok bool) {
 		n, ok = s.notification(id)
 		return ok && (n.State != notifier.StatePending || n.Deliveries[0].Reason == notifier.ReasonPaused)
 	})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -131,7 +131,7 @@ func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
 func (c *cluster) awaitPauses(t *testing.T, n int) {
 	t.Helper()
 	for _, s := range c.nodes {
-		clitest.Eventually(t, fmt.Sprintf("a node knows of %d pauses", n), func() bool { return int(s.metric("notifier_pauses")) == n })
+		testkit.Eventually(t, fmt.Sprintf("a node knows of %d pauses", n), func() bool { return int(s.metric("notifier_pauses")) == n })
 	}
 }
 
@@ -142,7 +142,7 @@ func (c *cluster) pause(t *testing.T, typ string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	res, err := clitest.Client.Post(c.nodes[0].url()+"/v1/pauses", "application/json", bytes.NewReader(body))
+	res, err := testkit.Client.Post(c.nodes[0].url()+"/v1/pauses", "application/json", bytes.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func (c *cluster) resume(t *testing.T, id string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func (c *cluster) resume(t *testing.T, id string) {
 // pauses lists the pauses in force.
 func (c *cluster) pauses(t *testing.T) []notifier.Pause {
 	t.Helper()
-	res, err := clitest.Client.Get(c.nodes[0].url() + "/v1/pauses")
+	res, err := testkit.Client.Get(c.nodes[0].url() + "/v1/pauses")
 	if err != nil {
 		t.Fatal(err)
 	}

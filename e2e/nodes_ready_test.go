@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -23,15 +23,15 @@ const readyWithin = 8 * time.Second
 func (s *server) awaitReady(t *testing.T, status int) time.Duration {
 	t.Helper()
 	began := time.Now()
-	if !clitest.Within(clitest.Timeout, func() bool { return statusOf(s.url()[len("http://"):]+"/readyz") == status }) {
-		t.Fatalf("/readyz did not answer %d within %s\n%s", status, clitest.Timeout, s.logTail())
+	if !testkit.Within(testkit.Timeout, func() bool { return statusOf(s.url()[len("http://"):]+"/readyz") == status }) {
+		t.Fatalf("/readyz did not answer %d within %s\n%s", status, testkit.Timeout, s.logTail())
 	}
 	took := time.Since(began)
 	says := 0.0
 	if status == http.StatusOK {
 		says = 1
 	}
-	clitest.Eventually(t, "notifier_ready says the same", func() bool { return s.metric("notifier_ready") == says })
+	testkit.Eventually(t, "notifier_ready says the same", func() bool { return s.metric("notifier_ready") == says })
 	return took
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -82,7 +82,7 @@ func TestNodes_RedisDeadAtStart(t *testing.T) {
 	for n, typ := range []string{"claim_first", "send_first", "capped"} {
 		f.start(typ, 200*time.Millisecond, (n+1)*1_000_000)
 	}
-	clitest.Eventually(t, "some of each type are accepted, and what goes on without Redis is sent", func() bool {
+	testkit.Eventually(t, "some of each type are accepted, and what goes on without Redis is sent", func() bool {
 		const some = 6 // more than the cap
 		return min(f.count("claim_first"), f.count("send_first"), f.count("capped")) >= some && len(sim.Effects()) >= 2*some
 	})
@@ -114,7 +114,7 @@ func redisless(t *testing.T, sim *simulate.Server, redis *servertest.Redis) (*cl
 
 // degraded is what a node's /readyz lists, while it is ready.
 func (s *server) degraded() (parts []string, ready bool) {
-	res, err := clitest.Client.Get(s.url() + "/readyz")
+	res, err := testkit.Client.Get(s.url() + "/readyz")
 	if err != nil {
 		return nil, false
 	}
@@ -131,7 +131,7 @@ func (s *server) degraded() (parts []string, ready bool) {
 func (c *cluster) awaitDegraded(t *testing.T, part string) {
 	t.Helper()
 	for _, s := range c.nodes {
-		clitest.Eventually(t, "a node is ready and its "+part+" is degraded", func() bool {
+		testkit.Eventually(t, "a node is ready and its "+part+" is degraded", func() bool {
 			parts, ready := s.degraded()
 			return ready && strings.Contains(strings.Join(parts, " "), part)
 		})
@@ -142,7 +142,7 @@ func (c *cluster) awaitDegraded(t *testing.T, part string) {
 func (c *cluster) awaitWhole(t *testing.T) {
 	t.Helper()
 	for _, s := range c.nodes {
-		clitest.Eventually(t, "a node is whole", func() bool {
+		testkit.Eventually(t, "a node is whole", func() bool {
 			parts, ready := s.degraded()
 			return ready && len(parts) == 0
 		})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -54,14 +54,14 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 			}
 			select {
 			case <-lost:
-			case <-time.After(clitest.Timeout):
+			case <-time.After(testkit.Timeout):
 				t.Fatal("the claim was not given back")
 			}
 			if away > 0 {
 				// Before it is said again: that takes a new connection.
 				toRedis.Blackhole(true)
 				toRedis.Cut()
-				clitest.Eventually(t, "redis is away", func() bool { parts, _ := c.nodes[0].degraded(); return len(parts) > 0 })
+				testkit.Eventually(t, "redis is away", func() bool { parts, _ := c.nodes[0].degraded(); return len(parts) > 0 })
 				<-time.After(away)
 				toRedis.Blackhole(false)
 			}

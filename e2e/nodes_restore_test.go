@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -217,7 +217,7 @@ func (r *restore) askAgain() {
 // settleDown waits until everything has ended that is not paused.
 func (r *restore) settleDown() {
 	r.t.Helper()
-	clitest.Eventually(r.t, "send-first is at rest and claim-first paused", func() bool {
+	testkit.Eventually(r.t, "send-first is at rest and claim-first paused", func() bool {
 		r.notes = r.c.notes(r.ids)
 		for i := range r.notes {
 			if n := &r.notes[i]; n.Order == notifier.OrderSendFirst && n.State == notifier.StatePending {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -23,7 +23,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 		"note": quickPolicy(notifier.OrderSendFirst, 4), "digest": quickPolicy(notifier.OrderClaimFirst, 4)})
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, bin, dir, 3, database, database, servertest.SharedRedis(t).URL())
-	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 30}, Timeout: clitest.Timeout}
+	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 30}, Timeout: testkit.Timeout}
 	defer kept.CloseIdleConnections()
 	for _, s := range c.nodes {
 		s.client = kept

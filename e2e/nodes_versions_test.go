@@ -10,7 +10,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -50,7 +50,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 				}
 			})
 		}
-		clitest.Eventually(t, "requests are in flight", func() bool { return len(sim.Effects()) >= before+perKill/2 })
+		testkit.Eventually(t, "requests are in flight", func() bool { return len(sim.Effects()) >= before+perKill/2 })
 		victim := a.nodes[round%len(a.nodes)]
 		victim.kill()
 		victim.start()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -181,7 +181,7 @@ func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outag
 	})
 	w.limit(t, dir)
 	w.cluster = newCluster(t, bin, dir, outageNodes, database, database, claims)
-	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: w.callers}, Timeout: clitest.Timeout}
+	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: w.callers}, Timeout: testkit.Timeout}
 	t.Cleanup(kept.CloseIdleConnections)
 	for _, s := range w.nodes {
 		s.client = kept
@@ -268,8 +268,8 @@ func (w *outageWorld) awaitOpen(why notifier.Reason) {
 	w.t.Helper()
 	newest := w.ids["bulk"][len(w.ids["bulk"])-1]
 	for _, s := range w.nodes {
-		clitest.Eventually(w.t, "a node says that the account is degraded", s.shut)
-		clitest.Eventually(w.t, "it shows what a delivery waits for", func() bool {
+		testkit.Eventually(w.t, "a node says that the account is degraded", s.shut)
+		testkit.Eventually(w.t, "it shows what a delivery waits for", func() bool {
 			n, ok := s.notification(newest)
 			return ok && n.Deliveries[0].State == notifier.StatePending && n.Deliveries[0].Reason == why
 		})
@@ -281,7 +281,7 @@ func (w *outageWorld) awaitClosed() {
 	for i, s := range w.nodes {
 		// A node that had nothing to probe with stays open until it has.
 		at := 1_000_000 + i
-		clitest.Eventually(w.t, "the breaker is closed", func() bool {
+		testkit.Eventually(w.t, "the breaker is closed", func() bool {
 			if !s.shut() {
 				return true
 			}
@@ -305,7 +305,7 @@ func (w *outageWorld) drain() {
 	}
 	defer l.Close()
 	takes := w.lease + w.patience + time.Second*time.Duration(2*w.orders/w.perSecond)
-	if !clitest.Within(takes, func() bool {
+	if !testkit.Within(takes, func() bool {
 		lanes, err := l.Lanes(w.t.Context())
 		return err == nil && len(lanes) == 0
 	}) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // pauseLoad sends messages of several types, one after the other, until it is
@@ -71,7 +71,7 @@ func (l *pauseLoad) grow(t *testing.T, more int, types ...string) {
 		want[typ] = l.count(typ) + more
 	}
 	for _, typ := range types {
-		clitest.Eventually(t, fmt.Sprintf("%d more of %s are accepted", more, typ), func() bool { return l.count(typ) >= want[typ] })
+		testkit.Eventually(t, fmt.Sprintf("%d more of %s are accepted", more, typ), func() bool { return l.count(typ) >= want[typ] })
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -84,7 +84,7 @@ type server struct {
 	output *os.File
 	// starter starts the next process in its own way, once; nil: servertest.Start.
 	starter func(*exec.Cmd) error
-	// client is what requests are sent with; nil: clitest.Client.
+	// client is what requests are sent with; nil: testkit.Client.
 	client *http.Client
 
 	mu     sync.Mutex
@@ -110,9 +110,9 @@ func newServer(t testing.TB, bin, dir string, env ...string) *server {
 func (s *server) start() {
 	s.t.Helper()
 	for range 5 {
-		addr := clitest.FreeAddress(s.t)
+		addr := testkit.FreeAddress(s.t)
 		s.launch(addr)
-		ready := clitest.Within(clitest.Timeout, func() bool {
+		ready := testkit.Within(testkit.Timeout, func() bool {
 			select {
 			case <-s.exited:
 				return true
@@ -129,7 +129,7 @@ func (s *server) start() {
 		default:
 		}
 		if !ready {
-			s.t.Fatalf("the server was not ready after %s\n%s", clitest.Timeout, s.logTail())
+			s.t.Fatalf("the server was not ready after %s\n%s", testkit.Timeout, s.logTail())
 		}
 		s.mu.Lock()
 		s.base = "http://" + addr
@@ -194,8 +194,8 @@ func (s *server) end() {
 	}
 	select {
 	case <-s.exited:
-	case <-time.After(clitest.Timeout):
-		s.t.Fatalf("a node did not end in %s\n%s", clitest.Timeout, s.logTail())
+	case <-time.After(testkit.Timeout):
+		s.t.Fatalf("a node did not end in %s\n%s", testkit.Timeout, s.logTail())
 	}
 }
 
@@ -204,8 +204,8 @@ func (s *server) awaitDeath() {
 	s.t.Helper()
 	select {
 	case <-s.exited:
-	case <-time.After(clitest.Timeout):
-		s.t.Fatalf("the fault point was not reached in %s", clitest.Timeout)
+	case <-time.After(testkit.Timeout):
+		s.t.Fatalf("the fault point was not reached in %s", testkit.Timeout)
 	}
 	if got := s.cmd.ProcessState.String(); got != "signal: killed" {
 		s.t.Fatalf("the server ended with %q, want its own SIGKILL\n%s", got, s.logTail())
@@ -239,7 +239,7 @@ func (s *server) logTail() string {
 }
 
 func statusOf(addr string) int {
-	res, err := clitest.Client.Get("http://" + addr)
+	res, err := testkit.Client.Get("http://" + addr)
 	if err != nil {
 		return 0
 	}
@@ -289,7 +289,7 @@ func (s *server) post(m message) (id string, status int, err error) {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", m.Key)
-	client := clitest.Client
+	client := testkit.Client
 	if s.client != nil {
 		client = s.client
 	}
@@ -317,12 +317,12 @@ func (s *server) post(m message) (id string, status int, err error) {
 // send posts a message, with the same key as often as it takes, until it is
 // answered. It may run beside the test's own goroutine.
 func (s *server) send(m message) (id string, err error) {
-	answered := clitest.Within(clitest.Timeout, func() bool {
+	answered := testkit.Within(testkit.Timeout, func() bool {
 		id, _, err = s.post(m)
 		return !errors.Is(err, errNoAnswer)
 	})
 	if !answered {
-		return "", fmt.Errorf("post %s: not answered in %s: %w", m.Key, clitest.Timeout, err)
+		return "", fmt.Errorf("post %s: not answered in %s: %w", m.Key, testkit.Timeout, err)
 	}
 	return id, err
 }
@@ -352,7 +352,7 @@ func (s *server) notification(id string) (n notifier.Notification, ok bool) {
 	if base == "" {
 		return n, false
 	}
-	res, err := clitest.Client.Get(base + "/v1/notifications/" + url.PathEscape(id))
+	res, err := testkit.Client.Get(base + "/v1/notifications/" + url.PathEscape(id))
 	if err != nil {
 		return n, false
 	}
@@ -366,7 +366,7 @@ func (s *server) settled(ids []string) []notifier.Notification {
 	s.t.Helper()
 	got := make([]notifier.Notification, len(ids))
 	for i, id := range ids {
-		clitest.Eventually(s.t, "notification "+id+" is settled", func() (ok bool) {
+		testkit.Eventually(s.t, "notification "+id+" is settled", func() (ok bool) {
 			got[i], ok = s.notification(id)
 			return ok && got[i].State != notifier.StatePending
 		})

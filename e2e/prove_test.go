@@ -20,7 +20,7 @@ import (
 
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Three nodes deliver a mixed load through random faults and operator actions. Both
@@ -156,7 +156,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 		})
 		// Aim for a moment with requests in flight. An earlier fault may still prevent them.
 		target := before + 1 + rand.N(int64(to-from)/3+1)
-		clitest.Within(proveLease, func() bool { return p.requests.Load() >= target })
+		testkit.Within(proveLease, func() bool { return p.requests.Load() >= target })
 		if round%len(kinds) == 0 {
 			rand.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 			p.logProgress(fmt.Sprintf("%d of %d faults", round, rounds))
@@ -168,7 +168,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	}
 	p.logProgress("draining")
 	p.background.Wait()
-	clitest.Eventually(p.t, "the outbox is empty", func() bool { return p.countOutbox() == 0 })
+	testkit.Eventually(p.t, "the outbox is empty", func() bool { return p.countOutbox() == 0 })
 	p.logProgress("all accepted")
 	stopOperator()
 	p.awaitIdle()
@@ -195,5 +195,5 @@ func (p *proof) logProgress(stage string) {
 
 // withTimeout returns a context that limits a call's retries.
 func (p *proof) withTimeout() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(p.t.Context(), clitest.Timeout)
+	return context.WithTimeout(p.t.Context(), testkit.Timeout)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
@@ -61,7 +61,7 @@ func newTexting(t *testing.T) *texting {
 	at := map[string]string{}
 	args := []string{"simulate", "-dir", dir, "-faults", "faults.json"}
 	for name, usual := range map[string]string{"-apns": simulate.DefaultAPNs, "-fcm": simulate.DefaultFCM, "-smtp": simulate.DefaultSMTP, "-http": simulate.DefaultHTTP} {
-		at[usual] = clitest.FreeAddress(t)
+		at[usual] = testkit.FreeAddress(t)
 		args = append(args, name, at[usual])
 	}
 	at[initial.HTTPAddress], at[initial.GRPCAddress] = "${"+listenVariable+"}", anyPort
@@ -73,14 +73,14 @@ func newTexting(t *testing.T) *texting {
 	for usual, address := range at {
 		config = []byte(strings.ReplaceAll(string(config), usual, address))
 	}
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		configName: string(config), "faults.json": textFaults, "templates/note/sms.yaml": "text: \"{{.text}}\"\n",
 		"policies/claim.yaml": "order: claim_first\n" + textPolicy, "policies/send.yaml": "order: send_first\n" + textPolicy,
 	})
 	providers := exec.CommandContext(t.Context(), bin, args...)
 	providers.Dir = dir
 	startInBackground(t, providers)
-	clitest.Eventually(t, "the providers answer", func() bool { return statusOf(at[simulate.DefaultHTTP]+"/_simulate/faults") == http.StatusOK })
+	testkit.Eventually(t, "the providers answer", func() bool { return statusOf(at[simulate.DefaultHTTP]+"/_simulate/faults") == http.StatusOK })
 	files, err := simulate.Init(dir, simulate.Config{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func (w *texting) text(typ, number string) string {
 func (w *texting) becomes(id string, state notifier.State) notifier.DeliveryState {
 	w.t.Helper()
 	var d notifier.DeliveryState
-	clitest.Eventually(w.t, id+" is "+string(state), func() bool {
+	testkit.Eventually(w.t, id+" is "+string(state), func() bool {
 		n, ok := w.notification(id)
 		if ok {
 			d = n.Deliveries[0]
@@ -166,7 +166,7 @@ func (w *texting) report(body string) int {
 
 func (w *texting) answer(req *http.Request) int {
 	w.t.Helper()
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -207,7 +207,7 @@ func (w *texting) fromTheProvider(t *testing.T) {
 	if dead.Reason != notifier.ReasonInvalidAddress {
 		t.Errorf("got %q, want invalid_address", dead.Reason)
 	}
-	if list := clitest.Suppressions(t, w.url(), "channel=sms"); len(list) != 1 || !strings.HasPrefix(list[0].Evidence, "undelivered 30005") {
+	if list := testkit.Suppressions(t, w.url(), "channel=sms"); len(list) != 1 || !strings.HasPrefix(list[0].Evidence, "undelivered 30005") {
 		t.Errorf("got %+v, want the dead number suppressed", list)
 	}
 	for label, want := range map[string]float64{`reason="reply_lost",state="unknown"`: 1, `state="delivered",type="claim"`: 2, `state="delivered",type="send"`: 2} {
@@ -274,7 +274,7 @@ func (w *texting) mail(t *testing.T) {
 		if n, _ := w.notification(id); answer != http.StatusOK || n.State != step.state {
 			t.Errorf("%s: got %d and %s, want %s", step.says, answer, n.State, step.state)
 		}
-		if list := clitest.Suppressions(t, w.url(), "channel=email"); len(list) != step.held {
+		if list := testkit.Suppressions(t, w.url(), "channel=email"); len(list) != step.held {
 			t.Errorf("%s: got %+v, want %d suppressions", step.says, list, step.held)
 		}
 	}
@@ -289,7 +289,7 @@ func (w *texting) mail(t *testing.T) {
 func (w *texting) killedBeforeTheOutcome(t *testing.T) {
 	ids := map[string]string{hangingClaim: w.text("claim", hangingClaim), hangingSend: w.text("send", hangingSend)}
 	for number, id := range ids {
-		clitest.Eventually(t, "the callbacks of "+number+" are in", func() bool {
+		testkit.Eventually(t, "the callbacks of "+number+" are in", func() bool {
 			n, ok := w.notification(id)
 			return ok && slices.ContainsFunc(n.Deliveries[0].Receipts, func(r notifier.ReceiptView) bool { return r.State == notifier.StateDelivered })
 		})

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -35,7 +35,7 @@ func (s *server) postBatch(messages []message) []batchResult {
 		items = append(items, item{m, m.Key})
 	}
 	body, _ := json.Marshal(map[string][]item{"notifications": items})
-	res, err := clitest.Client.Post(s.url()+"/v1/batches", "application/json", bytes.NewReader(body))
+	res, err := testkit.Client.Post(s.url()+"/v1/batches", "application/json", bytes.NewReader(body))
 	if err != nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func TestRegions_OnlyTheHomeStores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{configName: string(config) + `
+	testkit.WriteFiles(t, dir, map[string]string{configName: string(config) + `
 region: ${REGION}
 regions: {eu: {url: "https://eu.example.com"}, us: {url: "https://us.example.com"}}
 tenants: {default: {home: eu}}
@@ -77,7 +77,7 @@ tenants: {default: {home: eu}}
 	for _, m := range messages {
 		faults[m.Key+".permit.before"] = "hold"
 	}
-	clitest.WriteFiles(t, faultDir, faults)
+	testkit.WriteFiles(t, faultDir, faults)
 	home := newServer(t, bin, dir, "REGION=eu", "NOTIFIER_FAULT_DIR="+faultDir)
 	sendToOther := func() {
 		t.Helper()
@@ -122,10 +122,10 @@ tenants: {default: {home: eu}}
 	// A node does not start with another region's ledger.
 	home.kill()
 	home.env = []string{"REGION=us"}
-	home.launch(clitest.FreeAddress(t))
+	home.launch(testkit.FreeAddress(t))
 	select {
 	case <-home.exited:
-	case <-time.After(clitest.Timeout):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the node started with another region's ledger")
 	}
 	if !strings.Contains(home.logTail(), "the ledger belongs to region eu") {

@@ -24,7 +24,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	sdk "github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/relay/relaytest"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -57,7 +57,7 @@ func (r *runningRelay) stop(signal syscall.Signal) error {
 
 func (r *runningRelay) metric(name string) float64 {
 	r.t.Helper()
-	resp, err := clitest.Client.Get(r.url + "/metrics")
+	resp, err := testkit.Client.Get(r.url + "/metrics")
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func (r *runningRelay) count(result string) int {
 
 func (r *runningRelay) awaitNoLag() {
 	r.t.Helper()
-	clitest.Eventually(r.t, "the relay has no lag", func() bool { return r.metric("lag_records") == 0 })
+	testkit.Eventually(r.t, "the relay has no lag", func() bool { return r.metric("lag_records") == 0 })
 }
 
 // killRelayAfterAcceptance starts a relay, withholds the server's response to its first
@@ -94,7 +94,7 @@ func killRelayAfterAcceptance(t *testing.T, source, server string) {
 	}))
 	t.Cleanup(proxy.Close)
 	r := launchRelay(t, source, proxy.URL)
-	clitest.Eventually(t, "the server accepts a batch", func() bool { return len(statuses) > 0 })
+	testkit.Eventually(t, "the server accepts a batch", func() bool { return len(statuses) > 0 })
 	_ = r.stop(syscall.SIGKILL)
 	if status := <-statuses; status != http.StatusOK {
 		t.Fatalf("got status %d for the batch, want 200", status)
@@ -109,7 +109,7 @@ func wantRelayed(t *testing.T, s *server, sim *simulate.Server, want map[string]
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.Eventually(t, "no notification is pending", func() bool {
+	testkit.Eventually(t, "no notification is pending", func() bool {
 		resp, err := c.Do(t.Context(), sdk.Request{Path: "/v1/notifications?state=pending"})
 		return err == nil && !strings.Contains(string(resp.Body), "ntf_") && len(sim.Effects()) >= len(want)
 	})
@@ -161,7 +161,7 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 		if a.count("replayed")+b.count("replayed") == 0 {
 			t.Error("the killed relays' records were not redelivered")
 		}
-		clitest.Eventually(t, "both relays forward new records", func() bool {
+		testkit.Eventually(t, "both relays forward new records", func() bool {
 			publish(2)
 			return a.count("accepted") > 0 && b.count("accepted") > 0
 		})

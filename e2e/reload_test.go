@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // holder is a transport that presents an API key.
@@ -23,11 +23,11 @@ type holder string
 func (key holder) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("Authorization", "Bearer "+string(key))
-	return clitest.Client.Transport.RoundTrip(r)
+	return testkit.Client.Transport.RoundTrip(r)
 }
 
 func holding(key string) *http.Client {
-	return &http.Client{Transport: holder(key), Timeout: clitest.Client.Timeout}
+	return &http.Client{Transport: holder(key), Timeout: testkit.Client.Timeout}
 }
 
 func (s *server) hangUp() {
@@ -42,7 +42,7 @@ func (s *server) reload(t *testing.T) string {
 	t.Helper()
 	before := len(s.logged())
 	s.hangUp()
-	clitest.Eventually(t, "the server has reloaded", func() bool {
+	testkit.Eventually(t, "the server has reloaded", func() bool {
 		return strings.Contains(s.logged()[before:], "configuration reloaded") || strings.Contains(s.logged()[before:], "reload failed")
 	})
 	return s.logged()[before:]
@@ -58,7 +58,7 @@ func (s *server) change(t *testing.T, name, old, changed string) {
 	if !strings.Contains(string(text), old) {
 		t.Fatalf("%s has no %q", name, old)
 	}
-	clitest.WriteFiles(t, s.dir, map[string]string{name: strings.Replace(string(text), old, changed, 1)})
+	testkit.WriteFiles(t, s.dir, map[string]string{name: strings.Replace(string(text), old, changed, 1)})
 }
 
 // fresh is a type that is added while the server runs.
@@ -69,7 +69,7 @@ func reloadingServer(t *testing.T) (*server, *simulate.Server) {
 	sim := startProviders(t)
 	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	key := func(name string) string {
-		return fmt.Sprintf("  - {name: %s, tenant: shop, scopes: [send, read, operate], sha256: %s}\n", name, clitest.HashKey(name))
+		return fmt.Sprintf("  - {name: %s, tenant: shop, scopes: [send, read, operate], sha256: %s}\n", name, testkit.HashKey(name))
 	}
 	s.change(t, configName, "\nledger:", "\napi_keys:\n"+key("stays")+key("goes")+"ledger:")
 	s.client = holding("stays")
@@ -102,7 +102,7 @@ func TestReload_UnderLoad(t *testing.T) {
 	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "unknown_type") {
 		t.Errorf("before: got %v, want unknown_type", err)
 	}
-	clitest.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
+	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
 	if log := s.reload(t); !strings.Contains(log, `"added":["fresh"]`) || strings.Contains(log, "restart") {
 		t.Errorf("the log says %s, want the new type and nothing that waits", log)
 	}
@@ -117,7 +117,7 @@ func TestReload_UnderLoad(t *testing.T) {
 // awaitEffect waits until a message has reached its provider.
 func awaitEffect(t *testing.T, sim *simulate.Server, m message) {
 	t.Helper()
-	clitest.Eventually(t, m.Key+" arrives", func() bool {
+	testkit.Eventually(t, m.Key+" arrives", func() bool {
 		for _, e := range sim.Effects() {
 			if e.Address == m.address() {
 				return true
@@ -152,7 +152,7 @@ func TestReload_RefusesMistakes(t *testing.T) {
 			s.change(t, "policies/note.yaml", "channel: webhook", "channel: webhook, account: out")
 			s.change(t, configName, "  webhook:\n", "  webhook:\n    second: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwTESTTESTTEST]}, allow_private: true}\n")
 		}
-		clitest.WriteFiles(t, s.dir, row.files)
+		testkit.WriteFiles(t, s.dir, row.files)
 		log := s.reload(t)
 		for _, want := range append(row.want, "reload failed") {
 			if !strings.Contains(log, want) {
@@ -182,9 +182,9 @@ func TestReload_WhatIsGone(t *testing.T) {
 	if err := os.Remove(filepath.Join(s.dir, "policies", "note.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
+	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
 	s.change(t, configName, "name: goes", "name: comes")
-	s.change(t, configName, clitest.HashKey("goes"), clitest.HashKey("comes"))
+	s.change(t, configName, testkit.HashKey("goes"), testkit.HashKey("comes"))
 	s.change(t, configName, "\nledger:", "\nlog: {level: debug}\nledger:")
 	if log := s.reload(t); !strings.Contains(log, `"removed":["note"]`) || !strings.Contains(log, `"fields":["log.level"]`) {
 		t.Errorf("the log says %s, want the type that is gone and what waits for a restart", log)

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // unasked is a receiver of webhooks that answers, and then says something that
@@ -58,7 +58,7 @@ func TestServe_EveryLineIsTheLogs(t *testing.T) {
 	}
 	n := s.settled([]string{id})[0]
 	owner := n.Deliveries[0].Attempts[0].Worker
-	clitest.Eventually(t, "the log has a line about what nobody asked for", func() bool { return strings.Contains(s.logged(), "Unsolicited response") })
+	testkit.Eventually(t, "the log has a line about what nobody asked for", func() bool { return strings.Contains(s.logged(), "Unsolicited response") })
 	if !strings.Contains(s.logged(), `"owner":"`+owner+`"`) {
 		t.Errorf("no line says that this process is %s, which holds the leases", owner)
 	}

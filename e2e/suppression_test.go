@@ -9,7 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Thousands of dead devices at once are a provider's fault, or ours.
@@ -35,11 +35,11 @@ func TestServe_MassInvalidation(t *testing.T) {
 			t.Errorf("got %s, want all rejected", n.State)
 		}
 	}
-	if got := len(clitest.Suppressions(t, base, "limit=500")); got == 0 || got > all/5 {
+	if got := len(testkit.Suppressions(t, base, "limit=500")); got == 0 || got > all/5 {
 		t.Errorf("%d of %d addresses are suppressed, want some and no more than a fifth", got, all)
 	}
 	var ready struct{ Degraded []string }
-	res, err := clitest.Client.Get(base + "/readyz")
+	res, err := testkit.Client.Get(base + "/readyz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestServe_DeadAddressAndACrash(t *testing.T) {
 			if got := s.settled([]string{s.sendThrough(m, true)})[0].State; got != tc.state {
 				t.Errorf("got %s, want %s", got, tc.state)
 			}
-			list := clitest.Suppressions(t, s.url(), "")
+			list := testkit.Suppressions(t, s.url(), "")
 			if len(list) != tc.want {
 				t.Fatalf("got %+v, want %d", list, tc.want)
 			}

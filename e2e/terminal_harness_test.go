@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
 	"github.com/notifier/notifier/servertest"
 )
@@ -48,7 +48,7 @@ func newTerminalBeside(t *testing.T) *terminal {
 	term := makeTerminal(t, servertest.Start)
 	var pairs []string
 	other := func(usual string) string {
-		at := clitest.FreeAddress(t)
+		at := testkit.FreeAddress(t)
 		pairs = append(pairs, usual, at)
 		return at
 	}
@@ -89,7 +89,7 @@ func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]strin
 		ctx, background := term.t.Context(), strings.HasSuffix(line, " &")
 		if !background {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(t.Context(), clitest.Timeout)
+			ctx, cancel = context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 		}
 		if background {
@@ -105,7 +105,7 @@ func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]strin
 			if strings.Contains(line, "notifier simulate") {
 				up = "log "
 			}
-			clitest.Eventually(t, line+" is up", func() bool { return strings.Contains(log(), up) })
+			testkit.Eventually(t, line+" is up", func() bool { return strings.Contains(log(), up) })
 			continue
 		}
 		err := term.start(cmd)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
 	"github.com/notifier/notifier/servertest"
 )
@@ -81,7 +81,7 @@ func (s *server) mailbox(method, link, body string) (status int, page string) {
 	if body != "" {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func unsubscribing(t *testing.T, bin string) (dir, log string) {
 		}
 	}
 	// The first mail is refused with "later" once all of it is there.
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"faults.json": `[{"channel": "email", "kind": "reply", "stage": "dot", "status": 451, "reason": "4.7.1 Greylisted", "times": 1}]`,
 		"policies/digest.yaml": "order: claim_first\nchannels: [{channel: email, collapse: digests}]\nunsubscribe: true\n" +
 			"retry: {initial: 10ms, factor: 1, max: 10ms}\n",
@@ -120,7 +120,7 @@ func unsubscribing(t *testing.T, bin string) (dir, log string) {
 	}
 	made := strings.NewReplacer(simulate.DefaultSMTP, at["email"], `"http://127.0.0.1:8080"`, "https://notify.example.com/mail",
 		initial.HTTPAddress, "${"+listenVariable+"}", initial.GRPCAddress, anyPort).Replace(string(src))
-	clitest.WriteFiles(t, dir, map[string]string{configName: made})
+	testkit.WriteFiles(t, dir, map[string]string{configName: made})
 	return dir, at["log"]
 }
 
@@ -156,7 +156,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 		}
 	}
 	want("digest", "week-2/ann", "ann@example.com", notifier.StateSent)
-	if list := clitest.Suppressions(t, s.url(), ""); len(list) != 0 {
+	if list := testkit.Suppressions(t, s.url(), ""); len(list) != 0 {
 		t.Errorf("got %+v, want no suppression yet", list)
 	}
 
@@ -168,7 +168,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 			t.Errorf("got %d, %s", status, page)
 		}
 	}
-	list := clitest.Suppressions(t, s.url(), "cause=unsubscribe")
+	list := testkit.Suppressions(t, s.url(), "cause=unsubscribe")
 	if len(list) != 1 || list[0].Type != "digest" || list[0].By != notifier.ByRecipient || list[0].Evidence != "the link in "+mails[0].Delivery+", by one-click POST" {
 		t.Errorf("got %+v, want one, with the delivery %s", list, mails[0].Delivery)
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -117,7 +117,7 @@ func TestUpgrade_UnderLoad(t *testing.T) {
 	f.start("send_first", 20*time.Millisecond, 2_000_000)
 	traffic := func() {
 		before := f.count("")
-		clitest.Eventually(t, "more notifications are accepted", func() bool { return f.count("") >= before+200 })
+		testkit.Eventually(t, "more notifications are accepted", func() bool { return f.count("") >= before+200 })
 	}
 	traffic()
 	u.migrate()
@@ -194,8 +194,8 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 	before := len(u.sim.Effects())
 	u.psql("-c", "UPDATE later SET due = now() WHERE reason <> 'next_channel'")
 	signal(syscall.SIGCONT)
-	clitest.Eventually(t, "the old node fails to lease", func() bool { return strings.Contains(old.logged(), "upgrade_this_node") })
-	res, err := clitest.Client.Post(old.url()+"/v1/deliveries/"+failedHop.String()+"/redrive", "application/json", strings.NewReader(`{"why":"test"}`))
+	testkit.Eventually(t, "the old node fails to lease", func() bool { return strings.Contains(old.logged(), "upgrade_this_node") })
+	res, err := testkit.Client.Post(old.url()+"/v1/deliveries/"+failedHop.String()+"/redrive", "application/json", strings.NewReader(`{"why":"test"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 
 	current.start()
 	current.settled(ids[1:])
-	clitest.Eventually(t, "quiet hours apply", func() bool { return u.notes(ids[:1])[0].Deliveries[0].Reason == notifier.ReasonQuietHours })
+	testkit.Eventually(t, "quiet hours apply", func() bool { return u.notes(ids[:1])[0].Deliveries[0].Reason == notifier.ReasonQuietHours })
 	sent := u.sim.Effects()[before:]
 	for _, b := range checkLog(sent, u.notes(ids[1:])) {
 		t.Error(b)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -107,7 +107,7 @@ listen apns
 // startHAProxy starts an HTTP/2 reverse proxy for backend and returns its address.
 func startHAProxy(t *testing.T, f simulate.Files, backend string) string {
 	t.Helper()
-	dir, addr := t.TempDir(), clitest.FreeAddress(t)
+	dir, addr := t.TempDir(), testkit.FreeAddress(t)
 	// HAProxy looks for the private key at the certificate's path plus ".key".
 	if err := os.Symlink(f.KeyFile, f.CertFile+".key"); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // loseOneReply forwards to an SMTP server. The first time that this has taken a
@@ -63,7 +63,7 @@ func forward(client net.Conn, to string, lost *atomic.Bool) {
 // again, and both copies are found by their one Message-ID.
 func TestMail_Mailpit(t *testing.T) {
 	t.Parallel()
-	web, smtp := "http://"+clitest.FreeAddress(t), clitest.FreeAddress(t)
+	web, smtp := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
 	eventually(t, "Mailpit answers", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	lossy := loseOneReply(t, smtp)

@@ -14,14 +14,14 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // web-push-testing decrypts what we send and checks the signature against the
 // key that the subscription was made with.
 func TestWebPush_Testing(t *testing.T) {
 	t.Parallel()
-	_, port, err := net.SplitHostPort(clitest.FreeAddress(t))
+	_, port, err := net.SplitHostPort(testkit.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Mailpit receives the example receipt in both languages, with its PDF, a cc and a bcc.
@@ -22,13 +22,13 @@ func TestMail_Receipt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	web, smtp, dir := "http://"+clitest.FreeAddress(t), clitest.FreeAddress(t), t.TempDir()
+	web, smtp, dir := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t), t.TempDir()
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
 	eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	if err := os.CopyFS(dir+"/templates", os.DirFS("../examples/templates")); err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/receipt.yaml": string(readExample(t, "policies/receipt.yaml")),
 		"notifier.yaml": `listen: {http: "127.0.0.1:0"}
 channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@example.com, allow_private: true}}}`,
@@ -84,7 +84,7 @@ func readExample(t *testing.T, name string) []byte {
 
 func download(t *testing.T, url string) []byte {
 	t.Helper()
-	res, err := clitest.Client.Get(url)
+	res, err := testkit.Client.Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 var anyDelivery = regexp.MustCompile(`dlv_\w+`)
@@ -30,7 +30,7 @@ func TestCancel_Command(t *testing.T) {
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
 	c.ok("pause", "-type", "order_shipped")
 	c.ok(sendArgs(s.url, map[string]string{"-wait": ""})...)
-	clitest.Eventually(t, "it waits for the pause", func() bool {
+	testkit.Eventually(t, "it waits for the pause", func() bool {
 		return strings.Contains(c.ok("cancel", "-key", "order-42/shipped", "-dry-run"), "  would be cancelled: pending (")
 	})
 	first := c.ok("cancel", "-key", "order-42/shipped", "-why", "a slip")
@@ -88,7 +88,7 @@ func TestResolve_AndRedrive(t *testing.T) {
 	if again := anyDelivery.FindString(c.ok("redrive", id)); again != first || first == id {
 		t.Errorf("got %s, and %s again, want one new delivery", first, again)
 	}
-	clitest.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "drop"), "\nsent") })
+	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "drop"), "\nsent") })
 	if out := c.ok("status", "-key", "drop"); !strings.Contains(out, first+"  redrive of "+id+"\n") {
 		t.Errorf("status printed %q without what the new delivery repeats", out)
 	}
@@ -184,7 +184,7 @@ func TestResolve_IncludeRedrivesBefore(t *testing.T) {
 	c.ok("send", "-type", "note", "-recipient", "u_1", "-key", "k", "-to", "email=ann@example.com")
 	wantEmails := func(want int) {
 		t.Helper()
-		clitest.Eventually(t, "all deliveries finish", func() bool { return strings.Contains(c.ok("status", "-key", "k"), "\nunknown") })
+		testkit.Eventually(t, "all deliveries finish", func() bool { return strings.Contains(c.ok("status", "-key", "k"), "\nunknown") })
 		if got := len(sim.Effects()); got != want {
 			t.Fatalf("the provider received %d emails, want %d", got, want)
 		}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestBench_WrongUsage(t *testing.T) {
@@ -36,7 +36,7 @@ func TestBench_WrongUsage(t *testing.T) {
 
 func TestBench_UnreachableServer(t *testing.T) {
 	t.Parallel()
-	_, stderr, code := newCLI(t, nil).run("bench", "-server", "http://"+clitest.FreeAddress(t), "-type", "t", "-duration", "1s")
+	_, stderr, code := newCLI(t, nil).run("bench", "-server", "http://"+testkit.FreeAddress(t), "-type", "t", "-duration", "1s")
 	if code != 1 || strings.Count(strings.TrimSpace(stderr), "\n") > 1 {
 		t.Errorf("got exit code %d, %s; want 1 and one line after what was being measured", code, stderr)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -29,7 +29,7 @@ func TestCapsShow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		clitest.WriteFiles(t, dir, map[string]string{configName: strings.Replace(string(text), "sqlite:notifier.db", stores, 1)})
+		testkit.WriteFiles(t, dir, map[string]string{configName: strings.Replace(string(text), "sqlite:notifier.db", stores, 1)})
 		newCLI(t, nil).ok("migrate", "-config", config)
 		testCapsShow(t, config)
 	})

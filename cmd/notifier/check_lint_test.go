@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestCheck_Lint(t *testing.T) {
@@ -17,7 +17,7 @@ func TestCheck_Lint(t *testing.T) {
 		"order: claim_first\ndata: {c: {filled: true}}\nretry: {max_attempts: 3}": "t.yaml:3: warning: retry: the retry delays total 25s",
 	} {
 		dir, c := t.TempDir(), newCLI(t, nil)
-		clitest.WriteFiles(t, dir, map[string]string{
+		testkit.WriteFiles(t, dir, map[string]string{
 			"policies/t.yaml":      policy + "\nexpires_after: 24h\nchannels: [{channel: sms}]\ncaps: [{name: c, limit: 1, window: 1h}]\n",
 			"templates/t/sms.yaml": "text: Code {{.c}}\n",
 		})

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
@@ -97,8 +97,8 @@ func (c *cli) serve(config string) running {
 		return running{url, stop}
 	case <-ended:
 		c.t.Fatalf("serve ended with %d: %s", code, errs.String())
-	case <-time.After(clitest.Timeout):
-		c.t.Fatalf("serve was not ready after %s", clitest.Timeout)
+	case <-time.After(testkit.Timeout):
+		c.t.Fatalf("serve was not ready after %s", testkit.Timeout)
 	}
 	return running{}
 }
@@ -228,7 +228,7 @@ func TestRun_LikelyMistakes(t *testing.T) {
 	send := func(changes map[string]string) []string { return sendArgs(s.url, changes) }
 	taken := listenTCP(t)
 	bad := t.TempDir()
-	clitest.WriteFiles(t, bad, map[string]string{
+	testkit.WriteFiles(t, bad, map[string]string{
 		"bad.yaml":                     "listn: {}\nledger: 3\n",
 		"taken.yaml":                   "listen: {http: \"" + taken + "\"}\n",
 		"policies/hello.yaml":          "order: claim_first\nchannels: [{channel: webhook}]\n",
@@ -237,7 +237,7 @@ func TestRun_LikelyMistakes(t *testing.T) {
 		"list.json":                    "[1]\n",
 	})
 	empty := filepath.Join(t.TempDir(), "notifier.yaml")
-	clitest.WriteFiles(t, filepath.Dir(empty), map[string]string{"notifier.yaml": "{}\n"})
+	testkit.WriteFiles(t, filepath.Dir(empty), map[string]string{"notifier.yaml": "{}\n"})
 	portTaken := copyConfig(t, dir, `http: "127.0.0.1:0"`, `http: "`+taken+`"`)
 
 	for name, tc := range map[string]struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestInit_FilesMatchTheSchemasInTheirModelines(t *testing.T) {
@@ -47,7 +47,7 @@ func TestInit_FilesMatchTheSchemasInTheirModelines(t *testing.T) {
 func TestInit_SchemasUpdatesOnlySchemas(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{configName: "mine", "schemas/policy.json": "mine", "schemas/notifier-policy.json": "old"})
+	testkit.WriteFiles(t, dir, map[string]string{configName: "mine", "schemas/policy.json": "mine", "schemas/notifier-policy.json": "old"})
 	newCLI(t, nil).ok("init", "-schemas", dir)
 	for name, want := range map[string]string{configName: "mine", "schemas/policy.json": "mine", "schemas/notifier-policy.json": "{"} {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.HasPrefix(string(got), want) {

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier/internal/server/config"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestInit_WhatItMakesPassesCheck(t *testing.T) {
@@ -49,7 +49,7 @@ func TestInit_WritesOverNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	mine := map[string]string{"templates/weekly_digest/email.yaml": "mine\n"}
-	clitest.WriteFiles(t, dir, mine)
+	testkit.WriteFiles(t, dir, mine)
 	_, stderr, code := newCLI(t, nil).run("init", dir)
 	if code != 1 || !strings.Contains(stderr, "these files already exist: templates/weekly_digest/email.yaml; nothing was written") {
 		t.Errorf("got %d, %q; want the file named", code, stderr)
@@ -90,7 +90,7 @@ func TestInit_SimulatedReachesOnlyTheSimulator(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"subscription.json":           string(encoded),
 		"policies/hook.yaml":          "order: claim_first\nchannels: [{channel: webhook}]\ndata: {order_id: {}, carrier: {}}\n",
 		"templates/hook/webhook.yaml": "body: {text: hello}\n",
@@ -129,7 +129,7 @@ func TestInit_SimulatedKeepsExistingCredentials(t *testing.T) {
 			continue
 		}
 		dir, name := t.TempDir(), entry.Name()
-		clitest.WriteFiles(t, dir, map[string]string{name: "mine"})
+		testkit.WriteFiles(t, dir, map[string]string{name: "mine"})
 		_, stderr, code := newCLI(t, nil).run("init", "-simulated", dir)
 		if code != 1 || !strings.Contains(stderr, name) {
 			t.Errorf("%s: got exit code %d and %q, want an error that names the file", name, code, stderr)

@@ -8,13 +8,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestCheck_JSON(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"bad.yaml":                 "listn: {}\n",
 		"good.yaml":                "channels: {webhook: {out: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw]}}}}\n",
 		"empty.yaml":               "policies: none\ntemplates: none\n",
@@ -55,7 +55,7 @@ func TestCheck_JSONHasTheSameProblems(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	config := filepath.Join(dir, configName)
-	clitest.WriteFiles(t, dir, map[string]string{configName: "\nlistn: {}\n"})
+	testkit.WriteFiles(t, dir, map[string]string{configName: "\nlistn: {}\n"})
 	c := newCLI(t, nil)
 	text, _, _ := c.run("check", "-config", config)
 	stdout, _, _ := c.run("check", "-json", "-config", config)

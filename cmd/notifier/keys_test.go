@@ -11,7 +11,7 @@ import (
 
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/internal/server/config"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // A key that is made opens a server whose configuration has its line.
@@ -55,13 +55,13 @@ func TestKeys_LineIsReadBack(t *testing.T) {
 		if err := json.Unmarshal([]byte(c.ok("keys", "new", "-json", "-tenant-only", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
 			t.Fatal(err)
 		}
-		clitest.WriteFiles(t, dir, map[string]string{configName: "api_keys:\n  " + made.Line + "\n"})
+		testkit.WriteFiles(t, dir, map[string]string{configName: "api_keys:\n  " + made.Line + "\n"})
 		cfg, problems, err := config.Read(filepath.Join(dir, configName), true, os.Getenv)
 		if err != nil || len(problems) > 0 {
 			t.Errorf("%q: got %v, %v from %s", name, problems, err, made.Line)
 			continue
 		}
-		want := []api.Key{{Name: name, Tenant: name, TenantOnly: true, Scopes: []api.Scope{api.ScopeSend, api.ScopeOperate}, Types: []string{"order_*", "[ab]*", "null"}, SHA256: clitest.HashKey(made.Key)}}
+		want := []api.Key{{Name: name, Tenant: name, TenantOnly: true, Scopes: []api.Scope{api.ScopeSend, api.ScopeOperate}, Types: []string{"order_*", "[ab]*", "null"}, SHA256: testkit.HashKey(made.Key)}}
 		if d := cmp.Diff(want, cfg.APIKeys); d != "" {
 			t.Errorf("%q (-want +got):\n%s", name, d)
 		}

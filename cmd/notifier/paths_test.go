@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Errors name files of a server by what callers can know of them, and not by where it
@@ -13,7 +13,7 @@ import (
 func TestServe_NoAnswerShowsAPath(t *testing.T) {
 	t.Parallel()
 	dir, _ := simulated(t)
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/fails.yaml":             "order: claim_first\nchannels: [{channel: webhook}]\ndata: {list: {}, carrier: {}}\n",
 		"templates/fails/webhook.yaml":    "body: {text: \"{{index .list 7}}\"}\n",
 		"templates/fails/fr/webhook.yaml": "body: {text: \"{{index .list 8}}\"}\n",
@@ -43,6 +43,6 @@ func TestServe_NoAnswerShowsAPath(t *testing.T) {
 func writeFile(t *testing.T, text string) (name string) {
 	t.Helper()
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{"address.json": text})
+	testkit.WriteFiles(t, dir, map[string]string{"address.json": text})
 	return filepath.Join(dir, "address.json")
 }

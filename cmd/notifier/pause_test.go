@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestPause_Commands(t *testing.T) {
@@ -37,7 +37,7 @@ func TestPause_Commands(t *testing.T) {
 		t.Errorf("pauses -json printed %s", out)
 	}
 	c.ok(sendArgs(s.url, map[string]string{"-wait": ""})...)
-	clitest.Eventually(t, "status says that it is paused", func() bool {
+	testkit.Eventually(t, "status says that it is paused", func() bool {
 		return strings.Contains(c.ok("status", "-key", "order-42/shipped"), "pending (paused)")
 	})
 	for _, line := range []string{placed, first} {
@@ -53,7 +53,7 @@ func TestPause_Commands(t *testing.T) {
 	if out := c.ok("pauses", "-ended"); strings.Count(out, ", by loopback: all is well\n") != 2 {
 		t.Errorf("pauses -ended printed %q, want both, with who ended them", out)
 	}
-	clitest.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "order-42/shipped"), "\nsent") })
+	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "order-42/shipped"), "\nsent") })
 	if got := len(sim.Effects()); got != 1 {
 		t.Errorf("got %d effects, want 1", got)
 	}

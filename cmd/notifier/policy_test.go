@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -29,7 +29,7 @@ func TestPolicyShow(t *testing.T) {
 	t.Parallel()
 	dir, c := t.TempDir(), newCLI(t, nil)
 	c.ok("init", dir)
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/_defaults.yaml": `retry: {initial: 2s, max: 10m}
 caps: [{name: daily, limit: 9, window: 24h, then: defer}]
 quiet_hours: {from: "22:00", to: "07:00", zone: Europe/Paris}

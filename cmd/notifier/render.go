@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/policy"

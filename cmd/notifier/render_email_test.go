@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func wantInFile(t *testing.T, name string, wants ...string) {
@@ -41,7 +41,7 @@ func TestRender_EmailOptions(t *testing.T) {
 		{"10485761", page, "a.yaml:1: attachments.max_bytes: must be between"},
 	} {
 		dir := t.TempDir()
-		clitest.WriteFiles(t, dir, map[string]string{
+		testkit.WriteFiles(t, dir, map[string]string{
 			"policies/a.yaml":        "attachments: {max_bytes: " + tc.limit + "}\norder: claim_first\nchannels: [{channel: email}]\ndata: {id: {}}\n",
 			"templates/a/email.yaml": "subject: s\n" + tc.template,
 			"logo.png":               "png",

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func inProject(dir string, args ...string) []string {
@@ -60,7 +60,7 @@ func TestRender_SharedFiles(t *testing.T) {
 		{"check", "{{content}}", "trusted_html: true", "a.yaml:3: data.other.trusted_html: only one variable"},
 	} {
 		dir := t.TempDir()
-		clitest.WriteFiles(t, dir, map[string]string{
+		testkit.WriteFiles(t, dir, map[string]string{
 			"policies/a.yaml":               "order: claim_first\nchannels: [{channel: email}]\ndata: {body: {trusted_html: true}, other: {" + tc.other + "}}",
 			"templates/a/email.yaml":        "{subject: a, html: '{{.body}}', html_layout: layout.html}",
 			"templates/_shared/layout.html": tc.layout,

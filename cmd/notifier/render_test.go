@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestRender_EveryChannel(t *testing.T) {
@@ -85,7 +85,7 @@ sms, 80 bytes, from ../../examples/templates/order_shipped/sms.yaml
 func TestRender_DataFromAFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{"data.json": `{"payment_id": "p_1", "status": "paid", "amount": 1999, "currency": "EUR"}`})
+	testkit.WriteFiles(t, dir, map[string]string{"data.json": `{"payment_id": "p_1", "status": "paid", "amount": 1999, "currency": "EUR"}`})
 	got := newCLI(t, nil).ok("render", "payment_event", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
 		"-data", "@"+filepath.Join(dir, "data.json"), "-data", "status=refunded")
 	for _, want := range []string{`"amount": 1999`, `"status": "refunded"`} {
@@ -99,7 +99,7 @@ func TestRender_EveryExample(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	articles := `{"week": "49", "articles": [{"title": "Tea & talk", "url": "https://example.com/1"}, {"title": "Rain", "url": "https://example.com/2"}]}`
-	clitest.WriteFiles(t, dir, map[string]string{"digest.json": articles})
+	testkit.WriteFiles(t, dir, map[string]string{"digest.json": articles})
 	for typ, tc := range map[string]struct {
 		data []string
 		want string
@@ -139,7 +139,7 @@ func TestRender_ReportsLoadErrors(t *testing.T) {
 		dir := t.TempDir()
 		files := map[string]string{"policies/note.yaml": policy, "templates/shared/email.yaml": "subject: Hi\ntext: Hi"}
 		files[tt.file] = tt.text
-		clitest.WriteFiles(t, dir, files)
+		testkit.WriteFiles(t, dir, files)
 		stdout, stderr, code := newCLI(t, nil).run("render", "note", "-locale", "fr", "-policies", dir+"/policies", "-templates", dir+"/templates")
 		reported := code == 1 && stdout == "" && strings.Contains(stderr, dir+"/"+tt.file+":") && strings.Contains(stderr, tt.want)
 		if tt.want == "" && code != 0 || tt.want != "" && !reported {
@@ -152,7 +152,7 @@ func TestRender_ReportsLoadErrors(t *testing.T) {
 func TestCheck_DecimalVerbStillPasses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clitest.WriteFiles(t, dir, map[string]string{
+	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/note.yaml":      "order: claim_first\nchannels: [{channel: sms}]\ndata: {total: {}}",
 		"templates/note/sms.yaml": `text: Paid {{printf "%.2f" .total}}`,
 	})

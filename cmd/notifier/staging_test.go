@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestSend_DryRunShowsWatchedAllowlist(t *testing.T) {
@@ -33,7 +33,7 @@ func TestSend_DryRunShowsWatchedAllowlist(t *testing.T) {
 		t.Errorf("send printed %s, want the rendered content", out)
 	}
 	addSetting("only: [sms]\n")
-	clitest.Eventually(t, "the allowlist is active", func() bool { return strings.Contains(c.ok(args...), `"not_allowed"`) })
+	testkit.Eventually(t, "the allowlist is active", func() bool { return strings.Contains(c.ok(args...), `"not_allowed"`) })
 	if got := sim.Effects(); len(got) > 0 {
 		t.Errorf("the provider received %v", got)
 	}

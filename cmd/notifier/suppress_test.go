@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func TestSuppress_Commands(t *testing.T) {
@@ -71,7 +71,7 @@ func TestSuppress_File(t *testing.T) {
 	}
 	b.WriteString("user7@example.com;\r\nuser at example.com;\r\n")
 	file := filepath.Join(dir, "list.csv")
-	clitest.WriteFiles(t, dir, map[string]string{"list.csv": b.String()})
+	testkit.WriteFiles(t, dir, map[string]string{"list.csv": b.String()})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
@@ -79,7 +79,7 @@ func TestSuppress_File(t *testing.T) {
 	if out, _, code := c.run(append(args, "-dry-run")...); code != 1 || !strings.Contains(out, "\n700 unique addresses to suppress; 1 duplicate\n") {
 		t.Errorf("got %d, %q, want what is in the file", code, out)
 	}
-	if got := len(clitest.Suppressions(t, s.url, "")); got != 0 {
+	if got := len(testkit.Suppressions(t, s.url, "")); got != 0 {
 		t.Errorf("a dry run has placed %d", got)
 	}
 	var before string
@@ -137,7 +137,7 @@ func TestSuppress_FileEndsHalfWay(t *testing.T) {
 	for i := range 300 {
 		fmt.Fprintf(&b, "user%d@example.com\n", i)
 	}
-	clitest.WriteFiles(t, dir, map[string]string{"list": b.String()})
+	testkit.WriteFiles(t, dir, map[string]string{"list": b.String()})
 	stdout, stderr, code := newCLI(t, nil).run("suppress", "-file", filepath.Join(dir, "list"), "-server", server.URL)
 	if code != 1 || !strings.Contains(stderr, "49 of 300 addresses in ") || !strings.Contains(stderr, "rerun the import to finish: ledger_unavailable") {
 		t.Errorf("got %d, %q; want how far it came", code, stderr)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func undo(t *testing.T, base, id string) {
@@ -21,7 +21,7 @@ func undo(t *testing.T, base, id string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,12 +60,12 @@ func TestServe_SuppressedAddresses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		placed, err := clitest.Client.Post(base+"/v1/suppressions", "application/json", bytes.NewReader(body))
+		placed, err := testkit.Client.Post(base+"/v1/suppressions", "application/json", bytes.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
 		placed.Body.Close()
-		found, err := clitest.Client.Get(base + "/v1/suppressions?" + url.Values{"channel": {tc.channel}, "address": {tc.address}}.Encode())
+		found, err := testkit.Client.Get(base + "/v1/suppressions?" + url.Values{"channel": {tc.channel}, "address": {tc.address}}.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -121,8 +121,8 @@ func TestServe_DeadAddresses(t *testing.T) {
 		}
 		send("first", "rejected", "invalid_address", 1)
 		send("second", "suppressed", "suppression", 1)
-		list := clitest.Suppressions(t, s.url, "channel="+tc.channel+"&cause=invalid_address")
-		i := slices.IndexFunc(list, func(s clitest.Suppression) bool {
+		list := testkit.Suppressions(t, s.url, "channel="+tc.channel+"&cause=invalid_address")
+		i := slices.IndexFunc(list, func(s testkit.Suppression) bool {
 			return s.Address == notifier.Redact(tc.address) && strings.HasPrefix(s.Evidence, tc.evidence)
 		})
 		if i < 0 || list[i].By != notifier.ByProvider {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // A tenant that has sent its share is told when to come back, in everything else
@@ -17,8 +17,8 @@ func TestServe_TenantLimit(t *testing.T) {
 	// One in a hundred seconds: the test does not last until the next.
 	config := copyConfig(t, dir, "channels:", `tenants: {shop: {max_per_second: 0.01}, blog: {}}
 api_keys:
-  - {name: shop, tenant: shop, scopes: [send, read, operate], sha256: `+clitest.HashKey("shop")+`}
-  - {name: blog, tenant: blog, scopes: [send], sha256: `+clitest.HashKey("blog")+`}
+  - {name: shop, tenant: shop, scopes: [send, read, operate], sha256: `+testkit.HashKey("shop")+`}
+  - {name: blog, tenant: blog, scopes: [send], sha256: `+testkit.HashKey("blog")+`}
 channels:`)
 	s := newCLI(t, nil).serve(config)
 	c := newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url, "NOTIFIER_API_KEY": "shop"})
@@ -46,7 +46,7 @@ channels:`)
 	for name, value := range map[string]string{"Authorization": "Bearer shop", "Content-Type": "application/json", "Idempotency-Key": "k"} {
 		req.Header.Set(name, value)
 	}
-	res, err := clitest.Client.Do(req)
+	res, err := testkit.Client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -96,7 +96,7 @@ func TestServe_TLS(t *testing.T) {
 	dir, _ := simulated(t)
 	a := newAuthority(t)
 	mine := a.write(dir, 2)
-	config, wire := filepath.Join(dir, configName), clitest.FreeAddress(t)
+	config, wire := filepath.Join(dir, configName), testkit.FreeAddress(t)
 	src, err := os.ReadFile(config)
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -96,13 +96,13 @@ func (s *stubServer) counts(key string) (attempts, accepted int) {
 func (s *stubServer) awaitAccepted(keys ...string) {
 	s.t.Helper()
 	for _, key := range keys {
-		clitest.Eventually(s.t, key+" is accepted", func() bool { _, n := s.counts(key); return n > 0 })
+		testkit.Eventually(s.t, key+" is accepted", func() bool { _, n := s.counts(key); return n > 0 })
 	}
 }
 
 func (s *stubServer) awaitAttempts(key string, want int) {
 	s.t.Helper()
-	clitest.Eventually(s.t, key+" is attempted", func() bool { n, _ := s.counts(key); return n >= want })
+	testkit.Eventually(s.t, key+" is attempted", func() bool { n, _ := s.counts(key); return n >= want })
 }
 
 func (s *stubServer) wantNoAttempt(key string) {
@@ -131,7 +131,7 @@ func (s *stubServer) startRelay(url string) (source Source, stop func()) {
 
 func awaitNoLag(t *testing.T, source Source) {
 	t.Helper()
-	clitest.Eventually(t, "the lag is zero", func() bool { n, err := source.lag(t.Context()); return err == nil && n == 0 })
+	testkit.Eventually(t, "the lag is zero", func() bool { n, err := source.lag(t.Context()); return err == nil && n == 0 })
 }
 
 func wantLag(t *testing.T, source Source) {

@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -126,7 +126,7 @@ func TestNATS_ReconnectsAndReadsKeyHeader(t *testing.T) {
 	n, s := relaytest.NewNATS(t, nil), newStubServer(t)
 	s.startRelay(n.URL())
 	check(t, n.Restart())
-	clitest.Eventually(t, "the producer reconnects", func() bool { return n.JS.Conn().Stats().Reconnects > 0 && n.JS.Conn().IsConnected() })
+	testkit.Eventually(t, "the producer reconnects", func() bool { return n.JS.Conn().Stats().Reconnects > 0 && n.JS.Conn().IsConnected() })
 	_, err := n.JS.PublishMsg(t.Context(), &nats.Msg{Subject: relaytest.Name, Header: nats.Header{"idempotency-key": {"a"}}, Data: []byte("{}")})
 	check(t, err)
 	s.awaitAccepted("a")
@@ -158,9 +158,9 @@ func TestBrokers_FailedDeadLetterIsNotAcknowledged(t *testing.T) {
 		check(t, err)
 		defer source.Close()
 		breakDeadLetters()
-		ctx, cancel := context.WithTimeout(t.Context(), clitest.Timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
-		clitest.Eventually(t, "dead-lettering fails", func() bool {
+		testkit.Eventually(t, "dead-lettering fails", func() bool {
 			err := source.process(ctx, func(r []record) []verdict { return slices.Repeat([]verdict{{state: dead}}, len(r)) })
 			return err != nil && strings.Contains(err.Error(), "dead-letter orders/")
 		})

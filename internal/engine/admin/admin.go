@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Service answers queries and performs operator actions. It is safe for concurrent use.

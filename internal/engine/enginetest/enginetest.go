@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/ledger"
 	"github.com/notifier/notifier/policy"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Details supplements a notifier.DeliveryState.

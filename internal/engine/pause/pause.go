@@ -24,7 +24,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/clock"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Manager creates and resumes pauses, and caches the active ones.

@@ -3,7 +3,7 @@ package stats
 import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/account"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
 

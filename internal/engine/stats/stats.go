@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/storage/tally"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 // Recorder records engine events. It is safe for concurrent use.

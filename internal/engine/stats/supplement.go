@@ -6,7 +6,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/storage/arrival"
-	"github.com/notifier/notifier/internal/storage/tally"
+	"github.com/notifier/notifier/internal/tally"
 )
 
 // supplement identifies the supplementary counts (see package tally) of one delivery.

@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/account"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Manager adds, removes and lists suppressions, and handles unsubscribe links.

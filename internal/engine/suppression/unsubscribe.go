@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // CheckLinks returns an error if a policy in rules enables unsubscribe links but the

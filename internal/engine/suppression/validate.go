@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // validate checks a suppression against the configuration, so that a typo is reported

@@ -1,7 +1,7 @@
 package calls
 
 import (
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 )
 

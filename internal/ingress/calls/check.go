@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Page size limits.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // forgetter is a Canceller that can also erase a recipient's notifications.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Regions describes installations that have separate ledgers. The zero value is an

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/workers"
+	"github.com/notifier/notifier/internal/workers"
 )
 
 const (

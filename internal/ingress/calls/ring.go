@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // DefaultTenant is every caller's tenant while there are no API keys.

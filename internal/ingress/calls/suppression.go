@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 )
 
 // Length limits in bytes. The address limit matches that of requests, where FCM

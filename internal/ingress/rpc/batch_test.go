@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/rpc"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
@@ -47,7 +47,7 @@ func TestSendBatch(t *testing.T) {
 			send("all", codes.InvalidArgument, small, paddedItem("b", calls.MaxBatchBytes))
 			send("all", codes.InvalidArgument, small, nested)
 			var release func()
-			clitest.Eventually(t, "the budget is released", func() bool {
+			testkit.Eventually(t, "the budget is released", func() bool {
 				release, _ = desk.Limits.Bodies.Reserve(calls.BodyBudget)
 				return release != nil
 			})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/notifier/notifier/internal/ingress/request"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/strictyaml"
 	"github.com/notifier/notifier/templates"

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/relay"
 	"github.com/notifier/notifier/internal/relay/relaytest"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func apiKeySettings(secret string) string {
@@ -24,7 +24,7 @@ func apiKeySettings(secret string) string {
 
 func awaitEffects(t *testing.T, sim *simulate.Server, want int) {
 	t.Helper()
-	clitest.Eventually(t, "the provider receives the messages", func() bool { return len(sim.Effects()) >= want })
+	testkit.Eventually(t, "the provider receives the messages", func() bool { return len(sim.Effects()) >= want })
 	if got := len(sim.Effects()); got != want {
 		t.Errorf("the provider received %d messages, want %d", got, want)
 	}
@@ -84,7 +84,7 @@ func TestRelay_RevokedAPIKey(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		running.Go(func() { relay.New(source, c, time.Hour, log).Run(ctx) })
-		clitest.Eventually(t, condition, func() (ok bool) {
+		testkit.Eventually(t, condition, func() (ok bool) {
 			noError(t, outbox.Pool.QueryRow(ctx, `SELECT `+condition+` IS TRUE FROM notifier_outbox`).Scan(&ok))
 			return ok
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/tools/clitest"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
 )
@@ -33,7 +33,7 @@ func migratedStores(t *testing.T) (ledger, settings string) {
 
 func (n *node) awaitProgress(key, counts string) {
 	n.t.Helper()
-	clitest.Eventually(n.t, "the fan-out's counts are "+counts, func() bool {
+	testkit.Eventually(n.t, "the fan-out's counts are "+counts, func() bool {
 		return strings.Contains(n.expect(`"progress"`, "GET /v1/fanouts/"+fanout.ID("default", key), ""), counts)
 	})
 }

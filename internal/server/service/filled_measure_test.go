@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/notifier/notifier/internal/storage/tally"
+	"github.com/notifier/notifier/internal/tally"
 	"github.com/notifier/notifier/ledger"
 )
 

@@ -1,5 +1,5 @@
-// Package clitest holds the helpers shared by the tests in cmd/notifier and e2e.
-package clitest
+// Package testkit holds the helpers shared by the tests in cmd/notifier and e2e.
+package testkit
 
 import (
 	"crypto/sha256"

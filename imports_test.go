@@ -52,6 +52,7 @@ const everything = "*"
 // know each other, and a module of somebody else's stays in the packages that
 // name it here. A new arrow, or a new package, is a decision: it is made here.
 var graph = map[string]imports{
+	"cmd/notifier": {ours: []string{"internal/cli"}},
 	// The root package has the standard library alone, and how values are spelled.
 	".":                      {ours: []string{"internal/text/spelling"}},
 	"internal/text/spelling": {theirs: []string{"golang.org/x/net/idna"}},
@@ -441,7 +442,7 @@ var graph = map[string]imports{
 		},
 		theirs: []string{"github.com/google/pprof/profile", "github.com/prometheus/procfs", sys, "github.com/sideshow/apns2", http2, goredis},
 	},
-	"cmd/notifier": {
+	"internal/cli": {
 		ours:   []string{everything},
 		theirs: []string{prometheus, jsonv2, sys, goredis, "golang.org/x/text", "golang.org/x/time"},
 		tests:  []string{yaml, "golang.org/x/net/html", grpc, "github.com/santhosh-tekuri/jsonschema/v6"},
@@ -567,7 +568,7 @@ func ourFolder(imported string) (string, bool) {
 // middle are the packages that put the star together, or read what it is to be made
 // of. The bench serves the bare chain as the API is served, and asks Postgres what a
 // delivery cost.
-var middle = []string{"cmd/notifier", "e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
+var middle = []string{"internal/cli", "e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
 
 // The graph itself keeps to the design: whoever changes it by mistake is told.
 func TestImports_GraphIsAStar(t *testing.T) {
@@ -604,8 +605,8 @@ func TestImports_GraphIsAStar(t *testing.T) {
 		{"strictyaml", yaml, false, true},
 		{"strictyaml", yaml + "x", false, false},
 		{"delivery", "modernc.org/sqlite", true, false},
-		{"cmd/notifier", modulePath + "/api", false, true},
-		{"cmd/notifier", "modernc.org/sqlite", false, false},
+		{"internal/cli", modulePath + "/api", false, true},
+		{"internal/cli", "modernc.org/sqlite", false, false},
 		{"api", "C", false, false},
 	} {
 		if got := graph[c.dir].allow(c.dir, c.imported, c.test); got != c.want {

@@ -30,11 +30,11 @@ func TestBreaks(t *testing.T) {
 			{"an exported field", "rates/ratestest/*.go", "Exact", "Precise", "v.Exact undefined"},
 		}},
 		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./compat"}, []planted{
-			{"a flag", "cmd/notifier/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},
+			{"a flag", "internal/cli/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},
 			{"a metric", "internal/server/service/*.go", `"notifier_ledger_commits_total"`, `"notifier_commits_total"`, "gone: metric notifier_ledger_commits_total"},
 			{"a field of an answer", "api/get.go", `json:"degraded"`, `json:"worse"`, "gone: GET /readyz: 200 .degraded slice"},
 			{"an operation ID", "api/openapi.json", `"getHealth"`, `"health"`, `gone: openapi.paths./healthz.get.operationId "getHealth"`},
-			{"a field of a command's output", "cmd/notifier/keys.go", `json:"line"`, `json:"row"`, "-json: 0 .line string"},
+			{"a field of a command's output", "internal/cli/keys.go", `json:"line"`, `json:"row"`, "-json: 0 .line string"},
 			{"the encoding of a gRPC field", "proto/notifier/v1/notifier.pb.go", `repeats\x18\f \x01(\x05`, `repeats\x18\f \x01(\x11`, "gone: field notifier.v1.Notification.repeats = 12 optional int32"},
 			{"a field of a gRPC response", "internal/ingress/rpc/service.go", "Replayed: acc.Replayed,", "", "gone: grpc Send (replay): OK .replayed bool"},
 			{"a ledger that opens", "ledger/sqlite/schema/9999_planted.sql", "", `CREATE TABLE planted (notifications INTEGER CHECK (notifications = 0));

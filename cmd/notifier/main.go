@@ -3,45 +3,14 @@
 package main
 
 import (
-	"context"
-	"fmt"
-	"io"
 	"os"
-	"os/signal"
-	"syscall"
+
+	"github.com/notifier/notifier/internal/cli"
 )
 
+// Release builds set these with -ldflags "-X main.version=v1.2.3 -X main.commit=0123abc".
+var version, commit string
+
 func main() {
-	os.Exit(start())
-}
-
-// start returns the exit code so that deferred calls run before os.Exit.
-func start() int {
-	ctx := context.Background()
-	if len(os.Args) < 2 || !takesHangups(os.Args[1]) {
-		until, stopHangup := untilHangup(ctx)
-		defer stopHangup()
-		ctx = until
-	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	// The first signal starts a graceful shutdown. A second one kills the process.
-	context.AfterFunc(ctx, stop)
-	return execute(ctx, os.Args[1:], os.Getenv, os.Stdout, os.Stderr)
-}
-
-// execute runs a command and returns its exit code. It prints any error as one line
-// on stderr.
-func execute(ctx context.Context, args []string, getenv func(string) string, stdout, stderr io.Writer) int {
-	err := run(ctx, args, getenv, stdout, stderr)
-	if err != nil {
-		fmt.Fprintln(stderr, "notifier: "+oneLine(err))
-	}
-	return exitCode(err)
-}
-
-// takesHangups reports whether a command handles SIGHUP itself.
-func takesHangups(name string) bool {
-	c, err := find(name)
-	return err == nil && c.hangups
+	os.Exit(cli.Main(version, commit))
 }

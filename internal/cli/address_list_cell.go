@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// embeddedEmail matches an email address in free text, such as a bounce message.
+	embeddedEmail = regexp.MustCompile(`(?:"[^"@]+"|[\pL\pN_][^\s<>()\[\]",;:|@]*)@[\pL\pN-]+(?:\.[\pL\pN-]+)*`)
+	// surname matches the first part of an unquoted name such as "Lee, Ann".
+	surname = regexp.MustCompile(`^[\pL\s'-]+\.?$`)
+)
+
+// addCell adds the addresses in a cell to list, and returns an error for each invalid one.
+func (r *listReader) addCell(list *addressList, line int, cell string) (errs []error) {
+	entries := r.splitCell(cell)
+	for _, entry := range entries {
+		switch err := r.check(entry); {
+		case err == nil:
+			list.add(line, entry)
+		case len(entries) > 1:
+			errs = append(errs, fmt.Errorf("%q: %w", entry, err))
+		default:
+			errs = append(errs, err)
+		}
+	}
+	return errs
+}
+
+// splitCell returns the entries of a cell that lists several addresses, or else the cell.
+func (r *listReader) splitCell(cell string) []string {
+	if strings.ContainsAny(cell, ",;\n") && !r.isAddress(cell) {
+		// A single valid entry is no list: "ann,lee@example.com" is a typo.
+		if entries := splitRecipients(cell); r.countAddresses(entries) > 1 {
+			return entries
+		}
+	}
+	return []string{cell}
+}
+
+// splitRecipients splits a list such as `Lee, Ann <ann@example.com>; bob@example.com` and
+// removes the display names. Unlike mail.ParseAddressList, it accepts Outlook's semicolons
+// and unquoted names, and keeps invalid entries for the caller to report.
+func splitRecipients(s string) (entries []string) {
+	for _, group := range splitUnquoted(s, ";\n") {
+		parts := splitUnquoted(group, ",")
+		for i, part := range parts {
+			inName := i+1 < len(parts) && surname.MatchString(part) && strings.Contains(parts[i+1], "<")
+			if entry := cleanCell(part); entry != "" && !inName {
+				entries = append(entries, entry)
+			}
+		}
+	}
+	return entries
+}
+
+// isRecipientList reports whether text is a list pasted from an email client: one line of
+// addresses, possibly wrapped after its separators.
+func (r *listReader) isRecipientList(text string) bool {
+	text = strings.TrimSpace(text)
+	for line := range strings.Lines(text) {
+		trimmed := strings.TrimSpace(line)
+		continues := strings.HasSuffix(trimmed, ",") || strings.HasSuffix(trimmed, ";")
+		if line != text && continues != strings.HasSuffix(line, "\n") {
+			return false
+		}
+	}
+	entries := splitRecipients(text)
+	return r.countAddresses(entries) > 1 && looksLike(entries[0]) != "" &&
+		!slices.ContainsFunc(entries, func(entry string) bool { return looksLike(entry) != looksLike(entries[0]) })
+}
+
+// findAddresses returns a cell's addresses, including email addresses within other text.
+func (r *listReader) findAddresses(cell string) []string {
+	if entries := r.splitCell(cell); r.countAddresses(entries) == len(entries) {
+		return entries
+	}
+	if !strings.Contains(cell, "@") {
+		return nil
+	}
+	return embeddedEmail.FindAllString(cell, -1)
+}
+
+// hasAddress reports whether addCell would add at least one address.
+func (r *listReader) hasAddress(cell string) bool {
+	return slices.ContainsFunc(r.splitCell(cell), r.isAddress)
+}
+
+func (r *listReader) isAddress(value string) bool { return r.check(value) == nil }
+
+func (r *listReader) countAddresses(values []string) (n int) {
+	for _, value := range values {
+		if r.isAddress(value) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/textfile"
+)
+
+var (
+	// jsonStart matches the start of a JSON export, but not a CSV title such as "[May]".
+	jsonStart = regexp.MustCompile(`^\s*(?:\{\s*["}]|\[\s*["{\[\]])`)
+	// suppressedField matches the field names that providers use for a suppressed address.
+	suppressedField = regexp.MustCompile(`(?i)(?:^|\.)(?:(?:recipient_?)?e-?mails?|(?:email_?)?address(?:es)?|recipients?|phone(?:_?numbers?)?)$`)
+	// senderField matches paths such as "from.email", which suppressedField would also match.
+	senderField = regexp.MustCompile(`(?i)(?:^|\.)(?:from|sender|reply_?to)\.`)
+)
+
+// jsonValue is a scalar in a JSON export.
+type jsonValue struct {
+	line int
+	// field is the value's path without array indexes, such as "items.address".
+	field string
+	text  string
+	// pointer locates the value in a minified file. It is valid only during the visit.
+	pointer func() jsontext.Pointer
+}
+
+// readJSON reads the addresses in one or more concatenated JSON documents.
+func (r *listReader) readJSON(text []byte) (*addressList, error) {
+	fields, err := r.selectFields(text)
+	if err != nil {
+		return nil, err
+	}
+	list := newAddressList(r.file)
+	var skipped []skippedAddress
+	nextToken := 0
+	err = r.walkJSON(text, func(v jsonValue) {
+		switch {
+		case fields[v.field]:
+			nextToken = 0
+			for _, err := range r.addCell(list, v.line, v.text) {
+				list.addProblem(v.line, "%s: %v", phrase.Printable(string(v.pointer())), err)
+			}
+		case strings.EqualFold(v.field, "NextToken") && v.text != "":
+			nextToken = v.line
+		default:
+			for _, address := range r.findAddresses(v.text) {
+				skipped = append(skipped, skippedAddress{listedAddress{v.line, address}, fmt.Sprintf("field %q", v.field), false})
+			}
+		}
+	})
+	list.reportSkipped(skipped)
+	if nextToken > 0 {
+		list.addNote(nextToken, "the export has a NextToken; import its remaining pages too")
+	}
+	return list, err
+}
+
+// selectFields returns the fields that -column names or, without it, the one field that
+// is most likely to contain the suppressed addresses. A tie is an error.
+func (r *listReader) selectFields(text []byte) (map[string]bool, error) {
+	fields := map[string]bool{}
+	best := 1
+	err := r.walkJSON(text, func(v jsonValue) {
+		switch rank := r.rankField(v); {
+		case rank > best:
+			best, fields = rank, map[string]bool{v.field: true}
+		case rank == best:
+			fields[v.field] = true
+		}
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(fields) == 0 && r.column != "":
+		return nil, fmt.Errorf("%s: no field %q; set -column to a field name or a path such as items.address", r.file, r.column)
+	case len(fields) == 0:
+		return nil, fmt.Errorf("%s: no email addresses or phone numbers found; for device tokens or URLs, set -channel", r.file)
+	case len(fields) > 1 && r.column == "":
+		names := slices.Sorted(maps.Keys(fields))
+		return nil, fmt.Errorf("%s: fields %q and %q both contain addresses; select one with -column", r.file, names[0], names[1])
+	}
+	return fields, nil
+}
+
+// rankField rates v's field as the source of addresses. Zero rules it out.
+func (r *listReader) rankField(v jsonValue) int {
+	switch {
+	case r.column != "":
+		if strings.HasSuffix(strings.ToLower("."+v.field), strings.ToLower("."+r.column)) {
+			return 1
+		}
+		return 0
+	case r.channel == "" && looksLike(v.text) == notifier.ChannelWebhook: // a pagination link
+		return 0
+	case !r.hasAddress(v.text):
+		return 0
+	case suppressedField.MatchString(v.field) && !senderField.MatchString(v.field):
+		return 2
+	}
+	return 1
+}
+
+// walkJSON calls visit for every scalar in text, and for every object key that looks
+// like an address. Such keys appear as "*" in field paths.
+func (r *listReader) walkJSON(text []byte, visit func(jsonValue)) error {
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	line, offset := 1, int64(0)
+	paths := []string{""} // the current field at each depth
+	for {
+		token, err := d.ReadToken()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+				line, err = textfile.LineAt(text, min(int(syntax.ByteOffset), len(text))), syntax.Err
+			}
+			return fmt.Errorf("%s:%d: invalid JSON: %w", r.file, line, err)
+		}
+		line += bytes.Count(text[offset:d.InputOffset()], []byte("\n"))
+		offset = d.InputOffset()
+		depth, value := len(paths)-1, ""
+		switch token.Kind() {
+		case '{', '[':
+			paths = append(paths, paths[depth])
+			continue
+		case '}', ']':
+			paths = paths[:depth]
+			continue
+		case jsontext.KindNull, jsontext.KindInvalid:
+		case jsontext.KindString, jsontext.KindNumber, jsontext.KindTrue, jsontext.KindFalse:
+			value = cleanCell(token.String())
+		}
+		if kind, n := d.StackIndex(depth); kind == '{' && n%2 == 1 { // an object key
+			isAddress, name := looksLike(value) != "" && value[0] != '@', value
+			if isAddress {
+				name = "*"
+			}
+			paths[depth] = strings.TrimPrefix(paths[depth-1]+"."+name, ".")
+			if !isAddress {
+				continue
+			}
+		}
+		visit(jsonValue{line, cmp.Or(paths[depth], "*"), value, d.StackPointer})
+	}
+}

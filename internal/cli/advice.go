@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/notifier/notifier"
+)
+
+// adviceFor returns the suggested fix for an error. Commands other than send supply
+// their own advice for a request that may have taken effect.
+func (c *client) adviceFor(code notifier.Code, field string) string {
+	switch {
+	case c.unclear == "":
+		return adviceFor(code, field)
+	case code == notifier.CodeInternal, code == notifier.CodeLedgerUnavailable, code == notifier.CodeOverloaded:
+		return c.unclear
+	case code == notifier.CodeStateConflict && field == "force":
+		return "add -force"
+	case code == notifier.CodeStateConflict && field == "expires_at":
+		return "add -expires TIME"
+	case code == notifier.CodeInvalid, code == notifier.CodeUnknownType:
+		return "fix the value and retry"
+	default:
+		return adviceFor(code, field)
+	}
+}
+
+// adviceFor returns the suggested fix for an API error.
+func adviceFor(code notifier.Code, field string) string {
+	switch code {
+	case notifier.CodeKeyRequired:
+		return "add -key with an idempotency key, and reuse it for every retry"
+	case notifier.CodeUnknownType:
+		return "check -type, or add the policy to the server's policies directory and reload with SIGHUP"
+	case notifier.CodeDataMissing:
+		return "add -data " + strings.TrimPrefix(field, "data.") + "=VALUE"
+	case notifier.CodeUnknownField:
+		if name, ok := strings.CutPrefix(field, "data."); ok {
+			return "remove -data " + name + "=…, or declare it in the policy"
+		}
+		return "remove the field"
+	case notifier.CodeUnsupportedField:
+		return "remove the field"
+	case notifier.CodeInvalid:
+		return "fix the value and retry"
+	case notifier.CodeTemplateFailed:
+		return "fix the template or the data"
+	case notifier.CodeNoAddress:
+		return "add -to channel=address for a channel in the type's policy"
+	case notifier.CodeUnauthenticated:
+		return "set NOTIFIER_API_KEY to an API key configured in the server's api_keys"
+	case notifier.CodeForbidden:
+		return "use an API key with the required permissions"
+	case notifier.CodeNotFound:
+		return "check the id, the server and the API key's tenant"
+	case notifier.CodeStateConflict, notifier.CodeVersionConflict:
+		return `check the current state with "notifier status"`
+	case notifier.CodeRequestTooLarge, notifier.CodePayloadTooLarge:
+		return "shorten the data or the template"
+	case notifier.CodeUnsupportedMediaType:
+		return "check whether a proxy is modifying the request"
+	case notifier.CodeWrongRegion:
+		return "set -server to the URL of the home region"
+	case notifier.CodeKeyReused:
+		return "use a new -key for each distinct notification"
+	case notifier.CodeRateLimited:
+		return "retry later with the same -key"
+	case notifier.CodeInternal, notifier.CodeLedgerUnavailable, notifier.CodeOverloaded, notifier.CodeKeyBusy:
+		return "the notification may have been accepted; retry with the same -key to avoid a duplicate"
+	default:
+		return ""
+	}
+}

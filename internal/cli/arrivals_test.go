@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"io"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/channels/simulate"
+)
+
+// collected is a terminal that shows all that was printed.
+type collected struct{ lines chan string }
+
+func (c collected) Write(b []byte) (int, error) {
+	c.lines <- string(b)
+	return len(b), nil
+}
+
+// What each provider receives has a line, with what was answered and the id that status
+// takes, and with -show what it says.
+func TestSimulate_ALineForEachMessage(t *testing.T) {
+	t.Parallel()
+	out := collected{make(chan string, 100)}
+	a := newArrivals(out, true)
+	dir, _ := simulatedTelling(t, a.add)
+	go a.print(t.Context())
+	c := newCLI(t, nil)
+	s := c.serve(filepath.Join(dir, configName))
+	for channel, test := range map[string]struct{ address, line, text string }{
+		"email": {"ann@example.com", `ann@example\.com  "[^"]+"  250  dlv_\w+\n`, "order 42"},
+		"sms":   {"+15555550123", `\+15555550123  "[^"]+"  201  dlv_\w+\n`, "42"},
+		"apns":  {strings.Repeat("ab", 32), `abab…abab  "[^"]+"  200  dlv_\w+\n`, `"aps": {`},
+	} {
+		c.ok(sendArgs(s.url, map[string]string{"-to": channel + "=" + test.address, "-key": channel})...)
+		got := <-out.lines
+		if !regexp.MustCompile(`^\d\d:\d\d:\d\d  `+channel+` +`+test.line+`    `).MatchString(got) || !strings.Contains(got, test.text) {
+			t.Errorf("%s: printed\n%s\nwant a line like %s and a text with %q", channel, got, test.line, test.text)
+		}
+	}
+}
+
+// A reader that does not read holds up no provider.
+func TestSimulate_NobodyReads(t *testing.T) {
+	t.Parallel()
+	r, w := io.Pipe()
+	a := newArrivals(w, false)
+	go a.print(t.Context())
+	for range 2*arrivalsQueue + 2 {
+		a.add(simulate.Entry{Channel: "sms"})
+	}
+	if a.missed.Load() == 0 {
+		t.Error("nothing was left out")
+	}
+	buffer := make([]byte, 1<<20)
+	for seen := ""; !strings.Contains(seen, "arrived too quickly to print"); {
+		n, err := r.Read(buffer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		seen += string(buffer[:n])
+	}
+}

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/tools/apiclient"
+)
+
+// cancel cancels pending deliveries and prevents retries of those in flight.
+func (c command) cancel(ctx context.Context, p *process, args []string) error {
+	a := c.newAct(p)
+	key := a.parsed.String("key", "", "cancel the notification with this idempotency `key`")
+	if err := a.parse(args, notifier.IDPrefix, key); err != nil {
+		return err
+	}
+	body := map[string]any{}
+	switch {
+	case a.id != "":
+		got, err := a.delete(ctx)
+		return a.printCancelled(got, err)
+	case *key != "":
+		body["key"] = *key
+		got, err := a.post(ctx, "/v1/cancellations", body, new(struct{}))
+		return a.printCancelled(got, err)
+	}
+	return a.onAll(ctx, "/v1/cancellations", body)
+}
+
+// delete cancels the notification with the id.
+func (a *act) delete(ctx context.Context) (*apiclient.Answer, error) {
+	cl, err := a.client()
+	if err != nil {
+		return nil, err
+	}
+	q := url.Values{}
+	if *a.why != "" {
+		q.Set("why", *a.why)
+	}
+	if *a.dryRun {
+		q.Set("dry_run", "true")
+	}
+	path := "/v1/notifications/" + a.id
+	if len(q) > 0 {
+		path += "?" + q.Encode()
+	}
+	return cl.call(ctx, http.MethodDelete, path, nil, nil, 0)
+}
+
+// printCancelled prints the result for each delivery of one notification.
+func (a *act) printCancelled(got *apiclient.Answer, err error) error {
+	if err != nil {
+		return err
+	}
+	if *a.asJSON {
+		fmt.Fprintf(a.p.stdout, "%s\n", got.Body)
+		return nil
+	}
+	var n struct {
+		ID         string
+		Deliveries []struct {
+			ID, Channel, Address, Result string
+			State                        notifier.State
+			Reason                       notifier.Reason
+			PossibleEffects              int `json:"possible_effects"`
+		}
+	}
+	if err := json.Unmarshal(got.Body, &n); err != nil || n.ID == "" {
+		return errors.New("cannot parse the response; check that the server runs this version of notifier")
+	}
+	for _, d := range n.Deliveries {
+		word := ""
+		switch {
+		case d.Result != "cancelled":
+			word = "too late: "
+		case *a.dryRun:
+			word = "would be cancelled: "
+		}
+		fmt.Fprintf(a.p.stdout, "%s  %s  %s  %s%s  %s that may have arrived\n", phrase.Printable(d.ID), phrase.Printable(d.Channel), phrase.Printable(d.Address), word,
+			phrase.WithReason(phrase.Printable(string(d.State)), d.Reason), phrase.Count(d.PossibleEffects, "request"))
+	}
+	return nil
+}

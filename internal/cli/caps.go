@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode/utf8"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// showCaps prints a recipient's frequency cap counters.
+func (c command) showCaps(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	typ := f.String("type", "", "show only the caps of this message `type`")
+	query := url.Values{}
+	f.Func("data", "select the counter of a cap that is scoped by a template variable, as `name=value`; may be repeated", func(s string) error {
+		name, value, ok := strings.Cut(s, "=")
+		switch {
+		case !utf8.ValidString(s):
+			return errNotUTF8
+		case !ok || name == "" || strings.HasSuffix(name, ":"):
+			return errors.New("expected name=value, such as order_id=42")
+		}
+		query.Set("data."+name, value)
+		return nil
+	})
+	asJSON := f.Bool("json", false, "print the counters as JSON")
+	recipient, err := c.parseShow(f, args, "RECIPIENT")
+	if err != nil {
+		return err
+	}
+	query.Set("recipient", recipient)
+	if *typ != "" {
+		query.Set("type", *typ)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	cl.unclear = "run the command again"
+	a, err := cl.call(ctx, http.MethodGet, "/v1/caps?"+query.Encode(), nil, nil, 0)
+	if err != nil {
+		return err
+	}
+	if *asJSON {
+		fmt.Fprintf(p.stdout, "%s\n", a.Body)
+		return nil
+	}
+	var list struct {
+		Caps []notifier.CapUsage `json:"caps"`
+	}
+	if err := json.Unmarshal(a.Body, &list); err != nil || list.Caps == nil {
+		return errors.New("the response is not a list of caps; check that the server runs this version of notifier")
+	}
+	return printCaps(p.stdout, list.Caps)
+}
+
+func printCaps(w io.Writer, caps []notifier.CapUsage) error {
+	if len(caps) == 0 {
+		_, err := fmt.Fprintln(w, "no frequency caps apply")
+		return err
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "CAP\tTYPES\tCHANNELS\tUSED\tWINDOW\tTHEN\tFREES AT")
+	for _, u := range caps {
+		used, frees := fmt.Sprintf("?/%d", u.Limit), "add -data "+strings.Join(u.Missing, "=VALUE -data ")+"=VALUE"
+		if u.Count != nil {
+			used, frees = fmt.Sprintf("%d/%d", *u.Count, u.Limit), moment(&u.FreesAt)
+			if *u.Count >= u.Limit {
+				used += " full"
+			}
+		}
+		if d, err := time.ParseDuration(u.Window); err == nil {
+			u.Window = compactDuration(d)
+		}
+		cells := []string{u.Name, strings.Join(u.Types, ","), strings.Join(channelStrings(u.Channels), ","), used, u.Window, string(u.Then), frees}
+		for i := range cells {
+			cells[i] = phrase.Printable(cells[i])
+		}
+		fmt.Fprintln(table, strings.Join(cells, "\t"))
+	}
+	return table.Flush()
+}

@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/policy"
+)
+
+// check prints every problem to stdout. That they were found is its result;
+// that there are any is exit code 3.
+func (c command) check(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	var from projectFlags
+	from.define(f, true)
+	strict := f.Bool("strict", false, "treat warnings as errors")
+	lint := f.Bool("lint", false, "also warn about valid policies that are likely to lose messages")
+	live := f.Bool("live", false, "verify each account's credentials with its provider, without sending a message")
+	verbose := f.Bool("v", false, "print each type's retry schedule")
+	asJSON := f.Bool("json", false, "print the results as JSON")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	pr, err := from.load(p.getenv)
+	if err != nil {
+		return err
+	}
+	if *lint {
+		addLintWarnings(pr)
+	}
+	r := newCheckReport(pr.Problems)
+	if *verbose {
+		r.Schedules = schedules(pr)
+	}
+	text := p.stdout
+	if *asJSON {
+		text = io.Discard
+	}
+	r.print(text)
+	err = verdict(pr, *strict)
+	if err == nil && *live {
+		err = r.tryAccounts(ctx, p, &pr.Channels, text)
+	}
+	if r.OK = err == nil; r.OK {
+		r.Summary = contents(pr)
+	} else {
+		r.Summary = err.Error()
+	}
+	if *asJSON {
+		return errors.Join(err, printJSON(p.stdout, r))
+	}
+	if err == nil {
+		fmt.Fprintln(p.stdout, r.Summary)
+	}
+	return err
+}
+
+// verdict is why the project does not pass; nil: it does.
+func verdict(p *config.Project, strict bool) error {
+	failures := p.Errors()
+	warnings := len(p.Problems) - failures
+	switch {
+	case failures > 0:
+		return &notSo{fmt.Sprintf("check: %s, %s; fix them and run check again", phrase.Count(failures, "problem"), phrase.Count(warnings, "warning"))}
+	case len(p.Policies.Types()) == 0:
+		return &notSo{p.NoPolicy()}
+	case strict && warnings > 0:
+		return &notSo{fmt.Sprintf("check: %s, and -strict treats warnings as errors; fix them and run check again", phrase.Count(warnings, "warning"))}
+	}
+	return nil
+}
+
+// contents counts what is in a project that passes.
+func contents(p *config.Project) string {
+	return fmt.Sprintf("ok: %s, %s, %s, %s", phrase.Count(len(p.Policies.Types()), "policy"), phrase.Count(len(p.Templates.All()), "template"),
+		phrase.Count(accountCount(p), "account"), phrase.Count(len(p.Problems), "warning"))
+}
+
+func accountCount(p *config.Project) int {
+	n := 0
+	for _, ch := range p.Channels.All() {
+		n += len(ch.Accounts)
+	}
+	return n
+}
+
+// schedules says of each type and channel when it is tried again.
+func schedules(p *config.Project) (lines []string) {
+	for _, typ := range p.Policies.Types() {
+		pol := p.Policies.Policy(typ)
+		for i := range pol.Channels {
+			// A fallback account repeats its channel's schedule.
+			if line := schedule(pol, pol.Channels[i].Channel); !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	return lines
+}
+
+// schedule says in one line when a delivery is tried again, as long as no
+// attempt is unknown and no provider asks for another time.
+func schedule(p *policy.Policy, ch notifier.Channel) string {
+	r := p.RetryFor(ch)
+	var waits []string
+	total := time.Duration(0)
+	for n := 0; n < r.MaxAttempts-1; n++ {
+		wait := delivery.Backoff(r, n, false, 1)
+		if total += wait; total >= p.ExpiresAfter || wait <= 0 {
+			break
+		}
+		waits = append(waits, wait.String())
+	}
+	return fmt.Sprintf("%s %s (%s): maximum retry delays %s (50%% jitter; longer after an unknown outcome); %s, up to %d with an unknown outcome; expires after %s",
+		p.Type, ch, p.Order, listed(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
+}
+
+// listed is a list in a sentence.
+func listed(names []string) string {
+	if len(names) == 0 {
+		return "none"
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/serverurl"
+	"github.com/notifier/notifier/internal/tools/apiclient"
+)
+
+const defaultServer = "http://127.0.0.1:8080"
+
+// client wraps the Go client with error messages for the command line.
+type client struct {
+	api  *sdk.Client
+	base string // may contain a password; print it with config.Place
+	key  string
+	http *http.Client
+	// unclear is the advice for a request, other than a send, that may have taken effect.
+	unclear string
+	// named is true if -server was set.
+	named bool
+}
+
+// seeStatus returns the command that shows a notification.
+func (c *client) seeStatus(id string) string {
+	if c.named {
+		return fmt.Sprintf("notifier status %s -server %s", id, config.Place(c.base))
+	}
+	return "notifier status " + id
+}
+
+// serverFlag defines -server.
+func serverFlag(f *flag.FlagSet) *string {
+	return f.String("server", "", "the server's `URL` (default: $NOTIFIER_SERVER, or "+defaultServer+")")
+}
+
+func newClient(server string, getenv func(string) string) (*client, error) {
+	// Files of variables that Windows saved leave a carriage return at each end.
+	base := serverurl.Encoded(cmp.Or(server, strings.TrimSpace(getenv("NOTIFIER_SERVER")), defaultServer))
+	u, err := url.Parse(base)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, wrongUsage("-server or NOTIFIER_SERVER: must be a URL such as %s", defaultServer)
+	}
+	if !serverurl.PortExists(u.Port()) {
+		return nil, wrongUsage("-server or NOTIFIER_SERVER: invalid port %s: must be between 1 and 65535", u.Port())
+	}
+	c := &client{base: strings.TrimSuffix(base, "/"), key: getenv("NOTIFIER_API_KEY"), named: server != "", http: &http.Client{}}
+	if c.api, err = sdk.New(c.config()); err != nil {
+		return nil, wrongUsage("%v", err)
+	}
+	return c, nil
+}
+
+// config returns the settings of c.api. Long-running commands replace Retry.
+func (c *client) config() sdk.Config {
+	return sdk.Config{URL: c.base, APIKey: c.key, HTTPClient: c.http, Retry: retryWhileStarting}
+}
+
+// startTimeout is how long a command waits for a server that may be starting.
+const startTimeout = 2 * time.Second
+
+func retryWhileStarting(err error, elapsed time.Duration) bool {
+	e, ok := errors.AsType[*sdk.Error](err)
+	return elapsed < startTimeout && (neverConnected(err) || ok && e.Code == notifier.CodeOverloaded)
+}
+
+func neverConnected(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
+
+// call makes a request and returns a successful response, which the server may delay by wait.
+func (c *client) call(ctx context.Context, method, path string, header http.Header, body []byte, wait time.Duration) (*apiclient.Answer, error) {
+	resp, err := c.api.Do(ctx, sdk.Request{Method: method, Path: path, Header: header, Body: body, Wait: wait})
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	return &apiclient.Answer{Status: resp.Status, Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: resp.Body}, nil
+}
+
+// explain turns an error of the Go client into one line with a suggested fix.
+func (c *client) explain(err error) error {
+	server := config.Place(c.base)
+	if e, ok := errors.AsType[*sdk.Error](err); ok {
+		if e.Code == "" {
+			return fmt.Errorf("%s returned %d %s and does not appear to be a notifier server; check -server or NOTIFIER_SERVER", server, e.Status, http.StatusText(e.Status))
+		}
+		return c.problem(e)
+	}
+	cause := err
+	if u, ok := errors.AsType[*url.Error](err); ok {
+		cause = u.Err
+	}
+	switch {
+	case errors.Is(err, sdk.ErrMaybeStored):
+		return fmt.Errorf("no response from %s (%v): %s", server, cause, c.adviceFor(notifier.CodeInternal, ""))
+	case neverConnected(err):
+		return fmt.Errorf(`cannot reach %s (%v): start it with "notifier serve", or set its URL with -server or NOTIFIER_SERVER`, server, cause)
+	}
+	return fmt.Errorf("no response from %s (%v): run the command again", server, cause)
+}
+
+// problem formats an error response as one line.
+func (c *client) problem(e *sdk.Error) error {
+	line := e.Error()
+	if advice := c.adviceFor(e.Code, e.Field); advice != "" {
+		line += "; " + advice
+	}
+	if e.Code == notifier.CodeKeyReused && e.ID != "" {
+		line += `; "` + c.seeStatus(e.ID) + `" shows the original notification`
+	}
+	return &refusal{errors.New(phrase.Printable(line)), e.Field, phrase.Printable(e.Detail)}
+}
+
+// refusal is an error response, for callers that branch on its field.
+type refusal struct {
+	error
+	field, detail string
+}

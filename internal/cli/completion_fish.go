@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+)
+
+const fishHead = `# fish completion for notifier. Source it, or save it as
+# ~/.config/fish/completions/notifier.fish
+function __notifier_runs
+    set -l words (commandline -opc)
+    test "$words[2]" = $argv[1]
+end
+complete -c notifier -f
+`
+
+// fishCompletion writes a line for each command, flag and argument.
+func fishCompletion(w io.Writer, all []command) {
+	fmt.Fprint(w, fishHead)
+	for _, c := range all {
+		fmt.Fprintf(w, "complete -c notifier -n 'test (count (commandline -opc)) -eq 1' -a %s -d %s\n", c.name, fishQuoted(c.about))
+	}
+	for _, c := range all {
+		flags, argument := c.options()
+		runs := fmt.Sprintf("complete -c notifier -n '__notifier_runs %s'", c.name)
+		for _, f := range flags {
+			fmt.Fprintf(w, "%s -o %s%s -d %s\n", runs, f.name, fishValue(&f), fishQuoted(f.about))
+		}
+		if argument.words != nil {
+			fmt.Fprintf(w, "%s -a %s\n", runs, fishQuoted(strings.Join(argument.words, " ")))
+		}
+		if argument.isPath() {
+			fmt.Fprintf(w, "%s -F\n", runs)
+		}
+	}
+}
+
+// fishValue returns the options that complete a value. Only -F enables file names.
+func fishValue(o *option) string {
+	switch {
+	case o.value == "":
+		return ""
+	case o.words != nil:
+		return " -x -a " + fishQuoted(strings.Join(o.words, " "))
+	case o.isPath():
+		return " -r -F"
+	default:
+		return " -x"
+	}
+}
+
+func fishQuoted(s string) string {
+	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s) + "'"
+}

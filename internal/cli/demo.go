@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/notifier/notifier/internal/tools/demo"
+	"github.com/notifier/notifier/internal/tools/initial"
+)
+
+// demo runs the failure scenarios and checks the provider log against the ledger.
+func (c command) demo(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	once := f.Bool("once", false, "exit after the summary instead of serving on "+initial.HTTPAddress)
+	only := f.String("scene", "", "run only the scene with this `NAME`: "+strings.Join(demo.SceneNames(), ", "))
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	scenes := demo.Scenes()
+	if wasSet(f, "scene") {
+		scenes = slices.DeleteFunc(scenes, func(s demo.Scene) bool { return s.Name != *only })
+	}
+	if len(scenes) == 0 {
+		return wrongUsage("demo: unknown scene %q: must be one of %s", *only, strings.Join(demo.SceneNames(), ", "))
+	}
+
+	// Clean up even if the reader exits ("demo | head") or a second Ctrl-C arrives.
+	// main handles a closed terminal.
+	signal.Ignore(syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	err := demo.Play(ctx, p.stdout, demo.Settings{Scenes: scenes, Once: *once})
+	if errors.As(err, new(*demo.Contradiction)) {
+		return &notSo{err.Error()}
+	}
+	return err
+}

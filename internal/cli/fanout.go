@@ -1,0 +1,275 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/notifier/notifier"
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+const (
+	// A chunk of rows is sent when it reaches either limit.
+	chunkRows  = 1000
+	chunkBytes = 2 << 20
+	// chunksPerSecond spreads the rows evenly under -rate.
+	chunksPerSecond = 20
+	// chunkRetryTime is how long a chunk is retried, unless it is only rate-limited.
+	chunkRetryTime = time.Minute
+)
+
+// fanout adds the recipients in a file to a fan-out.
+func (c command) fanout(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	u := &upload{p: p, pace: rate.NewLimiter(rate.Inf, chunkRows)}
+	data := dataFlag{in: &input{stdin: p.stdin}}
+	u.defineFlags(f)
+	f.Var(&data, "data", dataUsage)
+	asJSON := f.Bool("json", false, "print the summary as JSON")
+	got, err := c.parse(f, args, "FILE")
+	switch {
+	case err != nil:
+		return err
+	case u.fanout.Type == "":
+		return wrongUsage("fanout: -type is missing: add -type, the name of a policy, such as weekly_digest")
+	case u.fanout.Key == "":
+		return wrongUsage("fanout: -key is missing: add -key, an idempotency key that stays the same across reruns, such as digest/2026-w49")
+	case got[0] == "-" && data.in.taken:
+		return wrongUsage("fanout: standard input cannot provide both -data and the recipients")
+	}
+	if err := notifier.CheckKey(u.fanout.Key); err != nil {
+		return wrongUsage("fanout: -%v", err)
+	}
+	if err := u.connect(*server); err != nil {
+		return err
+	}
+	u.fanout.Data = data.data
+	err = u.sendFile(ctx, got[0])
+	if err != nil && u.summary == (uploadSummary{}) {
+		return err
+	}
+	return cmp.Or(err, u.summary.print(p.stdout, *asJSON), u.summary.err())
+}
+
+// upload is one run of "notifier fanout". It keeps no state between runs, because the
+// server recognizes the recipients that were already added.
+type upload struct {
+	p       *process
+	client  *client
+	fanout  sdk.Fanout
+	columns columnMap
+	file    *recipientFile
+	summary uploadSummary
+	bar     progressBar
+	// pace limits the rows per second. Its burst is the number of rows in a chunk.
+	pace *rate.Limiter
+	// reportedOnce lists the ignored fields that are not reported again.
+	reportedOnce []string
+}
+
+func (u *upload) defineFlags(f *flag.FlagSet) {
+	timeFlag := func(into *time.Time, name, usage string) {
+		f.Func(name, usage, func(s string) (err error) {
+			if *into, err = spelling.Time(s); err != nil {
+				return errors.New("must be a time such as 2026-12-01T09:00:00Z")
+			}
+			return nil
+		})
+	}
+	f.StringVar(&u.fanout.Type, "type", "", "the message `type`: the name of its policy")
+	f.StringVar(&u.fanout.Key, "key", "", "the idempotency `key`; a rerun with the same key adds only the missing recipients")
+	f.StringVar(&u.fanout.Home, "home", "", "the home `region` of all recipients in the file")
+	timeFlag(&u.fanout.SendAt, "send-at", "schedule delivery for this `time`, such as 2026-12-01T09:00:00Z")
+	timeFlag(&u.fanout.ExpiresAt, "expires-at", "do not send after this `time`")
+	f.Func("rate", "add at most this `number` of recipients per second (default unlimited)", func(s string) error {
+		n, err := strconv.Atoi(s)
+		if err != nil || n < 1 {
+			return errors.New("must be a positive whole number, such as 500")
+		}
+		u.pace = rate.NewLimiter(rate.Limit(n), min(max(n/chunksPerSecond, 1), chunkRows))
+		return nil
+	})
+	f.Func("column", "assign a column as `field=header`, such as 'recipient=User ID'; the field is recipient, locale, time_zone, a channel or a template variable; may be repeated", u.columns.assign)
+	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.ignore)
+}
+
+func (u *upload) connect(server string) (err error) {
+	if u.client, err = newClient(server, u.p.getenv); err != nil {
+		return err
+	}
+	u.client.unclear = "run the same command again to add the remaining recipients"
+	cfg := u.client.config()
+	cfg.Retry = func(err error, elapsed time.Duration) bool {
+		switch e, ok := errors.AsType[*sdk.Error](err); {
+		case ok && e.Code == notifier.CodeRateLimited:
+			return true
+		case ok && e.Code == notifier.CodeOverloaded, u.summary.ID != "":
+			return elapsed < chunkRetryTime
+		}
+		return retryWhileStarting(err, elapsed) // nothing has succeeded yet, so fail early
+	}
+	u.client.api, err = sdk.New(cfg)
+	return err
+}
+
+// sendFile sends the named file, or standard input for "-".
+func (u *upload) sendFile(ctx context.Context, name string) (err error) {
+	if u.bar.source = u.p.stdin; name == "-" {
+		name = "standard input"
+	} else {
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			u.bar.size = info.Size()
+		}
+		u.bar.source = file
+	}
+	// Read through a pipe, so that Ctrl-C also works while the input is blocked.
+	src, sink := io.Pipe()
+	defer src.Close()
+	defer context.AfterFunc(ctx, func() { sink.CloseWithError(ctx.Err()) })()
+	go func() {
+		_, err := io.Copy(sink, &u.bar)
+		sink.CloseWithError(err)
+	}()
+	if u.file, err = openRecipients(name, src, &u.columns); err == nil {
+		err = u.sendRows(ctx)
+	}
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted: the recipients added so far will be notified; " + u.client.unclear)
+	}
+	return err
+}
+
+func (u *upload) sendRows(ctx context.Context) error {
+	defer u.bar.erase(u.p)
+	for _, line := range u.file.skipped {
+		u.report(line, "skipped a title line")
+	}
+	var chunk []recipientRow
+	size := 0
+	for row := range u.file.rows {
+		if chunk, size = append(chunk, row), size+len(row.item); len(chunk) < u.pace.Burst() && size < chunkBytes {
+			continue
+		}
+		if err := u.sendChunk(ctx, chunk); err != nil {
+			return err
+		}
+		chunk, size = chunk[:0], 0
+	}
+	err := cmp.Or(u.sendChunk(ctx, chunk), u.file.err())
+	if err == nil && u.summary == (uploadSummary{}) {
+		return fmt.Errorf("%s has no recipients", u.file.name)
+	}
+	return err
+}
+
+// sendChunk sends rows and reports the rejected ones. An error stops the upload.
+func (u *upload) sendChunk(ctx context.Context, rows []recipientRow) (stop error) {
+	u.bar.draw(u.p, &u.summary)
+	var items []json.RawMessage
+	for _, row := range rows {
+		if row.err == nil {
+			items = append(items, row.item)
+		}
+	}
+	if err := u.pace.WaitN(ctx, len(items)); err != nil {
+		return err
+	}
+	id, results, _ := u.client.api.SendFanoutJSON(ctx, u.fanout, items) // each result has its own error
+	u.summary.ID = cmp.Or(id, u.summary.ID)
+	for _, row := range rows {
+		if row.err != nil {
+			u.reject(row.line, row.err)
+			continue
+		}
+		stop, results = cmp.Or(stop, u.record(row.line, &results[0])), results[1:]
+	}
+	return stop
+}
+
+// record counts the result of a row. It returns an error if later rows would fail too.
+func (u *upload) record(line int, r *sdk.Result) error {
+	u.reportIgnored(line, r.Ignored)
+	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
+	case r.Replayed:
+		u.summary.Already++
+	case r.Err == nil:
+		u.summary.Added++
+	case isResponse && e.Field == "key": // the message includes the advice
+		return errors.New(phrase.Printable(e.Error()))
+	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
+		return u.client.explain(r.Err)
+	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.headers != nil:
+		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.name, line, phrase.Printable(e.Error()))
+	default:
+		u.reject(line, e)
+	}
+	return nil
+}
+
+// reportIgnored reports the fields of a row that had no effect. Fields that a flag sets are
+// reported once, because a line for every row would hide the rejected rows.
+func (u *upload) reportIgnored(line int, fields []string) {
+	for _, field := range fields {
+		switch {
+		case field != "send_at" && field != "expires_at":
+			u.report(line, "ignored "+field)
+		case !slices.Contains(u.reportedOnce, field):
+			u.reportedOnce = append(u.reportedOnce, field)
+			u.report(line, "ignored "+field+" (not reported again for later rows)")
+		}
+	}
+}
+
+func (u *upload) reject(line int, err error) {
+	u.summary.Rejected++
+	u.report(line, err.Error())
+}
+
+func (u *upload) report(line int, message string) {
+	u.bar.erase(u.p)
+	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.name, line, phrase.Printable(message))
+}
+
+// uploadSummary counts the rows of a file.
+type uploadSummary struct {
+	ID       string `json:"id,omitempty"`
+	Added    int    `json:"added"`
+	Already  int    `json:"already"`
+	Rejected int    `json:"rejected"`
+}
+
+func (s *uploadSummary) print(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(s)
+	}
+	_, err := fmt.Fprintf(w, "%s: %d added, %d already added, %d rejected\n", cmp.Or(s.ID, "fanout"), s.Added, s.Already, s.Rejected)
+	return err
+}
+
+func (s *uploadSummary) err() error {
+	if s.Rejected == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s rejected; correct the file and run the same command again", phrase.Count(s.Rejected, "row"))
+}

@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+)
+
+// describeRecipients returns one line per row, followed by the error that ended reading.
+func describeRecipients(src io.Reader, columns *columnMap) (lines []string) {
+	f, err := openRecipients("f", src, columns)
+	if err == nil {
+		for row := range f.rows {
+			lines = append(lines, fmt.Sprint(row.line, " ", cmp.Or(string(row.item), fmt.Sprint(row.err))))
+		}
+		err = f.err()
+	}
+	if err != nil {
+		lines = append(lines, err.Error())
+	}
+	return lines
+}
+
+func TestRecipientFile(t *testing.T) {
+	t.Parallel()
+	const (
+		to     = `"to":{"email":[{"address":"a@example.com"}]}}`
+		ann    = `{"recipient":"u1",` + to
+		header = "recipient,email,text\n"
+		row    = "u1,a@example.com\n"
+	)
+	withData := func(data string) string { return `{"data":{` + data + `},` + ann[1:] }
+	for _, tt := range []struct {
+		name, text, column, ignore string
+		want                       []string // prefixes
+	}{
+		{name: "Excel", text: "\ufeffsep=;\r\nCustomers;;\r\n\r\nRecipient;E-Mail;\r\n;;\r\n=\"u1\"; Ann <a@example.com> ;", want: []string{"6 " + ann}},
+		{name: "UTF-16", text: "\xff\xfe" + strings.Join(strings.Split("recipient\temail\ru1\ta@example.com\r", ""), "\x00") + "\x00", want: []string{"2 " + ann}},
+		{name: "concatenated", text: header + row + "\ufeff" + header + row, want: []string{"2 " + ann, "4 " + ann}},
+		{name: "variable names", text: "recipient,email,First Name,lastName,data.phone\nu1,a@example.com,A,B,007", want: []string{"2 " + withData(`"first_name":"A","lastName":"B","phone":"007"`)}},
+		{name: "markup", text: header + "u1,a@example.com,hi <b>", want: []string{"2 " + withData(`"text":"hi \u003cb\u003e"`)}},
+		{name: "line breaks", text: header + "u1,a@example.com,\"a\r\n\r\n\"\"b\"\"\"\n" + row, want: []string{"2 " + withData(`"text":"a\n\n\"b\""`), "5 " + ann}},
+		{name: "inches", text: header + "u1,a@example.com,27\" screen\n" + row, want: []string{"2 " + withData(`"text":"27\" screen"`), "3 " + ann}},
+		{name: "unclosed quote", text: header + "u2,b@example.com,\"oops\n" + row + row, want: []string{"2 unbalanced", "3 " + ann, "4 " + ann}},
+		{name: "bad rows", text: header + "u2,b@example.com,Lee, Ann\nu3,c@example.com,Zo\xeb\n1.23457E+11,d@example.com\n" + row,
+			want: []string{"2 the row has 4 values", "3 the row is not UTF-8", "4 recipient 1.23457E+11 was rounded", "5 " + ann}},
+		{name: "address list", text: header + "u1,a@example.com; b@example.com\nu1,\"ann,lee@example.com\"", want: []string{
+			`2 {"recipient":"u1","to":{"email":[{"address":"a@example.com"},{"address":"b@example.com"}]}}`, `3 {"recipient":"u1","to":{"email":[{"address":"ann,lee@`}},
+		{name: "flags", text: "User ID,email,Notes\nu1,a@example.com,\xff", column: "recipient=user id", ignore: "notes", want: []string{"2 " + ann}},
+		{name: "address as ID", text: "Email\nA@Example.com", column: "recipient=email", want: []string{`2 {"recipient":"a@example.com","to":{"email"`}},
+		{name: "duplicate column", text: "recipient,email,Recipient\nu1,a@example.com,u2", want: []string{"2 several columns set recipient"}},
+		{name: "JSON Lines", text: ann + "\n\n" + `{"recipient":"u1","email":"a@example.com","n":1.50}` + "\n{\"a\":\n7\n{\"a\":1,\"a\":2}",
+			want: []string{"1 " + ann, "3 " + withData(`"n":1.50`), "4 invalid JSON", "5 expected a JSON object", "6 invalid JSON"}},
+		{name: "API format is unchanged", text: `{"recipient":"team <7>",` + to, want: []string{`1 {"recipient":"team <7>",` + to}},
+		{name: "brackets in an ID", text: header + "team <7>,a@example.com", want: []string{`2 {"recipient":"team \u003c7\u003e"`}},
+		{name: "JSON with a comment", text: "# May\n" + ann, want: []string{"2 " + ann}},
+		{name: "JSON array", text: "[" + ann + "]", want: []string{"f is a JSON array"}},
+		{name: "no header", text: row, want: []string{`f:1: no column "recipient"`}},
+		{name: "no address", text: "Title\nrecipient;contact\n", want: []string{"f:2: no address column"}},
+		{name: "wrong -column", text: header, column: "sms=mobile", want: []string{`f:1: no column "mobile"`}},
+		{name: "workbook", text: "PK\x03\x04", want: []string{"f is a spreadsheet"}},
+		{name: "empty", text: "\n", want: []string{"f is empty"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			columns := &columnMap{ignored: strings.Fields(tt.ignore)}
+			if tt.column != "" {
+				if err := columns.assign(tt.column); err != nil {
+					t.Fatal(err)
+				}
+			}
+			got := describeRecipients(iotest.OneByteReader(strings.NewReader(tt.text)), columns)
+			if len(got) != len(tt.want) {
+				t.Fatalf("got %q, want %q", got, tt.want)
+			}
+			for i := range got {
+				if !strings.HasPrefix(got[i], tt.want[i]) {
+					t.Errorf("got %s, want %s", got[i], tt.want[i])
+				}
+			}
+		})
+	}
+}
+
+// A line that a read error cuts short could be another person's address.
+func TestRecipientFile_DropsIncompleteLine(t *testing.T) {
+	t.Parallel()
+	text := "recipient,email" + strings.Repeat("\n", 999) + "u1,a@example.co"
+	got := describeRecipients(io.MultiReader(strings.NewReader(text), iotest.ErrReader(errors.New("disk failed"))), &columnMap{})
+	if len(got) != 1 || got[0] != "f:1000: disk failed" {
+		t.Errorf("got %q, want only the read error", got)
+	}
+}

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// forgetPoll is the pause between requests while a delivery is in flight.
+const forgetPoll = 500 * time.Millisecond
+
+// erasure is the output of "forget -json".
+type erasure struct {
+	Erased int  `json:"erased"`
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// String describes the result for people.
+func (e erasure) String() string { return phrase.Count(e.Erased, "notification") + " erased" }
+
+func (c command) forget(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	recipient := f.String("recipient", "", "the `recipient` whose notifications to erase")
+	dryRun := f.Bool("dry-run", false, "count the notifications without changing anything")
+	yes := f.Bool("yes", false, "skip the confirmation prompt")
+	asJSON := f.Bool("json", false, "print the result as JSON")
+	a := &act{c: c, p: p, server: serverFlag(f), why: new(string)}
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	if *recipient == "" {
+		return wrongUsage("forget requires -recipient; usage: notifier forget %s", c.args)
+	}
+	if !*yes && !*dryRun {
+		planned, err := a.erase(ctx, *recipient, true)
+		if err != nil {
+			return err
+		}
+		if planned.Erased > 0 && !a.confirmed(planned) {
+			return fmt.Errorf("not confirmed, so nothing was changed (planned: %s); add -yes to skip the prompt", planned)
+		}
+	}
+	total, err := a.erase(ctx, *recipient, *dryRun)
+	switch {
+	case err != nil:
+		return err
+	case *asJSON:
+		return printJSON(p.stdout, total)
+	case *dryRun:
+		fmt.Fprint(p.stdout, "dry run: ")
+	}
+	fmt.Fprintln(p.stdout, total)
+	return nil
+}
+
+// erase repeats the request until the erasure is complete.
+func (a *act) erase(ctx context.Context, recipient string, dryRun bool) (total erasure, err error) {
+	a.dryRun, total.DryRun = &dryRun, dryRun
+	for cursor, announced := "", false; ; {
+		var page calls.Erased
+		if _, err := a.post(ctx, "/v1/erasures", map[string]any{"recipient": recipient, "cursor": cursor}, &page); err != nil {
+			return total, err
+		}
+		total.Erased += page.Erased
+		if cursor = page.NextCursor; cursor == "" {
+			return total, nil
+		}
+		if page.InFlight == 0 {
+			continue
+		}
+		if !announced {
+			fmt.Fprintf(a.p.stderr, "waiting for %s in flight\n", phrase.Count(page.InFlight, "notification"))
+			announced = true
+		}
+		select {
+		case <-time.After(forgetPoll):
+		case <-ctx.Done():
+			return total, fmt.Errorf("interrupted with %s; run the command again to finish", total)
+		}
+	}
+}
+
+// formatRecipient formats a notification's recipient, which is empty only after erasure.
+func formatRecipient(id string) string { return cmp.Or(phrase.Printable(id), "(erased)") }

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"runtime"
+	"testing"
+	"time"
+)
+
+func TestNextCollection(t *testing.T) {
+	t.Parallel()
+	done := nextCollection()
+	runtime.GC()
+	select {
+	case <-done:
+	case <-time.After(time.Minute):
+		t.Error("the collection was not reported")
+	}
+}
+
+func TestHeapGrowth(t *testing.T) {
+	t.Parallel()
+	for alive, want := range map[uint64]int{0: 300, 10 << 20: 300, 20 << 20: 200, 40 << 20: 100, 1 << 30: 50} {
+		if got := heapGrowth(alive); got != want {
+			t.Errorf("%d MB alive: got %d %%, want %d", alive>>20, got, want)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/tools/initial"
+)
+
+// The example types of a new project, covering both orders. They use the channels
+// that need no provider sign-up, or all channels with -simulated.
+var (
+	plainTypes     = [...]string{"payment_event", "weekly_digest"}
+	simulatedTypes = [...]string{"order_shipped", "weekly_digest", "payment_event"}
+)
+
+// initialise creates a project directory. If any file other than a schema already
+// exists, it writes nothing.
+func (c command) initialise(_ context.Context, p *process, args []string) error {
+	f := c.flags()
+	simulated := f.Bool("simulated", false, "configure every channel for the simulated providers, and generate their keys and certificates")
+	schemasOnly := f.Bool("schemas", false, "only write or update the JSON Schemas for editors, in an existing project")
+	got, err := c.parse(f, args, "DIR")
+	if err != nil {
+		return err
+	}
+	dir, types := got[0], plainTypes[:]
+	switch {
+	case *schemasOnly && *simulated:
+		return wrongUsage("init: specify -schemas or -simulated, not both")
+	case *schemasOnly:
+		return writeSchemas(p, dir)
+	case *simulated:
+		types = simulatedTypes[:]
+	}
+	files, err := initial.Examples(types...)
+	if err != nil {
+		return err
+	}
+	if err := initial.RefuseExisting(dir, append(files, initial.File{Name: configName})); err != nil {
+		return err
+	}
+	content, err := configuration(dir, *simulated)
+	if err != nil {
+		return err
+	}
+	if err := writeSchemas(p, dir); err != nil {
+		return err
+	}
+	// Write the configuration last, so that a failed init can be rerun after its other
+	// files are removed.
+	for _, file := range append(files, initial.File{Name: configName, Content: content, Secret: true}) {
+		if err := file.WithModeline().Write(dir); err != nil {
+			return err
+		}
+		fmt.Fprintf(p.stdout, "created %s\n", filepath.Join(dir, file.Name))
+	}
+	nextSteps(p, dir, *simulated)
+	return nil
+}
+
+func writeSchemas(p *process, dir string) error {
+	files, err := initial.WriteSchemas(dir)
+	for _, file := range files {
+		fmt.Fprintf(p.stdout, "created %s\n", file)
+	}
+	return err
+}
+
+func configuration(dir string, simulated bool) ([]byte, error) {
+	if !simulated {
+		return initial.Configuration()
+	}
+	return initial.SimulatedConfiguration(dir, initial.Addresses{
+		APNs: simulate.DefaultAPNs, FCM: simulate.DefaultFCM, SMTP: simulate.DefaultSMTP, HTTP: simulate.DefaultHTTP,
+	})
+}
+
+// nextSteps prints what to run now, ready to be copied.
+func nextSteps(p *process, dir string, simulated bool) {
+	serve := "notifier serve"
+	if file := filepath.Join(dir, configName); file != configName {
+		serve += " -config " + file
+	}
+	if !simulated {
+		fmt.Fprintf(p.stdout, "\nnext: fill in the accounts in %s, run \"notifier check\", then:\n  %s\n", filepath.Join(dir, configName), serve)
+		return
+	}
+	fmt.Fprintf(p.stdout, `
+next, run each command in a separate terminal:
+  notifier simulate -dir %s
+  %s
+  notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s
+`, dir, serve)
+}

@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier/api"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// A key that is made opens a server whose configuration has its line.
+func TestKeys_New(t *testing.T) {
+	t.Parallel()
+	dir, _ := simulated(t)
+	c := newCLI(t, nil)
+	out := c.ok("keys", "new", "-config", filepath.Join(dir, configName), "-name", "orders", "-tenant", "shop", "-scopes", "send, read", "-types", "order_*")
+	var key, line string
+	for text := range strings.Lines(out) {
+		switch text = strings.TrimSpace(text); {
+		case strings.HasPrefix(text, keyPrefix):
+			key = text
+		case strings.HasPrefix(text, "- {"):
+			line = text
+		}
+	}
+	if key == "" || strings.Contains(line, key) || !strings.Contains(out, "This is the first API key") {
+		t.Fatalf("got %q, want a key, its line, and that it is the first", out)
+	}
+	config := copyConfig(t, dir, "channels:", "api_keys:\n  "+line+"\nchannels:")
+	s := c.serve(config)
+	c.env = map[string]string{"NOTIFIER_API_KEY": key}
+	c.ok(sendArgs(s.url, nil)...)
+
+	if _, stderr, code := c.run("keys", "new", "-config", config, "-name", "orders", "-tenant", "shop", "-scopes", "send"); code != 2 || !strings.Contains(stderr, `-name: an API key named "orders" already exists`) {
+		t.Errorf("got %d, %q; want the name refused", code, stderr)
+	}
+	if out := c.ok("keys", "new", "-config", config, "-name", "orders2", "-tenant", "shop", "-scopes", "send"); strings.Contains(out, key) || strings.Contains(out, "the first API key") {
+		t.Errorf("got %q, want another key, and not the first", out)
+	}
+}
+
+// Whatever a name is, the line says it.
+func TestKeys_LineIsReadBack(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c := newCLI(t, nil)
+	for _, name := range []string{"orders", "no", "7", "a: b", "{x}", "Ann's #1", `back\slash "quoted"`, "naïve ☃", "a\nb", "<&>"} {
+		var made madeKey
+		if err := json.Unmarshal([]byte(c.ok("keys", "new", "-json", "-tenant-only", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
+			t.Fatal(err)
+		}
+		testkit.WriteFiles(t, dir, map[string]string{configName: "api_keys:\n  " + made.Line + "\n"})
+		cfg, problems, err := config.Read(filepath.Join(dir, configName), true, os.Getenv)
+		if err != nil || len(problems) > 0 {
+			t.Errorf("%q: got %v, %v from %s", name, problems, err, made.Line)
+			continue
+		}
+		want := []api.Key{{Name: name, Tenant: name, TenantOnly: true, Scopes: []api.Scope{api.ScopeSend, api.ScopeOperate}, Types: []string{"order_*", "[ab]*", "null"}, SHA256: testkit.HashKey(made.Key)}}
+		if d := cmp.Diff(want, cfg.APIKeys); d != "" {
+			t.Errorf("%q (-want +got):\n%s", name, d)
+		}
+	}
+}
+
+func TestKeys_Refused(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		args string
+		want []string
+	}{
+		"nothing":        {"", []string{"keys requires new; usage: notifier keys new -name N"}},
+		"another word":   {"old", []string{`unknown subcommand "old"; use "notifier keys new"`}},
+		"no flags":       {"new", []string{"-name: an API key requires a name", "-tenant: an API key requires a tenant", "-scopes: an API key requires at least one scope; allowed: send, read, operate"}},
+		"wrong scope":    {"new -name a -tenant b -scopes send,reed", []string{`-scopes: unknown scope "reed"; allowed: send, read, operate`}},
+		"wrong pattern":  {"new -name a -tenant b -scopes send -types [a", []string{`-types: invalid type pattern "[a": use a type name or a glob such as order_*`}},
+		"a reference":    {"new -name ${A} -tenant file:b -scopes send", []string{`"${A}" would be expanded`, `"file:b" would`}},
+		"no such config": {"new -config none.yaml -name a -tenant b -scopes send", []string{"configuration file none.yaml not found"}},
+	} {
+		_, stderr, code := newCLI(t, nil).run(append([]string{"keys"}, strings.Fields(tc.args)...)...)
+		for _, want := range tc.want {
+			if code == 0 || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, want) {
+				t.Errorf("%s: got %d, %q; want one line with %q", name, code, stderr, want)
+			}
+		}
+	}
+}

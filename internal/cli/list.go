@@ -1,0 +1,183 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/tools/apiclient"
+)
+
+const (
+	// listLimit is how many notifications are listed unless -limit says so.
+	listLimit = 50
+	// listPage is how many are asked for at once: with many deliveries each, more
+	// would not fit into an answer.
+	listPage = 100
+)
+
+// listing is what a search has found so far.
+type listing struct {
+	Notifications []json.RawMessage `json:"notifications"`
+	// NextCursor is where it goes on; empty: there is no more.
+	NextCursor string    `json:"next_cursor"`
+	Since      time.Time `json:"since"`
+}
+
+// list shows the notifications that match, the newest first.
+func (c command) list(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	q := searchFlags(f, time.Now())
+	limit := f.Int("limit", listLimit, "list at most `N` notifications")
+	asJSON := f.Bool("json", false, "print the notifications as JSON")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	if *limit < 1 {
+		return wrongUsage("list: invalid -limit %d: must be at least 1", *limit)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	cl.unclear = "run the command again"
+	found, err := cl.search(ctx, q, *limit)
+	if err != nil {
+		return err
+	}
+	if *asJSON {
+		b, err := json.Marshal(found)
+		if err != nil {
+			return fmt.Errorf("write output: %w", err)
+		}
+		fmt.Fprintf(p.stdout, "%s\n", b)
+		return nil
+	}
+	if err := printList(p.stdout, found); err != nil {
+		return err
+	}
+	if found.NextCursor != "" {
+		fmt.Fprintf(p.stderr, "list: there may be more results; raise -limit or narrow the search\n")
+	}
+	return nil
+}
+
+// searchFlags defines the flags that say what is meant, and returns the parameters
+// that they set.
+func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
+	q := url.Values{}
+	for _, one := range [...]struct{ name, usage string }{
+		{"type", "filter by message `type`"}, {"channel", "filter by delivery `channel`, such as email"},
+		{"account", "filter by provider `account`, such as main"},
+		{"state", "filter by delivery `state`, such as unknown"}, {"reason", "filter by the `reason` for a delivery's state, such as invalid_address"},
+		{"recipient", "filter by `recipient`"}, {"address", "filter by complete `address`"},
+		{"fanout", "filter by fan-out `id`"},
+	} {
+		f.Func(one.name, one.usage, func(s string) error {
+			if s == "" {
+				return errors.New("must not be empty; omit the flag to match everything")
+			}
+			q.Set(one.name, s)
+			return nil
+		})
+	}
+	for name, usage := range map[string]string{"since": "list notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: seven days before -until; no limit for unfinished deliveries)",
+		"until": "list notifications accepted before this `time`, in the same format as -since (default: now)"} {
+		f.Func(name, usage, func(s string) (err error) {
+			s, err = ago(s, now)
+			q.Set(name, s)
+			return err
+		})
+	}
+	return q
+}
+
+// ago reads a time, or how long ago it is, and writes it as the API reads it.
+func ago(s string, now time.Time) (string, error) {
+	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
+		return now.Add(-d).UTC().Format(time.RFC3339Nano), nil
+	}
+	t, err := spelling.Time(s)
+	if err != nil {
+		return "", errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
+	}
+	return t.Format(time.RFC3339Nano), nil
+}
+
+// search follows the cursor until it has limit notifications or reaches the last page.
+func (c *client) search(ctx context.Context, q url.Values, limit int) (*listing, error) {
+	all := &listing{Notifications: []json.RawMessage{}}
+	for {
+		q.Set("limit", strconv.Itoa(min(limit-len(all.Notifications), listPage)))
+		a, err := c.call(ctx, http.MethodGet, "/v1/notifications?"+q.Encode(), nil, nil, 0)
+		if err != nil {
+			return nil, err
+		}
+		var page listing
+		if err := json.Unmarshal(a.Body, &page); err != nil {
+			return nil, errors.New("the response is not a list; check that the server runs this version of notifier")
+		}
+		all.Notifications, all.NextCursor = append(all.Notifications, page.Notifications...), page.NextCursor
+		if all.Since.IsZero() {
+			all.Since = page.Since
+		}
+		if len(all.Notifications) >= limit || page.NextCursor == "" {
+			return all, nil
+		}
+		q.Set("cursor", page.NextCursor)
+	}
+}
+
+// printList writes a table for people.
+func printList(w io.Writer, found *listing) error {
+	if len(found.Notifications) == 0 {
+		fmt.Fprintf(w, "no matching notifications since %s\n", moment(&found.Since))
+		return nil
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ACCEPTED\tID\tTYPE\tRECIPIENT\tDELIVERIES\tKEY")
+	for _, one := range found.Notifications {
+		n, err := apiclient.Notification(one)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", moment(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), ends(n), phrase.Printable(n.Key))
+	}
+	return table.Flush()
+}
+
+// ends is what has become of a notification's deliveries, those that went alike
+// together.
+func ends(n *notifier.Notification) string {
+	counts := map[string]int{}
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		counts[string(d.Channel)+" "+phrase.WithReason(string(d.State), d.Reason)]++
+	}
+	var all []string
+	for what, n := range counts {
+		if n > 1 {
+			what = strconv.Itoa(n) + " " + what
+		}
+		all = append(all, what)
+	}
+	slices.SortFunc(all, func(a, b string) int {
+		return cmp.Compare(strings.TrimLeft(a, "0123456789 "), strings.TrimLeft(b, "0123456789 "))
+	})
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/channels/simulate"
+)
+
+func TestList_FindsWhatWasSent(t *testing.T) {
+	t.Parallel()
+	dir, sim := simulated(t)
+	sim.SetFaults([]simulate.Fault{{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
+	c := newCLI(t, nil)
+	s := c.serve(filepath.Join(dir, configName))
+	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
+	for i, who := range []string{"ann", "bob", "ann"} {
+		c.run(sendArgs(s.url, map[string]string{"-recipient": who, "-key": fmt.Sprint(who, "/", i), "-to": "email=" + who + "@example.com"})...)
+	}
+	for _, tc := range []struct {
+		args []string
+		want []string // the keys, in order
+	}{
+		{nil, []string{"ann/2", "bob/1", "ann/0"}},
+		{[]string{"-recipient", "ann"}, []string{"ann/2", "ann/0"}},
+		{[]string{"-address", "Bob@example.com"}, []string{"bob/1"}},
+		{[]string{"-state", "rejected", "-channel", "email", "-type", "order_shipped"}, []string{"bob/1"}},
+		{[]string{"-state", "sent", "-since", "1h"}, []string{"ann/2", "ann/0"}},
+		{[]string{"-reason", "bad_content"}, nil},
+		{[]string{"-until", "1h"}, nil},
+		{[]string{"-limit", "2"}, []string{"ann/2", "bob/1"}},
+	} {
+		out := c.ok(append([]string{"list"}, tc.args...)...)
+		var got []string
+		for _, line := range strings.Split(strings.TrimSpace(out), "\n")[1:] {
+			fields := strings.Fields(line)
+			got = append(got, fields[len(fields)-1])
+		}
+		if strings.Join(got, " ") != strings.Join(tc.want, " ") || len(got) == 0 && !strings.HasPrefix(out, "no matching notifications since ") {
+			t.Errorf("list %v printed\n%s\nwant %v", tc.args, out, tc.want)
+		}
+	}
+	if out := c.ok("list", "-state", "rejected"); !strings.Contains(out, "  email rejected (") || strings.Contains(out, "bob@example.com") {
+		t.Errorf("got\n%s\nwant what became of the delivery, and no address", out)
+	}
+	for flag, want := range map[string]string{"-state": "(state): must be one of pending, sending", "-type": "has no policy and no matching notifications"} {
+		if _, stderr, code := c.run("list", flag, "failed"); code != 1 || !strings.Contains(stderr, want) || !strings.HasSuffix(stderr, "; fix the value and retry\n") {
+			t.Errorf("%s failed: got %d, %q; want %q and what to do", flag, code, stderr, want)
+		}
+	}
+	var list listing
+	if err := json.Unmarshal([]byte(c.ok("list", "-json", "-recipient", "bob")), &list); err != nil || len(list.Notifications) != 1 {
+		t.Errorf("-json: got %d notifications, %v; want 1", len(list.Notifications), err)
+	}
+}
+
+// A page may be empty and not the last.
+func TestList_FollowsThePages(t *testing.T) {
+	t.Parallel()
+	const id = "ntf_06h2vpm4j1o01719i8kufcr8u0"
+	pages := map[string]string{
+		"":  `{"notifications":[{"id":"` + id + `","key":"first"}],"next_cursor":"a","since":"2026-12-01T09:00:00Z"}`,
+		"a": `{"notifications":[],"next_cursor":"b","since":"2026-12-01T09:00:00Z"}`,
+		"b": `{"notifications":[{"id":"` + id + `","key":"second"}],"next_cursor":"c","since":"2026-12-01T09:00:00Z"}`,
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		q := r.URL.Query()
+		if cursor := q.Get("cursor"); q.Has("since") {
+			t.Errorf("page %q was requested with since %q, which would exclude older unfinished deliveries", cursor, q.Get("since"))
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write([]byte(pages[q.Get("cursor")]))
+	}))
+	t.Cleanup(server.Close)
+	stdout, stderr, code := newCLI(t, nil).run("list", "-server", server.URL, "-limit", "2")
+	if code != 0 || !strings.Contains(stdout, "first") || !strings.Contains(stdout, "second") || !strings.Contains(stderr, "there may be more") {
+		t.Errorf("got %d\n%s%s\nwant both notifications, and that there may be more", code, stdout, stderr)
+	}
+}
+
+func TestList_Refused(t *testing.T) {
+	t.Parallel()
+	for flag, value := range map[string]string{"-since": "yesterday", "-until": "-2h", "-limit": "0", "-state": ""} {
+		if _, stderr, code := newCLI(t, nil).run("list", flag, value); code != 2 || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, flag) {
+			t.Errorf("%s %q: got %d, %q; want one line about it", flag, value, code, stderr)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// manual prints the page notifier(1), made from the commands and the flags that
+// they declare.
+func (c command) manual(_ context.Context, p *process, args []string) error {
+	if _, err := c.parse(c.flags(), args); err != nil {
+		return err
+	}
+	writeManual(p.stdout, thisBuild(), commands())
+	return nil
+}
+
+const manualHead = `.SH NAME
+notifier \- deliver notifications at most once or at least once
+.SH SYNOPSIS
+.B notifier
+.I command
+.RI [ flags ]
+.SH DESCRIPTION
+notifier delivers push notifications, email, SMS and webhooks.
+The policy of each message type determines what happens when an attempt has an unknown outcome:
+.B claim_first
+(at-most-once) does not retry, so the message may be lost;
+.B send_first
+(at-least-once) retries, so the recipient may get a duplicate.
+.PP
+Flags and arguments may appear in any order.
+A flag starts with one or two dashes, and its value follows a space or an equals sign.
+.PP
+To try the examples, run them in order in an empty directory and leave
+.B simulate
+and
+.B serve
+running.
+`
+
+const manualFoot = `.SH FILES
+.TP
+.I notifier.yaml
+the configuration file, unless \fB\-config\fR is set
+.SH "EXIT STATUS"
+.TP
+0
+success
+.TP
+1
+failure; the error is printed to standard error
+.TP
+2
+usage error
+.TP
+3
+a check failed, or the notification was not sent within \fB\-wait\fR
+`
+
+// writeManual writes the page in the macros of man(7). Its date is the commit's.
+func writeManual(w io.Writer, b build, all []command) {
+	date, _, _ := strings.Cut(b.Time, "T")
+	fmt.Fprintf(w, ".TH NOTIFIER 1 %s %s\n.ad l\n%s.SH COMMANDS\n", manualArg(date), manualArg("notifier "+b.Version), manualHead)
+	for _, c := range all {
+		flags, _ := c.options()
+		fmt.Fprintf(w, ".SS %s\n%s %s.\n", manualArg(c.usage()), c.name, manualText(c.about))
+		for _, f := range flags {
+			fmt.Fprintf(w, ".TP\n\\fB%s\\fR", manualText("-"+f.name))
+			if f.value != "" {
+				fmt.Fprintf(w, " \\fI%s\\fR", manualText(f.value))
+			}
+			fmt.Fprintf(w, "\n%s\n", manualText(f.about))
+		}
+		fmt.Fprintf(w, ".PP\nExample:\n.PP\n.RS 4\n.nf\n%s\n.fi\n.RE\n", manualText(c.example))
+	}
+	fmt.Fprint(w, ".SH ENVIRONMENT\n")
+	for _, v := range variables(all) {
+		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", manualText(v.name), manualText(v.about), strings.Join(readers(all, v), ", "))
+	}
+	fmt.Fprint(w, manualFoot)
+}
+
+// variables are what any command reads of the environment, each once.
+func variables(all []command) []envVar {
+	var vars []envVar
+	for _, c := range all {
+		for _, v := range c.reads {
+			if !slices.Contains(vars, v) {
+				vars = append(vars, v)
+			}
+		}
+	}
+	return vars
+}
+
+// readers are the commands that read a variable.
+func readers(all []command, v envVar) []string {
+	var names []string
+	for _, c := range all {
+		if slices.Contains(c.reads, v) {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+// manualText keeps a text from being read as macros. A dash stays the one that
+// is typed.
+func manualText(s string) string {
+	s = strings.NewReplacer(`\`, `\e`, "-", `\-`, "…", "...").Replace(s)
+	if strings.HasPrefix(s, ".") || strings.HasPrefix(s, "'") {
+		return `\&` + s
+	}
+	return s
+}
+
+// manualArg is a text as one argument of a macro.
+func manualArg(s string) string { return `"` + strings.ReplaceAll(manualText(s), `"`, `\(dq`) + `"` }

@@ -1,0 +1,210 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/spelling"
+)
+
+// pause places a pause through a server.
+func (c command) pause(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	body := map[string]string{}
+	selectors := []string{"type", "channel", "account", "tenant"}
+	for name, usage := range map[string]string{
+		"type": "pause this message `type`", "channel": "pause this `channel`, such as email", "account": "pause this provider `account`", "tenant": "pause this `tenant`",
+		"why": "record this `text` as the reason",
+	} {
+		f.Func(name, usage, func(s string) error {
+			if s == "" {
+				return errors.New("must not be empty; omit the flag to match everything")
+			}
+			body[name] = s
+			return nil
+		})
+	}
+	until := f.String("until", "", "resume automatically at this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours from now")
+	fanout := f.String("fanout", "", "always rejected: instead of pausing by fan-out `id`, pause its -type or cancel the fan-out")
+	asJSON := f.Bool("json", false, "print the pause as JSON")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	if *fanout != "" {
+		return wrongUsage(`pause: a fan-out cannot be paused; pause its type with -type, or cancel it with "notifier cancel -fanout ID"`)
+	}
+	selects := false
+	for _, name := range selectors {
+		selects = selects || body[name] != ""
+	}
+	if !selects {
+		return wrongUsage("pause requires at least one of -type, -channel, -account, -tenant")
+	}
+	if *until != "" {
+		end, err := parseUntil(*until, time.Now())
+		if err != nil {
+			return err
+		}
+		body["until"] = end
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	unclear := "the pause may have been created; it is safe to run the command again"
+	return c.callPauses(ctx, p, *server, unclear, *asJSON, http.MethodPost, "/v1/pauses", text)
+}
+
+// parseUntil reads a time, or a duration from now.
+func parseUntil(s string, now time.Time) (string, error) {
+	if d, err := time.ParseDuration(s); err == nil {
+		if d <= 0 {
+			return "", wrongUsage("pause: -until %s must be in the future", s)
+		}
+		return now.Add(d).UTC().Format(time.RFC3339Nano), nil
+	}
+	t, err := spelling.Time(s)
+	if err != nil {
+		return "", wrongUsage("pause: invalid -until %q: must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h", s)
+	}
+	if !t.After(now) {
+		return "", wrongUsage("pause: -until %s must be in the future", s)
+	}
+	return t.Format(time.RFC3339Nano), nil
+}
+
+// resume ends a pause through a server.
+func (c command) resume(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	why := f.String("why", "", "record this `text` as the reason")
+	asJSON := f.Bool("json", false, "print the pause as JSON")
+	got, err := c.parse(f, args, "ID")
+	if err != nil {
+		return err
+	}
+	id := got[0]
+	if !strings.HasPrefix(id, notifier.PausePrefix) || strings.ContainsAny(id, "/?#%") {
+		return wrongUsage(`resume: %q is not an id such as %s…; find the id with "notifier pauses"`, id, notifier.PausePrefix)
+	}
+	path := "/v1/pauses/" + id
+	if *why != "" {
+		path += "?why=" + url.QueryEscape(*why)
+	}
+	unclear := "the pause may have ended; it is safe to run the command again"
+	return c.callPauses(ctx, p, *server, unclear, *asJSON, http.MethodDelete, path, nil)
+}
+
+// callPauses makes a request that is answered with one pause, and prints it.
+func (c command) callPauses(ctx context.Context, p *process, server, unclear string, asJSON bool, method, path string, body []byte) error {
+	cl, err := newClient(server, p.getenv)
+	if err != nil {
+		return err
+	}
+	cl.unclear = unclear
+	header := http.Header{}
+	if body != nil {
+		header.Set("Content-Type", "application/json")
+	}
+	a, err := cl.call(ctx, method, path, header, body, 0)
+	if err != nil {
+		return err
+	}
+	var one notifier.Pause
+	if err := json.Unmarshal(a.Body, &one); err != nil || one.ID == "" {
+		return errors.New("the response is not a pause; check that the server runs this version of notifier")
+	}
+	switch {
+	case asJSON:
+		fmt.Fprintf(p.stdout, "%s\n", a.Body)
+	case method == http.MethodDelete:
+		fmt.Fprint(p.stdout, "resumed  ")
+		printPause(p.stdout, &one)
+	default:
+		printPause(p.stdout, &one)
+	}
+	return nil
+}
+
+// pauses lists the pauses in force, or those that have ended.
+func (c command) pauses(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	asJSON := f.Bool("json", false, "print the pauses as JSON")
+	ended := f.Bool("ended", false, "list pauses that ended in the last 30 days, including who ended them and why")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	path, none := "/v1/pauses", "no active pauses"
+	if *ended {
+		path, none = path+"?ended=true", "no pauses ended in the last 30 days"
+	}
+	a, err := cl.call(ctx, http.MethodGet, path, nil, nil, 0)
+	if err != nil {
+		return err
+	}
+	if *asJSON {
+		fmt.Fprintf(p.stdout, "%s\n", a.Body)
+		return nil
+	}
+	var list struct {
+		Pauses []notifier.Pause `json:"pauses"`
+	}
+	if err := json.Unmarshal(a.Body, &list); err != nil {
+		return errors.New("the response is not a list; check that the server runs this version of notifier")
+	}
+	if len(list.Pauses) == 0 {
+		fmt.Fprintln(p.stdout, none)
+	}
+	for i := range list.Pauses {
+		printPause(p.stdout, &list.Pauses[i])
+	}
+	return nil
+}
+
+// printPause writes a pause for people, on one line.
+func printPause(w io.Writer, one *notifier.Pause) {
+	fmt.Fprint(w, phrase.Printable(one.ID))
+	for _, s := range []struct{ name, value string }{
+		{"type", one.Type}, {"channel", string(one.Channel)}, {"account", one.Account}, {"tenant", one.Tenant}, {"order", string(one.Order)},
+	} {
+		if s.value != "" {
+			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
+		}
+	}
+	fmt.Fprintf(w, "  since %s", moment(&one.Since))
+	if !one.Until.IsZero() {
+		fmt.Fprintf(w, "  until %s", moment(&one.Until))
+	}
+	fmt.Fprintf(w, "  %s", phrase.Printable(string(one.Cause)))
+	if one.By != "" {
+		fmt.Fprintf(w, ", by %s", phrase.Printable(one.By))
+	}
+	if one.Why != "" {
+		fmt.Fprintf(w, ": %s", phrase.Printable(one.Why))
+	}
+	if !one.EndedAt.IsZero() {
+		fmt.Fprintf(w, "; ended %s", moment(&one.EndedAt))
+	}
+	if one.EndedBy != "" {
+		fmt.Fprintf(w, ", by %s", phrase.Printable(one.EndedBy))
+	}
+	if one.EndedWhy != "" {
+		fmt.Fprintf(w, ": %s", phrase.Printable(one.EndedWhy))
+	}
+	fmt.Fprintln(w)
+}

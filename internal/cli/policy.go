@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+// showPolicy prints a type's effective settings and where each one is set.
+func (c command) showPolicy(_ context.Context, p *process, args []string) error {
+	f := c.flags()
+	var from projectFlags
+	from.define(f, true)
+	asJSON := f.Bool("json", false, "print the settings as JSON")
+	typ, err := c.parseShow(f, args, "TYPE")
+	if err != nil {
+		return err
+	}
+	pr, err := from.load(p.getenv)
+	if err != nil {
+		return err
+	}
+	pol, err := findPolicy(pr, typ)
+	if err != nil {
+		return err
+	}
+	report := newPolicyReport(pol, pr.Channels.All())
+	if *asJSON {
+		return printJSON(p.stdout, report)
+	}
+	return report.print(p.stdout)
+}
+
+// policyReport is the output of "policy show".
+type policyReport struct {
+	Type     string          `json:"type"`
+	Version  string          `json:"version"`
+	Settings []policySetting `json:"settings"`
+
+	policy *policy.Policy
+}
+
+type policySetting struct {
+	Field string `json:"field"`
+	// Value is a string, number, boolean or list of strings, or nil if the field is unset.
+	Value any `json:"value"`
+	// Source is "file:line" or "default".
+	Source string `json:"source"`
+}
+
+func newPolicyReport(p *policy.Policy, configured []config.Channel) *policyReport {
+	r := &policyReport{Type: p.Type, Version: p.Version, policy: p}
+	r.add(p.Order, "order")
+	r.add(p.Description, "description")
+	r.add(p.Route, "route")
+	r.addChannels(configured)
+	r.addData()
+	r.add(cmp.Or(p.Sequence, p.Type), "sequence")
+	r.add(p.ExpiresAfter, "expires_after")
+	r.add(p.DedupeWindow, "dedupe_window")
+	r.add(p.Unknown, "unknown")
+	r.add(p.RedisDown, "redis_down")
+	r.add(p.Lease, "lease")
+	r.add(p.Tombstone, "tombstone")
+	r.add(p.Priority, "priority")
+	r.add(p.Unsubscribe, "unsubscribe")
+	r.add(p.IgnoreComplaints, "ignore_complaints")
+	r.add(p.Attachments.MaxBytes, "attachments", "max_bytes")
+	r.addRetry()
+	r.addCaps()
+	if q := p.QuietHours; q != nil {
+		r.add(q.From, "quiet_hours", "from")
+		r.add(q.To, "quiet_hours", "to")
+		r.add(q.Zone, "quiet_hours", "zone")
+	} else {
+		r.add(nil, "quiet_hours")
+	}
+	return r
+}
+
+func (r *policyReport) add(value any, path ...any) {
+	if value == "" || value == time.Duration(0) {
+		value = nil
+	} else if d, ok := value.(time.Duration); ok {
+		value = compactDuration(d)
+	}
+	r.Settings = append(r.Settings, policySetting{strictyaml.Path(path...), value, r.policy.Source(path...)})
+}
+
+func (r *policyReport) addChannels(configured []config.Channel) {
+	onlyAccount := map[notifier.Channel]string{}
+	for _, ch := range configured {
+		if names := ch.AccountNames(); len(names) == 1 {
+			onlyAccount[ch.Kind.Channel()] = names[0]
+		}
+	}
+	for i, ch := range r.policy.Channels {
+		r.add(ch.Channel, "channels", i, "channel")
+		r.add(cmp.Or(ch.Account, onlyAccount[ch.Channel]), "channels", i, "account")
+		r.add(ch.Template, "channels", i, "template")
+		r.add(ch.Collapse, "channels", i, "collapse")
+		r.add(cmp.Or(ch.SendTimeout, channeltable.Rows[ch.Channel].SendTimeout), "channels", i, "send_timeout")
+		if r.policy.Route == policy.RouteFirst {
+			r.add(ch.GiveUpAfter, "channels", i, "give_up_after")
+		}
+	}
+}
+
+// addData lists each variable's properties, including implied ones.
+func (r *policyReport) addData() {
+	for _, name := range slices.Sorted(maps.Keys(r.policy.Data)) {
+		d := r.policy.Data[name]
+		properties := map[string]bool{"optional": !d.Required, "required": d.Required, "filled": d.Filled, "secret": d.Secret, "code": d.Code, "delta": d.Delta,
+			"trusted_html": d.TrustedHTML}
+		maps.DeleteFunc(properties, func(_ string, set bool) bool { return !set })
+		r.add(slices.Sorted(maps.Keys(properties)), "data", name)
+	}
+}
+
+func (r *policyReport) addRetry() {
+	p := r.policy
+	r.add(p.Retry.Initial, "retry", "initial")
+	r.add(p.Retry.Factor, "retry", "factor")
+	r.add(p.Retry.Max, "retry", "max")
+	r.add(p.Retry.MaxAttempts, "retry", "max_attempts")
+	if p.Retry.MaxUnknown > 0 {
+		r.add(p.Retry.MaxUnknown, "retry", "max_unknown")
+		return
+	}
+	// The default depends on the channel.
+	for _, ch := range notifier.Channels {
+		if slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch }) {
+			r.add(p.RetryFor(ch).MaxUnknown, "retry", "max_unknown", string(ch))
+		}
+	}
+}
+
+func (r *policyReport) addCaps() {
+	if len(r.policy.Caps) == 0 {
+		r.add(nil, "caps")
+	}
+	for i, c := range r.policy.Caps {
+		r.add(c.Name, "caps", i, "name")
+		r.add(c.Per, "caps", i, "per")
+		r.add(channelStrings(c.On), "caps", i, "on")
+		r.add(c.Limit, "caps", i, "limit")
+		r.add(c.Window, "caps", i, "window")
+		r.add(c.Then, "caps", i, "then")
+	}
+}
+
+func (r *policyReport) print(w io.Writer) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "%s  %s\n\nFIELD\tSOURCE\tVALUE\n", r.Type, r.Version)
+	for _, s := range r.Settings {
+		var text string
+		if list, ok := s.Value.([]string); ok {
+			text = strings.Join(list, ", ")
+		} else if s.Value != nil {
+			text = fmt.Sprint(s.Value)
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\n", s.Field, s.Source, phrase.Printable(cmp.Or(text, "-")))
+	}
+	return table.Flush()
+}
+
+func channelStrings(channels []notifier.Channel) (names []string) {
+	for _, ch := range channels {
+		names = append(names, string(ch))
+	}
+	return names
+}
+
+// compactDuration formats d without trailing zero units: "24h" instead of "24h0m0s".
+func compactDuration(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+}

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
+	"github.com/notifier/notifier/policy"
+)
+
+// wantLines checks that out has each line, ignoring column alignment.
+func wantLines(t *testing.T, out string, want ...string) {
+	t.Helper()
+	var lines []string
+	for line := range strings.Lines(out) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	for _, line := range want {
+		if !slices.Contains(lines, line) {
+			t.Errorf("missing line %q in:\n%s", line, out)
+		}
+	}
+}
+
+func TestPolicyShow(t *testing.T) {
+	t.Parallel()
+	dir, c := t.TempDir(), newCLI(t, nil)
+	c.ok("init", dir)
+	testkit.WriteFiles(t, dir, map[string]string{
+		"policies/_defaults.yaml": `retry: {initial: 2s, max: 10m}
+caps: [{name: daily, limit: 9, window: 24h, then: defer}]
+quiet_hours: {from: "22:00", to: "07:00", zone: Europe/Paris}
+`,
+		"policies/alert.yaml": `order: claim_first
+route: first
+channels:
+  - {channel: webhook, give_up_after: 90s}
+  - {channel: email}
+retry: {max: 90m}
+caps: [{name: alerts, limit: 2, window: 1h}]
+data: {host: {filled: true}}
+`,
+		"policies/broken.yaml": "order: claim_first\nchannels: [{channel: email}]\nlease: soon\n",
+	})
+	args := func(more ...string) []string {
+		return append([]string{"policy", "-config", filepath.Join(dir, configName)}, more...)
+	}
+	show := func(typ string) string { return strings.ReplaceAll(c.ok(args("show", typ)...), dir+"/policies/", "") }
+	wantLines(t, show("alert"),
+		"order alert.yaml:1 claim_first",
+		"channels[0].give_up_after alert.yaml:4 1m30s",
+		"channels[1].account default main",
+		"channels[1].send_timeout default 12m",
+		"channels[1].give_up_after default -",
+		"data.host alert.yaml:8 filled, required",
+		"expires_after default 24h",
+		"retry.initial _defaults.yaml:1 2s",
+		"retry.max alert.yaml:6 1h30m",
+		"retry.max_unknown.email default 3",
+		"caps[0].then default suppress", // the policy's list replaces the default list
+		"quiet_hours.zone _defaults.yaml:3 Europe/Paris")
+	wantLines(t, show("weekly_digest"), "caps[0].then _defaults.yaml:2 defer")
+
+	var report policyReport
+	if err := json.Unmarshal([]byte(c.ok(args("show", "alert", "-json")...)), &report); err != nil {
+		t.Fatal(err)
+	}
+	if want := (policySetting{"retry.max_attempts", 8.0, "default"}); !slices.Contains(report.Settings, want) {
+		t.Errorf("missing %v in %v", want, report.Settings)
+	}
+	for f := range policy.FileType().Fields() {
+		name := f.Tag.Get("yaml")
+		if !slices.ContainsFunc(report.Settings, func(s policySetting) bool { return strings.HasPrefix(s.Field, name) }) {
+			t.Errorf("the field %s is not shown", name)
+		}
+	}
+
+	for _, tc := range []struct {
+		args, want string
+		code       int
+	}{
+		{"show broken", "broken.yaml:3: lease", 1},
+		{"show alret", "available types: alert", 1},
+		{"show", "requires TYPE", 2},
+		{"alert", "usage: notifier policy show TYPE", 2},
+		{"edit alert", `unknown subcommand "edit"`, 2},
+	} {
+		if out, stderr, code := c.run(args(strings.Fields(tc.args)...)...); code != tc.code || out != "" || !strings.Contains(stderr, tc.want) {
+			t.Errorf("policy %s: got %d, %q, %q; want %d, %q", tc.args, code, out, stderr, tc.code, tc.want)
+		}
+	}
+}

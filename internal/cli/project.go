@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path"
+
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/policy"
+)
+
+// configName is the default configuration file.
+const configName = config.FileName
+
+// projectFlags are the flags of the commands that read a project.
+type projectFlags struct {
+	set *flag.FlagSet
+	config.Sources
+}
+
+// define adds -config and, if folders is true, -policies and -templates.
+func (p *projectFlags) define(f *flag.FlagSet, folders bool) {
+	p.set = f
+	f.StringVar(&p.File, "config", configName, "the configuration `FILE`")
+	if folders {
+		f.StringVar(&p.PoliciesDir, "policies", "", "read policies from this `DIR` instead of the configured directory")
+		f.StringVar(&p.TemplatesDir, "templates", "", "read templates from this `DIR` instead of the configured directory")
+	}
+}
+
+// load reads the project that the flags name.
+func (p *projectFlags) load(getenv func(string) string) (*config.Project, error) {
+	p.Required = wasSet(p.set, "config")
+	return config.Load(p.Sources, getenv)
+}
+
+// findPolicy returns a type's policy, or an error if it is missing or invalid. It
+// reloads the folder, because pr.Problems also has errors that do not invalidate the
+// policy itself, such as a missing account.
+func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
+	pol := pr.Policies.Policy(typ)
+	switch {
+	case pr.Unread(typ) != nil:
+		return nil, pr.Unread(typ)
+	case len(pr.Policies.Types()) == 0:
+		return nil, errors.New(pr.NoPolicy())
+	case pol == nil:
+		return nil, fmt.Errorf("unknown message type %q in %s; available types: %s", typ, pr.PoliciesDir, listed(pr.Policies.Types()))
+	}
+	own := *pr
+	own.Problems = nil
+	_, problems := policy.Load(os.DirFS(pr.PoliciesDir), ".")
+	for _, p := range problems {
+		if p.File == path.Base(pol.File) || p.File == "_defaults.yaml" {
+			p.File = path.Join(pr.PoliciesDir, p.File)
+			own.Problems = append(own.Problems, p)
+		}
+	}
+	return pol, own.Unusable()
+}

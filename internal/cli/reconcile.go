@@ -1,0 +1,163 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/reconcile/providerlog"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+func reconcileCommand() command {
+	return command{
+		name: "reconcile", args: "[-since 24h|TIME] [-until TIME] [-slack D] [-provider-log FILE… [-format F | -columns MAP] [-settle]] [-json]", run: (command).reconcile,
+		about:   "checks the delivery guarantees, optionally against a provider's records",
+		example: "notifier reconcile -since 1h -slack 0s",
+		reads:   clientReads,
+		words:   map[string][]string{"channel": channelNames(), "format": providerlog.Names()},
+	}
+}
+
+// reconciliation holds the flags of the reconcile command.
+type reconciliation struct {
+	reconcile.Options
+	stuckAfter time.Duration
+	files      []string
+	format     providerlog.Format
+}
+
+func (c command) reconcile(ctx context.Context, p *process, args []string) error {
+	f, now := c.flags(), time.Now()
+	server := serverFlag(f)
+	asJSON := f.Bool("json", false, "print the report as JSON")
+	var r reconciliation
+	r.defineFlags(f, now)
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	r.Until, r.StuckBefore = cmp.Or(r.Until, now), now.Add(-r.stuckAfter)
+	r.Since = cmp.Or(r.Since, r.Until.Add(-24*time.Hour))
+	if err := r.validate(f); err != nil {
+		return err
+	}
+	ledger, err := newRemoteLedger(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	report, err := r.run(ctx, p, ledger)
+	if err != nil {
+		return err
+	}
+	if *asJSON {
+		err = json.NewEncoder(p.stdout).Encode(report)
+	} else {
+		err = report.Print(p.stdout)
+	}
+	if err != nil {
+		return fmt.Errorf("write output: %w", err)
+	}
+	if report.ViolationCount > 0 {
+		return &notSo{"reconcile: found " + phrase.Count(report.ViolationCount, "violation")}
+	}
+	return report.CheckComplete()
+}
+
+func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
+	setTime := func(t *time.Time) func(string) error {
+		return func(s string) error {
+			s, err := ago(s, now)
+			if err != nil {
+				return err
+			}
+			return t.UnmarshalText([]byte(s))
+		}
+	}
+	f.Func("since", "start of the range: a `time` such as 2026-12-01T09:00:00Z, or 2h for two hours ago (default: 24 hours before -until)", setTime(&r.Since))
+	f.Func("until", "end of the range: a `time` in the same format as -since (default: now)", setTime(&r.Until))
+	f.DurationVar(&r.Slack, "slack", 15*time.Minute, "exclude this `duration` at both ends of the range and of the provider log")
+	f.DurationVar(&r.stuckAfter, "stuck-after", time.Hour, "report a delivery as stuck when it is overdue by this `duration`")
+	f.Func("provider-log", "compare with the provider's records in `FILE`, or - for standard input; repeatable", func(s string) error {
+		r.files = append(r.files, s)
+		return nil
+	})
+	f.StringVar(&r.format.Name, "format", "", "the log's `format`: "+strings.Join(providerlog.Names(), ", ")+" (default: detect simulator or twilio)")
+	f.Func("columns", "the column `mapping` of any other CSV or JSON Lines log, such as time=Date,provider_id=ID,delivery=Ref", func(s string) (err error) {
+		r.format.Columns, err = providerlog.ParseColumns(s)
+		return err
+	})
+	f.Func("time-zone", "the `zone` of log times that have no offset, such as UTC", func(s string) (err error) {
+		if r.format.Zone, err = time.LoadLocation(s); err != nil {
+			return errors.New("must be an IANA time zone such as America/New_York")
+		}
+		return nil
+	})
+	f.StringVar((*string)(&r.Channel), "channel", "", "the `channel` that the log covers (default: the format's channel, or all)")
+	f.StringVar(&r.Account, "account", "", "the provider `account` that the log covers (default: all)")
+	f.BoolVar(&r.Exclusive, "exclusive", false, "treat messages that match no delivery as violations")
+	f.BoolVar(&r.Settle, "settle", false, "resolve unknown deliveries as sent if the log shows that they arrived")
+}
+
+func (r *reconciliation) validate(f *flag.FlagSet) error {
+	for _, name := range [...]string{"format", "columns", "time-zone", "channel", "account", "exclusive", "settle"} {
+		if len(r.files) == 0 && wasSet(f, name) {
+			return wrongUsage("reconcile: -%s requires -provider-log", name)
+		}
+	}
+	switch {
+	case r.Slack < 0 || r.stuckAfter < 0:
+		return wrongUsage("reconcile: -slack and -stuck-after must not be negative")
+	case !r.Until.After(r.Since):
+		return wrongUsage("reconcile: -until must be later than -since")
+	case r.Until.Sub(r.Since)/2 <= r.Slack:
+		return wrongUsage("reconcile: -slack %s at both ends excludes the whole range; widen the range or lower -slack", r.Slack)
+	case r.format.Name != "" && r.format.Columns != nil:
+		return wrongUsage("reconcile: specify only one of -format and -columns")
+	case r.format.Name != "" && !slices.Contains(providerlog.Names(), r.format.Name):
+		return wrongUsage("reconcile: invalid -format %q: must be one of %s; use -columns for other logs", r.format.Name, strings.Join(providerlog.Names(), ", "))
+	case r.Channel != "" && !slices.Contains(notifier.Channels[:], r.Channel):
+		return wrongUsage("reconcile: invalid -channel %q: must be one of %s", r.Channel, strings.Join(channelNames(), ", "))
+	}
+	return nil
+}
+
+func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedger) (_ *reconcile.Report, err error) {
+	began := time.Now()
+	if len(r.files) > 0 {
+		if r.Log, err = reconcile.NewLog(); err != nil {
+			return nil, err
+		}
+		defer r.Log.Close()
+	}
+	for _, name := range r.files {
+		done := p.workingOn(began, func() string { return fmt.Sprintf("read %d log entries", r.Log.Entries()) })
+		err := r.load(ctx, p, name)
+		if done(); err != nil {
+			return nil, err
+		}
+	}
+	r.Channel = cmp.Or(r.Channel, r.format.Channel())
+	defer p.workingOn(began, func() string { return fmt.Sprintf("checked %d notifications", ledger.read.Load()) })()
+	return reconcile.Run(ctx, ledger, r.Options)
+}
+
+func (r *reconciliation) load(ctx context.Context, p *process, name string) error {
+	if name == "-" {
+		return r.Log.Load(ctx, "stdin", p.stdin, &r.format)
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return fmt.Errorf("-provider-log: %w", err)
+	}
+	defer file.Close()
+	return r.Log.Load(ctx, name, file, &r.format)
+}

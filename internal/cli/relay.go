@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/client/outbox"
+	"github.com/notifier/notifier/internal/relay"
+	"github.com/notifier/notifier/internal/server/config"
+)
+
+var (
+	envRelaySource = envVar{"NOTIFIER_RELAY_SOURCE", "the source's URL, unless -source is set; use it to keep a password out of the process list"}
+	envRegionKey   = envVar{"NOTIFIER_API_KEY_REGION", "the API key for a -region, such as NOTIFIER_API_KEY_EU_WEST for eu-west (default: NOTIFIER_API_KEY)"}
+)
+
+// relay forwards records from an outbox table or a broker until it is interrupted.
+func (c command) relay(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	from := f.String("source", "", "the `URL` to read from: postgres://HOST/DATABASE, nats://HOST/STREAM or kafka://HOST/TOPIC (default: $NOTIFIER_RELAY_SOURCE)")
+	maxAge := f.Duration("max-age", 24*time.Hour, "never send a record later than this `duration` after its creation or send_at; must be shorter than each type's dedupe_window")
+	listen := f.String("listen", "", "serve /metrics and /healthz on this `address`, such as 127.0.0.1:9090")
+	schema := f.Bool("schema", false, "print the SQL that creates the Postgres outbox table, and exit")
+	var regions []string
+	f.Func("region", "a home region as `name=URL`; may be repeated", func(s string) error {
+		regions = append(regions, s)
+		return nil
+	})
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	if *schema {
+		_, err := io.WriteString(p.stdout, outbox.Schema)
+		return err
+	}
+	sourceURL := strings.TrimSpace(cmp.Or(*from, p.getenv(envRelaySource.name)))
+	if sourceURL == "" {
+		return wrongUsage("relay: -source is missing: set it or NOTIFIER_RELAY_SOURCE to a postgres://, nats:// or kafka:// URL")
+	}
+	if *maxAge <= 0 {
+		return wrongUsage("relay: -max-age must be positive, such as 24h")
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	api, err := newRelayClient(cl.config(), regions, p.getenv)
+	if err != nil {
+		return wrongUsage("relay: %v", err)
+	}
+
+	log := slog.New(slog.NewJSONHandler(p.stderr, nil))
+	source, err := relay.Open(ctx, sourceURL, log)
+	if errors.Is(err, relay.ErrSourceURL) {
+		return wrongUsage("relay: %v", err)
+	}
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	r := relay.New(source, api, *maxAge, log)
+	if *listen != "" {
+		listener, err := net.Listen("tcp", *listen)
+		if err != nil {
+			return fmt.Errorf("relay: -listen: %w", err)
+		}
+		metrics := &http.Server{Handler: r.Handler(), ReadTimeout: 15 * time.Second}
+		defer metrics.Close()
+		go func() { _ = metrics.Serve(listener) }() // returns after Close
+		fmt.Fprintf(p.stdout, "listening on http://%s\n", listener.Addr())
+	}
+	log.Info("relay started", "server", config.Place(cl.base), "max_age", maxAge.String())
+	r.Run(ctx)
+	log.Info("relay stopped")
+	return nil
+}
+
+// newRelayClient returns a client that uses the -region flags and leaves retries to the relay.
+func newRelayClient(cfg sdk.Config, regions []string, getenv func(string) string) (*sdk.Client, error) {
+	cfg.Retry = func(error, time.Duration) bool { return false }
+	cfg.Regions = map[string]sdk.Region{}
+	for _, region := range regions {
+		name, url, ok := strings.Cut(region, "=")
+		if _, repeated := cfg.Regions[name]; !ok || repeated {
+			return nil, errors.New("-region must be name=URL, once per name, such as eu=https://eu.example.com")
+		}
+		variable := envKey.name + "_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
+		cfg.Regions[name] = sdk.Region{URL: url, APIKey: getenv(variable)}
+	}
+	return sdk.New(cfg)
+}

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/policy"
+)
+
+const (
+	watchInterval = time.Second
+	// watchRetry is the delay before the watch retries valid files that could not be applied,
+	// for example because the ledger was unavailable.
+	watchRetry = 30 * time.Second
+)
+
+// reloader applies configuration changes to a running service.
+type reloader struct {
+	// active is the project that the service is using.
+	active  *config.Project
+	watcher *config.Watcher
+	// retry is nil unless a retry is scheduled.
+	retry   <-chan time.Time
+	service *service.Service
+	getenv  func(string) string
+	log     *slog.Logger
+}
+
+// serve runs the service, and reloads once that is ready.
+func (r *reloader) serve(ctx context.Context, hangups <-chan struct{}, ready func()) error {
+	reloads, stop := context.WithCancel(ctx)
+	var reloading sync.WaitGroup
+	defer reloading.Wait()
+	defer stop()
+	return r.service.Run(ctx, func() {
+		ready()
+		reloading.Go(func() { r.run(reloads, hangups) })
+	})
+}
+
+// run reloads at every SIGHUP and, with watch: true, when a file changes. It ends with ctx.
+func (r *reloader) run(ctx context.Context, hangups <-chan struct{}) {
+	var polls <-chan time.Time
+	for {
+		if r.active.Watch {
+			polls = time.After(watchInterval)
+		}
+		select {
+		case <-hangups:
+			r.reload(ctx)
+		case <-r.retry:
+			r.reload(ctx)
+		case <-polls:
+			if r.watcher.Poll() {
+				r.reload(ctx)
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// reload takes in all, or nothing: with a mistake anywhere the service goes on with what
+// it has. Whoever changed the files is not there to be answered, so the log says each
+// mistake with its place.
+func (r *reloader) reload(ctx context.Context) {
+	const refused = "reload failed: keeping the previous configuration"
+	r.retry = nil
+	next, waiting, err := r.active.Reload(r.getenv)
+	if err != nil {
+		r.service.RecordReload(false)
+		r.log.Error(refused, "err", err)
+		return
+	}
+	r.watcher = config.NewWatcher(next)
+	for _, p := range next.Problems {
+		level := slog.LevelError
+		if p.Warning {
+			level = slog.LevelWarn
+		}
+		r.log.Log(ctx, level, p.Message, slog.String("at", p.Place()))
+	}
+	if err = next.Unusable(); err == nil {
+		if err = r.service.Reload(ctx, next); err != nil && r.active.Watch {
+			r.retry = time.After(watchRetry)
+		}
+	}
+	r.service.RecordReload(err == nil)
+	if err != nil {
+		r.log.Error(refused, "problems", max(next.Errors(), 1), "err", err)
+		return
+	}
+	if len(waiting) > 0 {
+		r.log.Warn("changes to "+next.Source+" require a restart", "fields", waiting)
+	}
+	added, removed, changed := compared(r.active.Policies, next.Policies)
+	r.active = next
+	r.log.Info("configuration reloaded", "policies", len(next.Policies.Types()), "templates", len(next.Templates.All()),
+		"api_keys", len(next.APIKeys), "added", added, "removed", removed, "changed", changed)
+}
+
+// compared names the types that one set has and the other has not, and those whose
+// policies do something else.
+func compared(was, is *policy.Set) (added, removed, changed []string) {
+	for _, typ := range is.Types() {
+		switch old := was.Policy(typ); {
+		case old == nil:
+			added = append(added, typ)
+		case old.Version != is.Policy(typ).Version:
+			changed = append(changed, typ)
+		}
+	}
+	for _, typ := range was.Types() {
+		if is.Policy(typ) == nil {
+			removed = append(removed, typ)
+		}
+	}
+	return added, removed, changed
+}

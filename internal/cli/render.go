@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/request"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/templates"
+)
+
+// render shows what each channel of a type would be given. It asks nobody.
+func (c command) render(_ context.Context, p *process, args []string) error {
+	f := c.flags()
+	var from projectFlags
+	from.define(f, true)
+	data := dataFlag{in: &input{stdin: p.stdin}}
+	f.Var(&data, "data", dataUsage)
+	locale := f.String("locale", "", "the recipient's `locale`, such as fr-CA")
+	zone := f.String("time-zone", "UTC", "the recipient's time `zone`, such as Europe/Paris")
+	var preview emailPreview
+	preview.define(f)
+	asJSON := f.Bool("json", false, "print the result as JSON")
+	got, err := c.parse(f, args, "TYPE")
+	if err != nil {
+		return err
+	}
+	if len(preview.files) > 0 && !preview.wanted() {
+		return wrongUsage("render: -attach and -inline require -eml or -html")
+	}
+	if preview.wanted() && preview.eml == preview.html {
+		return wrongUsage("render: -eml and -html must name different files")
+	}
+	if err := notifier.CheckTimeZone(*zone); err != nil {
+		return fmt.Errorf("-time-zone: %w", err)
+	}
+	pr, err := from.load(p.getenv)
+	if err != nil {
+		return err
+	}
+	pol, err := findPolicy(pr, got[0])
+	if err != nil {
+		return err
+	}
+	if err := templateError(pr, pol); err != nil {
+		return err
+	}
+	if err := pol.CheckData(data.data); err != nil {
+		return errors.New(withAdvice(err))
+	}
+	if err := request.CheckAttachments(pol, preview.files); err != nil {
+		return err
+	}
+	req := &notifier.Request{Data: data.data, Locale: *locale, TimeZone: *zone}
+	all := rendered{Type: pol.Type}
+	for i := range pol.Channels {
+		one, err := renderChannel(pr.Rules(), pol, &pol.Channels[i], req)
+		if err != nil {
+			return err
+		}
+		all.Channels = append(all.Channels, *one)
+		if *asJSON || preview.wanted() {
+			continue
+		}
+		if err := one.print(p.stdout); err != nil {
+			return err
+		}
+	}
+	if preview.wanted() {
+		if err := preview.write(&all); err != nil {
+			return err
+		}
+	}
+	if *asJSON {
+		return printJSON(p.stdout, all)
+	}
+	return nil
+}
+
+// templateError returns an error if the type's templates failed to load, because the
+// preview would silently omit the invalid parts. Like findPolicy, it reloads the folder.
+func templateError(pr *config.Project, pol *policy.Policy) error {
+	own := *pr
+	own.Problems = nil
+	set, problems := templates.Load(os.DirFS(pr.TemplatesDir), ".")
+	uses := func(folder string) bool {
+		return slices.ContainsFunc(pol.Channels, func(ch policy.Channel) bool { return ch.Template == folder })
+	}
+	invalid := slices.ContainsFunc(set.All(), func(t *templates.Template) bool { return t.Misread() && uses(t.Name) })
+	for _, p := range problems {
+		folder, _, _ := strings.Cut(p.File, "/")
+		if folder == "." || uses(folder) || invalid && folder == templates.SharedFolder {
+			p.File = path.Join(pr.TemplatesDir, p.File)
+			own.Problems = append(own.Problems, p)
+		}
+	}
+	return own.Unusable()
+}
+
+// rendered is what a type's templates give. As JSON it is what "render -json"
+// prints.
+type rendered struct {
+	Type     string            `json:"type"`
+	Channels []renderedChannel `json:"channels"`
+}
+
+// renderedChannel is one channel's content: what is stored at acceptance and
+// sent in every attempt.
+type renderedChannel struct {
+	Channel notifier.Channel `json:"channel"`
+	// Template is the file that it comes from.
+	Template string `json:"template"`
+	// Bytes is the length of the content as it is stored.
+	Bytes int `json:"bytes"`
+	// Segments is how many parts a text message has; 0: it is none.
+	Segments   int             `json:"segments,omitempty"`
+	CollapseID string          `json:"collapse_id,omitempty"`
+	Content    json.RawMessage `json:"content"`
+}
+
+func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel, req *notifier.Request) (*renderedChannel, error) {
+	if rules.Kinds[ch.Channel] == nil || rules.Templates.Find(ch.Template, ch.Channel, req.Locale) == nil {
+		return nil, fmt.Errorf(`no template found for %s; run "notifier check" for details`, ch.Channel)
+	}
+	m, err := rules.Message(pol, ch, req)
+	if err != nil {
+		return nil, errors.New(withAdvice(err))
+	}
+	return &renderedChannel{Channel: ch.Channel, Template: m.File, Bytes: len(m.Content),
+		Segments: notifier.Segments(ch.Channel, m.Content), CollapseID: m.CollapseID, Content: m.Content}, nil
+}
+
+// print writes the content for people.
+func (r *renderedChannel) print(w io.Writer) error {
+	fmt.Fprintf(w, "%s, %d bytes, from %s\n", r.Channel, r.Bytes, r.Template)
+	if r.Segments > 0 {
+		fmt.Fprintf(w, "  segments: %d\n", r.Segments)
+	}
+	if r.CollapseID != "" {
+		fmt.Fprintf(w, "  collapse id: %s\n", phrase.Printable(r.CollapseID))
+	}
+	shown := jsontext.Value(slices.Clone(r.Content))
+	if err := shown.Format(jsontext.Multiline(true), jsontext.WithIndentPrefix("  "), jsontext.WithIndent("  ")); err != nil {
+		return fmt.Errorf("format %s content: %w", r.Channel, err)
+	}
+	fmt.Fprintf(w, "  %s\n", shown)
+	return nil
+}
+
+// withAdvice is an error in one line, with what to do about it.
+func withAdvice(err error) string {
+	var e *notifier.Error
+	if !errors.As(err, &e) {
+		return err.Error()
+	}
+	if advice := adviceFor(e.Code, e.Field); advice != "" {
+		return e.Error() + "; " + advice
+	}
+	return e.Error()
+}

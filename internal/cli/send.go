@@ -1,0 +1,221 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/tools/apiclient"
+)
+
+// maxServerWait is the longest that a server holds an answer; what is longer
+// is waited for by asking again.
+const maxServerWait = 30 * time.Second
+
+// toFlag gathers -to channel=address.
+type toFlag struct {
+	in *input
+	to map[string][]any
+}
+
+// String is for the flag package.
+func (t *toFlag) String() string { return "" }
+
+// Set reads one flag: channel=address, or channel=@file.json for an address
+// with further fields.
+func (t *toFlag) Set(s string) error {
+	channel, value, ok := strings.Cut(s, "=")
+	if !ok || value == "" {
+		return errors.New("expected channel=address, such as email=ann@example.com")
+	}
+	field := addressField(notifier.Channel(channel))
+	if field == "" {
+		return fmt.Errorf("unknown channel %q; allowed: apns, fcm, webpush, email, sms, webhook", channel)
+	}
+	if t.to == nil {
+		t.to = map[string][]any{}
+	}
+	var address any = map[string]any{field: value}
+	file, isFile := strings.CutPrefix(value, "@")
+	if !isFile && !utf8.ValidString(value) {
+		return errNotUTF8
+	}
+	if isFile {
+		object, err := t.in.object(file)
+		if err != nil {
+			return err
+		}
+		address = object
+	}
+	t.to[channel] = append(t.to[channel], address)
+	return nil
+}
+
+// addCopy returns a flag function that adds an email address with a role.
+func (t *toFlag) addCopy(role notifier.Role) func(string) error {
+	return func(address string) error {
+		if !utf8.ValidString(address) {
+			return errNotUTF8
+		}
+		if t.to == nil {
+			t.to = map[string][]any{}
+		}
+		t.to["email"] = append(t.to["email"], map[string]string{"address": address, "role": string(role)})
+		return nil
+	}
+}
+
+// addressField is the field of an address on a channel that identifies it.
+func addressField(ch notifier.Channel) string {
+	return channeltable.Rows[ch].Address.Value
+}
+
+// send sends one message through a server and prints the resource.
+func (c command) send(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	var m apiclient.Request
+	in := &input{stdin: p.stdin}
+	to, data := toFlag{in: in}, dataFlag{in: in}
+	f.StringVar(&m.Type, "type", "", "the message `type`: the name of its policy")
+	f.StringVar(&m.Recipient, "recipient", "", "your application's `id` for the recipient")
+	f.StringVar(&m.Key, "key", "", "the idempotency `key`; a retry with the same key does not create a duplicate")
+	f.Var(&to, "to", "the destination as `channel=address`, or channel=@address.json for an address with several fields; may be repeated")
+	f.Func("cc", "send a copy to this email `address`; may be repeated", to.addCopy(notifier.RoleCc))
+	f.Func("bcc", "send a blind copy to this email `address`; may be repeated", to.addCopy(notifier.RoleBcc))
+	attachmentFlags(f, &m.Attachments)
+	f.Var(&data, "data", dataUsage)
+	f.StringVar(&m.Locale, "locale", "", "the recipient's `locale`, such as fr-CA")
+	f.StringVar(&m.SendAt, "send-at", "", "schedule delivery for this `time`, such as 2026-12-01T09:00:00Z")
+	f.StringVar(&m.ExpiresAt, "expires-at", "", "do not send after this `time`")
+	f.StringVar(&m.TimeZone, "time-zone", "", "the recipient's time `zone` for dates and quiet hours, such as Europe/Paris")
+	f.StringVar(&m.Home, "home", "", "the recipient's home `region`; a server in another region rejects the request")
+	f.StringVar(&m.Entity, "entity", "", "the `id` of the object that the notification is about, such as order-42; requires -version")
+	f.Func("version", "the entity's version `number`, at least 1; lower versions are no longer sent", func(s string) (err error) {
+		// Int64Var would read a zero-padded number as octal.
+		if m.Version, err = strconv.ParseInt(s, 10, 64); err != nil || m.Version < 1 {
+			return errors.New("must be a positive 64-bit integer")
+		}
+		return nil
+	})
+	dryRun := f.Bool("dry-run", false, "validate and render the notification on the server without storing or sending it")
+	wait := f.Duration("wait", 0, "wait up to this `duration` for all deliveries to finish; exit with code 3 unless the notification was sent")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	for _, must := range []struct{ flag, value, about string }{
+		{"-type", m.Type, "the name of a policy, such as order_shipped"},
+		{"-recipient", m.Recipient, "your id for the recipient, such as u_42"},
+		{"-key", m.Key, "an idempotency key that stays the same across retries, such as order-42/shipped"},
+	} {
+		if must.value == "" {
+			return wrongUsage("send: %s is missing: add %s, %s", must.flag, must.flag, must.about)
+		}
+	}
+	if (m.Entity == "") != (m.Version == 0) {
+		return wrongUsage("send: -entity and -version must be used together, such as -entity order-42 -version 3")
+	}
+	if *dryRun && *wait != 0 {
+		return wrongUsage("send: -wait cannot be used with -dry-run, which sends nothing")
+	}
+	if *wait < 0 {
+		return wrongUsage("send: -wait %s is negative; use a duration such as 10s", *wait)
+	}
+	if err := notifier.CheckKey(m.Key); err != nil {
+		return wrongUsage("send: -%v", err)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	m.To, m.Data = to.to, data.data
+	return cl.send(ctx, p, &m, *wait, *dryRun)
+}
+
+func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wait time.Duration, dryRun bool) error {
+	path := "/v1/notifications"
+	if dryRun {
+		path += "?dry_run=true"
+	}
+	body, err := json.Marshal(m)
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	header := http.Header{"Content-Type": {"application/json"}}
+	began := time.Now()
+	deadline := began.Add(wait)
+	held := min(wait, maxServerWait).Truncate(time.Second)
+	if held > 0 {
+		header.Set("Prefer", "wait="+strconv.Itoa(int(held/time.Second)))
+	}
+	done := p.working(began, "send: waiting for the server")
+	a, err := c.call(ctx, http.MethodPost, path, header, body, held)
+	done()
+	if err != nil {
+		return err
+	}
+	if dryRun {
+		return printDryRun(p, a.Body)
+	}
+	n, err := apiclient.Notification(a.Body)
+	if err != nil {
+		return err
+	}
+	if a.Replayed {
+		fmt.Fprintf(p.stderr, "send: %s was already accepted with this idempotency key; no new notification was created\n", n.ID)
+	}
+	done = p.working(began, "send: %s is pending", n.ID)
+	for wait > 0 && err == nil && n.State == notifier.StatePending && time.Now().Before(deadline) {
+		n, a, err = c.again(ctx, n.ID, deadline)
+	}
+	done()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(p.stdout, "%s\n", a.Body)
+	if wait > 0 && !slices.Contains([]notifier.State{notifier.StateSent, notifier.StateDelivered}, n.State) {
+		so := string(n.State)
+		if !n.State.Finished() {
+			so = fmt.Sprintf("%s after %s", so, wait)
+		}
+		return &notSo{fmt.Sprintf(`send: %s is %s: "%s" shows why`, n.ID, so, c.seeStatus(n.ID.String()))}
+	}
+	return nil
+}
+
+func printDryRun(p *process, body []byte) error {
+	var result struct {
+		DryRun bool `json:"dry_run"`
+	}
+	if json.Unmarshal(body, &result) != nil || !result.DryRun {
+		return errors.New("the response is not a dry run, so the notification may have been sent; check whether a proxy removes the query string")
+	}
+	fmt.Fprintf(p.stdout, "%s\n", body)
+	return nil
+}
+
+// again reads a notification once more, a moment later.
+func (c *client) again(ctx context.Context, id notifier.ID, deadline time.Time) (*notifier.Notification, *apiclient.Answer, error) {
+	pause := time.NewTimer(min(500*time.Millisecond, time.Until(deadline)))
+	defer pause.Stop()
+	select {
+	case <-pause.C:
+	case <-ctx.Done():
+		return nil, nil, fmt.Errorf(`interrupted: %s was accepted; check its progress with "%s"`, id, c.seeStatus(id.String()))
+	}
+	a, err := c.call(ctx, http.MethodGet, "/v1/notifications/"+id.String(), nil, nil, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	n, err := apiclient.Notification(a.Body)
+	return n, a, err
+}

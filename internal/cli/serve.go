@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/server/service"
+	"github.com/notifier/notifier/internal/server/tracing"
+)
+
+// serve is the service, from its flags to its end. A process that is killed
+// anywhere in here leaves a ledger that the next one goes on from.
+func (c command) serve(ctx context.Context, p *process, args []string) (err error) {
+	f := c.flags()
+	var from projectFlags
+	from.define(f, false)
+	migrates := f.Bool("migrate", false, "apply pending Postgres schema migrations before starting")
+	restored := f.Bool("restored", false, "use after restoring the ledger from a backup: pause claim_first deliveries until an operator resumes them")
+	supervised := f.Bool("supervised", false, "exit with code 78 if the configuration is invalid, so that systemd does not restart the service")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	ctx, hangups, stopHangups := untilTerminalGone(ctx)
+	defer stopHangups()
+
+	// Configuration, policies and templates, each by itself and together.
+	pr, err := from.load(p.getenv)
+	if err == nil {
+		err = pr.Unusable()
+	}
+	if err != nil && *supervised {
+		return &misconfigured{err}
+	}
+	if err != nil {
+		return err
+	}
+	log := pr.Logger(p.stderr)
+	if p.stderr == io.Writer(os.Stderr) {
+		// What libraries print by package log (net/http does of connections that
+		// speak unasked) goes the same way; this process has no other logger.
+		slog.SetDefault(log)
+		// When whoever reads the log goes away, as tee does with its terminal, the
+		// next line would end the process with calls on the wire.
+		signal.Ignore(syscall.SIGPIPE)
+	}
+	if p.getenv("GOGC") == "" {
+		go boundHeap(ctx)
+	}
+	for _, warning := range pr.Problems {
+		log.Warn(warning.Message, slog.String("at", warning.Place()))
+	}
+
+	if *migrates && pr.LedgerFile == "" {
+		log.Info("applying schema migrations")
+		applied, err := service.Migrate(ctx, pr.Settings)
+		if err != nil {
+			return err
+		}
+		log.Info("schema is up to date", "applied", applied)
+	}
+
+	tracer := tracing.Open(ctx, p.getenv, thisBuild().Version, log)
+	defer func() { err = errors.Join(err, tracer.Close()) }()
+	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	defer context.AfterFunc(ctx, func() {
+		if why := context.Cause(ctx); errors.Is(why, errTerminalGone) {
+			log.Info("shutting down on SIGHUP", "why", why.Error())
+		}
+	})()
+	r := &reloader{active: pr, watcher: config.NewWatcher(pr), service: s, getenv: p.getenv, log: log}
+	return r.serve(ctx, hangups, func() { printAddresses(p.stdout, s) })
+}
+
+// printAddresses prints where the service can be reached now.
+func printAddresses(w io.Writer, s *service.Service) {
+	fmt.Fprintf(w, "listening on %s\n", s.URL())
+	if url := s.AdminURL(); url != s.URL() {
+		fmt.Fprintf(w, "listening on %s for the dashboard and the metrics\n", url)
+	}
+	if addr := s.GRPCAddr(); addr != "" {
+		fmt.Fprintf(w, "listening on %s for gRPC\n", addr)
+	}
+}

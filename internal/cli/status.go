@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/tools/apiclient"
+)
+
+// status shows one notification, found by its id, by that of a delivery, or by key.
+func (c command) status(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	key := f.String("key", "", "look up the notification by its idempotency `key`")
+	asJSON := f.Bool("json", false, "print the notification as JSON")
+	got, err := c.parse(f, args, "[ID]")
+	switch {
+	case err != nil:
+		return err
+	case len(got) == 1 && *key != "":
+		return wrongUsage("status: specify an id or -key, not both")
+	case len(got) == 0 && *key == "":
+		return wrongUsage("status requires an id or -key; usage: notifier status %s", c.args)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	body, err := cl.find(ctx, got, *key)
+	if err != nil {
+		return err
+	}
+	if *asJSON {
+		fmt.Fprintf(p.stdout, "%s\n", body)
+		return nil
+	}
+	n, err := apiclient.Notification(body)
+	if err != nil {
+		return err
+	}
+	printTimeline(p.stdout, n)
+	return nil
+}
+
+// isID reports whether something is the id of a notification or of a delivery.
+func isID(s string) bool {
+	_, notification := notifier.ParseID(s)
+	_, delivery := notifier.ParseDeliveryID(s)
+	return notification == nil || delivery == nil
+}
+
+// find returns the JSON of the notification with the id in got, or with the key.
+func (c *client) find(ctx context.Context, got []string, key string) (json.RawMessage, error) {
+	if len(got) == 1 {
+		if !isID(got[0]) {
+			return nil, wrongUsage("status: %q is not an id such as ntf_… or dlv_…; use -key for an idempotency key", got[0])
+		}
+		a, err := c.call(ctx, http.MethodGet, "/v1/notifications/"+got[0], nil, nil, 0)
+		if err != nil {
+			return nil, err
+		}
+		return a.Body, nil
+	}
+	a, err := c.call(ctx, http.MethodGet, "/v1/notifications?key="+url.QueryEscape(key), nil, nil, 0)
+	if err != nil {
+		return nil, err
+	}
+	var list struct {
+		Notifications []json.RawMessage `json:"notifications"`
+	}
+	if err := json.Unmarshal(a.Body, &list); err != nil {
+		return nil, errors.New("the response is not a list; check that the server runs this version of notifier")
+	}
+	if len(list.Notifications) == 0 {
+		return nil, fmt.Errorf("no notification found for idempotency key %q: check the key, the server, and the API key's tenant and types. Idempotency keys expire after the type's dedupe_window; use the id after that", key)
+	}
+	return list.Notifications[0], nil
+}
+
+// printTimeline writes a notification for people.
+func printTimeline(w io.Writer, n *notifier.Notification) {
+	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
+	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, moment(&n.AcceptedAt), moment(&n.ExpiresAt))
+	if n.Repeats > 0 {
+		fmt.Fprintf(w, "  %s deduplicated", phrase.Count(n.Repeats, "replay"))
+	}
+	fmt.Fprintln(w)
+	for i := range n.Deliveries {
+		d := &n.Deliveries[i]
+		printDelivery(w, d, phrase.RouteStep(n, d))
+	}
+}
+
+// printDelivery prints a delivery's timeline. step describes its place in a route, if any.
+func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
+	fmt.Fprintf(w, "\n%s.%s  %s  %s", d.Channel, phrase.Printable(d.Account), phrase.Printable(d.Address), phrase.WithReason(string(d.State), d.Reason))
+	fmt.Fprintf(w, "  %s that may have arrived", phrase.Count(d.PossibleEffects, "request"))
+	if d.NextAttemptAt != nil && !d.State.Finished() && d.Reason != notifier.ReasonNextChannel {
+		fmt.Fprintf(w, "  next attempt %s", moment(d.NextAttemptAt))
+	}
+	fmt.Fprintf(w, "\n  %s", d.ID)
+	if d.RedriveOf != (notifier.DeliveryID{}) {
+		fmt.Fprintf(w, "  redrive of %s", d.RedriveOf)
+	}
+	fmt.Fprintln(w)
+	if step != "" {
+		fmt.Fprintf(w, "  route %s\n", step)
+	}
+	for _, a := range d.Attempts {
+		outcome := a.Outcome
+		if outcome == "" {
+			outcome = "in flight"
+		}
+		fmt.Fprintf(w, "  #%d  %s", a.Fence, moment(a.StartedAt))
+		if a.StartedAt != nil && a.FinishedAt != nil {
+			fmt.Fprintf(w, "  took %s", a.FinishedAt.Sub(*a.StartedAt).Round(time.Millisecond))
+		}
+		fmt.Fprintf(w, "  %s", phrase.WithReason(phrase.Printable(outcome), a.Reason))
+		for _, s := range []string{a.ProviderStatus, a.ProviderID} {
+			if s != "" {
+				fmt.Fprintf(w, "  %s", phrase.Printable(s))
+			}
+		}
+		if a.Late {
+			fmt.Fprint(w, "  (reported after the outcome was recorded)")
+		}
+		fmt.Fprintln(w)
+	}
+	for i := range d.Receipts {
+		printReceipt(w, &d.Receipts[i])
+	}
+	for i := range d.Acts {
+		printAct(w, &d.Acts[i])
+	}
+}
+
+func printReceipt(w io.Writer, r *notifier.ReceiptView) {
+	fmt.Fprintf(w, "  receipt  %s  %s", moment(&r.At), phrase.WithReason(string(r.State), r.Reason))
+	if r.Complaint {
+		fmt.Fprint(w, "  complaint")
+	}
+	for _, s := range []string{r.ProviderStatus, r.ProviderID} {
+		if s != "" {
+			fmt.Fprintf(w, "  %s", phrase.Printable(s))
+		}
+	}
+	fmt.Fprintln(w)
+}
+
+// printAct writes what a person did about a delivery.
+func printAct(w io.Writer, a *notifier.ActView) {
+	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), moment(&a.At), phrase.Printable(string(a.Act)))
+	if a.Why != "" {
+		fmt.Fprintf(w, ": %s", phrase.Printable(a.Why))
+	}
+	fmt.Fprintln(w)
+}
+
+// moment writes a time in UTC, as the API does, to the millisecond.
+func moment(t *time.Time) string {
+	if t == nil || t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -1,0 +1,267 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// suppressionCommands returns the commands that manage suppressions.
+func suppressionCommands() []command {
+	reads := []envVar{envServer, envKey, envProxy, envCerts}
+	words := map[string][]string{"channel": channelNames(), "cause": causeNames()}
+	return []command{
+		{
+			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-json]", run: (command).suppress,
+			about:   "blocks deliveries to an address, a recipient, or every address in a file",
+			example: `notifier suppress -recipient u_7 -type weekly_digest -cause unsubscribe -evidence "support ticket 4711"`,
+			reads:   reads,
+			words:   words,
+		}, {
+			name: "unsuppress", args: "ID [-why TEXT] [-json]", run: (command).unsuppress,
+			about:   "removes a suppression, so that future deliveries are sent",
+			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 | cut -d' ' -f1)" -why "resubscribed"`,
+			reads:   reads,
+		}, {
+			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-json]", run: (command).suppressions,
+			about:   "lists active suppressions, newest first",
+			example: "notifier suppressions -cause unsubscribe",
+			reads:   reads,
+			words:   words,
+		},
+	}
+}
+
+func causeNames() []string {
+	var names []string
+	for _, cause := range notifier.SuppressionCauses {
+		names = append(names, string(cause))
+	}
+	return names
+}
+
+// suppressionView is a suppression as the API returns it, with a redacted address.
+type suppressionView struct {
+	notifier.Suppression
+	Address string `json:"address"`
+}
+
+// suppressionFields defines the flags shared by suppress and suppressions. Parsing fills
+// the returned map with the flags that were set.
+func suppressionFields(f *flag.FlagSet) map[string]string {
+	given := map[string]string{}
+	for name, usage := range map[string]string{
+		"address": "the full `address`, such as ann@example.com or +15555550100", "recipient": "the recipient `id`; covers all of the recipient's addresses",
+		"channel": "the `channel`, such as email (default: all)", "type": "the message `type` (default: all)", "cause": "the `cause`: " + strings.Join(causeNames(), ", "),
+	} {
+		f.Func(name, usage, func(s string) error {
+			if s == "" {
+				return errors.New("must not be empty")
+			}
+			given[name] = s
+			return nil
+		})
+	}
+	return given
+}
+
+// suppress creates a suppression, or one for each address in a file.
+func (c command) suppress(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	body := suppressionFields(f)
+	evidence := f.String("evidence", "", "`text` that records why the suppression was created")
+	file := f.String("file", "", "import addresses from `FILE`: a plain list, or a provider's CSV or JSON export")
+	column := f.String("column", "", "the CSV `column` (header or number) or JSON field to import (default: detected)")
+	dryRun := f.Bool("dry-run", false, "validate the file and count its addresses without suppressing them")
+	asJSON := f.Bool("json", false, "print the result as JSON")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	about := 0
+	for _, given := range []bool{body["address"] != "", body["recipient"] != "", *file != ""} {
+		if given {
+			about++
+		}
+	}
+	switch {
+	case about != 1:
+		return wrongUsage("suppress: specify exactly one of -address, -recipient, -file")
+	case *file == "" && (*column != "" || *dryRun):
+		return wrongUsage("suppress: -column and -dry-run require -file")
+	}
+	if *evidence != "" {
+		body["evidence"] = *evidence
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	cl.unclear = "the suppression may have been created; it is safe to retry"
+	if *file != "" {
+		cl.unclear = "it is safe to retry the import"
+		return cl.suppressFile(ctx, p, &suppressedFile{name: *file, column: *column, body: body, dryRun: *dryRun, asJSON: *asJSON})
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		return fmt.Errorf("encode request: %w", err)
+	}
+	return cl.callSuppression(ctx, p, *asJSON, http.MethodPost, "/v1/suppressions", text)
+}
+
+// unsuppress removes a suppression.
+func (c command) unsuppress(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	why := f.String("why", "", "`text` that records why the suppression was removed")
+	asJSON := f.Bool("json", false, "print the suppression as JSON")
+	got, err := c.parse(f, args, "ID")
+	if err != nil {
+		return err
+	}
+	id := got[0]
+	if !strings.HasPrefix(id, notifier.SuppressionPrefix) || strings.ContainsAny(id, "/?#%") {
+		return wrongUsage(`unsuppress: invalid ID %q: suppression IDs have the form %s…; "notifier suppressions" lists them`, id, notifier.SuppressionPrefix)
+	}
+	path := "/v1/suppressions/" + id
+	if *why != "" {
+		path += "?why=" + url.QueryEscape(*why)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	cl.unclear = "the suppression may have been removed; it is safe to retry"
+	return cl.callSuppression(ctx, p, *asJSON, http.MethodDelete, path, nil)
+}
+
+// callSuppression makes a request that returns one suppression, and prints it.
+func (c *client) callSuppression(ctx context.Context, p *process, asJSON bool, method, path string, body []byte) error {
+	header := http.Header{}
+	if body != nil {
+		header.Set("Content-Type", "application/json")
+	}
+	a, err := c.call(ctx, method, path, header, body, 0)
+	if err != nil {
+		return err
+	}
+	var one suppressionView
+	if err := json.Unmarshal(a.Body, &one); err != nil || one.ID == "" {
+		return errors.New("unexpected response: not a suppression; check that -server points to a notifier of this version")
+	}
+	switch {
+	case asJSON:
+		fmt.Fprintf(p.stdout, "%s\n", a.Body)
+		return nil
+	case method == http.MethodDelete:
+		fmt.Fprint(p.stdout, "removed  ")
+	}
+	printSuppression(p.stdout, &one)
+	return nil
+}
+
+// suppressions lists all active suppressions that match the flags.
+func (c command) suppressions(ctx context.Context, p *process, args []string) error {
+	f := c.flags()
+	server := serverFlag(f)
+	query := url.Values{"limit": {"500"}}
+	given := suppressionFields(f)
+	asJSON := f.Bool("json", false, "print the list as JSON")
+	if _, err := c.parse(f, args); err != nil {
+		return err
+	}
+	for name, value := range given {
+		query.Set(name, value)
+	}
+	cl, err := newClient(*server, p.getenv)
+	if err != nil {
+		return err
+	}
+	list := []json.RawMessage{}
+	for raw, err := range cl.suppressionsOf(ctx, query) {
+		var one suppressionView
+		switch {
+		case err != nil:
+			return err
+		case *asJSON:
+			list = append(list, raw)
+			continue
+		case json.Unmarshal(raw, &one) != nil:
+			return errNoSuppressions
+		}
+		printSuppression(p.stdout, &one)
+		list = append(list, nil)
+	}
+	switch {
+	case *asJSON:
+		return json.NewEncoder(p.stdout).Encode(map[string]any{"suppressions": list})
+	case len(list) == 0:
+		fmt.Fprintln(p.stdout, "no matching suppressions")
+	}
+	return nil
+}
+
+var errNoSuppressions = errors.New("unexpected response: not a suppression list; check that -server points to a notifier of this version")
+
+// suppressionsOf reads a list page by page.
+func (c *client) suppressionsOf(ctx context.Context, query url.Values) iter.Seq2[json.RawMessage, error] {
+	return func(yield func(json.RawMessage, error) bool) {
+		for {
+			a, err := c.call(ctx, http.MethodGet, "/v1/suppressions?"+query.Encode(), nil, nil, 0)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			var page struct {
+				Suppressions []json.RawMessage `json:"suppressions"`
+				NextCursor   string            `json:"next_cursor"`
+			}
+			if err := json.Unmarshal(a.Body, &page); err != nil {
+				yield(nil, errNoSuppressions)
+				return
+			}
+			for _, raw := range page.Suppressions {
+				if !yield(raw, nil) {
+					return
+				}
+			}
+			if page.NextCursor == "" {
+				return
+			}
+			query.Set("cursor", page.NextCursor)
+		}
+	}
+}
+
+// printSuppression prints a suppression as one line of text.
+func printSuppression(w io.Writer, one *suppressionView) {
+	fmt.Fprint(w, phrase.Printable(one.ID))
+	for _, s := range []struct{ name, value string }{
+		{"address", one.Address}, {"recipient", one.Recipient}, {"channel", string(one.Channel)}, {"type", one.Type},
+	} {
+		if s.value != "" {
+			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
+		}
+	}
+	fmt.Fprintf(w, "  since %s  %s, by %s", moment(&one.Since), phrase.Printable(string(one.Cause)), phrase.Printable(one.By))
+	if one.Evidence != "" {
+		fmt.Fprintf(w, ": %s", phrase.Printable(one.Evidence))
+	}
+	if !one.EndedAt.IsZero() {
+		fmt.Fprintf(w, "; removed %s, by %s", moment(&one.EndedAt), phrase.Printable(one.EndedBy))
+	}
+	if one.EndedWhy != "" {
+		fmt.Fprintf(w, ": %s", phrase.Printable(one.EndedWhy))
+	}
+	fmt.Fprintln(w)
+}

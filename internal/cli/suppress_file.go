@@ -1,0 +1,199 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
+	"github.com/notifier/notifier/internal/server/config"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+const (
+	// maxListFile is the size limit of an import file.
+	maxListFile = 256 << 20
+	// importBatch is the number of addresses per request.
+	importBatch = 500
+)
+
+// suppressedFile is a file whose addresses are to be suppressed.
+type suppressedFile struct {
+	name, column string
+	// body contains the request fields that all addresses share.
+	body           map[string]string
+	dryRun, asJSON bool
+}
+
+// fileReport is the result of an import, and the output of "suppress -file -json".
+type fileReport struct {
+	// Addresses counts unique addresses. Suppressed counts those that the server
+	// confirmed, including ones that were already suppressed.
+	Addresses  int `json:"addresses"`
+	Suppressed int `json:"suppressed"`
+	// Repeated counts duplicate addresses.
+	Repeated int `json:"repeated"`
+	// Problems are the entries that could not be imported.
+	Problems []checkProblem `json:"problems"`
+	// Notes describe the headers, columns and fields that were skipped.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// suppressFile suppresses every valid address in a file and reports the invalid ones. The
+// import is not atomic, but it is idempotent.
+func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedFile) error {
+	src, err := readUpTo(file.name, maxListFile)
+	if err != nil {
+		return err
+	}
+	kinds := new(config.Channels).Kinds()
+	r := listReader{file: file.name, column: file.column, channel: notifier.Channel(file.body["channel"]), kinds: kinds}
+	if r.channel != "" && kinds[r.channel] == nil {
+		return wrongUsage("suppress: unknown channel %q; allowed: %s", r.channel, listed(channelNames()))
+	}
+	list, err := r.read(src)
+	if err != nil {
+		return err
+	}
+	report := fileReport{Addresses: len(list.addresses), Repeated: list.repeated, Problems: []checkProblem{}, Notes: list.notes}
+	var failed error
+	if !file.dryRun {
+		report.Suppressed, failed = c.suppressAll(ctx, p, file, list)
+	}
+	for _, problem := range strictyaml.Sort(list.problems) {
+		report.Problems = append(report.Problems, checkProblem(problem))
+	}
+	if file.asJSON {
+		return errors.Join(report.verdict(file, failed), printJSON(p.stdout, report))
+	}
+	for _, note := range list.notes {
+		fmt.Fprintln(p.stdout, note)
+	}
+	for _, problem := range report.Problems {
+		fmt.Fprintln(p.stdout, strictyaml.Problem(problem))
+	}
+	report.print(p.stdout, file.dryRun)
+	return report.verdict(file, failed)
+}
+
+func (r *fileReport) print(w io.Writer, dryRun bool) {
+	if dryRun {
+		fmt.Fprintf(w, "%s to suppress", phrase.Count(r.Addresses, "unique address"))
+	} else {
+		fmt.Fprintf(w, "%d of %s suppressed", r.Suppressed, phrase.Count(r.Addresses, "unique address"))
+	}
+	if r.Repeated > 0 {
+		fmt.Fprintf(w, "; %s", phrase.Count(r.Repeated, "duplicate"))
+	}
+	fmt.Fprintln(w)
+}
+
+// verdict returns an error if the import is incomplete.
+func (r *fileReport) verdict(file *suppressedFile, failed error) error {
+	switch {
+	case failed != nil:
+		return fmt.Errorf("%d of %s in %s were suppressed; rerun the import to finish: %w", r.Suppressed, phrase.Count(r.Addresses, "address"), file.name, failed)
+	case len(r.Problems) > 0:
+		return fmt.Errorf("%s in %s; fix the lines listed and rerun the import, which is idempotent", phrase.Count(len(r.Problems), "error"), file.name)
+	}
+	return nil
+}
+
+// readUpTo reads a file, and fails if it exceeds the size limit.
+func readUpTo(name string, most int64) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, fmt.Errorf("read address file: %w", err)
+	}
+	defer f.Close()
+	src, err := io.ReadAll(io.LimitReader(f, most+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read address file: %w", err)
+	case int64(len(src)) > most:
+		return nil, fmt.Errorf("%s exceeds %d MiB; split it into smaller files", name, most>>20)
+	}
+	return src, nil
+}
+
+// suppressAll suppresses each address and returns how many the server confirmed. A
+// rejected address is recorded as a problem. Any other error stops the import.
+func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFile, list *addressList) (done int, err error) {
+	var placed atomic.Int64
+	defer p.workingOn(time.Now(), func() string {
+		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.addresses), "address"))
+	})()
+	for batch := range slices.Chunk(list.addresses, importBatch) {
+		addresses := make([]string, len(batch))
+		for i := range batch {
+			addresses[i] = batch[i].value
+		}
+		result, err := c.suppressBatch(ctx, file.body, addresses)
+		done = int(placed.Add(int64(result.Suppressed)))
+		for _, r := range result.Rejected {
+			if r.Index < 0 || r.Index >= len(batch) {
+				return done, fmt.Errorf("invalid response: the request has no address %d", r.Index)
+			}
+			list.problems = append(list.problems, strictyaml.Problem{File: file.name, Line: batch[r.Index].line, Message: phrase.Printable(r.Detail)})
+		}
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return done, errors.New("interrupted")
+		case err != nil:
+			return done, err
+		}
+	}
+	return done, nil
+}
+
+// suppressBatch suppresses addresses in one request. It sends them one at a time if the server
+// is too old for imports, or rejects the request because of one address.
+func (c *client) suppressBatch(ctx context.Context, shared map[string]string, addresses []string) (result calls.Imported, err error) {
+	response, err := postSuppression(ctx, c, "/v1/suppression-imports", shared, "addresses", addresses)
+	if err == nil {
+		err = json.Unmarshal(response, &result)
+		return result, err
+	}
+	var refused *refusal
+	if !errors.As(err, &refused) || refused.field != "path" && !strings.HasPrefix(refused.field, "addresses") {
+		return result, err
+	}
+	for i, address := range addresses {
+		switch _, err := postSuppression(ctx, c, "/v1/suppressions", shared, "address", address); {
+		case err == nil:
+			result.Suppressed++
+		case errors.As(err, &refused) && refused.field == "address":
+			result.Rejected = append(result.Rejected, calls.RejectedAddress{Index: i, Detail: refused.detail})
+		default:
+			return result, err
+		}
+	}
+	return result, nil
+}
+
+// postSuppression posts the shared fields plus one more, and returns the response body.
+func postSuppression[T string | []string](ctx context.Context, c *client, path string, shared map[string]string, field string, value T) ([]byte, error) {
+	body := map[string]any{field: value}
+	for name, v := range shared {
+		body[name] = v
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		return nil, fmt.Errorf("encode request: %w", err)
+	}
+	response, err := c.call(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/json"}}, text, 0)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
+}

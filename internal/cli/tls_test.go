@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"bufio"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/notifier/notifier/internal/testkit"
+	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
+)
+
+// authority signs certificates for 127.0.0.1, with which servers and callers show who
+// they are.
+type authority struct {
+	t    *testing.T
+	cert *x509.Certificate
+	key  *ecdsa.PrivateKey
+}
+
+func newAuthority(t *testing.T) *authority {
+	t.Helper()
+	a := &authority{t: t}
+	a.cert, a.key = a.sign(1, &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign})
+	return a
+}
+
+// sign makes a certificate; the first one signs itself.
+func (a *authority) sign(serial int64, c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
+	a.t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	c.SerialNumber, c.Subject = big.NewInt(serial), pkix.Name{CommonName: fmt.Sprint(serial)}
+	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	parent, signer := a.cert, a.key
+	if parent == nil {
+		parent, signer = c, key
+	}
+	der, err := x509.CreateCertificate(rand.Reader, c, parent, &key.PublicKey, signer)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	made, err := x509.ParseCertificate(der)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return made, key
+}
+
+// write puts a certificate and its key into a folder, in the place of those before.
+func (a *authority) write(dir string, serial int64) tls.Certificate {
+	a.t.Helper()
+	cert, key := a.sign(serial, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}})
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	text := map[string][]byte{
+		"cert.pem": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}),
+		"key.pem":  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}),
+		"ca.pem":   pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw}),
+	}
+	for name, b := range text {
+		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
+			a.t.Fatal(err)
+		}
+	}
+	pair, err := tls.X509KeyPair(text["cert.pem"], text["key.pem"])
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return pair
+}
+
+// HTTP and gRPC show the certificate of the moment, and serve callers who have one.
+func TestServe_TLS(t *testing.T) {
+	t.Parallel()
+	dir, _ := simulated(t)
+	a := newAuthority(t)
+	mine := a.write(dir, 2)
+	config, wire := filepath.Join(dir, configName), testkit.FreeAddress(t)
+	src, err := os.ReadFile(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Replace(string(src), `grpc: "`+anyPort+`"`, `grpc: "`+wire+`"`, 1) + "\ntls: {cert_file: cert.pem, key_file: key.pem, client_ca_file: ca.pem}\n"
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	url := newCLI(t, nil).serve(config).url
+	web, ok := strings.CutPrefix(url, "https://")
+	if !ok {
+		t.Fatalf("got %s, want https", url)
+	}
+	trusts := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{mine}}
+	trusts.RootCAs.AddCert(a.cert)
+
+	if got := said(t, web, trusts); !strings.HasPrefix(got, "HTTP/1.1 200 OK") {
+		t.Errorf("with a certificate: got %q, want 200", got)
+	}
+	if got := said(t, web, &tls.Config{RootCAs: trusts.RootCAs}); got != "" {
+		t.Errorf("without a certificate: got %q, want no answer", got)
+	}
+	if got := said(t, web, nil); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
+		t.Errorf("without TLS: got %q, want 400", got)
+	}
+	conn, err := grpc.NewClient(wire, grpc.WithTransportCredentials(credentials.NewTLS(trusts)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	got, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), &notifierv1.SendRequest{Key: "order-42/shipped", Type: "order_shipped", Recipient: "u_42",
+		To: &notifierv1.Addresses{Email: []*notifierv1.EmailAddress{{Address: "ann@example.com"}}}, Data: `{"order_id": "42", "carrier": "DHL"}`})
+	if err != nil || got.Notification.State != "pending" {
+		t.Errorf("gRPC: got %v, %v, want it accepted", got, err)
+	}
+
+	a.write(dir, 3)
+	for _, at := range []string{web, wire} {
+		c, err := tls.Dial("tcp", at, &tls.Config{RootCAs: trusts.RootCAs, Certificates: trusts.Certificates, NextProtos: []string{"h2", "http/1.1"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.ConnectionState().PeerCertificates[0].SerialNumber.Int64(); got != 3 {
+			t.Errorf("%s: got the certificate %d, want the new one, 3", at, got)
+		}
+		_ = c.Close()
+	}
+}
+
+// said is the first line of the answer to GET /healthz; empty: the connection ended.
+func said(t *testing.T, addr string, with *tls.Config) string {
+	t.Helper()
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if with != nil {
+		with = with.Clone()
+		with.ServerName = "127.0.0.1"
+		c = tls.Client(c, with)
+	}
+	_, _ = fmt.Fprint(c, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	line, _ := bufio.NewReader(c).ReadString('\n')
+	return line
+}

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWorking(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		watched bool
+		want    string
+	}{
+		"on a terminal": {true, "\rmigrating: 1s\rmigrating: 2s\r" + strings.Repeat(" ", len("migrating: 2s")) + "\r"},
+		"elsewhere":     {false, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				var stderr bytes.Buffer
+				p := &process{stderr: &stderr, watched: tc.watched}
+				done := p.working(time.Now(), "migrat%s", "ing")
+				<-time.After(2*time.Second + time.Second/2)
+				done()
+				if got := stderr.String(); got != tc.want {
+					t.Errorf("got %q, want %q", got, tc.want)
+				}
+			})
+		})
+	}
+}
+
+func TestWorking_ShortWorkSaysNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var stderr bytes.Buffer
+		p := &process{stderr: &stderr, watched: true}
+		p.working(time.Now(), "asking")()
+		if got := stderr.String(); got != "" {
+			t.Errorf("got %q, want nothing", got)
+		}
+	})
+}
+
+func TestIsTerminal(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(t.TempDir() + "/log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if isTerminal(file) || isTerminal(new(bytes.Buffer)) {
+		t.Error("got a file or a buffer for a terminal, want neither")
+	}
+}

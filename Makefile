@@ -65,20 +65,20 @@ times: servers ## run the tests and report the time per package and test
 	$(SCRATCH) servertest/times.sh -vet=off -count=1 -timeout 60m $(ARGS) ./...
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
-	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./e2e)
+	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./test/e2e)
 
 .PHONY: prove
 prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
 prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
 prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
-	$(call played,TestProve,./e2e)
+	$(call played,TestProve,./test/e2e)
 
 outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
 outages: servers ## measure five 5-minute provider outages with 100,000 deliveries on three nodes (for one: ARGS='-run TestOutages/503')
-	$(call played,TestOutages,./e2e)
+	$(call played,TestOutages,./test/e2e)
 
 drill: servers ## test the Prometheus alerts in deploy/ and the procedures in docs/on-call.md on three nodes
-	$(call played,TestDrill,./e2e)
+	$(call played,TestDrill,./test/e2e)
 
 release: ## build archives, packages, bills of materials and checksums into dist/
 	release/build.sh dist
@@ -87,13 +87,13 @@ packages: servers ## install and run each release package (requires root on Debi
 	release/test.sh
 
 interop: ## test against Mailpit, HAProxy, web-push-testing, Standard Webhooks, provider SDKs, generated clients and the docs' non-Go examples (requires Python, Java, node, npm and HAProxy)
-	@interop/install.sh
-	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags interop $(ARGS) ./interop
+	@test/interop/install.sh
+	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags interop $(ARGS) ./test/interop
 	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -run '^TestSimulator_' $(ARGS) ./channels/apns ./channels/fcm ./channels/webpush
 
 compat: servers ## check compatibility with the commands, programs, requests and ledgers of released versions
-	go build ./compat/...
-	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./compat
+	go build ./test/compat/...
+	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat
 
 upgrade: servers ## upgrade three nodes from the previous release under load (built from git, or NOTIFIER_PREVIOUS=BINARY)
 	@if test -z "$${NOTIFIER_PREVIOUS:-}"; then \
@@ -102,7 +102,7 @@ upgrade: servers ## upgrade three nodes from the previous release under load (bu
 		NOTIFIER_PREVIOUS=$$dir/previous; \
 		go -C "$$dir" build -buildvcs=false -ldflags='-s -w' -o "$$NOTIFIER_PREVIOUS" ./cmd/notifier; \
 	fi; \
-	NOTIFIER_PREVIOUS=$$(realpath "$$NOTIFIER_PREVIOUS") $(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags compat -v -run '^TestUpgrade_' $(ARGS) ./e2e
+	NOTIFIER_PREVIOUS=$$(realpath "$$NOTIFIER_PREVIOUS") $(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags compat -v -run '^TestUpgrade_' $(ARGS) ./test/e2e
 
 # The race detector covers one process, so tests that start servers or subprocesses
 # are skipped. To include them: make race ARGS=-short=false
@@ -160,29 +160,29 @@ bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 	go test -count=1 -parallel 1 -v -run BulkActions_AtScale ./delivery -bulk 100000
 
 bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
-	$(call played,TestMeasureCrowd,./e2e)
+	$(call played,TestMeasureCrowd,./test/e2e)
 
 .PHONY: bench-attachments
 bench-attachments: servers ## measure ledger growth and memory use with large attachments
-	$(call played,TestAttachments,./e2e)
+	$(call played,TestAttachments,./test/e2e)
 
 .PHONY: bench-reconcile
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
-	$(call played,TestReconcile_PlantedDifferences,./e2e)
+	$(call played,TestReconcile_PlantedDifferences,./test/e2e)
 
 bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
-	$(call played,TestMeasureFanout TestFanout_Kills,./e2e)
+	$(call played,TestMeasureFanout TestFanout_Kills,./test/e2e)
 
 bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
 	$(call played,TestMeasure_,./ledger/postgres)
 	$(call played,TestMeasure_Search,./ledger/sqlite)
-	$(call played,TestMeasureStorage,./e2e)
+	$(call played,TestMeasureStorage,./test/e2e)
 	$(call played,TestMeasureDashboard,./internal/server/service)
 
 # Individual checks.
 
 imports:
-	go test -run '^TestImports' .
+	go test -run '^TestImports' ./test
 
 # go mod tidy needs modules that the build does not, such as the test dependencies
 # of dependencies. If they are unreachable, the check is skipped with a message.

@@ -23,9 +23,9 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/compat/aa7d601"
-	"github.com/notifier/notifier/compat/v1a055ab"
 	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/test/compat/aa7d601"
+	"github.com/notifier/notifier/test/compat/v1a055ab"
 )
 
 // release is a version whose users are kept from breaks.
@@ -99,7 +99,7 @@ func TestMain(m *testing.M) {
 
 var build = sync.OnceValues(func() (string, error) {
 	bin := filepath.Join(built, "notifier")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "../cmd/notifier").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "../../cmd/notifier").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the notifier: %w\n%s", err, out)
 	}
 	return bin, nil

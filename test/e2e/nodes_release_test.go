@@ -18,7 +18,7 @@ import (
 // digestOf is what Redis calls a script of claims by.
 func digestOf(t *testing.T, name string) []byte {
 	t.Helper()
-	text, err := os.ReadFile("../claims/" + name)
+	text, err := os.ReadFile("../../claims/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // deploy is the folder of what an installation needs beside the binary.
-var deploy = filepath.Join("..", "deploy")
+var deploy = filepath.Join("../..", "deploy")
 
 // settingsIn reads a file of settings: a name, perhaps a sign, and a value.
 func settingsIn(t *testing.T, name string) (names, values []string) {

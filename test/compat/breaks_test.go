@@ -24,12 +24,12 @@ func TestBreaks(t *testing.T) {
 		args   []string
 		breaks []planted
 	}{
-		{"compiler", []string{"build", "./compat/..."}, []planted{
+		{"compiler", []string{"build", "./test/compat/..."}, []planted{
 			{"an exported name", "examples/*.go", "func Files()", "func folders()", "undefined: examples.Files"},
 			{"a generated gRPC name", "proto/notifier/v1/*.go", "GetWaited()", "getWaited()", "GetWaited undefined"},
 			{"an exported field", "rates/ratestest/*.go", "Exact", "Precise", "v.Exact undefined"},
 		}},
-		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./compat"}, []planted{
+		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./test/compat"}, []planted{
 			{"a flag", "internal/cli/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},
 			{"a metric", "internal/server/service/*.go", `"notifier_ledger_commits_total"`, `"notifier_commits_total"`, "gone: metric notifier_ledger_commits_total"},
 			{"a field of an answer", "api/get.go", `json:"degraded"`, `json:"worse"`, "gone: GET /readyz: 200 .degraded slice"},
@@ -44,7 +44,7 @@ func TestBreaks(t *testing.T) {
 		t.Run(c.check, func(t *testing.T) {
 			t.Parallel()
 			cmd := exec.Command("go", c.args...)
-			cmd.Dir = ".."
+			cmd.Dir = "../.."
 			cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay(t, c.breaks))
 			said, err := cmd.CombinedOutput()
 			if err == nil {
@@ -65,7 +65,7 @@ func TestBreaks(t *testing.T) {
 // overlay writes the changed copies, and the file that names them to the go command.
 func overlay(t *testing.T, breaks []planted) string {
 	t.Helper()
-	root, err := filepath.Abs("..")
+	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package notifier_test
+package test
 
 import (
 	"go/parser"
@@ -53,6 +53,7 @@ const everything = "*"
 // name it here. A new arrow, or a new package, is a decision: it is made here.
 var graph = map[string]imports{
 	"cmd/notifier": {ours: []string{"internal/cli"}},
+	"test":         {tests: []string{"internal/testkit"}},
 	// The root package has the standard library alone, and how values are spelled.
 	".":                      {ours: []string{"internal/text/spelling"}},
 	"internal/text/spelling": {theirs: []string{"golang.org/x/net/idna"}},
@@ -448,7 +449,7 @@ var graph = map[string]imports{
 		tests:  []string{yaml, "golang.org/x/net/html", grpc, "github.com/santhosh-tekuri/jsonschema/v6"},
 	},
 	// e2e has only tests. They run the binary and inspect its stores, metrics and manual.
-	"e2e": {
+	"test/e2e": {
 		ours: []string{everything},
 		tests: []string{
 			pgx, yaml, prometheus, promql, "github.com/prometheus/procfs", sys, "modernc.org/sqlite", "modernc.org/libc", grpc, protobuf,
@@ -458,15 +459,15 @@ var graph = map[string]imports{
 	"internal/testkit": {ours: []string{"."}},
 	// compat holds the packages and the command to what was released. It is no
 	// part of the product, and its folders for releases use all that was exported.
-	"compat": {tests: []string{
-		".", "api", "delivery", "policy", "channels/simulate", "compat/aa7d601", "compat/v1a055ab", "proto/notifier/v1", "servertest",
+	"test/compat": {tests: []string{
+		".", "api", "delivery", "policy", "channels/simulate", "test/compat/aa7d601", "test/compat/v1a055ab", "proto/notifier/v1", "servertest",
 		prometheus, grpc, protobuf, "google.golang.org/genproto/googleapis/rpc", "github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks",
 	}},
-	"compat/aa7d601":  {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml}},
-	"compat/v1a055ab": {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml, grpc, protobuf, "github.com/chromedp/chromedp"}},
-	"compat/generate": {},
+	"test/compat/aa7d601":  {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml}},
+	"test/compat/v1a055ab": {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml, grpc, protobuf, "github.com/chromedp/chromedp"}},
+	"test/compat/generate": {},
 	// interop runs the command against programs that others wrote.
-	"interop": {
+	"test/interop": {
 		tests: []string{
 			".", "channels/simulate", "servertest", "github.com/standard-webhooks/standard-webhooks", "golang.org/x/oauth2",
 			"internal/testkit", yaml,
@@ -568,13 +569,13 @@ func ourFolder(imported string) (string, bool) {
 // middle are the packages that put the star together, or read what it is to be made
 // of. The bench serves the bare chain as the API is served, and asks Postgres what a
 // delivery cost.
-var middle = []string{"internal/cli", "e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
+var middle = []string{"internal/cli", "test/e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
 
 // The graph itself keeps to the design: whoever changes it by mistake is told.
 func TestImports_GraphIsAStar(t *testing.T) {
 	t.Parallel()
 	for dir, rules := range graph {
-		if slices.Contains(middle, dir) || strings.HasPrefix(dir, "compat/") {
+		if slices.Contains(middle, dir) || strings.HasPrefix(dir, "test/compat/") {
 			continue
 		}
 		for _, folder := range rules.ours {

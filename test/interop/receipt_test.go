@@ -25,7 +25,7 @@ func TestMail_Receipt(t *testing.T) {
 	web, smtp, dir := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t), t.TempDir()
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
 	eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
-	if err := os.CopyFS(dir+"/templates", os.DirFS("../examples/templates")); err != nil {
+	if err := os.CopyFS(dir+"/templates", os.DirFS("../../examples/templates")); err != nil {
 		t.Fatal(err)
 	}
 	testkit.WriteFiles(t, dir, map[string]string{
@@ -40,7 +40,7 @@ channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@exa
 	} {
 		send := exec.CommandContext(t.Context(), bin, "send", "-server", server, "-type", "receipt", "-recipient", "u_42", "-key", locale, "-wait", "1m",
 			"-to", "email=ann@example.com", "-cc", "accounts@example.com", "-bcc", "archive@example.com", "-locale", locale, "-time-zone", "Europe/Berlin",
-			"-data", "@../examples/data/receipt.json", "-attach", "../examples/data/receipt.pdf")
+			"-data", "@../../examples/data/receipt.json", "-attach", "../../examples/data/receipt.pdf")
 		if out, err := send.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
@@ -75,7 +75,7 @@ channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@exa
 
 func readExample(t *testing.T, name string) []byte {
 	t.Helper()
-	b, err := os.ReadFile("../examples/" + name)
+	b, err := os.ReadFile("../../examples/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

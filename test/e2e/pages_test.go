@@ -92,7 +92,7 @@ func TestCommandsIn(t *testing.T) {
 }
 
 func page(names ...string) string {
-	return filepath.Join(append([]string{".."}, names...)...)
+	return filepath.Join(append([]string{"../.."}, names...)...)
 }
 
 // marked are the commands of a page's blocks with one mark.

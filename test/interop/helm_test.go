@@ -24,7 +24,7 @@ import (
 
 // helmArgs returns the arguments of a Helm command on the chart with the example values.
 func helmArgs(command string, flags ...string) []string {
-	return append([]string{command, "../deploy/helm/notifier", "--kube-version=1.30.0", "--values=../deploy/helm/example.yaml"}, flags...)
+	return append([]string{command, "../../deploy/helm/notifier", "--kube-version=1.30.0", "--values=../../deploy/helm/example.yaml"}, flags...)
 }
 
 func commandOutput(t *testing.T, name string, args ...string) string {
@@ -66,7 +66,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 		"sqlite":   {"StatefulSet/notifier", nil, 0, ""},
 		"postgres": {"Deployment/notifier", []string{postgres, "--set=postgres.finishUpgrade=0.9.0"}, 1, ""},
 		"restricted role": {"Deployment/notifier", []string{postgres, "--set=postgres.ownerSecret=owner,postgres.finishUpgrade=1.0.0",
-			"--set-file=postgres.rolesSQL=../deploy/roles.sql"}, 3, "node"},
+			"--set-file=postgres.rolesSQL=../../deploy/roles.sql"}, 3, "node"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -151,7 +151,7 @@ func runMigrationJob(t *testing.T, release objects, secrets map[string]map[strin
 		commandOutput(t, "env", pod.envArgs(step)...)
 	}
 	if role != "" {
-		commandOutput(t, "env", "NODE_PASSWORD=test", "psql", "-v", "ON_ERROR_STOP=1", "-f", "../deploy/node.sql", owner)
+		commandOutput(t, "env", "NODE_PASSWORD=test", "psql", "-v", "ON_ERROR_STOP=1", "-f", "../../deploy/node.sql", owner)
 	}
 }
 

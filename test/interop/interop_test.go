@@ -46,7 +46,7 @@ var binary = sync.OnceValues(func() (bin string, err error) {
 		return "", err
 	}
 	bin = filepath.Join(built, "notifier")
-	if out, err := exec.Command("go", "build", "-o", bin, "../cmd/notifier").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", bin, "../../cmd/notifier").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the notifier: %w\n%s", err, out)
 	}
 	return bin, nil

@@ -28,7 +28,7 @@ func TestDeploy_RedisUserHasTheRightsOfANode(t *testing.T) {
 	// What go-redis sends to connect and on a cluster, what runs a script, and the
 	// question of redisaudit.
 	needs := []string{"hello", "auth", "select", "cluster|slots", "asking", "eval", "evalsha", "info"}
-	needs = append(needs, commandsOf(t, "..")...)
+	needs = append(needs, commandsOf(t, "../..")...)
 	slices.Sort(has)
 	slices.Sort(needs)
 	if diff := cmp.Diff(slices.Compact(needs), has); diff != "" {

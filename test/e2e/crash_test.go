@@ -23,7 +23,7 @@ import (
 // the suffixes that it has a fault point for.
 func codeSteps(t *testing.T) (steps []string, points map[string]bool) {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "delivery", "step.go"), nil, 0)
+	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "delivery", "step.go"), nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

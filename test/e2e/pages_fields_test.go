@@ -46,7 +46,7 @@ var (
 
 func readFieldPage(t *testing.T, name string) *fieldPage {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "docs", name))
+	text, err := os.ReadFile(filepath.Join("../..", "docs", name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func TestPages_APIFields(t *testing.T) {
 // errorCodes are the constants of type Code, as they are declared.
 func errorCodes(t *testing.T) (codes []string) {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "error.go"), nil, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "error.go"), nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ var typed = regexp.MustCompile("(?s)<!-- test:none: make interop runs it -->\n``
 // commands returns the block of docs/grpc.md that begins with a program's name.
 func commands(t *testing.T, program string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("..", "docs", "grpc.md"))
+	page, err := os.ReadFile(filepath.Join("../..", "docs", "grpc.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func python(t *testing.T) string {
 func TestPages_CallersByGRPC(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	clone, err := filepath.Abs("..")
+	clone, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}

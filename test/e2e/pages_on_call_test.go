@@ -23,7 +23,7 @@ import (
 )
 
 // repository is the folder of go.mod, from here.
-var repository = ".."
+var repository = "../.."
 
 // manualPage returns a page of the manual.
 func manualPage(t *testing.T, name string) string {

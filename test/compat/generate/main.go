@@ -5,7 +5,7 @@
 // Run it at the root of a checkout of the release, whose name must be a Go
 // identifier, such as v2 or aa7d601:
 //
-//	go run ./compat/generate NAME
+//	go run ./test/compat/generate NAME
 //
 // It writes compat/NAME/exported_linux.go, or that of another system: some names
 // exist on one system only.
@@ -30,7 +30,7 @@ import (
 
 func main() {
 	if len(os.Args) != 2 || !token.IsIdentifier(os.Args[1]) {
-		fmt.Fprintln(os.Stderr, "usage: go run ./compat/generate NAME, at the root of the module; NAME is a Go identifier")
+		fmt.Fprintln(os.Stderr, "usage: go run ./test/compat/generate NAME, at the root of the module; NAME is a Go identifier")
 		os.Exit(2)
 	}
 	if err := generate(os.Args[1]); err != nil {

@@ -204,7 +204,7 @@ func TestRelay_ShopExample(t *testing.T) {
 	t.Parallel()
 	sim, database := startProviders(t), servertest.SharedPostgres(t).Database(t)
 	shop := filepath.Join(t.TempDir(), "shop")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", shop, "../examples/shop").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", shop, "../../examples/shop").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	for _, step := range []struct{ args, want string }{
@@ -224,7 +224,7 @@ expires_after: 1h
 channels: [{channel: email}]
 data: {order_id: {filled: true}, carrier: {filled: true}, tracking_url: {}}
 `})
-	if err := os.CopyFS(filepath.Join(dir, "templates/order_shipped"), os.DirFS("../examples/templates/order_shipped")); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, "templates/order_shipped"), os.DirFS("../../examples/templates/order_shipped")); err != nil {
 		t.Fatal(err)
 	}
 	s := newServer(t, buildBinary(t), dir)

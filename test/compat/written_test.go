@@ -37,7 +37,7 @@ func TestSchema(t *testing.T) {
 		}
 		for line := range strings.Lines(string(list)) {
 			want, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
-			text, err := os.ReadFile(filepath.Join("..", name))
+			text, err := os.ReadFile(filepath.Join("../..", name))
 			if got := fmt.Sprintf("%x", sha256.Sum256(text)); err != nil || got != want {
 				t.Errorf("%s: the migration %s was released and is edited: put it back, and write another one (%v)", r.name, name, err)
 			}

@@ -53,7 +53,7 @@ func TestPages_Callers(t *testing.T) {
 // names of those that send a message, and of those for the other calls.
 func programs(t *testing.T, page, dir string) (names, others []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "docs", page))
+	text, err := os.ReadFile(filepath.Join("../..", "docs", page))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func runProgram(t *testing.T, dir, name, server string) string {
 		t.Fatalf("nothing here runs %s", name)
 	}
 	if filepath.Ext(name) == ".go" {
-		dir, name = "..", filepath.Join(dir, name) // resolve imports in this module
+		dir, name = "../..", filepath.Join(dir, name) // resolve imports in this module
 	}
 	return run(t, dir, server, append(runner[:len(runner):len(runner)], name)...)
 }

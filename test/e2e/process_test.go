@@ -49,7 +49,7 @@ func buildBinary(t *testing.T, tags ...string) string {
 	if build == nil {
 		bin := filepath.Join(binaries.dir, fmt.Sprint(len(binaries.by)), "notifier")
 		build = sync.OnceValues(func() (string, error) {
-			out, err := exec.Command("go", "build", "-ldflags=-s -w", "-tags", name, "-o", bin, "../cmd/notifier").CombinedOutput()
+			out, err := exec.Command("go", "build", "-ldflags=-s -w", "-tags", name, "-o", bin, "../../cmd/notifier").CombinedOutput()
 			if err != nil {
 				err = fmt.Errorf("%w\n%s", err, out)
 			}

@@ -166,3 +166,32 @@ func (d *Delivery) FirstDue(now time.Time) (time.Time, Reason) {
 func CapUnit(id ID, channel Channel, n int) string {
 	return id.String() + ":" + string(channel) + ":" + strconv.Itoa(n)
 }
+
+// Order is the order of recording and sending, which determines the delivery
+// guarantee.
+type Order string
+
+const (
+	// OrderClaimFirst records, then sends. Delivery is at-most-once: a message can be
+	// lost but is never duplicated.
+	OrderClaimFirst Order = "claim_first"
+	// OrderSendFirst sends, then records. Delivery is at-least-once: a crash can
+	// duplicate a message but cannot lose it.
+	OrderSendFirst Order = "send_first"
+)
+
+// Channel is a delivery medium, such as email or SMS.
+type Channel string
+
+// The channels.
+const (
+	ChannelAPNs    Channel = "apns"
+	ChannelFCM     Channel = "fcm"
+	ChannelWebPush Channel = "webpush"
+	ChannelEmail   Channel = "email"
+	ChannelSMS     Channel = "sms"
+	ChannelWebhook Channel = "webhook"
+)
+
+// Channels lists all channels in documentation order.
+var Channels = [...]Channel{ChannelAPNs, ChannelFCM, ChannelWebPush, ChannelEmail, ChannelSMS, ChannelWebhook}

@@ -37,3 +37,65 @@ type ToSettle struct {
 	// Count may then be too low, and older groups may be missing.
 	More bool
 }
+
+// AccountState is the health of a provider account as seen by one process.
+type AccountState string
+
+// The states of an account.
+const (
+	AccountWorking AccountState = "working"
+	// AccountProbing means sending through the account has stopped, except for one trial
+	// delivery that tests whether the account works again.
+	AccountProbing AccountState = "probing"
+	AccountStopped AccountState = "stopped"
+)
+
+// AccountView is the status of a provider account. Each process tracks it
+// independently.
+type AccountView struct {
+	Channel Channel
+	Name    string
+	State   AccountState
+	// Why and Since are the cause and start of an outage. Why is ReasonBreaker,
+	// ReasonBadCredentials or ReasonThrottled.
+	Why   Reason
+	Since time.Time
+	// Until is when requests to the provider resume, or zero if that time is unknown.
+	Until time.Time
+}
+
+// CapQuery selects the frequency cap counters of one recipient.
+type CapQuery struct {
+	Tenant    string
+	Recipient string
+	// Type, if set, selects only the caps of that notification type.
+	Type string
+	// Types, if not empty, restricts the result to types that match one of these
+	// path.Match patterns.
+	Types []string
+	// Data holds template variable values that select a counter. For example, a cap that
+	// counts messages per order needs the order's ID.
+	Data map[string]string
+}
+
+// CapUsage is the API representation of one frequency cap counter.
+type CapUsage struct {
+	Name string `json:"name"`
+	// Types and Channels list the notification types and channels that share the counter.
+	Types    []string  `json:"types"`
+	Channels []Channel `json:"channels"`
+	Per      []string  `json:"per"`
+	Limit    int       `json:"limit"`
+	// Window is a duration in the format of time.Duration.String.
+	Window string  `json:"window"`
+	Then   CapRule `json:"then"`
+	// Count is the number of sends in the cap's current window. It is nil if the query lacks
+	// a variable that is needed to select the counter; see Missing.
+	Count *int `json:"count,omitempty"`
+	// FreesAt is when the recipient's remaining allowance next grows, because earlier sends
+	// leave the cap's window. It is zero if no sends are counted.
+	FreesAt time.Time `json:"frees_at,omitzero"`
+	// Missing lists the template variables that are needed to select the counter but that
+	// the query did not supply.
+	Missing []string `json:"missing,omitempty"`
+}

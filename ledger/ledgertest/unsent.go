@@ -1,0 +1,45 @@
+package ledgertest
+
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
+
+type attemptReader interface {
+	ReturnedUnsent(context.Context, notifier.Owner, notifier.Hold) (bool, error)
+}
+
+func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want bool) {
+	w.Helper()
+	if got, err := optional[attemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
+		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
+	}
+}
+
+var unsentRows = []row{
+	{"only the exact delivery, fence and owner match", func(w *world) {
+		l := w.permitted()
+		h := l.Hold()
+		w.wantReturnedUnsent(me, h, false)
+		w.giveBack(me, refused(h))
+		w.wantReturnedUnsent(me, h, true)
+		w.wantReturnedUnsent(you, h, false)
+		w.wantReturnedUnsent(me, notifier.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
+		h.ID.Ordinal++
+		w.wantReturnedUnsent(me, h, false)
+	}},
+	{"an expired lease proves nothing", func(w *world) {
+		l := w.leased(claimFirst)
+		w.pass(leaseFor)
+		w.sweep(false)
+		w.wantReturnedUnsent(me, l.Hold(), false)
+		w.giveBack(me, refused(w.hold(me)))
+		w.wantReturnedUnsent(me, l.Hold(), false)
+	}},
+	{"an unknown outcome proves nothing", func(w *world) {
+		l := w.leased(sendFirst)
+		w.giveBack(me, lost(l.Hold()))
+		w.wantReturnedUnsent(me, l.Hold(), false)
+	}},
+}

@@ -1,0 +1,19 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/notifier/notifier"
+)
+
+// ReturnedUnsent reports whether owner itself recorded the attempt h as not sent when it
+// requeued the delivery. An attempt that the sweep ended does not count.
+func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h notifier.Hold) (unsent bool, err error) {
+	const find = `SELECT EXISTS (SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ?
+		AND ended = 'returned' AND outcome = 'not_sent')`
+	if err := l.reads.QueryRowContext(ctx, find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner)).Scan(&unsent); err != nil {
+		return false, fmt.Errorf("read attempt %d of %v: %w", h.Fence, h.ID, err)
+	}
+	return unsent, nil
+}

@@ -40,6 +40,9 @@ type Request struct {
 	Home string
 	// Attachments are sent with every email. The policy must allow them.
 	Attachments []Attachment
+	// CreatedAt is when the application created the message, if it has waited in an outbox or
+	// queue since. The policy's expires_after counts from then, or from a later SendAt.
+	CreatedAt time.Time
 }
 
 // Accepted is the response to a Request.

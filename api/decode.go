@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, entity, version, time_zone, home, attachments, key"
+const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, created_at, entity, version, time_zone, home, attachments, key"
 
 // parsed is a request as the body has it: without tenant, and with the key
 // only if the body has one.
@@ -52,6 +52,8 @@ func (p *parsed) member(d *strictjson.Decoder, name string) error {
 		return d.Time(&p.req.SendAt)
 	case "expires_at":
 		return d.Time(&p.req.ExpiresAt)
+	case "created_at":
+		return d.Time(&p.req.CreatedAt)
 	case "entity":
 		return d.ID(&p.req.Entity)
 	case "version":

@@ -46,7 +46,7 @@ func Check(req *notifier.Request) error {
 	for _, t := range [...]struct {
 		field string
 		at    time.Time
-	}{{"send_at", req.SendAt}, {"expires_at", req.ExpiresAt}} {
+	}{{"send_at", req.SendAt}, {"expires_at", req.ExpiresAt}, {"created_at", req.CreatedAt}} {
 		if problem := TimeProblem(t.at); problem != "" && !t.at.IsZero() {
 			return invalid(t.field, problem)
 		}

@@ -11,7 +11,6 @@ package request
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 	"time"
 
@@ -55,12 +54,8 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	if err := p.CheckData(req.Data); err != nil {
 		return in, nil, err
 	}
-	// A send_at in the past means now.
-	starts := now
-	if req.SendAt.After(now) {
-		in.SendAt, starts = req.SendAt, req.SendAt
-	}
-	if err := checkTimes(p, req, now, starts); err != nil {
+	shortened, err := setSchedule(&in, p, req, now)
+	if err != nil {
 		return in, nil, err
 	}
 	in.Tenant, in.Key, in.Type, in.Recipient = req.Tenant, req.Key, req.Type, req.Recipient
@@ -74,12 +69,6 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	if req.Version > 0 {
 		in.Entity, in.Version = entityDigest(p, req), req.Version
 	}
-	// A request can shorten the policy's expiry but cannot extend it.
-	latest := starts.Add(p.ExpiresAfter)
-	shortened := req.ExpiresAt.After(latest)
-	if in.ExpiresAt = req.ExpiresAt; in.ExpiresAt.IsZero() || shortened {
-		in.ExpiresAt = latest
-	}
 	if err = identify(&in, req); err != nil {
 		return in, nil, err
 	}
@@ -90,18 +79,4 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 		ignored = append([]string{"expires_at"}, ignored...)
 	}
 	return in, ignored, nil
-}
-
-// checkTimes validates send_at and expires_at against the policy. starts is when the
-// first attempt is due.
-func checkTimes(p *policy.Policy, req *notifier.Request, now, starts time.Time) error {
-	if ahead := p.DedupeWindow / 2; req.SendAt.After(now.Add(ahead)) {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: "send_at",
-			Message: fmt.Sprintf("send_at must be at most %s in the future (half of the type's dedupe_window)", ahead)}
-	}
-	if !req.ExpiresAt.IsZero() && !req.ExpiresAt.After(starts) {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: "expires_at",
-			Message: "expires_at must be in the future and later than send_at"}
-	}
-	return nil
 }

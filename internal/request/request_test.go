@@ -139,6 +139,7 @@ func TestIntent_Times(t *testing.T) {
 		name                string
 		send, expires       time.Duration // from now; zero: not given
 		wantSend, wantUntil time.Duration
+		created             time.Duration
 		field               string
 		shortened           bool
 	}{
@@ -151,6 +152,15 @@ func TestIntent_Times(t *testing.T) {
 		{name: "expires later than the policy has it", send: hour, expires: 4 * hour, wantSend: hour, wantUntil: 3 * hour, shortened: true},
 		{name: "expired", expires: -1, field: "expires_at"},
 		{name: "expires when it is sent", send: hour, expires: hour, field: "expires_at"},
+		{name: "created earlier", created: -hour, wantUntil: hour},
+		{name: "created in the future", created: hour, wantUntil: 2 * hour},
+		{name: "created a lifetime ago", created: -2 * hour, field: "created_at"},
+		{name: "created long ago, due later", created: -9 * hour, send: hour, wantSend: hour, wantUntil: 3 * hour},
+		{name: "created long ago, recently due", created: -9 * hour, send: -hour, wantUntil: hour},
+		{name: "created and due long ago", created: -9 * hour, send: -3 * hour, field: "created_at"},
+		{name: "created after send_at", created: -hour, send: -9 * hour, wantUntil: hour},
+		{name: "created earlier, expires_at too late", created: -hour, expires: 2 * hour, wantUntil: hour, shortened: true},
+		{name: "expires_at does not revive", created: -3 * hour, expires: hour, field: "created_at"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -161,7 +171,7 @@ func TestIntent_Times(t *testing.T) {
 				return now.Add(d)
 			}
 			req := news()
-			req.SendAt, req.ExpiresAt = at(tc.send), at(tc.expires)
+			req.SendAt, req.ExpiresAt, req.CreatedAt = at(tc.send), at(tc.expires), at(tc.created)
 			got, ignored, err := r.Intent(&req, now, now)
 			if tc.field != "" {
 				wantError(t, err, notifier.CodeInvalid, tc.field)

@@ -49,6 +49,7 @@ var steps = []step{
 	{"another recipient", "all", notes, "Send", strings.Replace(note("note", "a", ""), "u_1", "u_2", 1), "", notifier.CodeKeyReused, "key"},
 	{"a channel of no use", "all", notes, "Send", strings.Replace(note("note", "b", `, "wait": "30s"`), `"to": {`, `"to": {"email": [{"address": "a@example.com"}], `, 1), "", "", ""},
 	{"later", "all", notes, "Send", note("note", "later", `, "send_at": "2199-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
+	{"created too long ago", "all", notes, "Send", note("note", "late", `, "created_at": "2001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "created_at"},
 	{"at no time", "all", notes, "Send", note("note", "later", `, "send_at": "0001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
 	{"by id", "all", "GET /v1/notifications/{ntf}", "Get", "", `{"id": "{ntf}"}`, "", ""},
 	{"by the id of a delivery", "all", "GET /v1/notifications/{dlv}", "Get", "", `{"id": "{dlv}"}`, "", ""},

@@ -103,6 +103,9 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if req.ExpiresAt, err = instant("expires_at", in.ExpiresAt); err != nil {
 		return req, err
 	}
+	if req.CreatedAt, err = instant("created_at", in.CreatedAt); err != nil {
+		return req, err
+	}
 	if in.Wait != nil && (!in.Wait.IsValid() || in.Wait.AsDuration() < 0) {
 		return req, &notifier.Error{Code: notifier.CodeInvalid, Field: "wait", Message: "must be a duration such as 5s"}
 	}

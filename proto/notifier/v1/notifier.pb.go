@@ -97,7 +97,11 @@ type SendRequest struct {
 	Home string `protobuf:"bytes,13,opt,name=home,proto3" json:"home,omitempty"`
 	// Up to 20 files to send with every email. Their total size is limited by the policy's
 	// attachments.max_bytes. A replay keeps the first request's files.
-	Attachments   []*Attachment `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Attachments []*Attachment `protobuf:"bytes,14,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	// When your application created the message, if it has waited in an outbox or queue. The
+	// policy's expires_after counts from this time or a later send_at. A new message that has
+	// already expired is rejected. Replays ignore this field.
+	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +230,13 @@ func (x *SendRequest) GetHome() string {
 func (x *SendRequest) GetAttachments() []*Attachment {
 	if x != nil {
 		return x.Attachments
+	}
+	return nil
+}
+
+func (x *SendRequest) GetCreatedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreatedAt
 	}
 	return nil
 }
@@ -4492,7 +4503,7 @@ var File_notifier_v1_notifier_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\n" +
-	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe2\x03\n" +
+	"\x1anotifier/v1/notifier.proto\x12\vnotifier.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x04\n" +
 	"\vSendRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1c\n" +
@@ -4509,7 +4520,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\aversion\x18\v \x01(\x03R\aversion\x12\x1b\n" +
 	"\ttime_zone\x18\f \x01(\tR\btimeZone\x12\x12\n" +
 	"\x04home\x18\r \x01(\tR\x04home\x129\n" +
-	"\vattachments\x18\x0e \x03(\v2\x17.notifier.v1.AttachmentR\vattachments\"\x84\x01\n" +
+	"\vattachments\x18\x0e \x03(\v2\x17.notifier.v1.AttachmentR\vattachments\x129\n" +
+	"\n" +
+	"created_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\x84\x01\n" +
 	"\n" +
 	"Attachment\x12\x1a\n" +
 	"\bfilename\x18\x01 \x01(\tR\bfilename\x12!\n" +
@@ -4969,107 +4982,108 @@ var file_notifier_v1_notifier_proto_depIdxs = []int32{
 	55, // 2: notifier.v1.SendRequest.expires_at:type_name -> google.protobuf.Timestamp
 	56, // 3: notifier.v1.SendRequest.wait:type_name -> google.protobuf.Duration
 	1,  // 4: notifier.v1.SendRequest.attachments:type_name -> notifier.v1.Attachment
-	4,  // 5: notifier.v1.Addresses.apns:type_name -> notifier.v1.ApnsAddress
-	5,  // 6: notifier.v1.Addresses.fcm:type_name -> notifier.v1.FcmAddress
-	6,  // 7: notifier.v1.Addresses.webpush:type_name -> notifier.v1.WebPushAddress
-	8,  // 8: notifier.v1.Addresses.email:type_name -> notifier.v1.EmailAddress
-	9,  // 9: notifier.v1.Addresses.sms:type_name -> notifier.v1.SmsAddress
-	10, // 10: notifier.v1.Addresses.webhook:type_name -> notifier.v1.WebhookAddress
-	55, // 11: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
-	55, // 12: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
-	7,  // 13: notifier.v1.WebPushAddress.keys:type_name -> notifier.v1.WebPushKeys
-	55, // 14: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
-	55, // 15: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
-	16, // 16: notifier.v1.SendResponse.notification:type_name -> notifier.v1.Notification
-	16, // 17: notifier.v1.GetResponse.notification:type_name -> notifier.v1.Notification
-	55, // 18: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
-	55, // 19: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
-	16, // 20: notifier.v1.ListResponse.notifications:type_name -> notifier.v1.Notification
-	55, // 21: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
-	53, // 22: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
-	55, // 23: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
-	55, // 24: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
-	55, // 25: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
-	17, // 26: notifier.v1.Notification.deliveries:type_name -> notifier.v1.Delivery
-	2,  // 27: notifier.v1.Notification.attachments:type_name -> notifier.v1.AttachmentView
-	55, // 28: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
-	19, // 29: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
-	20, // 30: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
-	18, // 31: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
-	55, // 32: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
-	55, // 33: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
-	55, // 34: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
-	55, // 35: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
-	55, // 36: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
-	55, // 37: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
-	24, // 38: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
-	21, // 39: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 40: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	17, // 41: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
-	17, // 42: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
-	21, // 43: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 44: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	55, // 45: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	35, // 46: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	55, // 47: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
-	17, // 48: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
-	21, // 49: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
-	55, // 50: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
-	55, // 51: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
-	35, // 52: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
-	42, // 53: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
-	55, // 54: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
-	42, // 55: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
-	42, // 56: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
-	55, // 57: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
-	55, // 58: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	55, // 59: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
-	49, // 60: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
-	49, // 61: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	49, // 62: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
-	55, // 63: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
-	55, // 64: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
-	55, // 65: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
-	54, // 66: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
-	52, // 67: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
-	55, // 68: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
-	0,  // 69: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
-	12, // 70: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
-	14, // 71: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
-	22, // 72: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
-	25, // 73: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
-	27, // 74: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
-	29, // 75: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
-	31, // 76: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
-	33, // 77: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
-	36, // 78: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
-	38, // 79: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
-	40, // 80: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
-	43, // 81: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
-	45, // 82: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
-	47, // 83: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
-	50, // 84: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
-	11, // 85: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
-	13, // 86: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
-	15, // 87: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
-	23, // 88: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
-	26, // 89: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
-	28, // 90: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
-	30, // 91: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
-	32, // 92: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
-	34, // 93: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
-	37, // 94: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
-	39, // 95: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
-	41, // 96: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
-	44, // 97: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
-	46, // 98: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
-	48, // 99: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
-	51, // 100: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
-	85, // [85:101] is the sub-list for method output_type
-	69, // [69:85] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	55, // 5: notifier.v1.SendRequest.created_at:type_name -> google.protobuf.Timestamp
+	4,  // 6: notifier.v1.Addresses.apns:type_name -> notifier.v1.ApnsAddress
+	5,  // 7: notifier.v1.Addresses.fcm:type_name -> notifier.v1.FcmAddress
+	6,  // 8: notifier.v1.Addresses.webpush:type_name -> notifier.v1.WebPushAddress
+	8,  // 9: notifier.v1.Addresses.email:type_name -> notifier.v1.EmailAddress
+	9,  // 10: notifier.v1.Addresses.sms:type_name -> notifier.v1.SmsAddress
+	10, // 11: notifier.v1.Addresses.webhook:type_name -> notifier.v1.WebhookAddress
+	55, // 12: notifier.v1.ApnsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	55, // 13: notifier.v1.FcmAddress.registered_at:type_name -> google.protobuf.Timestamp
+	7,  // 14: notifier.v1.WebPushAddress.keys:type_name -> notifier.v1.WebPushKeys
+	55, // 15: notifier.v1.WebPushAddress.registered_at:type_name -> google.protobuf.Timestamp
+	55, // 16: notifier.v1.SmsAddress.registered_at:type_name -> google.protobuf.Timestamp
+	16, // 17: notifier.v1.SendResponse.notification:type_name -> notifier.v1.Notification
+	16, // 18: notifier.v1.GetResponse.notification:type_name -> notifier.v1.Notification
+	55, // 19: notifier.v1.ListRequest.since:type_name -> google.protobuf.Timestamp
+	55, // 20: notifier.v1.ListRequest.until:type_name -> google.protobuf.Timestamp
+	16, // 21: notifier.v1.ListResponse.notifications:type_name -> notifier.v1.Notification
+	55, // 22: notifier.v1.ListResponse.since:type_name -> google.protobuf.Timestamp
+	53, // 23: notifier.v1.Notification.counts:type_name -> notifier.v1.Notification.CountsEntry
+	55, // 24: notifier.v1.Notification.accepted_at:type_name -> google.protobuf.Timestamp
+	55, // 25: notifier.v1.Notification.send_at:type_name -> google.protobuf.Timestamp
+	55, // 26: notifier.v1.Notification.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 27: notifier.v1.Notification.deliveries:type_name -> notifier.v1.Delivery
+	2,  // 28: notifier.v1.Notification.attachments:type_name -> notifier.v1.AttachmentView
+	55, // 29: notifier.v1.Delivery.next_attempt_at:type_name -> google.protobuf.Timestamp
+	19, // 30: notifier.v1.Delivery.attempts:type_name -> notifier.v1.Attempt
+	20, // 31: notifier.v1.Delivery.receipts:type_name -> notifier.v1.Receipt
+	18, // 32: notifier.v1.Delivery.acts:type_name -> notifier.v1.Act
+	55, // 33: notifier.v1.Act.at:type_name -> google.protobuf.Timestamp
+	55, // 34: notifier.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
+	55, // 35: notifier.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
+	55, // 36: notifier.v1.Receipt.at:type_name -> google.protobuf.Timestamp
+	55, // 37: notifier.v1.Filter.since:type_name -> google.protobuf.Timestamp
+	55, // 38: notifier.v1.Filter.until:type_name -> google.protobuf.Timestamp
+	24, // 39: notifier.v1.CancelResponse.deliveries:type_name -> notifier.v1.CancelledDelivery
+	21, // 40: notifier.v1.CancelAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 41: notifier.v1.ResolveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 42: notifier.v1.ResolveResponse.delivery:type_name -> notifier.v1.Delivery
+	17, // 43: notifier.v1.ResolveResponse.redriven:type_name -> notifier.v1.Delivery
+	21, // 44: notifier.v1.ResolveAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 45: notifier.v1.ResolveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 46: notifier.v1.ResolveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	35, // 47: notifier.v1.ResolveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	55, // 48: notifier.v1.RedriveRequest.expires_at:type_name -> google.protobuf.Timestamp
+	17, // 49: notifier.v1.RedriveResponse.delivery:type_name -> notifier.v1.Delivery
+	21, // 50: notifier.v1.RedriveAllRequest.filter:type_name -> notifier.v1.Filter
+	55, // 51: notifier.v1.RedriveAllRequest.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 52: notifier.v1.RedriveAllRequest.include_redrives_before:type_name -> google.protobuf.Timestamp
+	35, // 53: notifier.v1.RedriveAllResponse.refusals:type_name -> notifier.v1.Refusal
+	42, // 54: notifier.v1.ListPausesResponse.pauses:type_name -> notifier.v1.Pause
+	55, // 55: notifier.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
+	42, // 56: notifier.v1.PauseResponse.pause:type_name -> notifier.v1.Pause
+	42, // 57: notifier.v1.ResumeResponse.pause:type_name -> notifier.v1.Pause
+	55, // 58: notifier.v1.Pause.since:type_name -> google.protobuf.Timestamp
+	55, // 59: notifier.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	55, // 60: notifier.v1.Pause.ended_at:type_name -> google.protobuf.Timestamp
+	49, // 61: notifier.v1.ListSuppressionsResponse.suppressions:type_name -> notifier.v1.Suppression
+	49, // 62: notifier.v1.SuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	49, // 63: notifier.v1.UnsuppressResponse.suppression:type_name -> notifier.v1.Suppression
+	55, // 64: notifier.v1.Suppression.at:type_name -> google.protobuf.Timestamp
+	55, // 65: notifier.v1.Suppression.since:type_name -> google.protobuf.Timestamp
+	55, // 66: notifier.v1.Suppression.ended_at:type_name -> google.protobuf.Timestamp
+	54, // 67: notifier.v1.ListCapsRequest.data:type_name -> notifier.v1.ListCapsRequest.DataEntry
+	52, // 68: notifier.v1.ListCapsResponse.caps:type_name -> notifier.v1.CapUsage
+	55, // 69: notifier.v1.CapUsage.frees_at:type_name -> google.protobuf.Timestamp
+	0,  // 70: notifier.v1.NotifierService.Send:input_type -> notifier.v1.SendRequest
+	12, // 71: notifier.v1.NotifierService.Get:input_type -> notifier.v1.GetRequest
+	14, // 72: notifier.v1.NotifierService.List:input_type -> notifier.v1.ListRequest
+	22, // 73: notifier.v1.NotifierService.Cancel:input_type -> notifier.v1.CancelRequest
+	25, // 74: notifier.v1.NotifierService.CancelAll:input_type -> notifier.v1.CancelAllRequest
+	27, // 75: notifier.v1.NotifierService.Resolve:input_type -> notifier.v1.ResolveRequest
+	29, // 76: notifier.v1.NotifierService.ResolveAll:input_type -> notifier.v1.ResolveAllRequest
+	31, // 77: notifier.v1.NotifierService.Redrive:input_type -> notifier.v1.RedriveRequest
+	33, // 78: notifier.v1.NotifierService.RedriveAll:input_type -> notifier.v1.RedriveAllRequest
+	36, // 79: notifier.v1.NotifierService.ListPauses:input_type -> notifier.v1.ListPausesRequest
+	38, // 80: notifier.v1.NotifierService.Pause:input_type -> notifier.v1.PauseRequest
+	40, // 81: notifier.v1.NotifierService.Resume:input_type -> notifier.v1.ResumeRequest
+	43, // 82: notifier.v1.NotifierService.ListSuppressions:input_type -> notifier.v1.ListSuppressionsRequest
+	45, // 83: notifier.v1.NotifierService.Suppress:input_type -> notifier.v1.SuppressRequest
+	47, // 84: notifier.v1.NotifierService.Unsuppress:input_type -> notifier.v1.UnsuppressRequest
+	50, // 85: notifier.v1.CapService.ListCaps:input_type -> notifier.v1.ListCapsRequest
+	11, // 86: notifier.v1.NotifierService.Send:output_type -> notifier.v1.SendResponse
+	13, // 87: notifier.v1.NotifierService.Get:output_type -> notifier.v1.GetResponse
+	15, // 88: notifier.v1.NotifierService.List:output_type -> notifier.v1.ListResponse
+	23, // 89: notifier.v1.NotifierService.Cancel:output_type -> notifier.v1.CancelResponse
+	26, // 90: notifier.v1.NotifierService.CancelAll:output_type -> notifier.v1.CancelAllResponse
+	28, // 91: notifier.v1.NotifierService.Resolve:output_type -> notifier.v1.ResolveResponse
+	30, // 92: notifier.v1.NotifierService.ResolveAll:output_type -> notifier.v1.ResolveAllResponse
+	32, // 93: notifier.v1.NotifierService.Redrive:output_type -> notifier.v1.RedriveResponse
+	34, // 94: notifier.v1.NotifierService.RedriveAll:output_type -> notifier.v1.RedriveAllResponse
+	37, // 95: notifier.v1.NotifierService.ListPauses:output_type -> notifier.v1.ListPausesResponse
+	39, // 96: notifier.v1.NotifierService.Pause:output_type -> notifier.v1.PauseResponse
+	41, // 97: notifier.v1.NotifierService.Resume:output_type -> notifier.v1.ResumeResponse
+	44, // 98: notifier.v1.NotifierService.ListSuppressions:output_type -> notifier.v1.ListSuppressionsResponse
+	46, // 99: notifier.v1.NotifierService.Suppress:output_type -> notifier.v1.SuppressResponse
+	48, // 100: notifier.v1.NotifierService.Unsuppress:output_type -> notifier.v1.UnsuppressResponse
+	51, // 101: notifier.v1.CapService.ListCaps:output_type -> notifier.v1.ListCapsResponse
+	86, // [86:102] is the sub-list for method output_type
+	70, // [70:86] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_notifier_v1_notifier_proto_init() }

@@ -1,0 +1,88 @@
+// Package cell interprets the cells of exported tables. CSV has no types, and each database,
+// spreadsheet and locale has its own spelling of booleans, numbers, dates and lists.
+//
+// Errors never quote a value, which could be secret.
+package cell
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// nullWords are the markers for a missing value, and the results of failed formulas.
+	nullWords = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B
+		#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
+	trueWords = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
+		igaz doğru истина ja oui sí sì sim`)
+	falseWords = strings.Fields(`false f no n off falsch faux falso onwaar falskt falsk usann epätosi fałsz nepravda
+		hamis yanliş yanlış ложь nein non não nee nej`)
+	zero = regexp.MustCompile(`^-?0([.,]0+)?$`)
+)
+
+// IsNull reports whether s marks a missing value, as \N and #N/A do. "Null", "None" and "NA"
+// do not, because they can be names.
+func IsNull(s string) bool { return slices.Contains(nullWords, s) }
+
+// Bool parses a boolean such as t, FALSE, 0, yes or FALSCH. ok is false for other text.
+func Bool(s string) (value, ok bool) {
+	s = strings.ToLower(s)
+	if slices.Contains(trueWords, s) {
+		return true, true
+	}
+	return false, slices.Contains(falseWords, s) || zero.MatchString(s)
+}
+
+var (
+	// arrayItem matches the first item of a Postgres array, and the delimiter after it.
+	arrayItem = regexp.MustCompile(`(?s)^(?:"((?:[^"\\]|\\.)*)"|([^"\\{},]+))(,|\}$)`)
+	escape    = regexp.MustCompile(`(?s)\\(.)`)
+)
+
+// List parses a Postgres array such as {a,"b c"}, or a JSON array of scalars. It omits null
+// items. ok is false for other text, including nested arrays.
+func List(s string) (items []string, ok bool) {
+	if strings.HasPrefix(s, "[") {
+		return parseJSONArray(s)
+	}
+	rest, ok := strings.CutPrefix(s, "{")
+	if !ok || rest == "}" {
+		return nil, ok
+	}
+	for {
+		m := arrayItem.FindStringSubmatch(rest)
+		switch {
+		case m == nil:
+			return nil, false
+		case m[2] == "":
+			items = append(items, escape.ReplaceAllString(m[1], "$1"))
+		case m[2] != "NULL":
+			items = append(items, strings.TrimSpace(m[2]))
+		}
+		if rest = rest[len(m[0]):]; m[3] == "}" {
+			return items, true
+		}
+	}
+}
+
+func parseJSONArray(s string) (items []string, ok bool) {
+	var values []json.RawMessage
+	if json.Unmarshal([]byte(s), &values) != nil {
+		return nil, false
+	}
+	for _, value := range values {
+		item := string(value)
+		switch value[0] {
+		case '[', '{':
+			return nil, false
+		case 'n':
+			continue
+		case '"':
+			_ = json.Unmarshal(value, &item) // it was validated above
+		}
+		items = append(items, item)
+	}
+	return items, true
+}

@@ -5,14 +5,9 @@ package apiclient
 import (
 	"encoding/json"
 	"errors"
-	"io"
-	"net/http"
 
 	"github.com/notifier/notifier"
 )
-
-// maxAnswer is the response size limit in bytes.
-const maxAnswer = 8 << 20
 
 // Request is the body of POST /v1/notifications.
 type Request struct {
@@ -39,12 +34,6 @@ type Answer struct {
 	// Replayed is true if the idempotency key had already been accepted.
 	Replayed bool
 	Body     []byte
-}
-
-// ReadAnswer reads up to 8 MiB of a response. The caller closes the body.
-func ReadAnswer(resp *http.Response) (*Answer, error) {
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	return &Answer{Status: resp.StatusCode, Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: body}, err
 }
 
 // Notification parses a notification, ignoring unknown fields.

@@ -18,10 +18,9 @@ import (
 
 // Settings configure a demo run.
 type Settings struct {
-	// Scenes are played in their order.
+	// Scenes lists the scenes to run, in order.
 	Scenes []Scene
-	// Once ends the demo after the printout. Otherwise the server goes on answering
-	// until ctx ends.
+	// Once ends the demo after the summary. Otherwise the server runs until ctx is cancelled.
 	Once bool
 }
 
@@ -32,15 +31,15 @@ func (c *Contradiction) Error() string {
 	return "demo: the provider log violates a guarantee: " + c.what
 }
 
-// Play plays scenes and tells them to w. When it returns, its processes have ended
-// and its folder is removed.
+// Play runs the scenes and prints them to w. It stops its processes and removes its temporary
+// directory before it returns.
 func Play(ctx context.Context, w io.Writer, s Settings) (err error) {
-	out := &story{w: w, began: time.Now()}
+	out := &printer{w: w, began: time.Now()}
 	listen := initial.HTTPAddress
 	if s.Once {
 		listen = stage.AnyPort
 	} else if err := stage.CanListen(initial.HTTPAddress); err != nil {
-		out.text("%s is unavailable (%v); using another port.", initial.HTTPAddress, err)
+		out.printf("%s is unavailable (%v); using another port.", initial.HTTPAddress, err)
 		listen = stage.AnyPort
 	}
 	d := &demo{out: out, byKey: map[string]*intent{}}
@@ -56,28 +55,27 @@ func Play(ctx context.Context, w io.Writer, s Settings) (err error) {
 		}
 		defer func() { err = errors.Join(err, d.lab.Close()) }()
 	}
-	if err := d.open(ctx, listen); err != nil {
+	if err := d.start(ctx, listen); err != nil {
 		return err
 	}
-	if err := d.play(ctx, s.Scenes); err != nil {
+	if err := d.playScenes(ctx, s.Scenes); err != nil {
 		return err
 	}
-	if err := d.judge(ctx); err != nil || s.Once {
+	if err := d.checkGuarantees(ctx); err != nil || s.Once {
 		return err
 	}
 	return d.serve(ctx)
 }
 
-// play plays scenes in their order.
-func (d *demo) play(ctx context.Context, scenes []Scene) error {
+func (d *demo) playScenes(ctx context.Context, scenes []Scene) error {
 	for i, s := range scenes {
-		d.out.heading("Scene %d of %d, %s: %s", i+1, len(scenes), s.Name, s.Title)
-		before := len(d.astray)
+		d.out.printHeading("Scene %d of %d, %s: %s", i+1, len(scenes), s.Name, s.Title)
+		before := len(d.unexpected)
 		if err := s.play(d, ctx); err != nil {
-			return d.because(fmt.Errorf("run scene %s: %w", s.Name, err))
+			return d.explainError(fmt.Errorf("run scene %s: %w", s.Name, err))
 		}
 		d.played++
-		d.out.moral(s.Moral, d.astray[before:])
+		d.out.printConclusion(s.Moral, d.unexpected[before:])
 		if err := d.SetFaults(ctx); err != nil {
 			return err
 		}
@@ -88,8 +86,8 @@ func (d *demo) play(ctx context.Context, scenes []Scene) error {
 	return nil
 }
 
-// because is err, or what it comes from when a process has ended that should not have.
-func (d *demo) because(err error) error {
+// explainError replaces err with the exit reason of a child process, if one has died.
+func (d *demo) explainError(err error) error {
 	for _, c := range []*child.Process{d.Server, d.Simulator} {
 		select {
 		case <-c.Exited():
@@ -103,11 +101,11 @@ func (d *demo) because(err error) error {
 // serve keeps the server and the lab running until ctx is cancelled, and sends background
 // traffic. It runs after the checks, which must see only the scenes' requests.
 func (d *demo) serve(ctx context.Context) error {
-	app := shop{serverURL: d.Server.URL, simulatorURL: d.Simulator.URL}
+	app := shop{api: d.API, simulatorURL: d.Simulator.URL}
 	if err := d.SetFaults(ctx, app.faults()...); err != nil {
 		return err
 	}
-	d.out.text(`
+	d.out.printf(`
 The API is available at %[1]s until Ctrl-C. In a browser:
 
   %[1]s/  the dashboard: the outcome of each message

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/apiclient"
+	"github.com/notifier/notifier/client"
 )
 
-// receiptFor returns the receipt for the shop's nth order.
-func receiptFor(n int, address string) *apiclient.Request {
-	return &apiclient.Request{
-		Type: receipt, Recipient: customer(n), To: emailTo(address),
+// receiptMessage returns the receipt for the shop's nth order.
+func receiptMessage(n int, address string) *client.Message {
+	return &client.Message{
+		Type: receipt, Recipient: customerID(n), To: emailTo(address),
 		Data: map[string]any{
 			"name": "Alex", "order_id": orderID(n), "paid_at": time.Now().Format(time.RFC3339), "currency": "EUR", "total": 149,
 			"items": []map[string]any{{"name": "Tent", "quantity": 1, "price": 149, "amount": 149}},

@@ -4,19 +4,17 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
-	"github.com/notifier/notifier/internal/tools/stage"
 )
 
 // The example types that the demo sends.
@@ -30,18 +28,18 @@ const (
 	receipt      = "receipt"       // send_first: email
 )
 
-// Scene is one thing that goes wrong, and what comes of it.
+// Scene demonstrates one failure and how notifier handles it.
 type Scene struct {
 	Name, Title string
 	play        func(*demo, context.Context) error
-	// Moral is printed when the scene came out as it is told.
+	// Moral is the conclusion, which is printed if the scene had the expected result.
 	Moral string
 }
 
-// Scenes is the story, in the order in which it is told.
+// Scenes returns all scenes in order.
 func Scenes() []Scene {
 	return []Scene{
-		{"repeats", "a client sends the same request many times", (*demo).repeats,
+		{"repeats", "a client sends the same request many times", (*demo).replays,
 			"25 requests, 2 notifications, one message per address"},
 		{"key-reuse", "one idempotency key, two different requests", (*demo).keyReuse,
 			"the second request is rejected and sends nothing"},
@@ -55,20 +53,20 @@ func Scenes() []Scene {
 			"the cap allows three pushes, then suppresses the delivery"},
 		{"collapse", "a collapse id hides a duplicate push", (*demo).collapse,
 			"two pushes arrived, and the phone shows one notification"},
-		{"stale", "an old version arrives after a newer one", (*demo).stale,
+		{"stale", "an old version arrives after a newer one", (*demo).staleVersion,
 			"the old version is suppressed and cannot replace the new one"},
-		{"fallback", "a login code falls back from push to SMS", (*demo).fallback,
+		{"fallback", "a login code falls back from push to SMS", (*demo).fallBackToSMS,
 			"the SMS is sent only when the push fails"},
-		{"fcm", "FCM returns 503 but delivers the message", (*demo).unavailable,
+		{"fcm", "FCM returns 503 but delivers the message", (*demo).fcmUnavailable,
 			"a 503 is an unknown outcome, so claim_first does not retry"},
-		{"webpush", "a retry replaces the queued Web Push message", (*demo).replaced,
+		{"webpush", "a retry replaces the queued Web Push message", (*demo).webPushTopic,
 			"both copies share a Topic; the push service keeps the newest"},
-		{"sms", "a provider lookup prevents a duplicate SMS", (*demo).lookup,
+		{"sms", "a provider lookup prevents a duplicate SMS", (*demo).smsLookup,
 			"the lookup found the SMS at Twilio, so it was not resent"},
 	}
 }
 
-// SceneNames are the names of the scenes, in the same order.
+// SceneNames returns the names of all scenes in order.
 func SceneNames() []string {
 	var names []string
 	for _, s := range Scenes() {
@@ -77,13 +75,13 @@ func SceneNames() []string {
 	return names
 }
 
-// repeats: the key makes many copies one notification, one after the other and
-// all at once.
-func (d *demo) repeats(ctx context.Context) error {
-	m := order("u_ann", "1001")
-	m.To["email"] = []any{map[string]any{"address": "ann@example.com"}}
+// replays repeats a request with the same idempotency key, first sequentially and then
+// concurrently.
+func (d *demo) replays(ctx context.Context) error {
+	m := orderMessage("u_ann", "1001")
+	m.To.Email = emailTo("ann@example.com").Email
 	const key = "order-1001/shipped"
-	var answers []string
+	var statuses []string
 	var first *intent
 	began := time.Now()
 	for range 5 {
@@ -91,24 +89,26 @@ func (d *demo) repeats(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if first, err = d.note(key, m, r); err != nil {
-			return err
+		first = d.recordIntent(key, m, r)
+		status := "202"
+		if r.Replayed {
+			status = "200"
 		}
-		answers = append(answers, fmt.Sprint(r.Status))
+		statuses = append(statuses, status)
 	}
-	d.out.sayAt(began, byClient, "order_shipped by push and email, key %s", key)
-	d.out.sayAt(began, byClient, "the same request five times: %s", strings.Join(answers, " "))
-	if _, err := d.follow(ctx, false, first); err != nil {
+	d.out.eventAt(began, byClient, "order_shipped by push and email, key %s", key)
+	d.out.eventAt(began, byClient, "the same request five times: %s", strings.Join(statuses, " "))
+	if _, err := d.awaitFinalStates(ctx, false, first); err != nil {
 		return err
 	}
 	const login = "login/u_ann/1"
 	began = time.Now()
-	in, accepted, err := d.atOnce(ctx, 20, login, &apiclient.Request{Type: loginCode, Recipient: "u_ann", To: phone("u_ann"), Data: map[string]any{"code": "314159"}})
+	in, accepted, err := d.sendConcurrently(ctx, 20, login, &client.Message{Type: loginCode, Recipient: "u_ann", To: pushTo("u_ann"), Data: map[string]any{"code": "314159"}})
 	if err != nil {
 		return err
 	}
-	d.out.sayAt(began, byClient, "login_code, key %s, 20 in parallel: %d × 202, %d × 200", login, accepted, 20-accepted)
-	if _, err := d.follow(ctx, false, in); err != nil {
+	d.out.eventAt(began, byClient, "login_code, key %s, 20 in parallel: %d × 202, %d × 200", login, accepted, 20-accepted)
+	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
 		return err
 	}
 	d.expect(first.repeats == 4 && in.repeats == 19 && accepted == 1,
@@ -116,72 +116,59 @@ func (d *demo) repeats(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{first: 2, in: 1})
 }
 
-// atOnce sends a request n times in parallel and counts the answers that
-// accepted it as new.
-func (d *demo) atOnce(ctx context.Context, n int, key string, m *apiclient.Request) (in *intent, accepted int, err error) {
-	type answered struct {
-		r   *apiclient.Answer
-		err error
+// sendConcurrently sends n copies of a message at once, and counts those accepted as new.
+func (d *demo) sendConcurrently(ctx context.Context, n int, key string, m *client.Message) (in *intent, accepted int, err error) {
+	results, errs := make([]client.Accepted, n), make([]error, n)
+	var wg sync.WaitGroup
+	for i := range n {
+		wg.Go(func() { results[i], errs[i] = d.post(ctx, key, m) })
 	}
-	answers := make(chan answered, n)
-	for range n {
-		go func() {
-			r, err := d.post(ctx, key, m)
-			answers <- answered{r, err}
-		}()
+	wg.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return nil, 0, err
 	}
-	for range n {
-		a := <-answers
-		if a.err == nil && err == nil {
-			in, a.err = d.note(key, m, a.r)
-			if a.r.Status == http.StatusAccepted {
-				accepted++
-			}
+	for _, r := range results {
+		in = d.recordIntent(key, m, r)
+		if !r.Replayed {
+			accepted++
 		}
-		err = errors.Join(err, a.err)
 	}
-	return in, accepted, err
+	return in, accepted, nil
 }
 
-// keyReuse: a key stands for one request; another one under it is refused.
+// keyReuse sends a different request under a used idempotency key.
 func (d *demo) keyReuse(ctx context.Context) error {
 	const key = "payment-77/captured"
-	pay := func(amount int) *apiclient.Request {
-		return &apiclient.Request{Type: paymentEvent, Recipient: "merchant_7", To: d.hook("/hooks/77"),
+	pay := func(amount int) *client.Message {
+		return &client.Message{Type: paymentEvent, Recipient: "merchant_7", To: d.webhookTo("/hooks/77"),
 			Data: map[string]any{"payment_id": "77", "status": "captured", "amount": amount, "currency": "EUR"}}
 	}
-	d.out.say(byClient, "payment_event to a webhook, key %s, amount 4200", key)
+	d.out.event(byClient, "payment_event to a webhook, key %s, amount 4200", key)
 	in, err := d.send(ctx, key, pay(4200))
 	if err != nil {
 		return err
 	}
 	again := time.Now()
-	r, err := d.post(ctx, key, pay(9900))
-	if err != nil {
+	_, err = d.post(ctx, key, pay(9900))
+	problem, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		d.expect(false, "reusing an idempotency key was not rejected")
 		return err
 	}
-	var problem struct {
-		Code    string   `json:"code"`
-		Differs []string `json:"differs"`
-		ID      string   `json:"id"`
-	}
-	if err := json.Unmarshal(r.Body, &problem); err != nil {
-		return fmt.Errorf("%w to a reused idempotency key: %d %s", stage.ErrAnswer, r.Status, r.Body)
-	}
-	d.out.sayAt(again, byClient, "the same key, amount 9900: %d %s, differs: %s", r.Status, problem.Code, strings.Join(problem.Differs, ", "))
-	d.expect(r.Status == http.StatusUnprocessableEntity && problem.Code == string(notifier.CodeKeyReused) && problem.ID == in.id.String(),
-		"reusing an idempotency key returned %d %s, want 422 key_reused", r.Status, problem.Code)
-	if _, err := d.follow(ctx, false, in); err != nil {
+	d.out.eventAt(again, byClient, "the same key, amount 9900: %d %s", problem.Status, problem.Code)
+	d.expect(problem.Status == http.StatusUnprocessableEntity && problem.Code == notifier.CodeKeyReused && problem.ID == in.id.String(),
+		"reusing an idempotency key returned %d %s, want 422 key_reused", problem.Status, problem.Code)
+	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
 		return err
 	}
 	return d.expectRequests(map[*intent]int{in: 1})
 }
 
-// lostReply: nobody can know whether it arrived. Each order decides otherwise.
+// lostReply loses the provider's response under each order.
 func (d *demo) lostReply(ctx context.Context) error {
 	drop := simulate.Fault{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}
 	toBob, toCleo := drop, drop
-	toBob.Address, toCleo.Address = deviceOf("u_bob"), deviceOf("u_cleo")
+	toBob.Address, toCleo.Address = deviceToken("u_bob"), deviceToken("u_cleo")
 	mail := simulate.Fault{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultCloseAfterDot, Times: 1}
 	if err := d.SetFaults(ctx, toBob, toCleo, mail); err != nil {
 		return err
@@ -189,66 +176,66 @@ func (d *demo) lostReply(ctx context.Context) error {
 	want := map[*intent]int{}
 	for _, s := range []struct {
 		key      string
-		m        *apiclient.Request
+		m        *client.Message
 		about    string
 		state    notifier.State
 		requests int
 	}{
-		{"drop-9/u_bob", drops("u_bob"), "price_drop (claim_first, push); the response is lost", notifier.StateUnknown, 1},
-		{"digest-49/u_bob", digest("bob@example.com"), "weekly_digest (claim_first, email); the response is lost", notifier.StateUnknown, 1},
-		{"order-1003/shipped", order("u_cleo", "1003"), "order_shipped (send_first, push); the first response is lost", notifier.StateSent, 2},
+		{"drop-9/u_bob", priceDropMessage("u_bob"), "price_drop (claim_first, push); the response is lost", notifier.StateUnknown, 1},
+		{"digest-49/u_bob", digestMessage("bob@example.com"), "weekly_digest (claim_first, email); the response is lost", notifier.StateUnknown, 1},
+		{"order-1003/shipped", orderMessage("u_cleo", "1003"), "order_shipped (send_first, push); the first response is lost", notifier.StateSent, 2},
 	} {
-		d.out.say(byClient, "%s", s.about)
+		d.out.event(byClient, "%s", s.about)
 		in, err := d.send(ctx, s.key, s.m)
 		if err != nil {
 			return err
 		}
-		ended, err := d.follow(ctx, false, in)
+		ended, err := d.awaitFinalStates(ctx, false, in)
 		if err != nil {
 			return err
 		}
-		d.expect(cameTo(ended[0].State, s.state), "after a lost response, %s is %s, want %s", s.m.Type, ended[0].State, s.state)
+		d.expect(stateMatches(ended[0].State, s.state), "after a lost response, %s is %s, want %s", s.m.Type, ended[0].State, s.state)
 		want[in] = s.requests
 	}
 	return d.expectRequests(want)
 }
 
-// retryAfter: a refusal that promises that nothing was processed costs neither
-// order anything, and the provider's time is kept.
+// retryAfter has providers return 429, which proves that nothing was sent. Both orders retry, but
+// not before Retry-After.
 func (d *demo) retryAfter(ctx context.Context) error {
 	throttle := func(channel, address string) simulate.Fault {
 		return simulate.Fault{Channel: channel, Address: address, Kind: simulate.FaultStatus, Times: 1,
 			Status: http.StatusTooManyRequests, Reason: "TooManyRequests", RetryAfter: "1"}
 	}
-	if err := d.SetFaults(ctx, throttle("apns", deviceOf("u_dan")), throttle("webhook", "/hooks/78")); err != nil {
+	if err := d.SetFaults(ctx, throttle("apns", deviceToken("u_dan")), throttle("webhook", "/hooks/78")); err != nil {
 		return err
 	}
-	event := &apiclient.Request{Type: paymentEvent, Recipient: "merchant_8", To: d.hook("/hooks/78"),
+	event := &client.Message{Type: paymentEvent, Recipient: "merchant_8", To: d.webhookTo("/hooks/78"),
 		Data: map[string]any{"payment_id": "78", "status": "refunded", "amount": 1500, "currency": "EUR"}}
 	want := map[*intent]int{}
 	var sent []*intent
-	d.out.say(byClient, "price_drop (claim_first) and payment_event (send_first)")
+	d.out.event(byClient, "price_drop (claim_first) and payment_event (send_first)")
 	for _, s := range []struct {
 		key string
-		m   *apiclient.Request
-	}{{"drop-9/u_dan", drops("u_dan")}, {"payment-78/refunded", event}} {
+		m   *client.Message
+	}{{"drop-9/u_dan", priceDropMessage("u_dan")}, {"payment-78/refunded", event}} {
 		in, err := d.send(ctx, s.key, s.m)
 		if err != nil {
 			return err
 		}
 		want[in], sent = 2, append(sent, in)
 	}
-	ended, err := d.follow(ctx, false, sent...)
+	ended, err := d.awaitFinalStates(ctx, false, sent...)
 	if err != nil {
 		return err
 	}
 	for _, n := range ended {
 		s := n.Deliveries[0]
-		waited, err := d.waited(s.ID)
+		waited, err := d.retryDelay(s.ID)
 		if err != nil {
 			return err
 		}
-		d.out.say(byProvider, "%-8sRetry-After was 1 s; the retry came after %.2f s", s.Channel, waited.Seconds())
+		d.out.event(byProvider, "%-8sRetry-After was 1 s; the retry came after %.2f s", s.Channel, waited.Seconds())
 		d.expect(waited >= time.Second, "Retry-After was 1 s, but the retry came after %s", waited)
 		d.expect(n.State == notifier.StateSent && s.PossibleEffects == 1,
 			"after a 429, %s is %s with %d possible effects, want sent with 1", n.Type, n.State, s.PossibleEffects)
@@ -256,8 +243,8 @@ func (d *demo) retryAfter(ctx context.Context) error {
 	return d.expectRequests(want)
 }
 
-// waited is the time between a delivery's first two requests.
-func (d *demo) waited(id notifier.DeliveryID) (time.Duration, error) {
+// retryDelay returns the time between a delivery's first two provider requests.
+func (d *demo) retryDelay(id notifier.DeliveryID) (time.Duration, error) {
 	entries, err := d.Log()
 	if err != nil {
 		return 0, err
@@ -269,18 +256,18 @@ func (d *demo) waited(id notifier.DeliveryID) (time.Duration, error) {
 	return entries[1].Time.Sub(entries[0].Time), nil
 }
 
-// capped: whatever goes wrong, the person is not rung more often than the policy allows.
+// capped loses every response, so send_first retries until the frequency cap stops it.
 func (d *demo) capped(ctx context.Context) error {
-	always := simulate.Fault{Channel: "apns", Address: deviceOf("u_eve"), Kind: simulate.FaultDropReply}
+	always := simulate.Fault{Channel: "apns", Address: deviceToken("u_eve"), Kind: simulate.FaultDropReply}
 	if err := d.SetFaults(ctx, always); err != nil {
 		return err
 	}
-	d.out.say(byClient, "order_shipped, capped at 3 per hour; every response is lost")
-	in, err := d.send(ctx, "order-1006/shipped", order("u_eve", "1006"))
+	d.out.event(byClient, "order_shipped, capped at 3 per hour; every response is lost")
+	in, err := d.send(ctx, "order-1006/shipped", orderMessage("u_eve", "1006"))
 	if err != nil {
 		return err
 	}
-	ended, err := d.follow(ctx, false, in)
+	ended, err := d.awaitFinalStates(ctx, false, in)
 	if err != nil {
 		return err
 	}
@@ -290,28 +277,27 @@ func (d *demo) capped(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 3})
 }
 
-// collapse: a repeat carries the same collapse id, so the phone shows one.
+// collapse retries a push. Both copies have the same collapse ID, so the phone shows one.
 func (d *demo) collapse(ctx context.Context) error {
-	once := simulate.Fault{Channel: "apns", Address: deviceOf("u_fay"), Kind: simulate.FaultDropReply, Times: 1}
+	once := simulate.Fault{Channel: "apns", Address: deviceToken("u_fay"), Kind: simulate.FaultDropReply, Times: 1}
 	if err := d.SetFaults(ctx, once); err != nil {
 		return err
 	}
-	d.out.say(byClient, "order_shipped, collapse: order-1007; the first response is lost")
-	in, err := d.send(ctx, "order-1007/shipped", order("u_fay", "1007"))
+	d.out.event(byClient, "order_shipped, collapse: order-1007; the first response is lost")
+	in, err := d.send(ctx, "order-1007/shipped", orderMessage("u_fay", "1007"))
 	if err != nil {
 		return err
 	}
-	if _, err := d.follow(ctx, false, in); err != nil {
+	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
 		return err
 	}
-	if err := d.shown("apns", deviceOf("u_fay"), 2); err != nil {
+	if err := d.expectOneMessage("apns", deviceToken("u_fay"), 2); err != nil {
 		return err
 	}
 	return d.expectRequests(map[*intent]int{in: 2})
 }
 
-// expectRequests holds how many requests the providers had of each intent
-// against what the scene says.
+// expectRequests checks how many provider requests each notification caused.
 func (d *demo) expectRequests(want map[*intent]int) error {
 	entries, err := d.Log()
 	if err != nil {
@@ -330,31 +316,31 @@ func (d *demo) expectRequests(want map[*intent]int) error {
 	return nil
 }
 
-// deviceOf is the device token of somebody's phone.
-func deviceOf(recipient string) string {
+// deviceToken derives a device token from a recipient ID.
+func deviceToken(recipient string) string {
 	sum := sha256.Sum256([]byte(recipient))
 	return hex.EncodeToString(sum[:])
 }
 
-func phone(recipient string) map[string][]any {
-	return map[string][]any{"apns": {map[string]any{"token": deviceOf(recipient)}}}
+func pushTo(recipient string) client.To {
+	return client.To{APNs: []client.Device{{Token: deviceToken(recipient)}}}
 }
 
-func (d *demo) hook(path string) map[string][]any {
-	return map[string][]any{"webhook": {map[string]any{"url": d.Simulator.URL + path}}}
+func (d *demo) webhookTo(path string) client.To {
+	return client.To{Webhook: []client.Webhook{{URL: d.Simulator.URL + path}}}
 }
 
-func order(recipient, id string) *apiclient.Request {
-	return &apiclient.Request{Type: orderShipped, Recipient: recipient, To: phone(recipient),
+func orderMessage(recipient, id string) *client.Message {
+	return &client.Message{Type: orderShipped, Recipient: recipient, To: pushTo(recipient),
 		Data: map[string]any{"order_id": id, "carrier": "DHL"}}
 }
 
-func drops(recipient string) *apiclient.Request {
-	return &apiclient.Request{Type: priceDrop, Recipient: recipient, To: phone(recipient),
+func priceDropMessage(recipient string) *client.Message {
+	return &client.Message{Type: priceDrop, Recipient: recipient, To: pushTo(recipient),
 		Data: map[string]any{"article_id": "9", "article": "Tent", "price": "149.00", "dropped_by": "50.00"}}
 }
 
-func digest(address string) *apiclient.Request {
-	return &apiclient.Request{Type: weeklyDigest, Recipient: address, To: map[string][]any{"email": {map[string]any{"address": address}}},
+func digestMessage(address string) *client.Message {
+	return &client.Message{Type: weeklyDigest, Recipient: address, To: emailTo(address),
 		Data: map[string]any{"week": "49", "articles": []any{map[string]any{"title": "Ten ways to send once", "url": "https://example.com/49"}}}}
 }

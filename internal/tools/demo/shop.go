@@ -1,23 +1,24 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/apiclient"
-	"github.com/notifier/notifier/internal/tools/stage"
+	"github.com/notifier/notifier/client"
 )
 
 // shop is the simulated application behind the demo's background traffic. Its idempotency
 // keys, recipients and addresses differ from those in the scenes and the manual, so its faults,
 // frequency caps and suppressions do not affect the user's own requests.
-type shop struct{ serverURL, simulatorURL string }
+type shop struct {
+	api          *client.Client
+	simulatorURL string
+}
 
 // Targets of the shop's provider faults.
 const (
@@ -34,7 +35,7 @@ func (shop) faults() []simulate.Fault {
 		{Channel: "email", Address: lostReplyEmail, Kind: simulate.FaultCloseAfterDot},
 		{Channel: "email", Address: bouncingEmail, Kind: simulate.FaultDeadToken},
 		{Channel: "webhook", Address: flakyHook, Kind: simulate.FaultDropReply, Probability: 0.5},
-		{Channel: "apns", Address: deviceOf(uninstalledUser), Kind: simulate.FaultDeadToken},
+		{Channel: "apns", Address: deviceToken(uninstalledUser), Kind: simulate.FaultDeadToken},
 	}
 }
 
@@ -47,126 +48,127 @@ func (s shop) incidents() []trafficStep {
 }
 
 func (s shop) shipOrder(ctx context.Context, n int) error {
-	m := order(customer(n), orderID(n))
-	m.To["email"] = emailTo(customerEmail(n))["email"]
-	return s.send(ctx, n, m, http.StatusAccepted)
+	m := orderMessage(customerID(n), orderID(n))
+	m.To.Email = emailTo(customerEmail(n)).Email
+	return s.send(ctx, n, m)
 }
 
 func (s shop) sendLoginCode(ctx context.Context, n int) error {
-	return s.send(ctx, n, login(n, customer(n)), http.StatusAccepted)
+	return s.send(ctx, n, loginMessage(n, customerID(n)))
 }
 
 func (s shop) dropPrice(ctx context.Context, n int) error {
-	return s.send(ctx, n, on("fcm", drops(customer(n))), http.StatusAccepted)
+	return s.send(ctx, n, viaFCM(priceDropMessage(customerID(n))))
 }
 
 func (s shop) capturePayment(ctx context.Context, n int) error {
-	return s.send(ctx, n, s.payment(n, "/hooks/shop/payments"), http.StatusAccepted)
+	return s.send(ctx, n, s.paymentMessage(n, "/hooks/shop/payments"))
 }
 
 // scheduleAppointment delays its SMS, so that some deliveries are always pending.
 func (s shop) scheduleAppointment(ctx context.Context, n int) error {
-	return s.send(ctx, n, &apiclient.Request{Type: appointment, Recipient: customer(n), To: map[string][]any{"sms": customerSMS(n)},
-		SendAt: time.Now().Add(time.Minute).Format(time.RFC3339),
-		Data:   map[string]any{"at": "Tue 12 May, 14:30", "with": "the repair team"}}, http.StatusAccepted)
+	return s.send(ctx, n, &client.Message{Type: appointment, Recipient: customerID(n), To: client.To{SMS: customerSMS(n)},
+		SendAt: time.Now().Add(time.Minute),
+		Data:   map[string]any{"at": "Tue 12 May, 14:30", "with": "the repair team"}})
 }
 
 func (s shop) sendReceipt(ctx context.Context, n int) error {
-	return s.send(ctx, n, receiptFor(n, customerEmail(n)), http.StatusAccepted)
+	return s.send(ctx, n, receiptMessage(n, customerEmail(n)))
 }
 
 func (s shop) replayRequest(ctx context.Context, n int) error {
-	m := order(customer(n), orderID(n))
-	return errors.Join(s.send(ctx, n, m, http.StatusAccepted), s.send(ctx, n, m, http.StatusOK), s.send(ctx, n, m, http.StatusOK))
+	m := orderMessage(customerID(n), orderID(n))
+	return errors.Join(s.send(ctx, n, m), s.send(ctx, n, m), s.send(ctx, n, m))
 }
 
 func (s shop) reuseKey(ctx context.Context, n int) error {
-	m := order(customer(n), orderID(n))
-	if err := s.send(ctx, n, m, http.StatusAccepted); err != nil {
+	m := orderMessage(customerID(n), orderID(n))
+	if err := s.send(ctx, n, m); err != nil {
 		return err
 	}
 	m.Data["carrier"] = "UPS"
-	return s.send(ctx, n, m, http.StatusUnprocessableEntity)
+	err := s.send(ctx, n, m)
+	if problem, ok := errors.AsType[*client.Error](err); ok && problem.Code == notifier.CodeKeyReused {
+		return nil
+	}
+	return errors.Join(errors.New("a reused idempotency key did not return key_reused"), err)
 }
 
 // exceedCap announces one order under four keys. The frequency cap allows three.
 func (s shop) exceedCap(ctx context.Context, n int) (err error) {
 	for i := range 4 {
-		key := fmt.Sprintf("%s-%d", shopKey(orderShipped, n), i+1)
-		err = errors.Join(err, s.post(ctx, "/v1/notifications", key, order(customer(n), orderID(n)), http.StatusAccepted))
+		m := orderMessage(customerID(n), orderID(n))
+		m.Key = fmt.Sprintf("%s-%d", shopKey(orderShipped, n), i+1)
+		_, sendErr := s.api.Send(ctx, *m)
+		err = errors.Join(err, sendErr)
 	}
 	return err
 }
 
 // loseEmailReply leaves a claim_first delivery with an unknown outcome.
 func (s shop) loseEmailReply(ctx context.Context, n int) error {
-	m := digest(lostReplyEmail)
-	m.Recipient = customer(n)
-	return s.send(ctx, n, m, http.StatusAccepted)
+	m := digestMessage(lostReplyEmail)
+	m.Recipient = customerID(n)
+	return s.send(ctx, n, m)
 }
 
 // callFlakyHook may lose the response to a send_first delivery, which causes a duplicate.
 func (s shop) callFlakyHook(ctx context.Context, n int) error {
-	return s.send(ctx, n, s.payment(n, flakyHook), http.StatusAccepted)
+	return s.send(ctx, n, s.paymentMessage(n, flakyHook))
 }
 
 // bounceEmail sends to an unknown mailbox. The bounce suppresses later emails to it.
 func (s shop) bounceEmail(ctx context.Context, n int) error {
-	return s.send(ctx, n, receiptFor(n, bouncingEmail), http.StatusAccepted)
+	return s.send(ctx, n, receiptMessage(n, bouncingEmail))
 }
 
 func (s shop) fallBackToSMS(ctx context.Context, n int) error {
-	return s.send(ctx, n, login(n, uninstalledUser), http.StatusAccepted)
+	return s.send(ctx, n, loginMessage(n, uninstalledUser))
 }
 
 func (s shop) fanOutDigest(ctx context.Context, n int) error {
-	var recipients []map[string]any
+	var recipients []client.Recipient
 	for i := range 12 {
-		recipients = append(recipients, map[string]any{"recipient": customer(n + i), "to": emailTo(customerEmail(n + i))})
+		recipients = append(recipients, client.Recipient{ID: customerID(n + i), To: emailTo(customerEmail(n + i))})
 	}
-	body := map[string]any{"type": weeklyDigest, "data": digest("").Data, "recipients": recipients}
-	return s.post(ctx, "/v1/fanouts", shopKey(weeklyDigest, n), body, http.StatusOK)
-}
-
-func (s shop) send(ctx context.Context, n int, m *apiclient.Request, wantStatus int) error {
-	return s.post(ctx, "/v1/notifications", shopKey(m.Type, n), m, wantStatus)
-}
-
-func (s shop) post(ctx context.Context, path, key string, body any, wantStatus int) error {
-	r, err := stage.Call(ctx, http.MethodPost, s.serverURL+path, map[string]string{"Idempotency-Key": key}, body)
-	if err == nil && r.Status != wantStatus {
-		err = fmt.Errorf("%w to %q: %d %s", stage.ErrAnswer, key, r.Status, bytes.TrimSpace(r.Body))
-	}
+	_, _, err := s.api.SendFanout(ctx, client.Fanout{Key: shopKey(weeklyDigest, n), Type: weeklyDigest, Data: digestMessage("").Data}, recipients)
 	return err
 }
 
-func (s shop) payment(n int, hookPath string) *apiclient.Request {
-	return &apiclient.Request{Type: paymentEvent, Recipient: "shop_accounting",
-		To:   map[string][]any{"webhook": {map[string]any{"url": s.simulatorURL + hookPath}}},
+// send submits m with the idempotency key for its type and n.
+func (s shop) send(ctx context.Context, n int, m *client.Message) error {
+	m.Key = shopKey(m.Type, n)
+	_, err := s.api.Send(ctx, *m)
+	return err
+}
+
+func (s shop) paymentMessage(n int, hookPath string) *client.Message {
+	return &client.Message{Type: paymentEvent, Recipient: "shop_accounting",
+		To:   client.To{Webhook: []client.Webhook{{URL: s.simulatorURL + hookPath}}},
 		Data: map[string]any{"payment_id": orderID(n), "status": "captured", "amount": 14900, "currency": "EUR"}}
 }
 
-func login(n int, recipient string) *apiclient.Request {
-	to := phone(recipient)
-	to["sms"] = customerSMS(n)
-	return &apiclient.Request{Type: loginCode, Recipient: recipient, To: to, Data: map[string]any{"code": "161803"}}
+func loginMessage(n int, recipient string) *client.Message {
+	to := pushTo(recipient)
+	to.SMS = customerSMS(n)
+	return &client.Message{Type: loginCode, Recipient: recipient, To: to, Data: map[string]any{"code": "161803"}}
 }
 
 func shopKey(typ string, n int) string { return fmt.Sprintf("shop/%s/%d", typ, n) }
 
 func orderID(n int) string { return strconv.Itoa(50000 + n) }
 
-func customer(n int) string { return fmt.Sprintf("cus_%04d", n) }
+func customerID(n int) string { return fmt.Sprintf("cus_%04d", n) }
 
 func customerEmail(n int) string {
 	names := [...]string{"amara", "bruno", "chen", "dalia", "emil", "farah", "goran"}
 	return fmt.Sprintf("%s%d@customers.example", names[n%len(names)], n)
 }
 
-func customerSMS(n int) []any {
-	return []any{map[string]any{"number": fmt.Sprintf("+120255501%02d", n%100)}}
+func customerSMS(n int) []client.Phone {
+	return []client.Phone{{Number: fmt.Sprintf("+120255501%02d", n%100)}}
 }
 
-func emailTo(address string) map[string][]any {
-	return map[string][]any{"email": {map[string]any{"address": address}}}
+func emailTo(address string) client.To {
+	return client.To{Email: []client.Email{{Address: address}}}
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// tableRow is one line of the table.
+// tableRow holds the totals of one notification type.
 type tableRow struct {
 	typ   string
 	order notifier.Order
-	// intents, repeats, possiblyRepeated and possiblyLost are the ledger's.
+	// These are counted in the ledger.
 	intents, repeats, possiblyRepeated, possiblyLost int
-	// requests and effects are counted in the providers' log.
+	// These are counted in the provider log.
 	requests, effects int
 }
 
-// tallies counts by type.
-func (j *judgement) tallies() []*tableRow {
+// countByType returns the rows of the summary table.
+func (j *audit) countByType() []*tableRow {
 	byType := map[string]*tableRow{}
 	for _, n := range j.notifications {
 		t := byType[n.Type]
@@ -41,58 +41,57 @@ func (j *judgement) tallies() []*tableRow {
 			t.possiblyLost++
 		}
 		t.requests += len(c.requests)
-		t.effects += c.effects()
+		t.effects += c.countEffects()
 	}
 	return slices.SortedFunc(maps.Values(byType), func(a, b *tableRow) int {
 		return strings.Compare(string(a.order)+a.typ, string(b.order)+b.typ)
 	})
 }
 
-// printTable prints what the ledger says beside what the providers saw.
-func (s *story) printTable(rows []*tableRow) {
+func (s *printer) printTable(rows []*tableRow) {
 	const (
 		head = "%-13s %-11s %8s %8s %7s %8s %10s %8s"
 		line = "%-13s %-11s %8d %8d %7d %8d %10d %8d"
 	)
-	s.text("")
-	s.text(head, "", "", "", "provider", "API", "provider", "possibly", "possibly")
-	s.text(head, "type", "order", "accepted", "requests", "replays", "effects", "duplicated", "lost")
+	s.printf("")
+	s.printf(head, "", "", "", "provider", "API", "provider", "possibly", "possibly")
+	s.printf(head, "type", "order", "accepted", "requests", "replays", "effects", "duplicated", "lost")
 	for _, t := range rows {
-		s.text(line, t.typ, t.order, t.intents, t.requests, t.repeats, t.effects, t.possiblyRepeated, t.possiblyLost)
+		s.printf(line, t.typ, t.order, t.intents, t.requests, t.repeats, t.effects, t.possiblyRepeated, t.possiblyLost)
 	}
-	s.text(`
+	s.printf(`
 accepted, API replays        notifications created, and repeated API requests
 provider requests, effects   counted in the provider log
 possibly duplicated, lost    deliveries with an attempt of unknown outcome`)
 }
 
-// ruleHead is how wide the verdict on a rule is, before the rule.
-const ruleHead = 28
+// ruleMargin is the width of the columns before a guarantee's text.
+const ruleMargin = 28
 
-// judge prints the table and the verdict. The first that does not hold is the
-// error, a Contradiction.
-func (d *demo) judge(ctx context.Context) error {
-	j, err := d.gather(ctx)
+// checkGuarantees prints the summary table and the result of each check. It returns the first
+// violation as a *Contradiction.
+func (d *demo) checkGuarantees(ctx context.Context) error {
+	j, err := d.loadAudit(ctx)
 	if err != nil {
 		return err
 	}
-	d.out.printTable(j.tallies())
-	d.out.text("\nGuarantees, checked against the provider log:")
+	d.out.printTable(j.countByType())
+	d.out.printf("\nGuarantees, checked against the provider log:")
 	var first string
-	for _, r := range j.rulings() {
-		if len(r.broken) == 0 && strings.HasPrefix(r.of, "0 ") {
-			continue // not played
+	for _, r := range j.runChecks() {
+		if len(r.violations) == 0 && strings.HasPrefix(r.of, "0 ") {
+			continue // no scene exercised this guarantee
 		}
 		mark := "ok    "
-		if len(r.broken) > 0 {
+		if len(r.violations) > 0 {
 			mark = "FAILED"
 			if first == "" {
-				first = fmt.Sprintf("%s, but %s", r.rule, r.broken[0])
+				first = fmt.Sprintf("%s, but %s", r.rule, r.violations[0])
 			}
 		}
-		d.out.text("  %s %17s  %s", mark, r.of, r.rule)
-		for _, b := range some(r.broken) {
-			d.out.below(ruleHead, b)
+		d.out.printf("  %s %17s  %s", mark, r.of, r.rule)
+		for _, b := range truncateList(r.violations) {
+			d.out.printIndented(ruleMargin, b)
 		}
 	}
 	if first != "" {

@@ -22,13 +22,13 @@ type trafficStep func(ctx context.Context, n int) error
 // runTraffic runs every step once, so that the dashboard has data immediately. It then runs
 // a random routine step per interval and the incidents in rotation, until ctx is cancelled or
 // trafficDuration has passed. Only the first error is printed.
-func runTraffic(ctx context.Context, out *story, routine, incidents []trafficStep) {
+func runTraffic(ctx context.Context, out *printer, routine, incidents []trafficStep) {
 	n, reported := 0, false
 	run := func(step trafficStep) {
 		n++
 		if err := step(ctx, n); err != nil && ctx.Err() == nil && !reported {
 			reported = true
-			out.below(0, "A simulated request failed (further failures are not shown): "+err.Error())
+			out.printIndented(0, "A simulated request failed (further failures are not shown): "+err.Error())
 		}
 	}
 	for _, step := range slices.Concat(incidents, routine) {
@@ -47,5 +47,5 @@ func runTraffic(ctx context.Context, out *story, routine, incidents []trafficSte
 			run(incidents[tick/incidentEvery%len(incidents)])
 		}
 	}
-	out.text("The simulated traffic has ended. The API, dashboard and lab are still running.")
+	out.printf("The simulated traffic has ended. The API, dashboard and lab are still running.")
 }

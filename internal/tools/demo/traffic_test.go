@@ -17,7 +17,7 @@ func TestRunTraffic_EndsAndReportsOneError(t *testing.T) {
 			return errors.New("unreachable")
 		}}
 		var out strings.Builder
-		runTraffic(t.Context(), &story{w: &out}, failing, failing)
+		runTraffic(t.Context(), &printer{w: &out}, failing, failing)
 		const ticks = int(trafficDuration / trafficInterval)
 		if want := 2 + ticks + ticks/incidentEvery; calls != want {
 			t.Errorf("ran %d steps, want %d", calls, want)

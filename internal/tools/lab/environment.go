@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/tools/child"
 	"github.com/notifier/notifier/internal/tools/initial"
 	"github.com/notifier/notifier/internal/tools/stage"
@@ -41,7 +42,8 @@ const plainSuffix = "_plain"
 // scenario needs it, the stateless proxy.
 type environment struct {
 	stage.Stage
-	proxy *child.Process
+	proxy    *child.Process
+	proxyAPI *client.Client
 	// rounds counts the runs, so that each has unique recipients and idempotency keys.
 	rounds int
 }
@@ -72,8 +74,8 @@ func (env *environment) startProxy(ctx context.Context) (err error) {
 	if env.proxy, err = child.Start(ctx, env.Dir, child.Listening, "bench", "chain", env.Dir); err != nil {
 		return err
 	}
-	env.proxy.URL = env.proxy.Printed(child.Listening)
-	return nil
+	env.proxyAPI, err = stage.NewClient(env.proxy.Printed(child.Listening))
+	return err
 }
 
 // running reports whether every started process is still running.

@@ -5,17 +5,17 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/apiclient"
-	"github.com/notifier/notifier/internal/tools/stage"
+	"github.com/notifier/notifier/client"
 )
 
 // route is how a message gets to its provider.
@@ -39,7 +39,7 @@ type round struct {
 
 // message is a round's test message for one order.
 type message struct {
-	request apiclient.Request
+	request client.Message
 	// channel and address identify the message in the provider log.
 	channel, address string
 	// keys are the idempotency keys used so far.
@@ -55,17 +55,17 @@ func (env *environment) newRound(route route) *round {
 	for i, order := range orders {
 		recipient := fmt.Sprintf("%s-%d", strings.ReplaceAll(string(order), "_", "-"), env.rounds)
 		m := &message{channel: "email", address: recipient + "@example.com"}
-		field := "address"
+		to := client.To{Email: []client.Email{{Address: m.address}}}
 		if route != byEmail {
 			token := sha256.Sum256([]byte(recipient))
-			m.channel, m.address, field = "apns", hex.EncodeToString(token[:]), "token"
+			m.channel, m.address = "apns", hex.EncodeToString(token[:])
+			to = client.To{APNs: []client.Device{{Token: m.address}}}
 		}
 		typ := string(order)
 		if route == byPlainPush {
 			typ += plainSuffix
 		}
-		m.request = apiclient.Request{Type: typ, Recipient: recipient, Data: map[string]any{"order_id": fmt.Sprint(env.rounds)},
-			To: map[string][]any{m.channel: {map[string]any{field: m.address}}}}
+		m.request = client.Message{Type: typ, Recipient: recipient, To: to, Data: map[string]any{"order_id": fmt.Sprint(env.rounds)}}
 		m.newKey()
 		r.messages[i] = m
 	}
@@ -74,7 +74,8 @@ func (env *environment) newRound(route route) *round {
 
 // newKey makes later requests use a new idempotency key.
 func (m *message) newKey() {
-	m.keys = append(m.keys, fmt.Sprintf("%s/%d", m.request.Recipient, len(m.keys)+1))
+	m.request.Key = fmt.Sprintf("%s/%d", m.request.Recipient, len(m.keys)+1)
+	m.keys = append(m.keys, m.request.Key)
 }
 
 func (r *round) addStep(format string, args ...any) {
@@ -84,21 +85,24 @@ func (r *round) addStep(format string, args ...any) {
 // submit posts a message with its latest idempotency key. If wait is true, the server delays
 // its response until the delivery finishes.
 func (r *round) submit(ctx context.Context, m *message, wait bool) (status int, err error) {
-	to, header := r.Server, map[string]string{"Idempotency-Key": m.keys[len(m.keys)-1]}
+	api, req := r.API, client.Request{Method: http.MethodPost, Path: "/v1/notifications"}
 	if r.route == byProxy {
-		to = r.proxy
+		api = r.proxyAPI
 	}
 	if wait {
-		header["Prefer"] = "wait=30"
+		req.Header, req.Wait = http.Header{"Prefer": {"wait=30"}}, 30*time.Second
 	}
-	a, err := stage.Call(ctx, http.MethodPost, to.URL+"/v1/notifications", header, &m.request)
-	if err != nil {
+	if req.Body, err = json.Marshal(m.request); err != nil {
 		return 0, err
 	}
-	if a.Status != http.StatusAccepted && a.Status != http.StatusOK && a.Status != http.StatusBadGateway {
-		return 0, fmt.Errorf("%w to %s: %d %s", stage.ErrAnswer, m.request.Recipient, a.Status, a.Body)
+	resp, err := api.Do(ctx, req)
+	if problem, ok := errors.AsType[*client.Error](err); ok && problem.Status == http.StatusBadGateway {
+		return problem.Status, nil
 	}
-	return a.Status, nil
+	if err != nil {
+		return 0, fmt.Errorf("send %s: %w", m.request.Key, err)
+	}
+	return resp.Status, nil
 }
 
 // submitBoth posts the given number of concurrent copies of each message.
@@ -141,38 +145,28 @@ func (r *round) submitAndAbandon(ctx context.Context, what string, condition fun
 
 // pauseEmail pauses the email channel until release is called.
 func (r *round) pauseEmail(ctx context.Context) (release func() error, err error) {
-	pause := map[string]string{"channel": "email", "why": "the lab is delaying responses"}
-	a, err := stage.Call(ctx, http.MethodPost, r.Server.URL+"/v1/pauses", nil, pause)
-	if err != nil {
-		return nil, err
+	resp, err := r.API.Do(ctx, client.Request{Method: http.MethodPost, Path: "/v1/pauses",
+		Body: []byte(`{"channel": "email", "why": "the lab is delaying responses"}`)})
+	var pause notifier.Pause
+	if err == nil {
+		err = json.Unmarshal(resp.Body, &pause)
 	}
-	var placed notifier.Pause
-	if err := json.Unmarshal(a.Body, &placed); err != nil || a.Status/100 != 2 {
-		return nil, fmt.Errorf("%w to a pause: %d %s", stage.ErrAnswer, a.Status, a.Body)
+	if err != nil {
+		return nil, fmt.Errorf("pause email: %w", err)
 	}
 	return func() error {
-		a, err := stage.Call(ctx, http.MethodDelete, r.Server.URL+"/v1/pauses/"+placed.ID+"?why=scenario+finished", nil, nil)
-		if err == nil && a.Status/100 != 2 {
-			err = fmt.Errorf("%w when lifting a pause: %d %s", stage.ErrAnswer, a.Status, a.Body)
-		}
+		_, err := r.API.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/v1/pauses/" + pause.ID + "?why=scenario+finished"})
 		return err
 	}, nil
 }
 
 // findByKey returns the notification with an idempotency key, or nil if there is none.
 func (r *round) findByKey(ctx context.Context, key string) (*notifier.Notification, error) {
-	a, err := stage.Call(ctx, http.MethodGet, r.Server.URL+"/v1/notifications?key="+url.QueryEscape(key), nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	var list struct{ Notifications []*notifier.Notification }
-	if err := json.Unmarshal(a.Body, &list); err != nil || a.Status != http.StatusOK {
-		return nil, fmt.Errorf("%w to a search by key: %d %s", stage.ErrAnswer, a.Status, a.Body)
-	}
-	if len(list.Notifications) == 0 {
+	n, err := r.API.GetByKey(ctx, key)
+	if errors.Is(err, client.ErrNotFound) {
 		return nil, nil
 	}
-	return list.Notifications[0], nil
+	return n, err
 }
 
 // stored returns a condition that is true once the ledger has both messages.

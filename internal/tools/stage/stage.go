@@ -1,6 +1,5 @@
-// Package stage sets up what the demo and the lab play on: a folder with a server and
-// simulated providers in it. Both are processes of their own, and the server can be
-// killed and started again from what is on disk.
+// Package stage runs a server and simulated providers as child processes in a temporary directory,
+// for the demo and the lab. The server can be killed and restarted on the same ledger.
 package stage
 
 import (
@@ -15,26 +14,28 @@ import (
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/tools/child"
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// patience is how long anything that must happen may take. Every wait ends
-// by its condition; this is for a machine that is busy with something else.
-const patience = 90 * time.Second
+// waitTimeout limits every wait. It is generous because the machine may be busy.
+const waitTimeout = 90 * time.Second
 
-// AnyPort is a port that nobody else has.
+// AnyPort is a listen address that selects a free port.
 const AnyPort = "127.0.0.1:0"
 
-// Stage is a folder and the two processes that live in it. The zero Stage has neither.
+// Stage is a temporary directory with a server and a simulator. The zero value is ready for Open.
 type Stage struct {
 	Dir               string
 	Simulator, Server *child.Process
+	// API is a client of the running server.
+	API *client.Client
 }
 
-// Open makes the folder, whose name begins with name, and starts the providers. Close
-// is due afterwards, also when it fails.
+// Open creates a temporary directory with the given name prefix and starts the simulator. The
+// caller must call Close, even after an error.
 func (s *Stage) Open(ctx context.Context, name string) (err error) {
 	if s.Dir, err = os.MkdirTemp("", name); err != nil {
 		return fmt.Errorf("create temporary directory: %w", err)
@@ -72,16 +73,17 @@ func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error
 	return nil
 }
 
-// StartServer starts the server, for the first time or after it was killed.
+// StartServer starts or restarts the server.
 func (s *Stage) StartServer(ctx context.Context) (err error) {
 	if s.Server, err = child.Start(ctx, s.Dir, child.Listening, "serve", "-config", filepath.Join(s.Dir, config.FileName)); err != nil {
 		return err
 	}
 	s.Server.URL = s.Server.Printed(child.Listening)
-	return nil
+	s.API, err = NewClient(s.Server.URL)
+	return err
 }
 
-// Close ends the processes, the one that sends first, and removes the folder.
+// Close stops the server and then the simulator, and removes the directory.
 func (s *Stage) Close() error {
 	for _, c := range []*child.Process{s.Server, s.Simulator} {
 		if c != nil {
@@ -97,35 +99,36 @@ func (s *Stage) Close() error {
 	return nil
 }
 
-// Log reads what the providers have seen.
+// Log reads the provider log.
 func (s *Stage) Log() ([]simulate.Entry, error) {
 	return simulate.ReadLog(filepath.Join(s.Dir, simulate.LogName))
 }
 
-// Until asks again and again whether something has come about.
-func (s *Stage) Until(ctx context.Context, what string, so func() (bool, error)) error {
-	late := time.NewTimer(patience)
-	defer late.Stop()
-	again := time.NewTicker(10 * time.Millisecond)
-	defer again.Stop()
+// Until polls condition until it is true or fails. description completes the phrase "waiting until"
+// in a timeout error.
+func (s *Stage) Until(ctx context.Context, description string, condition func() (bool, error)) error {
+	timeout := time.NewTimer(waitTimeout)
+	defer timeout.Stop()
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
 	for {
-		ok, err := so()
+		ok, err := condition()
 		if ok || err != nil {
 			return err
 		}
 		select {
-		case <-again.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-late.C:
-			return fmt.Errorf("timed out after %s waiting until %s", patience, what)
+		case <-timeout.C:
+			return fmt.Errorf("timed out after %s waiting until %s", waitTimeout, description)
 		case <-s.Simulator.Exited():
 			return s.Simulator.Failed()
 		}
 	}
 }
 
-// CanListen says why nothing can listen on addr.
+// CanListen returns the reason why addr cannot be listened on, or nil.
 func CanListen(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

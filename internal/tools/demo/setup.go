@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/stage"
 )
 
-// defaults is what the demo lays under the examples' policies: nobody wants
-// to watch a backoff.
+// defaults shortens the retry delays of the example policies.
 const defaults = `# Short retry delays for the demo. The default starts at 5s.
 retry: {initial: 100ms, factor: 2, max: 1s}
 `
@@ -21,44 +20,44 @@ const sharedTemplates = "_shared"
 
 const enableEvents = "tenants: {default: {events: {}}}\n"
 
-// demo is one run: its stage, and what was asked of the server there.
+// demo is the state of one run.
 type demo struct {
-	out *story
+	out *printer
 	stage.Stage
 	lab *lab.Lab // nil with Settings.Once
 
-	// intents are the requests that were made, one for each key.
+	// intents has one entry per idempotency key, in the order of submission.
 	intents []*intent
 	byKey   map[string]*intent
-	// counted is what the servers that were killed had counted.
+	// counted holds the metrics of the servers that were killed.
 	counted totals
-	// astray is where the story went another way than it is told.
-	astray []string
-	// played is how many scenes were.
+	// unexpected describes the results that differed from a scene's expectation.
+	unexpected []string
+	// played is the number of completed scenes.
 	played int
 }
 
-// intent is something that a client wants to be sent.
+// intent is a notification that the demo submitted.
 type intent struct {
 	key, typ string
 	id       notifier.ID
-	// repeats is how many further copies of the request were answered as repeats.
+	// repeats counts the requests that the server treated as replays.
 	repeats int
 }
 
-// open makes the folder and starts the processes.
-func (d *demo) open(ctx context.Context, listen string) error {
-	d.out.text("Running notifier locally with simulated providers. No real messages are sent.")
+// start creates the temporary directory and starts the processes.
+func (d *demo) start(ctx context.Context, listen string) error {
+	d.out.printf("Running notifier locally with simulated providers. No real messages are sent.")
 	if err := d.Open(ctx, "notifier-demo-"); err != nil {
 		return err
 	}
-	if err := d.configure(listen); err != nil {
+	if err := d.writeConfig(listen); err != nil {
 		return err
 	}
 	if err := d.StartServer(ctx); err != nil {
 		return err
 	}
-	d.out.text(`
+	d.out.printf(`
   claim_first  at most once: records, then sends; a crash can lose a message
   send_first   at least once: sends, then records; a crash can duplicate it
 
@@ -74,13 +73,13 @@ func (d *demo) open(ctx context.Context, listen string) error {
   effect       a message that a provider accepted and will deliver`,
 		d.Server.Pid, d.Server.URL, d.Simulator.Pid, d.Dir)
 	if d.lab != nil {
-		d.out.text("\n  dashboard    %s/\n  lab          %s/", d.Server.URL, d.lab.URL)
+		d.out.printf("\n  dashboard    %s/\n  lab          %s/", d.Server.URL, d.lab.URL)
 	}
 	return nil
 }
 
-// configure writes the examples' policies, with short waits.
-func (d *demo) configure(listen string) error {
+// writeConfig writes the configuration and the example policies.
+func (d *demo) writeConfig(listen string) error {
 	files, err := initial.Examples(orderShipped, loginCode, weeklyDigest, priceDrop, paymentEvent, appointment, receipt, sharedTemplates)
 	if err != nil {
 		return err
@@ -88,9 +87,9 @@ func (d *demo) configure(listen string) error {
 	return d.Configure(listen, enableEvents, append(files, initial.File{Name: "policies/_defaults.yaml", Content: []byte(defaults)})...)
 }
 
-// expect notes where the story goes another way than it is told.
-func (d *demo) expect(so bool, format string, args ...any) {
-	if !so {
-		d.astray = append(d.astray, fmt.Sprintf(format, args...))
+// expect records an unexpected result unless ok is true.
+func (d *demo) expect(ok bool, format string, args ...any) {
+	if !ok {
+		d.unexpected = append(d.unexpected, fmt.Sprintf(format, args...))
 	}
 }

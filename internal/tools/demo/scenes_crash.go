@@ -9,11 +9,11 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
-// volley is several requests of one type, sent before the crash.
+// volley is a group of requests of one type, sent before the crash.
 type volley struct {
 	typ   string
 	order notifier.Order
@@ -23,19 +23,18 @@ type volley struct {
 
 const (
 	volleySize = 8
-	// volleyAnswered is how many of a volley are answered before the crash.
+	// volleyAnswered is how many deliveries of each volley finish before the crash.
 	volleyAnswered = 2
 )
 
-// crash: the server dies with answers outstanding, and a new one goes on from
-// what is on disk.
+// crash kills the server with provider calls in flight, and restarts it on the same ledger.
 func (d *demo) crash(ctx context.Context) error {
 	volleys := []*volley{
 		{typ: priceDrop, order: notifier.OrderClaimFirst},
 		{typ: weeklyDigest, order: notifier.OrderClaimFirst},
 		{typ: orderShipped, order: notifier.OrderSendFirst},
 	}
-	if err := d.inFlight(ctx, volleys); err != nil {
+	if err := d.startVolleys(ctx, volleys); err != nil {
 		return err
 	}
 	if err := d.killAndRestart(ctx); err != nil {
@@ -43,7 +42,7 @@ func (d *demo) crash(ctx context.Context) error {
 	}
 	for _, v := range volleys {
 		var err error
-		if v.ended, err = d.follow(ctx, true, v.sent...); err != nil {
+		if v.ended, err = d.awaitFinalStates(ctx, true, v.sent...); err != nil {
 			return err
 		}
 	}
@@ -52,18 +51,18 @@ func (d *demo) crash(ctx context.Context) error {
 		return err
 	}
 	for _, v := range volleys {
-		d.aftermath(v, entries)
+		d.reportVolley(v, entries)
 	}
 	return nil
 }
 
-// inFlight sends the volleys and returns when the providers have all of it and
-// hold the answers of most of it.
-func (d *demo) inFlight(ctx context.Context, volleys []*volley) error {
+// startVolleys sends the volleys. It returns once the providers have received every request and are
+// delaying most of the responses.
+func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 	var held []simulate.Fault
 	for _, v := range volleys {
 		for i := volleyAnswered; i < volleySize; i++ {
-			_, hold := v.shot(i)
+			_, hold := v.message(i)
 			held = append(held, hold)
 		}
 	}
@@ -75,9 +74,9 @@ func (d *demo) inFlight(ctx context.Context, volleys []*volley) error {
 		return err
 	}
 	for _, v := range volleys {
-		d.out.say(byClient, "%d × %s (%s)", volleySize, v.typ, v.order)
+		d.out.event(byClient, "%d × %s (%s)", volleySize, v.typ, v.order)
 		for i := range volleySize {
-			m, _ := v.shot(i)
+			m, _ := v.message(i)
 			in, err := d.send(ctx, fmt.Sprintf("crash/%s/%d", v.typ, i), m)
 			if err != nil {
 				return err
@@ -86,35 +85,35 @@ func (d *demo) inFlight(ctx context.Context, volleys []*volley) error {
 		}
 	}
 	err = d.Until(ctx, "the providers receive every request", func() (bool, error) {
-		d.out.waiting("the providers to receive every request")
+		d.out.printWaiting("the providers to receive every request")
 		now, err := d.Log()
 		return len(now)-len(before) >= volleySize*len(volleys), err
 	})
 	if err != nil {
 		return err
 	}
-	// What is answered is also written down before the crash.
+	// The deliveries that got a response must be recorded before the crash.
 	for _, v := range volleys {
-		if _, err := d.follow(ctx, true, v.sent[:volleyAnswered]...); err != nil {
+		if _, err := d.awaitFinalStates(ctx, true, v.sent[:volleyAnswered]...); err != nil {
 			return err
 		}
 	}
-	d.out.say(byProvider, "accepted all %d messages and is delaying %d of the responses", volleySize*len(volleys), len(held))
+	d.out.event(byProvider, "accepted all %d messages and is delaying %d of the responses", volleySize*len(volleys), len(held))
 	return nil
 }
 
-// shot is request number i of the volley, and the fault that holds its answer.
-func (v *volley) shot(i int) (*apiclient.Request, simulate.Fault) {
+// message returns the volley's ith message and the fault that delays the provider's response to it.
+func (v *volley) message(i int) (*client.Message, simulate.Fault) {
 	who := fmt.Sprintf("u_%s_%d", v.typ, i)
-	push := simulate.Fault{Channel: "apns", Address: deviceOf(who), Kind: simulate.FaultDelay, Delay: time.Hour}
+	push := simulate.Fault{Channel: "apns", Address: deviceToken(who), Kind: simulate.FaultDelay, Delay: time.Hour}
 	switch v.typ {
 	case weeklyDigest:
 		address := who + "@example.com"
-		return digest(address), simulate.Fault{Channel: "email", Address: address, Kind: simulate.FaultSlowDot, Delay: time.Hour}
+		return digestMessage(address), simulate.Fault{Channel: "email", Address: address, Kind: simulate.FaultSlowDot, Delay: time.Hour}
 	case orderShipped:
-		return order(who, fmt.Sprint(2000+i)), push
+		return orderMessage(who, fmt.Sprint(2000+i)), push
 	default:
-		return drops(who), push
+		return priceDropMessage(who), push
 	}
 }
 
@@ -128,10 +127,10 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := d.count(ctx, &d.counted); err != nil {
+	if err := d.addMetrics(ctx, &d.counted); err != nil {
 		return err
 	}
-	d.out.say(byServer, "process %d: kill -9", d.Server.Pid)
+	d.out.event(byServer, "process %d: kill -9", d.Server.Pid)
 	d.Server.Kill()
 	began, url := time.Now(), d.Server.URL
 	if err := d.SetFaults(ctx); err != nil {
@@ -140,15 +139,15 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	if err := d.StartServer(ctx); err != nil {
 		return err
 	}
-	d.out.say(byServer, "process %d restarted on the same ledger in %.2f s", d.Server.Pid, time.Since(began).Seconds())
+	d.out.event(byServer, "process %d restarted on the same ledger in %.2f s", d.Server.Pid, time.Since(began).Seconds())
 	if d.Server.URL != url {
-		d.out.say(byServer, "the API and the dashboard moved to %s", d.Server.URL)
+		d.out.event(byServer, "the API and the dashboard moved to %s", d.Server.URL)
 	}
 	return nil
 }
 
-// aftermath tells what became of a volley.
-func (d *demo) aftermath(v *volley, entries []simulate.Entry) {
+// reportVolley prints and checks a volley's outcomes.
+func (d *demo) reportVolley(v *volley, entries []simulate.Entry) {
 	requests := map[string]int{}
 	for i := range entries {
 		requests[entries[i].Delivery]++
@@ -156,7 +155,7 @@ func (d *demo) aftermath(v *volley, entries []simulate.Entry) {
 	ends, most, least := map[string]int{}, 0, len(entries)
 	for _, n := range v.ended {
 		s := &n.Deliveries[0]
-		ends[courseLine(s)]++
+		ends[formatAttempts(s)]++
 		got := requests[s.ID.String()]
 		most, least = max(most, got), min(least, got)
 	}
@@ -164,16 +163,16 @@ func (d *demo) aftermath(v *volley, entries []simulate.Entry) {
 	if least == most {
 		each = phrase.Count(most, "request")
 	}
-	d.out.say(byProvider, "%s (%s): %d messages, %s each", v.typ, v.order, len(v.ended), each)
+	d.out.event(byProvider, "%s (%s): %d messages, %s each", v.typ, v.order, len(v.ended), each)
 	for _, end := range slices.Sorted(maps.Keys(ends)) {
-		d.out.say(byLedger, "%d × %s", ends[end], end)
+		d.out.event(byLedger, "%d × %s", ends[end], end)
 	}
-	d.expectAftermath(v, requests)
+	d.checkVolley(v, requests)
 }
 
-// expectAftermath: what was held at the kill is unknown under claim-first and
-// asked for once; under send-first it is asked for again, and sent.
-func (d *demo) expectAftermath(v *volley, requests map[string]int) {
+// checkVolley checks the deliveries that were in flight during the crash. claim_first ends them as
+// unknown after one request, and send_first sends them again.
+func (d *demo) checkVolley(v *volley, requests map[string]int) {
 	for i, n := range v.ended {
 		state, count := notifier.StateSent, 1
 		if i >= volleyAnswered {
@@ -185,7 +184,7 @@ func (d *demo) expectAftermath(v *volley, requests map[string]int) {
 			}
 		}
 		s := &n.Deliveries[0]
-		d.expect(cameTo(s.State, state) && requests[s.ID.String()] == count, "%s %s is %s after %d requests, want %s after %d",
+		d.expect(stateMatches(s.State, state) && requests[s.ID.String()] == count, "%s %s is %s after %d requests, want %s after %d",
 			v.typ, s.ID, s.State, requests[s.ID.String()], state, count)
 	}
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/tools/apiclient"
+	"github.com/notifier/notifier/client"
 )
 
-// fallback sends two login codes. Only the one whose push fails is sent by SMS.
-func (d *demo) fallback(ctx context.Context) error {
-	if err := d.SetFaults(ctx, simulate.Fault{Channel: "apns", Address: deviceOf("u_kim"), Kind: simulate.FaultStatus,
+// fallBackToSMS sends two login codes. Only the one whose push fails is sent by SMS.
+func (d *demo) fallBackToSMS(ctx context.Context) error {
+	if err := d.SetFaults(ctx, simulate.Fault{Channel: "apns", Address: deviceToken("u_kim"), Kind: simulate.FaultStatus,
 		Status: http.StatusGone, Reason: "Unregistered"}); err != nil {
 		return err
 	}
@@ -25,26 +25,26 @@ func (d *demo) fallback(ctx context.Context) error {
 		{"u_jo", "+15555550102", "login_code (route: first; push, then SMS); the push succeeds", notifier.StateSuppressed, 1},
 		{"u_kim", "+15555550103", "login_code to a user who uninstalled the app", notifier.StateSent, 2},
 	} {
-		to := phone(s.recipient)
-		to["sms"] = []any{map[string]any{"number": s.number}}
-		d.out.say(byClient, "%s", s.about)
-		in, err := d.send(ctx, "login/"+s.recipient+"/1", &apiclient.Request{Type: loginCode, Recipient: s.recipient, To: to, Data: map[string]any{"code": "271828"}})
+		to := pushTo(s.recipient)
+		to.SMS = []client.Phone{{Number: s.number}}
+		d.out.event(byClient, "%s", s.about)
+		in, err := d.send(ctx, "login/"+s.recipient+"/1", &client.Message{Type: loginCode, Recipient: s.recipient, To: to, Data: map[string]any{"code": "271828"}})
 		if err != nil {
 			return err
 		}
-		ended, err := d.follow(ctx, false, in)
+		ended, err := d.awaitFinalStates(ctx, false, in)
 		if err != nil {
 			return err
 		}
 		got := ended[0].Deliveries[1].State
-		d.expect(cameTo(got, s.sms), "the SMS to %s is %s, want %s", s.recipient, got, s.sms)
+		d.expect(stateMatches(got, s.sms), "the SMS to %s is %s, want %s", s.recipient, got, s.sms)
 		want[in] = s.requests
 	}
 	return d.expectRequests(want)
 }
 
-// stale sends two versions of an order's status in the wrong order.
-func (d *demo) stale(ctx context.Context) error {
+// staleVersion sends two versions of an order's status in the wrong order.
+func (d *demo) staleVersion(ctx context.Context) error {
 	want := map[*intent]int{}
 	for _, s := range []struct {
 		version        int64
@@ -55,14 +55,14 @@ func (d *demo) stale(ctx context.Context) error {
 		{2, "UPS", "order_shipped, entity order-1010, version 2: carrier is now UPS", notifier.StateSent, 1},
 		{1, "DHL", "version 1 (carrier DHL) arrives late, with the same collapse id", notifier.StateSuppressed, 0},
 	} {
-		m := order("u_lea", "1010")
+		m := orderMessage("u_lea", "1010")
 		m.Entity, m.Version, m.Data["carrier"] = "order-1010", s.version, s.carrier
-		d.out.say(byClient, "%s", s.about)
+		d.out.event(byClient, "%s", s.about)
 		in, err := d.send(ctx, fmt.Sprintf("order-1010/v%d", s.version), m)
 		if err != nil {
 			return err
 		}
-		if err := d.endsAs(ctx, in, s.state); err != nil {
+		if err := d.expectFinalState(ctx, in, s.state); err != nil {
 			return err
 		}
 		want[in] = s.requests

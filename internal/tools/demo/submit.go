@@ -5,63 +5,60 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
-	"github.com/notifier/notifier/internal/tools/stage"
 )
 
-// post sends a request once. An answer that accepts it, or recognises it, is
-// noted under its key.
-func (d *demo) post(ctx context.Context, key string, m *apiclient.Request) (*apiclient.Answer, error) {
-	return stage.Call(ctx, http.MethodPost, d.Server.URL+"/v1/notifications", map[string]string{"Idempotency-Key": key}, m)
+// post sends a message once under the given idempotency key.
+func (d *demo) post(ctx context.Context, key string, m *client.Message) (client.Accepted, error) {
+	keyed := *m
+	keyed.Key = key
+	accepted, err := d.API.Send(ctx, keyed)
+	if err != nil {
+		err = fmt.Errorf("send %s %q: %w", m.Type, key, err)
+	}
+	return accepted, err
 }
 
-// note keeps what the answer to a request says of its key.
-func (d *demo) note(key string, m *apiclient.Request, r *apiclient.Answer) (*intent, error) {
-	n, err := apiclient.Notification(r.Body)
-	if err != nil || r.Status != http.StatusAccepted && r.Status != http.StatusOK {
-		return nil, fmt.Errorf("%w to %s %q: %d %s", stage.ErrAnswer, m.Type, key, r.Status, bytes.TrimSpace(r.Body))
-	}
+// recordIntent remembers the notification of an idempotency key, and counts its replays.
+func (d *demo) recordIntent(key string, m *client.Message, accepted client.Accepted) *intent {
 	in := d.byKey[key]
 	if in == nil {
-		in = &intent{key: key, typ: m.Type, id: n.ID}
+		in = &intent{key: key, typ: m.Type, id: accepted.ID}
 		d.byKey[key], d.intents = in, append(d.intents, in)
 	}
-	if in.id != n.ID {
-		d.expect(false, "idempotency key %q created two notifications, %s and %s", key, in.id, n.ID)
-	}
-	if r.Replayed {
+	d.expect(in.id == accepted.ID, "idempotency key %q created two notifications, %s and %s", key, in.id, accepted.ID)
+	if accepted.Replayed {
 		in.repeats++
 	}
-	return in, nil
+	return in
 }
 
-// send sends a request that is new.
-func (d *demo) send(ctx context.Context, key string, m *apiclient.Request) (*intent, error) {
-	r, err := d.post(ctx, key, m)
+// send submits a message under a new idempotency key.
+func (d *demo) send(ctx context.Context, key string, m *client.Message) (*intent, error) {
+	accepted, err := d.post(ctx, key, m)
 	if err != nil {
 		return nil, err
 	}
-	d.expect(r.Status == http.StatusAccepted, "a new request returned %d, want 202", r.Status)
-	return d.note(key, m, r)
+	d.expect(!accepted.Replayed, "a new request was treated as a replay")
+	return d.recordIntent(key, m, accepted), nil
 }
 
-// totals are the server's counters that the table is held against.
+// totals are the counts that the client, the ledger and the metrics must agree on.
 type totals struct{ accepted, repeats, failedAssertions float64 }
 
-// count adds what the running server has counted since it started.
-func (d *demo) count(ctx context.Context, to *totals) error {
-	r, err := stage.Call(ctx, http.MethodGet, d.Server.URL+"/metrics", nil, nil)
+// addMetrics adds the running server's counters to a total.
+func (d *demo) addMetrics(ctx context.Context, to *totals) error {
+	metrics, err := d.Metrics(ctx)
 	if err != nil {
 		return fmt.Errorf("read the metrics: %w", err)
 	}
-	for lines := bufio.NewScanner(bytes.NewReader(r.Body)); lines.Scan(); {
+	for lines := bufio.NewScanner(bytes.NewReader(metrics)); lines.Scan(); {
 		name, value, ok := cutLast(lines.Text(), " ")
 		if !ok || strings.HasPrefix(name, "#") {
 			continue
@@ -90,11 +87,10 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// follow waits until every delivery of some notifications has ended, prints
-// what the providers see of them meanwhile unless quiet, and then, in the
-// ledger's words, how they ended.
-func (d *demo) follow(ctx context.Context, quiet bool, intents ...*intent) ([]*notifier.Notification, error) {
-	watch := d.watch(intents)
+// awaitFinalStates waits for notifications to finish. Unless quiet is set, it prints their provider
+// requests as they occur, and then their final states.
+func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*intent) ([]*notifier.Notification, error) {
+	watch := d.logPrinter(intents)
 	if quiet {
 		watch = func() error { return nil }
 	}
@@ -104,17 +100,17 @@ func (d *demo) follow(ctx context.Context, quiet bool, intents ...*intent) ([]*n
 			if ended[i] != nil && ended[i].State.Finished() {
 				continue
 			}
-			n, err := d.Notification(ctx, in.id)
+			n, err := d.API.Get(ctx, in.id)
 			if err != nil {
 				return false, err
 			}
 			if ended[i] = n; !n.State.Finished() {
 				err := watch()
-				d.out.waiting(fmt.Sprintf("%s (still %s)", in.key, n.State))
+				d.out.printWaiting(fmt.Sprintf("%s (still %s)", in.key, n.State))
 				return false, err
 			}
 		}
-		// What the ledger knows by now was in the providers' log before.
+		// Providers log a request before the ledger records its outcome, so the log is complete.
 		return true, watch()
 	})
 	if err != nil || quiet {
@@ -122,15 +118,14 @@ func (d *demo) follow(ctx context.Context, quiet bool, intents ...*intent) ([]*n
 	}
 	for _, n := range ended {
 		for j := range n.Deliveries {
-			d.out.say(byLedger, "%s", deliveryLine(&n.Deliveries[j]))
+			d.out.event(byLedger, "%s", formatDelivery(&n.Deliveries[j]))
 		}
 	}
 	return ended, nil
 }
 
-// watch returns what prints the lines of the providers' log that are new and
-// are of some notifications.
-func (d *demo) watch(intents []*intent) func() error {
+// logPrinter returns a function that prints the new provider log entries of some notifications.
+func (d *demo) logPrinter(intents []*intent) func() error {
 	seen, mine := 0, map[notifier.ID]bool{}
 	for _, in := range intents {
 		mine[in.id] = true
@@ -143,15 +138,14 @@ func (d *demo) watch(intents []*intent) func() error {
 		for ; seen < len(entries); seen++ {
 			e := &entries[seen]
 			if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && mine[id.Notification] {
-				d.out.sayAt(e.Time, byProvider, "%s", requestLine(e))
+				d.out.eventAt(e.Time, byProvider, "%s", formatRequest(e))
 			}
 		}
 		return nil
 	}
 }
 
-// requestLine is one line of the providers' log.
-func requestLine(e *simulate.Entry) string {
+func formatRequest(e *simulate.Entry) string {
 	did, answer := "accepted", e.Answer
 	if !e.TookEffect {
 		did = "rejected"
@@ -161,23 +155,22 @@ func requestLine(e *simulate.Entry) string {
 	}
 	line := fmt.Sprintf("%-8s#%d  %-33s", e.Channel, e.Fence, did+", "+answer)
 	if e.Channel == string(notifier.ChannelSMS) {
-		return strings.TrimRight(line, " ") // a text message has no id that goes along
+		return strings.TrimRight(line, " ") // an SMS carries no message ID
 	}
-	return line + "  id " + clip(strings.TrimPrefix(e.EffectKey, "msg_"))
+	return line + "  id " + shortenID(strings.TrimPrefix(e.EffectKey, "msg_"))
 }
 
-// deliveryLine is what the ledger says of a delivery.
-func deliveryLine(s *notifier.DeliveryState) string {
-	return fmt.Sprintf("%-8s%s", s.Channel, courseLine(s))
+func formatDelivery(s *notifier.DeliveryState) string {
+	return fmt.Sprintf("%-8s%s", s.Channel, formatAttempts(s))
 }
 
-// courseLine is a delivery's attempts, those that ended alike in one, how it
-// ended where the last of them does not say so, and how often it may have arrived.
-func courseLine(s *notifier.DeliveryState) string {
+// formatAttempts summarizes a delivery: its attempts, with consecutive equal outcomes merged, its
+// final state if that differs from the last outcome, and its possible effects.
+func formatAttempts(s *notifier.DeliveryState) string {
 	var parts []string
 	for i := 0; i < len(s.Attempts); {
 		first, last := &s.Attempts[i], &s.Attempts[i]
-		if lookedUp(first) {
+		if isLookup(first) {
 			parts = append(parts, "lookup: "+first.Outcome)
 			i++
 			continue
@@ -202,6 +195,5 @@ func courseLine(s *notifier.DeliveryState) string {
 	return strings.Join(parts, ", ") + "; " + phrase.Count(s.PossibleEffects, "possible effect")
 }
 
-// lookedUp reports whether this is no attempt and what the provider said when
-// it was asked: no call began there.
-func lookedUp(a *notifier.AttemptView) bool { return a.Late && a.StartedAt == nil }
+// isLookup reports whether a records a provider lookup rather than a send.
+func isLookup(a *notifier.AttemptView) bool { return a.Late && a.StartedAt == nil }

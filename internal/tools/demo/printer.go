@@ -1,0 +1,123 @@
+package demo
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+)
+
+// terminalWidth is the maximum length of a printed line.
+const terminalWidth = 80
+
+// printer writes the demo's output.
+type printer struct {
+	w     io.Writer
+	began time.Time
+	// printedAt is when the last line was printed.
+	printedAt time.Time
+	// err is the first write error.
+	err error
+}
+
+// printf prints text without wrapping it.
+func (s *printer) printf(format string, args ...any) {
+	s.printedAt = time.Now()
+	if _, err := fmt.Fprintf(s.w, format+"\n", args...); err != nil && s.err == nil {
+		s.err = err
+	}
+}
+
+// maxSilence is how long the demo may wait without printing anything.
+const maxSilence = 3 * time.Second
+
+// printWaiting prints what the demo is waiting for, unless something was printed recently.
+func (s *printer) printWaiting(what string) {
+	if time.Since(s.printedAt) >= maxSilence {
+		s.event(byClient, "waiting for %s", what)
+	}
+}
+
+func (s *printer) printHeading(format string, args ...any) {
+	s.printf("\n"+format, args...)
+}
+
+// printConclusion ends a scene with its moral, or with the results that were unexpected.
+func (s *printer) printConclusion(text string, unexpected []string) {
+	if len(unexpected) == 0 {
+		s.printIndented(eventMargin, "→ "+text)
+	}
+	for _, a := range truncateList(unexpected) {
+		s.printIndented(eventMargin, "UNEXPECTED: "+a)
+	}
+}
+
+// printIndented prints wrapped text with a left margin.
+func (s *printer) printIndented(indent int, text string) {
+	for _, line := range wrapText(text, terminalWidth-indent) {
+		s.printf("%*s%s", indent, "", line)
+	}
+}
+
+// truncateList replaces the tail of a long list with a count.
+func truncateList(list []string) []string {
+	const most = 3
+	if len(list) <= most+1 {
+		return list
+	}
+	return append(slices.Clone(list[:most]), fmt.Sprintf("and %d more", len(list)-most))
+}
+
+// The sources of events.
+const (
+	byClient   = "client"
+	byProvider = "provider"
+	byServer   = "server"
+	byLedger   = "ledger"
+	byDevice   = "device"
+)
+
+// eventMargin is the width of the time and source columns.
+const eventMargin = 16
+
+// event prints an event with the current time.
+func (s *printer) event(who, format string, args ...any) {
+	s.eventAt(time.Now(), who, format, args...)
+}
+
+// eventAt prints an event that occurred at t.
+func (s *printer) eventAt(t time.Time, who, format string, args ...any) {
+	head := fmt.Sprintf("%5.2fs %-8s ", max(0, t.Sub(s.began).Seconds()), who)
+	for _, line := range wrapText(fmt.Sprintf(format, args...), terminalWidth-eventMargin) {
+		s.printf("%-*s%s", eventMargin, head, line)
+		head = ""
+	}
+}
+
+// wrapText splits text at spaces into lines of at most width runes. Continuation lines are
+// indented.
+func wrapText(text string, width int) []string {
+	var lines []string
+	for indent := ""; ; indent = "  " {
+		text = indent + text
+		if len([]rune(text)) <= width {
+			return append(lines, text)
+		}
+		cut := strings.LastIndex(string([]rune(text)[:width+1]), " ")
+		if cut <= len(indent) {
+			return append(lines, text) // one long word
+		}
+		lines = append(lines, strings.TrimRight(text[:cut], " "))
+		text = strings.TrimLeft(text[cut:], " ")
+	}
+}
+
+// shortenID abbreviates an ID for display.
+func shortenID(id string) string {
+	const keep = 8
+	if len(id) <= keep {
+		return id
+	}
+	return id[:keep] + "…"
+}

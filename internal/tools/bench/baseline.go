@@ -1,4 +1,4 @@
-//lint:file-ignore SA1019 golang.org/x/net/http2 is frozen in favour of net/http; the chain drives the connection as the channels do.
+//lint:file-ignore SA1019 golang.org/x/net/http2 is frozen in favour of net/http.
 
 package bench
 
@@ -19,20 +19,18 @@ import (
 	"github.com/notifier/notifier/channels/apns"
 )
 
-// bareChain is what a push costs with two hops and nothing in between: it takes
-// the same request as a server, forwards one push, and answers when the
-// provider has. It stores nothing, recognises no repeat, and loses what it
-// holds when it dies. It is what all is measured by: what makes the server faster
-// is not for it.
-type bareChain struct {
+// baseline is a stateless proxy that forwards each request to APNs and responds when APNs has. It
+// detects no duplicates and loses its requests in a crash. It is the reference for all ratios, so
+// it must not use the server's optimizations.
+type baseline struct {
 	client *apns2.Client
 	topic  string
 }
 
-// ServeChain runs the bare chain with a server's account until ctx ends. It prints
-// where it answers to stdout.
+// ServeChain runs the baseline with an APNs account until ctx is cancelled. It prints its URL to
+// stdout.
 func ServeChain(ctx context.Context, stdout io.Writer, account apns.Config) error {
-	h, err := newBareChain(account)
+	h, err := newBaseline(account)
 	if err != nil {
 		return err
 	}
@@ -50,9 +48,9 @@ func ServeChain(ctx context.Context, stdout io.Writer, account apns.Config) erro
 	return nil
 }
 
-// newBareChain drives the connection with the settings that a server's account
-// has, its way with headers among them, through nothing of ours.
-func newBareChain(a apns.Config) (*bareChain, error) {
+// newBaseline configures third-party clients with the same connection and header compression
+// settings as the server.
+func newBaseline(a apns.Config) (*baseline, error) {
 	key, err := token.AuthKeyFromFile(a.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the key file %q: %w", a.KeyFile, err)
@@ -61,7 +59,7 @@ func newBareChain(a apns.Config) (*bareChain, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bareChain{topic: a.Topic, client: &apns2.Client{
+	return &baseline{topic: a.Topic, client: &apns2.Client{
 		Host:  a.Endpoint,
 		Token: &token.Token{AuthKey: key, KeyID: a.KeyID, TeamID: a.TeamID},
 		HTTPClient: &http.Client{Transport: &http2.Transport{
@@ -71,7 +69,7 @@ func newBareChain(a apns.Config) (*bareChain, error) {
 }
 
 // ServeHTTP forwards one push.
-func (b *bareChain) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (b *baseline) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 256<<10))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)

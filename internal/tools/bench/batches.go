@@ -28,23 +28,23 @@ type Batches struct {
 func (s *Settings) batchesInFlight() int { return max(1, s.InFlight/25) }
 
 // sendBatch sends one batch. It returns an error unless every item is accepted.
-func (b *Run) sendBatch(ctx context.Context, s *side) error {
-	var shots [batchSize]int
+func (b *Run) sendBatch(ctx context.Context, s *target) error {
+	var probes [batchSize]int
 	body, now := append(make([]byte, 0, 256*batchSize), `{"notifications": [`...), time.Now()
-	for i := range shots {
+	for i := range probes {
 		if i > 0 {
 			body = append(body, ',')
 		}
-		shots[i] = b.load.next(now)
-		token := b.load.token(shots[i])
-		body = appendRequest(body, s.typ, token, strconv.Itoa(shots[i]), `, "key": "`+keyOf(token)+`"`)
+		probes[i] = b.load.addProbe(now)
+		token := b.load.token(probes[i])
+		body = appendRequest(body, s.typ, token, strconv.Itoa(probes[i]), `, "key": "`+idempotencyKey(token)+`"`)
 	}
 	if err := b.postBatch(ctx, s.base, append(body, "]}"...)); err != nil {
 		return fmt.Errorf("send to %s: %w", s.name, err)
 	}
 	now = time.Now()
-	for _, n := range shots {
-		b.load.answered(n, now)
+	for _, n := range probes {
+		b.load.recordResponse(n, now)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (b *Run) postBatch(ctx context.Context, base string, body []byte) error {
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err == nil && bytes.Count(text, []byte(`"status":202`)) != batchSize {
-		return &refused{resp.Status, string(text)}
+		return &statusError{resp.Status, string(text)}
 	}
 	return err
 }

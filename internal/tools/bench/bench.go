@@ -14,74 +14,73 @@ import (
 	"time"
 )
 
-// MaxInFlight is about the number of requests that a server takes in at once.
+// MaxInFlight is approximately how many concurrent requests a server admits.
 const MaxInFlight = 1000
 
-// Settings say what is measured, and for how long.
+// Settings configure a benchmark.
 type Settings struct {
-	// Server is the URL of the server to load; empty: one is started. Type is what to
-	// send to a server that is named, and ProviderLog the log of its simulated
-	// providers, if that is to be checked.
+	// Server is the URL of an existing server. If it is empty, the benchmark starts one. For an
+	// existing server, Type is the notification type to send, and ProviderLog is the optional log
+	// of its simulator.
 	Server, Type, ProviderLog string
-	// Ledger and Claims are the URLs of an empty Postgres database and an empty Redis
-	// for the server that is started; empty: it has its own on disk and in memory.
+	// Ledger and Claims are the URLs of an empty Postgres database and an empty Redis for the
+	// started server. By default it uses SQLite and memory.
 	Ledger, Claims string
-	// Key is the API key to show the server; empty: none.
+	// Key is the API key, if the server requires one.
 	Key string
 
-	// InFlight is how many requests are under way at once.
+	// InFlight is the number of concurrent requests.
 	InFlight int
-	// Duration is how long each measurement lasts on each side.
+	// Duration is the length of each measurement, per target.
 	Duration time.Duration
-	// Rate is how many requests a second the measurement at a steady rate makes.
+	// Rate is the requests per second of the steady-rate measurement.
 	Rate int
 	// Order is one of OrderNames.
 	Order string
-	// Pending is how many deliveries wait for a later time while memory is measured;
-	// 0: it is not.
+	// Pending is the number of scheduled deliveries in the memory measurement. Zero skips it.
 	Pending int
-	// Soak is how long half the rate goes on while memory is watched; 0: not at all.
+	// Soak is the length of the soak test, which runs at half of Rate. Zero skips it.
 	Soak time.Duration
 
-	// Profiles is a folder to keep the server's CPU profiles in, as go tool pprof reads
-	// them; empty: they are not kept.
+	// Profiles is an optional directory for the server's CPU profiles.
 	Profiles string
 
-	// Progress is told which measurement begins. Working says what has been under way
-	// since a time, until done is called.
+	// Progress receives the name of each measurement. Working shows a status line until done is
+	// called.
 	Progress io.Writer
 	Working  func(began time.Time, format string, args ...any) (done func())
 }
 
-// Run is one run: its sides, what was sent to them, and the report.
+// Run is the state of one benchmark.
 type Run struct {
 	*Settings
-	world  *world // nil with a server that is named
-	load   *loader
-	http   *http.Client // for metrics and profiles
-	chain  *side        // nil with a server that is named
-	orders []*side
-	// batched has one side per order, unless the server is named: it may not support batches.
-	batched []*side
-	log     *effectLog // nil: there is no log to look at
-	// stores measures the Postgres and Redis that the server was started over; nil: none.
-	stores *meter
-	// reading is the processor time that went into reading processor times.
+	env      *environment // nil with Settings.Server
+	load     *loader
+	http     *http.Client // for metrics and profiles
+	baseline *target      // nil with Settings.Server
+	orders   []*target
+	// batched has one target per order. It is empty for an existing server, which may not support
+	// batches.
+	batched []*target
+	log     *effectLog // nil if there is no provider log
+	// stores is nil unless the started server uses Postgres and Redis.
+	stores *storeMeter
+	// reading is the CPU time spent on reading CPU times.
 	reading time.Duration
 	report  Report
 }
 
-// Open starts what is to be measured. Close ends it.
+// Open starts the processes to measure. The caller must call Close.
 func Open(ctx context.Context, s *Settings) (*Run, error) {
 	b := &Run{Settings: s, load: newLoader(s.Key), http: &http.Client{
 		Transport: &http.Transport{MaxIdleConnsPerHost: s.batchesInFlight()}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	b.report.Go, b.report.CPUs, b.report.InFlight = runtime.Version(), runtime.NumCPU(), s.InFlight
 	if s.Server != "" {
-		b.orders = []*side{{name: s.Type, base: s.Server, typ: s.Type}}
+		b.orders = []*target{{name: s.Type, base: s.Server, typ: s.Type}}
 		if s.ProviderLog != "" {
 			b.log = &effectLog{path: s.ProviderLog}
-			return b, b.log.skip()
+			return b, b.log.seekToEnd()
 		}
 		return b, nil
 	}
@@ -90,63 +89,62 @@ func Open(ctx context.Context, s *Settings) (*Run, error) {
 			return nil, fmt.Errorf("create profile directory: %w", err)
 		}
 	}
-	w, err := startWorld(ctx, s)
+	w, err := startEnvironment(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	if s.Ledger != "" {
-		if b.stores, err = openMeter(ctx, s.Ledger, s.Claims); err != nil {
+		if b.stores, err = openStoreMeter(ctx, s.Ledger, s.Claims); err != nil {
 			w.close()
 			return nil, err
 		}
 		b.report.Shared = true
 	}
 	b.report.Batches = Batches{Size: batchSize, InFlight: s.batchesInFlight()}
-	b.world, b.log = w, &effectLog{path: w.log()}
-	b.chain = &side{name: baselineName, base: w.chain.URL, typ: sendFirst, bare: true, process: w.chain}
+	b.env, b.log = w, &effectLog{path: w.logPath()}
+	b.baseline = &target{name: baselineName, base: w.baseline.URL, typ: sendFirst, bare: true, process: w.baseline}
 	for _, o := range orders {
 		if s.Order == bothOrders || s.Order == string(o.order) {
-			b.orders = append(b.orders, &side{name: string(o.order), base: w.server.URL, typ: o.typ, process: w.server})
-			b.batched = append(b.batched, &side{name: string(o.order) + "_batches", base: w.server.URL, typ: o.typ, batched: true, process: w.server})
+			b.orders = append(b.orders, &target{name: string(o.order), base: w.server.URL, typ: o.typ, process: w.server})
+			b.batched = append(b.batched, &target{name: string(o.order) + "_batches", base: w.server.URL, typ: o.typ, batched: true, process: w.server})
 		}
 	}
 	return b, nil
 }
 
-// Close ends the processes that Open started, and removes their folder.
+// Close stops the processes that Open started and removes their directory.
 func (b *Run) Close() {
-	b.load.conns.end()
+	b.load.conns.closeAll()
 	b.http.CloseIdleConnections()
 	b.stores.close()
-	if b.world != nil {
-		b.world.close()
+	if b.env != nil {
+		b.env.close()
 	}
 }
 
-// sides is everything that is compared, the bare chain first.
-func (b *Run) sides() []*side {
-	if b.chain == nil {
+// targets returns everything that is compared, starting with the baseline.
+func (b *Run) targets() []*target {
+	if b.baseline == nil {
 		return b.orders
 	}
-	return append([]*side{b.chain}, b.orders...)
+	return append([]*target{b.baseline}, b.orders...)
 }
 
-// Measure takes the measurements one after the other. A failure that leaves the
-// figures without meaning ends it.
+// Measure runs the measurements in sequence and stops at the first error.
 func (b *Run) Measure(ctx context.Context) (*Report, error) {
-	defer context.AfterFunc(ctx, b.load.conns.end)()
+	defer context.AfterFunc(ctx, b.load.conns.closeAll)()
 	for _, step := range []struct {
 		name string
 		do   func(context.Context) error
 		want bool
 	}{
-		{"throughput", b.throughput, true},
-		{"server CPU profile", b.serverParts, b.world != nil},
-		{"sequential latency", b.single, true},
-		{"steady rate", b.steady, true},
-		{"memory", b.memory, b.Pending > 0},
-		{"soak", b.soakRun, b.Soak > 0},
-		{"check", b.check, true},
+		{"throughput", b.measureThroughput, true},
+		{"server CPU profile", b.profileComponents, b.env != nil},
+		{"sequential latency", b.measureSequential, true},
+		{"steady rate", b.measureSteadyRate, true},
+		{"memory", b.measureMemory, b.Pending > 0},
+		{"soak", b.measureSoak, b.Soak > 0},
+		{"check", b.checkEffects, true},
 	} {
 		if !step.want {
 			continue

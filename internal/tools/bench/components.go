@@ -14,10 +14,9 @@ import (
 
 const module = "github.com/notifier/notifier/"
 
-// The parts of the server's processor time. A moment belongs to the innermost function
-// on the stack that is in one of these lists, by package or by name. So what a part has
-// done for it by the standard library, by the kernel or by the allocator counts as its
-// own: JSON that the API reads is the API's.
+// The components of the server's CPU time. A sample belongs to the innermost stack frame that
+// matches a component, so time in the standard library, the kernel and the allocator counts toward
+// the caller.
 const (
 	partAPI       = "HTTP server and API"
 	partEngine    = "engine"
@@ -39,21 +38,21 @@ var parts = []struct {
 	{partRedis, []string{module + "redisscript", "github.com/redis/go-redis"}},
 	{partPush, []string{module + "channels", module + "internal/provider/streams", "golang.org/x/net/http2"}},
 	{partGarbage, []string{"runtime.gcBgMarkWorker", "runtime.gcAssistAlloc", "runtime.gcStart", "runtime.gcMarkTermination", "runtime.bgsweep", "runtime.bgscavenge", "runtime.deductSweepCredit"}},
-	// Taking turns, waiting for the network, and stacks that grow.
+	// Scheduling, network polling and stack growth.
 	{partScheduler, []string{"runtime.mcall", "runtime.mstart", "runtime.newstack", "runtime.goschedImpl", "runtime.newproc"}},
 	{partRest, nil},
 }
 
-// serverParts reads where the server spends its time, from a profile that is taken
-// under a load of its own: what that costs is in no other figure.
-func (b *Run) serverParts(ctx context.Context) error {
-	sides := b.orders
+// profileComponents attributes the server's CPU time to components. It uses a separate run, so the
+// profiler's overhead affects no other figure.
+func (b *Run) profileComponents(ctx context.Context) error {
+	targets := b.orders
 	if b.Profiles != "" {
-		sides = slices.Concat(sides, b.batched)
+		targets = slices.Concat(targets, b.batched)
 	}
-	for _, s := range sides {
+	for _, s := range targets {
 		done := b.Working(time.Now(), "bench: %s, for %s", s.name, b.Duration)
-		text, err := b.profiled(ctx, s)
+		text, err := b.profileUnderLoad(ctx, s)
 		done()
 		if err != nil {
 			return err
@@ -71,34 +70,34 @@ func (b *Run) serverParts(ctx context.Context) error {
 			return fmt.Errorf("read the profile: %w", err)
 		}
 		i := slices.IndexFunc(b.report.Processor, func(p Processor) bool { return p.Side == s.name })
-		b.report.Parts = append(b.report.Parts, partsOf(s.name, p, b.report.Processor[i].Server))
+		b.report.Parts = append(b.report.Parts, splitCPUTime(s.name, p, b.report.Processor[i].Server))
 	}
 	return nil
 }
 
-func (b *Run) profiled(ctx context.Context, s *side) ([]byte, error) {
-	before, err := b.counters(ctx, s)
+func (b *Run) profileUnderLoad(ctx context.Context, s *target) ([]byte, error) {
+	before, err := b.readCounters(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	loaded := make(chan error, 1)
 	go func() {
-		_, err := b.loaded(ctx, s, before.sent, time.Now().Add(b.Duration))
+		_, err := b.saturate(ctx, s, before.sent, time.Now().Add(b.Duration))
 		loaded <- err
 	}()
-	text, err := b.askProfile(ctx, s.process.Printed(profiled), b.Duration)
+	text, err := b.fetchProfile(ctx, s.process.Printed(profilePrefix), b.Duration)
 	if failed := <-loaded; failed != nil {
 		return nil, failed
 	}
 	return text, err
 }
 
-// partsOf shares out what the server takes for one message, by how often the profile
-// met each part.
-func partsOf(side string, p *profile.Profile, each float64) Parts {
-	r, times := Parts{Side: side}, map[string]int{}
+// splitCPUTime divides the CPU time per message among the components, in proportion to their
+// samples.
+func splitCPUTime(target string, p *profile.Profile, each float64) Parts {
+	r, times := Parts{Side: target}, map[string]int{}
 	for _, s := range p.Sample {
-		times[partOf(s)] += int(s.Value[0])
+		times[componentOf(s)] += int(s.Value[0])
 		r.Samples += int(s.Value[0])
 	}
 	for _, part := range parts {
@@ -107,29 +106,29 @@ func partsOf(side string, p *profile.Profile, each float64) Parts {
 	return r
 }
 
-// partOf is the part of one sample.
-func partOf(s *profile.Sample) string {
+// componentOf returns the component that a sample belongs to.
+func componentOf(s *profile.Sample) string {
 	server := false
-	for _, at := range s.Location { // the innermost first
+	for _, at := range s.Location { // innermost first
 		for _, line := range at.Line {
 			name := line.Function.Name
 			for _, part := range parts {
-				if slices.ContainsFunc(part.of, func(of string) bool { return within(name, of) }) {
+				if slices.ContainsFunc(part.of, func(of string) bool { return belongsTo(name, of) }) {
 					return part.name
 				}
 			}
-			server = server || within(name, "net/http")
+			server = server || belongsTo(name, "net/http")
 		}
 	}
-	if server { // a client's calls come from a channel
+	if server { // HTTP client calls would have matched a channel above
 		return partAPI
 	}
 	return partRest
 }
 
-// within reports whether a function is the one that is named, or in the package or one
-// below it.
-func within(function, of string) bool {
+// belongsTo reports whether function is the named function, or is in the named package or one of
+// its subpackages.
+func belongsTo(function, of string) bool {
 	rest, ok := strings.CutPrefix(function, of)
 	return ok && (rest == "" || rest[0] == '.' || rest[0] == '/')
 }

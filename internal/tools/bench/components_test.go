@@ -25,7 +25,7 @@ func TestPartsOf(t *testing.T) {
 		{64, []string{"runtime.futex", "runtime.schedule", "runtime.mcall"}, partScheduler},
 		{128, []string{"runtime.copystack", "runtime.newstack", module + "delivery.(*work).run"}, partScheduler},
 		{256, []string{"main.main"}, partRest},
-		{512, []string{module + "apiclient.Call"}, partRest}, // begins as the API's does
+		{512, []string{module + "apiclient.Call"}, partRest}, // shares a prefix with package api
 		{1024, []string{"github.com/redis/go-redis/v9.(*Client).process", module + "claims.(*Redis).Acquire"}, partRedis},
 	} {
 		s := &profile.Sample{Value: []int64{c.times}}
@@ -35,7 +35,7 @@ func TestPartsOf(t *testing.T) {
 			p.Function, p.Location, s.Location = append(p.Function, f), append(p.Location, at), append(s.Location, at)
 		}
 		p.Sample = append(p.Sample, s)
-		if got := partOf(s); got != c.want {
+		if got := componentOf(s); got != c.want {
 			t.Errorf("%v: got %s, want %s", c.stack, got, c.want)
 		}
 	}
@@ -49,7 +49,7 @@ func TestPartsOf(t *testing.T) {
 	}
 	want := Parts{Side: "a", Samples: 2047, Parts: []Part{
 		{partAPI, 3}, {partEngine, 4}, {partLedger, 8}, {partRedis, 1024}, {partPush, 16}, {partGarbage, 32}, {partScheduler, 192}, {partRest, 768}}}
-	if diff := cmp.Diff(want, partsOf("a", read, 2047)); diff != "" {
+	if diff := cmp.Diff(want, splitCPUTime("a", read, 2047)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// The types that are sent. Each has a cap, since real ones do, that is never
-// reached and soon forgets.
+// The benchmark's notification types. Like real ones they have a frequency cap, but it has a short
+// window and is never reached.
 const (
 	sendFirst  = "bench_send_first"
 	claimFirst = "bench_claim_first"
@@ -26,7 +26,7 @@ var orders = [...]struct {
 	typ   string
 }{{notifier.OrderSendFirst, sendFirst}, {notifier.OrderClaimFirst, claimFirst}}
 
-// bothOrders is the choice of an order that takes both.
+// bothOrders is the value of Settings.Order that measures both.
 const bothOrders = "both"
 
 // OrderNames are the values of Settings.Order.
@@ -62,16 +62,15 @@ channels:
 `
 )
 
-// world is a folder with the processes that live in it.
-type world struct {
-	dir                      string
-	simulator, server, chain *child.Process
+// environment is a temporary directory with the processes under test.
+type environment struct {
+	dir                         string
+	simulator, server, baseline *child.Process
 }
 
-// startWorld starts providers, server and bare chain in a temporary folder. The
-// stores are in it, or where the settings say.
-func startWorld(ctx context.Context, s *Settings) (w *world, err error) {
-	w = new(world)
+// startEnvironment starts the simulator, the server and the baseline.
+func startEnvironment(ctx context.Context, s *Settings) (w *environment, err error) {
+	w = new(environment)
 	defer func() {
 		if err != nil {
 			w.close()
@@ -87,8 +86,6 @@ func startWorld(ctx context.Context, s *Settings) (w *world, err error) {
 	if w.simulator, err = startProvider(ctx, w.dir); err != nil {
 		return w, err
 	}
-	// Several times the requests in flight, since an accepted request frees its
-	// client before it is sent: the slots are not what is measured.
 	stores := ""
 	if s.Ledger != "" {
 		stores = fmt.Sprintf("ledger: %q\nclaims: %q\n", s.Ledger, s.Claims)
@@ -96,6 +93,8 @@ func startWorld(ctx context.Context, s *Settings) (w *world, err error) {
 			return w, err
 		}
 	}
+	// An accepted request frees its client before it is sent, so max_in_flight must be several
+	// times the number of clients, or it would be the bottleneck.
 	content := fmt.Sprintf(configText, stores, files.APNsKeyFile, files.APNsKeyID, files.APNsTeamID, files.APNsTopic, w.simulator.URL, files.CAFile, 8*s.InFlight)
 	todo := []initial.File{
 		{Name: "templates/bench/push.yaml", Content: []byte(templateText)},
@@ -109,18 +108,18 @@ func startWorld(ctx context.Context, s *Settings) (w *world, err error) {
 			return w, err
 		}
 	}
-	if err = w.serve(ctx); err != nil {
+	if err = w.startServer(ctx); err != nil {
 		return w, err
 	}
-	if w.chain, err = child.Start(ctx, w.dir, child.Listening, "bench", "chain", w.dir); err != nil {
+	if w.baseline, err = child.Start(ctx, w.dir, child.Listening, "bench", "chain", w.dir); err != nil {
 		return w, err
 	}
-	w.chain.URL = w.chain.Printed(child.Listening)
+	w.baseline.URL = w.baseline.Printed(child.Listening)
 	return w, nil
 }
 
-// serve starts the server as it is, but that it gives a profile of itself.
-func (w *world) serve(ctx context.Context) (err error) {
+// startServer starts an ordinary server with a profiling endpoint.
+func (w *environment) startServer(ctx context.Context) (err error) {
 	serve := child.Command{Name: "serve", Dir: w.dir, Ready: child.Listening, Args: []string{"bench", "serve", filepath.Join(w.dir, config.FileName)}}
 	if w.server, err = serve.Start(ctx); err != nil {
 		return err
@@ -129,8 +128,8 @@ func (w *world) serve(ctx context.Context) (err error) {
 	return nil
 }
 
-// startProvider starts the simulated APNs. What it takes of the processor hides what the
-// sides take. So it has one thread, which wakes no others, and collects garbage seldom.
+// startProvider starts the simulated APNs. Its CPU use would mask the differences between the
+// targets, so it runs on one thread and rarely collects garbage.
 func startProvider(ctx context.Context, dir string) (*child.Process, error) {
 	const anyPort = "127.0.0.1:0"
 	p, err := child.Command{
@@ -144,14 +143,14 @@ func startProvider(ctx context.Context, dir string) (*child.Process, error) {
 	return p, nil
 }
 
-func (w *world) log() string { return filepath.Join(w.dir, simulate.LogName) }
+func (w *environment) logPath() string { return filepath.Join(w.dir, simulate.LogName) }
 
-// close ends the processes, those that send first, and removes the folder.
-func (w *world) close() {
-	for _, c := range []*child.Process{w.server, w.chain, w.simulator} {
+// close stops the senders and then the simulator, and removes the directory.
+func (w *environment) close() {
+	for _, c := range []*child.Process{w.server, w.baseline, w.simulator} {
 		if c != nil {
 			c.Stop()
 		}
 	}
-	_ = os.RemoveAll(w.dir) // a temporary folder: what is left is the system's to clear
+	_ = os.RemoveAll(w.dir) // best effort
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// The loader writes and reads HTTP/1.1 by itself: net/http's client would take several
-// times the processor, on the cores that the measured servers run on.
+// The load generator implements HTTP/1.1 itself. The net/http client would use several times the
+// CPU, on the same cores as the measured servers.
 
-// post makes a request with what is in c.body, and header lines that each end in
-// \r\n. Any answer but 202 is an error. The connection can be used again if keep says so.
+// post sends c.body with the given header lines, each ending in \r\n. Any status but 202 is an
+// error. keep reports whether the connection can be reused.
 func (c *conn) post(path, lines string, header ...string) (keep bool, err error) {
 	b := append(c.out[:0], "POST "...)
 	b = append(append(b, c.to.path...), path...)
@@ -26,18 +26,18 @@ func (c *conn) post(path, lines string, header ...string) (keep bool, err error)
 	}
 	b = strconv.AppendInt(append(b, "Content-Length: "...), int64(len(c.body)), 10)
 	c.out = append(append(b, "\r\n\r\n"...), c.body...)
-	if err := c.extend(time.Now()); err != nil {
+	if err := c.extendDeadline(time.Now()); err != nil {
 		return false, err
 	}
 	if _, err := c.Write(c.out); err != nil {
 		return false, err
 	}
-	return c.answer()
+	return c.readResponse()
 }
 
-// extend gives a request its time, to the second: a deadline for each would change the
-// runtime's timers twice a request.
-func (c *conn) extend(now time.Time) error {
+// extendDeadline moves the I/O deadline at most once a second. A deadline per request would update
+// the runtime's timers twice per request.
+func (c *conn) extendDeadline(now time.Time) error {
 	if c.expires.Sub(now) > timeout {
 		return nil
 	}
@@ -45,13 +45,13 @@ func (c *conn) extend(now time.Time) error {
 	return c.SetDeadline(c.expires)
 }
 
-// answer reads an answer to its end.
-func (c *conn) answer() (keep bool, err error) {
+// readResponse reads one complete response.
+func (c *conn) readResponse() (keep bool, err error) {
 	if _, err := c.in.Peek(1); err != nil {
 		return false, err
 	}
-	came, _ := c.in.Peek(c.in.Buffered()) // there are as many
-	if n := accepted(came); n > 0 {
+	came, _ := c.in.Peek(c.in.Buffered()) // cannot fail for buffered bytes
+	if n := acceptedLength(came); n > 0 {
 		_, err := c.in.Discard(n)
 		return true, err
 	}
@@ -60,29 +60,29 @@ func (c *conn) answer() (keep bool, err error) {
 		return false, err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	switch {
 	case err != nil:
 		return false, err
 	case resp.StatusCode != http.StatusAccepted:
-		return false, &refused{resp.Status, string(text)}
+		return false, &statusError{resp.Status, string(text)}
 	}
-	return !resp.Close && len(text) < maxAnswer, nil
+	return !resp.Close && len(text) < maxResponse, nil
 }
 
-// maxAnswer is more than any answer has that somebody wants to read.
-const maxAnswer = 1 << 20
+// maxResponse limits the size of a response body.
+const maxResponse = 1 << 20
 
-// refused is an answer that is no 202.
-type refused struct{ status, text string }
+// statusError is a response other than 202.
+type statusError struct{ status, text string }
 
-func (r *refused) Error() string {
+func (r *statusError) Error() string {
 	return fmt.Sprintf("returned %s: %s", r.status, phrase.Printable(r.text))
 }
 
-// accepted is the length of the 202 at the start of b; 0: b starts with something else,
-// with a 202 that ends the connection or gives no length, or with a part of one.
-func accepted(b []byte) int {
+// acceptedLength returns the length of the 202 response at the start of b. It returns 0 unless that
+// response is complete, has a Content-Length and keeps the connection open.
+func acceptedLength(b []byte) int {
 	line, rest, _ := bytes.Cut(b, crlf)
 	if !bytes.HasPrefix(line, []byte("HTTP/1.1 202 ")) {
 		return 0

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestAccepted(t *testing.T) {
+func TestAcceptedLength(t *testing.T) {
 	t.Parallel()
 	const whole = "HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"
 	for name, c := range map[string]struct {
@@ -39,18 +39,18 @@ func TestAccepted(t *testing.T) {
 		"200":                 {strings.Replace(whole, "202", "200", 1), 0},
 		"refused":             {strings.Replace(whole, "202", "429", 1), 0},
 	} {
-		if got := accepted([]byte(c.in)); got != c.want {
+		if got := acceptedLength([]byte(c.in)); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}
 }
 
-// The loader takes every form of a 202, and tells of every other answer.
-func TestLoader_Answers(t *testing.T) {
+// The loader accepts every form of 202 and reports any other response as an error.
+func TestLoader_Responses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		answer http.HandlerFunc
-		want   string // of the error; empty: accepted
+		want   string // substring of the error, or empty for success
 		conns  int    // for two requests
 	}{
 		"accepted": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(202) }, "", 1},
@@ -85,9 +85,9 @@ func TestLoader_Answers(t *testing.T) {
 			}))
 			t.Cleanup(s.Close)
 			l := newLoader("")
-			t.Cleanup(l.conns.end)
+			t.Cleanup(l.conns.closeAll)
 			for range 2 {
-				err := l.send(t.Context(), &side{name: "it", base: s.URL, typ: "t"}, time.Now())
+				err := l.send(t.Context(), &target{name: "it", base: s.URL, typ: "t"}, time.Now())
 				if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 					t.Fatalf("got %v, want %q", err, c.want)
 				}
@@ -95,7 +95,7 @@ func TestLoader_Answers(t *testing.T) {
 			if c.want == "" && len(conns) != c.conns {
 				t.Errorf("got %d connections, want %d", len(conns), c.conns)
 			}
-			for _, x := range l.shots {
+			for _, x := range l.probes {
 				if x.accepted != (c.want == "") || x.accepted != (x.answered >= x.at) {
 					t.Errorf("got %+v", x)
 				}
@@ -104,7 +104,7 @@ func TestLoader_Answers(t *testing.T) {
 	}
 }
 
-// What is asked is a whole request, whatever the one before it left in the buffer.
+// Reusing a buffer must not leak bytes from the previous request.
 func TestLoader_Requests(t *testing.T) {
 	t.Parallel()
 	type request struct{ Path, Key, Auth, Type, Prefer, Body string }
@@ -120,8 +120,8 @@ func TestLoader_Requests(t *testing.T) {
 	}))
 	t.Cleanup(s.Close)
 	l := newLoader("secret")
-	t.Cleanup(l.conns.end)
-	to := &side{name: "it", base: s.URL + "/below", typ: "t"}
+	t.Cleanup(l.conns.closeAll)
+	to := &target{name: "it", base: s.URL + "/below", typ: "t"}
 	if _, err := l.post(t.Context(), to, l.token(12345), "12345", `, "send_at": "x"`, "Prefer", "wait=10"); err != nil {
 		t.Fatal(err)
 	}
@@ -135,13 +135,13 @@ func TestLoader_Requests(t *testing.T) {
 	if diff := cmp.Diff([]request{want(12345, "2345", "wait=10", `, "send_at": "x"`), want(6, "6", "", "")}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	if n := l.number(l.token(0)); n != -1 {
-		t.Errorf("a token without a shot is of number %d", n)
+	if n := l.probeIndex(l.token(0)); n != -1 {
+		t.Errorf("an unused token has index %d", n)
 	}
 }
 
-// The end of a load frees the requests that nobody answers.
-func TestLoader_Ends(t *testing.T) {
+// Cancellation unblocks requests that are waiting for a response.
+func TestLoader_Cancel(t *testing.T) {
 	t.Parallel()
 	arrived, free := make(chan struct{}, 8), make(chan struct{})
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -157,12 +157,12 @@ func TestLoader_Ends(t *testing.T) {
 		<-arrived
 		cancel(enough)
 	}()
-	to := &side{name: "it", base: s.URL, typ: "t"}
-	_, err := l.closed(ctx, 4, func() bool { return true }, func(ctx context.Context) error { return l.send(ctx, to, time.Now()) })
+	to := &target{name: "it", base: s.URL, typ: "t"}
+	_, err := l.runClosedLoop(ctx, 4, func() bool { return true }, func(ctx context.Context) error { return l.send(ctx, to, time.Now()) })
 	if !errors.Is(err, enough) {
-		t.Errorf("got %v, want what ended it", err)
+		t.Errorf("got %v, want the cancellation cause", err)
 	}
-	if err := l.send(t.Context(), to, time.Now()); !errors.Is(err, errEnded) {
-		t.Errorf("got %v afterwards, want %v", err, errEnded)
+	if err := l.send(t.Context(), to, time.Now()); !errors.Is(err, errStopped) {
+		t.Errorf("got %v afterwards, want %v", err, errStopped)
 	}
 }

@@ -16,76 +16,76 @@ import (
 	"github.com/notifier/notifier/internal/tools/child"
 )
 
-// side is one of what is compared.
-type side struct {
+// target is a server and notification type under load.
+type target struct {
 	name, base, typ string
-	// bare sides answer when the provider has; the others when it is stored.
+	// bare marks the baseline, which responds after the provider rather than after a commit.
 	bare bool
-	// batched sides send batchSize notifications per request.
+	// batched targets receive batchSize notifications per request.
 	batched bool
-	// process serves the side; nil where somebody else started it.
+	// process is nil for an existing server.
 	process *child.Process
 }
 
-// shot is one request that was made.
-type shot struct {
-	// at is when it was meant to be made, answered and wire when its answer
-	// and the provider had it, in nanoseconds of the Unix epoch; 0: never.
+// probe records the progress of one notification.
+type probe struct {
+	// at is the scheduled time, answered the time of the response, and wire the time of arrival at
+	// the provider. They are Unix nanoseconds, or zero if the event has not occurred.
 	at, answered, wire int64
 	accepted           bool
 	effects            uint16
 }
 
-// loader makes requests, the same to every side and in the same way.
+// loader generates the same requests for every target.
 type loader struct {
-	conns *conns
-	// lines are the header lines that all requests have.
+	conns *connPool
+	// lines holds the headers of every request.
 	lines string
 	nonce [8]byte
 
-	mu    sync.Mutex
-	shots []shot
-	// scheduled numbers the requests that wait for a later time.
+	mu     sync.Mutex
+	probes []probe
+	// scheduled counts the requests that have a send_at.
 	scheduled atomic.Int64
 }
 
 const (
 	timeout = 30 * time.Second
-	// recipientDigits makes the recipients ten thousand: what a server keeps
-	// for each of them stays the same however long it is loaded.
+	// recipientDigits limits the load to 10,000 recipients, so the server's per-recipient state
+	// does not grow with the length of the run.
 	recipientDigits = 4
 )
 
 func newLoader(key string) *loader {
-	l := &loader{conns: newConns(), lines: "Content-Type: application/json\r\n"}
+	l := &loader{conns: newConnPool(), lines: "Content-Type: application/json\r\n"}
 	if key != "" {
 		l.lines += "Authorization: Bearer " + key + "\r\n"
 	}
-	_, _ = rand.Read(l.nonce[:]) // it never fails: it ends the process instead
+	_, _ = rand.Read(l.nonce[:]) // never fails
 	return l
 }
 
-// next books a shot and returns its number.
-func (l *loader) next(at time.Time) int {
+// addProbe records a notification that is due at the given time and returns its index.
+func (l *loader) addProbe(at time.Time) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.shots = append(l.shots, shot{at: at.UnixNano()})
-	return len(l.shots) - 1
+	l.probes = append(l.probes, probe{at: at.UnixNano()})
+	return len(l.probes) - 1
 }
 
-func (l *loader) booked() int {
+func (l *loader) countProbes() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.shots)
+	return len(l.probes)
 }
 
-func (l *loader) answered(n int, at time.Time) {
+func (l *loader) recordResponse(n int, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.shots[n].answered, l.shots[n].accepted = at.UnixNano(), true
+	l.probes[n].answered, l.probes[n].accepted = at.UnixNano(), true
 }
 
-// token is the address of shot n: what the provider logs tells which it was.
+// token returns the device token of probe n, which identifies it in the provider log.
 func (l *loader) token(n int) string {
 	var b [32]byte
 	copy(b[:], l.nonce[:])
@@ -93,27 +93,27 @@ func (l *loader) token(n int) string {
 	return hex.EncodeToString(b[:])
 }
 
-// number is the shot of a token, or -1.
-func (l *loader) number(token string) int {
+// probeIndex returns the index of a token's probe, or -1.
+func (l *loader) probeIndex(token string) int {
 	rest, ours := strings.CutPrefix(token, hex.EncodeToString(l.nonce[:]))
 	if !ours || len(rest) != 48 {
 		return -1
 	}
 	n, err := strconv.ParseInt(rest[:16], 16, 64)
-	if err != nil || int(n) >= len(l.shots) {
+	if err != nil || int(n) >= len(l.probes) {
 		return -1
 	}
 	return int(n)
 }
 
-// send makes the request of a new shot, meant for at.
-func (l *loader) send(ctx context.Context, s *side, at time.Time, header ...string) error {
-	n := l.next(at)
+// send submits a notification that was due at the given time.
+func (l *loader) send(ctx context.Context, s *target, at time.Time, header ...string) error {
+	n := l.addProbe(at)
 	answered, err := l.post(ctx, s, l.token(n), strconv.Itoa(n), "", header...)
 	if err != nil {
 		return err
 	}
-	l.answered(n, answered)
+	l.recordResponse(n, answered)
 	return nil
 }
 
@@ -126,39 +126,38 @@ func appendRequest(b []byte, typ, token, n, more string) []byte {
 	return append(append(append(b, `"}`...), more...), '}')
 }
 
-// keyOf returns the idempotency key of the notification for a token.
-func keyOf(token string) string { return "bench/" + token[:32] }
+// idempotencyKey returns the idempotency key of the notification for a token.
+func idempotencyKey(token string) string { return "bench/" + token[:32] }
 
-// post makes one request and returns when it was answered. Any answer but 202 is an
-// error.
-func (l *loader) post(ctx context.Context, s *side, token, n, more string, header ...string) (answered time.Time, err error) {
-	c, err := l.conns.take(ctx, s.base)
+// post makes one request and returns the time of the response. Any status but 202 is an error.
+func (l *loader) post(ctx context.Context, s *target, token, n, more string, header ...string) (answered time.Time, err error) {
+	c, err := l.conns.acquire(ctx, s.base)
 	if err != nil {
-		return answered, fmt.Errorf("send to %s: %w", label(s.name), err)
+		return answered, fmt.Errorf("send to %s: %w", displayName(s.name), err)
 	}
 	c.body = appendRequest(c.body[:0], s.typ, token, n, more)
-	keep, err := c.post("/v1/notifications", l.lines, append(header, "Idempotency-Key", keyOf(token))...)
+	keep, err := c.post("/v1/notifications", l.lines, append(header, "Idempotency-Key", idempotencyKey(token))...)
 	answered = time.Now()
 	if keep {
-		l.conns.keep(c, answered)
+		l.conns.release(c, answered)
 	} else {
-		l.conns.drop(c)
+		l.conns.discard(c)
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return answered, context.Cause(ctx) // which closed the connection
+		return answered, context.Cause(ctx) // cancellation closed the connection
 	case err != nil:
-		return answered, fmt.Errorf("send to %s: %w", label(s.name), err)
+		return answered, fmt.Errorf("send to %s: %w", displayName(s.name), err)
 	}
 	return answered, nil
 }
 
-// closed keeps inflight requests under way for as long as more says, and
-// returns how many were answered. The first that fails ends it.
-func (l *loader) closed(ctx context.Context, inflight int, more func() bool, one func(context.Context) error) (int, error) {
+// runClosedLoop keeps inflight requests running while more returns true, and returns how many
+// succeeded. It stops at the first error.
+func (l *loader) runClosedLoop(ctx context.Context, inflight int, more func() bool, one func(context.Context) error) (int, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, l.conns.end)()
+	defer context.AfterFunc(ctx, l.conns.closeAll)()
 	var answered atomic.Int64
 	var all sync.WaitGroup
 	for range inflight {
@@ -176,16 +175,14 @@ func (l *loader) closed(ctx context.Context, inflight int, more func() bool, one
 	return int(answered.Load()), context.Cause(ctx)
 }
 
-// errBehind says that a rate could not be kept.
 var errBehind = errors.New("the server cannot sustain the request rate: use a lower -rate")
 
-// open makes requests at a rate, whether or not the earlier ones have been
-// answered: a server that stalls delays what comes after, and that is measured
-// because every time counts from when the request was meant to be made.
-func (l *loader) open(ctx context.Context, s *side, rate int, lasts time.Duration) error {
+// runOpenLoop sends at a fixed rate without waiting for responses. Latency counts from each
+// request's scheduled time, which avoids coordinated omission when the server stalls.
+func (l *loader) runOpenLoop(ctx context.Context, s *target, rate int, lasts time.Duration) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, l.conns.end)()
+	defer context.AfterFunc(ctx, l.conns.closeAll)()
 	slots := make(chan struct{}, MaxInFlight)
 	var all sync.WaitGroup
 	start, total := time.Now(), int(lasts.Seconds()*float64(rate))

@@ -11,75 +11,74 @@ import (
 	"time"
 )
 
-// Rounds is into how many turns a measurement is cut. The sides take them
-// alternately, so that whatever else the machine does meets all of them.
+// Rounds is the number of parts that a measurement is split into. The targets alternate, so
+// background load on the machine affects them equally.
 const Rounds = 5
 
-// turns calls one for each side in each round, every second round backwards.
-func (b *Run) turns(sides []*side, one func(s *side) error) error {
-	sides = slices.Clone(sides)
+// forEachTurn calls one for each target in each round, reversing the order after every round.
+func (b *Run) forEachTurn(targets []*target, one func(s *target) error) error {
+	targets = slices.Clone(targets)
 	for i := range Rounds {
-		for _, s := range sides {
-			done := b.Working(time.Now(), "bench: round %d of %d, %s", i+1, Rounds, label(s.name))
+		for _, s := range targets {
+			done := b.Working(time.Now(), "bench: round %d of %d, %s", i+1, Rounds, displayName(s.name))
 			err := one(s)
 			done()
 			if err != nil {
 				return err
 			}
 		}
-		slices.Reverse(sides)
+		slices.Reverse(targets)
 	}
 	return nil
 }
 
-// single is what one notification takes when nothing else is under way.
-func (b *Run) single(ctx context.Context) error {
-	took, commits := map[*side][]time.Duration{}, map[*side]float64{}
-	err := b.turns(b.sides(), func(s *side) error {
-		before, err := b.counters(ctx, s)
+// measureSequential measures the latency of one notification on an otherwise idle server.
+func (b *Run) measureSequential(ctx context.Context) error {
+	took, commits := map[*target][]time.Duration{}, map[*target]float64{}
+	err := b.forEachTurn(b.targets(), func(s *target) error {
+		before, err := b.readCounters(ctx, s)
 		if err != nil {
 			return err
 		}
 		for until := time.Now().Add(b.Duration / Rounds / 2); time.Now().Before(until); {
 			start := time.Now()
-			// A bare chain pays no heed to the wait: its answer is that.
+			// The baseline ignores Prefer, because it always waits for the provider.
 			if err := b.load.send(ctx, s, start, "Prefer", "wait=10"); err != nil {
 				return err
 			}
 			took[s] = append(took[s], time.Since(start))
 		}
-		after, err := b.counters(ctx, s)
+		after, err := b.readCounters(ctx, s)
 		commits[s] += after.commits - before.commits
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	for _, s := range b.sides() {
+	for _, s := range b.targets() {
 		b.report.Single = append(b.report.Single, Single{
-			Side: s.name, Sends: len(took[s]), Latency: latencyOf(took[s]), CommitsPerSend: commits[s] / float64(len(took[s])),
+			Side: s.name, Sends: len(took[s]), Latency: percentiles(took[s]), CommitsPerSend: commits[s] / float64(len(took[s])),
 		})
 	}
 	return nil
 }
 
-// steady is how long acceptance, and the way to the provider, take at a rate
-// that does not wait for answers.
-func (b *Run) steady(ctx context.Context) error {
+// measureSteadyRate measures the latency to acceptance and to the provider at a fixed rate.
+func (b *Run) measureSteadyRate(ctx context.Context) error {
 	b.report.Rate = b.Rate
-	for _, s := range b.sides() {
-		before, err := b.counters(ctx, s)
+	for _, s := range b.targets() {
+		before, err := b.readCounters(ctx, s)
 		if err != nil {
 			return err
 		}
-		from := b.load.booked()
-		done := b.Working(time.Now(), "bench: %s, for %s", label(s.name), b.Duration)
-		err = b.load.open(ctx, s, b.Rate, b.Duration)
+		from := b.load.countProbes()
+		done := b.Working(time.Now(), "bench: %s, for %s", displayName(s.name), b.Duration)
+		err = b.load.runOpenLoop(ctx, s, b.Rate, b.Duration)
 		done()
 		if err != nil {
 			return err
 		}
-		to := b.load.booked()
+		to := b.load.countProbes()
 		if err := b.awaitSent(ctx, s, before.sent+float64(to-from)); err != nil {
 			return err
 		}
@@ -87,22 +86,22 @@ func (b *Run) steady(ctx context.Context) error {
 			return err
 		}
 		var accept, wire []time.Duration
-		for _, x := range b.load.shots[from:to] {
+		for _, x := range b.load.probes[from:to] {
 			accept = append(accept, time.Duration(x.answered-x.at))
 			if x.wire != 0 {
 				wire = append(wire, time.Duration(x.wire-x.at))
 			}
 		}
-		b.report.Steady = append(b.report.Steady, Steady{Side: s.name, Accept: latencyOf(accept), Wire: latencyOf(wire)})
+		b.report.Steady = append(b.report.Steady, Steady{Side: s.name, Accept: percentiles(accept), Wire: percentiles(wire)})
 	}
 	return nil
 }
 
-// counters are what is read of a server's metrics.
+// counters holds the relevant metrics of a server.
 type counters struct{ sent, commits, roundTrips float64 }
 
-// counters reads the metrics; a bare chain has none.
-func (b *Run) counters(ctx context.Context, s *side) (c counters, err error) {
+// readCounters fetches a target's metrics. The baseline has none.
+func (b *Run) readCounters(ctx context.Context, s *target) (c counters, err error) {
 	if s.bare {
 		return c, nil
 	}
@@ -125,15 +124,15 @@ func (b *Run) counters(ctx context.Context, s *side) (c counters, err error) {
 	}
 	lines := bufio.NewScanner(resp.Body)
 	for lines.Scan() {
-		if err := c.add(lines.Text(), s.typ); err != nil {
+		if err := c.addLine(lines.Text(), s.typ); err != nil {
 			return c, err
 		}
 	}
 	return c, lines.Err()
 }
 
-// add takes in one line of the text format.
-func (c *counters) add(line, typ string) error {
+// addLine parses one line of the Prometheus text format.
+func (c *counters) addLine(line, typ string) error {
 	name, value, _ := strings.Cut(line, " ")
 	into := (*float64)(nil)
 	switch {
@@ -156,21 +155,21 @@ func (c *counters) add(line, typ string) error {
 }
 
 const (
-	sentEvery    = 25 * time.Millisecond
-	sentPatience = time.Minute
+	sentEvery   = 25 * time.Millisecond
+	sentTimeout = time.Minute
 )
 
-// awaitSent waits until so many of the side's type have been sent. What ends
-// otherwise, or not at all, is a minute without progress.
-func (b *Run) awaitSent(ctx context.Context, s *side, want float64) error {
+// awaitSent waits until the target has sent want notifications of its type. It fails after
+// sentTimeout without progress.
+func (b *Run) awaitSent(ctx context.Context, s *target, want float64) error {
 	if s.bare {
-		return nil // answered is sent
+		return nil // the baseline responds after sending
 	}
 	tick := time.NewTicker(sentEvery)
 	defer tick.Stop()
 	last, since := -1.0, time.Now()
 	for {
-		c, err := b.counters(ctx, s)
+		c, err := b.readCounters(ctx, s)
 		switch {
 		case err != nil:
 			return err
@@ -178,8 +177,8 @@ func (b *Run) awaitSent(ctx context.Context, s *side, want float64) error {
 			return nil
 		case c.sent > last:
 			last, since = c.sent, time.Now()
-		case time.Since(since) > sentPatience:
-			return fmt.Errorf("%s: %.0f notifications have not been sent after %s without progress", s.name, want-c.sent, sentPatience)
+		case time.Since(since) > sentTimeout:
+			return fmt.Errorf("%s: %.0f notifications have not been sent after %s without progress", s.name, want-c.sent, sentTimeout)
 		}
 		select {
 		case <-tick.C:

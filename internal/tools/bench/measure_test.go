@@ -15,14 +15,14 @@ notifier_finished_total{channel="apns",reason="refused",state="rejected",type="a
 notifier_finished_total{channel="apns",reason="",state="sent",type="ab"} 500
 notifier_ledger_commits_total 7
 `) {
-		if err := c.add(strings.TrimSpace(line), "a"); err != nil {
+		if err := c.addLine(strings.TrimSpace(line), "a"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if want := (counters{sent: 5, commits: 7}); c != want {
 		t.Errorf("got %+v, want %+v", c, want)
 	}
-	if err := c.add("notifier_ledger_commits_total many", "a"); err == nil {
+	if err := c.addLine("notifier_ledger_commits_total many", "a"); err == nil {
 		t.Error("a value that is no number was taken")
 	}
 }

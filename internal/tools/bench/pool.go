@@ -12,25 +12,25 @@ import (
 	"time"
 )
 
-// maxIdle is how long a connection may have been unused to be used again. Servers end
-// those that are idle for too long, and few find this too long.
+// maxIdle is how long an idle connection may be reused. It is below the idle timeout of almost
+// every server.
 const maxIdle = 3 * time.Second
 
-var errEnded = errors.New("load generator stopped")
+var errStopped = errors.New("load generator stopped")
 
-// conns are the connections of the loader, kept from one request to the next.
-type conns struct {
+// connPool holds the load generator's keep-alive connections.
+type connPool struct {
 	mu      sync.Mutex
 	servers map[string]*server // by base URL
 	open    map[*conn]struct{}
 	ended   bool
 }
 
-// server is one that requests go to.
+// server is a destination with its idle connections.
 type server struct {
 	address, host, path string
 	encrypted           bool
-	idle                []*conn // the last used at the end
+	idle                []*conn // most recently used last
 }
 
 // conn is a connection that carries one request at a time.
@@ -38,18 +38,19 @@ type conn struct {
 	net.Conn
 	to *server
 	in *bufio.Reader
-	// body and out are where requests are made, each over the one before.
+	// body and out are reusable buffers for the request body and the whole request.
 	body, out []byte
-	// used is when the last answer came, expires the deadline.
+	// used is the time of the last response, and expires is the I/O deadline.
 	used, expires time.Time
 }
 
-func newConns() *conns { return &conns{servers: map[string]*server{}, open: map[*conn]struct{}{}} }
+func newConnPool() *connPool {
+	return &connPool{servers: map[string]*server{}, open: map[*conn]struct{}{}}
+}
 
-// take returns a connection to the server at a base URL: the one that was used last, or
-// else a new one.
-func (cs *conns) take(ctx context.Context, base string) (*conn, error) {
-	s, kept, err := cs.kept(base)
+// acquire returns the most recently used connection to a base URL, or dials a new one.
+func (cs *connPool) acquire(ctx context.Context, base string) (*conn, error) {
+	s, kept, err := cs.takeIdle(base)
 	if kept != nil || err != nil {
 		return kept, err
 	}
@@ -61,18 +62,18 @@ func (cs *conns) take(ctx context.Context, base string) (*conn, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.ended {
-		return nil, errors.Join(errEnded, nc.Close())
+		return nil, errors.Join(errStopped, nc.Close())
 	}
 	cs.open[c] = struct{}{}
 	return c, nil
 }
 
-// kept returns a server and, if there is one, a connection to it that is idle.
-func (cs *conns) kept(base string) (*server, *conn, error) {
+// takeIdle returns the server for a base URL and an idle connection to it, if there is one.
+func (cs *connPool) takeIdle(base string) (*server, *conn, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.ended {
-		return nil, nil, errEnded
+		return nil, nil, errStopped
 	}
 	s := cs.servers[base]
 	if s == nil {
@@ -83,7 +84,7 @@ func (cs *conns) kept(base string) (*server, *conn, error) {
 		s = &server{host: u.Host, path: u.EscapedPath(), encrypted: u.Scheme == "https"}
 		s.address = u.Host
 		if u.Port() == "" {
-			s.address = net.JoinHostPort(u.Hostname(), u.Scheme) // a port has the name of its service
+			s.address = net.JoinHostPort(u.Hostname(), u.Scheme) // the scheme doubles as the service name
 		}
 		cs.servers[base] = s
 	}
@@ -96,7 +97,7 @@ func (cs *conns) kept(base string) (*server, *conn, error) {
 		s.idle = s.idle[:n-1]
 		return s, c, nil
 	}
-	for _, old := range s.idle { // none was used later
+	for _, old := range s.idle { // the others are even older
 		delete(cs.open, old)
 		_ = old.Close()
 	}
@@ -112,24 +113,24 @@ func (s *server) dial(ctx context.Context) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", s.address)
 }
 
-// keep takes back a connection whose answer, which came now, was read whole.
-func (cs *conns) keep(c *conn, now time.Time) {
+// release returns a connection to the pool after its response was read completely.
+func (cs *connPool) release(c *conn, now time.Time) {
 	c.used = now
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c.to.idle = append(c.to.idle, c)
 }
 
-// drop closes a connection that was taken.
-func (cs *conns) drop(c *conn) {
+// discard closes an acquired connection.
+func (cs *connPool) discard(c *conn) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	delete(cs.open, c)
-	_ = c.Close() // what mattered about it is known
+	_ = c.Close()
 }
 
-// end closes all connections, those that wait for an answer too, and opens no more.
-func (cs *conns) end() {
+// closeAll closes idle and active connections and prevents new ones.
+func (cs *connPool) closeAll() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.ended = true

@@ -12,34 +12,33 @@ import (
 	"time"
 )
 
-const samplesPerSecond = 250 // more than many kernels have ticks come out wrong
+const samplesPerSecond = 250 // many kernels cannot sample faster
 
-// profiled begins the line in which a process says where its profile is.
-const profiled = "profile on "
+// profilePrefix starts the line in which a process prints the URL of its profiler.
+const profilePrefix = "profile on "
 
-// ServeProfile gives whoever asks on this machine a CPU profile of this process, until
-// ctx ends: of the time that the query names, as in ?for=5s. It prints where to ask to
-// stdout.
+// ServeProfile serves CPU profiles of this process on loopback until ctx is cancelled, and prints
+// the URL to stdout. The query sets the duration, as in ?for=5s.
 func ServeProfile(ctx context.Context, stdout io.Writer) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	server := &http.Server{ReadHeaderTimeout: timeout, Handler: http.HandlerFunc(giveProfile)}
+	server := &http.Server{ReadHeaderTimeout: timeout, Handler: http.HandlerFunc(handleProfile)}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	go func() { _ = server.Serve(listener) }() // until it is closed
-	fmt.Fprintf(stdout, "%shttp://%s\n", profiled, listener.Addr())
+	go func() { _ = server.Serve(listener) }()
+	fmt.Fprintf(stdout, "%shttp://%s\n", profilePrefix, listener.Addr())
 	return nil
 }
 
-func giveProfile(w http.ResponseWriter, r *http.Request) {
+func handleProfile(w http.ResponseWriter, r *http.Request) {
 	lasts, err := time.ParseDuration(r.URL.Query().Get("for"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	// Package pprof takes 100 samples a second of processor time. It keeps a rate that is
-	// set already, if with a complaint on stderr (go.dev/issue/79900).
+	// Package pprof defaults to 100 Hz. It keeps a rate that is already set, but prints a warning
+	// (go.dev/issue/79900).
 	runtime.SetCPUProfileRate(samplesPerSecond)
 	var p bytes.Buffer
 	if err := pprof.StartCPUProfile(&p); err != nil {
@@ -51,11 +50,11 @@ func giveProfile(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 	}
 	pprof.StopCPUProfile()
-	_, _ = p.WriteTo(w) // who asked may have gone
+	_, _ = p.WriteTo(w) // the client may have disconnected
 }
 
-// askProfile returns the profile of a process that serves it, as go tool pprof reads it.
-func (b *Run) askProfile(ctx context.Context, from string, lasts time.Duration) ([]byte, error) {
+// fetchProfile requests a pprof profile from ServeProfile.
+func (b *Run) fetchProfile(ctx context.Context, from string, lasts time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, lasts+timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, from+"/?for="+lasts.String(), nil)

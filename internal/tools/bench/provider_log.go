@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// effectLog reads on in a simulator's log.
+// effectLog reads a simulator's log incrementally.
 type effectLog struct {
 	path   string
 	offset int64
 }
 
-// effect is what is read of one line.
+// effect holds the relevant fields of a log entry.
 type effect struct {
 	Time       time.Time `json:"time"`
 	Address    string    `json:"address"`
 	TookEffect bool      `json:"took_effect"`
 }
 
-// skip goes to the log's end.
-func (l *effectLog) skip() error {
+// seekToEnd skips the existing entries.
+func (l *effectLog) seekToEnd() error {
 	size, err := l.size()
 	l.offset = size
 	return err
@@ -40,7 +40,7 @@ func (l *effectLog) size() (int64, error) {
 	return info.Size(), nil
 }
 
-// read hands every whole line since the last time to use.
+// read calls use for each complete line that was added since the last call.
 func (l *effectLog) read(use func(effect)) error {
 	f, err := os.Open(l.path)
 	if err != nil {
@@ -53,7 +53,7 @@ func (l *effectLog) read(use func(effect)) error {
 	for r := bufio.NewReaderSize(f, 1<<20); ; {
 		line, err := r.ReadSlice('\n')
 		if errors.Is(err, io.EOF) {
-			return nil // a line without its end is being written
+			return nil // a partial line is still being written
 		}
 		if err != nil {
 			return fmt.Errorf("read the provider log: %w", err)
@@ -68,14 +68,13 @@ func (l *effectLog) read(use func(effect)) error {
 }
 
 const (
-	loggedEvery    = 10 * time.Millisecond
-	loggedPatience = 250 * time.Millisecond
+	loggedEvery   = 10 * time.Millisecond
+	loggedTimeout = 250 * time.Millisecond
 )
 
-// awaitLogged waits until the log has grown by so many lines since it had a size, and a
-// moment longer, in which outcomes are written down. It gives up when there is nothing
-// new for a while. Unlike the server's metrics it can be looked at often for next to no
-// processor time.
+// awaitLogged waits until the log has the given number of lines beyond offset size, and one more
+// tick so that the server can record the outcomes. It gives up if the log stops growing. Polling
+// the log costs far less CPU than polling the server's metrics.
 func (l *effectLog) awaitLogged(ctx context.Context, size int64, lines int) error {
 	f, err := os.Open(l.path)
 	if err != nil {
@@ -88,7 +87,7 @@ func (l *effectLog) awaitLogged(ctx context.Context, size int64, lines int) erro
 	tick := time.NewTicker(loggedEvery)
 	defer tick.Stop()
 	buf := make([]byte, 1<<16)
-	for last := time.Now(); lines > 0 && time.Since(last) < loggedPatience; {
+	for last := time.Now(); lines > 0 && time.Since(last) < loggedTimeout; {
 		n, err := f.Read(buf)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("read the provider log: %w", err)
@@ -98,14 +97,14 @@ func (l *effectLog) awaitLogged(ctx context.Context, size int64, lines int) erro
 			lines -= bytes.Count(buf[:n], []byte("\n"))
 			continue
 		}
-		if err := until(ctx, tick); err != nil {
+		if err := awaitTick(ctx, tick); err != nil {
 			return err
 		}
 	}
-	return until(ctx, tick)
+	return awaitTick(ctx, tick)
 }
 
-func until(ctx context.Context, tick *time.Ticker) error {
+func awaitTick(ctx context.Context, tick *time.Ticker) error {
 	select {
 	case <-tick.C:
 		return nil
@@ -114,42 +113,41 @@ func until(ctx context.Context, tick *time.Ticker) error {
 	}
 }
 
-// readLog books the effects that the provider has logged since the last time.
+// readLog records the provider's new log entries in their probes.
 func (b *Run) readLog() error {
 	if b.log == nil {
 		return nil
 	}
 	b.load.mu.Lock()
 	defer b.load.mu.Unlock()
-	return b.log.read(b.load.book)
+	return b.log.read(b.load.recordEffect)
 }
 
-// book takes in one effect.
-func (l *loader) book(e effect) {
-	n := l.number(e.Address)
+func (l *loader) recordEffect(e effect) {
+	n := l.probeIndex(e.Address)
 	if n < 0 || !e.TookEffect {
 		return
 	}
-	s := &l.shots[n]
+	s := &l.probes[n]
 	s.effects++
 	if s.wire == 0 {
 		s.wire = e.Time.UnixNano()
 	}
 }
 
-// check holds what was sent against what took effect.
-func (b *Run) check(context.Context) error {
+// checkEffects compares the accepted notifications with the provider log.
+func (b *Run) checkEffects(context.Context) error {
 	if err := b.readLog(); err != nil {
 		return err
 	}
-	b.report.Check = tally(b.load.shots)
+	b.report.Check = countEffects(b.load.probes)
 	b.report.Check.Compared = b.log != nil
 	return nil
 }
 
-func tally(shots []shot) Check {
+func countEffects(probes []probe) Check {
 	var c Check
-	for _, s := range shots {
+	for _, s := range probes {
 		if s.accepted {
 			c.Accepted++
 		}
@@ -164,8 +162,8 @@ func tally(shots []shot) Check {
 	return c
 }
 
-// Broken says how many notifications did not have exactly one effect; empty: each
-// had, or there was no log to look at.
+// Broken describes the lost and duplicated notifications. It returns "" if there are none or the
+// provider log was not checked.
 func (c *Check) Broken() string {
 	if !c.Compared || c.Lost == 0 && c.Repeated == 0 {
 		return ""

@@ -16,20 +16,20 @@ import (
 func TestTally(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		shots []shot
-		want  Check
-		holds bool
+		probes []probe
+		want   Check
+		holds  bool
 	}{
-		"one each":            {[]shot{{accepted: true, effects: 1}, {accepted: true, effects: 1}}, Check{Accepted: 2, Effects: 2}, true},
-		"lost":                {[]shot{{accepted: true}}, Check{Accepted: 1, Lost: 1}, false},
-		"twice":               {[]shot{{accepted: true, effects: 2}}, Check{Accepted: 1, Effects: 2, Repeated: 1}, false},
-		"no answer, sent":     {[]shot{{effects: 1}}, Check{Effects: 1}, true},
-		"no answer, not sent": {[]shot{{}}, Check{}, true},
-		"no answer, twice":    {[]shot{{effects: 2}}, Check{Effects: 2, Repeated: 1}, false},
+		"one each":              {[]probe{{accepted: true, effects: 1}, {accepted: true, effects: 1}}, Check{Accepted: 2, Effects: 2}, true},
+		"lost":                  {[]probe{{accepted: true}}, Check{Accepted: 1, Lost: 1}, false},
+		"twice":                 {[]probe{{accepted: true, effects: 2}}, Check{Accepted: 1, Effects: 2, Repeated: 1}, false},
+		"no response, sent":     {[]probe{{effects: 1}}, Check{Effects: 1}, true},
+		"no response, not sent": {[]probe{{}}, Check{}, true},
+		"no response, twice":    {[]probe{{effects: 2}}, Check{Effects: 2, Repeated: 1}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := tally(c.shots)
+			got := countEffects(c.probes)
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
@@ -41,13 +41,12 @@ func TestTally(t *testing.T) {
 	}
 }
 
-// Only whole lines of the log are read, each once, and only what is ours and
-// took effect is booked.
-func TestEffectLog_ReadsOn(t *testing.T) {
+// Each complete line is read once, and only this loader's accepted messages are counted.
+func TestEffectLog_ReadsIncrementally(t *testing.T) {
 	t.Parallel()
 	l, other := newLoader(""), newLoader("")
-	n := l.next(time.Now())
-	other.next(time.Now())
+	n := l.addProbe(time.Now())
+	other.addProbe(time.Now())
 	line := func(token string, took bool) string {
 		b, err := json.Marshal(effect{Time: time.Unix(7, 0), Address: token, TookEffect: took})
 		if err != nil {
@@ -65,19 +64,19 @@ func TestEffectLog_ReadsOn(t *testing.T) {
 		if err := os.WriteFile(log.path, []byte(step.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := log.read(l.book); err != nil {
+		if err := log.read(l.recordEffect); err != nil {
 			t.Fatal(err)
 		}
-		if got := l.shots[n].effects; got != step.want {
+		if got := l.probes[n].effects; got != step.want {
 			t.Errorf("got %d effects, want %d", got, step.want)
 		}
 	}
-	if got := l.shots[n].wire; got != time.Unix(7, 0).UnixNano() {
+	if got := l.probes[n].wire; got != time.Unix(7, 0).UnixNano() {
 		t.Errorf("got %d on the wire, want the first entry's time", got)
 	}
 }
 
-// The wait ends when there are as many lines as were asked for, and when none come.
+// The wait ends when enough lines have arrived, or when the log stops growing.
 func TestEffectLog_AwaitLogged(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -101,12 +100,12 @@ func TestEffectLog_AwaitLogged(t *testing.T) {
 				t.Error(err)
 			}
 			if log.offset != 0 {
-				t.Errorf("it read on to byte %d", log.offset)
+				t.Errorf("the offset advanced to %d", log.offset)
 			}
 		})
 	}
 	log := effectLog{path: filepath.Join(t.TempDir(), simulate.LogName)}
 	if err := log.awaitLogged(t.Context(), 0, 1); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want that there is no log", err)
+		t.Errorf("got %v, want os.ErrNotExist", err)
 	}
 }

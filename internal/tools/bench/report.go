@@ -14,12 +14,12 @@ import (
 // baselineName identifies the baseline, a stateless proxy, in the JSON report.
 const baselineName = "bare chain"
 
-// label returns the name of a side for text output.
-func label(side string) string {
-	if side == baselineName {
+// displayName returns a target's name for text output.
+func displayName(target string) string {
+	if target == baselineName {
 		return "baseline"
 	}
-	return side
+	return target
 }
 
 // Report holds the results of a run. Times are milliseconds, memory is bytes.
@@ -27,7 +27,7 @@ type Report struct {
 	Go       string `json:"go"`
 	CPUs     int    `json:"cpus"`
 	InFlight int    `json:"in_flight"`
-	// Shared says that the stores were Postgres and Redis.
+	// Shared is true if the stores were Postgres and Redis.
 	Shared     bool         `json:"shared,omitempty"`
 	Throughput []Throughput `json:"throughput"`
 	Processor  []Processor  `json:"processor,omitempty"`
@@ -42,28 +42,28 @@ type Report struct {
 	Check      Check        `json:"check"`
 }
 
-// Throughput is how many notifications a second a side accepts and sends.
+// Throughput is the rate at which a target accepts and sends notifications.
 type Throughput struct {
 	Side      string    `json:"side"`
 	PerSecond float64   `json:"per_second"`
 	Rounds    []float64 `json:"rounds"`
 	// Ratio is PerSecond divided by the baseline's.
 	Ratio float64 `json:"ratio,omitempty"`
-	// CPU is what the side's process runs for one, in microseconds.
+	// CPU is the server's CPU time per notification, in microseconds.
 	CPU float64 `json:"cpu_us,omitempty"`
 }
 
-// Stores is what one delivery costs in the shared stores.
+// Stores is the cost of one delivery in Postgres and Redis.
 type Stores struct {
 	Side string `json:"side"`
-	// Postgres is the processor time of all of the server, in microseconds; 0:
-	// it does not run on this machine. WAL is what it logs, in bytes.
+	// Postgres is the CPU time of all its processes in microseconds, or zero if it is remote. WAL
+	// is in bytes.
 	Postgres   float64 `json:"postgres_us"`
 	WAL        float64 `json:"wal_bytes"`
 	RoundTrips float64 `json:"redis_round_trips"`
 }
 
-// Single is what one notification takes when nothing else is under way.
+// Single is the latency of one notification on an otherwise idle server.
 type Single struct {
 	Side           string  `json:"side"`
 	Sends          int     `json:"sends"`
@@ -71,14 +71,14 @@ type Single struct {
 	CommitsPerSend float64 `json:"commits_per_send"`
 }
 
-// Steady is how long acceptance, and the way to the provider, take at a steady rate.
+// Steady is the latency to acceptance and to the provider at a fixed rate.
 type Steady struct {
 	Side   string  `json:"side"`
 	Accept Latency `json:"accept_ms"`
 	Wire   Latency `json:"wire_ms"`
 }
 
-// Memory is what the server holds while many deliveries wait.
+// Memory is the server's memory use while many deliveries are scheduled.
 type Memory struct {
 	Pending         int     `json:"pending"`
 	LoadedPerSecond float64 `json:"loaded_per_second"`
@@ -86,7 +86,7 @@ type Memory struct {
 	Peak            float64 `json:"peak"`
 }
 
-// Soak is what the server held while it was watched for long.
+// Soak is the server's memory use over a long run.
 type Soak struct {
 	Lasted    string    `json:"lasted"`
 	Rate      int       `json:"rate"`
@@ -97,9 +97,9 @@ type Soak struct {
 	Samples   []float64 `json:"samples"`
 }
 
-// Check is what was sent beside what took effect at the provider.
+// Check compares the accepted notifications with the provider log.
 type Check struct {
-	// Compared says that there was a provider's log to look at.
+	// Compared is false if there was no provider log.
 	Compared bool `json:"compared"`
 	Accepted int  `json:"accepted"`
 	Effects  int  `json:"effects"`
@@ -113,20 +113,19 @@ type Latency struct {
 	P99 float64 `json:"p99"`
 }
 
-func latencyOf(all []time.Duration) Latency {
+func percentiles(all []time.Duration) Latency {
 	if len(all) == 0 {
 		return Latency{}
 	}
 	slices.Sort(all)
-	// The smallest that is no less than so large a part of all.
+	// Nearest-rank percentile.
 	at := func(part float64) float64 {
 		return float64(all[int(math.Ceil(part*float64(len(all))))-1]) / float64(time.Millisecond)
 	}
 	return Latency{P50: at(0.50), P99: at(0.99)}
 }
 
-// Median returns the middling value, or what is halfway between the two that are; 0:
-// there is none.
+// Median returns the median, or 0 for an empty slice.
 func Median(all []float64) float64 {
 	if len(all) == 0 {
 		return 0
@@ -135,16 +134,15 @@ func Median(all []float64) float64 {
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
-// ratioOf returns a / b, or 0 if b was not measured.
-func ratioOf(a, b float64) float64 {
+// divideOrZero returns a / b, or 0 if b was not measured.
+func divideOrZero(a, b float64) float64 {
 	if b == 0 {
 		return 0
 	}
 	return a / b
 }
 
-// text writes the report for people.
-func (r *Report) text(w io.Writer) error {
+func (r *Report) writeText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	row := func(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
 	row("%s, %d CPUs, %d requests in flight", r.Go, r.CPUs, r.InFlight)
@@ -160,29 +158,29 @@ func (r *Report) text(w io.Writer) error {
 		if x.Ratio > 0 {
 			ratio = fmt.Sprintf("%.2f", x.Ratio)
 		}
-		row("  %s\t%.0f\t%s\t%s", label(x.Side), x.PerSecond, ratio, strings.Trim(fmt.Sprintf("%.0f", x.Rounds), "[]"))
+		row("  %s\t%.0f\t%s\t%s", displayName(x.Side), x.PerSecond, ratio, strings.Trim(fmt.Sprintf("%.0f", x.Rounds), "[]"))
 	}
-	r.processorText(row)
-	r.partsText(row)
-	r.storesText(row)
+	r.writeCPUTable(row)
+	r.writeComponentTable(row)
+	r.writeStoreTable(row)
 	row("\nsequential latency until sent\tp50 ms\tp99 ms\tcommits per message")
 	for _, x := range r.Single {
 		commits := ""
 		if x.CommitsPerSend > 0 {
 			commits = fmt.Sprintf("%.2f", x.CommitsPerSend)
 		}
-		row("  %s\t%.2f\t%.2f\t%s", label(x.Side), x.Latency.P50, x.Latency.P99, commits)
+		row("  %s\t%.2f\t%.2f\t%s", displayName(x.Side), x.Latency.P50, x.Latency.P99, commits)
 	}
 	row("\nlatency at %d requests/s\taccepted p50 ms\tp99 ms\tat provider p50 ms\tp99 ms", r.Rate)
 	for _, x := range r.Steady {
-		row("  %s\t%.2f\t%.2f\t%.2f\t%.2f", label(x.Side), x.Accept.P50, x.Accept.P99, x.Wire.P50, x.Wire.P99)
+		row("  %s\t%.2f\t%.2f\t%.2f\t%.2f", displayName(x.Side), x.Accept.P50, x.Accept.P99, x.Wire.P50, x.Wire.P99)
 	}
-	r.memoryText(row)
-	r.Check.text(row)
+	r.writeMemoryTable(row)
+	r.Check.writeText(row)
 	return t.Flush()
 }
 
-func (r *Report) storesText(row func(string, ...any)) {
+func (r *Report) writeStoreTable(row func(string, ...any)) {
 	if len(r.Stores) == 0 {
 		return
 	}
@@ -196,7 +194,7 @@ func (r *Report) storesText(row func(string, ...any)) {
 	}
 }
 
-func (r *Report) memoryText(row func(string, ...any)) {
+func (r *Report) writeMemoryTable(row func(string, ...any)) {
 	if m := r.Memory; m != nil {
 		row("\nmemory with %d deliveries pending (accepted at %.0f/s)\t", m.Pending, m.LoadedPerSecond)
 		if m.RSS > 0 {
@@ -211,7 +209,7 @@ func (r *Report) memoryText(row func(string, ...any)) {
 	}
 }
 
-func (c *Check) text(row func(string, ...any)) {
+func (c *Check) writeText(row func(string, ...any)) {
 	if !c.Compared {
 		row("\n%d accepted; provider log not checked (use -provider-log)", c.Accepted)
 		return
@@ -219,12 +217,12 @@ func (c *Check) text(row func(string, ...any)) {
 	row("\nprovider log: %d accepted, %d deliveries, %d lost, %d duplicated", c.Accepted, c.Effects, c.Lost, c.Repeated)
 }
 
-// Print writes the report, for people or for programs.
+// Print writes the report as text or JSON.
 func (r *Report) Print(w io.Writer, asJSON bool) error {
 	if asJSON {
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
 		return e.Encode(r)
 	}
-	return r.text(w)
+	return r.writeText(w)
 }

@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// Processor is the processor time that one message takes, by process, in microseconds:
-// user and system, from the load generator to the provider.
+// Processor is the user and system time per message of each process, in microseconds.
 type Processor struct {
 	Side     string  `json:"side"`
 	Client   float64 `json:"client_us"`
@@ -15,26 +14,26 @@ type Processor struct {
 	Postgres float64 `json:"postgres_us,omitempty"`
 	Redis    float64 `json:"redis_us,omitempty"`
 	Together float64 `json:"together_us"`
-	// Ratio is the baseline's Together divided by this side's. On a saturated machine it is
-	// also the ratio of the throughputs.
+	// Ratio is the baseline's Together divided by this target's. On a saturated machine it is also
+	// the ratio of the throughputs.
 	Ratio float64 `json:"ratio,omitempty"`
 }
 
-// Parts is where the server's processor time for one message goes.
+// Parts breaks down the server's CPU time per message by component.
 type Parts struct {
 	Side  string `json:"side"`
 	Parts []Part `json:"parts"`
-	// Samples is how many moments the profile has: the fewer, the rougher.
+	// Samples is the size of the profile, which determines its precision.
 	Samples int `json:"samples"`
 }
 
-// Part is one part of the server's processor time, in microseconds.
+// Part is one component's CPU time, in microseconds.
 type Part struct {
 	Name string  `json:"name"`
 	CPU  float64 `json:"us"`
 }
 
-func (r *Report) processorText(row func(string, ...any)) {
+func (r *Report) writeCPUTable(row func(string, ...any)) {
 	if len(r.Processor) == 0 {
 		return
 	}
@@ -51,11 +50,11 @@ func (r *Report) processorText(row func(string, ...any)) {
 		if x.Ratio > 0 {
 			ratio = fmt.Sprintf("%.2f", x.Ratio)
 		}
-		row("  %s\t%.0f\t%.0f\t%.0f%s\t%.0f\t%s", label(x.Side), x.Client, x.Server, x.Provider, stores, x.Together, ratio)
+		row("  %s\t%.0f\t%.0f\t%.0f%s\t%.0f\t%s", displayName(x.Side), x.Client, x.Server, x.Provider, stores, x.Together, ratio)
 	}
 }
 
-func (r *Report) partsText(row func(string, ...any)) {
+func (r *Report) writeComponentTable(row func(string, ...any)) {
 	if len(r.Parts) == 0 {
 		return
 	}

@@ -15,13 +15,13 @@ func TestArithmetic(t *testing.T) {
 	for i := 200; i > 0; i-- {
 		all = append(all, time.Duration(i)*time.Millisecond)
 	}
-	if got, want := latencyOf(all), (Latency{P50: 100, P99: 198}); got != want {
+	if got, want := percentiles(all), (Latency{P50: 100, P99: 198}); got != want {
 		t.Errorf("percentiles of 1 to 200: got %v, want %v", got, want)
 	}
-	if got, want := latencyOf([]time.Duration{time.Second}), (Latency{P50: 1000, P99: 1000}); got != want {
+	if got, want := percentiles([]time.Duration{time.Second}), (Latency{P50: 1000, P99: 1000}); got != want {
 		t.Errorf("percentiles of one: got %v, want %v", got, want)
 	}
-	if got := latencyOf(nil); got != (Latency{}) {
+	if got := percentiles(nil); got != (Latency{}) {
 		t.Errorf("percentiles of none: got %v", got)
 	}
 	for _, c := range []struct {
@@ -32,7 +32,7 @@ func TestArithmetic(t *testing.T) {
 			t.Errorf("median of %v: got %v, want %v", c.of, got, c.want)
 		}
 	}
-	if got := ratioOf(0, 0); got != 0 {
+	if got := divideOrZero(0, 0); got != 0 {
 		t.Errorf("ratio without a measurement: got %v, want 0", got)
 	}
 	if got := slope([]float64{10, 12, 14, 16}); got != 2 {
@@ -47,11 +47,11 @@ func TestArithmetic(t *testing.T) {
 func TestReport_AddsUp(t *testing.T) {
 	t.Parallel()
 	round := func(sent int, server, postgres time.Duration) turn {
-		return turn{sent: sent, took: time.Second, spent: spent{server: server * time.Microsecond, postgres: postgres * time.Microsecond}}
+		return turn{sent: sent, took: time.Second, spent: cpuUsage{server: server * time.Microsecond, postgres: postgres * time.Microsecond}}
 	}
-	baseline, order := &side{name: "baseline", bare: true}, &side{name: "order"}
-	b := &Run{chain: baseline, orders: []*side{order}, stores: &meter{}}
-	b.reportThroughput(map[*side][]turn{
+	baseline, order := &target{name: "baseline", bare: true}, &target{name: "order"}
+	b := &Run{baseline: baseline, orders: []*target{order}, stores: &storeMeter{}}
+	b.reportThroughput(map[*target][]turn{
 		baseline: {round(10, 1000, 0), round(40, 8000, 0), round(50, 6000, 0)},
 		order:    {round(20, 2000, 3000), round(10, 5000, 500), round(10, 1000, 500)},
 	})

@@ -18,21 +18,19 @@ import (
 // clockTick is the unit of CPU times in /proc.
 const clockTick = 10 * time.Millisecond
 
-// meter reads what Postgres and Redis have used so far. It asks them over connections
-// of its own, and the kernel about the processes of Postgres where they are on this
-// machine: Redis tells its processor time itself.
-type meter struct {
+// storeMeter measures the resource use of Postgres and Redis over its own connections. The CPU time
+// of a local Postgres comes from the kernel; Redis reports its own.
+type storeMeter struct {
 	ledger *postgres.Ledger
 	redis  redis.UniversalClient
-	// parent is the server's first process; 0: it is not on this machine.
+	// parent is the PID of the Postgres postmaster, or 0 if it is remote.
 	parent int
 }
 
-// cost is what has been used: bytes of the write-ahead log of Postgres, and round trips
-// to Redis.
-type cost struct{ wal, roundTrips float64 }
+// storeCost holds the bytes of Postgres WAL and the number of Redis round trips.
+type storeCost struct{ wal, roundTrips float64 }
 
-func openMeter(ctx context.Context, ledger, claims string) (*meter, error) {
+func openStoreMeter(ctx context.Context, ledger, claims string) (*storeMeter, error) {
 	client, err := redisscript.Open(claims)
 	if err != nil {
 		return nil, err
@@ -41,7 +39,7 @@ func openMeter(ctx context.Context, ledger, claims string) (*meter, error) {
 	if err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
-	m := &meter{ledger: l, redis: client}
+	m := &storeMeter{ledger: l, redis: client}
 	u, err := l.Usage(ctx)
 	if err != nil {
 		m.close()
@@ -56,8 +54,8 @@ func openMeter(ctx context.Context, ledger, claims string) (*meter, error) {
 	return m, nil
 }
 
-// read is what has been used so far; none by no meter.
-func (m *meter) read(ctx context.Context) (c cost, err error) {
+// read returns the usage so far. A nil meter returns zero.
+func (m *storeMeter) read(ctx context.Context) (c storeCost, err error) {
 	if m == nil {
 		return c, nil
 	}
@@ -69,8 +67,8 @@ func (m *meter) read(ctx context.Context) (c cost, err error) {
 	return c, nil
 }
 
-// redisTime is what Redis says that it has run for.
-func (m *meter) redisTime(ctx context.Context) (total time.Duration, err error) {
+// redisTime returns the CPU time that Redis reports.
+func (m *storeMeter) redisTime(ctx context.Context) (total time.Duration, err error) {
 	info, err := m.redis.Info(ctx, "cpu").Result()
 	if err != nil {
 		return 0, fmt.Errorf("query Redis CPU time: %w", err)
@@ -89,9 +87,8 @@ func (m *meter) redisTime(ctx context.Context) (total time.Duration, err error) 
 	return total, nil
 }
 
-// processorTime is what the processes of Postgres have run for, those that have
-// ended included.
-func (m *meter) processorTime() (total time.Duration) {
+// postgresTime returns the CPU time of all Postgres processes, including those that have exited.
+func (m *storeMeter) postgresTime() (total time.Duration) {
 	if m.parent == 0 {
 		return 0
 	}
@@ -111,19 +108,19 @@ func (m *meter) processorTime() (total time.Duration) {
 	return total
 }
 
-func (m *meter) close() {
+func (m *storeMeter) close() {
 	if m != nil {
 		m.ledger.Close()
-		_ = m.redis.Close() // nothing of ours is in it
+		_ = m.redis.Close()
 	}
 }
 
-// costOf returns the cost of one delivery: mean CPU time, and median WAL size and round trips.
-func costOf(side string, all []turn) Stores {
+// storeCostPerDelivery returns the cost of one delivery: mean CPU time, and median WAL size and round trips.
+func storeCostPerDelivery(target string, all []turn) Stores {
 	var wal, trips []float64
 	for _, t := range all {
 		n := float64(max(1, t.sent))
 		wal, trips = append(wal, t.stores.wal/n), append(trips, t.stores.roundTrips/n)
 	}
-	return Stores{Side: side, Postgres: processorOf(side, all).Postgres, WAL: Median(wal), RoundTrips: Median(trips)}
+	return Stores{Side: target, Postgres: cpuPerMessage(target, all).Postgres, WAL: Median(wal), RoundTrips: Median(trips)}
 }

@@ -6,27 +6,26 @@ import (
 	"time"
 )
 
-// turn is one side's part in a round.
+// turn is the result of one target in one round.
 type turn struct {
 	sent   int
 	took   time.Duration
-	spent  spent
-	stores cost
+	spent  cpuUsage
+	stores storeCost
 }
 
-// throughput is what one message takes of the processor, and how many a second are
-// accepted and sent, with single requests and with batches. A turn
-// ends when its last message is sent and that is written down.
-func (b *Run) throughput(ctx context.Context) error {
-	lasts, sides := b.Duration/Rounds, slices.Concat(b.sides(), b.batched)
-	for _, s := range sides {
-		if _, err := b.round(ctx, s, lasts/2); err != nil { // to warm up
+// measureThroughput measures the rate and the CPU time per message, for single requests and for
+// batches. A turn ends when its last message is recorded as sent.
+func (b *Run) measureThroughput(ctx context.Context) error {
+	lasts, targets := b.Duration/Rounds, slices.Concat(b.targets(), b.batched)
+	for _, s := range targets {
+		if _, err := b.runTurn(ctx, s, lasts/2); err != nil { // to warm up
 			return err
 		}
 	}
-	turns := map[*side][]turn{}
-	err := b.turns(sides, func(s *side) error {
-		t, err := b.round(ctx, s, lasts)
+	turns := map[*target][]turn{}
+	err := b.forEachTurn(targets, func(s *target) error {
+		t, err := b.runTurn(ctx, s, lasts)
 		turns[s] = append(turns[s], t)
 		return err
 	})
@@ -37,36 +36,36 @@ func (b *Run) throughput(ctx context.Context) error {
 	return nil
 }
 
-// reportThroughput adds each side's rate and cost to the report. Totals and ratios are
-// computed from the reported figures, so that a reader can check them.
-func (b *Run) reportThroughput(turns map[*side][]turn) {
+// reportThroughput adds each target's rate and cost to the report. Totals and ratios are computed
+// from the reported figures, so that a reader can check them.
+func (b *Run) reportThroughput(turns map[*target][]turn) {
 	r := &b.report
-	r.Throughput, r.Processor, r.Stores = b.summarize(b.sides(), turns)
+	r.Throughput, r.Processor, r.Stores = b.summarize(b.targets(), turns)
 	r.Batches.Throughput, r.Batches.Processor, r.Batches.Stores = b.summarize(b.batched, turns)
 }
 
-func (b *Run) summarize(sides []*side, turns map[*side][]turn) (throughput []Throughput, cpu []Processor, stores []Stores) {
-	for _, s := range sides {
-		t := Throughput{Side: s.name, Rounds: rates(turns[s])}
+func (b *Run) summarize(targets []*target, turns map[*target][]turn) (throughput []Throughput, cpu []Processor, stores []Stores) {
+	for _, s := range targets {
+		t := Throughput{Side: s.name, Rounds: ratesPerTurn(turns[s])}
 		t.PerSecond = Median(t.Rounds)
-		if b.chain != nil {
-			p := processorOf(s.name, turns[s])
+		if b.baseline != nil {
+			p := cpuPerMessage(s.name, turns[s])
 			t.CPU = p.Server
 			if !s.bare {
-				t.Ratio = ratioOf(t.PerSecond, Median(rates(turns[b.chain])))
-				p.Ratio = ratioOf(processorOf(b.chain.name, turns[b.chain]).Together, p.Together)
+				t.Ratio = divideOrZero(t.PerSecond, Median(ratesPerTurn(turns[b.baseline])))
+				p.Ratio = divideOrZero(cpuPerMessage(b.baseline.name, turns[b.baseline]).Together, p.Together)
 			}
 			cpu = append(cpu, p)
 		}
 		throughput = append(throughput, t)
 		if b.stores != nil && !s.bare {
-			stores = append(stores, costOf(s.name, turns[s]))
+			stores = append(stores, storeCostPerDelivery(s.name, turns[s]))
 		}
 	}
 	return throughput, cpu, stores
 }
 
-func rates(all []turn) []float64 {
+func ratesPerTurn(all []turn) []float64 {
 	var r []float64
 	for _, t := range all {
 		r = append(r, float64(t.sent)/t.took.Seconds())
@@ -74,9 +73,9 @@ func rates(all []turn) []float64 {
 	return r
 }
 
-// round loads a side for a while and reads the meters before and after.
-func (b *Run) round(ctx context.Context, s *side, lasts time.Duration) (t turn, err error) {
-	before, err := b.counters(ctx, s)
+// runTurn loads a target for the given time and measures the resources used.
+func (b *Run) runTurn(ctx context.Context, s *target, lasts time.Duration) (t turn, err error) {
+	before, err := b.readCounters(ctx, s)
 	if err != nil {
 		return t, err
 	}
@@ -84,32 +83,32 @@ func (b *Run) round(ctx context.Context, s *side, lasts time.Duration) (t turn, 
 	if err != nil {
 		return t, err
 	}
-	// The processor's meters are next to the load: the others cost the servers something.
-	spent, err := b.spent(ctx, s)
+	// Read CPU times closest to the load, because the other readings cost the servers CPU.
+	spent, err := b.readCPUUsage(ctx, s)
 	if err != nil {
 		return t, err
 	}
 	start := time.Now()
-	if t.sent, err = b.loaded(ctx, s, before.sent, start.Add(lasts)); err != nil {
+	if t.sent, err = b.saturate(ctx, s, before.sent, start.Add(lasts)); err != nil {
 		return t, err
 	}
 	t.took = time.Since(start)
-	if t.spent, err = b.spent(ctx, s); err != nil {
+	if t.spent, err = b.readCPUUsage(ctx, s); err != nil {
 		return t, err
 	}
-	t.spent = t.spent.since(spent)
+	t.spent = t.spent.minus(spent)
 	after, err := b.stores.read(ctx)
 	if err != nil {
 		return t, err
 	}
-	c, err := b.counters(ctx, s)
-	t.stores = cost{after.wal - stores.wal, c.roundTrips - before.roundTrips}
+	c, err := b.readCounters(ctx, s)
+	t.stores = storeCost{after.wal - stores.wal, c.roundTrips - before.roundTrips}
 	return t, err
 }
 
-// loaded keeps requests under way until a time, and returns how many there were when
-// all are sent. before is how many the side had sent.
-func (b *Run) loaded(ctx context.Context, s *side, before float64, until time.Time) (sent int, err error) {
+// saturate keeps requests in flight until a deadline, waits for them to be sent and returns their
+// number. before is the target's sent counter at the start.
+func (b *Run) saturate(ctx context.Context, s *target, before float64, until time.Time) (sent int, err error) {
 	var size int64
 	if b.log != nil {
 		if size, err = b.log.size(); err != nil {
@@ -118,13 +117,13 @@ func (b *Run) loaded(ctx context.Context, s *side, before float64, until time.Ti
 	}
 	more := func() bool { return time.Now().Before(until) }
 	if s.batched {
-		sent, err = b.load.closed(ctx, b.batchesInFlight(), more, func(ctx context.Context) error { return b.sendBatch(ctx, s) })
+		sent, err = b.load.runClosedLoop(ctx, b.batchesInFlight(), more, func(ctx context.Context) error { return b.sendBatch(ctx, s) })
 		sent *= batchSize
 	} else {
-		sent, err = b.load.closed(ctx, b.InFlight, more, func(ctx context.Context) error { return b.load.send(ctx, s, time.Now()) })
+		sent, err = b.load.runClosedLoop(ctx, b.InFlight, more, func(ctx context.Context) error { return b.load.send(ctx, s, time.Now()) })
 	}
 	if err != nil || s.bare {
-		return sent, err // answered is sent
+		return sent, err // the baseline responds after sending
 	}
 	if b.log != nil {
 		if err := b.log.awaitLogged(ctx, size, sent); err != nil {

@@ -1,5 +1,5 @@
-// Package child runs this binary again, as a process of its own that can be
-// killed. The demo and the bench start servers and simulated providers so.
+// Package child runs the current executable as a child process, so that the demo, the lab and the
+// benchmark can start and kill servers and simulators.
 package child
 
 import (
@@ -17,47 +17,46 @@ import (
 	"time"
 )
 
-// Process is another process of this binary. It ends with the process that
-// started it, however that ends; on Linux also when that is killed.
+// Process is a running child process. On Linux it dies with its parent, even if the parent is
+// killed.
 type Process struct {
 	// Name is the command that it runs, such as "serve".
 	Name string
 	Pid  int
-	// URL is where it answers. Whoever started it sets it, from what was Printed.
+	// URL is the process's base URL. The caller sets it, using Printed.
 	URL string
 
-	// lines are what it had printed when it was ready.
+	// lines holds the output up to and including the ready line.
 	lines  []string
 	log    string
 	cmd    *exec.Cmd
 	exited chan struct{}
 }
 
-// Listening begins the line in which a server says where it answers.
+// Listening is the prefix of the line in which a server prints its URL.
 const Listening = "listening on "
 
 const (
-	// startPatience is how long a process may take until it is ready. Machines are busy.
-	startPatience = 90 * time.Second
-	// endPatience is how long a process has to end in order before it is killed.
-	endPatience = 5 * time.Second
+	// startTimeout is generous because the machine may be busy.
+	startTimeout = 90 * time.Second
+	// stopTimeout is how long a graceful shutdown may take.
+	stopTimeout = 5 * time.Second
 )
 
-// Start runs this binary with args in the folder dir and returns when it has
-// printed a line that begins with ready. What it writes to stderr goes to a file
-// in dir, named after the first of args.
+// Start runs the executable with args in dir, and waits for it to print a line that starts with
+// ready. Its stderr goes to a file in dir that is named after args[0].
 func Start(ctx context.Context, dir, ready string, args ...string) (*Process, error) {
 	return Command{Name: args[0], Dir: dir, Ready: ready, Args: args}.Start(ctx)
 }
 
-// Command is what Start runs, where more is to be said of it.
+// Command describes a child process in more detail than Start allows.
 type Command struct {
-	// Name is what errors call the process, and its log in Dir.
+	// Name identifies the process in errors and names its log file in Dir.
 	Name, Dir string
-	// Ready begins the line that it prints when it is ready.
+	// Ready is the prefix of the line that the process prints when it is ready.
 	Ready string
 	Args  []string
-	// Env are variables, such as GOGC=400, beside those of this process.
+	// Env lists additional environment variables, such as GOGC=400.
 	Env []string
 }
 
@@ -93,10 +92,9 @@ func (w Command) Start(ctx context.Context) (*Process, error) {
 	return c, nil
 }
 
-// run starts the process, reads what it prints to its end and waits for it.
+// run starts the process, forwards its output lines and waits for it to exit.
 func (c *Process) run(stdout io.Reader, started chan<- error, printed chan<- string) {
-	// The kernel ends the child with the thread that started it, not with the
-	// process: the thread is kept for as long as the child lives.
+	// Pdeathsig fires when the parent thread exits, so keep this thread for the child's lifetime.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	err := c.cmd.Start()
@@ -107,16 +105,16 @@ func (c *Process) run(stdout io.Reader, started chan<- error, printed chan<- str
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		select {
 		case printed <- lines.Text():
-		default: // nobody reads what comes after it was ready
+		default: // output after the ready line is discarded
 		}
 	}
-	_ = c.cmd.Wait() // how it ended is in ProcessState
+	_ = c.cmd.Wait() // ProcessState has the result
 	close(c.exited)
 }
 
 func (c *Process) awaitReady(ctx context.Context, ready string, printed <-chan string) error {
-	late := time.NewTimer(startPatience)
-	defer late.Stop()
+	timeout := time.NewTimer(startTimeout)
+	defer timeout.Stop()
 	for {
 		select {
 		case line := <-printed:
@@ -128,16 +126,16 @@ func (c *Process) awaitReady(ctx context.Context, ready string, printed <-chan s
 			return c.Failed()
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-late.C:
-			return fmt.Errorf("%s was not ready after %s", c.Name, startPatience)
+		case <-timeout.C:
+			return fmt.Errorf("%s was not ready after %s", c.Name, startTimeout)
 		}
 	}
 }
 
-// Exited is closed when the process is gone.
+// Exited returns a channel that is closed when the process exits.
 func (c *Process) Exited() <-chan struct{} { return c.exited }
 
-// Printed returns the last word of the line that begins with prefix.
+// Printed returns the rest of the first output line that starts with prefix.
 func (c *Process) Printed(prefix string) string {
 	for _, line := range c.lines {
 		if rest, ok := strings.CutPrefix(line, prefix); ok {
@@ -147,7 +145,7 @@ func (c *Process) Printed(prefix string) string {
 	return ""
 }
 
-// Failed says why a process ended that should not have: the end of its log.
+// Failed returns an error for an unexpected exit, with the last line of the process's log.
 func (c *Process) Failed() error {
 	text, err := os.ReadFile(c.log)
 	if err != nil {
@@ -157,20 +155,20 @@ func (c *Process) Failed() error {
 	return fmt.Errorf("%s exited (%v): %s", c.Name, c.cmd.ProcessState, lines[len(lines)-1])
 }
 
-// Kill ends the process with SIGKILL and returns when it is gone.
+// Kill sends SIGKILL and waits for the process to exit.
 func (c *Process) Kill() {
-	_ = c.cmd.Process.Kill() // it may have ended by itself
+	_ = c.cmd.Process.Kill() // it may have exited already
 	<-c.exited
 }
 
-// Stop ends the process in order, and kills it when that takes too long.
+// Stop sends SIGTERM and waits for the process to exit. It kills the process after stopTimeout.
 func (c *Process) Stop() {
-	_ = c.cmd.Process.Signal(syscall.SIGTERM) // it may have ended by itself
-	late := time.NewTimer(endPatience)
-	defer late.Stop()
+	_ = c.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
+	timeout := time.NewTimer(stopTimeout)
+	defer timeout.Stop()
 	select {
 	case <-c.exited:
-	case <-late.C:
+	case <-timeout.C:
 		c.Kill()
 	}
 }

@@ -2,9 +2,8 @@ package child
 
 import "syscall"
 
-// DieWithParent has the kernel kill a process when its parent is gone. It is in
-// a group of its own: Ctrl-C at the terminal is for the parent, which ends it
-// in order.
+// DieWithParent makes the kernel kill a process when its parent exits. The process gets its own
+// group, so Ctrl-C reaches only the parent, which then stops it gracefully.
 func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

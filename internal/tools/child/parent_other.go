@@ -4,6 +4,6 @@ package child
 
 import "syscall"
 
-// DieWithParent asks for nothing: there is no portable way to say it. Ctrl-C at
-// the terminal reaches parent and children alike.
+// DieWithParent returns nil, because there is no portable equivalent of Pdeathsig. Ctrl-C reaches
+// both the parent and its children.
 func DieWithParent() *syscall.SysProcAttr { return nil }

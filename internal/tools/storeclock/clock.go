@@ -1,6 +1,5 @@
-// Package storeclock keeps time in the suites that every store of claims or caps has
-// to pass: on a clock that stands still between two steps of a test, or on that of a
-// real server, which does not.
+// Package storeclock tracks time in the conformance suites for claims and caps, which run against
+// both a fake clock and a real server's clock.
 package storeclock
 
 import "time"
@@ -13,21 +12,20 @@ type Clock struct {
 	passed time.Duration
 }
 
-// New returns a clock that begins now. pass lets time go by on it, and may fall short
-// by slack.
+// New returns a clock that starts now. pass advances the store's time, and may fall short by up to
+// slack.
 func New(pass func(time.Duration), slack time.Duration) *Clock {
 	return &Clock{pass: pass, slack: slack, start: time.Now()}
 }
 
-// Pass lets time go by, and remembers how much.
+// Pass advances the clock by d.
 func (c *Clock) Pass(d time.Duration) {
 	c.pass(d + c.slack)
 	c.passed += d
 }
 
-// Beside is how much time has gone by so far besides what Pass let by: none by a
-// clock that stands still; by a real one what the machine took for the rest, and
-// a millisecond, to which servers round.
+// Beside returns the tolerance for time assertions. With a real clock, it includes the time that
+// elapsed outside Pass, plus a millisecond for the server's rounding.
 func (c *Clock) Beside() time.Duration {
 	if d := time.Since(c.start) - c.passed; d > 0 {
 		return d + c.slack + time.Millisecond

@@ -8,12 +8,13 @@ import (
 
 // The classes of errors that matter here.
 const (
-	deadlock        = "40P01"
-	serialization   = "40001"
-	lockUnavailable = "55P03"
-	undefinedTable  = "42P01"
-	notGranted      = "42501"
-	checkViolation  = "23514" // which "no partition for row" is, too
+	deadlock          = "40P01"
+	serialization     = "40001"
+	lockUnavailable   = "55P03"
+	undefinedTable    = "42P01"
+	sequenceExhausted = "2200H"
+	notGranted        = "42501"
+	checkViolation    = "23514" // which "no partition for row" is, too
 )
 
 // aborted reports whether an error says for certain that nothing was written

@@ -167,8 +167,9 @@ func (a *accepting) answer(k takenKey, copies map[[16]byte]firstCopy, now time.T
 // afterReplay counts repeats, and forgets the keys that have had their time.
 func (l *Ledger) afterReplay(ctx context.Context, counted, free [][16]byte) error {
 	const (
-		// In the order of the index, so that no two batches wait for each other.
-		count = `UPDATE notification n SET repeats = repeats + (SELECT count(*) FROM unnest($1::uuid[]) AS u(nid) WHERE u.nid = n.nid)
+		// In the order of the index, so that no two batches wait for each other. The count
+		// saturates, because an overflow would fail every further replay.
+		count = `UPDATE notification n SET repeats = least(repeats + (SELECT count(*) FROM unnest($1::uuid[]) AS u(nid) WHERE u.nid = n.nid), 2147483647)
 			WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
 		// The id in the guard keeps a key that somebody else has taken since.
 		forget = `DELETE FROM idem WHERE (tenant, key, nid) IN (

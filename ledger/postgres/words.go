@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -39,11 +40,28 @@ func newWords() words {
 	}
 }
 
+// findOrInsert returns the ID that find selects, and runs insert if there is none. It selects
+// first because an insert consumes a sequence value even when it conflicts.
+func findOrInsert[ID int16 | int32](ctx context.Context, db *pgxpool.Pool, find, insert string, args ...any) (id ID, err error) {
+	for {
+		if err := db.QueryRow(ctx, find, args...).Scan(&id); !errors.Is(err, pgx.ErrNoRows) {
+			return id, err
+		}
+		if _, err := db.Exec(ctx, insert, args...); err != nil {
+			return 0, err
+		}
+	}
+}
+
 // laneID returns a lane's number, and makes one where there is none.
 func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM lane WHERE channel = $1 AND account = $2 AND priority = $3`
+		// Earlier releases consumed a sequence value at every start. If they exhausted the
+		// sequence, a new lane takes one of the IDs that they skipped.
+		fillGap = `INSERT INTO lane (id, channel, account, priority) OVERRIDING SYSTEM VALUE
+			SELECT min(n), $1::text, $2::text, $3::text FROM generate_series(1, 32767) n WHERE n NOT IN (SELECT id FROM lane) ON CONFLICT DO NOTHING`
 	)
 	w.mu.Lock()
 	id, ok := w.lanes[l]
@@ -51,11 +69,12 @@ func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (
 	if ok {
 		return id, nil
 	}
-	if _, err := db.Exec(ctx, insert, l.Channel, l.Account, l.Priority); err != nil {
-		return 0, fmt.Errorf("store account queue %v: %w", l, err)
+	id, err := findOrInsert[int16](ctx, db, find, insert, l.Channel, l.Account, l.Priority)
+	if sqlState(err) == sequenceExhausted {
+		id, err = findOrInsert[int16](ctx, db, find, fillGap, l.Channel, l.Account, l.Priority)
 	}
-	if err := db.QueryRow(ctx, find, l.Channel, l.Account, l.Priority).Scan(&id); err != nil {
-		return 0, fmt.Errorf("find account queue %v: %w", l, err)
+	if err != nil {
+		return 0, fmt.Errorf("store account queue %v: %w", l, err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -82,11 +101,8 @@ func (w *words) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms)
 	if err != nil {
 		return 0, fmt.Errorf("encode delivery policy settings: %w", err)
 	}
-	if _, err := db.Exec(ctx, insert, string(b)); err != nil {
+	if id, err = findOrInsert[int32](ctx, db, find, insert, string(b)); err != nil {
 		return 0, fmt.Errorf("store delivery policy settings: %w", err)
-	}
-	if err := db.QueryRow(ctx, find, string(b)).Scan(&id); err != nil {
-		return 0, fmt.Errorf("find delivery policy settings: %w", err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -113,11 +129,8 @@ func (w *words) policyID(ctx context.Context, db *pgxpool.Pool, p policyWords) (
 	if ok {
 		return id, nil
 	}
-	if _, err := db.Exec(ctx, insert, p.typ, p.order, p.version); err != nil {
+	if id, err = findOrInsert[int32](ctx, db, find, insert, p.typ, p.order, p.version); err != nil {
 		return 0, fmt.Errorf("store the policy of %q: %w", p.typ, err)
-	}
-	if err := db.QueryRow(ctx, find, p.typ, p.order, p.version).Scan(&id); err != nil {
-		return 0, fmt.Errorf("find the policy of %q: %w", p.typ, err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -32,7 +32,8 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 	if err := notifier.CheckKey(req.Key); err != nil {
 		return notifier.Accepted{}, err
 	}
-	in, ignored, err := e.buildIntent(ctx, &req)
+	in, ignored, reserved, err := e.buildIntent(ctx, &req)
+	defer reserved.release()
 	if err != nil {
 		return e.replayOrReject(&req, err)
 	}
@@ -65,15 +66,23 @@ func (e *Engine) Accept(ctx context.Context, req notifier.Request) (notifier.Acc
 }
 
 // buildIntent validates and renders a request, and checks that the ledger supports its features.
-func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request) (in notifier.Intent, ignored []string, err error) {
-	in, ignored, err = e.rules.Load().Intent(req, e.ledger.Clock.Now(), time.Now())
+// The caller must release the reservation, even after an error.
+func (e *Engine) buildIntent(ctx context.Context, req *notifier.Request) (in notifier.Intent, ignored []string, reserved reservation, err error) {
+	rules, budget := e.rules.Load(), e.budget
+	if p := rules.Policies.Policy(req.Type); p != nil && p.Priority == notifier.PriorityHigh {
+		budget = e.urgentBudget
+	}
+	reserved, err = budget.renderAndReserve(ctx, &in, func() (err error) {
+		in, ignored, err = rules.Intent(req, e.ledger.Clock.Now(), time.Now())
+		return err
+	})
 	if err == nil && len(in.Attachments) > 0 && e.ledger.Files == nil {
 		err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "attachments", Message: "this ledger does not support attachments"}
 	}
 	if err == nil && in.NeedsUpgrade() {
 		err = e.ledger.RequireUpgrade(ctx)
 	}
-	return in, ignored, err
+	return in, ignored, reserved, err
 }
 
 // newNotification builds the API view of a newly accepted notification without reading it

@@ -86,6 +86,8 @@ type Engine struct {
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[notifier.Completion]
 	returns   outcomeWriter[notifier.Return]
+	// High-priority notifications have their own budget, so that a fan-out cannot exhaust it.
+	budget, urgentBudget *renderBudget
 	// acceptDelayedAt is when the engine began holding back new notifications to let sending
 	// catch up, or zero if none are held back. Only the goroutine that stores notifications uses
 	// it.
@@ -138,6 +140,7 @@ func New(cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	e.initBatchers()
+	e.budget, e.urgentBudget = newRenderBudget(), newRenderBudget()
 	return e, nil
 }
 
@@ -193,7 +196,7 @@ const (
 // initBatchers creates the batchers for the four frequent ledger writes.
 func (e *Engine) initBatchers() {
 	accepts := batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: acceptBatch, Timeout: store.Timeout, RetrySingly: true,
+		MaxSize: acceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true,
 		Write: func(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
 			stored, err := e.ledger.Accept(ctx, in)
 			e.health.RecordAccept(err)
@@ -201,7 +204,7 @@ func (e *Engine) initBatchers() {
 		},
 	}
 	e.uploads = batch.New(batch.Config[notifier.Intent, notifier.Stored]{
-		MaxSize: largeAcceptBatch, Timeout: store.Timeout, RetrySingly: true, Write: accepts.Write,
+		MaxSize: largeAcceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true, Write: accepts.Write,
 	})
 	// Permit writes are never retried. If the ledger's response is lost, the permit is treated as
 	// denied and the provider is not called.

@@ -41,6 +41,10 @@ type Config[I, O any] struct {
 	Write func(context.Context, []I) ([]O, error)
 	// MaxSize is the maximum number of items in a batch.
 	MaxSize int
+	// MaxBytes limits the sum of Bytes over a batch. A larger item is written alone. Both
+	// are optional, and cannot be combined with Admit.
+	MaxBytes int
+	Bytes    func(I) int
 	// Timeout limits each call to Write.
 	Timeout time.Duration
 	// Linger is how long a partial batch waits for more items under load.
@@ -83,6 +87,7 @@ type item[I, O any] struct {
 	err  error
 	done sync.WaitGroup
 
+	bytes      int
 	urgent     bool
 	overtook   bool // queued ahead of earlier items
 	wasBlocked bool // rejected by Config.Admit at least once
@@ -114,6 +119,9 @@ func New[I, O any](cfg Config[I, O]) *Batcher[I, O] {
 func (b *Batcher[I, O]) Submit(in I) (out O, err error) {
 	it := newItem[I, O](in)
 	it.urgent = b.cfg.Urgent != nil && b.cfg.Urgent(in)
+	if b.cfg.Bytes != nil {
+		it.bytes = b.cfg.Bytes(in)
+	}
 	b.mu.Lock()
 	if b.stopped {
 		b.mu.Unlock()
@@ -254,8 +262,7 @@ func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	limit = max(0, limit-size)
 	var items []*item[I, O]
 	if b.cfg.Admit == nil || b.stopped {
-		n := min(len(b.queue), limit)
-		items, b.queue = b.queue[:n:n], b.queue[n:]
+		items = b.takeFirst(limit)
 	} else {
 		items = b.takeAdmitted(limit)
 	}
@@ -265,6 +272,21 @@ func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	if len(items) > 0 {
 		b.lastSize = size + len(items)
 	}
+	return items
+}
+
+// takeFirst removes up to limit items and Config.MaxBytes from the head of the queue. The
+// caller holds b.mu.
+func (b *Batcher[I, O]) takeFirst(limit int) []*item[I, O] {
+	n, bytes := 0, 0
+	for ; n < min(len(b.queue), limit); n++ {
+		if bytes += b.queue[n].bytes; n > 0 && bytes > b.cfg.MaxBytes {
+			break
+		}
+	}
+	items := slices.Clone(b.queue[:n])
+	clear(b.queue[:n]) // the queue's array must not keep written items alive
+	b.queue = b.queue[n:]
 	return items
 }
 

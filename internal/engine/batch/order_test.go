@@ -61,3 +61,14 @@ func TestBatcher_GroupsItemsAdmittedOneByOne(t *testing.T) {
 		}
 	})
 }
+
+func TestBatcher_LimitsBytes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cfg := Config[int, int]{MaxSize: 3, MaxBytes: 10, Bytes: func(n int) int { return n }}
+		got := recordBatches(cfg, []int{4, 6, 1, 25, 1, 1, 1, 1}, func(*Batcher[int, int]) {})
+		if diff := cmp.Diff([][]int{{4, 6}, {1}, {25}, {1, 1, 1}, {1}}, got); diff != "" {
+			t.Errorf("batches (-want +got):\n%s", diff)
+		}
+	})
+}

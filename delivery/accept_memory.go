@@ -1,0 +1,92 @@
+package delivery
+
+import (
+	"context"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/attachment"
+)
+
+// A small request can render to megabytes, so memory is limited by rendered size.
+const (
+	// maxCommitBytes limits one commit, because the Postgres driver holds several copies of a
+	// statement's arguments. A larger notification is committed alone.
+	maxCommitBytes = 4 << 20
+	// maxRenders limits concurrent renders, whose size is unknown until they finish.
+	maxRenders = 8
+	// maxPendingBytes limits the rendered content that waits for a commit.
+	maxPendingBytes = 32 << 20
+	// Content up to smallContent is exempt from maxPendingBytes. The APIs limit the number of
+	// concurrent requests, which is sufficient at this size.
+	smallContent = 32 << 10
+	// maxBudgetWait leaves time to store the notification before the APIs' write timeout.
+	maxBudgetWait = 5 * time.Second
+)
+
+// contentSize returns the size of the rendered content as stored: once per delivery.
+func contentSize(in *notifier.Intent) (size int) {
+	for i := range in.Deliveries {
+		size += len(in.Deliveries[i].Content)
+	}
+	return size
+}
+
+// commitSize returns the number of bytes that a notification counts towards maxCommitBytes.
+func commitSize(in notifier.Intent) int { return contentSize(&in) + attachment.Size(in.Attachments) }
+
+// renderBudget limits the memory of notifications between rendering and commit.
+type renderBudget struct {
+	renders chan struct{}
+	pending *semaphore.Weighted
+}
+
+func newRenderBudget() *renderBudget {
+	return &renderBudget{make(chan struct{}, maxRenders), semaphore.NewWeighted(maxPendingBytes)}
+}
+
+// renderAndReserve calls render, which fills in, and reserves room for the content. The caller
+// releases the reservation after the commit, even if there is an error.
+//
+// If the budget is full, the content is discarded and rendered again once there is room, so a
+// waiting request holds no content and does not delay small notifications.
+func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent, render func() error) (reservation, error) {
+	if err := b.limitRenders(render); err != nil {
+		return reservation{}, err
+	}
+	size := int64(min(contentSize(in), maxPendingBytes))
+	if size <= smallContent {
+		return reservation{}, nil
+	}
+	if b.pending.TryAcquire(size) {
+		return reservation{b.pending, size}, nil
+	}
+	*in = notifier.Intent{}
+	ctx, cancel := context.WithTimeout(ctx, maxBudgetWait)
+	defer cancel()
+	if b.pending.Acquire(ctx, size) != nil {
+		return reservation{}, &notifier.Error{Code: notifier.CodeOverloaded, Message: "too many large notifications are waiting to be stored; retry with the same idempotency key"}
+	}
+	// This render skips the queue of limitRenders, because its size is already reserved.
+	return reservation{b.pending, size}, render()
+}
+
+func (b *renderBudget) limitRenders(render func() error) error {
+	b.renders <- struct{}{}
+	defer func() { <-b.renders }()
+	return render()
+}
+
+// reservation is a share of a renderBudget. The zero value is empty.
+type reservation struct {
+	pending *semaphore.Weighted
+	bytes   int64
+}
+
+func (r reservation) release() {
+	if r.bytes > 0 {
+		r.pending.Release(r.bytes)
+	}
+}

@@ -27,9 +27,11 @@ const clockTolerance = 2 * time.Second
 
 // Audit returns the server settings that weaken the delivery guarantees.
 func (l *Ledger) Audit(ctx context.Context) ([]Weakness, error) {
-	// A backup that is being taken is no standby, nor is who reads the changes of tables.
+	// Backups, WAL archivers and logical subscribers are not standbys. The nodes' role sees NULL
+	// in pg_stat_replication.state, so the standard tools are also recognized by name.
 	const settings = `SELECT current_setting('fsync'), current_setting('full_page_writes'), current_setting('synchronous_commit'),
-		current_setting('synchronous_standby_names'), (SELECT count(*) FROM pg_stat_replication r WHERE r.state <> 'backup'
+		current_setting('synchronous_standby_names'), (SELECT count(*) FROM pg_stat_replication r WHERE r.state IS DISTINCT FROM 'backup'
+			AND r.application_name NOT IN ('pg_basebackup', 'pg_receivewal')
 			AND NOT EXISTS (SELECT FROM pg_replication_slots s WHERE s.active_pid = r.pid AND s.slot_type = 'logical')), current_setting('server_version_num')::int, clock_timestamp(),
 		array(SELECT s || '' FROM unnest(ARRAY['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout']) s WHERE current_setting(s) = '0'),
 		array(SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'everybody' ELSE pg_get_userbyid(a.grantee)::text END FROM pg_class c, aclexplode(c.relacl) a

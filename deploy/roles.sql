@@ -3,6 +3,9 @@
 --
 --   psql -v ON_ERROR_STOP=1 -f deploy/roles.sql "$OWNER_URL"
 --
+-- The script finds the ledger's schema. If the database has several ledgers, select one
+-- with PGOPTIONS=-csearch_path=SCHEMA.
+--
 -- The script is idempotent. There are three roles:
 --
 --   the owner        runs "notifier migrate"; the only role that can alter tables
@@ -27,6 +30,20 @@
 
 BEGIN;
 
+-- Prefer the ledger on the search path. The rest of the script uses only its schema.
+DO $$
+DECLARE
+  schemas text[] := ARRAY(SELECT relnamespace::regnamespace::text FROM pg_class
+    WHERE relname = 'attempt_end' AND relkind = 'p' AND oid = coalesce(to_regclass('attempt_end'), oid) ORDER BY 1);
+BEGIN
+  IF cardinality(schemas) = 0 THEN
+    RAISE 'database % has no ledger: run "notifier migrate" first', current_database();
+  ELSIF cardinality(schemas) > 1 THEN
+    RAISE 'there are ledgers in the schemas %: select one with PGOPTIONS=-csearch_path=SCHEMA', array_to_string(schemas, ', ');
+  END IF;
+  PERFORM set_config('search_path', schemas[1], true);
+END $$;
+
 -- CREATEROLE is required only if the roles do not exist yet.
 DO $$
 DECLARE
@@ -47,12 +64,11 @@ END $$;
 DO $$ BEGIN
   EXECUTE format('REVOKE TEMPORARY ON DATABASE %I FROM PUBLIC', current_database());
   EXECUTE format('GRANT CONNECT ON DATABASE %I TO notifier_node, notifier_reader', current_database());
+  EXECUTE format('REVOKE CREATE ON SCHEMA %I FROM PUBLIC', current_schema());
+  EXECUTE format('GRANT USAGE ON SCHEMA %I TO notifier_node, notifier_reader', current_schema());
+  -- Remove privileges granted by earlier versions of this script.
+  EXECUTE format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM notifier_node, notifier_reader', current_schema());
 END $$;
-REVOKE CREATE ON SCHEMA public FROM PUBLIC;
-GRANT USAGE ON SCHEMA public TO notifier_node, notifier_reader;
-
--- Remove privileges granted by earlier versions of this script.
-REVOKE ALL ON ALL TABLES IN SCHEMA public FROM notifier_node, notifier_reader;
 
 -- The ledger's identity and schema version.
 GRANT SELECT ON meta, schema_version TO notifier_node;
@@ -114,8 +130,10 @@ GRANT SELECT, UPDATE ON mark TO notifier_node;
 -- dropped. pg_temp is listed last because it would otherwise be searched first.
 REVOKE ALL ON FUNCTION make_partitions(date, date), drop_partitions(date) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION make_partitions(date, date), drop_partitions(date) TO notifier_node;
-ALTER FUNCTION make_partitions(date, date) SET search_path = public, pg_temp;
-ALTER FUNCTION drop_partitions(date) SET search_path = public, pg_temp;
+DO $$ BEGIN
+  EXECUTE format('ALTER FUNCTION make_partitions(date, date) SET search_path = %I, pg_temp', current_schema());
+  EXECUTE format('ALTER FUNCTION drop_partitions(date) SET search_path = %I, pg_temp', current_schema());
+END $$;
 
 -- Content retention and "notifier forget".
 GRANT EXECUTE ON FUNCTION erase_notifications(uuid[], timestamptz, boolean) TO notifier_node;
@@ -123,7 +141,9 @@ GRANT SELECT, UPDATE (nid) ON retention_cursor TO notifier_node;
 GRANT SELECT, INSERT, DELETE ON retention_deferred TO notifier_node;
 
 -- Readers must not see link_secret, which would let them forge unsubscribe links.
-GRANT SELECT ON ALL TABLES IN SCHEMA public TO notifier_reader;
+DO $$ BEGIN
+  EXECUTE format('GRANT SELECT ON ALL TABLES IN SCHEMA %I TO notifier_reader', current_schema());
+END $$;
 REVOKE ALL ON link_secret FROM notifier_reader;
 
 -- Revoke all other roles' privileges on the tables granted to notifier_node above and
@@ -131,12 +151,13 @@ REVOKE ALL ON link_secret FROM notifier_reader;
 DO $$
 DECLARE
   ours CONSTANT oid[] := ARRAY['notifier_node'::regrole, 'notifier_reader'::regrole];
+  ledger CONSTANT regnamespace := quote_ident(current_schema());
   shut text;
 BEGIN
   FOR shut IN
     WITH RECURSIVE tables AS (
       SELECT c.oid FROM pg_class c, aclexplode(c.relacl) a
-        WHERE c.relnamespace = 'public'::regnamespace AND c.relkind IN ('r', 'p') AND a.grantee = 'notifier_node'::regrole
+        WHERE c.relnamespace = ledger AND c.relkind IN ('r', 'p') AND a.grantee = 'notifier_node'::regrole
       UNION
       SELECT i.inhrelid FROM pg_inherits i JOIN tables t ON t.oid = i.inhparent
     ), things AS (
@@ -154,9 +175,9 @@ BEGIN
       FROM things t, aclexplode(t.acl) a WHERE a.grantee <> t.owner AND a.grantee <> ALL (ours)
     UNION ALL
     SELECT DISTINCT format('ALTER DEFAULT PRIVILEGES FOR ROLE %s %s REVOKE ALL ON TABLES FROM %s', d.defaclrole::regrole,
-        CASE d.defaclnamespace WHEN 0 THEN '' ELSE 'IN SCHEMA public' END, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
+        CASE d.defaclnamespace WHEN 0 THEN '' ELSE 'IN SCHEMA ' || ledger::text END, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
       FROM pg_default_acl d, aclexplode(d.defaclacl) a
-      WHERE d.defaclobjtype = 'r' AND d.defaclnamespace IN (0, 'public'::regnamespace) AND a.grantee <> d.defaclrole AND a.grantee <> ALL (ours)
+      WHERE d.defaclobjtype = 'r' AND d.defaclnamespace IN (0, ledger::oid) AND a.grantee <> d.defaclrole AND a.grantee <> ALL (ours)
         AND d.defaclrole = (SELECT p.proowner FROM pg_proc p WHERE p.oid = 'make_partitions(date, date)'::regprocedure)
   LOOP
     EXECUTE shut;

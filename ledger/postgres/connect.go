@@ -60,10 +60,9 @@ var readSettings = map[string]string{
 // synchronous_commit: the promise rests on it.
 func connect(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
 	met func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
-	address = serverurl.Encoded(address)
-	cfg, err := pgxpool.ParseConfig(address)
+	cfg, err := parseURL(address)
 	if err != nil {
-		return nil, fmt.Errorf("ledger: %w", redacted(err))
+		return nil, err
 	}
 	for name, value := range settings {
 		if _, named := cfg.ConnConfig.RuntimeParams[name]; !named || name == "synchronous_commit" {
@@ -71,7 +70,7 @@ func connect(ctx context.Context, address string, by pooler, settings map[string
 		}
 	}
 	named := url.Values{}
-	if u, err := url.Parse(address); err == nil {
+	if u, err := url.Parse(serverurl.Encoded(address)); err == nil {
 		named = u.Query()
 	}
 	if !named.Has("pool_max_conns") {
@@ -102,6 +101,15 @@ func (l *Ledger) unhurried(ctx context.Context, do func(pgx.Tx) error) error {
 		}
 		return do(tx)
 	})
+}
+
+// parseURL parses a ledger URL, including the pool_ parameters.
+func parseURL(address string) (*pgxpool.Config, error) {
+	cfg, err := pgxpool.ParseConfig(serverurl.Encoded(address))
+	if err != nil {
+		return nil, fmt.Errorf("ledger: %w", redacted(err))
+	}
+	return cfg, nil
 }
 
 // redacted keeps a connection string, and so a password, out of an error.

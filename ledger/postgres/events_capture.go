@@ -31,7 +31,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		remove = `DROP FUNCTION IF EXISTS capture_%s() CASCADE`
 		find   = `SELECT relnamespace::regnamespace::text, ` + capturingSQL + ` FROM pg_class WHERE oid = 'event_inbox'::regclass`
 	)
-	c, err := plainly(ctx, url, "notifier migrate")
+	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 func addIndexes(ctx context.Context, c *pgx.Conn) error {
 	const missing = `SELECT i.relname, p.relname, pg_get_indexdef(i.oid) FROM pg_index x
 		JOIN pg_class i ON i.oid = x.indexrelid JOIN pg_inherits h ON h.inhparent = x.indrelid JOIN pg_class p ON p.oid = h.inhrelid
-		WHERE i.relkind = 'I' AND NOT x.indisvalid AND i.relnamespace = current_schema()::regnamespace AND NOT EXISTS (
+		WHERE i.relkind = 'I' AND NOT x.indisvalid AND i.relnamespace = quote_ident(current_schema())::regnamespace AND NOT EXISTS (
 			SELECT 1 FROM pg_inherits had JOIN pg_index own ON own.indexrelid = had.inhrelid WHERE had.inhparent = i.oid AND own.indrelid = p.oid)
 		ORDER BY right(p.relname, 8) DESC, 1, 2`
 	rows, err := c.Query(ctx, missing)

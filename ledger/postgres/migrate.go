@@ -43,7 +43,7 @@ const versionTable = `CREATE TABLE IF NOT EXISTS schema_version (
 // names. It then creates missing indexes on existing tables. Concurrent calls are
 // serialized. A new ledger does not need FinishUpgrade.
 func Migrate(ctx context.Context, url string) (applied []string, err error) {
-	c, err := plainly(ctx, url, "notifier migrate")
+	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return nil, err
 	}

@@ -10,8 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // pooler is what stands between this process and the server: PgBouncer, or one of
@@ -74,9 +72,9 @@ func servedBy(ctx context.Context, c *pgx.Conn) (process uint32, err error) {
 // pooler. Nor does a statement leave anything open behind it in its transaction, as the
 // extended protocol would: a snapshot, for which whoever makes an index waits.
 func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
-	cfg, err := pgxpool.ParseConfig(serverurl.Encoded(address)) // knows more parameters than pgx.ParseConfig
+	cfg, err := parseURL(address)
 	if err != nil {
-		return nil, fmt.Errorf("ledger: %w", redacted(err))
+		return nil, err
 	}
 	c := cfg.ConnConfig
 	withoutSettings(c)
@@ -86,6 +84,11 @@ func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {
 		return nil, unreached(c, err)
+	}
+	// The driver requires UTF-8 clients, and the client encoding defaults to the database's.
+	if status := conn.PgConn().ParameterStatus; status("client_encoding") != "UTF8" && status("server_encoding") != "UTF8" {
+		return nil, errors.Join(fmt.Errorf("the ledger's database has the encoding %s, but must be UTF8: "+
+			"create one with CREATE DATABASE notifier ENCODING 'UTF8' LOCALE 'C' TEMPLATE template0", status("server_encoding")), conn.Close(ctx))
 	}
 	return conn, nil
 }

@@ -66,6 +66,9 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if l.pooler, err = findPooler(ctx, url); err != nil {
 		return nil, err
 	}
+	if _, err := resolveSearchPath(ctx, url); err != nil {
+		return nil, err
+	}
 	if l.hot, err = connect(ctx, url, l.pooler, hotSettings, hotConnections, l.trust.meet); err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (l *Ledger) UpgradeFinished(ctx context.Context) (finished bool, err error)
 func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, err error) {
 	const earlier = `SELECT string_agg(DISTINCT coalesce(host(client_addr), 'role ' || usename, 'unknown'), ', ') FROM pg_stat_activity
 		WHERE datname = current_database() AND application_name IN ('notifier', 'notifier read')`
-	c, err := plainly(ctx, url, "notifier migrate")
+	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return false, err
 	}

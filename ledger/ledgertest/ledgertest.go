@@ -67,6 +67,7 @@ func Run(t *testing.T, open Open) {
 		{"T4 permit", permitRows},
 		{"T6 complete", completeRows},
 		{"T7 return", returnRows},
+		{"T7 return unsent", unsentRows},
 		{"T8 sweep", sweepRows},
 		{"T9 cancel", cancelRows},
 		{"T9 cancel by name", cancelForRows},

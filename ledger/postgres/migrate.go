@@ -19,7 +19,7 @@ var schema embed.FS
 var ErrSchema = errors.New("incompatible ledger schema")
 
 // releases says how many migrations there were at each release.
-var releases = []int{9, 12}
+var releases = []int{9, 12, 19}
 
 // versionOf is the number under which the n-th migration is recorded. A release runs
 // on its own schema and on that of the next one, so that migrating may come before

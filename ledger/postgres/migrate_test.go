@@ -12,7 +12,7 @@ import (
 // after the migration and before it is replaced.
 func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	t.Parallel()
-	const lastRelease = 10 // the schema version of 1a055ab, which also opens the next one
+	const lastRelease = 11 // the schema version of a1eb76e, which also opens the next one
 	url := own(t)
 	var highest int
 	if err := connected(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 1000`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {

@@ -1,51 +1,18 @@
 package policy_test
 
 import (
-	"flag"
-	"os"
-	"path/filepath"
-	"strings"
+	"io/fs"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
+	"github.com/notifier/notifier/internal/testkit/golden"
 	"github.com/notifier/notifier/policy"
+	"github.com/notifier/notifier/strictyaml"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
-
-// TestLoad_Bad walks one folder per kind of mistake and holds the problems to
-// its want.txt, line by line.
 func TestLoad_Bad(t *testing.T) {
 	t.Parallel()
-	folders, err := filepath.Glob("testdata/bad/*")
-	if err != nil || len(folders) < 30 {
-		t.Fatalf("%d folders in testdata/bad, %v; want at least 30", len(folders), err)
-	}
-	for _, folder := range folders {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
-			t.Parallel()
-			_, problems := policy.Load(os.DirFS(folder), ".")
-			if len(problems) == 0 {
-				t.Fatal("no problem was found")
-			}
-			var got strings.Builder
-			for _, p := range problems {
-				got.WriteString(p.String() + "\n")
-			}
-			golden := filepath.Join(folder, "want.txt")
-			if *update {
-				if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			want, err := os.ReadFile(golden)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(string(want), got.String()); diff != "" {
-				t.Errorf("problems (-want +got):\n%s", diff)
-			}
-		})
-	}
+	golden.CheckProblems(t, "testdata/bad.txtar", func(folder fs.FS) []strictyaml.Problem {
+		_, problems := policy.Load(folder, ".")
+		return problems
+	})
 }

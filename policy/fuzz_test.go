@@ -1,30 +1,19 @@
 package policy_test
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 	"testing/fstest"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/golden"
 	"github.com/notifier/notifier/policy"
 )
 
 // FuzzLoadPolicy holds every file to a list of problems or a policy that loads
 // to the same version again and can be used.
 func FuzzLoadPolicy(f *testing.F) {
-	for _, pattern := range []string{"testdata/good/*.yaml", "testdata/bad/*/*.yaml"} {
-		seeds, err := filepath.Glob(pattern)
-		if err != nil || len(seeds) == 0 {
-			f.Fatalf("no seeds in %s: %v", pattern, err)
-		}
-		for _, seed := range seeds {
-			src, err := os.ReadFile(seed)
-			if err != nil {
-				f.Fatal(err)
-			}
-			f.Add([]byte("lease: 3m\nretry: {factor: 2}\n"), src)
-		}
+	for _, src := range golden.YAMLFiles(f, "testdata/good", "testdata/bad.txtar") {
+		f.Add([]byte("lease: 3m\nretry: {factor: 2}\n"), src)
 	}
 	f.Fuzz(func(t *testing.T, defaults, src []byte) {
 		folder := fstest.MapFS{"_defaults.yaml": {Data: defaults}, "t.yaml": {Data: src}}

@@ -3,9 +3,6 @@ package templates_test
 import (
 	"encoding/json"
 	"errors"
-	"io/fs"
-	"os"
-	"path"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -13,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit/golden"
 	"github.com/notifier/notifier/templates"
 )
 
@@ -20,20 +18,12 @@ import (
 // rendering ends, is the same twice, is JSON, and keeps headers on one line.
 func FuzzLoadTemplate(f *testing.F) {
 	kinds := []string{"push", "email", "sms", "webhook"}
-	err := fs.WalkDir(os.DirFS("testdata"), ".", func(file string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || path.Ext(file) != ".yaml" {
-			return err
-		}
-		src, err := os.ReadFile(path.Join("testdata", file))
+	for file, src := range golden.YAMLFiles(f, "testdata/good", "testdata/bad.txtar") {
 		for i, k := range kinds {
 			if strings.HasSuffix(file, k+".yaml") {
 				f.Add(uint8(i), src, `{"order_id":"42","name":"Ann\r\nBcc: x","items":["tea",1,null],"unread":7,"gift":true}`)
 			}
 		}
-		return err
-	})
-	if err != nil {
-		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, kind uint8, src []byte, object string) {
 		var data map[string]any

@@ -1,5 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-caps:
-  - {name: a, limit: 1, window: 1h}
-  - {name: a, limit: 9, window: 24h}

@@ -1,1 +1,0 @@
-order: claim_first

@@ -1,5 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-data:
-  order-id: {required: true}
-  recipient: {}

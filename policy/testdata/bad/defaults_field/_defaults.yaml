@@ -1,4 +1,0 @@
-order: claim_first
-description: x
-channels: [{channel: email}]
-data: {a: {}}

@@ -1,3 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-dedupe_window: 7d

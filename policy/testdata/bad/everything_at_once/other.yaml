@@ -1,1 +1,0 @@
-order: send_first

@@ -1,3 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-expires_after: 0

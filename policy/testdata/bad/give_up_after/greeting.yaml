@@ -1,4 +1,0 @@
-order: claim_first
-channels:
-  - channel: email
-    give_up_after: 20s

@@ -1,3 +1,0 @@
-order: claim_first
-description: x
-channels: [{channel: email}]

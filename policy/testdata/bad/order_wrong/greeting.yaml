@@ -1,2 +1,0 @@
-order: at_least_once
-channels: [{channel: email}]

@@ -1,4 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-retry:
-  initial: 2h

@@ -1,5 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
----
-order: claim_first
-channels: [{channel: email}]

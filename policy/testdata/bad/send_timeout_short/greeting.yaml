@@ -1,4 +1,0 @@
-order: claim_first
-channels:
-  - channel: apns
-    send_timeout: 2s

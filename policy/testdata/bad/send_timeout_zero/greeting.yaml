@@ -1,2 +1,0 @@
-order: claim_first
-channels: [{channel: email, send_timeout: 0s}]

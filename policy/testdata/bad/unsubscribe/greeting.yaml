@@ -1,4 +1,0 @@
-order: claim_first
-channels: [{channel: apns}]
-data: {unsubscribe_url: {}}
-unsubscribe: true

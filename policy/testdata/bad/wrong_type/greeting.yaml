@@ -1,4 +1,0 @@
-order: claim_first
-channels: [{channel: email}]
-retry: {max_attempts: many}
-unsubscribe: "no"

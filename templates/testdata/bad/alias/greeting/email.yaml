@@ -1,2 +1,0 @@
-subject: &s Hello
-text: *s

@@ -1,3 +1,0 @@
-body:
-  type: greeting
-  everything: "{{json .}}"

@@ -1,2 +1,0 @@
-title: a
-badge: 012

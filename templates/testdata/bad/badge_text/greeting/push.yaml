@@ -1,2 +1,0 @@
-title: Hello
-badge: [1]

@@ -1,6 +1,0 @@
-body:
-  order:
-    lines:
-      - id: "{{.id}}"
-      - id: "{{.id"
-        on: "{{today}}"

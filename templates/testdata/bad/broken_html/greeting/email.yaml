@@ -1,4 +1,0 @@
-subject: Hello
-html: |
-  <p>Hi</p>
-  <a href="{{.url}}>here</a>

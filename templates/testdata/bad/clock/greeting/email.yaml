@@ -1,4 +1,0 @@
-subject: Hello
-text: |
-  It is
-  {{now}}

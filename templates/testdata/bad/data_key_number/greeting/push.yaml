@@ -1,2 +1,0 @@
-title: Hello
-data: {1: x}

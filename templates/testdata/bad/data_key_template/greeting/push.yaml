@@ -1,3 +1,0 @@
-title: Hello
-data:
-  "{{.key}}": x

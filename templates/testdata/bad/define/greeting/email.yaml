@@ -1,2 +1,0 @@
-subject: Hello
-text: '{{define "x"}}y{{end}}{{template "x"}}'

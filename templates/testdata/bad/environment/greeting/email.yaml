@@ -1,2 +1,0 @@
-subject: Hello
-text: Hi {{env "HOME"}}

@@ -1,3 +1,0 @@
-titel: x
-badge: many
-body: "{{now}}"

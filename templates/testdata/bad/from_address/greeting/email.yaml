@@ -1,4 +1,0 @@
-from: The Shop
-reply_to: help@
-subject: Hello
-text: Hi

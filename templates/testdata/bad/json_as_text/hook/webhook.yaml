@@ -1,3 +1,0 @@
-body: |
-  {"id": {{json .id}},
-   "name": "{{.name}}", "list": [{{range .items}}{{. | json}}{{end}}]}

@@ -1,4 +1,0 @@
-subject: Hello
-text: |
-  {{if .name}}
-  Hi

@@ -1,4 +1,0 @@
-subject: Hello
-html: |
-  <p>
-  {{.name | safeHTML}}

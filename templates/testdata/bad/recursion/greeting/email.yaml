@@ -1,4 +1,0 @@
-subject: Hello
-text: |
-  again
-  {{template "t" .x}}

@@ -1,5 +1,0 @@
-subject: Hello
-text: Hi {{.name}}
----
-subject: Hello
-text: Hi {{.name}}

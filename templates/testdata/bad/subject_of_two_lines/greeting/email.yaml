@@ -1,4 +1,0 @@
-subject: |
-  Hello
-  there
-text: Hi

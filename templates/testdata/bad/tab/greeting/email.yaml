@@ -1,4 +1,0 @@
-subject: a
-text: |
-  Hello
-	there

@@ -1,5 +1,0 @@
-subject: Hello
-text: |
-  Hi
-
-  {{.name

@@ -1,3 +1,0 @@
-subject: Hello
-text: Hi {{.name}}
-body: Hi

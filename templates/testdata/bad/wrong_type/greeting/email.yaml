@@ -1,3 +1,0 @@
-subject: 42
-text: [Hi]
-html:

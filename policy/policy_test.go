@@ -187,7 +187,7 @@ func TestVersion_ChangesWithWhatItDoes(t *testing.T) {
 		}
 		seen[v] = other
 	}
-	for _, same := range []string{base + "description: x\n", base + "lease: 2m\nroute: all\nunknown: stop\n"} {
+	for _, same := range []string{base + "description: x\n", base + "dedupe_window: 7d\n", base + "lease: 2m\nroute: all\nunknown: stop\n"} {
 		if got := one(t, same).Version; got != one(t, base).Version {
 			t.Errorf("another version for\n%s", same)
 		}

@@ -48,7 +48,7 @@ count: 1000
 factor: 2
 on: true
 wait: 1h30m
-wait2: 20s
+wait2: 7d20s
 words: [a, "1"]
 nested: {a: y}
 maybe: {b: 2}
@@ -63,7 +63,7 @@ any: {list: [1, 2.5, x, null, true, 2026-01-01]}
 		t.Fatalf("problems: %v", problems)
 	}
 	want := sample{
-		Shared: Shared{"https://example.com"}, Name: "x", Count: 1000, Factor: 2, On: true, Wait: 90 * time.Minute, Wait2: strictyaml.Duration(20 * time.Second),
+		Shared: Shared{"https://example.com"}, Name: "x", Count: 1000, Factor: 2, On: true, Wait: 90 * time.Minute, Wait2: strictyaml.Duration(168*time.Hour + 20*time.Second),
 		// What is not written stays: one file is laid over another.
 		Words: []string{"a", "1"}, Nested: nested{A: "y", B: 7}, Maybe: &nested{B: 2},
 		ByName: map[string]nested{"one": {A: "z"}, "two": {}},
@@ -125,8 +125,8 @@ more: true
 		`f.yaml:4: small: 300 is out of range`,
 		`f.yaml:5: factor: .inf is not a number`,
 		`f.yaml:6: on: "yes" is not a boolean; allowed: true, false`,
-		`f.yaml:7: wait: 5 is not a duration; write a number with its unit, such as "20s", "12m" or "168h"`,
-		`f.yaml:8: wait2: a list is not a duration; write a number with its unit, such as "20s", "12m" or "168h"`,
+		`f.yaml:7: wait: 5 is not a duration; write a number with its unit, such as "20s", "12m", "24h" or "7d"`,
+		`f.yaml:8: wait2: a list is not a duration; write a number with its unit, such as "20s", "12m", "24h" or "7d"`,
 		`f.yaml:9: words: a mapping is not a list, such as [a, b]`,
 		`f.yaml:10: duplicate field "words"; first defined on line 9`,
 		`f.yaml:10: words[1]: 2 is a number, not a string; put it in quotes`,

@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/notifier/notifier/internal/text/timestamp"
+)
 
 // RecordsByDefault is the default of retention.records with Postgres.
 const RecordsByDefault = 2160 * time.Hour
@@ -20,7 +24,7 @@ func (c *checker) retention(shared bool) {
 
 // retentionPeriod returns 0 if the value is empty or invalid.
 func (c *checker) retentionPeriod(name, value string, least time.Duration, example string) time.Duration {
-	d, err := time.ParseDuration(value)
+	d, err := timestamp.ParseDuration(value)
 	if value != "" && (err != nil || d < least) {
 		c.bad(at("retention", name), "invalid retention period %q: must be a duration of at least %.0fh, such as %s", value, least.Hours(), example)
 		return 0

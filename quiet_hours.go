@@ -2,11 +2,9 @@ package notifier
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
-	"sync"
 	"time"
-	_ "time/tzdata" // minimal container images have no time zone database
+
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // QuietHours is a daily period in which no attempt starts. The zero value is an empty
@@ -28,7 +26,7 @@ func (q QuietHours) NextAllowed(t time.Time) time.Time {
 	if q.IsZero() {
 		return t
 	}
-	zone, ok := loadZone(q.Zone)
+	zone, ok := timestamp.NamedZone(q.Zone)
 	if !ok {
 		zone = time.UTC
 	}
@@ -59,32 +57,8 @@ func (q QuietHours) remaining(local time.Time) time.Duration {
 // CheckTimeZone returns an error unless name is an IANA time zone name. It rejects names
 // whose meaning depends on the host, such as "Local".
 func CheckTimeZone(name string) error {
-	if _, ok := loadZone(name); !ok {
+	if _, ok := timestamp.NamedZone(name); !ok {
 		return fmt.Errorf("unknown time zone %.64q; use an IANA name such as Europe/Paris or UTC", name)
 	}
 	return nil
-}
-
-// zoneName matches the form of an IANA time zone name. It is stricter than
-// time.LoadLocation, which also accepts host-specific files ("localtime", "right/UTC")
-// and alternative spellings of a file path.
-var zoneName = regexp.MustCompile(`^[A-Z][\w+-]{0,31}(/[A-Z][\w+-]{0,31}){0,2}$`)
-
-// zones caches locations by name, because time.LoadLocation reads a file on every call.
-var zones sync.Map
-
-func loadZone(name string) (*time.Location, bool) {
-	if zone, ok := zones.Load(name); ok {
-		return zone.(*time.Location), true
-	}
-	if name == "Local" || !zoneName.MatchString(name) {
-		return nil, false
-	}
-	name = strings.Clone(name) // do not retain the request's buffer
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return nil, false
-	}
-	zones.Store(name, zone)
-	return zone, true
 }

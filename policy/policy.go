@@ -120,8 +120,8 @@ type Cap struct {
 }
 
 // QuietHours is a daily period in which nothing is sent. From and To are HH:MM times in
-// Zone, an IANA time zone name. The Then field is always "defer", which delays messages
-// until the period ends.
+// Zone, an IANA time zone name or a UTC offset. The Then field is always "defer", which
+// delays messages until the period ends.
 type QuietHours struct {
 	From string           `yaml:"from" json:"from"`
 	To   string           `yaml:"to" json:"to"`

@@ -7,16 +7,25 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 const minutesPerDay = 24 * 60
 
 // QuietHoursIn returns the policy's quiet hours in a recipient's time zone, or in the
 // policy's own if zone is empty. It returns the zero value if the policy has none.
+//
+// For a zone that is an offset, it returns the same period in UTC. Earlier releases read
+// the stored result, and would ignore an offset.
 func (p *Policy) QuietHoursIn(zone string) notifier.QuietHours {
 	q := p.quiet
-	if !q.IsZero() && zone != "" {
-		q.Zone = zone
+	if q.IsZero() {
+		return q
+	}
+	q.Zone = cmp.Or(zone, q.Zone)
+	if offset, ok := timestamp.Offset(q.Zone); ok {
+		toUTC := func(minute int) int { return (minute - offset + minutesPerDay) % minutesPerDay }
+		return notifier.QuietHours{From: toUTC(q.From), To: toUTC(q.To), Zone: "UTC"}
 	}
 	return q
 }
@@ -61,7 +70,7 @@ func (c *checker) quietHours() {
 	if fromOK && toOK && c.quiet.IsZero() {
 		c.bad(at("quiet_hours", "to"), "must differ from quiet_hours.from (%s)", q.From)
 	}
-	switch err := notifier.CheckTimeZone(q.Zone); {
+	switch _, err := timestamp.Zone(q.Zone); {
 	case err == nil || c.quietFieldUnread("zone"):
 	case q.Zone == "":
 		c.bad(at("quiet_hours"), "zone is required for requests without a time_zone; use an IANA name such as Europe/Paris or UTC")

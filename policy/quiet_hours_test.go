@@ -3,6 +3,7 @@ package policy_test
 import (
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/policy"
@@ -45,6 +46,24 @@ func TestQuietHours_Defaults(t *testing.T) {
 		}, ".")
 		if got := set.Policy("t").QuietHoursIn("Asia/Tokyo"); got != want || len(problems) > 0 {
 			t.Errorf("%q: got %+v, %v; want %+v", text, got, problems, want)
+		}
+	}
+}
+
+// Every release can load the stored zone, because an offset is never stored.
+func TestQuietHours_Offsets(t *testing.T) {
+	t.Parallel()
+	p := one(t, emailPolicy+"quiet_hours: {from: 22:00, to: 7:00, zone: '+09:00'}")
+	for offset, name := range map[string]string{"": "Asia/Tokyo", "GMT+05:30": "Asia/Kolkata", "-0930": "Pacific/Marquesas", "+14": "Pacific/Kiritimati"} {
+		got, want := p.QuietHoursIn(offset), p.QuietHoursIn(name)
+		if err := notifier.CheckTimeZone(got.Zone); err != nil {
+			t.Error(err)
+		}
+		for quarter := range time.Duration(96) {
+			at := time.Date(2026, 3, 14, 0, 0, 0, 0, time.UTC).Add(quarter * 15 * time.Minute)
+			if !got.NextAllowed(at).Equal(want.NextAllowed(at)) {
+				t.Errorf("%q at %v: got %v, want %v", offset, at, got.NextAllowed(at), want.NextAllowed(at))
+			}
 		}
 	}
 }

@@ -23,7 +23,7 @@ type Locale struct {
 	// Text is the language tag of the template's text. It selects the plural rules, and
 	// replaces a Recipient that is empty or unknown.
 	Text string
-	// TimeZone is an IANA time zone name.
+	// TimeZone is an IANA time zone name or a UTC offset.
 	TimeZone string
 }
 

@@ -63,6 +63,7 @@ func TestFormat(t *testing.T) {
 		{"fi", "", `{{date .v "full"}}`, "2026-03-04", "keskiviikkona 4. maaliskuuta 2026"},
 		{"th", "", `{{date .v "long"}}`, "2026-03-04", "4 มีนาคม 2026"},
 		{"zh-tw", "", `{{time .v}}`, "2026-03-04T23:30:00Z", "下午3:30"},
+		{"en-gb", "", `{{range .v}}{{time .}} {{end}}`, []any{"2027-03-04 09:00:00.737773+00", "2027-03-04 09:00:00 UTC"}, "01:00 01:00 "},
 		{"zh-hk", "", `{{date .v "short"}}`, "2026-03-04", "4/3/2026"},
 		{"ja", "pl", plurals, []any{0, n("1.0"), 22, 12, n("1.50"), n("10000000000000000001")}, "none one few many 1.5 many "},
 		{"ru", "", plurals, []any{1, 21, "1.0001"}, "one 21 one "},

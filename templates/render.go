@@ -29,7 +29,7 @@ func (t *Template) Render(data map[string]any) (map[string]any, error) {
 }
 
 // RenderFor is like Render, but formats amounts, numbers and dates for the recipient's
-// locale and IANA time zone. These default to the template's locale and UTC.
+// locale and time zone. These default to the template's locale and UTC.
 func (t *Template) RenderFor(locale, timeZone string, data map[string]any) (map[string]any, error) {
 	made := make(map[string]any, len(t.fields))
 	budget := pure.NewBudget()

@@ -1,11 +1,14 @@
 package localize
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
 
 	"github.com/bep/golocales"
+
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 var errStyle = errors.New("the style must be short, medium, long or full")
@@ -53,14 +56,13 @@ func (f *Formatter) Time(value, style string) (string, error) {
 }
 
 func (f *Formatter) localTime(value string) (time.Time, error) {
-	// RFC 3339 section 5.6 allows lower case, and a space instead of the T.
-	t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.Replace(value, " ", "T", 1)))
+	t, err := timestamp.Parse(value)
 	if err != nil {
-		return t, errors.New("the value must be an RFC 3339 timestamp with an offset, such as 2026-03-14T09:30:00Z")
+		return t, errors.New("the value must be a timestamp with an offset, such as 2026-03-14T09:30:00Z")
 	}
-	zone, err := time.LoadLocation(f.zone)
+	zone, err := timestamp.Zone(cmp.Or(f.zone, "UTC"))
 	if err != nil {
-		return t, errors.New("the time zone must be an IANA name such as Europe/Paris")
+		return t, errors.New("the time zone must be an IANA name such as Europe/Paris, or an offset such as +05:30")
 	}
 	return t.In(zone), nil
 }

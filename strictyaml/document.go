@@ -57,17 +57,23 @@ func (d *Document) Unread(path ...any) bool {
 
 // HasUnknown reports whether there is an unknown field in the mapping at path.
 func (d *Document) HasUnknown(path ...any) bool {
-	if d.root == nil {
-		return false
-	}
+	n := d.nodeAt(path)
+	return n != nil && len((*d.unknown)[n]) > 0
+}
+
+// IsNull reports whether the field at path is present without a value.
+func (d *Document) IsNull(path ...any) bool {
+	n := d.nodeAt(path)
+	return n != nil && isNull(n)
+}
+
+// nodeAt returns the value at path, or nil if there is none.
+func (d *Document) nodeAt(path []any) *yaml.Node {
 	n := d.root
-	for _, step := range path {
-		if _, n = child(n, step); n == nil {
-			return false
-		}
+	for i := 0; i < len(path) && n != nil; i++ {
+		_, n = child(n, path[i])
 	}
-	_, has := (*d.unknown)[n]
-	return has
+	return n
 }
 
 // Line is the line of the field at path, or of the nearest parent that was

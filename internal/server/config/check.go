@@ -233,6 +233,7 @@ func (c *checker) accounts() {
 func (c *checker) keys() {
 	names, hashes := map[string]bool{}, map[string]bool{}
 	for i, k := range c.APIKeys {
+		c.rejectNullList(at("api_keys", i, "types"), "message type")
 		for _, err := range k.Problems() {
 			path := at("api_keys", i)
 			message := err.Error()

@@ -21,7 +21,10 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 	}
 	settings := *p.Settings
 	settings.File, settings.doc, settings.files = p.File.updated(next.File), next.doc, next.files
-	settings.Allowlist, settings.retiredFiles = next.Allowlist, snapshot{}
+	if len(next.Allowlist) > 0 {
+		settings.Allowlist = next.Allowlist
+	}
+	settings.retiredFiles = snapshot{}
 	maps.Copy(settings.retiredFiles, p.retiredFiles)
 	maps.Copy(settings.retiredFiles, p.files)
 	waiting = differences(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
@@ -52,6 +55,7 @@ func loadConsistent(from Sources, getenv func(string) string) (*Project, error) 
 func (f *File) updated(next *File) *File {
 	u := *f
 	u.APIKeys, u.PoliciesDir, u.TemplatesDir, u.Only = next.APIKeys, next.PoliciesDir, next.TemplatesDir, next.Only
+	u.keepRestrictions(f)
 	u.Channels = f.Channels.updated(&next.Channels)
 	u.Channels.reportTo(f.PublicURL)
 	if f.TLS.CertFile != "" && next.TLS.CertFile != "" {

@@ -69,3 +69,22 @@ func TestReload(t *testing.T) {
 		})
 	}
 }
+
+func TestReload_EmptiedTypesKeepRestricting(t *testing.T) {
+	t.Parallel()
+	withTypes := func(types string) string { return strings.Replace(aKey, "scopes", types+"scopes", 1) }
+	for types, want := range map[string][]string{"types: [], ": {"a"}, "types: [b], ": {"b"}, "": nil} {
+		file := filepath.Join(write(t, map[string]string{FileName: withTypes("types: [a], ")}), FileName)
+		started := load(t, Sources{File: file})
+		if err := os.WriteFile(file, []byte(withTypes(types)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		next, waiting, err := started.Reload(testEnv)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := next.APIKeys[0].Types; !cmp.Equal(got, want) || (len(waiting) > 0) != (types == "types: [], ") {
+			t.Errorf("%q: got the types %q, and %q need a restart; want %q", types, got, waiting, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/allowlist"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/server/config"
 )
 
 // checkAllowlist returns an error if the ledger may have nodes that would ignore the list.
@@ -20,12 +21,14 @@ func (s *Service) checkAllowlist(ctx context.Context, list allowlist.List) error
 	return errors.New(`the "only" allowlist requires a finished upgrade, because older nodes would ignore it: stop or upgrade them, then run "notifier migrate -finish"`)
 }
 
-func (s *Service) setAllowlist(list allowlist.List) {
-	switch previous := s.allowlist.Swap(&list); {
-	case len(list) > 0:
-		s.log.Info("allowlist active: other addresses are suppressed", "entries", len(list))
-	case previous != nil && len(*previous) > 0:
-		s.log.Warn("allowlist removed: all addresses are allowed")
+// setAllowlist activates the allowlist, and warns about empty lists that restrict nothing.
+func (s *Service) setAllowlist(c *config.Settings) {
+	s.allowlist.Store(new(c.Allowlist))
+	if len(c.Allowlist) > 0 {
+		s.log.Info("allowlist active: other addresses are suppressed", "entries", len(c.Allowlist))
+	}
+	for _, field := range c.EmptyRestrictions() {
+		s.log.Warn("empty list allows everything: add an entry, or remove the field", "field", field)
 	}
 }
 

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/servertest"
@@ -36,8 +38,27 @@ func TestAllowlist(t *testing.T) {
 		t.Errorf("the provider received %d messages, want 4", got)
 	}
 
-	n.reload(accounts)
-	n.expect(`"counts":{"sent":6}`, postNotification, message("claim_first", "unrestricted", to))
+	// No reload turns the allowlist off.
+	for i, setting := range []string{"", "only: []", `only: ""`} {
+		n.reload(accounts+setting, "only")
+		n.expect(`"counts":{"suppressed":6}`, postNotification, message("claim_first", fmt.Sprint("restricted-", i), to))
+	}
+}
+
+func TestEmptyRestrictions_AreLogged(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), config.FileName)
+	keys := strings.Replace(apiKeySettings("secret"), "scopes", "types: [], scopes", 1)
+	noError(t, os.WriteFile(file, []byte(anyPorts+"only: []\n"+keys), 0o600))
+	p, err := config.Load(config.Sources{File: file}, os.Getenv)
+	noError(t, err)
+	var log strings.Builder
+	s, err := service.Open(t.Context(), p, service.Options{Log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	noError(t, err)
+	noError(t, s.Close())
+	if got := log.String(); len(p.Problems) > 0 || !strings.Contains(got, "field=only") || !strings.Contains(got, "field=api_keys[0].types") {
+		t.Errorf("got the problems %v and the log:\n%s", p.Problems, got)
+	}
 }
 
 func TestAllowlist_RequiresFinishedUpgrade(t *testing.T) {

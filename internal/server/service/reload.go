@@ -39,7 +39,7 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 		return fmt.Errorf("apply policies: %w", err)
 	}
 	// Set the allowlist first, in case the same reload switches to a real provider.
-	s.setAllowlist(p.Allowlist)
+	s.setAllowlist(p.Settings)
 	commits{accounts, webhooks, certificates}.apply()
 	s.listeners.ring.Replace(p.APIKeys)
 	if s.listeners.ring.RejectsAll() {

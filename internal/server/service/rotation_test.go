@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -67,14 +68,15 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func (n *node) reload(settings string) {
+// reload applies new settings. needRestart names the changes that must not take effect.
+func (n *node) reload(settings string, needRestart ...string) {
 	n.t.Helper()
 	noError(n.t, os.WriteFile(n.active.Source, []byte(anyPorts+settings), 0o600))
 	next, waiting, err := n.active.Reload(os.Getenv)
 	noError(n.t, err)
 	noError(n.t, next.Unusable())
-	if len(waiting) > 0 {
-		n.t.Fatalf("%v require a restart", waiting)
+	if !slices.Equal(waiting, needRestart) {
+		n.t.Fatalf("%v require a restart, want %v", waiting, needRestart)
 	}
 	noError(n.t, n.Reload(n.t.Context(), next))
 	n.active = next

@@ -72,7 +72,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
 		return nil, err
 	}
-	s.setAllowlist(p.Allowlist)
+	s.setAllowlist(p.Settings)
 	if o.Restored {
 		if err := s.stores.pauseRestored(ctx, s.log); err != nil {
 			return nil, err

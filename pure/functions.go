@@ -22,10 +22,10 @@ func own() texttemplate.FuncMap {
 		queryFunc: bounded1(url.QueryEscape),
 		rawFunc:   bounded1(asIs),
 		"default": orDefault,
-		"join":    join,
+		"join":    joinWith(asIs),
 		"index":   index,
 		"slice":   slice,
-		"printf":  sprintf,
+		"printf":  printfWith(asIs),
 		"json":    toJSON,
 		"eq":      equal,
 		"ne":      func(a, b any) bool { return !equal(a, b) },
@@ -76,6 +76,8 @@ func functions() texttemplate.FuncMap {
 	f := own()
 	f[printFunc], f[jsonFunc] = printed, printedJSON
 	f[markFunc], f[keptFunc] = mark, kept
+	f[markedJoinFunc], f[markedPrintfFunc] = joinWith(markValue), printfWith(markValue)
+	f[valueFunc] = func(_ string, v any) string { return markValue(fmt.Sprint(v)) }
 	f[partFunc] = func(at string, v any) (string, error) {
 		if html, ok := v.(htmltemplate.HTML); ok { // from printed
 			v = string(html)
@@ -120,7 +122,12 @@ func orDefault(d, v any) any {
 	return v
 }
 
-func join(sep string, list any) (string, error) {
+// joinWith returns the template function join, which passes each item through wrap.
+func joinWith(wrap func(string) string) func(string, any) (string, error) {
+	return func(sep string, list any) (string, error) { return joinList(wrap, sep, list) }
+}
+
+func joinList(wrap func(string) string, sep string, list any) (string, error) {
 	items, ok := list.([]any)
 	if !ok {
 		return "", errors.New("join requires a list")
@@ -135,7 +142,7 @@ func join(sep string, list any) (string, error) {
 		if total += len(s) + len(sep); total > MaxOutput {
 			return "", errTooLong
 		}
-		parts[i] = s
+		parts[i] = wrap(s)
 	}
 	return strings.Join(parts, sep), nil
 }

@@ -28,9 +28,15 @@ var (
 // maxDigits limits the cost of converting a number that does not fit in an int64.
 const maxDigits = 1000
 
+// printfWith returns the template function printf, which passes each formatted argument
+// through wrap.
+func printfWith(wrap func(string) string) func(string, ...any) (string, error) {
+	return func(format string, args ...any) (string, error) { return sprintf(wrap, format, args) }
+}
+
 // sprintf is like fmt.Sprintf, but converts each number to the type that its verb
 // expects, and returns an error where fmt would print one.
-func sprintf(format string, args ...any) (string, error) {
+func sprintf(wrap func(string) string, format string, args []any) (string, error) {
 	if largeWidth.MatchString(format) {
 		return "", errors.New("the format must not contain * or more than 3 consecutive digits; widths are limited to 999, and literal text can go outside printf")
 	}
@@ -62,7 +68,7 @@ func sprintf(format string, args ...any) (string, error) {
 		if !ok {
 			return "", fmt.Errorf("argument %d does not match its verb; use %%d for an integer, %%f for any number or %%s for a string", next+1)
 		}
-		fmt.Fprintf(&out, "%"+options+verb, arg)
+		out.WriteString(wrap(fmt.Sprintf("%"+options+verb, arg)))
 		if out.Len() > MaxOutput {
 			return "", errTooLong
 		}

@@ -47,6 +47,9 @@ const (
 	URL
 	// VerbatimHTML is like HTML, but keeps the markup as written, including comments.
 	VerbatimHTML
+	// JSONText is like Text, but if the output is a JSON document, rendering fails when a
+	// value would change its structure.
+	JSONText
 )
 
 // Use is one place in a template that reads a variable of the data.
@@ -77,6 +80,8 @@ type Template struct {
 	lines  []int
 	// formats is true if the template calls a formatting function.
 	formats bool
+	// marked is true if the output must go through checkJSON.
+	marked bool
 }
 
 // name is the name under which the Go packages know a template; it shows in
@@ -98,9 +103,11 @@ func Parse(text string, form Form) (*Template, error) {
 	if len(parsed.Templates()) > 1 {
 		return nil, &Error{Line: 1, Message: "define and block are not supported; write the content inline"}
 	}
-	verbatim := form == VerbatimHTML
+	verbatim, maybeJSON := form == VerbatimHTML, form == JSONText
 	if verbatim {
 		form = HTML
+	} else if maybeJSON {
+		form = Text
 	}
 	var plain []piece
 	if form == Text || form == URL {
@@ -123,6 +130,9 @@ func Parse(text string, form Form) (*Template, error) {
 	slices.Sort(t.names)
 	t.names = slices.Compact(t.names)
 	t.execute = parsed.Execute
+	if maybeJSON && w.markValues() {
+		t.marked, t.plain, t.single = true, nil, false
+	}
 	if form == HTML {
 		w.keepConditionals()
 		if verbatim {
@@ -203,10 +213,16 @@ func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any)
 	if err != nil {
 		return "", renderError(err)
 	}
-	if !utf8.Valid(out.buf.Bytes()) {
+	s := out.buf.String()
+	if t.marked {
+		if s, err = checkJSON(s); err != nil {
+			return "", err
+		}
+	}
+	if !utf8.ValidString(s) {
 		return "", &Error{Line: 1, Message: "the rendered output is not valid UTF-8"}
 	}
-	return out.buf.String(), nil
+	return s, nil
 }
 
 // piece is text as it is, or a variable to print.

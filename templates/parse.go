@@ -152,13 +152,11 @@ func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path [
 	if isOption && typed && text != "" && !t.Single() {
 		p.bad(v.LineAt(1), path, `must be a constant or a single action, such as "{{.value}}"`)
 	}
-	var asJSON *skeleton
-	if typed && !t.Single() {
-		if asJSON = jsonText(strings.TrimPrefix(text, "{{"+separator+"}}")); asJSON != nil {
-			p.mindJSON(v, path)
-		}
+	isJSON := typed && !t.Single() && isJSONText(strings.TrimPrefix(text, "{{"+separator+"}}"))
+	if isJSON {
+		p.mindJSON(v, path)
 	}
-	return &leaf{template: t, typed: typed && t.Single(), json: asJSON, lines: c.lines}
+	return &leaf{template: t, typed: typed && t.Single(), isJSON: isJSON, lines: c.lines}
 }
 
 // mindJSON warns that v contains a JSON document written as a string.

@@ -122,8 +122,8 @@ func (r *renderer) leaf(l *leaf) (any, error) {
 	if strings.ContainsRune(s, 0) {
 		return nil, errors.New("the rendered value contains a NUL character")
 	}
-	if l.json != nil && !l.json.holds(s) {
-		return nil, errors.New("an unescaped value corrupted the JSON in this string; write the structure as YAML, or escape each value with json")
+	if l.isJSON && !json.Valid([]byte(s)) {
+		return nil, errors.New("the JSON in this string is invalid after rendering; write the structure as YAML, or escape each value with json")
 	}
 	if !l.typed {
 		return s, nil

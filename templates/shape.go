@@ -29,10 +29,12 @@ func formOf(f channeltable.TemplateField) (form pure.Form, typed bool) {
 	case channeltable.HoldsPage:
 		return pure.HTML, false
 	case channeltable.HoldsCount, channeltable.HoldsObject, channeltable.HoldsAnything, channeltable.HoldsOptions:
-		return pure.Text, true
+		return pure.JSONText, true
 	case channeltable.HoldsURL:
 		return pure.URL, false
-	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsSetting:
+	case channeltable.HoldsText:
+		return pure.JSONText, false
+	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsSetting:
 		return pure.Text, false
 	default:
 		return pure.Text, false

@@ -166,7 +166,7 @@ type leaf struct {
 	template *pure.Template
 	// typed is true if the template renders JSON that must be decoded. See parseAs.
 	typed bool
-	// json is the expected structure if the string holds a JSON document, or nil.
-	json  *skeleton
-	lines lineMap
+	// isJSON is true if the string must render as a valid JSON document.
+	isJSON bool
+	lines  lineMap
 }

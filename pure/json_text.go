@@ -1,0 +1,139 @@
+package pure
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template/parse"
+	"unicode/utf8"
+)
+
+// A JSONText template prints each value between two markers. After rendering, checkJSON
+// can therefore tell values from the author's text, whichever branches and loops ran.
+// The markers never occur in valid UTF-8.
+const valueStart, valueEnd = "\xfe", "\xff"
+
+// The functions that markValues inserts.
+const (
+	valueFunc        = "_value"
+	markedJoinFunc   = "_join"
+	markedPrintfFunc = "_printf"
+)
+
+func markValue(s string) string {
+	if !utf8.ValidString(s) {
+		s = "\x80" // still invalid, but not a marker
+	}
+	return valueStart + s + valueEnd
+}
+
+// markValues makes every action mark its output, if the template may produce JSON. It
+// reports whether it did.
+func (w *walker) markValues() bool {
+	var opens, quotes bool
+	scan := func(text string) {
+		opens, quotes = opens || opensJSON.MatchString(text), quotes || strings.Contains(text, `"`)
+	}
+	for _, t := range w.texts {
+		scan(string(t.Text))
+	}
+	for _, p := range w.prints {
+		function, text := p.constantCall()
+		scan(text)
+		quotes = quotes || function != nil && function.Ident == "json"
+	}
+	if !opens || !quotes {
+		return false
+	}
+	for _, p := range w.prints {
+		// A constant format or separator is the author's text. Only the arguments are values.
+		if function, text := p.constantCall(); text != "" {
+			function.Ident = map[string]string{"join": markedJoinFunc, "printf": markedPrintfFunc}[function.Ident]
+		} else {
+			p.Pipe.Cmds = append(p.Pipe.Cmds, command(valueFunc, p.source, p.Pos))
+		}
+	}
+	return true
+}
+
+// constantCall returns the function whose result the action prints, if any. For printf and
+// join, text is the format or separator if that is a constant.
+func (p printing) constantCall() (function *parse.IdentifierNode, text string) {
+	args := p.Pipe.Cmds[len(p.Pipe.Cmds)-2].Args // the last command is the walker's
+	function, _ = args[0].(*parse.IdentifierNode)
+	if function != nil && len(args) > 1 && slices.Contains([]string{"join", "printf"}, function.Ident) {
+		if constant, ok := args[1].(*parse.StringNode); ok {
+			text = constant.Text
+		}
+	}
+	return function, text
+}
+
+var (
+	opensJSON   = regexp.MustCompile(`^\s*[{\[]`)
+	opensObject = regexp.MustCompile(`^[\s\[]*\{\s*"`)
+)
+
+// checkJSON removes the markers from rendered text. If the text is JSON, it returns an
+// error for a value that ends its string, or that adds fields or items.
+func checkJSON(marked string) (string, error) {
+	// frame is the output with a harmless placeholder for each unsafe value.
+	var output, frame strings.Builder
+	var scanner jsonScanner
+	var unsafeInString, unsafeOutside bool
+	for marked != "" {
+		text, rest, found := strings.Cut(marked, valueStart)
+		value, rest, _ := strings.Cut(rest, valueEnd)
+		marked = rest
+		output.WriteString(text + value)
+		if scanner.scan(text); found && !scanner.accept(value) {
+			unsafeInString, unsafeOutside, value = unsafeInString || scanner.inString, unsafeOutside || !scanner.inString, "1"
+		}
+		frame.WriteString(text + value)
+	}
+	s := output.String()
+	if !unsafeInString && !unsafeOutside || !opensJSON.MatchString(frame.String()) {
+		return s, nil
+	}
+	// If the frame is not JSON, the author expects a value outside a string to be a fragment.
+	if json.Valid([]byte(frame.String())) || unsafeInString && (opensObject.MatchString(s) || json.Valid([]byte(s))) {
+		return "", &Error{Line: 1, Message: `an unescaped value corrupted the JSON in this string; print each value with json and without quotes, as in {"name": {{json .name}}}`}
+	}
+	return s, nil
+}
+
+// jsonScanner tracks the position within JSON that the author's text has reached.
+type jsonScanner struct {
+	inString, escaped bool
+	// nested is true in a string that has an escaped quote and a bracket, and so may
+	// contain another JSON document.
+	hasBracket, nested bool
+}
+
+func (s *jsonScanner) scan(text string) {
+	for _, c := range []byte(text) {
+		switch {
+		case s.escaped:
+			s.escaped, s.nested = false, s.nested || s.hasBracket && c == '"'
+		case c == '"':
+			*s = jsonScanner{inString: !s.inString}
+		case c == '\\':
+			s.escaped = s.inString
+		case c == '{' || c == '[':
+			s.hasBracket = s.inString
+		}
+	}
+}
+
+// accept reports whether printing value at the current position keeps the structure intact.
+// Within a string, it allows a value that the caller has already escaped.
+func (s *jsonScanner) accept(value string) bool {
+	if !s.inString {
+		return !strings.ContainsAny(value, `"\,:[]{}`) || json.Valid([]byte(value))
+	}
+	if s.escaped && value != "" {
+		s.escaped, value = false, `\`+value
+	}
+	return json.Valid([]byte(`"`+value+`"`)) && !(s.nested && strings.Contains(value, `\`))
+}

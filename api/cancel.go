@@ -16,10 +16,13 @@ func (h *handler) cancel(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuery(r, []string{"why", "dry_run"}, nil); err != nil {
+	if err := checkQuery(r, []string{"why", "dry_run", "home"}, nil); err != nil {
 		return err
 	}
 	q := r.URL.Query()
+	if who, err = withHomeParameter(who, q); err != nil {
+		return err
+	}
 	o := calls.Wish{Why: whyOf(q)}
 	if err := calls.CheckWhy(o.Why); err != nil {
 		return err
@@ -41,7 +44,7 @@ func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id 
 
 // cancelAll serves POST /v1/cancellations, by key or by filter.
 func (h *handler) cancelAll(w *recorder, r *http.Request) error {
-	who, o, err := h.actor(w, r, h.cfg.Canceller != nil, ScopeSend, "filter", "key", "why", "cursor", "dry_run")
+	who, o, err := h.actor(w, r, h.cfg.Canceller != nil, ScopeSend, "filter", "key", "why", "cursor", "dry_run", "home")
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ func (h *handler) forget(w *recorder, r *http.Request) error {
 		return err
 	}
 	var e calls.Erasure
+	var home string
 	d := strictjson.NewDecoder(body)
 	err = d.Whole(func(name string) error {
 		switch name {
@@ -30,15 +31,17 @@ func (h *handler) forget(w *recorder, r *http.Request) error {
 			return d.IDText(&e.Recipient, request.MaxRecipient)
 		case "cursor":
 			return d.Text(&e.Cursor, calls.MaxCursor)
+		case "home":
+			return d.String(&home)
 		case "dry_run":
 			return d.Yes(&e.DryRun)
 		}
-		return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run")
+		return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run, home")
 	})
 	if err != nil {
 		return err
 	}
-	erased, err := h.desk.Forget(r.Context(), who, e)
+	erased, err := h.desk.Forget(r.Context(), who.WithHome(home), e)
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,7 @@ func (h *handler) resume(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	id, why, err := ending(r, pausePath)
+	id, why, err := ending(r, pausePath, "why")
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/request"
 )
 
@@ -80,11 +81,16 @@ func yes(q url.Values, name string) (bool, error) {
 func whyOf(q url.Values) string { return strings.Join(q["why"], "; ") }
 
 // ending reads a request that ends what is under a path: its id, and why.
-func ending(r *http.Request, under string) (id, why string, err error) {
-	if err := checkQuery(r, []string{"why"}, nil); err != nil {
+func ending(r *http.Request, under string, allowed ...string) (id, why string, err error) {
+	if err := checkQuery(r, allowed, nil); err != nil {
 		return "", "", err
 	}
 	return strings.TrimPrefix(r.URL.Path, under), whyOf(r.URL.Query()), nil
+}
+
+// withHomeParameter applies the home query parameter to the caller.
+func withHomeParameter(who *calls.Caller, q url.Values) (*calls.Caller, error) {
+	return who.WithHome(q.Get("home")), once(q, []string{"home"})
 }
 
 // addressOf reads the parameter address. A + that was not escaped comes as a blank, and

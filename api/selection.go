@@ -12,10 +12,9 @@ import (
 )
 
 // parseWish reads a body in which the named fields are allowed.
-func parseWish(body []byte, allowed ...string) (calls.Wish, error) {
-	var o calls.Wish
+func parseWish(body []byte, allowed ...string) (o calls.Wish, home string, err error) {
 	d := strictjson.NewDecoder(body)
-	err := d.Whole(func(name string) error {
+	err = d.Whole(func(name string) error {
 		if !slices.Contains(allowed, name) {
 			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
 		}
@@ -38,13 +37,15 @@ func parseWish(body []byte, allowed ...string) (calls.Wish, error) {
 			return d.Time(&o.IncludeRedrivesBefore)
 		case "why":
 			return d.Text(&o.Why, calls.MaxWhy)
+		case "home":
+			return d.String(&home)
 		case "cursor":
 			return d.Text(&o.Cursor, calls.MaxCursor)
 		default: // dry_run
 			return d.Yes(&o.DryRun)
 		}
 	})
-	return o, err
+	return o, home, err
 }
 
 // parseFilter reads which deliveries are meant.
@@ -112,8 +113,8 @@ func (h *handler) actor(w *recorder, r *http.Request, served bool, scope Scope, 
 	if err != nil {
 		return nil, calls.Wish{}, err
 	}
-	o, err := parseWish(body, allowed...)
-	return who, o, err
+	o, home, err := parseWish(body, allowed...)
+	return who.WithHome(home), o, err
 }
 
 // actedOn is the answer of an act on many deliveries, but for its own counts.

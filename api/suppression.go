@@ -89,11 +89,11 @@ func (h *handler) suppress(w *recorder, r *http.Request, who *calls.Caller) erro
 	if err != nil {
 		return err
 	}
-	s, err := parseSuppression(body)
+	s, home, err := parseSuppression(body)
 	if err != nil {
 		return err
 	}
-	placed, err := h.desk.Suppress(r.Context(), who, s)
+	placed, err := h.desk.Suppress(r.Context(), who.WithHome(home), s)
 	if err != nil {
 		return err
 	}
@@ -102,24 +102,23 @@ func (h *handler) suppress(w *recorder, r *http.Request, who *calls.Caller) erro
 }
 
 // parseSuppression reads the body of POST /v1/suppressions.
-func parseSuppression(body []byte) (notifier.Suppression, error) {
-	var s notifier.Suppression
+func parseSuppression(body []byte) (s notifier.Suppression, home string, err error) {
 	d := strictjson.NewDecoder(body)
-	err := d.Whole(func(name string) error {
+	err = d.Whole(func(name string) error {
 		switch name {
 		case "address":
 			return d.Text(&s.Address.Value, calls.MaxSuppressed)
 		case "recipient":
 			return d.IDText(&s.Recipient, request.MaxRecipient)
 		}
-		return decodeSuppressionField(d, &s, name, "address, recipient")
+		return decodeSuppressionField(d, &s, &home, name, "address, recipient")
 	})
-	return s, err
+	return s, home, err
 }
 
 // decodeSuppressionField decodes the fields that a suppression and an import share. subjects
 // lists the request's other fields.
-func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, name, subjects string) error {
+func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, home *string, name, subjects string) error {
 	switch name {
 	case "channel":
 		return d.Text((*string)(&s.Channel), request.MaxLabel)
@@ -129,8 +128,10 @@ func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, name
 		return d.Text((*string)(&s.Cause), request.MaxLabel)
 	case "evidence":
 		return d.Text(&s.Evidence, calls.MaxEvidence)
+	case "home":
+		return d.String(home)
 	}
-	return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence", subjects)
+	return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence, home", subjects)
 }
 
 // importSuppressions serves POST /v1/suppression-imports.
@@ -148,10 +149,11 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	}
 	var s notifier.Suppression
 	var addresses []string
+	var home string
 	d := strictjson.NewDecoder(body)
 	err = d.Whole(func(name string) error {
 		if name != "addresses" {
-			return decodeSuppressionField(d, &s, name, "addresses")
+			return decodeSuppressionField(d, &s, &home, name, "addresses")
 		}
 		return d.Items(func() error {
 			addresses = append(addresses, "")
@@ -161,7 +163,7 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	imported, err := h.desk.SuppressAll(r.Context(), who, s, addresses)
+	imported, err := h.desk.SuppressAll(r.Context(), who.WithHome(home), s, addresses)
 	if err != nil {
 		return err
 	}
@@ -174,8 +176,11 @@ func (h *handler) unsuppress(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	id, why, err := ending(r, suppressionPath)
+	id, why, err := ending(r, suppressionPath, "why", "home")
 	if err != nil {
+		return err
+	}
+	if who, err = withHomeParameter(who, r.URL.Query()); err != nil {
 		return err
 	}
 	ended, err := h.desk.Unsuppress(r.Context(), who, id, why)

@@ -26,3 +26,17 @@ func CheckRegion(ctx context.Context, l RegionBinder, configured string) error {
 	}
 	return fmt.Errorf("the ledger belongs to region %s, but the configuration has region %s: correct the region or ledger setting", recorded, configured)
 }
+
+// TenantFinder is a ledger that can report whether it holds notifications of a tenant.
+type TenantFinder interface {
+	HasTenant(ctx context.Context, tenant string) (bool, error)
+}
+
+// HasTenant reports whether the ledger holds notifications of a tenant.
+func (l *Ledger) HasTenant(ctx context.Context, tenant string) (bool, error) {
+	finder, ok := l.Ledger.(TenantFinder)
+	if !ok {
+		return false, Unsupported("regions")
+	}
+	return Read(ctx, func(ctx context.Context) (bool, error) { return finder.HasTenant(ctx, tenant) })
+}

@@ -66,7 +66,11 @@ func (c *Caller) cancellation(why string) notifier.Cancellation {
 
 // Cancel cancels unfinished deliveries of the notification with an id; without one, of
 // that with the key in the wish.
-func (d *Desk) Cancel(ctx context.Context, who *Caller, id string, o *Wish) (n *notifier.Notification, err error) {
+func (d *Desk) Cancel(ctx context.Context, who *Caller, id string, o *Wish) (*notifier.Notification, error) {
+	return withHomeCheck(ctx, d, who, func() (*notifier.Notification, error) { return d.cancelNotification(ctx, who, id, o) })
+}
+
+func (d *Desk) cancelNotification(ctx context.Context, who *Caller, id string, o *Wish) (n *notifier.Notification, err error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}

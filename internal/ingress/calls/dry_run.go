@@ -22,7 +22,7 @@ func (d *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*
 	if err := who.MayType(req.Type); err != nil {
 		return nil, nil, err
 	}
-	if err := d.CheckHome(who, req.Home); err != nil {
+	if err := d.checkHome(who, req.Home); err != nil {
 		return nil, nil, err
 	}
 	req.Tenant = who.Tenant

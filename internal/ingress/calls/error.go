@@ -77,6 +77,11 @@ func asError(err error) *notifier.Error {
 	return e
 }
 
+func hasCode(err error, code notifier.Code) bool {
+	e := asError(err)
+	return e != nil && e.Code == code
+}
+
 // missing sets the field of a not-found error to "id" if it has none.
 func missing(err error) error {
 	e := asError(err)

@@ -75,11 +75,16 @@ func (c *FanoutCall) member(id string, i int) Item {
 // SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
 // A fan-out is created with its first valid recipient; until then the ID is empty.
 func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
-	if err := cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type), d.CheckHome(who, c.Shared.Home)); err != nil {
+	if err := cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type)); err != nil {
 		return "", nil, err
 	}
 	c.Shared.Tenant = who.Tenant
 	id := fanout.ID(who.Tenant, c.Shared.Key)
+	if err := d.checkHome(who, c.Shared.Home); hasCode(err, notifier.CodeWrongRegion) {
+		return d.replayFanout(ctx, who, c, id, err)
+	} else if err != nil {
+		return "", nil, err
+	}
 	var results []Result
 	f, err := d.Fanouts.Open(ctx, &c.Shared, func() bool {
 		results = d.rejectIfAllInvalid(ctx, c, id)
@@ -89,14 +94,19 @@ func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (stri
 		return "", results, who.among(err)
 	}
 	c.Shared.FanoutClosesAt = f.ClosesAt
-	results = d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.member(id, i) })
+	return id, d.acceptMembers(ctx, who, c, id), nil
+}
+
+// acceptMembers passes each recipient of the call to Accept.
+func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
+	results := d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.member(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
 			results[i].Err = &notifier.Error{Code: e.Code, Field: "recipient", Details: e.Details,
 				Message: "this recipient was already added with different data and is not notified again"}
 		}
 	}
-	return id, results, nil
+	return results
 }
 
 // rejectIfAllInvalid returns each recipient's error, or nil as soon as one is valid.

@@ -42,6 +42,9 @@ func (d *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, erro
 	case !ok:
 		return Erased{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support erasure"}
 	}
+	if err := d.checkActionHome(ctx, who); err != nil {
+		return Erased{}, err
+	}
 	got, err := engine.Forget(ctx, notifier.Selection{Tenant: who.Tenant, Filter: notifier.Filter{Recipient: e.Recipient}, Cursor: e.Cursor, DryRun: e.DryRun}, who.Name)
 	if err != nil {
 		return Erased{}, fmt.Errorf("forget recipient: %w", err)

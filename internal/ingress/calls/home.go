@@ -2,6 +2,7 @@ package calls
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,9 +30,25 @@ func (r Regions) Names() []string {
 	return slices.Compact(names)
 }
 
-// CheckHome returns an error unless this region may store a request with the given home
-// field. An empty home stands for the tenant's.
-func (d *Desk) CheckHome(who *Caller, home string) error {
+// FormerHome is an optional capability of a Reader. It lets a region serve the notifications
+// that it stored before their home changed.
+type FormerHome interface {
+	// Replay is like Accept for a stored idempotency key. For a new key, it returns ifNew.
+	Replay(req notifier.Request, ifNew error) (notifier.Accepted, error)
+	// HasTenant reports whether this region holds notifications of a tenant.
+	HasTenant(ctx context.Context, tenant string) (bool, error)
+}
+
+// WithHome returns a copy of the caller for one erasure, suppression or cancellation whose home
+// field is home.
+func (c *Caller) WithHome(home string) *Caller {
+	with := *c
+	with.home = home
+	return &with
+}
+
+// checkHome returns an error unless home is this region. An empty home means the tenant's.
+func (d *Desk) checkHome(who *Caller, home string) error {
 	r := &d.Regions
 	home = cmp.Or(home, r.Homes[who.Tenant], r.Local)
 	if home == r.Local {
@@ -46,4 +63,59 @@ func (d *Desk) CheckHome(who *Caller, home string) error {
 	}
 	return &notifier.Error{Code: notifier.CodeWrongRegion, Field: "home", Details: map[string]any{"home": home, "url": url},
 		Message: fmt.Sprintf("this server is in region %s, but the request's home is %s; send it to %s", r.Local, home, url)}
+}
+
+// acceptAtHome stores a request if this region is its home. Otherwise it only recognizes replays:
+// after a 421, the client would send a message again that this region has already sent.
+func (d *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
+	err := d.checkHome(who, req.Home)
+	if err == nil {
+		return d.Accepter.Accept(ctx, req)
+	}
+	if former, ok := d.Reader.(FormerHome); ok && hasCode(err, notifier.CodeWrongRegion) {
+		return former.Replay(req, err)
+	}
+	return notifier.Accepted{}, err
+}
+
+// replayFanout handles a fan-out call whose home is elsewhere, which misdirected reports. If this
+// region holds any of the recipients, it returns one result each, so that the client takes only
+// the others to their home.
+func (d *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
+	if f, err := d.Fanouts.Find(ctx, who.Tenant, id); f == nil {
+		return "", nil, cmp.Or(err, misdirected)
+	}
+	results := d.acceptMembers(ctx, who, c, id)
+	mayBeStored := func(r Result) bool { return r.Err == nil || r.Err.Code == notifier.CodeKeyReused || Ours(r.Err.Code) }
+	if !slices.ContainsFunc(results, mayBeStored) {
+		return "", nil, misdirected
+	}
+	return id, results, nil
+}
+
+// checkActionHome returns an error if an erasure, suppression or cancellation would have no effect
+// in this region. A call without a home field may also go to a region that holds notifications of
+// the tenant, such as its former home.
+func (d *Desk) checkActionHome(ctx context.Context, who *Caller) error {
+	misdirected := d.checkHome(who, who.home)
+	former, ok := d.Reader.(FormerHome)
+	if misdirected == nil || who.home != "" || !ok {
+		return misdirected
+	}
+	if held, err := former.HasTenant(ctx, who.Tenant); held || err != nil {
+		return err
+	}
+	return misdirected
+}
+
+// withHomeCheck runs an action on one stored object. If the object is in this region, the action
+// has its effect whatever the home is. If not, a wrong region is reported in place of a 404.
+func withHomeCheck[T any](ctx context.Context, d *Desk, who *Caller, action func() (T, error)) (result T, err error) {
+	if err := d.checkHome(who, who.home); hasCode(err, notifier.CodeInvalid) {
+		return result, err
+	}
+	if result, err = action(); hasCode(err, notifier.CodeNotFound) {
+		err = cmp.Or(d.checkActionHome(ctx, who), err)
+	}
+	return result, err
 }

@@ -30,6 +30,8 @@ type Caller struct {
 	Types []string
 	// TenantOnly confines ScopeOperate to Tenant. See Key.TenantOnly.
 	TenantOnly bool
+	// home is the home field of the current call. See WithHome.
+	home string
 }
 
 // May returns an error unless the caller has the scope. ScopeOperate includes

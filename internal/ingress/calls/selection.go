@@ -19,6 +19,9 @@ const (
 // CancelAll cancels the deliveries that a filter selects, except those in flight. If it
 // selects a whole fan-out, it first cancels the fan-out itself.
 func (d *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+	if err := d.checkActionHome(ctx, who); err != nil {
+		return notifier.Acted{}, err
+	}
 	s, f, err := d.selection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err

@@ -23,11 +23,8 @@ func (d *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, ar
 	if err := who.MayType(req.Type); err != nil {
 		return notifier.Accepted{}, err
 	}
-	if err := d.CheckHome(who, req.Home); err != nil {
-		return notifier.Accepted{}, err
-	}
 	req.Tenant = who.Tenant
-	acc, err := d.Accepter.Accept(ctx, req)
+	acc, err := d.acceptAtHome(ctx, who, req)
 	if err == nil {
 		d.accept.Observe(time.Since(arrived).Seconds())
 	}

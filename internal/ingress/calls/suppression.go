@@ -32,7 +32,7 @@ func checkPage(f *notifier.SuppressionFilter) error {
 
 // Suppress places a suppression. Unlike pauses, suppressions are the tenant's own.
 func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
-	if err := who.prepareSuppression(&s); err != nil {
+	if err := d.prepareSuppression(ctx, who, &s); err != nil {
 		return s, err
 	}
 	placed, err := d.Suppressor.Suppress(ctx, s)
@@ -42,13 +42,16 @@ func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression
 	return placed, nil
 }
 
-// prepareSuppression checks the limits and permissions for s and makes it the caller's.
-func (c *Caller) prepareSuppression(s *notifier.Suppression) error {
-	s.Tenant, s.By = c.Tenant, c.Name
+// prepareSuppression checks the limits, permissions and region for s and makes it the caller's.
+func (d *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
+	s.Tenant, s.By = who.Tenant, who.Name
 	err := checkTexts(text{"address", s.Address.Value, MaxSuppressed}, text{"recipient", s.Recipient, request.MaxRecipient},
 		text{"channel", string(s.Channel), request.MaxLabel}, text{"type", s.Type, request.MaxType},
 		text{"cause", string(s.Cause), request.MaxLabel}, text{"evidence", s.Evidence, MaxEvidence})
-	return cmp.Or(err, c.MayType(s.Type))
+	if err := cmp.Or(err, who.MayType(s.Type)); err != nil {
+		return err
+	}
+	return d.checkActionHome(ctx, who)
 }
 
 // importer is a Suppressor that can suppress many addresses at once.
@@ -73,7 +76,7 @@ func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppress
 	if len(addresses) == 0 {
 		return out, invalid("addresses", "at least one address is required")
 	}
-	if err := who.prepareSuppression(&s); err != nil {
+	if err := d.prepareSuppression(ctx, who, &s); err != nil {
 		return out, err
 	}
 	engine, ok := d.Suppressor.(importer)
@@ -101,7 +104,9 @@ func (d *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (not
 	if err := d.mayUnsuppress(ctx, who, id); err != nil {
 		return notifier.Suppression{}, err
 	}
-	ended, err := d.Suppressor.Unsuppress(ctx, who.Tenant, id, who.Name, why)
+	ended, err := withHomeCheck(ctx, d, who, func() (notifier.Suppression, error) {
+		return d.Suppressor.Unsuppress(ctx, who.Tenant, id, who.Name, why)
+	})
 	if err != nil {
 		return ended, missing(fmt.Errorf("remove suppression: %w", err))
 	}

@@ -13,7 +13,7 @@ func (s *service) Cancel(ctx context.Context, in *notifierv1.CancelRequest) (*no
 	if in.GetId() == "" && in.GetKey() == "" {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "id", Message: "either id or key is required"}
 	}
-	n, err := s.desk.Cancel(ctx, callerOf(ctx), in.GetId(), &calls.Wish{Key: in.GetKey(), Why: in.Why, DryRun: in.DryRun})
+	n, err := s.desk.Cancel(ctx, callerOf(ctx).WithHome(in.Home), in.GetId(), &calls.Wish{Key: in.GetKey(), Why: in.Why, DryRun: in.DryRun})
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (s *service) CancelAll(ctx context.Context, in *notifierv1.CancelAllRequest
 	if o.Filter, err = filter(in.Filter); err != nil {
 		return nil, err
 	}
-	got, err := s.desk.CancelAll(ctx, callerOf(ctx), o)
+	got, err := s.desk.CancelAll(ctx, callerOf(ctx).WithHome(in.Home), o)
 	if err != nil {
 		return nil, err
 	}

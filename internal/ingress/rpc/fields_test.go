@@ -188,8 +188,8 @@ var fullSteps = []step{
 		rpc: "List", in: `{"type": "t", "channel": "sms", "account": "a", "state": "unknown", "reason": "reply_lost", "recipient": "r", "address": "a", "since": "2026-01-01T00:00:00Z", "until": "2026-01-02T00:00:00Z",
 		"limit": 7, "cursor": "ntf_06h9hrqpa9o014uteiee3vrtmk"}`},
 	{http: "DELETE /v1/notifications/ntf_06h9hrqpa9o014uteiee3vrtmk?why=w", rpc: "Cancel", in: `{"id": "ntf_06h9hrqpa9o014uteiee3vrtmk", "why": "w"}`},
-	{http: "POST /v1/cancellations", rpc: "Cancel", body: `{"key": "k", "why": "w", "dry_run": true}`},
-	{http: "POST /v1/cancellations", rpc: "CancelAll", body: `{` + everyFilter + `, "cursor": "c", "why": "w", "dry_run": true}`},
+	{http: "POST /v1/cancellations", rpc: "Cancel", body: `{"key": "k", "why": "w", "dry_run": true, "home": "eu"}`},
+	{http: "POST /v1/cancellations", rpc: "CancelAll", body: `{` + everyFilter + `, "cursor": "c", "why": "w", "dry_run": true, "home": "eu"}`},
 	{http: "POST /v1/deliveries/" + someDelivery + "/resolve", rpc: "Resolve", body: `{"sent": false, "why": "w", "force": true, "dry_run": true}`},
 	{http: "POST /v1/deliveries/" + someDelivery + "/resolve", rpc: "Resolve", body: `{"sent": false, "redrive": true, "expires_at": "2026-01-02T00:00:00Z"}`},
 	{http: "POST /v1/resolutions", rpc: "ResolveAll", body: `{` + everyFilter + `, "cursor": "c", "include_redrives_before": "2026-01-01T00:00:00Z", "sent": false, "why": "w", "force": true, "redrive": true, "expires_at": "2026-01-02T00:00:00Z", "dry_run": true}`},
@@ -203,8 +203,8 @@ var fullSteps = []step{
 	{http: "GET /v1/suppressions?address=a&channel=sms&type=t&cause=stop&limit=1&cursor=sup_x", rpc: "ListSuppressions",
 		in: `{"address": "a", "channel": "sms", "type": "t", "cause": "stop", "limit": 1, "cursor": "sup_x"}`},
 	{http: "GET /v1/suppressions?recipient=r", rpc: "ListSuppressions", in: `{"recipient": "r"}`},
-	{http: "POST /v1/suppressions", rpc: "Suppress", body: `{"address": "a", "recipient": "r", "channel": "sms", "type": "t", "cause": "stop", "evidence": "e"}`},
-	{http: "DELETE /v1/suppressions/sup_x?why=w", rpc: "Unsuppress", in: `{"id": "sup_x", "why": "w"}`},
+	{http: "POST /v1/suppressions", rpc: "Suppress", body: `{"address": "a", "recipient": "r", "channel": "sms", "type": "t", "cause": "stop", "evidence": "e", "home": "eu"}`},
+	{http: "DELETE /v1/suppressions/sup_x?why=w&home=eu", rpc: "Unsuppress", in: `{"id": "sup_x", "why": "w", "home": "eu"}`},
 }
 
 // Every field that callers can set arrives the same by both doors, and so does every

@@ -62,7 +62,7 @@ func (s *service) ListSuppressions(ctx context.Context, in *notifierv1.ListSuppr
 
 // Suppress places a suppression.
 func (s *service) Suppress(ctx context.Context, in *notifierv1.SuppressRequest) (*notifierv1.SuppressResponse, error) {
-	placed, err := s.desk.Suppress(ctx, callerOf(ctx), notifier.Suppression{
+	placed, err := s.desk.Suppress(ctx, callerOf(ctx).WithHome(in.Home), notifier.Suppression{
 		Address: notifier.Address{Value: in.Address}, Recipient: in.Recipient, Channel: notifier.Channel(in.Channel), Type: in.Type,
 		Cause: notifier.SuppressionCause(in.Cause), Evidence: in.Evidence,
 	})
@@ -74,7 +74,7 @@ func (s *service) Suppress(ctx context.Context, in *notifierv1.SuppressRequest) 
 
 // Unsuppress undoes a suppression.
 func (s *service) Unsuppress(ctx context.Context, in *notifierv1.UnsuppressRequest) (*notifierv1.UnsuppressResponse, error) {
-	ended, err := s.desk.Unsuppress(ctx, callerOf(ctx), in.Id, in.Why)
+	ended, err := s.desk.Unsuppress(ctx, callerOf(ctx).WithHome(in.Home), in.Id, in.Why)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ type privacyService struct {
 
 // Forget cancels and erases a recipient's notifications.
 func (s *privacyService) Forget(ctx context.Context, in *notifierv1.ForgetRequest) (*notifierv1.ForgetResponse, error) {
-	got, err := s.desk.Forget(ctx, callerOf(ctx), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
+	got, err := s.desk.Forget(ctx, callerOf(ctx).WithHome(in.Home), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
 	if err != nil {
 		return nil, err
 	}

@@ -57,8 +57,12 @@ var keys = []calls.Key{
 	key("notes", "shop", []calls.Scope{calls.ScopeSend}, "note"),
 	key("operate", "shop", []calls.Scope{calls.ScopeOperate}),
 	key("nothing", "shop", nil),
+	key("moved", "moved", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 	key("other", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 }
+
+// regions puts the server in eu, and the home of the tenant "moved" in us.
+var regions = calls.Regions{Local: "eu", URLs: map[string]string{"us": "https://us.example.com"}, Homes: map[string]string{"moved": "us"}}
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
@@ -83,9 +87,9 @@ func open(t *testing.T, in inside) *world {
 	t.Helper()
 	w := &world{reg: prometheus.NewRegistry(), ids: map[string]string{}, said: map[protoreflect.FullName]bool{}}
 	ring, log := calls.NewRing(keys), slog.New(slog.DiscardHandler)
-	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})
-	w.conn = dial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: calls.Regions{Local: "eu"}, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.conn = dial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})}))
 	return w
 }
@@ -223,6 +227,9 @@ func (s step) service() string {
 	}
 	if strings.Contains(s.rpc, "Fanout") {
 		return "notifier.v1.FanoutService"
+	}
+	if s.rpc == "Forget" {
+		return "notifier.v1.PrivacyService"
 	}
 	if s.rpc == "ListCaps" {
 		return "notifier.v1.CapService"

@@ -2085,7 +2085,9 @@ type CancelRequest struct {
 	// The reason, for the audit trail. At most 1,024 bytes.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	// Return the expected result without changing anything.
-	DryRun        bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The region in which to act. It defaults to the tenant's home.
+	Home          string `protobuf:"bytes,5,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2157,6 +2159,13 @@ func (x *CancelRequest) GetDryRun() bool {
 		return x.DryRun
 	}
 	return false
+}
+
+func (x *CancelRequest) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
 }
 
 type isCancelRequest_Name interface {
@@ -2357,7 +2366,9 @@ type CancelAllRequest struct {
 	// The reason, for the audit trail. At most 1,024 bytes.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	// Return the expected counts without changing anything.
-	DryRun        bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The region in which to act. It defaults to the tenant's home.
+	Home          string `protobuf:"bytes,5,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2418,6 +2429,13 @@ func (x *CancelAllRequest) GetDryRun() bool {
 		return x.DryRun
 	}
 	return false
+}
+
+func (x *CancelAllRequest) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
 }
 
 // CancelAllResponse counts deliveries.
@@ -3886,7 +3904,9 @@ type SuppressRequest struct {
 	// "unsubscribe", "stop", "invalid_address", "complaint" or "operator" (the default).
 	Cause string `protobuf:"bytes,5,opt,name=cause,proto3" json:"cause,omitempty"`
 	// A note for the audit trail, such as a support ticket reference. At most 1,024 bytes.
-	Evidence      string `protobuf:"bytes,6,opt,name=evidence,proto3" json:"evidence,omitempty"`
+	Evidence string `protobuf:"bytes,6,opt,name=evidence,proto3" json:"evidence,omitempty"`
+	// The region in which to act. It defaults to the tenant's home.
+	Home          string `protobuf:"bytes,7,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3963,6 +3983,13 @@ func (x *SuppressRequest) GetEvidence() string {
 	return ""
 }
 
+func (x *SuppressRequest) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
+}
+
 // SuppressResponse contains the new or existing suppression.
 type SuppressResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4014,7 +4041,9 @@ type UnsuppressRequest struct {
 	// The suppression ID ("sup_…"). Required.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The reason, for the audit trail. At most 1,024 bytes.
-	Why           string `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`
+	Why string `protobuf:"bytes,2,opt,name=why,proto3" json:"why,omitempty"`
+	// The region in which to act. It defaults to the tenant's home.
+	Home          string `protobuf:"bytes,3,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4059,6 +4088,13 @@ func (x *UnsuppressRequest) GetId() string {
 func (x *UnsuppressRequest) GetWhy() string {
 	if x != nil {
 		return x.Why
+	}
+	return ""
+}
+
+func (x *UnsuppressRequest) GetHome() string {
+	if x != nil {
+		return x.Home
 	}
 	return ""
 }
@@ -4683,12 +4719,13 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x18\n" +
 	"\aaccount\x18\t \x01(\tR\aaccount\x12\x16\n" +
 	"\x06fanout\x18\n" +
-	" \x01(\tR\x06fanout\"h\n" +
+	" \x01(\tR\x06fanout\"|\n" +
 	"\rCancelRequest\x12\x10\n" +
 	"\x02id\x18\x01 \x01(\tH\x00R\x02id\x12\x12\n" +
 	"\x03key\x18\x02 \x01(\tH\x00R\x03key\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x17\n" +
-	"\adry_run\x18\x04 \x01(\bR\x06dryRunB\x06\n" +
+	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12\x12\n" +
+	"\x04home\x18\x05 \x01(\tR\x04homeB\x06\n" +
 	"\x04name\"\x99\x01\n" +
 	"\x0eCancelResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
@@ -4704,12 +4741,13 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x06result\x18\x04 \x01(\tR\x06result\x12\x14\n" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12)\n" +
-	"\x10possible_effects\x18\a \x01(\x05R\x0fpossibleEffects\"\x82\x01\n" +
+	"\x10possible_effects\x18\a \x01(\x05R\x0fpossibleEffects\"\x96\x01\n" +
 	"\x10CancelAllRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.notifier.v1.FilterR\x06filter\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x17\n" +
-	"\adry_run\x18\x04 \x01(\bR\x06dryRun\"m\n" +
+	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12\x12\n" +
+	"\x04home\x18\x05 \x01(\tR\x04home\"m\n" +
 	"\x11CancelAllResponse\x12\x1c\n" +
 	"\tcancelled\x18\x01 \x01(\x05R\tcancelled\x12\x19\n" +
 	"\btoo_late\x18\x02 \x01(\x05R\atooLate\x12\x1f\n" +
@@ -4827,19 +4865,21 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\x18ListSuppressionsResponse\x12<\n" +
 	"\fsuppressions\x18\x01 \x03(\v2\x18.notifier.v1.SuppressionR\fsuppressions\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\xa9\x01\n" +
+	"nextCursor\"\xbd\x01\n" +
 	"\x0fSuppressRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1c\n" +
 	"\trecipient\x18\x02 \x01(\tR\trecipient\x12\x18\n" +
 	"\achannel\x18\x03 \x01(\tR\achannel\x12\x12\n" +
 	"\x04type\x18\x04 \x01(\tR\x04type\x12\x14\n" +
 	"\x05cause\x18\x05 \x01(\tR\x05cause\x12\x1a\n" +
-	"\bevidence\x18\x06 \x01(\tR\bevidence\"N\n" +
+	"\bevidence\x18\x06 \x01(\tR\bevidence\x12\x12\n" +
+	"\x04home\x18\a \x01(\tR\x04home\"N\n" +
 	"\x10SuppressResponse\x12:\n" +
-	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"5\n" +
+	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"I\n" +
 	"\x11UnsuppressRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
-	"\x03why\x18\x02 \x01(\tR\x03why\"P\n" +
+	"\x03why\x18\x02 \x01(\tR\x03why\x12\x12\n" +
+	"\x04home\x18\x03 \x01(\tR\x04home\"P\n" +
 	"\x12UnsuppressResponse\x12:\n" +
 	"\vsuppression\x18\x01 \x01(\v2\x18.notifier.v1.SuppressionR\vsuppression\"\x92\x03\n" +
 	"\vSuppression\x12\x0e\n" +

@@ -29,7 +29,9 @@ type ForgetRequest struct {
 	// The next_cursor of the previous response.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// If true, counts the notifications and changes nothing.
-	DryRun        bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// The region in which to act. It defaults to the tenant's home.
+	Home          string `protobuf:"bytes,4,opt,name=home,proto3" json:"home,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -83,6 +85,13 @@ func (x *ForgetRequest) GetDryRun() bool {
 		return x.DryRun
 	}
 	return false
+}
+
+func (x *ForgetRequest) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
 }
 
 // The progress of an erasure.
@@ -162,11 +171,12 @@ var File_notifier_v1_privacy_proto protoreflect.FileDescriptor
 
 const file_notifier_v1_privacy_proto_rawDesc = "" +
 	"\n" +
-	"\x19notifier/v1/privacy.proto\x12\vnotifier.v1\"^\n" +
+	"\x19notifier/v1/privacy.proto\x12\vnotifier.v1\"r\n" +
 	"\rForgetRequest\x12\x1c\n" +
 	"\trecipient\x18\x01 \x01(\tR\trecipient\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x17\n" +
-	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\x7f\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x12\n" +
+	"\x04home\x18\x04 \x01(\tR\x04home\"\x7f\n" +
 	"\x0eForgetResponse\x12\x16\n" +
 	"\x06erased\x18\x01 \x01(\x05R\x06erased\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\x05R\binFlight\x12\x17\n" +

@@ -19,6 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/cli/recipients"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -73,8 +74,8 @@ type upload struct {
 	p       *process
 	client  *client
 	fanout  sdk.Fanout
-	columns columnMap
-	file    *recipientFile
+	columns recipients.Columns
+	file    *recipients.File
 	summary uploadSummary
 	bar     progressBar
 	// pace limits the rows per second. Its burst is the number of rows in a chunk.
@@ -105,8 +106,8 @@ func (u *upload) defineFlags(f *flag.FlagSet) {
 		u.pace = rate.NewLimiter(rate.Limit(n), min(max(n/chunksPerSecond, 1), chunkRows))
 		return nil
 	})
-	f.Func("column", "assign a column as `field=header`, such as 'recipient=User ID'; the field is recipient, locale, time_zone, a channel or a template variable; may be repeated", u.columns.assign)
-	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.ignore)
+	f.Func("column", "assign a column as `field=header`, such as 'recipient=User ID'; the field is recipient, locale, time_zone, a channel or a template variable; may be repeated", u.columns.Assign)
+	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.Ignore)
 }
 
 func (u *upload) connect(server string) (err error) {
@@ -151,7 +152,7 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 		_, err := io.Copy(sink, &u.bar)
 		sink.CloseWithError(err)
 	}()
-	if u.file, err = openRecipients(name, src, &u.columns); err == nil {
+	if u.file, err = recipients.Open(name, src, &u.columns); err == nil {
 		err = u.sendRows(ctx)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -162,13 +163,13 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 
 func (u *upload) sendRows(ctx context.Context) error {
 	defer u.bar.erase(u.p)
-	for _, line := range u.file.skipped {
+	for _, line := range u.file.Titles {
 		u.report(line, "skipped a title line")
 	}
-	var chunk []recipientRow
+	var chunk []recipients.Row
 	size := 0
-	for row := range u.file.rows {
-		if chunk, size = append(chunk, row), size+len(row.item); len(chunk) < u.pace.Burst() && size < chunkBytes {
+	for row := range u.file.Rows {
+		if chunk, size = append(chunk, row), size+len(row.Item); len(chunk) < u.pace.Burst() && size < chunkBytes {
 			continue
 		}
 		if err := u.sendChunk(ctx, chunk); err != nil {
@@ -176,20 +177,20 @@ func (u *upload) sendRows(ctx context.Context) error {
 		}
 		chunk, size = chunk[:0], 0
 	}
-	err := cmp.Or(u.sendChunk(ctx, chunk), u.file.err())
+	err := cmp.Or(u.sendChunk(ctx, chunk), u.file.Err())
 	if err == nil && u.summary == (uploadSummary{}) {
-		return fmt.Errorf("%s has no recipients", u.file.name)
+		return fmt.Errorf("%s has no recipients", u.file.Name)
 	}
 	return err
 }
 
 // sendChunk sends rows and reports the rejected ones. An error stops the upload.
-func (u *upload) sendChunk(ctx context.Context, rows []recipientRow) (stop error) {
+func (u *upload) sendChunk(ctx context.Context, rows []recipients.Row) (stop error) {
 	u.bar.draw(u.p, &u.summary)
 	var items []json.RawMessage
 	for _, row := range rows {
-		if row.err == nil {
-			items = append(items, row.item)
+		if row.Err == nil {
+			items = append(items, row.Item)
 		}
 	}
 	if err := u.pace.WaitN(ctx, len(items)); err != nil {
@@ -198,11 +199,11 @@ func (u *upload) sendChunk(ctx context.Context, rows []recipientRow) (stop error
 	id, results, _ := u.client.api.SendFanoutJSON(ctx, u.fanout, items) // each result has its own error
 	u.summary.ID = cmp.Or(id, u.summary.ID)
 	for _, row := range rows {
-		if row.err != nil {
-			u.reject(row.line, row.err)
+		if row.Err != nil {
+			u.reject(row.Line, row.Err)
 			continue
 		}
-		stop, results = cmp.Or(stop, u.record(row.line, &results[0])), results[1:]
+		stop, results = cmp.Or(stop, u.record(row.Line, &results[0])), results[1:]
 	}
 	return stop
 }
@@ -219,8 +220,8 @@ func (u *upload) record(line int, r *sdk.Result) error {
 		return errors.New(phrase.Printable(e.Error()))
 	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
 		return u.client.explain(r.Err)
-	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.headers != nil:
-		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.name, line, phrase.Printable(e.Error()))
+	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
+		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, line, phrase.Printable(e.Error()))
 	default:
 		u.reject(line, e)
 	}
@@ -248,7 +249,7 @@ func (u *upload) reject(line int, err error) {
 
 func (u *upload) report(line int, message string) {
 	u.bar.erase(u.p)
-	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.name, line, phrase.Printable(message))
+	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.Name, line, phrase.Printable(message))
 }
 
 // uploadSummary counts the rows of a file.

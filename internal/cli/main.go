@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/notifier/notifier/internal/cli/hangup"
 )
 
 // Main runs the command named by os.Args and returns its exit code. If not empty,
@@ -16,7 +18,7 @@ func Main(buildVersion, buildCommit string) int {
 	version, commit = buildVersion, buildCommit
 	ctx := context.Background()
 	if len(os.Args) < 2 || !takesHangups(os.Args[1]) {
-		until, stopHangup := untilHangup(ctx)
+		until, stopHangup := hangup.NotifyContext(ctx)
 		defer stopHangup()
 		ctx = until
 	}

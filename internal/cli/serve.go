@@ -10,6 +10,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/notifier/notifier/internal/cli/hangup"
+	"github.com/notifier/notifier/internal/cli/heap"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 	"github.com/notifier/notifier/internal/server/tracing"
@@ -27,7 +29,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
-	ctx, hangups, stopHangups := untilTerminalGone(ctx)
+	ctx, hangups, stopHangups := hangup.Watch(ctx)
 	defer stopHangups()
 
 	// Configuration, policies and templates, each by itself and together.
@@ -51,7 +53,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 		signal.Ignore(syscall.SIGPIPE)
 	}
 	if p.getenv("GOGC") == "" {
-		go boundHeap(ctx)
+		go heap.LimitGrowth(ctx)
 	}
 	for _, warning := range pr.Problems {
 		log.Warn(warning.Message, slog.String("at", warning.Place()))
@@ -74,7 +76,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	defer context.AfterFunc(ctx, func() {
-		if why := context.Cause(ctx); errors.Is(why, errTerminalGone) {
+		if why := context.Cause(ctx); errors.Is(why, hangup.ErrTerminalClosed) {
 			log.Info("shutting down on SIGHUP", "why", why.Error())
 		}
 	})()

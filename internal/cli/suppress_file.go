@@ -14,18 +14,15 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/cli/addresslist"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/strictyaml"
 )
 
-const (
-	// maxListFile is the size limit of an import file.
-	maxListFile = 256 << 20
-	// importBatch is the number of addresses per request.
-	importBatch = 500
-)
+// importBatch is the number of addresses per request.
+const importBatch = 500
 
 // suppressedFile is a file whose addresses are to be suppressed.
 type suppressedFile struct {
@@ -52,31 +49,32 @@ type fileReport struct {
 // suppressFile suppresses every valid address in a file and reports the invalid ones. The
 // import is not atomic, but it is idempotent.
 func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedFile) error {
-	src, err := readUpTo(file.name, maxListFile)
+	src, err := os.Open(file.name)
 	if err != nil {
-		return err
+		return fmt.Errorf("read address file: %w", err)
 	}
+	defer src.Close()
 	kinds := new(config.Channels).Kinds()
-	r := listReader{file: file.name, column: file.column, channel: notifier.Channel(file.body["channel"]), kinds: kinds}
-	if r.channel != "" && kinds[r.channel] == nil {
-		return wrongUsage("suppress: unknown channel %q; allowed: %s", r.channel, listed(channelNames()))
+	r := addresslist.Reader{File: file.name, Column: file.column, Channel: notifier.Channel(file.body["channel"]), Kinds: kinds}
+	if r.Channel != "" && kinds[r.Channel] == nil {
+		return wrongUsage("suppress: unknown channel %q; allowed: %s", r.Channel, listed(channelNames()))
 	}
-	list, err := r.read(src)
+	list, err := r.Read(src)
 	if err != nil {
 		return err
 	}
-	report := fileReport{Addresses: len(list.addresses), Repeated: list.repeated, Problems: []checkProblem{}, Notes: list.notes}
+	report := fileReport{Addresses: len(list.Addresses), Repeated: list.Duplicates, Problems: []checkProblem{}, Notes: list.Notes}
 	var failed error
 	if !file.dryRun {
 		report.Suppressed, failed = c.suppressAll(ctx, p, file, list)
 	}
-	for _, problem := range strictyaml.Sort(list.problems) {
+	for _, problem := range strictyaml.Sort(list.Problems) {
 		report.Problems = append(report.Problems, checkProblem(problem))
 	}
 	if file.asJSON {
 		return errors.Join(report.verdict(file, failed), printJSON(p.stdout, report))
 	}
-	for _, note := range list.notes {
+	for _, note := range list.Notes {
 		fmt.Fprintln(p.stdout, note)
 	}
 	for _, problem := range report.Problems {
@@ -109,34 +107,17 @@ func (r *fileReport) verdict(file *suppressedFile, failed error) error {
 	return nil
 }
 
-// readUpTo reads a file, and fails if it exceeds the size limit.
-func readUpTo(name string, most int64) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, fmt.Errorf("read address file: %w", err)
-	}
-	defer f.Close()
-	src, err := io.ReadAll(io.LimitReader(f, most+1))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read address file: %w", err)
-	case int64(len(src)) > most:
-		return nil, fmt.Errorf("%s exceeds %d MiB; split it into smaller files", name, most>>20)
-	}
-	return src, nil
-}
-
 // suppressAll suppresses each address and returns how many the server confirmed. A
 // rejected address is recorded as a problem. Any other error stops the import.
-func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFile, list *addressList) (done int, err error) {
+func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFile, list *addresslist.List) (done int, err error) {
 	var placed atomic.Int64
 	defer p.workingOn(time.Now(), func() string {
-		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.addresses), "address"))
+		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.Addresses), "address"))
 	})()
-	for batch := range slices.Chunk(list.addresses, importBatch) {
+	for batch := range slices.Chunk(list.Addresses, importBatch) {
 		addresses := make([]string, len(batch))
 		for i := range batch {
-			addresses[i] = batch[i].value
+			addresses[i] = batch[i].Value
 		}
 		result, err := c.suppressBatch(ctx, file.body, addresses)
 		done = int(placed.Add(int64(result.Suppressed)))
@@ -144,7 +125,7 @@ func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFi
 			if r.Index < 0 || r.Index >= len(batch) {
 				return done, fmt.Errorf("invalid response: the request has no address %d", r.Index)
 			}
-			list.problems = append(list.problems, strictyaml.Problem{File: file.name, Line: batch[r.Index].line, Message: phrase.Printable(r.Detail)})
+			list.Problems = append(list.Problems, strictyaml.Problem{File: file.name, Line: batch[r.Index].Line, Message: phrase.Printable(r.Detail)})
 		}
 		switch {
 		case err != nil && ctx.Err() != nil:

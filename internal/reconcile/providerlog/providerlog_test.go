@@ -70,10 +70,10 @@ func TestRead(t *testing.T) {
 		"spreadsheet": {custom, "Report\n\n ID ;At\n;\n m ;$T;\n ID ;At\n", "5 $T m"},
 		"damaged CSV": {custom, "id,at\na\nb,$T,x\nc,2026-12-01 09:00\nd,$T\n\"e,$T\nf,$T\n",
 			"2: the header has 2 columns, but the row has 1\n3: the header has 2 columns, but the row has 3\n" +
-				"4: \"at\": time \"2026-12-01 09:00\" has no offset; set -time-zone\n5 $T d\n6: extraneous or missing \" in quoted-field; skipped through line 7"},
+				"4: \"at\": time \"2026-12-01 09:00\" has no offset; set -time-zone\n5 $T d\n6: unbalanced double quote\n7 $T f"},
 		"time zone":      {Format{Columns: custom.Columns, Zone: time.FixedZone("", 3600)}, "id\tat\nm\t2026-12-01 10:00:00", "2 $T m"},
 		"missing column": {custom, "id,date\nm,$T", `the CSV header has no column "at"; check -format or -columns`},
-		"binary":         {custom, "PK\x03\x04\x14\x00", "not a text file; export it as CSV or JSON Lines"},
+		"binary":         {custom, "\x14\x00", "the file is not a text file; save it as UTF-8 CSV"},
 		"empty":          {Format{}, "\n", ""},
 	} {
 		text := placeholders.Replace(tc.text)

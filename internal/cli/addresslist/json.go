@@ -1,4 +1,4 @@
-package cli
+package addresslist
 
 import (
 	"bytes"
@@ -38,12 +38,12 @@ type jsonValue struct {
 }
 
 // readJSON reads the addresses in one or more concatenated JSON documents.
-func (r *listReader) readJSON(text []byte) (*addressList, error) {
+func (r *Reader) readJSON(text []byte) (*List, error) {
 	fields, err := r.selectFields(text)
 	if err != nil {
 		return nil, err
 	}
-	list := newAddressList(r.file)
+	list := newList(r.File)
 	var skipped []skippedAddress
 	nextToken := 0
 	err = r.walkJSON(text, func(v jsonValue) {
@@ -57,7 +57,7 @@ func (r *listReader) readJSON(text []byte) (*addressList, error) {
 			nextToken = v.line
 		default:
 			for _, address := range r.findAddresses(v.text) {
-				skipped = append(skipped, skippedAddress{listedAddress{v.line, address}, fmt.Sprintf("field %q", v.field), false})
+				skipped = append(skipped, skippedAddress{Address{v.line, address}, fmt.Sprintf("field %q", v.field), false})
 			}
 		}
 	})
@@ -70,7 +70,7 @@ func (r *listReader) readJSON(text []byte) (*addressList, error) {
 
 // selectFields returns the fields that -column names or, without it, the one field that
 // is most likely to contain the suppressed addresses. A tie is an error.
-func (r *listReader) selectFields(text []byte) (map[string]bool, error) {
+func (r *Reader) selectFields(text []byte) (map[string]bool, error) {
 	fields := map[string]bool{}
 	best := 1
 	err := r.walkJSON(text, func(v jsonValue) {
@@ -84,26 +84,26 @@ func (r *listReader) selectFields(text []byte) (map[string]bool, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case len(fields) == 0 && r.column != "":
-		return nil, fmt.Errorf("%s: no field %q; set -column to a field name or a path such as items.address", r.file, r.column)
+	case len(fields) == 0 && r.Column != "":
+		return nil, fmt.Errorf("%s: no field %q; set -column to a field name or a path such as items.address", r.File, r.Column)
 	case len(fields) == 0:
-		return nil, fmt.Errorf("%s: no email addresses or phone numbers found; for device tokens or URLs, set -channel", r.file)
-	case len(fields) > 1 && r.column == "":
+		return nil, fmt.Errorf("%s: no email addresses or phone numbers found; for device tokens or URLs, set -channel", r.File)
+	case len(fields) > 1 && r.Column == "":
 		names := slices.Sorted(maps.Keys(fields))
-		return nil, fmt.Errorf("%s: fields %q and %q both contain addresses; select one with -column", r.file, names[0], names[1])
+		return nil, fmt.Errorf("%s: fields %q and %q both contain addresses; select one with -column", r.File, names[0], names[1])
 	}
 	return fields, nil
 }
 
 // rankField rates v's field as the source of addresses. Zero rules it out.
-func (r *listReader) rankField(v jsonValue) int {
+func (r *Reader) rankField(v jsonValue) int {
 	switch {
-	case r.column != "":
-		if strings.HasSuffix(strings.ToLower("."+v.field), strings.ToLower("."+r.column)) {
+	case r.Column != "":
+		if strings.HasSuffix(strings.ToLower("."+v.field), strings.ToLower("."+r.Column)) {
 			return 1
 		}
 		return 0
-	case r.channel == "" && looksLike(v.text) == notifier.ChannelWebhook: // a pagination link
+	case r.Channel == "" && GuessChannel(v.text) == notifier.ChannelWebhook: // a pagination link
 		return 0
 	case !r.hasAddress(v.text):
 		return 0
@@ -115,7 +115,7 @@ func (r *listReader) rankField(v jsonValue) int {
 
 // walkJSON calls visit for every scalar in text, and for every object key that looks
 // like an address. Such keys appear as "*" in field paths.
-func (r *listReader) walkJSON(text []byte, visit func(jsonValue)) error {
+func (r *Reader) walkJSON(text []byte, visit func(jsonValue)) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	line, offset := 1, int64(0)
 	paths := []string{""} // the current field at each depth
@@ -128,7 +128,7 @@ func (r *listReader) walkJSON(text []byte, visit func(jsonValue)) error {
 			if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 				line, err = textfile.LineAt(text, min(int(syntax.ByteOffset), len(text))), syntax.Err
 			}
-			return fmt.Errorf("%s:%d: invalid JSON: %w", r.file, line, err)
+			return fmt.Errorf("%s:%d: invalid JSON: %w", r.File, line, err)
 		}
 		line += bytes.Count(text[offset:d.InputOffset()], []byte("\n"))
 		offset = d.InputOffset()
@@ -142,10 +142,10 @@ func (r *listReader) walkJSON(text []byte, visit func(jsonValue)) error {
 			continue
 		case jsontext.KindNull, jsontext.KindInvalid:
 		case jsontext.KindString, jsontext.KindNumber, jsontext.KindTrue, jsontext.KindFalse:
-			value = cleanCell(token.String())
+			value = Clean(token.String())
 		}
 		if kind, n := d.StackIndex(depth); kind == '{' && n%2 == 1 { // an object key
-			isAddress, name := looksLike(value) != "" && value[0] != '@', value
+			isAddress, name := GuessChannel(value) != "" && value[0] != '@', value
 			if isAddress {
 				name = "*"
 			}

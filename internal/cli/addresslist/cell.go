@@ -1,10 +1,14 @@
-package cli
+package addresslist
 
 import (
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/table"
 )
 
 var (
@@ -15,10 +19,10 @@ var (
 )
 
 // addCell adds the addresses in a cell to list, and returns an error for each invalid one.
-func (r *listReader) addCell(list *addressList, line int, cell string) (errs []error) {
+func (r *Reader) addCell(list *List, line int, cell string) (errs []error) {
 	entries := r.splitCell(cell)
 	for _, entry := range entries {
-		switch err := r.check(entry); {
+		switch err := r.checkAddress(entry); {
 		case err == nil:
 			list.add(line, entry)
 		case len(entries) > 1:
@@ -31,25 +35,25 @@ func (r *listReader) addCell(list *addressList, line int, cell string) (errs []e
 }
 
 // splitCell returns the entries of a cell that lists several addresses, or else the cell.
-func (r *listReader) splitCell(cell string) []string {
+func (r *Reader) splitCell(cell string) []string {
 	if strings.ContainsAny(cell, ",;\n") && !r.isAddress(cell) {
 		// A single valid entry is no list: "ann,lee@example.com" is a typo.
-		if entries := splitRecipients(cell); r.countAddresses(entries) > 1 {
+		if entries := Split(cell); r.countAddresses(entries) > 1 {
 			return entries
 		}
 	}
 	return []string{cell}
 }
 
-// splitRecipients splits a list such as `Lee, Ann <ann@example.com>; bob@example.com` and
+// Split splits a list such as `Lee, Ann <ann@example.com>; bob@example.com` and
 // removes the display names. Unlike mail.ParseAddressList, it accepts Outlook's semicolons
 // and unquoted names, and keeps invalid entries for the caller to report.
-func splitRecipients(s string) (entries []string) {
-	for _, group := range splitUnquoted(s, ";\n") {
-		parts := splitUnquoted(group, ",")
+func Split(s string) (entries []string) {
+	for _, group := range table.SplitUnquoted(s, ";\n") {
+		parts := table.SplitUnquoted(group, ",")
 		for i, part := range parts {
 			inName := i+1 < len(parts) && surname.MatchString(part) && strings.Contains(parts[i+1], "<")
-			if entry := cleanCell(part); entry != "" && !inName {
+			if entry := Clean(part); entry != "" && !inName {
 				entries = append(entries, entry)
 			}
 		}
@@ -59,7 +63,7 @@ func splitRecipients(s string) (entries []string) {
 
 // isRecipientList reports whether text is a list pasted from an email client: one line of
 // addresses, possibly wrapped after its separators.
-func (r *listReader) isRecipientList(text string) bool {
+func (r *Reader) isRecipientList(text string) bool {
 	text = strings.TrimSpace(text)
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)
@@ -68,13 +72,13 @@ func (r *listReader) isRecipientList(text string) bool {
 			return false
 		}
 	}
-	entries := splitRecipients(text)
-	return r.countAddresses(entries) > 1 && looksLike(entries[0]) != "" &&
-		!slices.ContainsFunc(entries, func(entry string) bool { return looksLike(entry) != looksLike(entries[0]) })
+	entries := Split(text)
+	return r.countAddresses(entries) > 1 && GuessChannel(entries[0]) != "" &&
+		!slices.ContainsFunc(entries, func(entry string) bool { return GuessChannel(entry) != GuessChannel(entries[0]) })
 }
 
 // findAddresses returns a cell's addresses, including email addresses within other text.
-func (r *listReader) findAddresses(cell string) []string {
+func (r *Reader) findAddresses(cell string) []string {
 	if entries := r.splitCell(cell); r.countAddresses(entries) == len(entries) {
 		return entries
 	}
@@ -85,17 +89,38 @@ func (r *listReader) findAddresses(cell string) []string {
 }
 
 // hasAddress reports whether addCell would add at least one address.
-func (r *listReader) hasAddress(cell string) bool {
+func (r *Reader) hasAddress(cell string) bool {
 	return slices.ContainsFunc(r.splitCell(cell), r.isAddress)
 }
 
-func (r *listReader) isAddress(value string) bool { return r.check(value) == nil }
+func (r *Reader) isAddress(value string) bool { return r.checkAddress(value) == nil }
 
-func (r *listReader) countAddresses(values []string) (n int) {
+func (r *Reader) countAddresses(values []string) (n int) {
 	for _, value := range values {
 		if r.isAddress(value) {
 			n++
 		}
 	}
 	return n
+}
+
+// Clean strips surrounding white space, spreadsheet text markers (="…" and a leading
+// apostrophe) and an email display name.
+func Clean(s string) string {
+	s = strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+	if inner, ok := strings.CutPrefix(s, `="`); ok {
+		s = strings.TrimSuffix(inner, `"`)
+	}
+	if strings.HasPrefix(s, "'+") {
+		s = s[1:]
+	}
+	if from := strings.LastIndexByte(s, '<'); from >= 0 && strings.HasSuffix(s, ">") {
+		// Keep a "name" that contains another address, so that the address is not lost.
+		name, address := s[:from], s[from+1:len(s)-1]
+		isOther := func(found string) bool { return notifier.Folded(found) != notifier.Folded(address) }
+		if !strings.Contains(name, ">") && !slices.ContainsFunc(embeddedEmail.FindAllString(name, -1), isOther) {
+			return address
+		}
+	}
+	return s
 }

@@ -1,4 +1,4 @@
-package cli
+package heap
 
 import (
 	"runtime"
@@ -19,9 +19,9 @@ func TestNextCollection(t *testing.T) {
 
 func TestHeapGrowth(t *testing.T) {
 	t.Parallel()
-	for alive, want := range map[uint64]int{0: 300, 10 << 20: 300, 20 << 20: 200, 40 << 20: 100, 1 << 30: 50} {
-		if got := heapGrowth(alive); got != want {
-			t.Errorf("%d MB alive: got %d %%, want %d", alive>>20, got, want)
+	for live, want := range map[uint64]int{0: 300, 10 << 20: 300, 20 << 20: 200, 40 << 20: 100, 1 << 30: 50} {
+		if got := gcPercent(live); got != want {
+			t.Errorf("%d MB live: got %d %%, want %d", live>>20, got, want)
 		}
 	}
 }

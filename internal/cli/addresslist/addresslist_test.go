@@ -1,4 +1,4 @@
-package cli
+package addresslist
 
 import (
 	"bytes"
@@ -14,26 +14,26 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// inUTF16 is a text as Excel saves "Unicode text".
-func inUTF16(s string) string {
+// encodeUTF16 encodes s like Excel's "Unicode text" format.
+func encodeUTF16(s string) string {
 	var b bytes.Buffer
 	for _, unit := range utf16.Encode([]rune("\ufeff" + s)) {
-		_ = binary.Write(&b, binary.LittleEndian, unit) // into memory
+		_ = binary.Write(&b, binary.LittleEndian, unit) // a bytes.Buffer never fails
 	}
 	return b.String()
 }
 
-func readList(text, column, channel string) (*addressList, error) {
-	r := listReader{file: "f", column: column, kinds: new(config.Channels).Kinds()}
+func readList(text, column, channel string) (*List, error) {
+	r := Reader{File: "f", Column: column, Kinds: new(config.Channels).Kinds()}
 	for _, ch := range new(config.Channels).All() {
 		if string(ch.Kind.Channel()) == channel {
-			r.channel = ch.Kind.Channel()
+			r.Channel = ch.Kind.Channel()
 		}
 	}
-	return r.read([]byte(text))
+	return r.Read(strings.NewReader(text))
 }
 
-func TestAddressList(t *testing.T) {
+func TestRead(t *testing.T) {
 	t.Parallel()
 	const a, b = "ann@example.com", "bob@example.com"
 	both := []string{"1 " + a, "2 " + b}
@@ -46,13 +46,13 @@ func TestAddressList(t *testing.T) {
 		"one in each line":         {a + "\n" + b + "\n", "", "", both},
 		"no line break at the end": {a + "\n" + b, "", "", both},
 		"CRLF and a mark":          {"\ufeff" + a + "\r\n" + b + "\r\n", "", "", both},
-		"an old Mac's":             {a + "\r" + b, "", "", both},
-		"UTF-16":                   {inUTF16("E-Mail\tName\r\n" + a + "\tAnn\r\n" + b + "\tBöb\r\n"), "", "", below},
+		"CR":                       {a + "\r" + b, "", "", both},
+		"UTF-16":                   {encodeUTF16("E-Mail\tName\r\n" + a + "\tAnn\r\n" + b + "\tBöb\r\n"), "", "", below},
 		"blank lines":              {"\n" + a + "\n\n  \n" + b + "\n\n", "", "", []string{"2 " + a, "5 " + b}},
 		"a heading":                {"Adresse e-mail\n" + a + "\n" + b, "", "", below},
 		"titles above it":          {"Unsubscribed in May;;\n;;\nName;E-Mail;Datum\nAnn;" + a + ";3.5.\n\"Bob; jr\";" + b + ";4.5.", "", "", []string{"4 " + a, "5 " + b}},
 		"semicolons":               {"id;email\n1;" + a + "\n2;" + b, "", "", below},
-		"what Excel goes by":       {"sep=|\n" + a + "|x\n" + b + "|y", "", "", below},
+		"declared separator":       {"sep=|\n" + a + "|x\n" + b + "|y", "", "", below},
 		"trailing separators":      {a + ";\n" + b + ";", "", "", both},
 		"as mail programs write":   {"Ann Lee <" + a + ">\n\"Bob, jr\" <" + b + ">", "", "", both},
 		"a nickname in quotes":     {"Ann \"Annie\" Lee," + a + "\nBob," + b, "", "", both},
@@ -80,7 +80,7 @@ func TestAddressList(t *testing.T) {
 		"SendGrid":        {`[{"created":1,"email":"` + a + `","reason":"550 <` + a + `>"},{"email":"` + b + `"}]`, "", "", oneLine},
 		"Mailgun":         {`{"items":[{"address":"` + a + `"},{"address":"` + b + `"}],"paging":{"next":"https://example.com/2"}}`, "", "", oneLine},
 		"Postmark":        {`{"Bounces":[{"From":"shop@example.com","Email":"` + a + `"},{"Email":"` + b + `"}]}`, "", "", oneLine},
-		"JSON strings":    {inUTF16(`["` + a + `","bob\u0040example.com"]`), "", "", oneLine},
+		"JSON strings":    {encodeUTF16(`["` + a + `","bob\u0040example.com"]`), "", "", oneLine},
 		"JSON keys":       {`{"` + a + `":{"at":1},"` + b + `":{"at":2}}`, "", "", oneLine},
 		"JSON Lines":      {`{"who":"` + a + "\"}\n" + `{"who":"` + b + `"}`, "", "", both},
 		"a JSON field":    {`{"bounces":[{"email":"` + a + `"}],"blocks":[{"email":"` + b + `"}]}`, "Email", "", oneLine},
@@ -97,15 +97,15 @@ func TestAddressList(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := []string{}
-			for _, one := range list.addresses {
-				got = append(got, strings.TrimSpace(strings.Join([]string{string(rune('0' + one.line)), one.value}, " ")))
+			for _, one := range list.Addresses {
+				got = append(got, strings.TrimSpace(strings.Join([]string{string(rune('0' + one.Line)), one.Value}, " ")))
 			}
-			for _, p := range list.problems {
+			for _, p := range list.Problems {
 				got = append(got, p.String())
 			}
 			for i, want := range tc.want {
 				if i < len(got) && strings.HasPrefix(want, "f:") && strings.HasPrefix(got[i], want) {
-					got[i] = want // a message is wanted by its beginning
+					got[i] = want // only the prefix of a message is compared
 				}
 			}
 			if d := cmp.Diff(tc.want, got); d != "" {
@@ -115,7 +115,7 @@ func TestAddressList(t *testing.T) {
 	}
 }
 
-func TestAddressList_Refused(t *testing.T) {
+func TestRead_Refused(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct{ text, column, want string }{
 		"empty":                {"", "", "no addresses found"},
@@ -131,7 +131,7 @@ func TestAddressList_Refused(t *testing.T) {
 		"no such JSON field":   {`[{"to":"a@example.com"}]`, "cc", `no field "cc"`},
 		"an empty JSON page":   {`{"items":[],"paging":{"next":"https://example.com/2"}}`, "", "no email addresses"},
 		"column too far":       {"ann@example.com", "2", "from 1 to 1"},
-		"tokens of no one":     {"fGh-1:APA\nfGh-2:APA", "", "no addresses found"},
+		"tokens, no -channel":  {"fGh-1:APA\nfGh-2:APA", "", "no addresses found"},
 	} {
 		if _, err := readList(tc.text, tc.column, ""); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want %q", name, err, tc.want)
@@ -139,9 +139,8 @@ func TestAddressList_Refused(t *testing.T) {
 	}
 }
 
-// Whatever a file is, reading it ends, addresses keep their order, and each address is
-// where the list says.
-func TestAddressList_AnyText(t *testing.T) {
+// For any input, reading terminates, and addresses are in file order with correct line numbers.
+func TestRead_AnyText(t *testing.T) {
 	t.Parallel()
 	parts := []string{"a@b.example", "+15555550100", "x", "\"", "\"\"", "\n", "\n", "\r\n", ",", ";", "\t", "|", " ", "sep=;", "<", ">", "=", "\ufeff"}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -155,17 +154,17 @@ func TestAddressList_AnyText(t *testing.T) {
 			continue
 		}
 		last, lines := 0, strings.Split(b.String(), "\n")
-		for _, one := range list.addresses {
+		for _, one := range list.Addresses {
 			// A cell of several lines counts as the line that its row begins on.
-			if one.line < last || one.line > len(lines) || !strings.Contains(strings.Join(lines[one.line-1:], "\n"), one.value) {
+			if one.Line < last || one.Line > len(lines) || !strings.Contains(strings.Join(lines[one.Line-1:], "\n"), one.Value) {
 				t.Fatalf("%q: got %+v after line %d", b.String(), one, last)
 			}
-			last = one.line
+			last = one.Line
 		}
 	}
 }
 
-func TestAddressList_Notes(t *testing.T) {
+func TestRead_Notes(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ text, column, want string }{
 		{"a@example.com,s@example.com\nb@example.com,s@example.com", "1", "f:1: ignored 2 addresses in column 2"},
@@ -175,14 +174,14 @@ func TestAddressList_Notes(t *testing.T) {
 		{`{"emails":["a@example.com"],"NextToken":"x"} {"emails":["b@example.com"]}`, "", ""},
 	} {
 		list, err := readList(tc.text, tc.column, "")
-		if err != nil || len(list.problems) > 0 || strings.Join(list.notes, "\n") != tc.want {
+		if err != nil || len(list.Problems) > 0 || strings.Join(list.Notes, "\n") != tc.want {
 			t.Errorf("%s: got %+v, %v, want only the note %q", tc.text, list, err, tc.want)
 		}
 	}
 }
 
 // Unless the import fails, every address is either imported or counted in a note.
-func TestAddressList_NoSilentDrops(t *testing.T) {
+func TestRead_NoSilentDrops(t *testing.T) {
 	t.Parallel()
 	forms := []string{"%s", "%s", "<%s>", "Ann <%s>", `"Lee, Ann" <%s>`, "Lee, Ann <%s>", `"%s"`, `"%s`, `%s"`, "%s (Ann)", "7,%s"}
 	separators := []string{"\n", "\n", "\n", ",", ", ", ";", ";\n", " ", "\t", "|"}
@@ -195,11 +194,11 @@ func TestAddressList_NoSilentDrops(t *testing.T) {
 			b.WriteString(separators[random.IntN(len(separators))])
 		}
 		list, err := readList(b.String(), "", "")
-		if err != nil || len(list.problems) > 0 {
+		if err != nil || len(list.Problems) > 0 {
 			continue
 		}
-		got := len(list.addresses)
-		for _, note := range list.notes {
+		got := len(list.Addresses)
+		for _, note := range list.Notes {
 			var line, ignored int
 			if _, err := fmt.Sscanf(note, "f:%d: ignored %d", &line, &ignored); err == nil {
 				got += ignored

@@ -1,4 +1,4 @@
-package cli
+package recipients
 
 import (
 	"encoding/json"
@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/cli/addresslist"
+	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 var (
@@ -20,16 +22,16 @@ var (
 	roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
 )
 
-// columnMap assigns the columns of a recipient file to fields. A field is recipient,
+// Columns assigns the columns of a recipient file to fields. A field is recipient,
 // locale, time_zone, a channel or data.NAME.
-type columnMap struct {
+type Columns struct {
 	// assigned maps a header in snake case to the fields that -column gave it.
 	assigned map[string][]string
 	ignored  []string
 }
 
-// assign parses a value of -column.
-func (m *columnMap) assign(s string) error {
+// Assign parses a value of -column.
+func (m *Columns) Assign(s string) error {
 	field, header, _ := strings.Cut(s, "=")
 	if header = snakeCase(header); snakeCase(field) == "" || header == "" {
 		return errors.New(`expected field=header, such as "recipient=User ID"`)
@@ -41,8 +43,8 @@ func (m *columnMap) assign(s string) error {
 	return nil
 }
 
-// ignore parses a value of -ignore.
-func (m *columnMap) ignore(s string) error {
+// Ignore parses a value of -ignore.
+func (m *Columns) Ignore(s string) error {
 	for header := range strings.SplitSeq(s, ",") {
 		m.ignored = append(m.ignored, snakeCase(header))
 	}
@@ -50,7 +52,7 @@ func (m *columnMap) ignore(s string) error {
 }
 
 // fieldsOf returns the fields that a column fills.
-func (m *columnMap) fieldsOf(header string) []string {
+func (m *Columns) fieldsOf(header string) []string {
 	name, field := snakeCase(header), defaultField(header)
 	switch assigned := m.assigned[name]; {
 	case slices.Contains(m.ignored, name):
@@ -65,7 +67,10 @@ func (m *columnMap) fieldsOf(header string) []string {
 }
 
 // checkHeader returns an error unless the columns provide a recipient and an address.
-func (m *columnMap) checkHeader(headers []string) error {
+func (m *Columns) checkHeader(headers []string) error {
+	if len(headers) > 0 && strings.HasPrefix(headers[0], "{") {
+		return errors.New("no header row") // the names in a JSON object would pass for headers
+	}
 	for _, name := range slices.Sorted(maps.Keys(m.assigned)) {
 		if !slices.ContainsFunc(headers, func(h string) bool { return snakeCase(h) == name }) {
 			return fmt.Errorf("no column %q, which -column refers to", name)
@@ -79,7 +84,7 @@ func (m *columnMap) checkHeader(headers []string) error {
 	case !slices.Contains(fields, "recipient"):
 		return errors.New(`no column "recipient"; add a header row, or select the column of user IDs with -column recipient=HEADER`)
 	case !slices.ContainsFunc(fields, isChannel):
-		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", strings.Join(channelNames(), ", "))
+		return fmt.Errorf("no address column; name one after its channel (%s), or use -column email=HEADER", strings.ReplaceAll(strings.Trim(fmt.Sprint(notifier.Channels), "[]"), " ", ", "))
 	}
 	return nil
 }
@@ -143,7 +148,7 @@ func (b *recipientBuilder) set(fields []string, value any) error {
 		case roundedNumber.MatchString(text):
 			return fmt.Errorf("%s %s was rounded by a spreadsheet; format the column as text and export it again", field, text)
 		case isText && slices.ContainsFunc(fields, isChannel):
-			v = notifier.Folded(cleanCell(text)) // all spellings of an address are one recipient
+			v = notifier.Folded(addresslist.Clean(text)) // all spellings of an address are one recipient
 		}
 		if into[name] != nil {
 			return fmt.Errorf("several columns set %s; rename one or skip it with -ignore", field)
@@ -166,12 +171,12 @@ func (b *recipientBuilder) addAddresses(ch notifier.Channel, value any) {
 			return
 		}
 		// A URL may contain separators, and "ann,lee@example.com" is a typo, not a list.
-		entries := splitRecipients(v)
-		if ch == notifier.ChannelWebhook || slices.ContainsFunc(entries, func(e string) bool { return looksLike(e) != ch }) {
-			entries = []string{cleanCell(v)}
+		entries := addresslist.Split(v)
+		if ch == notifier.ChannelWebhook || slices.ContainsFunc(entries, func(e string) bool { return addresslist.GuessChannel(e) != ch }) {
+			entries = []string{addresslist.Clean(v)}
 		}
 		for _, entry := range entries {
-			add(map[string]string{addressField(ch): entry})
+			add(map[string]string{channeltable.Rows[ch].Address.Value: entry})
 		}
 	default:
 		add(v)

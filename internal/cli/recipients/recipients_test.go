@@ -1,4 +1,4 @@
-package cli
+package recipients
 
 import (
 	"cmp"
@@ -11,13 +11,13 @@ import (
 )
 
 // describeRecipients returns one line per row, followed by the error that ended reading.
-func describeRecipients(src io.Reader, columns *columnMap) (lines []string) {
-	f, err := openRecipients("f", src, columns)
+func describeRecipients(src io.Reader, columns *Columns) (lines []string) {
+	f, err := Open("f", src, columns)
 	if err == nil {
-		for row := range f.rows {
-			lines = append(lines, fmt.Sprint(row.line, " ", cmp.Or(string(row.item), fmt.Sprint(row.err))))
+		for row := range f.Rows {
+			lines = append(lines, fmt.Sprint(row.Line, " ", cmp.Or(string(row.Item), fmt.Sprint(row.Err))))
 		}
-		err = f.err()
+		err = f.Err()
 	}
 	if err != nil {
 		lines = append(lines, err.Error())
@@ -25,7 +25,7 @@ func describeRecipients(src io.Reader, columns *columnMap) (lines []string) {
 	return lines
 }
 
-func TestRecipientFile(t *testing.T) {
+func TestFile(t *testing.T) {
 	t.Parallel()
 	const (
 		to     = `"to":{"email":[{"address":"a@example.com"}]}}`
@@ -62,13 +62,13 @@ func TestRecipientFile(t *testing.T) {
 		{name: "no header", text: row, want: []string{`f:1: no column "recipient"`}},
 		{name: "no address", text: "Title\nrecipient;contact\n", want: []string{"f:2: no address column"}},
 		{name: "wrong -column", text: header, column: "sms=mobile", want: []string{`f:1: no column "mobile"`}},
-		{name: "workbook", text: "PK\x03\x04", want: []string{"f is a spreadsheet"}},
+		{name: "workbook", text: "PK\x03\x04", want: []string{"f: the file is a spreadsheet"}},
 		{name: "empty", text: "\n", want: []string{"f is empty"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			columns := &columnMap{ignored: strings.Fields(tt.ignore)}
+			columns := &Columns{ignored: strings.Fields(tt.ignore)}
 			if tt.column != "" {
-				if err := columns.assign(tt.column); err != nil {
+				if err := columns.Assign(tt.column); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -86,10 +86,10 @@ func TestRecipientFile(t *testing.T) {
 }
 
 // A line that a read error cuts short could be another person's address.
-func TestRecipientFile_DropsIncompleteLine(t *testing.T) {
+func TestFile_DropsIncompleteLine(t *testing.T) {
 	t.Parallel()
 	text := "recipient,email" + strings.Repeat("\n", 999) + "u1,a@example.co"
-	got := describeRecipients(io.MultiReader(strings.NewReader(text), iotest.ErrReader(errors.New("disk failed"))), &columnMap{})
+	got := describeRecipients(io.MultiReader(strings.NewReader(text), iotest.ErrReader(errors.New("disk failed"))), &Columns{})
 	if len(got) != 1 || got[0] != "f:1000: disk failed" {
 		t.Errorf("got %q, want only the read error", got)
 	}

@@ -1,0 +1,189 @@
+package addresslist
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/table"
+	"github.com/notifier/notifier/strictyaml"
+)
+
+// sheet is a whole table in memory. The file may have no header, so the separator and the
+// address column are chosen by the content of all rows.
+type sheet struct {
+	rows     []table.Row
+	problems []strictyaml.Problem
+}
+
+func parseSheet(file string, text []byte, separator rune) *sheet {
+	t, r := &sheet{}, table.NewReader(bytes.NewReader(text))
+	r.Separator = separator
+	for row := range r.Rows {
+		if row.Err != nil {
+			t.problems = append(t.problems, strictyaml.Problem{File: file, Line: row.Line, Message: row.Err.Error()})
+			continue
+		}
+		for i, cell := range row.Cells {
+			row.Cells[i] = Clean(cell)
+		}
+		if len(row.Filled()) > 0 {
+			t.rows = append(t.rows, row)
+		}
+	}
+	if err := r.Err(); err != nil {
+		t.problems = append(t.problems, strictyaml.Problem{File: file, Line: r.Line() + 1, Message: err.Error()})
+	}
+	return t
+}
+
+func (t *sheet) width() int {
+	width := 1
+	for _, row := range t.rows {
+		width = max(width, len(row.Cells))
+	}
+	return width
+}
+
+// readTable reads the address column of a table.
+func (r *Reader) readTable(t *sheet) (*List, error) {
+	column, err := r.findAddressColumn(t)
+	if err != nil {
+		return nil, err
+	}
+	list := newList(r.File)
+	list.Problems = t.problems
+	first := slices.IndexFunc(t.rows, func(w table.Row) bool { return r.hasAddress(w.Cell(column)) })
+	if first < 0 {
+		return nil, fmt.Errorf("%s: no addresses found; expected one per line (such as ann@example.com or +15555550100), CSV, or JSON without leading text; for device tokens, set -channel", r.File)
+	}
+	titles := r.countHeaderRows(t.rows[:first], column)
+	for _, row := range t.rows[:titles] {
+		if text := cmp.Or(append([]string{row.Cell(column)}, row.Cells...)...); text != "" {
+			list.addNote(row.Line, "skipped header: %s", phrase.Printable(text))
+		}
+	}
+	for _, row := range t.rows[titles:] {
+		for _, err := range r.addCell(list, row.Line, row.Cell(column)) {
+			list.addProblem(row.Line, "%v", err)
+		}
+	}
+	list.reportSkipped(r.findSkipped(t, column, GuessChannel(list.Addresses[0].Value)))
+	return list, nil
+}
+
+// findSkipped returns the addresses outside the imported column. Unless the user chose the
+// column, an address on the imported channel is misplaced if it fills a cell or starts one
+// of the cell's later lines, which happens when stray quotes join several rows.
+func (r *Reader) findSkipped(t *sheet, column int, channel notifier.Channel) (skipped []skippedAddress) {
+	for _, row := range t.rows {
+		for i, cell := range row.Cells {
+			if i == column {
+				continue
+			}
+			addresses := r.findAddresses(cell)
+			fills := len(addresses) > 0 && r.hasAddress(cell)
+			for _, address := range addresses {
+				misplaced := r.Column == "" && GuessChannel(address) == channel && (fills || strings.Contains(cell, "\n"+address))
+				skipped = append(skipped, skippedAddress{Address{row.Line, address}, fmt.Sprint("column ", i+1), misplaced})
+			}
+		}
+	}
+	return skipped
+}
+
+// parseBestSheet parses text with the separator that yields the most addresses. A plain list
+// becomes a table with one column.
+func (r *Reader) parseBestSheet(text []byte) *sheet {
+	first, _, _ := bytes.Cut(text, []byte("\n"))
+	if declared := table.DeclaredSeparator(string(first)); declared != 0 {
+		return parseSheet(r.File, text[len(first):], declared) // the line break keeps the numbering
+	}
+	var best *sheet
+	most := -1
+	for _, separator := range table.Separators {
+		if best != nil && !bytes.ContainsRune(text, separator) {
+			continue
+		}
+		t, addresses, split := parseSheet(r.File, text, separator), 0, 0
+		for _, row := range t.rows {
+			n := r.countAddresses(row.Cells)
+			addresses += n
+			if len(row.Cells) > 1 && GuessChannel(row.Cells[0]) != notifier.ChannelWebhook { // URLs can contain separators
+				split += n
+			}
+		}
+		// An unsplit row such as "7|ann@example.com" or "7;Ann <ann@example.com>" is also a
+		// valid address, so a separator that splits most rows wins a tie.
+		score := 2 * addresses
+		if 2*split > addresses {
+			score++
+		}
+		if score > most {
+			best, most = t, score
+		}
+	}
+	return best
+}
+
+// findAddressColumn returns the index of the address column. If a second column has at least half
+// as many addresses, the user must choose, because a wrong guess (such as the sender
+// column) would be hard to notice.
+func (r *Reader) findAddressColumn(t *sheet) (int, error) {
+	if r.Column != "" {
+		return r.findNamedColumn(t)
+	}
+	counts := make([]int, t.width())
+	for _, row := range t.rows {
+		for i, cell := range row.Cells {
+			if r.hasAddress(cell) {
+				counts[i]++
+			}
+		}
+	}
+	best := 0
+	for i, n := range counts {
+		if n > counts[best] {
+			best = i
+		}
+	}
+	for i, n := range counts {
+		if i != best && n > 0 && 2*n >= counts[best] {
+			return 0, fmt.Errorf("%s: columns %d and %d both contain addresses; select one with -column, or put each address on its own line", r.File, min(i, best)+1, max(i, best)+1)
+		}
+	}
+	return best, nil
+}
+
+func (r *Reader) findNamedColumn(t *sheet) (int, error) {
+	for _, row := range t.rows {
+		for i := range row.Cells {
+			if strings.EqualFold(row.Cell(i), strings.TrimSpace(r.Column)) {
+				return i, nil
+			}
+		}
+	}
+	if n, err := strconv.Atoi(r.Column); err == nil && n >= 1 && n <= t.width() {
+		return n - 1, nil
+	}
+	return 0, fmt.Errorf("%s: no column %q; set -column to a header name or a number from 1 to %d", r.File, r.Column, t.width())
+}
+
+// countHeaderRows counts the header rows among the rows before the first valid address. A row that
+// resembles a mistyped address is not a header.
+func (r *Reader) countHeaderRows(rows []table.Row, column int) (n int) {
+	for _, row := range rows {
+		cell := row.Cell(column)
+		if strings.ContainsAny(cell, "@+") || cell != "" && !strings.ContainsFunc(cell, unicode.IsLetter) {
+			break
+		}
+		n++
+	}
+	return n
+}

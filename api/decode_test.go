@@ -110,7 +110,7 @@ func TestPost_HostileJSON(t *testing.T) {
 		{"version too large", `{"type":"t","recipient":"r","entity":"e","version":"92233720368547758070"}`, invalid, "version"},
 		{"version list", `{"type":"t","recipient":"r","entity":"e","version":[1]}`, invalid, "version"},
 		{"time zone", `{"type":"t","recipient":"r","time_zone":"Europe/Paris"}`, ok, ""},
-		{"unknown time zone", `{"type":"t","recipient":"r","time_zone":"Paris"}`, invalid, "time_zone"},
+		{"control character in the time zone", `{"type":"t","recipient":"r","time_zone":"Paris\n"}`, invalid, "time_zone"},
 		{"entity null", `{"type":"t","recipient":"r","entity":null}`, ok, ""},
 
 		{"type missing", `{"recipient":"r"}`, invalid, "type"},

@@ -7,7 +7,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // searchParameters are the query parameters of a search.
@@ -44,7 +44,7 @@ func searchOf(q url.Values) (s notifier.Search, err error) {
 	}}
 	for name, at := range map[string]*time.Time{"since": &s.Since, "until": &s.Until} {
 		if said := q.Get(name); said != "" {
-			if *at, err = spelling.Time(said); err != nil {
+			if *at, err = timestamp.Parse(said); err != nil {
 				return s, wrongParameter(name, "must be a time such as 2026-12-01T09:00:00Z")
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // The longest values of a request, in bytes. What a channel can take is the
@@ -16,8 +17,9 @@ const (
 	MaxType      = 128
 	MaxRecipient = 255
 	// MaxLabel is for what people name in a configuration, such as accounts.
-	MaxLabel  = 128
-	maxLocale = 35
+	MaxLabel    = 128
+	maxLocale   = 35
+	maxTimeZone = 64
 )
 
 // Check holds a request to the limits that are the same for every caller, type
@@ -54,8 +56,8 @@ func Check(req *notifier.Request) error {
 	if err := checkEntity(req); err != nil {
 		return err
 	}
-	if err := checkTimeZone(req.TimeZone); err != nil {
-		return err
+	if problem := TextProblem(req.TimeZone, maxTimeZone); problem != "" {
+		return invalid("time_zone", problem)
 	}
 	if err := checkFiles(req.Attachments); err != nil {
 		return err
@@ -118,7 +120,7 @@ func checkTimeZone(name string) error {
 	if name == "" {
 		return nil
 	}
-	if err := notifier.CheckTimeZone(name); err != nil {
+	if _, err := timestamp.Zone(name); err != nil {
 		return invalid("time_zone", err.Error())
 	}
 	return nil

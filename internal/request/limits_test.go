@@ -51,7 +51,7 @@ func TestCheck(t *testing.T) {
 		{"entity", func(r *notifier.Request) { r.Entity = "e" }, invalid, "version"},
 		{"version", func(r *notifier.Request) { r.Version = 1 }, invalid, "entity"},
 		{"time zone", func(r *notifier.Request) { r.TimeZone = "UTC" }, ok, ""},
-		{"host time zone", func(r *notifier.Request) { r.TimeZone = "Local" }, invalid, "time_zone"},
+		{"long time zone", func(r *notifier.Request) { r.TimeZone = strings.Repeat("x", 65) }, invalid, "time_zone"},
 		{"longest entity", func(r *notifier.Request) { r.Entity, r.Version = long(255), 1 }, ok, ""},
 		{"entity too long", func(r *notifier.Request) { r.Entity, r.Version = long(256), 1 }, invalid, "entity"},
 		{"blank entity", func(r *notifier.Request) { r.Entity, r.Version = " ", 1 }, invalid, "entity"},

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,7 +39,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := t.RenderFor(req.Locale, req.TimeZone, TemplateData(p, pc.Channel, r.PublicURL, req.Data))
+	fields, err := render(t, req, TemplateData(p, pc.Channel, r.PublicURL, req.Data))
 	if err != nil {
 		return Message{}, err
 	}
@@ -48,6 +49,20 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 	}
 	m.CollapseID, err = pc.CollapseID(req.Data)
 	return m, err
+}
+
+// render renders a template. If only an unknown time zone prevents that, the error names the
+// request's field instead of the template.
+func render(t *templates.Template, req *notifier.Request, data map[string]any) (map[string]any, error) {
+	fields, err := t.RenderFor(req.Locale, req.TimeZone, data)
+	if err == nil {
+		return fields, nil
+	}
+	if unknownZone := checkTimeZone(req.TimeZone); unknownZone != nil {
+		_, err = t.RenderFor(req.Locale, "UTC", data)
+		err = cmp.Or(err, unknownZone)
+	}
+	return nil, err
 }
 
 func hasPushOptions(fields map[string]any) bool {

@@ -48,8 +48,13 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 		return in, nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: "recipient is required and must not be blank; use your application's id for the user"}
 	}
 	// Programs that embed the engine do not call Check.
-	if err := cmp.Or(checkEntity(req), checkTimeZone(req.TimeZone), CheckAttachments(p, req.Attachments)); err != nil {
+	if err := cmp.Or(checkEntity(req), CheckAttachments(p, req.Attachments)); err != nil {
 		return in, nil, err
+	}
+	// Devices report zones such as Etc/Unknown, which must not block a type that needs none.
+	unknownZone := checkTimeZone(req.TimeZone)
+	if unknownZone != nil && p.QuietHours != nil {
+		return in, nil, unknownZone
 	}
 	if err := p.CheckData(req.Data); err != nil {
 		return in, nil, err
@@ -74,6 +79,9 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	}
 	if in.Deliveries, ignored, err = r.deliveries(p, req, &in, ours); err != nil {
 		return in, nil, err
+	}
+	if unknownZone != nil {
+		ignored = append([]string{"time_zone"}, ignored...)
 	}
 	if shortened {
 		ignored = append([]string{"expires_at"}, ignored...)

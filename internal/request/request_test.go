@@ -58,6 +58,9 @@ func rules(t testing.TB) *Rules {
 		"policies/news.yaml": file("order: send_first\nunsubscribe: true\nexpires_after: 2h\ndedupe_window: 48h\ndata: {n: {required: true}}\n" +
 			"channels: [{channel: email}, {channel: apns, account: shop, collapse: \"news-{{.n}}\"}]\n" +
 			"caps: [{name: daily, limit: 3, window: 24h, then: suppress}]\n"),
+		"policies/quiet.yaml":         file("order: claim_first\ndata: {n: {}}\nchannels: [{channel: email, template: dated}]\nquiet_hours: {from: '22:00', to: '07:00', zone: UTC}\n"),
+		"policies/dated.yaml":         file("order: claim_first\ndata: {n: {}}\nchannels: [{channel: email}]\n"),
+		"templates/dated/email.yaml":  file("subject: \"{{if .n}}{{time .n}}{{else}}none{{end}}\"\ntext: hello\n"),
 		"templates/news/email.yaml":   file("subject: \"{{.n}}\"\ntext: \"stop: {{.unsubscribe_url}}\"\n"),
 		"templates/news/push.yaml":    file("title: \"{{.n}}\"\nbody: hello\n"),
 		"templates/news/fr/push.yaml": file("title: \"{{.n}}\"\nbody: bonjour\n"),
@@ -281,5 +284,31 @@ func TestMessage_InTheRecipientsLanguage(t *testing.T) {
 	want := Message{File: "templates/news/fr/push.yaml", Content: notifier.Content(`{"body":"bonjour","title":"42"}`), CollapseID: "news-42"}
 	if d := cmp.Diff(want, got); err != nil || d != "" {
 		t.Errorf("got %v (-want +got):\n%s", err, d)
+	}
+}
+
+// An unknown time zone is an error only if quiet hours or a template need it.
+func TestIntent_TimeZone(t *testing.T) {
+	t.Parallel()
+	r := rules(t)
+	const tenOClock = "2026-03-14T10:00:00Z"
+	intent := func(typ, zone, at string) (notifier.Intent, []string, error) {
+		req := news()
+		req.Type, req.TimeZone, req.Locale, req.Data["n"] = typ, zone, "en-GB", at
+		return r.Intent(&req, now, now)
+	}
+	if in, _, err := intent("quiet", "GMT+05:30", tenOClock); err != nil || !strings.Contains(string(in.Deliveries[0].Content), "15:30") {
+		t.Errorf("offset: got %+v, %v; want 15:30", in, err)
+	}
+	for _, zone := range []string{"Etc/Unknown", "Paris", "Local"} {
+		if _, ignored, err := intent("dated", zone, ""); err != nil || !slices.Contains(ignored, "time_zone") {
+			t.Errorf("%s, unused: got ignored %q, %v; want time_zone to be ignored", zone, ignored, err)
+		}
+		_, _, err := intent("quiet", zone, "")
+		wantError(t, err, notifier.CodeInvalid, "time_zone")
+		_, _, err = intent("dated", zone, tenOClock)
+		wantError(t, err, notifier.CodeInvalid, "time_zone")
+		_, _, err = intent("dated", zone, "not a time")
+		wantError(t, err, notifier.CodeTemplateFailed, "templates/dated/email.yaml: subject")
 	}
 }

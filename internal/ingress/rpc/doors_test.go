@@ -78,7 +78,7 @@ var steps = []step{
 	{"a time before all times", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"webhook"`, `"apns": [{"token": "ab", "registered_at": "0001-01-01T00:00:00Z"}], "webhook"`, 1), "",
 		notifier.CodeInvalid, "to.apns[0].registered_at"},
 	{"entity without version", "all", notes, "Send", note("note", "x", `, "entity": "order-42"`), "", notifier.CodeInvalid, "version"},
-	{"unknown time zone", "all", notes, "Send", note("note", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
+	{"unknown time zone", "all", notes, "Send", note("quiet", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
 	{"template", "all", notes, "Send", note("broken", "x", ""), "", notifier.CodeTemplateFailed, "templates/broken/webhook.yaml: body.text"},
 	{"no address of use", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"webhook": [{"url"`, `"email": [{"address"`, 1), "", notifier.CodeNoAddress, "to"},
 	{"bad address", "all", notes, "Send", strings.Replace(note("note", "x", ""), "https://", "ftp://", 1), "", notifier.CodeInvalid, "to.webhook[0].url"},

@@ -25,6 +25,7 @@ import (
 
 var files = fstest.MapFS{
 	"policies/note.yaml":             {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
+	"policies/quiet.yaml":            {Data: []byte("order: claim_first\nchannels: [{channel: webhook, template: note}]\ndata: {text: {required: true}}\nquiet_hours: {from: '22:00', to: '07:00', zone: UTC}\n")},
 	"policies/once.yaml":             {Data: []byte("order: claim_first\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/numbers.yaml":          {Data: []byte("order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},
 	"policies/broken.yaml":           {Data: []byte("order: claim_first\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\n")},

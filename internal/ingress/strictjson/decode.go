@@ -21,8 +21,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/request"
-	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/internal/text/textfile"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // maxNumber is the longest number of a document, in characters.
@@ -308,7 +308,7 @@ func (d *Decoder) Time(into *time.Time) error {
 	if err := d.Text(&s, maxTime); err != nil {
 		return err
 	}
-	t, err := spelling.Time(s)
+	t, err := timestamp.Parse(s)
 	if err != nil {
 		return d.Invalid("must be an RFC 3339 time, such as 2026-12-01T09:00:00Z")
 	}

@@ -89,8 +89,8 @@ type SendRequest struct {
 	// The entity's version, at least 1. Only the highest accepted version is sent; deliveries
 	// of the others end as "suppressed" with the reason "stale".
 	Version int64 `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"`
-	// The recipient's IANA time zone, such as "Europe/Paris". It overrides the zone of the
-	// policy's quiet hours.
+	// The recipient's time zone, such as "Europe/Paris" or "+05:30". It applies to dates in
+	// templates, and overrides the zone of the policy's quiet hours.
 	TimeZone string `protobuf:"bytes,12,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	// The region that must store the notification. It defaults to the tenant's home. Any other
 	// region returns FAILED_PRECONDITION with the reason "wrong_region" and stores nothing.

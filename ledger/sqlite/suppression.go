@@ -91,6 +91,9 @@ func suppressionOf(r row) notifier.Suppression {
 // index, unless no suppression is about any of them.
 func (w *writer) suppressed(d *notifier.Delivery, names ...ledger.Entry) (id string, err error) {
 	const find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ? AND s.ended_at = 0`
+	if d.Terms.Fanout { // see Suppression.Matches
+		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
+	}
 	if w.suppressions.none(names...) {
 		return "", nil
 	}

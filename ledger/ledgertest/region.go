@@ -1,12 +1,38 @@
 package ledgertest
 
-import "context"
+import (
+	"context"
+
+	"github.com/notifier/notifier"
+)
 
 type regionBinder interface {
 	BindRegion(ctx context.Context, name string) (string, error)
 }
 
+type tenantFinder interface {
+	HasTenant(ctx context.Context, tenant string) (bool, error)
+}
+
+func (w *world) wantTenant(name string, want bool) {
+	w.Helper()
+	if got, err := optional[tenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
+		w.Errorf("HasTenant(%q) = %v, %v; want %v", name, got, err, want)
+	}
+}
+
 var regionRows = []row{
+	{"a tenant is found by an idempotency key", func(w *world) {
+		w.wantTenant(tenant, false)
+		w.accept(w.intent("k", sendFirst, 1))
+		w.wantTenant(tenant, true)
+		w.wantTenant("another", false)
+	}},
+	{"a tenant without idempotency keys is found by its tallies", func(w *world) {
+		w.tally(me, 1, tallied(w.clock.Now(), notifier.StateSent, "", 1))
+		w.wantTenant(tenant, true)
+		w.wantTenant("another", false)
+	}},
 	{"the first name is permanent", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {
 			if got, err := optional[regionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {

@@ -16,6 +16,11 @@ import (
 func (w *work) acquireClaim(ctx context.Context) bool {
 	w.faultPoint(claimBefore)
 	ans, err := w.claim.Acquire(ctx, w.claimTTL())
+	if err == nil && ans.Status == claims.StatusHeld && w.holderSentNothing(ctx, &ans) {
+		w.claim.ReleaseHolder(ctx, &ans)
+		// Crash here: the claim is free, as it was before the earlier attempt.
+		ans, err = w.claim.Acquire(ctx, w.claimTTL())
+	}
 	w.faultPoint(claimAfter)
 	if err != nil {
 		if w.proceedsWithoutRedis() {
@@ -39,6 +44,20 @@ func (w *work) acquireClaim(ctx context.Context) bool {
 		w.requeueForClaim(retryDelay(w.lease, 0, false), notifier.ReasonClaimHeld)
 	}
 	return false
+}
+
+// holderSentNothing reports whether the ledger proves that the attempt that holds the claim sent
+// nothing. Such a claim remains if its process died before it could release it. A lower fence
+// alone is no proof, because a restored ledger may have lost the holder's permit.
+func (w *work) holderSentNothing(ctx context.Context, holder *claims.Answer) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
+	defer cancel()
+	unsent, err := w.e.ledger.ReturnedUnsent(ctx, notifier.Owner(holder.By), notifier.Hold{ID: w.lease.ID, Fence: holder.Fence})
+	if err != nil {
+		w.e.log.Warn("failed to look up the holder of a claim", "delivery", w.lease.ID.String(), "err", err)
+		return false
+	}
+	return unsent
 }
 
 // recordDuplicate updates the duplicate metrics when another attempt's claim or tombstone stops

@@ -72,6 +72,15 @@ func (c *Claim) Release(ctx context.Context) {
 	}
 }
 
+// ReleaseHolder frees the claim of the earlier attempt that Acquire reported. The caller must
+// have proof that this attempt has ended and sent nothing.
+func (c *Claim) ReleaseHolder(ctx context.Context, holder *claims.Answer) {
+	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
+	defer cancel()
+	err := c.client.claims.Release(ctx, claims.Claim{Key: c.id.Key, Fence: holder.Fence, Owner: holder.By})
+	c.client.recordBestEffort("failed to release claim", c.delivery, err)
+}
+
 // ReleaseLater queues the claim for release when the store is available again.
 func (c *Claim) ReleaseLater() {
 	c.client.pending.add(c.id, "", time.Until(time.Unix(0, c.maxExpiry.Load())))

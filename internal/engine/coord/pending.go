@@ -17,8 +17,8 @@ const (
 )
 
 // pendingWrites holds failed claim releases and tombstone writes for retry. If the queue
-// overflows or the process exits, writes are lost. An unreleased claim then blocks the delivery's
-// next attempt until the claim expires.
+// overflows or the process exits, writes are lost. The delivery's next attempt then releases the
+// claim if the ledger shows that its holder sent nothing, and otherwise waits for it to expire.
 type pendingWrites struct {
 	mu     sync.Mutex
 	writes map[claims.Claim]pendingWrite

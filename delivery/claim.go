@@ -105,7 +105,7 @@ func (w *work) requeueForClaim(delay time.Duration, reason notifier.Reason) {
 // is done. Otherwise the ledger is missing a write. The delivery is then ended with the
 // tombstone's outcome, or postponed until the other claim expires.
 func (w *work) handleClaimAhead(ans *claims.Answer) {
-	if !w.confirmLease(ans) {
+	if !w.confirmLease(ans.Left) {
 		return
 	}
 	if ans.Status == claims.StatusDone {
@@ -125,8 +125,9 @@ func (w *work) handleClaimAhead(ans *claims.Answer) {
 }
 
 // confirmLease reports whether this process still holds the lease, by trying to renew it.
-// If the ledger is unavailable, it requeues the delivery, which is safe either way.
-func (w *work) confirmLease(ans *claims.Answer) bool {
+// If the ledger is unavailable, it requeues the delivery with the given delay, which is safe
+// either way.
+func (w *work) confirmLease(delay time.Duration) bool {
 	if w.permitted {
 		return true // the permit was granted just now, and permits cannot be renewed
 	}
@@ -135,7 +136,7 @@ func (w *work) confirmLease(ans *claims.Answer) bool {
 	renewed, err := w.e.ledger.Renew(ctx, w.e.owner, []notifier.Hold{w.lease.Hold()})
 	if err != nil {
 		w.e.log.Error("failed to confirm lease", "delivery", w.lease.ID.String(), "err", err)
-		w.requeueForClaim(max(ans.Left, time.Second), notifier.ReasonClaimHeld)
+		w.requeueForClaim(max(delay, time.Second), notifier.ReasonClaimHeld)
 		return false
 	}
 	return len(renewed) == 1 && renewed[0]
@@ -152,12 +153,46 @@ func (w *work) ledgerLostAttempt(ans *claims.Answer) bool {
 // Usually the earlier worker crashed before recording it. If the ledger has lost that
 // attempt entirely, the attempt is recorded again with the reason ledger_rewound.
 func (w *work) completionFromTombstone(ans *claims.Answer) notifier.Completion {
-	c := notifier.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost, Called: w.ledgerLostAttempt(ans),
-		Attempt: notifier.Attempt{StartedAt: w.e.ledger.Clock.Now().Add(-ans.Age), Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonLedgerRewound}}
+	c := w.lostAttemptCompletion(ans.Age)
+	c.Called = w.ledgerLostAttempt(ans)
 	if ans.Outcome == notifier.OutcomeSent.String() {
 		c.State, c.Reason, c.Attempt.Outcome = notifier.StateSent, notifier.ReasonNone, notifier.OutcomeSent
 	}
 	return c
+}
+
+// lostAttemptCompletion returns an unknown outcome that records an attempt that was made age ago
+// and is missing from the ledger.
+func (w *work) lostAttemptCompletion(age time.Duration) notifier.Completion {
+	return notifier.Completion{State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost, Called: true,
+		Attempt: notifier.Attempt{StartedAt: w.e.ledger.Clock.Now().Add(-age), Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonLedgerRewound}}
+}
+
+// stopIfOtherHopSent ends a hop of a claim_first route as unknown, which stops the route, if a
+// tombstone shows that another hop may have been sent and the ledger has lost that record.
+// Redrives are exempt, because an operator requested them. If it returns true, the caller has
+// nothing to clean up.
+func (w *work) stopIfOtherHopSent(ctx context.Context) bool {
+	if w.lease.Terms.Hop == 0 || w.lease.RedriveOf != (notifier.DeliveryID{}) {
+		return false
+	}
+	w.faultPoint(routeBefore)
+	other, err := w.claim.FindOtherHop(ctx)
+	w.faultPoint(routeAfter)
+	if other == nil && (err == nil || w.proceedsWithoutRedis()) {
+		return false
+	}
+	w.claim.Release(ctx)
+	switch {
+	case err != nil:
+		w.requeueForRedis(err)
+	case w.confirmLease(0): // otherwise the route has simply moved on without this worker
+		w.recordDuplicate(other)
+		w.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", w.lease.ID.String(),
+			"hop", other.Fence, "outcome", other.Outcome, "age", other.Age)
+		w.finish(w.lostAttemptCompletion(other.Age))
+	}
+	return true
 }
 
 // writeTombstone records in the claim store that the message may have been sent. It does

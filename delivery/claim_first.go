@@ -23,7 +23,7 @@ func (w *work) claimFirst(ctx context.Context) {
 		return
 	}
 	// Crash here: nothing was sent. The claim expires and the sweep requeues the delivery.
-	if !w.spendCaps(ctx) || w.stopIfOriginalArrived(ctx) {
+	if w.stopIfOtherHopSent(ctx) || !w.spendCaps(ctx) || w.stopIfOriginalArrived(ctx) {
 		return
 	}
 	// Crash here: nothing was sent. The frequency caps have counted the message, and do not count
@@ -48,6 +48,10 @@ func (w *work) claimFirst(ctx context.Context) {
 		// Keep the claim until it expires. It prevents a second call if the ledger loses
 		// its latest commits.
 		w.capUnits.Refund(ctx, &w.claim)
+		if res.Reason == notifier.ReasonRefused {
+			// A proxy can return this after forwarding the request, so no other hop may follow.
+			w.claim.WriteRouteTombstone(ctx, notifier.OutcomeUnknown, w.tombstoneTTL())
+		}
 	case notifier.OutcomeNotSent:
 		// The provider provably processed nothing, so a retry cannot cause a duplicate.
 		w.releaseCapsAndClaim(ctx)

@@ -13,6 +13,8 @@ const (
 	admitAfter     step = "admit.after"
 	claimBefore    step = "claim.before"
 	claimAfter     step = "claim.after"
+	routeBefore    step = "route.before"
+	routeAfter     step = "route.after"
 	capsBefore     step = "caps.before"
 	capsAfter      step = "caps.after"
 	permitBefore   step = "permit.before"

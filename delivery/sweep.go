@@ -103,8 +103,22 @@ func (e *Engine) handleExpiredLease(ctx context.Context, s *notifier.Swept) {
 		return
 	}
 	if s.Order == notifier.OrderClaimFirst && s.State == notifier.StateUnknown {
-		// The tombstone prevents a second send if the ledger is later restored from a backup.
-		e.coord.WriteSweptTombstone(ctx, s, e.owner)
+		e.writeSweptTombstones(ctx, s)
 	}
 	e.stats.RecordSwept(s)
+}
+
+// writeSweptTombstones prevents a second send of a claim_first delivery, or of another hop of its
+// route, if the ledger is later restored from a backup.
+func (e *Engine) writeSweptTombstones(ctx context.Context, s *notifier.Swept) {
+	e.coord.WriteSweptTombstone(ctx, s, e.owner)
+	if s.Hop == 0 {
+		return
+	}
+	d, _, err := e.ledger.LoadDelivery(ctx, s.ID) // s lacks the idempotency key
+	if err != nil {
+		e.log.Warn("failed to write route tombstone", "delivery", s.ID.String(), "err", err)
+		return
+	}
+	e.coord.WriteSweptRouteTombstone(ctx, s, d, e.owner)
 }

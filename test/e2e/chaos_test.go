@@ -86,8 +86,8 @@ func TestChaosMatrix(t *testing.T) {
 	compareTable(t, chaosTable, "order step fault → effects, lost, repeated; state\n"+strings.Join(got, "\n")+"\n")
 }
 
-// optionalSteps run only for versioned or routed notifications. They use only the ledger.
-var optionalSteps = [...]string{"admit", "advance"}
+// optionalSteps run only for versioned or routed notifications.
+var optionalSteps = [...]string{"admit", "route", "advance"}
 
 // No process or ledger failure at an optional step loses or duplicates a message.
 func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
@@ -101,6 +101,9 @@ func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 			a := newArena(t, bin, startProviders(t), false, "NOTIFIER_FAULT_DIR="+dir)
 			a.faults = dir
 			for i, step := range optionalSteps {
+				if step == "route" && order == notifier.OrderSendFirst {
+					continue // only claim_first has this step
+				}
 				for j, fault := range faults {
 					want := &chaosCell{order: order, step: step, fault: fault, effects: 1, state: notifier.StateSent}
 					if got := a.play(want, i*len(faults)+j); *got != *want {
@@ -165,7 +168,7 @@ func (a *arena) play(c *chaosCell, n int) *chaosCell {
 	switch c.step {
 	case "admit":
 		m.Entity, m.Version = "order-1", 1
-	case "advance":
+	case "route", "advance":
 		m.Type = string(c.order) + "_routed"
 		a.sim.SetFaults([]simulate.Fault{{Address: m.address(), Kind: simulate.FaultDeadToken}})
 		maps.Copy(m.To, to(a.sim, "email", n))

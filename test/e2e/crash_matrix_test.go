@@ -37,8 +37,9 @@ type crashCell struct {
 }
 
 const (
-	beforeTheCall = "no provider has been asked yet"
-	noPermit      = "send_first asks for no permit"
+	beforeTheCall    = "no provider has been asked yet"
+	noPermit         = "send_first asks for no permit"
+	noRouteTombstone = "send_first has no route tombstone"
 )
 
 // crashMatrix is what must come of every fault. The reasons, by row:
@@ -50,9 +51,9 @@ const (
 // From the permit on claim-first ends unknown, whether or not the provider was
 // reached, and send-first repeats what it had not written down.
 //
-// The admit rows send a versioned message. The advance rows send a push with an email
-// fallback, and the push token is invalid unless the row loses the response. They show the
-// attempts of both hops, and the state of the last hop that was tried.
+// The admit rows send a versioned message. The route and advance rows send a push with an email
+// fallback, and show the attempts of both hops and the state of the last hop that was tried. In
+// the advance rows, the push token is invalid unless the row loses the response.
 var crashMatrix = func() []crashCell {
 	const cf, sf = notifier.OrderClaimFirst, notifier.OrderSendFirst
 	const sent, unknown = notifier.StateSent, notifier.StateUnknown
@@ -76,6 +77,9 @@ var crashMatrix = func() []crashCell {
 		{order: cf, step: "claim", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
 		{order: cf, step: "claim", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
 		{order: cf, step: "claim", fault: replyLost, none: beforeTheCall},
+		{order: cf, step: "route", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
+		{order: cf, step: "route", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
+		{order: cf, step: "route", fault: replyLost, none: beforeTheCall},
 		{order: cf, step: "caps", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
 		{order: cf, step: "caps", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: unsentOnce},
 		{order: cf, step: "caps", fault: replyLost, none: beforeTheCall},
@@ -107,6 +111,9 @@ var crashMatrix = func() []crashCell {
 		{order: sf, step: "claim", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "claim", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "claim", fault: replyLost, none: beforeTheCall},
+		{order: sf, step: "route", fault: killedBefore, none: noRouteTombstone},
+		{order: sf, step: "route", fault: killedAfter, none: noRouteTombstone},
+		{order: sf, step: "route", fault: replyLost, none: noRouteTombstone},
 		{order: sf, step: "caps", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "caps", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "caps", fault: replyLost, none: beforeTheCall},

@@ -52,7 +52,7 @@ func (f pushFailure) reaches(order notifier.Order, point string) bool {
 	switch step, _, _ := strings.Cut(point, "."); step {
 	case "admit":
 		return false
-	case "permit":
+	case "route", "permit":
 		return order == notifier.OrderClaimFirst
 	case "settle":
 		return order == notifier.OrderSendFirst || f.name != "refuse"

@@ -86,7 +86,7 @@ var crashChannels = [...]string{"apns", "email", "webhook"}
 
 // channelsOf are those that a row is played on.
 func channelsOf(row int) []string {
-	if crashMatrix[row].step == "advance" {
+	if step := crashMatrix[row].step; step == "route" || step == "advance" {
 		return []string{"apns"}
 	}
 	one := row % len(crashChannels)
@@ -165,6 +165,9 @@ func (c *crashCell) play(t *testing.T, bin string, sim *simulate.Server, channel
 	switch c.step {
 	case "admit":
 		m.Entity, m.Version = "order-1", 1
+	case "route":
+		policy = routePolicy(c.order, "email", 10*time.Minute, time.Minute)
+		maps.Copy(m.To, to(sim, "email", n))
 	case "advance":
 		policy = routePolicy(c.order, "email", 5*time.Second, time.Minute)
 		maps.Copy(m.To, to(sim, "email", n))

@@ -15,6 +15,9 @@ type Claim struct {
 	client   *Client
 	id       claims.Claim
 	delivery notifier.DeliveryID
+	// route identifies the route's tombstone. It is zero unless the delivery is a hop of a
+	// claim_first route.
+	route    claims.Claim
 	validity *atomic.Pointer[clock.Period]
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
 	maxExpiry atomic.Int64
@@ -24,7 +27,7 @@ type Claim struct {
 // to the period of the attempt's current lease or permit, which limits call timeouts.
 func (c *Client) NewClaim(l *notifier.Leased, owner notifier.Owner, validity *atomic.Pointer[clock.Period]) Claim {
 	return Claim{
-		client: c, delivery: l.ID, validity: validity,
+		client: c, delivery: l.ID, validity: validity, route: routeClaim(&l.Delivery, l.Terms.Hop, owner),
 		id: claims.Claim{Key: notifier.ClaimKey(l.EffectKey, l.ID, l.RedriveOf), Fence: l.Fence, Owner: string(owner)},
 	}
 }
@@ -89,12 +92,18 @@ func (c *Claim) ReleaseLater() {
 // WriteTombstone replaces the claim with a record that the message may have been sent.
 // A failure is retried in the background.
 func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
+	// Write the route's first. If the process crashes in between, the claim still blocks this hop.
+	c.WriteRouteTombstone(ctx, o, ttl)
+	c.settle(ctx, c.id, o, ttl)
+}
+
+func (c *Claim) settle(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
-	err := c.client.claims.Settle(ctx, c.id, o.String(), ttl)
+	err := c.client.claims.Settle(ctx, id, o.String(), ttl)
 	c.client.recordBestEffort("failed to write tombstone", c.delivery, err)
 	if err != nil {
-		c.client.pending.add(c.id, o.String(), ttl)
+		c.client.pending.add(id, o.String(), ttl)
 	}
 }
 
@@ -110,11 +119,17 @@ func (c *Claim) extendMaxExpiry(ttl time.Duration) {
 }
 
 // WriteSweptTombstone writes an "unknown" tombstone for a delivery whose worker never
-// reported an outcome. During an outage the write is only queued, so that it does not
-// slow down the sweep; the worker's own claim blocks duplicates in the meantime.
+// reported an outcome.
 func (c *Client) WriteSweptTombstone(ctx context.Context, s *notifier.Swept, owner notifier.Owner) {
 	id := claims.Claim{Key: notifier.ClaimKey(s.EffectKey, s.ID, s.RedriveOf), Fence: s.Fence, Owner: string(owner)}
-	c.pending.add(id, notifier.OutcomeUnknown.String(), s.Tombstone)
+	c.queueUnknownTombstone(ctx, id, s.Tombstone)
+}
+
+// queueUnknownTombstone writes an "unknown" tombstone. During an outage the write is only queued,
+// so that it does not slow down the sweep; the worker's own claim blocks duplicates in the
+// meantime.
+func (c *Client) queueUnknownTombstone(ctx context.Context, id claims.Claim, ttl time.Duration) {
+	c.pending.add(id, notifier.OutcomeUnknown.String(), ttl)
 	if !c.down.Load() {
 		c.retryWrite(ctx, id)
 	}

@@ -67,3 +67,28 @@ func TestEntityVersions(t *testing.T) {
 		})
 	}
 }
+
+// A claim_first permit outlasts its lease, but delays the next version for one lease only.
+func TestEntityVersions_PermitOutlastsLease(t *testing.T) {
+	t.Parallel()
+	const policy = "order: claim_first\nlease: 4s\nchannels: [{channel: apns, send_timeout: 10m}]\nexpires_after: 1h"
+	runScenario(t, "a request that hangs", policy, func(s *scenario) {
+		s.respond(respondOK.after(time.Minute))
+		older, newer := s.send(versioned("v1", 1)), s.send(versioned("v2", 2))
+		s.wantEnd(newer, "sent")
+		s.wantEnd(older, "sent")
+		s.wantCalls("v1:shop v2:shop", 4*time.Second)
+	})
+	runScenario(t, "a stalled request never follows its successor", policy, func(s *scenario) {
+		s.respond(respondOK.connectingFor(time.Minute))
+		older, newer := s.send(versioned("v1", 1)), s.send(versioned("v2", 2))
+		s.wantEnd(newer, "sent")
+		s.wantEnd(older, "suppressed stale")
+		s.wantCalls("v2:shop", 4*time.Second)
+	})
+	runScenario(t, "a stalled request without a successor is retried", policy, func(s *scenario) {
+		s.respond(respondOK.connectingFor(time.Minute))
+		s.wantEnd(s.send(versioned("v1", 1)), "sent")
+		s.wantCalls("v1:shop", time.Minute)
+	})
+}

@@ -96,6 +96,11 @@ func (w *work) abort(cause error) {
 func (w *work) checkGate() error {
 	validity, now := w.validity.Load(), clock.Read()
 	slack := validity.Remaining(now) - safetyMargin(validity.Length)
+	if w.lease.Terms.Versioned && w.lease.Order == notifier.OrderClaimFirst {
+		// The ledger admits a newer version once the lease has run out, even if the permit is
+		// still valid. This request must not start after that.
+		slack = min(slack, w.initialLease.Remaining(now)-safetyMargin(w.initialLease.Length))
+	}
 	switch {
 	case slack < 0:
 		return errLeaseExpiring

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/notifier/notifier"
 )
@@ -105,6 +106,23 @@ var entityRows = []row{
 		w.sweep(false)
 		w.wantAdmit(newer, notifier.ReasonNone)
 		w.wantAdmit(w.again(me), notifier.ReasonStale)
+	}},
+	{"a permit blocks a newer version for one lease only", func(w *world) {
+		in := w.versioned("a", 1)
+		in.Order, in.Deliveries[0].Order = claimFirst, claimFirst
+		w.accept(in)
+		older := w.again(me)
+		w.wantAdmit(older, notifier.ReasonNone)
+		w.pass(leaseFor / 2)
+		if granted, err := w.l.Permit(w.ctx, me, []notifier.Permit{{Hold: older.Hold(), For: 10 * leaseFor}}); err != nil || !granted[0] {
+			w.Fatalf("permit: %v, %v", granted, err)
+		}
+		w.accept(w.versioned("b", 2))
+		newer := w.again(you)
+		w.pass(leaseFor/2 - time.Microsecond)
+		w.wantAdmit(newer, notifier.ReasonEntityBusy)
+		w.pass(time.Microsecond)
+		w.wantAdmit(newer, notifier.ReasonNone)
 	}},
 	{"the redrive of a superseded version is stale", func(w *world) {
 		w.accept(w.versioned("a", 1))

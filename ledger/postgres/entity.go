@@ -28,11 +28,17 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reas
 // It holds no lock between statements, so a stalled node cannot block Accept. None is
 // needed: once the row names this notification, the previous holder is never admitted
 // again, and every lease under which it was admitted is visible to the next statement.
+//
+// A permit can outlast its lease by many minutes, but blocks the next version only until the
+// lease would have ended, because the worker starts no request after that. Workers of earlier
+// releases might, so their permits block until they expire.
 func (l *Ledger) admit(ctx context.Context, nid [16]byte, channel notifier.Channel) (notifier.Reason, error) {
 	const (
 		find   = `SELECT (holders ->> $2::text)::uuid FROM entity WHERE nid = $1`
 		leased = `SELECT EXISTS (SELECT 1 FROM lane l
-			CROSS JOIN LATERAL (SELECT FROM q WHERE q.lane = l.id AND q.nid = $1 AND q.status <> 0 OFFSET 0) q WHERE l.channel = $2)`
+			CROSS JOIN LATERAL (SELECT FROM q WHERE q.lane = l.id AND q.nid = $2 AND q.status <> 0
+				AND NOT (q.status = 2 AND q.ended = ` + permitTag + ` AND q.leased_at + q.lease_ms * interval '1 millisecond' <= ` + sqlNow + `)
+				OFFSET 0) q WHERE l.channel = $3)`
 		hold = `UPDATE entity SET holders = holders || jsonb_build_object($2::text, nid) WHERE nid = $1 RETURNING nid`
 	)
 	var holder *[16]byte
@@ -44,7 +50,7 @@ func (l *Ledger) admit(ctx context.Context, nid [16]byte, channel notifier.Chann
 			return notifier.ReasonNone, nil
 		}
 		var busy bool
-		if err := l.hot.QueryRow(ctx, leased, *holder, channel).Scan(&busy); err != nil || busy {
+		if err := l.hot.QueryRow(ctx, leased, l.now(), *holder, channel).Scan(&busy); err != nil || busy {
 			return notifier.ReasonEntityBusy, err
 		}
 	}

@@ -19,17 +19,22 @@ func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
 
 // Admit decides whether a leased delivery with Terms.Versioned may be attempted. It
 // returns ReasonNone, ReasonStale or ReasonEntityBusy.
+//
+// A permit can outlast its lease by many minutes, but blocks the next version only until the
+// lease would have ended, because the worker starts no request after that.
 func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifier.Reason, err error) {
 	const (
 		busy = `SELECT EXISTS (SELECT 1 FROM queue q CROSS JOIN lane l ON l.id = q.lane
-				WHERE q.nid = unhex(e.holders ->> ?) AND q.nid <> e.nid AND q.state <> 'pending' AND l.channel = ?)
+				WHERE q.nid = unhex(e.holders ->> ?) AND q.nid <> e.nid AND q.state <> 'pending' AND l.channel = ?
+				AND (q.state = 'leased' OR ? < q.leased_at + (SELECT (t.json ->> 'lease') / 1000
+					FROM delivery d CROSS JOIN terms t ON t.id = d.terms WHERE d.d = q.d)))
 			FROM entity e WHERE e.nid = ?`
 		hold = `UPDATE entity SET holders = json_set(holders, ?, hex(nid)) WHERE nid = ? AND holders ->> ? IS NOT hex(nid)`
 	)
 	nid, channel := d.ID.Notification[:], string(d.Lane.Channel)
 	path := `$."` + channel + `"`
 	err = l.write(ctx, func(w *writer) error {
-		r, err := w.first(busy, path, channel, nid)
+		r, err := w.first(busy, path, channel, micros(w.now), nid)
 		switch {
 		case err != nil:
 		case r == nil:

@@ -250,3 +250,49 @@ func (r *restore) resume() {
 		r.c.resume(r.t, p.ID)
 	}
 }
+
+// The backup has the lease but not the permit, and the node dies during the request. The sweep
+// of the restored ledger records the attempt as not sent, which must not release its claim.
+func TestNodes_RestoreLosesPermit(t *testing.T) {
+	t.Parallel()
+	sim, faults, backup := startProviders(t), t.TempDir(), t.TempDir()+"/backup"
+	// The request must start within the lease, which therefore has to outlast the backup.
+	dir := installation(t, sim, 0, map[string]string{"note": chaosPolicy(notifier.OrderClaimFirst, "2m")})
+	a := startArena(t, buildBinary(t, "faultpoint"), dir, 1, sim, false, "NOTIFIER_FAULT_DIR="+faults)
+	a.faults = faults
+	m := messageTo(sim, "note", "apns", 1)
+	beforePermit := a.arm(m.Key, "permit.before", "hold")
+	a.arm(m.Key, "call.after", "kill")
+	id, err := a.say(m, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.struck(beforePermit)
+	if err := a.postgres.BaseBackup(backup); err != nil {
+		t.Fatal(err)
+	}
+	a.release(beforePermit)
+	a.dead()
+	if err := a.postgres.RestoreFrom(backup); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the lease is swept", func() bool {
+		swept, _ := a.ledger.Sweep(t.Context(), 1, true)
+		return len(swept) == 1
+	})
+	a.restartDead()
+	var d notifier.DeliveryState
+	testkit.Eventually(t, "the retry has ended", func() bool {
+		for _, p := range a.pauses(t) {
+			a.resume(t, p.ID)
+		}
+		d = a.notes([]string{id})[0].Deliveries[0]
+		return len(d.Attempts) > 1 && d.State != notifier.StateSending
+	})
+	if d.Attempts[0].Reason != notifier.ReasonLeaseLapsed || d.Attempts[1].Reason != notifier.ReasonClaimHeld {
+		t.Errorf("got the attempts %+v, want lease_lapsed and claim_held", d.Attempts)
+	}
+	if n := len(sim.Effects()); n != 1 {
+		t.Errorf("the provider received %d requests, want 1", n)
+	}
+}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/inspect"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
@@ -53,7 +53,7 @@ func availableActions(order notifier.Order, d *notifier.DeliveryState, mayRedriv
 
 // redriveBlocker explains why the ledger would reject a redrive of d even after a resolution.
 // It returns "" if there is no such cause.
-func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details inspect.Details) string {
+func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details) string {
 	if details.ContentRemoved || erased(n) {
 		return "the content has been removed"
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/engine/events"
-	"github.com/notifier/notifier/internal/engine/inspect"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/policy"
 )
@@ -58,7 +58,7 @@ type Policies interface {
 
 // inspector is implemented by delivery.NewInspector.
 type inspector interface {
-	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (inspect.Details, error)
+	Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (admin.Details, error)
 }
 
 // Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.

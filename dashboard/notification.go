@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/engine/inspect"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/storage/fanout"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/ledger"
@@ -89,9 +89,9 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 }
 
 // inspect returns a delivery's details, which are empty if they cannot be read.
-func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.DeliveryState) inspect.Details {
+func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.DeliveryState) admin.Details {
 	if d.cfg.Inspector == nil || ctx.Err() != nil {
-		return inspect.Details{}
+		return admin.Details{}
 	}
 	details, err := d.cfg.Inspector.Inspect(ctx, v.who.Tenant, delivery)
 	if err != nil {
@@ -100,7 +100,7 @@ func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.
 	return details
 }
 
-func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details inspect.Details, s *summarizer) deliveryCard {
+func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, s *summarizer) deliveryCard {
 	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.delivery(d), Step: phrase.RouteStep(n, d),
 		Identifiers: identifiersOf(d, details), Timeline: timeline(n, d)}
 	if details.Address != "" {
@@ -135,7 +135,7 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 }
 
 // identifiersOf returns the values to search for in a provider's log.
-func identifiersOf(d *notifier.DeliveryState, details inspect.Details) (ids []identifier) {
+func identifiersOf(d *notifier.DeliveryState, details admin.Details) (ids []identifier) {
 	add := func(label, value string) {
 		if id := (identifier{label, value}); value != "" && !slices.Contains(ids, id) {
 			ids = append(ids, id)

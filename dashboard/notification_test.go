@@ -12,15 +12,15 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/channels/simulate"
-	"github.com/notifier/notifier/internal/engine/inspect"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/server/service"
 )
 
-type fixedDetails inspect.Details
+type fixedDetails admin.Details
 
-func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (inspect.Details, error) {
-	return inspect.Details(d), nil
+func (d fixedDetails) Inspect(context.Context, string, *notifier.DeliveryState) (admin.Details, error) {
+	return admin.Details(d), nil
 }
 
 // Neither a notification nor its group offers a redrive that the ledger would reject.

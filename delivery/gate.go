@@ -6,7 +6,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/clock"
-	"github.com/notifier/notifier/internal/engine/keyed"
 )
 
 // Reasons why an attempt may not proceed.
@@ -153,7 +152,7 @@ func (w *work) ledgerTime(now clock.Reading) time.Time {
 // resendUnsafe reports whether a retry under "unknown: resend_keyed" could cause a duplicate: an
 // earlier attempt may have arrived, and the receiver may have forgotten its idempotency key.
 func (w *work) resendUnsafe(now clock.Reading) bool {
-	return keyed.Unresolved(w.lease) && !keyed.Remembered(&w.lease.Delivery, w.account.channel, w.ledgerTime(now))
+	return awaitsKeyedResend(w.lease) && !keyRemembered(&w.lease.Delivery, w.account.channel, w.ledgerTime(now))
 }
 
 // quietDelay returns the time until the delivery's quiet hours end, or 0 outside them.

@@ -1,8 +1,6 @@
 package delivery
 
-import "github.com/notifier/notifier/internal/engine/inspect"
+import "github.com/notifier/notifier/internal/engine/admin"
 
 // NewInspector returns the value for dashboard.Config.Inspector. It uses e's ledger and accounts.
-func NewInspector(e *Engine) *inspect.Service {
-	return &inspect.Service{Ledger: e.ledger, Rules: e.rules.Load}
-}
+func NewInspector(e *Engine) *admin.Service { return e.admin }

@@ -6,7 +6,6 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
 	"github.com/notifier/notifier/internal/engine/clock"
-	"github.com/notifier/notifier/internal/engine/keyed"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
 	"github.com/notifier/notifier/ledger"
@@ -53,7 +52,7 @@ func (w *work) retryFailed(res channels.Result, a notifier.Attempt) {
 		Reason: notifier.ReasonBackoff, After: retryDelay(w.lease, res.RetryAfter, unknown),
 		Try: true, Maybe: unknown, Fail: true, Record: true, Attempt: a,
 	}
-	if keyed.Stops(w.lease, w.account.channel, &r, w.ledgerTime(clock.Read())) {
+	if stopsKeyedResend(w.lease, w.account.channel, &r, w.ledgerTime(clock.Read())) {
 		reason := notifier.ReasonReplyLost
 		if unknown {
 			reason = res.Reason
@@ -74,7 +73,7 @@ func (w *work) requeueAfterCall(r notifier.Return) {
 // call's result as evidence instead.
 func (w *work) finish(c notifier.Completion) {
 	c.Hold = w.lease.Hold()
-	c.State, c.Reason = keyed.FinalState(w.lease, c.State, c.Reason)
+	c.State, c.Reason = keyedFinalState(w.lease, c.State, c.Reason)
 	result, ok := w.e.completes.write(w.e, c, func() time.Time {
 		w.extendTombstone(c.Attempt.Outcome)
 		return w.outcomeDeadline()

@@ -1,4 +1,4 @@
-package keyed
+package delivery
 
 import (
 	"testing"
@@ -10,7 +10,7 @@ func TestFinalState_BlockedResendStaysUnknown(t *testing.T) {
 	var l notifier.Leased
 	l.Maybe, l.Terms.Unknown = 1, notifier.UnknownResendKeyed
 	for _, reason := range []notifier.Reason{notifier.ReasonCapped, notifier.ReasonSuppression, notifier.ReasonNotAllowed} {
-		if got, _ := FinalState(&l, notifier.StateSuppressed, reason); got != notifier.StateUnknown {
+		if got, _ := keyedFinalState(&l, notifier.StateSuppressed, reason); got != notifier.StateUnknown {
 			t.Errorf("%s: got %s, want unknown", reason, got)
 		}
 	}

@@ -1,15 +1,13 @@
-// Package inspect reads the details of a delivery that the dashboard needs and the API omits.
-package inspect
+package admin
 
 import (
 	"context"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
-	"github.com/notifier/notifier/internal/request"
 )
 
-// Details supplements a notifier.DeliveryState.
+// Details holds the fields of a delivery that the dashboard needs and the API omits.
 type Details struct {
 	// Address is complete and must be masked for display.
 	Address string
@@ -19,19 +17,13 @@ type Details struct {
 	ContentRemoved bool
 }
 
-// Service reads Details.
-type Service struct {
-	Ledger *store.Ledger
-	Rules  func() *request.Rules
-}
-
 type messageIdentifier interface {
 	MessageID(*notifier.Delivery) string
 }
 
 // Inspect returns the details of a tenant's delivery.
 func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.DeliveryState) (Details, error) {
-	ledger, ok := s.Ledger.Ledger.(store.StoredDeliveries)
+	ledger, ok := s.ledger.Ledger.(store.StoredDeliveries)
 	if !ok {
 		return Details{}, nil
 	}
@@ -40,7 +32,7 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 		return Details{}, err
 	}
 	details := Details{Address: stored.Address.Value, ContentRemoved: stored.Content == nil}
-	if account, ok := s.Rules().Accounts[d.Channel][d.Account].(messageIdentifier); ok {
+	if account, ok := s.rules().Accounts[d.Channel][d.Account].(messageIdentifier); ok {
 		details.MessageID = account.MessageID(stored)
 	}
 	return details, nil

@@ -51,11 +51,11 @@ func asWritten(expr string) string {
 // yields a missing value.
 func index(item any, keys ...any) (any, error) {
 	for _, key := range keys {
-		switch v := reflect.Indirect(reflect.ValueOf(item)); v.Kind() {
+		switch v := reflect.Indirect(reflect.ValueOf(cellAsList(item))); v.Kind() {
 		case reflect.Invalid:
 			return nil, nil
 		case reflect.Map:
-			k, keyType := reflect.ValueOf(key), v.Type().Key()
+			k, keyType := reflect.ValueOf(cellAsList(key)), v.Type().Key()
 			if !k.IsValid() || !k.CanConvert(keyType) || k.Kind() != reflect.String && keyType.Kind() == reflect.String {
 				return nil, errors.New("an object key must be a string")
 			}
@@ -81,7 +81,7 @@ func index(item any, keys ...any) (any, error) {
 // character moves to the end of that character. Adjacent slices therefore still
 // add up to the whole string, and "slice .name 0 1" is the first character.
 func slice(item any, indexes ...any) (any, error) {
-	v := reflect.Indirect(reflect.ValueOf(basic(item)))
+	v := reflect.Indirect(reflect.ValueOf(basic(cellAsList(item))))
 	isString := v.Kind() == reflect.String
 	switch {
 	case !v.IsValid():

@@ -8,18 +8,29 @@ import (
 
 // equal reports whether a is equal to any of the others. Numbers are equal by
 // value, whatever their form; values of different kinds are not equal.
-func equal(a, b any, more ...any) bool {
+func equal(a, b any, more ...any) (bool, error) {
 	for _, x := range append([]any{b}, more...) {
-		a, x := basic(a), basic(x)
+		a, x, err := comparableValues(a, x, false)
+		if err != nil {
+			return false, err
+		}
 		if c, ok := compareNumbers(a, x); ok && c == 0 || reflect.DeepEqual(a, x) {
-			return true
+			return true, nil
 		}
 	}
-	return false
+	return false, nil
+}
+
+func notEqual(a, b any) (bool, error) {
+	same, err := equal(a, b)
+	return !same, err
 }
 
 func ordered(a, b any, want func(int) bool) (bool, error) {
-	a, b = basic(a), basic(b)
+	a, b, err := comparableValues(a, b, true)
+	if err != nil {
+		return false, err
+	}
 	if c, ok := compareNumbers(a, b); ok {
 		return want(c), nil
 	}

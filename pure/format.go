@@ -40,37 +40,39 @@ type format struct {
 	minArgs, maxArgs int
 	// samples are valid arguments. They replace variables when a call is checked.
 	samples []string
-	apply   func(f *localize.Formatter, args []string) (string, error)
+	// readCell converts the first argument if it is a cell.
+	readCell func(any) (any, error)
+	apply    func(f *localize.Formatter, args []string) (string, error)
 }
 
 const sampleTime = "2026-03-14T09:30:00Z"
 
 var formats = map[string]format{
-	"money": {`money .total "EUR"`, 2, 3, []string{"1", "EUR", "minor"},
+	"money": {`money .total "EUR"`, 2, 3, []string{"1", "EUR", "minor"}, cellAsNumber,
 		func(f *localize.Formatter, args []string) (string, error) {
 			if argOr(args, 2, "minor") != "minor" {
 				return "", errors.New(`the third argument must be "minor" or omitted`)
 			}
 			return f.Money(args[0], args[1], len(args) == 3)
 		}},
-	"number": {`number .weight 2`, 1, 2, []string{"1", "1"},
+	"number": {`number .weight 2`, 1, 2, []string{"1", "1"}, cellAsNumber,
 		func(f *localize.Formatter, args []string) (string, error) {
 			if len(args) == 2 {
 				return f.Fixed(args[0], args[1])
 			}
 			return f.Number(args[0])
 		}},
-	"date": {`date .paid_at "long"`, 1, 2, []string{sampleTime, "long"},
+	"date": {`date .paid_at "long"`, 1, 2, []string{sampleTime, "long"}, cellAsDate,
 		func(f *localize.Formatter, args []string) (string, error) {
 			return f.Date(args[0], argOr(args, 1, "medium"))
 		}},
-	"time": {`time .paid_at "short"`, 1, 2, []string{sampleTime, "short"},
+	"time": {`time .paid_at "short"`, 1, 2, []string{sampleTime, "short"}, cellAsDate,
 		func(f *localize.Formatter, args []string) (string, error) {
 			return f.Time(args[0], argOr(args, 1, "short"))
 		}},
-	"plural": {`plural .count "one" "# item" "other" "# items"`, 3, 99, []string{"1"},
+	"plural": {`plural .count "one" "# item" "other" "# items"`, 3, 99, []string{"1"}, cellAsNumber,
 		func(f *localize.Formatter, args []string) (string, error) { return f.Plural(args[0], args[1:]) }},
-	"truncate": {`truncate 40 .comment`, 2, 2, []string{"1"},
+	"truncate": {`truncate 40 .comment`, 2, 2, []string{"1"}, cellAsNumber,
 		func(_ *localize.Formatter, args []string) (string, error) { return truncate(args[0], args[1]) }},
 }
 
@@ -90,6 +92,11 @@ func (f format) call(formatter *localize.Formatter, values ...any) (string, erro
 	args := make([]string, len(values))
 	for i, v := range values {
 		var err error
+		if i == 0 {
+			if v, err = f.readCell(v); err != nil {
+				return "", err
+			}
+		}
 		if n, ok := v.(json.Number); ok {
 			args[i] = n.String()
 		} else if args[i], err = plainText(v); err != nil {

@@ -28,7 +28,8 @@ func own() texttemplate.FuncMap {
 		"printf":  printfWith(asIs),
 		"json":    toJSON,
 		"eq":      equal,
-		"ne":      func(a, b any) bool { return !equal(a, b) },
+		"ne":      notEqual,
+		"len":     length,
 		"lt":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c < 0 }) },
 		"le":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c <= 0 }) },
 		"gt":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c > 0 }) },
@@ -41,7 +42,7 @@ func own() texttemplate.FuncMap {
 }
 
 // builtin are the functions of text/template that are let through.
-var builtin = [...]string{"and", "len", "not", "or"}
+var builtin = [...]string{"and", "not", "or"}
 
 // Functions lists what a template may call, sorted:
 //
@@ -128,7 +129,7 @@ func joinWith(wrap func(string) string) func(string, any) (string, error) {
 }
 
 func joinList(wrap func(string) string, sep string, list any) (string, error) {
-	items, ok := list.([]any)
+	items, ok := cellAsList(list).([]any)
 	if !ok {
 		return "", errors.New("join requires a list")
 	}
@@ -151,7 +152,7 @@ func toJSON(v any) (string, error) {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(normal(v)); err != nil {
+	if err := e.Encode(normal(basic(v))); err != nil {
 		return "", errors.New("the value cannot be encoded as JSON")
 	}
 	return short(strings.TrimSuffix(b.String(), "\n"))
@@ -250,8 +251,11 @@ func exact(v any) any {
 	return normal(v)
 }
 
-// basic converts an exact number to its normal form, and TrustedHTML to a string.
+// basic converts an exact number to its normal form, and TrustedHTML or a cell to a string.
 func basic(v any) any {
+	if c, ok := asCell(v); ok {
+		return c.text
+	}
 	switch v := v.(type) {
 	case json.Number:
 		return normal(v)

@@ -64,7 +64,15 @@ func sprintf(wrap func(string) string, format string, args []any) (string, error
 		if verb == "" || next < 0 || next >= len(args) {
 			return "", errArgCount
 		}
-		arg, ok := convertForVerb(verb, basic(args[next]), texts[next])
+		arg, text := args[next], texts[next]
+		if _, isCell := asCell(arg); isCell && strings.Contains("deEfFgG", verb) {
+			var err error
+			if arg, err = cellAsNumber(arg); err != nil {
+				return "", err
+			}
+			text, _ = plainText(arg)
+		}
+		arg, ok := convertForVerb(verb, basic(arg), text)
 		if !ok {
 			return "", fmt.Errorf("argument %d does not match its verb; use %%d for an integer, %%f for any number or %%s for a string", next+1)
 		}

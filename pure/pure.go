@@ -267,7 +267,12 @@ func (t *Template) joined(budget *Budget, data map[string]any) (string, bool) {
 		s := p.text
 		if p.name != "" {
 			var isString bool
-			if s, isString = data[p.name].(string); !isString || !utf8.ValidString(s) {
+			if c, isCell := asCell(data[p.name]); isCell {
+				s, isString = c.text, true
+			} else {
+				s, isString = data[p.name].(string)
+			}
+			if !isString || !utf8.ValidString(s) {
 				return "", false
 			}
 			if p.place != noPlace {
@@ -354,8 +359,8 @@ func renderError(err error) *Error {
 	if strings.HasPrefix(message, "range can't iterate over") {
 		message = "range requires a list" // the library's message goes on with the value
 	}
-	if message == "len of nil pointer" || strings.HasSuffix(message, "on zero Value") {
-		message = errNotSet.Error() // len of a null or missing value
+	if strings.HasSuffix(message, "on zero Value") {
+		message = errNotSet.Error()
 	}
 	if !hiddenCalls.MatchString(m[2]) {
 		message = asWritten(m[2]) + ": " + message

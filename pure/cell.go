@@ -1,0 +1,134 @@
+package pure
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/notifier/notifier/internal/text/cell"
+)
+
+// tableCell is untyped text from a table. It prints as written, and is interpreted only where
+// a template needs a boolean, number, date or list.
+type tableCell struct{ text, locale string }
+
+// cellItems represents a cell that is false or a list, because text/template takes the truth
+// and the items of a value from its length. The tableCell is stored just past that length.
+type cellItems []any
+
+// Cell returns template data for the text of a table cell, such as f, 2.500 or {a,b}. locale
+// is the locale in which the table was written, or "" if it is unknown.
+func Cell(text, locale string) any {
+	texts, isList := cell.List(text)
+	if value, isBool := cell.Bool(text); !isList && (value || !isBool) && text != "" {
+		return tableCell{text, locale}
+	}
+	items := make(cellItems, 0, len(texts)+1)
+	for _, item := range texts {
+		items = append(items, Cell(item, "en")) // arrays always have decimal points
+	}
+	return append(items, tableCell{text, locale})[:len(texts)]
+}
+
+func asCell(v any) (c tableCell, ok bool) {
+	if items, ok := v.(cellItems); ok {
+		v = items[:len(items)+1][len(items)]
+	}
+	c, ok = v.(tableCell)
+	return c, ok
+}
+
+// cellAsList returns the items of a cell that is a list, and the text of any other cell. It
+// returns other values unchanged.
+func cellAsList(v any) any {
+	c, ok := asCell(v)
+	if !ok {
+		return v
+	}
+	if _, isList := cell.List(c.text); isList {
+		return []any(v.(cellItems))
+	}
+	return c.text
+}
+
+// length replaces text/template's len, which cannot measure a cell.
+func length(v any) (int, error) {
+	switch v := reflect.Indirect(reflect.ValueOf(cellAsList(v))); v.Kind() {
+	case reflect.Invalid:
+		return 0, errNotSet
+	case reflect.String, reflect.Slice, reflect.Array, reflect.Map:
+		return v.Len(), nil
+	default:
+		return 0, fmt.Errorf("len of type %s", v.Type())
+	}
+}
+
+// cellAsNumber returns a cell as a json.Number, and other values unchanged.
+func cellAsNumber(v any) (any, error) {
+	c, ok := asCell(v)
+	if !ok {
+		return v, nil
+	}
+	digits, err := cell.Number(c.text, c.locale)
+	return json.Number(digits), err
+}
+
+// cellAsDate returns a cell as a string with the date in ISO 8601 form, and other values
+// unchanged.
+func cellAsDate(v any) (any, error) {
+	if c, ok := asCell(v); ok {
+		return cell.Date(c.text, c.locale)
+	}
+	return v, nil
+}
+
+// comparableValues returns the operands of a comparison in their basic form. A cell takes the
+// type of the other operand. Against text, it is a number or date only for ordering, so that
+// eq .zip "01067" compares the spelling.
+func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
+	c, isCell := asCell(a)
+	other, bothCells := asCell(b)
+	if !isCell && bothCells {
+		b, a, err = comparableValues(b, a, ordering)
+		return a, b, err
+	}
+	if b = basic(b); !isCell {
+		return basic(a), b, nil
+	}
+	switch text := b.(type) {
+	case bool:
+		if value, ok := cell.Bool(c.text); ok {
+			return value, b, nil
+		}
+	case string:
+		if !bothCells {
+			other = tableCell{text, "en"}
+		}
+		if text != c.text && (ordering || bothCells) {
+			return comparableCells(c, other, ordering)
+		}
+	case int, int64, float64, json.Number:
+		if n, err := cellAsNumber(c); !errors.Is(err, cell.ErrNotNumber) {
+			return basic(n), b, err
+		}
+	}
+	return c.text, b, nil
+}
+
+// comparableCells returns two numbers if both cells are numbers, and otherwise two strings.
+// For ordering, it rewrites dates so that they sort correctly.
+func comparableCells(a, b tableCell, ordering bool) (_, _ any, err error) {
+	x, errA := cellAsNumber(a)
+	y, errB := cellAsNumber(b)
+	if !errors.Is(errA, cell.ErrNotNumber) && !errors.Is(errB, cell.ErrNotNumber) {
+		return basic(x), basic(y), cmp.Or(errA, errB)
+	}
+	if !ordering {
+		return a.text, b.text, nil
+	}
+	x, errA = cell.Date(a.text, a.locale)
+	y, errB = cell.Date(b.text, b.locale)
+	return x, y, cmp.Or(errA, errB)
+}

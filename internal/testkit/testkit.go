@@ -1,4 +1,4 @@
-// Package testkit holds the helpers shared by the tests in cmd/notifier and e2e.
+// Package testkit holds test helpers: binaries, polling, ports and fixtures.
 package testkit
 
 import (
@@ -100,7 +100,7 @@ const Timeout = 3 * time.Minute
 func Eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
 	if !Within(Timeout, cond) {
-		t.Fatalf("after %s still not so: %s", Timeout, what)
+		t.Fatalf("timed out after %s waiting until %s", Timeout, what)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // TestActions replays actions.json against a release's SQLite ledger. It covers the
@@ -114,7 +116,7 @@ func (o *opened) search(query string) (ids []string) {
 func (o *opened) awaitState(state string, ids []string) {
 	o.Helper()
 	for _, id := range ids {
-		eventually(o.T, id+" is "+state, func() bool { return o.notification(id)["state"] == state })
+		testkit.Eventually(o.T, id+" is "+state, func() bool { return o.notification(id)["state"] == state })
 	}
 }
 

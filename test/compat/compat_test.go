@@ -9,20 +9,19 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 	"github.com/notifier/notifier/test/compat/aa7d601"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
@@ -66,53 +65,16 @@ func (r release) config(t *testing.T, name string) string {
 	return dir
 }
 
-// patience ends what hangs. Nothing is measured by it.
-const patience = 5 * time.Minute
-
-// eventually waits until ok, or fails the test.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("after %s still not so: %s", patience, what)
-		}
-	}
-}
-
-// built is the folder of the binary, for all tests.
-var built string
-
 func TestMain(m *testing.M) {
-	os.Exit(func() int {
-		var err error
-		if built, err = os.MkdirTemp("", "compat-*"); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer os.RemoveAll(built)
-		defer servertest.StopShared()
-		return m.Run()
-	}())
+	defer testkit.RemoveBinaries()
+	defer servertest.StopShared()
+	m.Run()
 }
-
-var build = sync.OnceValues(func() (string, error) {
-	bin := filepath.Join(built, "notifier")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "../../cmd/notifier").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the notifier: %w\n%s", err, out)
-	}
-	return bin, nil
-})
 
 // command is a call of the notifier.
 func command(t *testing.T, env []string, args ...string) *exec.Cmd {
 	t.Helper()
-	bin, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(bin, args...)
+	cmd := exec.Command(testkit.Binary(t), args...)
 	cmd.Env = append(os.Environ(), env...)
 	return cmd
 }
@@ -151,7 +113,7 @@ func serve(t *testing.T, dir string, env []string, args ...string) *service {
 			t.Logf("the end of its log:\n%s", log.Bytes()[max(0, log.Len()-3000):])
 		}
 	})
-	hangs := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+	hangs := time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Kill() })
 	stdout := bufio.NewReader(said)
 	line, err := stdout.ReadString('\n')
 	hangs.Stop()
@@ -172,7 +134,7 @@ func serve(t *testing.T, dir string, env []string, args ...string) *service {
 
 func (s *service) grpcAddr(t *testing.T) string {
 	t.Helper()
-	eventually(t, "the server prints its gRPC address", func() bool { return s.grpc.Load() != nil })
+	testkit.Eventually(t, "the server prints its gRPC address", func() bool { return s.grpc.Load() != nil })
 	return *s.grpc.Load()
 }
 
@@ -184,7 +146,7 @@ func (s *service) end(t *testing.T) {
 	}
 	select {
 	case <-s.done:
-	case <-time.After(patience):
+	case <-time.After(testkit.Timeout):
 		t.Fatal("the notifier does not end")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -259,7 +260,7 @@ func (o *opened) onWire(id string, n map[string]any) (again bool) {
 	case o.shared:
 		want = append(want, "pending") // a mail may be under way for twelve minutes
 	}
-	eventually(o.T, fmt.Sprintf("%s is %v", id, want), func() bool { return slices.Contains(want, o.notification(id)["state"].(string)) })
+	testkit.Eventually(o.T, fmt.Sprintf("%s is %v", id, want), func() bool { return slices.Contains(want, o.notification(id)["state"].(string)) })
 	return again
 }
 
@@ -283,7 +284,7 @@ func (o *opened) sent(ids []string) (n int) {
 
 func (o *opened) await(group string, ids []string) {
 	o.Helper()
-	eventually(o.T, fmt.Sprintf("all %d are sent that were %s", len(ids), group), func() bool { return o.sent(ids) == len(ids) })
+	testkit.Eventually(o.T, fmt.Sprintf("all %d are sent that were %s", len(ids), group), func() bool { return o.sent(ids) == len(ids) })
 }
 
 // unchanged compares the states of all that had ended.

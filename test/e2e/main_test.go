@@ -7,6 +7,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -17,6 +18,6 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	servertest.StopShared()
-	removeBinaries()
+	testkit.RemoveBinaries()
 	os.Exit(code)
 }

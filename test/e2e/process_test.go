@@ -22,55 +22,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// binaries caches one build per tag set, because linking takes several seconds.
-var binaries struct {
-	mu  sync.Mutex
-	dir string
-	by  map[string]func() (string, error)
-}
-
-// buildBinary returns the path of a notifier built with tags.
-func buildBinary(t *testing.T, tags ...string) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: the processes that this test needs are not started")
-	}
-	name := strings.Join(tags, ",")
-	binaries.mu.Lock()
-	if binaries.dir == "" {
-		dir, err := os.MkdirTemp("", "notifier-test-")
-		if err != nil {
-			binaries.mu.Unlock()
-			t.Fatal(err)
-		}
-		binaries.dir, binaries.by = dir, map[string]func() (string, error){}
-	}
-	build := binaries.by[name]
-	if build == nil {
-		bin := filepath.Join(binaries.dir, fmt.Sprint(len(binaries.by)), "notifier")
-		build = sync.OnceValues(func() (string, error) {
-			out, err := exec.Command("go", "build", "-ldflags=-s -w", "-tags", name, "-o", bin, "../../cmd/notifier").CombinedOutput()
-			if err != nil {
-				err = fmt.Errorf("%w\n%s", err, out)
-			}
-			return bin, err
-		})
-		binaries.by[name] = build
-	}
-	binaries.mu.Unlock()
-	bin, err := build()
-	if err != nil {
-		t.Fatalf("build with tags %v: %v", tags, err)
-	}
-	return bin
-}
-
-// removeBinaries ends what buildBinary began, when no test runs any more.
-func removeBinaries() {
-	if binaries.dir != "" {
-		_ = os.RemoveAll(binaries.dir) // a folder for temporary files
-	}
-}
+var buildBinary = testkit.Binary
 
 // server is a "notifier serve" that is killed and started again in one folder.
 type server struct {

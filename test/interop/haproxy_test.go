@@ -48,7 +48,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 		for i := range perRound {
 			s.enqueue(fmt.Sprintf("cut-%d-%d", round, i), device(i))
 		}
-		eventually(t, "the provider has received every push", func() bool { return len(provider.Effects()) >= want })
+		testkit.Eventually(t, "the provider has received every push", func() bool { return len(provider.Effects()) >= want })
 		backend.Cut()
 		for i := range perRound {
 			// Replaying the idempotency key waits for the outcome.
@@ -121,7 +121,7 @@ func startHAProxy(t *testing.T, f simulate.Files, backend string) string {
 		program = "/usr/sbin/haproxy" // on Debian, only root has sbin in PATH
 	}
 	start(t, dir, program, "-db", "-f", config)
-	eventually(t, "HAProxy is listening", func() bool {
+	testkit.Eventually(t, "HAProxy is listening", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil
 	})

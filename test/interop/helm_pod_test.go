@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // manifest has the fields of a Kubernetes object that are needed to run its pod locally.
@@ -115,10 +117,7 @@ func (p localPod) mount(release objects, spec podSpec) {
 func (p localPod) envArgs(c container) (args []string) {
 	p.t.Helper()
 	if c.Command == nil {
-		bin, err := binary()
-		if err != nil {
-			p.t.Fatal(err)
-		}
+		bin := testkit.Binary(t)
 		c.Command = []string{bin}
 	}
 	pairs := []string{"/etc/notifier", p.config}

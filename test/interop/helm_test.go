@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -109,7 +110,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 				if got := statusWithKey(t, key, "POST", base+"/v1/notifications", body); got != http.StatusAccepted {
 					t.Fatalf("send: got %d, want 202", got)
 				}
-				eventually(t, "the webhook contains "+want, func() bool { return strings.Contains(fmt.Sprint(received.Load()), want) })
+				testkit.Eventually(t, "the webhook contains "+want, func() bool { return strings.Contains(fmt.Sprint(received.Load()), want) })
 			}
 			deliver("old", "Hello, ")
 
@@ -119,7 +120,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			}
 			secrets["notifier"]["orders.sha256"] = hash("new")
 			pod.mount(upgraded, spec)
-			eventually(t, "the new API key reads the event feed", func() bool { return statusWithKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
+			testkit.Eventually(t, "the new API key reads the event feed", func() bool { return statusWithKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
 			deliver("new", "Welcome")
 		})
 	}

@@ -17,40 +17,18 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
-// patience is how long anything that must happen may take on a busy machine.
-const patience = time.Minute
-
-// built is the folder that binary builds into.
-var built string
-
 func TestMain(m *testing.M) {
-	code := m.Run()
-	servertest.StopShared()
-	if built != "" {
-		_ = os.RemoveAll(built) // a folder for temporary files
-	}
-	os.Exit(code)
+	defer testkit.RemoveBinaries()
+	defer servertest.StopShared()
+	m.Run()
 }
-
-// binary builds the notifier, once for all tests.
-var binary = sync.OnceValues(func() (bin string, err error) {
-	if built, err = os.MkdirTemp("", "notifier-interop-"); err != nil {
-		return "", err
-	}
-	bin = filepath.Join(built, "notifier")
-	if out, err := exec.Command("go", "build", "-o", bin, "../../cmd/notifier").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the notifier: %w\n%s", err, out)
-	}
-	return bin, nil
-})
 
 // start runs a program until the test ends and returns its stdout. What it says
 // on stderr is shown when the test fails.
@@ -95,18 +73,6 @@ func cached(t *testing.T, name string) string {
 	return path
 }
 
-// eventually waits until ok, or fails the test.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("after %s still not so: %s", patience, what)
-		}
-	}
-}
-
 // call makes a request and reads the JSON that comes back.
 func call(t *testing.T, method, url, contentType, body string, into any) (status int) {
 	t.Helper()
@@ -147,10 +113,7 @@ func serve(t *testing.T, channel, account, template string) *service {
 
 func serveWithOrder(t *testing.T, order notifier.Order, channel, account, template string) *service {
 	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := testkit.Binary(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"notifier.yaml": "listen: {http: \"127.0.0.1:0\"}\nchannels: {" + channel + ": {main: " + account + "}}\n",

@@ -65,7 +65,7 @@ func TestMail_Mailpit(t *testing.T) {
 	t.Parallel()
 	web, smtp := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
-	eventually(t, "Mailpit answers", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	testkit.Eventually(t, "Mailpit answers", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	lossy := loseOneReply(t, smtp)
 	s := serve(t, "email", `{smtp: "smtp://`+lossy+`", tls: none, from: "Shop <no-reply@example.com>", allow_private: true}`,
 		"subject: \"For {{.name}}\"\ntext: \"Dear {{.name}}\"\nhtml: \"<p>Dear {{.name}}</p>\"\n")

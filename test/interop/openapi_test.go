@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // The TypeScript generated from /openapi.json passes tsc --strict, rejects invalid
@@ -29,7 +31,7 @@ func TestOpenAPI_GeneratedClient(t *testing.T) {
 	}
 	node := func(args ...string) string {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "node", args...)
 		cmd.Dir = dir

@@ -14,6 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // program is a program that a page shows, under a mark with its file's name:
@@ -103,7 +104,7 @@ func wantOne(t *testing.T, url, name, first, again string) {
 		return
 	}
 	var n notifier.Notification
-	eventually(t, name+": its message is sent", func() bool {
+	testkit.Eventually(t, name+": its message is sent", func() bool {
 		return call(t, http.MethodGet, url+"/v1/notifications/"+id, "", "", &n) == http.StatusOK && n.State == notifier.StateSent
 	})
 	if n.Repeats != 1 {
@@ -149,10 +150,7 @@ func installation(t *testing.T) (url string, providers *simulate.Server) {
 // bothDoors is an installation with the address at which it serves gRPC.
 func bothDoors(t *testing.T) (url, wire string, providers *simulate.Server) {
 	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := testkit.Binary(t)
 	dir := t.TempDir()
 	if out, err := exec.Command(bin, "init", "-simulated", dir).CombinedOutput(); err != nil {
 		t.Fatalf("init: %v\n%s", err, out)

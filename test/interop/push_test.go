@@ -27,7 +27,7 @@ func TestWebPush_Testing(t *testing.T) {
 	}
 	base := "http://localhost:" + port
 	start(t, t.TempDir(), "node", cached(t, "node_modules/web-push-testing/src/bin/server.js"), port)
-	eventually(t, "web-push-testing answers", func() bool {
+	testkit.Eventually(t, "web-push-testing answers", func() bool {
 		return call(t, http.MethodPost, base+"/status", "application/json", "{}", nil) == http.StatusOK
 	})
 	key, err := ecdh.P256().GenerateKey(rand.Reader)

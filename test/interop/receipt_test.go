@@ -18,13 +18,10 @@ import (
 // Mailpit receives the example receipt in both languages, with its PDF, a cc and a bcc.
 func TestMail_Receipt(t *testing.T) {
 	t.Parallel()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := testkit.Binary(t)
 	web, smtp, dir := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t), t.TempDir()
 	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
-	eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	testkit.Eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	if err := os.CopyFS(dir+"/templates", os.DirFS("../../examples/templates")); err != nil {
 		t.Fatal(err)
 	}

@@ -10,16 +10,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
 // A node names a Redis that is too old for its caps, and has nothing against a Valkey,
 // which says that it is a Redis 7.
 func TestRedis_OlderOnesAndOthers(t *testing.T) {
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := testkit.Binary(t)
 	for program, want := range map[string]string{"redis-6": "redis_config: the Redis server version is 6.2", "valkey": ""} {
 		t.Run(program, func(t *testing.T) {
 			folder, err := filepath.Abs(filepath.Join(".cache", program))

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/oauth2/google"
 
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 func simulator(t *testing.T) *simulate.Server {
@@ -51,7 +52,7 @@ func ask(t *testing.T, name string, question, answer any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "node", script(t, name), string(in))
 	cmd.Env = environment(t)

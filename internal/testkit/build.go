@@ -1,0 +1,79 @@
+package testkit
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const module = "github.com/notifier/notifier"
+
+// builds caches this process's binaries, because linking takes several seconds.
+var builds struct {
+	mu       sync.Mutex
+	dirs     []string
+	byTarget map[string]func() (string, error)
+}
+
+// Binary returns the path of a notifier built with tags. See Build.
+func Binary(t testing.TB, tags ...string) string {
+	t.Helper()
+	return Build(t, "cmd/notifier", tags...)
+}
+
+// Build compiles a main package of this module once per set of tags, and returns the path of
+// the binary. With -short, it skips the test. TestMain must call RemoveBinaries.
+func Build(t testing.TB, pkg string, tags ...string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: this test starts processes")
+	}
+	tagList := strings.Join(slices.Sorted(slices.Values(tags)), ",")
+	target := pkg + " " + tagList
+	builds.mu.Lock()
+	build := builds.byTarget[target]
+	if build == nil {
+		build = sync.OnceValues(func() (string, error) { return compile(pkg, tagList) })
+		if builds.byTarget == nil {
+			builds.byTarget = map[string]func() (string, error){}
+		}
+		builds.byTarget[target] = build
+	}
+	builds.mu.Unlock()
+	bin, err := build()
+	if err != nil {
+		t.Fatalf("build %s with tags %v: %v", pkg, tags, err)
+	}
+	return bin
+}
+
+func compile(pkg, tags string) (string, error) {
+	dir, err := os.MkdirTemp("", "notifier-test-")
+	if err != nil {
+		return "", err
+	}
+	builds.mu.Lock()
+	builds.dirs = append(builds.dirs, dir)
+	builds.mu.Unlock()
+	bin := filepath.Join(dir, path.Base(pkg))
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-tags", tags, "-o", bin, path.Join(module, pkg)).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w\n%s", err, out)
+	}
+	return bin, nil
+}
+
+// RemoveBinaries deletes everything that Build has compiled.
+func RemoveBinaries() {
+	builds.mu.Lock()
+	defer builds.mu.Unlock()
+	for _, dir := range builds.dirs {
+		_ = os.RemoveAll(dir)
+	}
+	builds.dirs, builds.byTarget = nil, nil
+}

@@ -22,8 +22,8 @@ func TestActions(t *testing.T) {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			s := surface{}
-			s.requests(t, r, "actions.json", openSQLite(t, r).service)
-			s.compare(t, r, "actions.txt")
+			s.replayRequests(t, r, "actions.json", openSQLite(t, r).service)
+			s.compareBaseline(t, r, "actions.txt")
 		})
 	}
 }
@@ -31,39 +31,39 @@ func TestActions(t *testing.T) {
 // checkActions checks a ledger that contains cancellations, resolutions and redrives.
 // Replaying them must send nothing, and new actions must work on the stored deliveries.
 func (o *opened) checkActions() {
-	o.answers()
+	o.compareRecording()
 	for query, want := range o.Searches {
-		if got := o.search(query); !slices.Equal(got, want) {
+		if got := o.searchIDs(query); !slices.Equal(got, want) {
 			o.Errorf("search %s: got %v, want %v", query, got, want)
 		}
 	}
 
 	for group, body := range o.Requests {
-		o.differ("replay of "+group, o.Groups[group][0], o.send(http.StatusOK, body))
+		o.compareJSON("replay of "+group, o.Groups[group][0], o.sendNotification(http.StatusOK, body))
 	}
-	o.act(http.StatusOK, "redrive", `{}`, "redriven_unknown", "redriven_paused", "redriven_cancelled", "redriven_send_first", "redriven_dead")
-	o.act(http.StatusConflict, "redrive", `{}`, "unknown", "resolved_sent", "cancelled_by_id")
-	o.act(http.StatusConflict, "resolve", `{"sent": false, "force": true, "redrive": true}`, "resolved_sent")
+	o.applyAction(http.StatusOK, "redrive", `{}`, "redriven_unknown", "redriven_paused", "redriven_cancelled", "redriven_send_first", "redriven_dead")
+	o.applyAction(http.StatusConflict, "redrive", `{}`, "unknown", "resolved_sent", "cancelled_by_id")
+	o.applyAction(http.StatusConflict, "resolve", `{"sent": false, "force": true, "redrive": true}`, "resolved_sent")
 	o.awaitState("sent", o.Groups["due"])
-	o.sentExactly(o.Groups["due"])
+	o.checkSentExactly(o.Groups["due"])
 
-	o.expect(http.StatusOK, "DELETE /v1/pauses/"+o.Pause+"?why=checked", "")
-	o.act(http.StatusOK, "redrive", `{}`, "dead", "resolved_not_sent")
-	o.act(http.StatusOK, "resolve", `{"sent": true, "force": true}`, "unknown")
-	o.differ("cancelled", 1.0, o.expect(http.StatusOK, "DELETE /v1/notifications/"+o.Groups["scheduled"][0], "")["cancelled"])
+	o.expectStatus(http.StatusOK, "DELETE /v1/pauses/"+o.Pause+"?why=checked", "")
+	o.applyAction(http.StatusOK, "redrive", `{}`, "dead", "resolved_not_sent")
+	o.applyAction(http.StatusOK, "resolve", `{"sent": true, "force": true}`, "unknown")
+	o.compareJSON("cancelled", 1.0, o.expectStatus(http.StatusOK, "DELETE /v1/notifications/"+o.Groups["scheduled"][0], "")["cancelled"])
 	sendNew := func(group string) string {
 		body := o.Requests[group]
 		body["key"] = "new-" + group
-		return o.send(http.StatusAccepted, body)
+		return o.sendNotification(http.StatusAccepted, body)
 	}
 	o.awaitState("suppressed", []string{sendNew("suppressed_file"), sendNew("suppressed_person"), sendNew("suppressed_number")})
-	want := append(o.members("due", "paused", "redriven_paused", "dead", "resolved_not_sent"), sendNew("unsuppressed"))
+	want := append(o.groupIDs("due", "paused", "redriven_paused", "dead", "resolved_not_sent"), sendNew("unsuppressed"))
 	o.awaitState("sent", slices.Concat(want, o.Groups["unknown"]))
-	o.sentExactly(append(want, o.settle()...))
+	o.checkSentExactly(append(want, o.flushAndStop()...))
 }
 
-// members returns the notification IDs in the given groups.
-func (o *opened) members(groups ...string) (ids []string) {
+// groupIDs returns the notification IDs in the given groups.
+func (o *opened) groupIDs(groups ...string) (ids []string) {
 	for _, group := range groups {
 		if len(o.Groups[group]) == 0 {
 			o.Fatalf("the ledger has no group %q", group)
@@ -73,37 +73,37 @@ func (o *opened) members(groups ...string) (ids []string) {
 	return ids
 }
 
-// expect makes a request that must return the given status and a JSON object.
-func (o *opened) expect(status int, request, body string) map[string]any {
+// expectStatus makes a request that must return the given status and a JSON object.
+func (o *opened) expectStatus(status int, request, body string) map[string]any {
 	o.Helper()
-	response, value := o.ask(o.T, request, body)
+	response, value := o.sendRequest(o.T, request, body)
 	if response.StatusCode != status {
 		o.Fatalf("%s: got %s, %v; want %d", request, response.Status, value, status)
 	}
 	return value.(map[string]any)
 }
 
-// send posts a notification and returns its ID.
-func (o *opened) send(status int, body map[string]any) string {
+// sendNotification posts a notification and returns its ID.
+func (o *opened) sendNotification(status int, body map[string]any) string {
 	o.Helper()
 	b, err := json.Marshal(body)
 	must(o.T, err)
-	return o.expect(status, "POST /v1/notifications", string(b))["id"].(string)
+	return o.expectStatus(status, "POST /v1/notifications", string(b))["id"].(string)
 }
 
-// act applies an action to the first delivery of each notification in the groups.
-func (o *opened) act(status int, action, body string, groups ...string) {
+// applyAction applies an action to the first delivery of each notification in the groups.
+func (o *opened) applyAction(status int, action, body string, groups ...string) {
 	o.Helper()
-	for _, id := range o.members(groups...) {
-		first := o.notification(id)["deliveries"].([]any)[0].(map[string]any)
-		o.expect(status, "POST /v1/deliveries/"+first["id"].(string)+"/"+action, body)
+	for _, id := range o.groupIDs(groups...) {
+		first := o.getNotification(id)["deliveries"].([]any)[0].(map[string]any)
+		o.expectStatus(status, "POST /v1/deliveries/"+first["id"].(string)+"/"+action, body)
 	}
 }
 
-// search returns the notification IDs on all pages of a query.
-func (o *opened) search(query string) (ids []string) {
+// searchIDs returns the notification IDs on all pages of a query.
+func (o *opened) searchIDs(query string) (ids []string) {
 	for cursor := ""; ; {
-		page := o.expect(http.StatusOK, "GET /v1/notifications?"+query+"&limit=7&cursor="+cursor, "")
+		page := o.expectStatus(http.StatusOK, "GET /v1/notifications?"+query+"&limit=7&cursor="+cursor, "")
 		for _, n := range page["notifications"].([]any) {
 			ids = append(ids, n.(map[string]any)["id"].(string))
 		}
@@ -116,19 +116,19 @@ func (o *opened) search(query string) (ids []string) {
 func (o *opened) awaitState(state string, ids []string) {
 	o.Helper()
 	for _, id := range ids {
-		testkit.Eventually(o.T, id+" is "+state, func() bool { return o.notification(id)["state"] == state })
+		testkit.Eventually(o.T, id+" is "+state, func() bool { return o.getNotification(id)["state"] == state })
 	}
 }
 
-// sentExactly checks that the provider received each of ids once, and nothing else.
-func (o *opened) sentExactly(ids []string) {
+// checkSentExactly checks that the provider received each of ids once, and nothing else.
+func (o *opened) checkSentExactly(ids []string) {
 	o.Helper()
 	for _, id := range ids {
-		if got := o.provider.times(id); got != 1 {
+		if got := o.provider.countMessages(id); got != 1 {
 			o.Errorf("%s was sent %d times, want once", id, got)
 		}
 	}
-	for _, id := range o.provider.received() {
+	for _, id := range o.provider.receivedIDs() {
 		if !slices.Contains(ids, id) {
 			o.Errorf("%s was sent, want never", id)
 		}

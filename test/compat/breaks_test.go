@@ -11,28 +11,28 @@ import (
 	"testing"
 )
 
-// planted is what a careless change could do: in the files that have it, old is
-// written as new. said is how the checks tell of it.
-type planted struct{ what, files, old, new, said string }
+// breakingChange replaces old with new in the files that match a glob. If old is empty, it
+// creates the file. The checks must then print want.
+type breakingChange struct{ what, files, old, new, want string }
 
-// TestBreaks plants breaks and looks whether the checks tell of each. The tree
-// stays as it is: the go command takes changed copies for the files.
+// TestBreaks verifies that the checks report each kind of breaking change. It applies the
+// changes through a build overlay, so the source tree is not modified.
 func TestBreaks(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		check  string
 		args   []string
-		breaks []planted
+		breaks []breakingChange
 	}{
-		{"compiler", []string{"build", "./test/compat/..."}, []planted{
+		{"compiler", []string{"build", "./test/compat/..."}, []breakingChange{
 			{"an exported name", "examples/*.go", "func Files()", "func folders()", "undefined: examples.Files"},
 			{"a generated gRPC name", "proto/notifier/v1/*.go", "GetWaited()", "getWaited()", "GetWaited undefined"},
 			{"an exported field", "rates/ratestest/*.go", "Exact", "Precise", "v.Exact undefined"},
 		}},
-		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./test/compat"}, []planted{
+		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./test/compat"}, []breakingChange{
 			{"a flag", "internal/cli/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},
 			{"a metric", "internal/server/service/*.go", `"notifier_ledger_commits_total"`, `"notifier_commits_total"`, "gone: metric notifier_ledger_commits_total"},
-			{"a field of an answer", "api/get.go", `json:"degraded"`, `json:"worse"`, "gone: GET /readyz: 200 .degraded slice"},
+			{"a field of a response", "api/get.go", `json:"degraded"`, `json:"worse"`, "gone: GET /readyz: 200 .degraded slice"},
 			{"an operation ID", "api/openapi.json", `"getHealth"`, `"health"`, `gone: openapi.paths./healthz.get.operationId "getHealth"`},
 			{"a field of a command's output", "internal/cli/keys.go", `json:"line"`, `json:"row"`, "-json: 0 .line string"},
 			{"the encoding of a gRPC field", "proto/notifier/v1/notifier.pb.go", `repeats\x18\f \x01(\x05`, `repeats\x18\f \x01(\x11`, "gone: field notifier.v1.Notification.repeats = 12 optional int32"},
@@ -45,25 +45,25 @@ func TestBreaks(t *testing.T) {
 			t.Parallel()
 			cmd := exec.Command("go", c.args...)
 			cmd.Dir = "../.."
-			cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay(t, c.breaks))
-			said, err := cmd.CombinedOutput()
+			cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+writeOverlay(t, c.breaks))
+			output, err := cmd.CombinedOutput()
 			if err == nil {
 				t.Errorf("go %s passes", strings.Join(c.args, " "))
 			}
 			for _, b := range c.breaks {
-				if !strings.Contains(string(said), b.said) {
-					t.Errorf("without %s nothing says %q", b.what, b.said)
+				if !strings.Contains(string(output), b.want) {
+					t.Errorf("breaking %s is not reported as %q", b.what, b.want)
 				}
 			}
 			if t.Failed() {
-				t.Logf("it says\n%s", said)
+				t.Logf("output:\n%s", output)
 			}
 		})
 	}
 }
 
-// overlay writes the changed copies, and the file that names them to the go command.
-func overlay(t *testing.T, breaks []planted) string {
+// writeOverlay writes the modified files, and returns the path for the go command's -overlay flag.
+func writeOverlay(t *testing.T, breaks []breakingChange) string {
 	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -95,7 +95,7 @@ func overlay(t *testing.T, breaks []planted) string {
 			}
 		}
 		if len(replace) == before {
-			t.Fatalf("%s has no %s any more: plant the loss of %s elsewhere", b.files, b.old, b.what)
+			t.Fatalf("%s no longer contains %s: break %s in another file", b.files, b.old, b.what)
 		}
 	}
 	list, err := json.Marshal(map[string]any{"Replace": replace})

@@ -1,8 +1,7 @@
 //go:build compat
 
-// Package compat holds the notifier to what was released: programs written
-// against a release, requests and files made for it, and ledgers stored with it
-// must keep working. Every release has a folder here.
+// Package compat checks that the programs, requests, configuration files and ledgers of
+// every release still work. Each release has a folder of baselines here.
 package compat
 
 import (
@@ -27,11 +26,11 @@ import (
 	"github.com/notifier/notifier/test/compat/v1a055ab"
 )
 
-// release is a version whose users are kept from breaks.
+// release describes the baselines of a released version.
 type release struct {
-	name string // of its folder
+	name string // the folder name
 	tags []aa7d601.Tag
-	// checkLedger checks the release's stored ledgers. It is nil if there are none.
+	// checkLedger checks one of the release's stored ledgers.
 	checkLedger func(*opened)
 	grpc        bool // the folder has descriptor.binpb
 	actions     bool // the folder has actions.json
@@ -49,11 +48,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// file is the path of a file that the release left.
+// file returns the path of one of the release's baseline files.
 func (r release) file(name string) string { return filepath.Join(r.name, "testdata", name) }
 
-// config returns a folder with one of the release's configurations and keys for it.
-func (r release) config(t *testing.T, name string) string {
+// copyConfig copies one of the release's configurations to a temporary folder, and adds key files.
+func (r release) copyConfig(t *testing.T, name string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(r.file(name))); err != nil {
@@ -71,8 +70,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// command is a call of the notifier.
-func command(t *testing.T, env []string, args ...string) *exec.Cmd {
+func notifierCommand(t *testing.T, env []string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(testkit.Binary(t), args...)
 	cmd.Env = append(os.Environ(), env...)
@@ -84,25 +82,25 @@ type service struct {
 	url  string
 	grpc atomic.Pointer[string] // set when the server prints its gRPC address
 	dir  string                 // contains the configuration
-	key  string                 // what it is asked with
+	key  string                 // the API key for requests
 	cmd  *exec.Cmd
 	done chan struct{}
 }
 
-// serve starts the notifier with the configuration in dir, and returns when it
+// startServer starts the notifier with the configuration in dir, and returns when it
 // accepts notifications.
-func serve(t *testing.T, dir string, env []string, args ...string) *service {
+func startServer(t *testing.T, dir string, env []string, args ...string) *service {
 	t.Helper()
-	cmd := command(t, env, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, args...)...)
+	cmd := notifierCommand(t, env, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, args...)...)
 	s := &service{dir: dir, cmd: cmd, done: make(chan struct{})}
 	var log bytes.Buffer
-	said, out := io.Pipe()
+	pipe, out := io.Pipe()
 	cmd.Stdout, cmd.Stderr = out, &log
 	if err := servertest.Start(cmd); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = cmd.Wait() // what it said tells why it ended
+		_ = cmd.Wait() // the log shows why it exited
 		_ = out.Close()
 		close(s.done)
 	}()
@@ -110,13 +108,13 @@ func serve(t *testing.T, dir string, env []string, args ...string) *service {
 		_ = cmd.Process.Kill()
 		<-s.done
 		if t.Failed() {
-			t.Logf("the end of its log:\n%s", log.Bytes()[max(0, log.Len()-3000):])
+			t.Logf("end of the server log:\n%s", log.Bytes()[max(0, log.Len()-3000):])
 		}
 	})
-	hangs := time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Kill() })
-	stdout := bufio.NewReader(said)
+	watchdog := time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Kill() })
+	stdout := bufio.NewReader(pipe)
 	line, err := stdout.ReadString('\n')
-	hangs.Stop()
+	watchdog.Stop()
 	go func() {
 		for lines := bufio.NewScanner(stdout); lines.Scan(); {
 			if addr, ok := strings.CutSuffix(strings.TrimPrefix(lines.Text(), "listening on "), " for gRPC"); ok {
@@ -126,7 +124,7 @@ func serve(t *testing.T, dir string, env []string, args ...string) *service {
 	}()
 	url, ok := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
 	if err != nil || !ok {
-		t.Fatalf("the notifier does not start: it said %q", line)
+		t.Fatalf("the server did not start: got output %q", line)
 	}
 	s.url = url
 	return s
@@ -138,8 +136,8 @@ func (s *service) grpcAddr(t *testing.T) string {
 	return *s.grpc.Load()
 }
 
-// end has the calls under way end, and the process after them.
-func (s *service) end(t *testing.T) {
+// stop shuts the server down gracefully, so requests in flight finish first.
+func (s *service) stop(t *testing.T) {
 	t.Helper()
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
@@ -147,13 +145,13 @@ func (s *service) end(t *testing.T) {
 	select {
 	case <-s.done:
 	case <-time.After(testkit.Timeout):
-		t.Fatal("the notifier does not end")
+		t.Fatal("the server did not exit")
 	}
 }
 
-// ask makes a request, such as "GET /readyz", and returns its answer. A body
-// that is JSON is in value.
-func (s *service) ask(t *testing.T, request, body string, header ...string) (answer *http.Response, value any) {
+// sendRequest sends a request such as "GET /readyz". value is the response body: decoded if it
+// is JSON, otherwise a string.
+func (s *service) sendRequest(t *testing.T, request, body string, header ...string) (response *http.Response, value any) {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader(body))
@@ -167,16 +165,16 @@ func (s *service) ask(t *testing.T, request, body string, header ...string) (ans
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	if answer, err = http.DefaultClient.Do(r); err != nil {
+	if response, err = http.DefaultClient.Do(r); err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if value = string(text); err == nil && strings.HasSuffix(strings.Split(answer.Header.Get("Content-Type"), ";")[0], "json") {
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if value = string(text); err == nil && strings.HasSuffix(strings.Split(response.Header.Get("Content-Type"), ";")[0], "json") {
 		err = json.Unmarshal(text, &value)
 	}
 	if err != nil {
 		t.Fatalf("%s: %v", request, err)
 	}
-	return answer, value
+	return response, value
 }

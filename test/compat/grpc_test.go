@@ -40,7 +40,7 @@ func TestDescriptor(t *testing.T) {
 				must(t, os.WriteFile(r.file("descriptor.binpb"), b, 0o644))
 			}
 			got := wireSurface(current)
-			for line := range wireSurface(r.descriptor(t)) {
+			for line := range wireSurface(r.readDescriptor(t)) {
 				if !got[line] {
 					t.Errorf("gone: %s", line)
 				}
@@ -49,8 +49,8 @@ func TestDescriptor(t *testing.T) {
 	}
 }
 
-// descriptor returns the release's compiled notifier.proto.
-func (r release) descriptor(t *testing.T) protoreflect.FileDescriptor {
+// readDescriptor returns the release's compiled notifier.proto.
+func (r release) readDescriptor(t *testing.T) protoreflect.FileDescriptor {
 	t.Helper()
 	b, err := os.ReadFile(r.file("descriptor.binpb"))
 	must(t, err)
@@ -71,11 +71,11 @@ func wireSurface(file protoreflect.FileDescriptor) surface {
 			s.add("rpc %s(%s) %s streaming=%t,%t", m.FullName(), m.Input().FullName(), m.Output().FullName(), m.IsStreamingClient(), m.IsStreamingServer())
 		}
 	}
-	s.messages(file.Messages())
+	s.addMessages(file.Messages())
 	return s
 }
 
-func (s surface) messages(all protoreflect.MessageDescriptors) {
+func (s surface) addMessages(all protoreflect.MessageDescriptors) {
 	for i := range all.Len() {
 		m := all.Get(i)
 		for j := range m.Fields().Len() {
@@ -89,7 +89,7 @@ func (s surface) messages(all protoreflect.MessageDescriptors) {
 			}
 			s.add("field %s = %d %s %s json=%s", f.FullName(), f.Number(), f.Cardinality(), kind, f.JSONName())
 		}
-		s.messages(m.Messages())
+		s.addMessages(m.Messages())
 	}
 }
 
@@ -126,6 +126,6 @@ func (s surface) callGRPC(t *testing.T, file protoreflect.FileDescriptor, servic
 	b, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(out)
 	must(t, err)
 	must(t, json.Unmarshal(b, &value))
-	s.fields(at+" ", value)
+	s.addFields(at+" ", value)
 	return value
 }

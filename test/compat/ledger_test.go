@@ -19,16 +19,16 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// stored is what a release answered about a ledger when that was stored.
-type stored struct {
+// recording holds a release's responses for a ledger, taken when the ledger was saved.
+type recording struct {
 	Notifications map[string]map[string]any // by key
 	Suppressions  []map[string]any
 	Pauses        []map[string]any
-	// Link is how reader@example.com ends the type fx_mail, from a mail that was sent.
+	// Link is the unsubscribe link from an fx_mail email to reader@example.com.
 	Link string
-	// Pause is the id of the one that holds the group paused.
+	// Pause is the ID of the pause that blocks the group "paused".
 	Pause string
-	// Groups are the ids of all notifications by what had become of them.
+	// Groups lists the notification IDs by scenario.
 	Groups map[string][]string
 	// States counts the deliveries of each group by "state/reason".
 	States map[string]map[string]int
@@ -38,39 +38,35 @@ type stored struct {
 	Searches map[string][]string
 }
 
-// ended are the groups whose deliveries had all ended: they stay as they are.
-var ended = []string{"sent", "many", "mail", "unknown", "unknowns_used", "rejected", "dead", "undelivered", "suppressed", "capped", "expired", "repeated"}
+// finishedGroups have only finished deliveries, which must not change.
+var finishedGroups = []string{"sent", "many", "mail", "unknown", "unknowns_used", "rejected", "dead", "undelivered", "suppressed", "capped", "expired", "repeated"}
 
-// opened is a ledger of then that the notifier of now has opened.
+// opened is the current server, running on a copy of a release's ledger.
 type opened struct {
 	*testing.T
 	*service
 	provider *provider
-	stored
-	shared bool // over Postgres
+	recording
+	postgres bool
 }
 
 func TestLedger(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
-		if r.checkLedger == nil {
-			continue
-		}
 		t.Run(r.name+"/sqlite", func(t *testing.T) {
 			t.Parallel()
 			r.checkLedger(openSQLite(t, r))
 		})
 		t.Run(r.name+"/postgres", func(t *testing.T) {
 			t.Parallel()
-			dir := r.config(t, "config")
+			dir := r.copyConfig(t, "config")
 			server := servertest.SharedPostgres(t)
 			database := server.Database(t)
 			if server.RestoreDump(database, r.file("ledger.dump")) != nil {
 				t.FailNow()
 			}
-			// Nothing is old enough to be dropped, whatever the day.
-			keepRecords(t, filepath.Join(dir, "notifier.yaml"))
-			r.checkLedger(open(t, r, dir, "postgres", database, servertest.NewRedis(t).URL(), "-migrate"))
+			disableRetention(t, filepath.Join(dir, "notifier.yaml"))
+			r.checkLedger(openLedger(t, r, dir, "postgres", database, servertest.NewRedis(t).URL(), "-migrate"))
 		})
 	}
 }
@@ -78,14 +74,15 @@ func TestLedger(t *testing.T) {
 // openSQLite starts a server on a copy of the release's SQLite ledger.
 func openSQLite(t *testing.T, r release) *opened {
 	t.Helper()
-	dir := r.config(t, "config")
+	dir := r.copyConfig(t, "config")
 	b, err := os.ReadFile(r.file("ledger.sqlite"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "ledger.db"), b, 0o600))
-	return open(t, r, dir, "sqlite", "sqlite:ledger.db", "memory")
+	return openLedger(t, r, dir, "sqlite", "sqlite:ledger.db", "memory")
 }
 
-func keepRecords(t *testing.T, config string) {
+// disableRetention keeps the stored notifications from being deleted as they age.
+func disableRetention(t *testing.T, config string) {
 	t.Helper()
 	b, err := os.ReadFile(config)
 	if err == nil {
@@ -96,19 +93,19 @@ func keepRecords(t *testing.T, config string) {
 	}
 }
 
-func open(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
+func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
 	t.Helper()
-	o := &opened{T: t, provider: newProvider(t), shared: kind == "postgres"}
+	o := &opened{T: t, provider: newProvider(t), postgres: kind == "postgres"}
 	b, err := os.ReadFile(r.file(kind + ".json"))
 	if err == nil {
-		err = json.Unmarshal(b, &o.stored)
+		err = json.Unmarshal(b, &o.recording)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	const nobody = "127.0.0.1:1" // what was sent by push is not due again
-	o.service = serve(t, dir, []string{
-		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + nobody, "FX_FCM=" + nobody,
+	const unused = "127.0.0.1:1" // no stored APNs or FCM delivery is outstanding
+	o.service = startServer(t, dir, []string{
+		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
 		"FX_HTTP=" + o.provider.web.Listener.Addr().String(), "FX_SMTP=smtp://" + o.provider.mail.Addr().String(), "FX_SMTP_TLS=none",
 	}, args...)
 	return o
@@ -116,58 +113,58 @@ func open(t *testing.T, r release, dir, kind, ledger, claims string, args ...str
 
 // checkRecovery checks a ledger that was copied while deliveries were in flight.
 func (o *opened) checkRecovery() {
-	o.answers()
-	o.await("due", o.Groups["due"])
-	o.repeat()
-	o.unsubscribe()
+	o.compareRecording()
+	o.awaitSent("due", o.Groups["due"])
+	o.replayEmails()
+	o.followUnsubscribeLink()
 
-	// What was on the wire goes out once more under send-first, and never under
-	// claim-first. Of the text messages receipts had come.
+	// Deliveries that were in flight are retried under send_first, but never under
+	// claim_first. The SMS deliveries already have receipts.
 	var again []string
-	never := slices.Concat(o.Groups["bad"], o.far())
-	for _, name := range ended {
+	never := slices.Concat(o.Groups["bad"], o.scheduledIDs())
+	for _, name := range finishedGroups {
 		never = append(never, o.Groups[name]...)
 	}
 	for _, id := range o.Groups["onwire"] {
-		n := o.notification(id)
-		if o.onWire(id, n) {
+		n := o.getNotification(id)
+		if o.awaitRecovery(id, n) {
 			again = append(again, id)
 		} else {
 			never = append(never, id)
 		}
 	}
-	o.await("on the wire", again)
+	o.awaitSent("in flight", again)
 
-	if got := o.sent(o.Groups["paused"]); got != 0 {
-		o.Errorf("%d of those that are paused were sent", got)
+	if got := o.countSent(o.Groups["paused"]); got != 0 {
+		o.Errorf("%d paused notifications were sent", got)
 	}
-	if answer, _ := o.ask(o.T, "DELETE /v1/pauses/"+o.Pause+"?why=checked", ""); answer.StatusCode != http.StatusOK {
-		o.Errorf("resume: got %s", answer.Status)
+	if response, _ := o.sendRequest(o.T, "DELETE /v1/pauses/"+o.Pause+"?why=checked", ""); response.StatusCode != http.StatusOK {
+		o.Errorf("resume: got %s", response.Status)
 	}
-	o.await("paused", o.Groups["paused"])
-	o.unchanged()
-	o.settle()
+	o.awaitSent("paused", o.Groups["paused"])
+	o.checkFinishedGroups()
+	o.flushAndStop()
 
 	for _, id := range slices.Concat(o.Groups["due"], again, o.Groups["paused"]) {
-		if got := o.provider.times(id); got != 1 {
+		if got := o.provider.countMessages(id); got != 1 {
 			o.Errorf("%s was sent %d times, want once", id, got)
 		}
 	}
 	for _, id := range never {
-		if got := o.provider.times(id); got != 0 {
+		if got := o.provider.countMessages(id); got != 0 {
 			o.Errorf("%s was sent %d times, want never", id, got)
 		}
 	}
 }
 
-// answers compares what is answered with what was.
-func (o *opened) answers() {
+// compareRecording compares the notifications, suppressions and pauses with the recorded ones.
+func (o *opened) compareRecording() {
 	for _, key := range slices.Sorted(maps.Keys(o.Notifications)) {
 		want := o.Notifications[key]
-		o.differ(key, want, o.notification(want["id"].(string)))
+		o.compareJSON(key, want, o.getNotification(want["id"].(string)))
 	}
 	for name, want := range map[string][]map[string]any{"suppressions?limit=500": o.Suppressions, "pauses": o.Pauses} {
-		_, got := o.ask(o.T, "GET /v1/"+name, "")
+		_, got := o.sendRequest(o.T, "GET /v1/"+name, "")
 		name, _, _ = strings.Cut(name, "?")
 		byID := map[any]any{}
 		for _, x := range got.(map[string]any)[name].([]any) {
@@ -177,13 +174,13 @@ func (o *opened) answers() {
 			o.Errorf("got %d %s, want %d", len(byID), name, len(want))
 		}
 		for _, w := range want {
-			o.differ(fmt.Sprint(name, " ", w["id"]), w, byID[w["id"]])
+			o.compareJSON(fmt.Sprint(name, " ", w["id"]), w, byID[w["id"]])
 		}
 	}
 }
 
-// differ reports what was answered and is not any more. New fields are fine.
-func (o *opened) differ(at string, was, is any) {
+// compareJSON reports values that are missing or changed. New fields are allowed.
+func (o *opened) compareJSON(at string, was, is any) {
 	switch was := was.(type) {
 	case map[string]any:
 		now, _ := is.(map[string]any)
@@ -192,16 +189,16 @@ func (o *opened) differ(at string, was, is any) {
 				o.Errorf("%s.%s is gone", at, name)
 				continue
 			}
-			o.differ(at+"."+name, value, now[name])
+			o.compareJSON(at+"."+name, value, now[name])
 		}
 	case []any:
 		now, _ := is.([]any)
 		if len(now) != len(was) {
-			o.Errorf("%s: %d were there, %d are", at, len(was), len(now))
+			o.Errorf("%s: got %d items, want %d", at, len(now), len(was))
 			return
 		}
 		for i := range was {
-			o.differ(fmt.Sprintf("%s[%d]", at, i), was[i], now[i])
+			o.compareJSON(fmt.Sprintf("%s[%d]", at, i), was[i], now[i])
 		}
 	default:
 		if !reflect.DeepEqual(was, is) {
@@ -210,46 +207,46 @@ func (o *opened) differ(at string, was, is any) {
 	}
 }
 
-func (o *opened) notification(id string) map[string]any {
+func (o *opened) getNotification(id string) map[string]any {
 	o.Helper()
-	answer, n := o.ask(o.T, "GET /v1/notifications/"+id, "")
-	if answer.StatusCode != http.StatusOK {
-		o.Fatalf("GET /v1/notifications/%s: %s, %v", id, answer.Status, n)
+	response, n := o.sendRequest(o.T, "GET /v1/notifications/"+id, "")
+	if response.StatusCode != http.StatusOK {
+		o.Fatalf("GET /v1/notifications/%s: %s, %v", id, response.Status, n)
 	}
 	return n.(map[string]any)
 }
 
-// repeat says again what was said before the ledger was stored.
-func (o *opened) repeat() {
+// replayEmails replays the stored email requests, which must return their original IDs.
+func (o *opened) replayEmails() {
 	for key, n := range o.Notifications {
 		number, ok := strings.CutPrefix(key, "mail-")
 		if !ok {
 			continue
 		}
 		body := fmt.Sprintf(`{"type": %q, "recipient": %q, "to": {"email": [{"address": "u%s@example.com"}]}, "data": {"n": %q}}`, n["type"], n["recipient"], number, number)
-		answer, got := o.ask(o.T, "POST /v1/notifications", body, "Idempotency-Key", key)
-		if answer.StatusCode != http.StatusOK || got.(map[string]any)["id"] != n["id"] {
-			o.Errorf("a repeat of %s: got %s, %v", key, answer.Status, got)
+		response, got := o.sendRequest(o.T, "POST /v1/notifications", body, "Idempotency-Key", key)
+		if response.StatusCode != http.StatusOK || got.(map[string]any)["id"] != n["id"] {
+			o.Errorf("replay of %s: got %s, %v", key, response.Status, got)
 		}
 	}
 }
 
-// unsubscribe follows the link of a mail, and presses the button there.
-func (o *opened) unsubscribe() {
+// followUnsubscribeLink opens the recorded link and submits its form.
+func (o *opened) followUnsubscribeLink() {
 	for _, method := range []string{"GET ", "POST "} {
-		if answer, page := o.ask(o.T, method+o.Link, ""); answer.StatusCode != http.StatusOK {
-			o.Errorf("%s%s: %s\n%s", method, o.Link, answer.Status, page)
+		if response, page := o.sendRequest(o.T, method+o.Link, ""); response.StatusCode != http.StatusOK {
+			o.Errorf("%s%s: %s\n%s", method, o.Link, response.Status, page)
 		}
 	}
-	_, got := o.ask(o.T, "GET /v1/suppressions?address=reader@example.com&channel=email&type=fx_mail&cause=unsubscribe", "")
+	_, got := o.sendRequest(o.T, "GET /v1/suppressions?address=reader@example.com&channel=email&type=fx_mail&cause=unsubscribe", "")
 	if list, _ := got.(map[string]any)["suppressions"].([]any); len(list) != 1 {
 		o.Errorf("after unsubscribing there is %v, want one suppression", got)
 	}
 }
 
-// onWire waits until a delivery that was on the wire is where it belongs, and
-// reports whether it is sent again.
-func (o *opened) onWire(id string, n map[string]any) (again bool) {
+// awaitRecovery waits until a delivery that was in flight reaches its expected state, and
+// reports whether it is retried.
+func (o *opened) awaitRecovery(id string, n map[string]any) (again bool) {
 	d := n["deliveries"].([]any)[0].(map[string]any)
 	want := []string{"unknown"}
 	switch {
@@ -257,15 +254,15 @@ func (o *opened) onWire(id string, n map[string]any) (again bool) {
 		want = []string{"delivered"}
 	case n["order"] == "send_first":
 		want, again = []string{"sent"}, true
-	case o.shared:
-		want = append(want, "pending") // a mail may be under way for twelve minutes
+	case o.postgres:
+		want = append(want, "pending") // an email's send timeout is twelve minutes
 	}
-	testkit.Eventually(o.T, fmt.Sprintf("%s is %v", id, want), func() bool { return slices.Contains(want, o.notification(id)["state"].(string)) })
+	testkit.Eventually(o.T, fmt.Sprintf("%s is %v", id, want), func() bool { return slices.Contains(want, o.getNotification(id)["state"].(string)) })
 	return again
 }
 
-// far are the notifications that are scheduled for later than now.
-func (o *opened) far() []string {
+// scheduledIDs returns the notifications whose send_at is still in the future.
+func (o *opened) scheduledIDs() []string {
 	for key, n := range o.Notifications {
 		if strings.HasPrefix(key, "far-") && n["send_at"].(string) > time.Now().UTC().Format(time.RFC3339) {
 			return o.Groups["far"]
@@ -274,25 +271,25 @@ func (o *opened) far() []string {
 	return nil
 }
 
-// sent counts those that were sent at least once.
-func (o *opened) sent(ids []string) (n int) {
+// countSent returns how many of the notifications reached the provider.
+func (o *opened) countSent(ids []string) (n int) {
 	for _, id := range ids {
-		n += min(1, o.provider.times(id))
+		n += min(1, o.provider.countMessages(id))
 	}
 	return n
 }
 
-func (o *opened) await(group string, ids []string) {
+func (o *opened) awaitSent(group string, ids []string) {
 	o.Helper()
-	testkit.Eventually(o.T, fmt.Sprintf("all %d are sent that were %s", len(ids), group), func() bool { return o.sent(ids) == len(ids) })
+	testkit.Eventually(o.T, fmt.Sprintf("all %d notifications of the group %q are sent", len(ids), group), func() bool { return o.countSent(ids) == len(ids) })
 }
 
-// unchanged compares the states of all that had ended.
-func (o *opened) unchanged() {
-	for _, group := range ended {
+// checkFinishedGroups checks that finished deliveries kept their states.
+func (o *opened) checkFinishedGroups() {
+	for _, group := range finishedGroups {
 		got := map[string]int{}
 		for _, id := range o.Groups[group] {
-			for _, d := range o.notification(id)["deliveries"].([]any) {
+			for _, d := range o.getNotification(id)["deliveries"].([]any) {
 				d := d.(map[string]any)
 				got[strings.TrimSuffix(fmt.Sprint(d["state"], "/", d["reason"]), "/")]++
 			}
@@ -303,18 +300,18 @@ func (o *opened) unchanged() {
 	}
 }
 
-// settle sends one more message to each account and ends the notifier. They are
-// due last, so that whatever else is due goes out before them.
-func (o *opened) settle() (last []string) {
+// flushAndStop sends one more message through each account, waits for them and stops the
+// server. Anything else that is due is sent first, so unwanted sends cannot go unnoticed.
+func (o *opened) flushAndStop() (last []string) {
 	for _, to := range []string{`"email": [{"address": "last@example.com"}]`, `"sms": [{"number": "+15555550100"}]`, `"webhook": [{"url": "https://hooks.example.com/last"}]`} {
 		body := fmt.Sprintf(`{"type": "fx_later", "recipient": "last", "to": {%s}, "data": {"n": "1"}, "send_at": %q}`, to, time.Now().Add(time.Second).Format(time.RFC3339Nano))
-		answer, n := o.ask(o.T, "POST /v1/notifications", body, "Idempotency-Key", fmt.Sprint("last-", len(last)))
-		if answer.StatusCode != http.StatusAccepted {
-			o.Fatalf("send one more: %s, %v", answer.Status, n)
+		response, n := o.sendRequest(o.T, "POST /v1/notifications", body, "Idempotency-Key", fmt.Sprint("last-", len(last)))
+		if response.StatusCode != http.StatusAccepted {
+			o.Fatalf("send one more: %s, %v", response.Status, n)
 		}
 		last = append(last, n.(map[string]any)["id"].(string))
 	}
-	o.await("sent last", last)
-	o.end(o.T)
+	o.awaitSent("sent last", last)
+	o.stop(o.T)
 	return last
 }

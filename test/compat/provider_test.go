@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// provider takes every webhook, web push, text message and mail, whatever keys
-// they are signed with: the ledgers that are opened here have keys of their own.
+// provider accepts webhooks, Web Push, SMS and email. Unlike the simulator, it does not verify
+// signatures or encryption, because the stored ledgers were written with other keys.
 type provider struct {
 	web  *httptest.Server
 	mail net.Listener
@@ -37,33 +37,32 @@ func newProvider(t *testing.T) *provider {
 	if p.mail, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
-	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return mailbox{p}, nil }))
+	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return smtpSession{p}, nil }))
 	server.Domain = "localhost"
-	go func() { _ = server.Serve(p.mail) }() // it ends by Close
+	go func() { _ = server.Serve(p.mail) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return p
 }
 
-// took notes a message by its delivery.
-func (p *provider) took(delivery string) {
+func (p *provider) recordDelivery(delivery string) {
 	id, err := notifier.ParseDeliveryID(delivery)
 	if err != nil {
-		return // of no delivery
+		return // not a delivery
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sent[id.Notification.String()]++
 }
 
-// times returns how many messages of a notification came.
-func (p *provider) times(notification string) int {
+// countMessages returns how many messages arrived for a notification.
+func (p *provider) countMessages(notification string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent[notification]
 }
 
-// received returns the IDs of all notifications that arrived.
-func (p *provider) received() []string {
+// receivedIDs returns the IDs of all notifications that arrived.
+func (p *provider) receivedIDs() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Sorted(maps.Keys(p.sent))
@@ -71,27 +70,26 @@ func (p *provider) received() []string {
 
 func (p *provider) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
-		http.NotFound(w, r) // nobody can be asked
+		http.NotFound(w, r) // lookups are not supported
 		return
 	}
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
-		return // it did not arrive whole
+		return // the request was truncated
 	}
-	p.took(r.Header.Get("X-Delivery"))
+	p.recordDelivery(r.Header.Get("X-Delivery"))
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusCreated)
 	_, _ = io.WriteString(w, `{"sid": "SM00000000000000000000000000000000", "status": "queued", "error_code": null}`)
 }
 
-// mailbox is one connection of a mail server.
-type mailbox struct{ *provider }
+type smtpSession struct{ *provider }
 
-func (mailbox) Mail(string, *smtp.MailOptions) error { return nil }
-func (mailbox) Rcpt(string, *smtp.RcptOptions) error { return nil }
-func (mailbox) Reset()                               {}
-func (mailbox) Logout() error                        { return nil }
+func (smtpSession) Mail(string, *smtp.MailOptions) error { return nil }
+func (smtpSession) Rcpt(string, *smtp.RcptOptions) error { return nil }
+func (smtpSession) Reset()                               {}
+func (smtpSession) Logout() error                        { return nil }
 
-func (m mailbox) Data(r io.Reader) error {
+func (m smtpSession) Data(r io.Reader) error {
 	message, err := mail.ReadMessage(r)
 	if err != nil {
 		return err
@@ -99,6 +97,6 @@ func (m mailbox) Data(r io.Reader) error {
 	if _, err := io.Copy(io.Discard, message.Body); err != nil {
 		return err
 	}
-	m.took(message.Header.Get("X-Delivery"))
+	m.recordDelivery(message.Header.Get("X-Delivery"))
 	return nil
 }

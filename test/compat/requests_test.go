@@ -36,8 +36,8 @@ func (q *request) label(target string) string {
 	return target + " (" + q.Name + ")"
 }
 
-// requests replays the steps in a file and records the shape of each response.
-func (s surface) requests(t *testing.T, r release, file string, service *service) {
+// replayRequests replays the steps in a file and records the shape of each response.
+func (s surface) replayRequests(t *testing.T, r release, file string, service *service) {
 	t.Helper()
 	b, err := os.ReadFile(r.file(file))
 	must(t, err)
@@ -51,7 +51,7 @@ func (s surface) requests(t *testing.T, r release, file string, service *service
 		var value any
 		switch {
 		case q.Call != "":
-			value = s.callGRPC(t, r.descriptor(t), service, q)
+			value = s.callGRPC(t, r.readDescriptor(t), service, q)
 		case q.Run != "":
 			value = s.runCommand(t, service, q, id)
 		default:
@@ -71,7 +71,7 @@ func (s surface) requests(t *testing.T, r release, file string, service *service
 // callHTTP records the status, headers, error code and fields of a response.
 func (s surface) callHTTP(t *testing.T, service *service, q request, id string) any {
 	t.Helper()
-	response, value := service.ask(t, strings.ReplaceAll(q.Ask, "{id}", id), string(q.Body), q.headers(t)...)
+	response, value := service.sendRequest(t, strings.ReplaceAll(q.Ask, "{id}", id), string(q.Body), q.signedHeaders(t)...)
 	at := fmt.Sprintf("%s: %d", q.label(q.Ask), response.StatusCode)
 	content, _, _ := strings.Cut(response.Header.Get("Content-Type"), ";")
 	s.add("%s %s", at, content)
@@ -85,9 +85,9 @@ func (s surface) callHTTP(t *testing.T, service *service, q request, id string) 
 		s.add("%s %s", at, object["code"])
 	}
 	if object["openapi"] != nil {
-		s.openAPI("openapi", value)
+		s.addOpenAPI("openapi", value)
 	} else {
-		s.fields(at+" ", value)
+		s.addFields(at+" ", value)
 	}
 	return value
 }
@@ -95,7 +95,7 @@ func (s surface) callHTTP(t *testing.T, service *service, q request, id string) 
 // runCommand records the exit code of a command and the fields of its JSON output.
 func (s surface) runCommand(t *testing.T, service *service, q request, id string) (value any) {
 	t.Helper()
-	cmd := command(t, service.cmd.Env, strings.Fields(strings.ReplaceAll(q.Run, "{id}", id))...)
+	cmd := notifierCommand(t, service.cmd.Env, strings.Fields(strings.ReplaceAll(q.Run, "{id}", id))...)
 	cmd.Env = append(cmd.Env, "NOTIFIER_SERVER="+service.url, "NOTIFIER_API_KEY="+service.key)
 	var stderr bytes.Buffer
 	cmd.Dir, cmd.Stderr = service.dir, &stderr
@@ -106,25 +106,25 @@ func (s surface) runCommand(t *testing.T, service *service, q request, id string
 	at := fmt.Sprintf("notifier %s: %d", q.Run, cmd.ProcessState.ExitCode())
 	s.add("%s", at)
 	if json.Unmarshal(out, &value) == nil { // other output is prose, which may change
-		s.fields(at+" ", value)
+		s.addFields(at+" ", value)
 	}
 	return value
 }
 
-// openAPI records the names that generated clients use: operation IDs, parameters,
+// addOpenAPI records the names that generated clients use: operation IDs, parameters,
 // schemas, properties and enum values.
-func (s surface) openAPI(at string, value any) {
+func (s surface) addOpenAPI(at string, value any) {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, v := range value {
 			if strings.HasSuffix(at, ".schemas") || strings.HasSuffix(at, ".properties") {
 				s.add("%s.%s", at, name)
 			}
-			s.openAPI(at+"."+name, v)
+			s.addOpenAPI(at+"."+name, v)
 		}
 	case []any:
 		for _, v := range value {
-			s.openAPI(at, v)
+			s.addOpenAPI(at, v)
 		}
 	case string:
 		if strings.HasSuffix(at, ".operationId") || strings.HasSuffix(at, ".parameters.name") || strings.HasSuffix(at, ".enum") {
@@ -133,7 +133,7 @@ func (s surface) openAPI(at string, value any) {
 	}
 }
 
-func (q *request) headers(t *testing.T) (all []string) {
+func (q *request) signedHeaders(t *testing.T) (all []string) {
 	t.Helper()
 	for name, value := range q.Header {
 		all = append(all, name, value)
@@ -153,22 +153,22 @@ func (q *request) headers(t *testing.T) (all []string) {
 	return append(all, "webhook-id", "evt_1", "webhook-timestamp", fmt.Sprint(now.Unix()), "webhook-signature", signature)
 }
 
-// fields lists the fields of an answer with their types.
-func (s surface) fields(at string, value any) {
+// addFields records the fields of a JSON value with their types.
+func (s surface) addFields(at string, value any) {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, v := range value {
 			if strings.HasSuffix(at, ".counts") {
-				name = "*" // it has states for names
+				name = "*" // the keys are states
 			}
 			if v != nil {
 				s.add("%s.%s %s", at, name, reflect.TypeOf(v).Kind())
 			}
-			s.fields(at+"."+name, v)
+			s.addFields(at+"."+name, v)
 		}
 	case []any:
 		for _, v := range value {
-			s.fields(at+"[]", v)
+			s.addFields(at+"[]", v)
 		}
 	}
 }

@@ -24,39 +24,39 @@ import (
 
 var update = flag.String("update", "", "record the baselines of this new `release` from the current code")
 
-// surface is what the notifier shows to people and programs: a set of lines.
+// surface is a set of lines, each describing one public name or behavior.
 type surface map[string]bool
 
 func (s surface) add(format string, args ...any) {
 	s[strings.TrimSpace(fmt.Sprintf(format, args...))] = true
 }
 
-// TestSurface runs the notifier with a configuration that sets every field that
-// a release knew, makes the requests that it took, and looks whether all is
-// there that it had: commands and flags, answers and their fields, metrics.
+// TestSurface starts a server with a configuration that sets every field of a release and replays
+// that release's requests. All its commands, flags, response fields and metrics must still exist.
 func TestSurface(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			dir := r.config(t, "everything")
+			dir := r.copyConfig(t, "everything")
 			env := []string{"LEDGER=" + servertest.SharedPostgres(t).Database(t), "CLAIMS=" + servertest.NewRedis(t).URL()}
-			if out, err := command(t, env, "check", "-config", filepath.Join(dir, "notifier.yaml")).CombinedOutput(); err != nil {
+			if out, err := notifierCommand(t, env, "check", "-config", filepath.Join(dir, "notifier.yaml")).CombinedOutput(); err != nil {
 				t.Errorf("check: %v\n%s", err, out)
 			}
 			s := surface{}
-			s.commands(t)
-			service := serve(t, dir, env, "-migrate")
+			s.addCommands(t)
+			service := startServer(t, dir, env, "-migrate")
 			service.key = "compat"
-			s.requests(t, r, "requests.json", service)
-			s.metrics(t, service)
-			s.compare(t, r, "surface.txt")
+			s.replayRequests(t, r, "requests.json", service)
+			s.addMetrics(t, service)
+			s.compareBaseline(t, r, "surface.txt")
 		})
 	}
 }
 
-// compare reports the lines that are gone.
-func (s surface) compare(t *testing.T, r release, name string) {
+// compareBaseline reports the lines of a baseline file that s lacks. With -update, it first
+// writes the file.
+func (s surface) compareBaseline(t *testing.T, r release, name string) {
 	t.Helper()
 	file := r.file(name)
 	if *update == r.name {
@@ -80,11 +80,11 @@ var (
 	flagLine    = regexp.MustCompile(`(?m)^  -([a-z-]+)( \S)?`)
 )
 
-// commands lists what -h says. A flag that takes a value has one here.
-func (s surface) commands(t *testing.T) {
+// addCommands records the commands and flags that -h lists, and whether each flag takes a value.
+func (s surface) addCommands(t *testing.T) {
 	t.Helper()
 	help := func(args ...string) string {
-		out, err := command(t, nil, append(args, "-h")...).CombinedOutput()
+		out, err := notifierCommand(t, nil, append(args, "-h")...).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v -h: %v\n%s", args, err, out)
 		}
@@ -108,8 +108,8 @@ var (
 	labelName = regexp.MustCompile(`(\w+)="`)
 )
 
-// registry notes the metrics that are registered. A page of metrics lacks those
-// that have not counted anything yet.
+// registry records metrics as they are registered, because /metrics omits those that have
+// no samples yet.
 type registry struct {
 	prometheus.Registerer
 	surface surface
@@ -136,9 +136,9 @@ func (r registry) MustRegister(all ...prometheus.Collector) {
 	}
 }
 
-// metrics lists those of the packages with their labels, and those that only the
-// command's page has.
-func (s surface) metrics(t *testing.T, service *service) {
+// addMetrics records the metrics and labels of the delivery and api packages, and those that
+// only the server's /metrics has.
+func (s surface) addMetrics(t *testing.T, service *service) {
 	t.Helper()
 	r := registry{surface: s, names: map[string]bool{}}
 	engine, err := delivery.New(delivery.Config{Registerer: r, Policies: new(policy.Set)})
@@ -146,9 +146,9 @@ func (s surface) metrics(t *testing.T, service *service) {
 		t.Fatal(err)
 	}
 	api.NewHandler(api.Config{Accepter: engine, Reader: engine, Registerer: r})
-	answer, page := service.ask(t, "GET /metrics", "")
-	if answer.StatusCode != http.StatusOK {
-		t.Fatalf("GET /metrics: %s", answer.Status)
+	response, page := service.sendRequest(t, "GET /metrics", "")
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("GET /metrics: %s", response.Status)
 	}
 	for _, m := range scraped.FindAllStringSubmatch(page.(string), -1) {
 		if !r.names[m[1]] {

@@ -1,14 +1,13 @@
-// Command generate writes down what a release exports to Go programs: a file
-// that uses every exported name, field and method, and that implements every
-// exported interface. Later releases must compile it.
+// Command generate records a release's Go API as a file that uses every exported name,
+// field and method, and implements every exported interface. Later releases must compile it.
 //
 // Run it at the root of a checkout of the release, whose name must be a Go
 // identifier, such as v2 or aa7d601:
 //
 //	go run ./test/compat/generate NAME
 //
-// It writes compat/NAME/exported_linux.go, or that of another system: some names
-// exist on one system only.
+// It writes test/compat/NAME/exported_GOOS.go, because some names depend on the
+// operating system.
 package main
 
 import (
@@ -40,23 +39,23 @@ func main() {
 }
 
 func generate(release string) error {
-	packages, err := load()
+	packages, err := loadPackages()
 	if err != nil {
 		return err
 	}
-	text, err := format.Source(write(release, packages))
+	text, err := format.Source(renderFile(release, packages))
 	if err != nil {
 		return fmt.Errorf("format the generated file: %w", err)
 	}
-	dir := filepath.Join("compat", release)
+	dir := filepath.Join("test", "compat", release)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, "exported_"+runtime.GOOS+".go"), text, 0o644)
 }
 
-// listed is what "go list" says of a package.
-type listed struct {
+// listedPackage is one entry of "go list -json".
+type listedPackage struct {
 	ImportPath, Name, Export string
 	GoFiles                  []string
 	Module                   *struct {
@@ -65,11 +64,10 @@ type listed struct {
 	}
 }
 
-// load returns the packages of this module that programs can import, in the
-// order of their paths. Their types come from the compiler's export data.
-func load() ([]*types.Package, error) {
-	// With -e, since what an earlier run wrote may not compile; what of the others
-	// does not cannot be imported.
+// loadPackages returns this module's importable packages, from the compiler's export data.
+func loadPackages() ([]*types.Package, error) {
+	// -e tolerates a previously generated file that no longer compiles. Any other broken
+	// package fails when it is imported.
 	cmd := exec.Command("go", "list", "-e", "-export", "-deps", "-json=ImportPath,Name,Export,GoFiles,Module", "./...")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
@@ -79,14 +77,14 @@ func load() ([]*types.Package, error) {
 	exports := map[string]string{}
 	var ours []string
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listed
+		var p listedPackage
 		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return nil, fmt.Errorf("read the list of packages: %w", err)
 		}
 		exports[p.ImportPath] = p.Export
-		if p.Module != nil && p.Module.Main && p.Name != "main" && len(p.GoFiles) > 0 && !isInternal(p.ImportPath) && !strings.HasPrefix(p.ImportPath, p.Module.Path+"/compat/") {
+		if p.Module != nil && p.Module.Main && p.Name != "main" && len(p.GoFiles) > 0 && !isInternal(p.ImportPath) && !strings.HasPrefix(p.ImportPath, p.Module.Path+"/test/compat/") {
 			ours = append(ours, p.ImportPath)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// TestTags compares the names that fields of exported types have in JSON and
-// YAML: programs store values of these types, and send them on.
+// TestTags checks that the fields of exported types keep their JSON and YAML names,
+// because programs store and transmit these types.
 func TestTags(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
@@ -25,9 +25,8 @@ func TestTags(t *testing.T) {
 	}
 }
 
-// TestSchema keeps the migrations that were released. A ledger remembers which
-// it has seen and runs none again, so a change to one of them reaches new ledgers
-// only. What is to change is changed by another migration.
+// TestSchema checks that released migrations are unchanged. A ledger applies each
+// migration once, so an edit would reach only new ledgers.
 func TestSchema(t *testing.T) {
 	t.Parallel()
 	for _, r := range releases {
@@ -39,7 +38,7 @@ func TestSchema(t *testing.T) {
 			want, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
 			text, err := os.ReadFile(filepath.Join("../..", name))
 			if got := fmt.Sprintf("%x", sha256.Sum256(text)); err != nil || got != want {
-				t.Errorf("%s: the migration %s was released and is edited: put it back, and write another one (%v)", r.name, name, err)
+				t.Errorf("%s: released migration %s was edited: restore it and add a new one (%v)", r.name, name, err)
 			}
 		}
 	}

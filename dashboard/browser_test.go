@@ -2,8 +2,6 @@ package dashboard_test
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -16,12 +14,12 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
 
@@ -40,13 +38,14 @@ func TestBrowser_OnCall(t *testing.T) {
 
 	browse(t, o.ctx, s.url+"/find")
 	o.submit("#key", apiKey)
-	o.sees("No notifications found")
+	o.waitForText("No notifications found")
 	s.send(t, "note", "first", "/fine")
-	o.sees("note u_1") // after an automatic refresh
+	o.waitForText("note u_1") // after an automatic refresh
 	o.submit("#q", "first")
-	o.sees("Sent once; accepted by the receiver")
+	o.waitForText("Sent once; accepted by the receiver")
 	o.click(".copy")
-	o.sees("Copied")
+	// The button shows its result only briefly, but the live region keeps it.
+	uitest.WaitFor(t, o.ctx, `document.getElementById("news").textContent === "Copied"`)
 
 	o.handleFailures()
 	o.pauseAndCancel()
@@ -54,11 +53,11 @@ func TestBrowser_OnCall(t *testing.T) {
 
 	o.visit("/policies", "note at most once")
 	o.click("tbody a")
-	o.sees("retry.max_attempts 1")
+	o.waitForText("retry.max_attempts 1")
 	o.visit("/", "webhook.out working")
 	o.click(`.segments a[href$="7d"]`)
-	o.sees("per 2 h")
-	o.sees("Median") // the legend of a chart
+	o.waitForText("per 2 h")
+	o.waitForText("Median") // the legend of a chart
 
 	// A link from another site opens the page without a second sign-in.
 	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -67,9 +66,9 @@ func TestBrowser_OnCall(t *testing.T) {
 	defer chat.Close()
 	browse(t, o.ctx, strings.Replace(chat.URL, "127.0.0.1", "localhost", 1))
 	o.click("a")
-	o.sees("Sent once; accepted by the receiver")
+	o.waitForText("Sent once; accepted by the receiver")
 	o.click("footer button")
-	o.sees("Sign in")
+	o.waitForText("Sign in")
 }
 
 // operator drives a browser.
@@ -88,52 +87,52 @@ func (o *operator) handleFailures() {
 	o.open("unknown", "Outcome unknown: the connection closed")
 	o.click(".resolve summary", "[value=sent]", "[name=force]")
 	o.submit(".resolve [name=why]", "in their log")
-	o.sees("Resolved as sent by on-call in their log")
+	o.waitForText("Resolved as sent by on-call in their log")
 
 	o.open("dead", "will not be retried: the retry limit is reached")
 	o.click(".redrive summary", ".redrive button")
-	o.sees("Delivery redriven.")
+	o.waitForText("Delivery redriven.")
 	o.waitUntilFinished("dead")
 	o.open("dead", "Sent, and may have arrived up to 2 times")
 
 	o.visit("/attention", "note unknown 1")
 	o.click("tbody a")
-	o.sees("1 note delivery has an unknown outcome")
+	o.waitForText("1 note delivery has an unknown outcome")
 	o.click("[value=again]", "[name=force]")
 	o.submit("[name=why]", "not in their log")
-	o.sees("1 note delivery redriven.")
+	o.waitForText("1 note delivery redriven.")
 	o.click("tbody a")
-	o.sees("1 alert delivery ran out of attempts")
+	o.waitForText("1 alert delivery ran out of attempts")
 	o.click("[value=dismiss]")
 	o.submit("[name=why]", "obsolete")
-	o.sees("1 alert delivery dismissed.")
-	o.sees("No deliveries need attention.")
+	o.waitForText("1 alert delivery dismissed.")
+	o.waitForText("No deliveries need attention.")
 }
 
 func (o *operator) pauseAndCancel() {
 	o.visit("/pauses", "Feed lag")
-	browser.Do(o.t, o.ctx, chromedp.SetValue(chromedp.CSS("[name=type]"), "note"))
+	uitest.Select(o.t, o.ctx, "[name=type]", "note")
 	o.submit("#pause [name=why]", "wrong text")
-	o.sees("Paused: type note")
+	o.waitForText("Paused: type note")
 	o.s.send(o.t, "note", "held", "/held")
 	o.s.send(o.t, "note", "unwanted", "/unwanted")
 	o.open("unwanted", "Pending: sending is paused")
 	o.click(".cancel summary", ".cancel button")
-	o.sees("Cancelled 1 of 1 delivery.")
+	o.waitForText("Cancelled 1 of 1 delivery.")
 
 	o.callAPI(http.MethodPost, "/v1/fanouts", `{"key": "launch", "type": "note", "data": {"text": "hello"},
 		"recipients": [{"recipient": "u_2", "to": {"webhook": [{"url": "`+o.s.providers.HTTPURL()+`/launch"}]}}]}`, &struct{}{})
 	o.visit("/fanouts", "launch in progress")
 	o.click("tbody a")
-	o.sees("0 of 1 recipients finished")
+	o.waitForText("0 of 1 recipients finished")
 	o.click(".cancel summary", ".cancel button")
-	o.sees("Cancelled the fan-out and 1 pending delivery.")
+	o.waitForText("Cancelled the fan-out and 1 pending delivery.")
 	o.click("#progress h2 a")
-	o.sees("cancelled operator note u_2")
+	o.waitForText("cancelled operator note u_2")
 
 	o.visit("/pauses", "wrong text")
 	o.click(".action summary", ".action button")
-	o.sees("No active pauses.")
+	o.waitForText("No active pauses.")
 	o.waitUntilFinished("held")
 	o.open("held", "Sent once")
 }
@@ -142,14 +141,14 @@ func (o *operator) suppress() {
 	o.visit("/suppressions", "No suppressions found.")
 	o.click("#add summary")
 	o.submit("#add [name=address]", "ann@example.com")
-	o.sees("a***@example.com operator")
+	o.waitForText("a***@example.com operator")
 	o.submit("[role=search] [name=address]", "bob@example.com")
-	o.sees("No suppressions found.")
+	o.waitForText("No suppressions found.")
 	o.submit("[role=search] [name=address]", "ann@example.com")
-	o.sees("a***@example.com operator")
+	o.waitForText("a***@example.com operator")
 	o.click(".action summary", ".action button")
-	o.sees("Suppression removed.")
-	o.sees("No suppressions found.")
+	o.waitForText("Suppression removed.")
+	o.waitForText("No suppressions found.")
 }
 
 func (o *operator) callAPI(method, path, body string, out any) {
@@ -176,53 +175,30 @@ func (o *operator) waitUntilFinished(key string) {
 func (o *operator) open(key, text string) {
 	o.t.Helper()
 	browse(o.t, o.ctx, o.s.url+"/notifications?q="+key)
-	o.sees(text)
+	o.waitForText(text)
 }
 
 // visit follows a link of the sidebar and waits for a text.
 func (o *operator) visit(path, text string) {
 	o.t.Helper()
 	o.click(`header nav a[href$=".` + path + `"]`)
-	o.sees(text)
+	o.waitForText(text)
 }
 
-// click finds and clicks each element in one step, so that a refresh cannot replace it in between.
 func (o *operator) click(selectors ...string) {
 	o.t.Helper()
-	for _, selector := range selectors {
-		script := fmt.Sprintf(`(e => e?.checkVisibility() ? (e.click(), true) : false)(document.querySelector(%q))`, selector)
-		if ok, err := chromedp.Run(o.ctx, chromedp.Evaluate[bool](script, withUserGesture)); !ok || err != nil {
-			o.t.Fatalf("cannot click %s: %v", selector, err)
-		}
-	}
+	uitest.Click(o.t, o.ctx, selectors...)
 }
 
-func withUserGesture(p *runtime.EvaluateParams) { p.UserGesture = new(true) }
-
-// submit fills in a field and submits its form, subject to the browser's validation.
+// submit types a value into a field and presses Enter.
 func (o *operator) submit(selector, value string) {
 	o.t.Helper()
-	evaluate[string](o.t, o.ctx, fmt.Sprintf(`(e => (e.value = %q, e.form.requestSubmit(), ""))(document.querySelector(%q))`, value, selector))
+	uitest.Type(o.t, o.ctx, selector, value+"\r")
 }
 
-// sees waits until the page has loaded and contains a text.
-func (o *operator) sees(text string) {
-	t, ctx := o.t, o.ctx
-	t.Helper()
-	quoted, err := json.Marshal(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	expression := `document.readyState === "complete" && document.querySelector("main")?.innerText.replace(/\s+/g, " ").includes(` + string(quoted) + `)`
-	for ctx.Err() == nil {
-		// Polling fails if the browser navigates meanwhile.
-		if ok, err := chromedp.Run(ctx, chromedp.Poll[bool](expression)); ok && err == nil {
-			return
-		}
-	}
-	now, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-	defer cancel()
-	t.Fatalf("the page does not contain %q: %s", text, evaluate[string](t, now, `document.body.innerText`))
+func (o *operator) waitForText(text string) {
+	o.t.Helper()
+	uitest.WaitForText(o.t, o.ctx, text)
 }
 
 // checkDensity checks that a laptop's window shows at least 18 notifications.

@@ -6,9 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/notifier/notifier/dashboard"
+	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
 
@@ -30,9 +29,7 @@ func TestBrowser_Stale(t *testing.T) {
 	broken.Store(true)
 	// Advance the clock, so that the next failure exceeds the grace period.
 	evaluate[any](t, ctx, `(() => { const now = Date.now; Date.now = () => now() + 60000; })()`)
-	if _, err := chromedp.Run(ctx, chromedp.Poll[bool](`!document.getElementById("stale").hidden`)); err != nil {
-		t.Fatal(err)
-	}
+	uitest.WaitFor(t, ctx, `!document.getElementById("stale").hidden`)
 	const want = "The server returned status 503. This page was last updated at "
 	if got := evaluate[string](t, ctx, `document.getElementById("stale").textContent`); len(got) < len(want) || got[:len(want)] != want {
 		t.Errorf("got %q, want %q", got, want)

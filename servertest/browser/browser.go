@@ -1,4 +1,4 @@
-// Package browser opens pages in a real browser, for tests.
+// Package browser starts Chromium for tests.
 package browser
 
 import (
@@ -12,32 +12,31 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// hangs is when a browser is taken to hang. Nothing is timed by it.
-const hangs = 5 * time.Minute
+// sessionTimeout limits the browser's startup, and then its whole session. It only detects hangs.
+const sessionTimeout = 5 * time.Minute
 
-// Open starts a browser with an empty profile. What a test does in it is over when the
-// test is.
+// Open starts a browser with an empty profile, and closes it when the test ends.
 func Open(t *testing.T) context.Context {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
-		chromedp.ExecPath(servertest.Chromium(t)), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun, chromedp.StartTimeout(hangs),
+		chromedp.ExecPath(servertest.Chromium(t)), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun, chromedp.StartTimeout(sessionTimeout),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
 	}
 	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // it does not start otherwise
+		options = append(options, chromedp.NoSandbox) // the sandbox does not start as root
 	}
 	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	Do(t, ctx) // starts it, and the browser ends with this context
-	ctx, cancel = context.WithTimeout(ctx, hangs)
+	Do(t, ctx) // the first call starts the browser, which lives as long as that call's context
+	ctx, cancel = context.WithTimeout(ctx, sessionTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// Do does one thing after the other in a browser.
+// Do runs steps in order, and fails the test on the first error.
 func Do(t *testing.T, ctx context.Context, steps ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
 	if err := chromedp.Do(ctx, steps...); err != nil {

@@ -9,20 +9,9 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"github.com/notifier/notifier/internal/testkit/uitest"
 	"github.com/notifier/notifier/servertest/browser"
 )
-
-// waitFor waits until a JavaScript condition is true in the page.
-func waitFor(t *testing.T, ctx context.Context, condition string) {
-	t.Helper()
-	for ctx.Err() == nil {
-		// Polling fails if the page navigates, so retry.
-		if ok, err := chromedp.Run(ctx, chromedp.Poll[bool](condition)); ok && err == nil {
-			return
-		}
-	}
-	t.Fatalf("timed out waiting for: %s", condition)
-}
 
 // Runs three scenarios and then all of them in a browser, and checks the accessibility of each
 // result.
@@ -36,15 +25,16 @@ func TestBrowser_ThreeFailures(t *testing.T) {
 		{"balancer", "no-ledger", "claim_first: twice, send_first: twice"},
 		{"device", "collapse", "claim_first: once, send_first: once"},
 	} {
-		browser.Do(t, ctx, chromedp.Click(chromedp.CSS(`.hops a[href="/?hop=`+tc.hop+`"]`)))
-		waitFor(t, ctx, `document.readyState === "complete" && location.search === "?hop=`+tc.hop+`"`)
-		browser.Do(t, ctx, chromedp.Click(chromedp.CSS(`input[value="`+tc.scenario+`"]`)), chromedp.Click(chromedp.CSS("form button")))
+		uitest.Click(t, ctx, `.hops a[href="/?hop=`+tc.hop+`"]`)
+		uitest.WaitFor(t, ctx, `location.search === "?hop=`+tc.hop+`"`)
+		uitest.Click(t, ctx, `input[value="`+tc.scenario+`"]`)
+		uitest.Click(t, ctx, "form button")
 		// The live region announces the result to screen readers.
-		waitFor(t, ctx, `document.getElementById("announcement").textContent === "`+tc.want+`" && location.search.endsWith("play=`+tc.scenario+`")`)
+		uitest.WaitFor(t, ctx, `document.getElementById("announcement").textContent === "`+tc.want+`" && location.search.endsWith("play=`+tc.scenario+`")`)
 		checkAccessibility(t, ctx)
 	}
-	browser.Do(t, ctx, chromedp.Click(chromedp.CSS(".run-all button")))
-	waitFor(t, ctx, `document.querySelectorAll("#all ~ table td.dim").length === 0`)
+	uitest.Click(t, ctx, ".run-all button")
+	uitest.WaitFor(t, ctx, `document.querySelectorAll("#all ~ table td.dim").length === 0`)
 	checkAccessibility(t, ctx)
 }
 

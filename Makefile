@@ -25,7 +25,7 @@ NOTIFICATIONS := 100000
 FAULTS := 210
 
 # The commit that "make upgrade" upgrades from.
-PREVIOUS_RELEASE := 1a055ab
+PREVIOUS_RELEASE := a1eb76e
 
 # Extra arguments for go test: make test ARGS='-run TestAccept'
 ARGS :=

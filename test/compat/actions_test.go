@@ -32,11 +32,7 @@ func TestActions(t *testing.T) {
 // Replaying them must send nothing, and new actions must work on the stored deliveries.
 func (o *opened) checkActions() {
 	o.compareRecording()
-	for query, want := range o.Searches {
-		if got := o.searchIDs(query); !slices.Equal(got, want) {
-			o.Errorf("search %s: got %v, want %v", query, got, want)
-		}
-	}
+	o.compareSearches()
 
 	for group, body := range o.Requests {
 		o.compareJSON("replay of "+group, o.Groups[group][0], o.sendNotification(http.StatusOK, body))
@@ -83,12 +79,17 @@ func (o *opened) expectStatus(status int, request, body string) map[string]any {
 	return value.(map[string]any)
 }
 
-// sendNotification posts a notification and returns its ID.
-func (o *opened) sendNotification(status int, body map[string]any) string {
+func (o *opened) postJSON(status int, path string, body map[string]any) map[string]any {
 	o.Helper()
 	b, err := json.Marshal(body)
 	must(o.T, err)
-	return o.expectStatus(status, "POST /v1/notifications", string(b))["id"].(string)
+	return o.expectStatus(status, "POST "+path, string(b))
+}
+
+// sendNotification posts a notification and returns its ID.
+func (o *opened) sendNotification(status int, body map[string]any) string {
+	o.Helper()
+	return o.postJSON(status, "/v1/notifications", body)["id"].(string)
 }
 
 // applyAction applies an action to the first delivery of each notification in the groups.
@@ -97,6 +98,14 @@ func (o *opened) applyAction(status int, action, body string, groups ...string) 
 	for _, id := range o.groupIDs(groups...) {
 		first := o.getNotification(id)["deliveries"].([]any)[0].(map[string]any)
 		o.expectStatus(status, "POST /v1/deliveries/"+first["id"].(string)+"/"+action, body)
+	}
+}
+
+func (o *opened) compareSearches() {
+	for query, want := range o.Searches {
+		if got := o.searchIDs(query); !slices.Equal(got, want) {
+			o.Errorf("search %s: got %v, want %v", query, got, want)
+		}
 	}
 }
 

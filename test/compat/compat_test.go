@@ -22,6 +22,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
+	"github.com/notifier/notifier/test/compat/a1eb76e"
 	"github.com/notifier/notifier/test/compat/aa7d601"
 	"github.com/notifier/notifier/test/compat/v1a055ab"
 )
@@ -32,13 +33,15 @@ type release struct {
 	tags []aa7d601.Tag
 	// checkLedger checks one of the release's stored ledgers.
 	checkLedger func(*opened)
-	grpc        bool // the folder has descriptor.binpb
 	actions     bool // the folder has actions.json
+	outbox      bool // the folder has outbox.sql
+	events      bool // the configuration in everything/ enables the event feed
 }
 
 var releases = []release{
 	{name: "aa7d601", tags: aa7d601.Tags(), checkLedger: (*opened).checkRecovery},
-	{name: "v1a055ab", tags: v1a055ab.Tags(), checkLedger: (*opened).checkActions, grpc: true, actions: true},
+	{name: "v1a055ab", tags: v1a055ab.Tags(), checkLedger: (*opened).checkActions, actions: true},
+	{name: "a1eb76e", tags: a1eb76e.Tags(), checkLedger: (*opened).checkFeatures, outbox: true, events: true},
 }
 
 func must(t *testing.T, err error) {

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -28,19 +31,22 @@ import (
 // encoding. It is not parallel, so that -update writes the descriptor before other
 // tests read it.
 func TestDescriptor(t *testing.T) {
-	current := notifierv1.File_notifier_v1_notifier_proto
+	var current []protoreflect.FileDescriptor
+	protoregistry.GlobalFiles.RangeFilesByPackage(notifierv1.File_notifier_v1_notifier_proto.Package(), func(f protoreflect.FileDescriptor) bool {
+		current = append(current, f)
+		return true
+	})
 	for _, r := range releases {
-		if !r.grpc {
-			continue
-		}
 		t.Run(r.name, func(t *testing.T) {
 			if *update == r.name {
-				b, err := proto.Marshal(protodesc.ToFileDescriptorProto(current))
-				must(t, err)
-				must(t, os.WriteFile(r.file("descriptor.binpb"), b, 0o644))
+				for _, f := range current {
+					b, err := proto.Marshal(protodesc.ToFileDescriptorProto(f))
+					must(t, err)
+					must(t, os.WriteFile(r.file(path.Base(f.Path())+".binpb"), b, 0o644))
+				}
 			}
 			got := wireSurface(current)
-			for line := range wireSurface(r.readDescriptor(t)) {
+			for line := range wireSurface(r.readDescriptors(t)) {
 				if !got[line] {
 					t.Errorf("gone: %s", line)
 				}
@@ -49,29 +55,45 @@ func TestDescriptor(t *testing.T) {
 	}
 }
 
-// readDescriptor returns the release's compiled notifier.proto.
-func (r release) readDescriptor(t *testing.T) protoreflect.FileDescriptor {
+// readDescriptors returns the release's compiled proto files.
+func (r release) readDescriptors(t *testing.T) (files []protoreflect.FileDescriptor) {
 	t.Helper()
-	b, err := os.ReadFile(r.file("descriptor.binpb"))
+	names, err := filepath.Glob(r.file("*.binpb"))
 	must(t, err)
-	var file descriptorpb.FileDescriptorProto
-	must(t, proto.Unmarshal(b, &file))
-	d, err := protodesc.NewFile(&file, protoregistry.GlobalFiles)
-	must(t, err)
-	return d
+	for _, name := range names {
+		b, err := os.ReadFile(name)
+		must(t, err)
+		var file descriptorpb.FileDescriptorProto
+		must(t, proto.Unmarshal(b, &file))
+		d, err := protodesc.NewFile(&file, protoregistry.GlobalFiles)
+		must(t, err)
+		files = append(files, d)
+	}
+	return files
 }
 
-// wireSurface lists the parts of a descriptor that generated clients depend on.
-func wireSurface(file protoreflect.FileDescriptor) surface {
-	s := surface{}
-	for i := range file.Services().Len() {
-		methods := file.Services().Get(i).Methods()
-		for j := range methods.Len() {
-			m := methods.Get(j)
-			s.add("rpc %s(%s) %s streaming=%t,%t", m.FullName(), m.Input().FullName(), m.Output().FullName(), m.IsStreamingClient(), m.IsStreamingServer())
+// listMethods returns the RPCs of all services in files.
+func listMethods(files []protoreflect.FileDescriptor) (all []protoreflect.MethodDescriptor) {
+	for _, file := range files {
+		for i := range file.Services().Len() {
+			methods := file.Services().Get(i).Methods()
+			for j := range methods.Len() {
+				all = append(all, methods.Get(j))
+			}
 		}
 	}
-	s.addMessages(file.Messages())
+	return all
+}
+
+// wireSurface lists the parts of the descriptors that generated clients depend on.
+func wireSurface(files []protoreflect.FileDescriptor) surface {
+	s := surface{}
+	for _, m := range listMethods(files) {
+		s.add("rpc %s(%s) %s streaming=%t,%t", m.FullName(), m.Input().FullName(), m.Output().FullName(), m.IsStreamingClient(), m.IsStreamingServer())
+	}
+	for _, file := range files {
+		s.addMessages(file.Messages())
+	}
 	return s
 }
 
@@ -95,12 +117,12 @@ func (s surface) addMessages(all protoreflect.MessageDescriptors) {
 
 // callGRPC makes a call as a client generated from the released descriptor would. It
 // records the status and the populated fields, and returns the response as JSON.
-func (s surface) callGRPC(t *testing.T, file protoreflect.FileDescriptor, service *service, q request) (value any) {
+func (s surface) callGRPC(t *testing.T, methods []protoreflect.MethodDescriptor, service *service, q request) (value any) {
 	t.Helper()
 	conn, err := grpc.NewClient(service.grpcAddr(t), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	must(t, err)
 	defer conn.Close()
-	method := file.Services().ByName("NotifierService").Methods().ByName(protoreflect.Name(q.Call))
+	method := methods[slices.IndexFunc(methods, func(m protoreflect.MethodDescriptor) bool { return string(m.Name()) == q.Call })]
 	in, out := dynamicpb.NewMessage(method.Input()), dynamicpb.NewMessage(method.Output())
 	must(t, protojson.Unmarshal(q.Body, in))
 	md := metadata.New(q.Header)

@@ -3,7 +3,9 @@
 package compat
 
 import (
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -14,6 +16,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	_ "github.com/jackc/pgx/v5/stdlib"
+	_ "modernc.org/sqlite"
 
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
@@ -32,10 +37,19 @@ type recording struct {
 	Groups map[string][]string
 	// States counts the deliveries of each group by "state/reason".
 	States map[string]map[string]int
-	// Requests holds the request body of each group's first notification.
+	// Requests holds request bodies by name. For a group, it is the first notification's.
 	Requests map[string]map[string]any
 	// Searches maps each query to the notification IDs that it returned, in order.
 	Searches map[string][]string
+
+	// The remaining fields exist since a1eb76e.
+	Recorded  int64                      // Unix time
+	IDs       map[string]string          // by the names in Requests
+	Receipts  map[string]json.RawMessage // provider events, by the same names
+	Responses map[string]map[string]any  // by path
+	Events    []any
+	Cursors   map[string]int // the number of events before each saved cursor
+	Hook      eventBatch     // the batch that the webhook had not acknowledged
 }
 
 // finishedGroups have only finished deliveries, which must not change.
@@ -45,6 +59,7 @@ var finishedGroups = []string{"sent", "many", "mail", "unknown", "unknowns_used"
 type opened struct {
 	*testing.T
 	*service
+	release  release
 	provider *provider
 	recording
 	postgres bool
@@ -74,11 +89,18 @@ func TestLedger(t *testing.T) {
 // openSQLite starts a server on a copy of the release's SQLite ledger.
 func openSQLite(t *testing.T, r release) *opened {
 	t.Helper()
+	dir := r.copySQLite(t)
+	return openLedger(t, r, dir, "sqlite", "sqlite:"+filepath.Join(dir, "ledger.db"), "memory")
+}
+
+// copySQLite returns a temporary folder with the release's SQLite ledger and its configuration.
+func (r release) copySQLite(t *testing.T) string {
+	t.Helper()
 	dir := r.copyConfig(t, "config")
 	b, err := os.ReadFile(r.file("ledger.sqlite"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "ledger.db"), b, 0o600))
-	return openLedger(t, r, dir, "sqlite", "sqlite:ledger.db", "memory")
+	return dir
 }
 
 // disableRetention keeps the stored notifications from being deleted as they age.
@@ -95,7 +117,7 @@ func disableRetention(t *testing.T, config string) {
 
 func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args ...string) *opened {
 	t.Helper()
-	o := &opened{T: t, provider: newProvider(t), postgres: kind == "postgres"}
+	o := &opened{T: t, release: r, provider: newProvider(t), postgres: kind == "postgres"}
 	b, err := os.ReadFile(r.file(kind + ".json"))
 	if err == nil {
 		err = json.Unmarshal(b, &o.recording)
@@ -103,10 +125,17 @@ func openLedger(t *testing.T, r release, dir, kind, ledger, claims string, args 
 	if err != nil {
 		t.Fatal(err)
 	}
+	if o.Events != nil {
+		driver := map[string]string{"sqlite": "sqlite", "postgres": "pgx"}[kind]
+		db, err := sql.Open(driver, strings.TrimPrefix(ledger, "sqlite:"))
+		must(t, err)
+		_, err = db.Exec(o.renewEventsSQL(o.postgres))
+		must(t, errors.Join(err, db.Close()))
+	}
 	const unused = "127.0.0.1:1" // no stored APNs or FCM delivery is outstanding
 	o.service = startServer(t, dir, []string{
 		"FX_LISTEN=127.0.0.1:0", "FX_LEDGER=" + ledger, "FX_CLAIMS=" + claims, "FX_APNS=" + unused, "FX_FCM=" + unused,
-		"FX_HTTP=" + o.provider.web.Listener.Addr().String(), "FX_SMTP=smtp://" + o.provider.mail.Addr().String(), "FX_SMTP_TLS=none",
+		"FX_HTTP=" + o.provider.web.Listener.Addr().String(), "FX_SMTP=smtp://" + o.provider.mail.Addr().String(), "FX_SMTP_TLS=none", "FX_REGION=eu",
 	}, args...)
 	return o
 }
@@ -284,14 +313,22 @@ func (o *opened) awaitSent(group string, ids []string) {
 	testkit.Eventually(o.T, fmt.Sprintf("all %d notifications of the group %q are sent", len(ids), group), func() bool { return o.countSent(ids) == len(ids) })
 }
 
+// deliveryStates returns "state/reason", or only the state, for each delivery of a notification.
+func (o *opened) deliveryStates(id string) (states []string) {
+	for _, d := range o.getNotification(id)["deliveries"].([]any) {
+		d := d.(map[string]any)
+		states = append(states, strings.TrimSuffix(fmt.Sprint(d["state"], "/", d["reason"]), "/"))
+	}
+	return states
+}
+
 // checkFinishedGroups checks that finished deliveries kept their states.
 func (o *opened) checkFinishedGroups() {
 	for _, group := range finishedGroups {
 		got := map[string]int{}
 		for _, id := range o.Groups[group] {
-			for _, d := range o.getNotification(id)["deliveries"].([]any) {
-				d := d.(map[string]any)
-				got[strings.TrimSuffix(fmt.Sprint(d["state"], "/", d["reason"]), "/")]++
+			for _, state := range o.deliveryStates(id) {
+				got[state]++
 			}
 		}
 		if want := o.States[group]; !maps.Equal(got, want) {

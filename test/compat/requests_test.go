@@ -4,6 +4,7 @@ package compat
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -21,7 +22,8 @@ type request struct {
 	Ask  string // an HTTP method and path
 	Call string // a gRPC method
 	Run  string // the arguments of a command, separated by spaces
-	// Name distinguishes steps with the same Ask or Call in the baseline.
+	// Name distinguishes steps with the same Ask or Call in the baseline. It replaces a Run
+	// whose arguments vary.
 	Name   string
 	Header map[string]string
 	Body   json.RawMessage
@@ -51,7 +53,7 @@ func (s surface) replayRequests(t *testing.T, r release, file string, service *s
 		var value any
 		switch {
 		case q.Call != "":
-			value = s.callGRPC(t, r.readDescriptor(t), service, q)
+			value = s.callGRPC(t, listMethods(r.readDescriptors(t)), service, q)
 		case q.Run != "":
 			value = s.runCommand(t, service, q, id)
 		default:
@@ -103,7 +105,7 @@ func (s surface) runCommand(t *testing.T, service *service, q request, id string
 	if err != nil {
 		t.Logf("notifier %s: %v\n%s%s", q.Run, err, out, &stderr)
 	}
-	at := fmt.Sprintf("notifier %s: %d", q.Run, cmd.ProcessState.ExitCode())
+	at := fmt.Sprintf("notifier %s: %d", cmp.Or(q.Name, q.Run), cmd.ProcessState.ExitCode())
 	s.add("%s", at)
 	if json.Unmarshal(out, &value) == nil { // other output is prose, which may change
 		s.addFields(at+" ", value)

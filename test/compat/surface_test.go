@@ -43,6 +43,11 @@ func TestSurface(t *testing.T) {
 			if out, err := notifierCommand(t, env, "check", "-config", filepath.Join(dir, "notifier.yaml")).CombinedOutput(); err != nil {
 				t.Errorf("check: %v\n%s", err, out)
 			}
+			if r.events {
+				if out, err := notifierCommand(t, env, "migrate", "-events", "-config", filepath.Join(dir, "notifier.yaml")).CombinedOutput(); err != nil {
+					t.Fatalf("migrate: %v\n%s", err, out)
+				}
+			}
 			s := surface{}
 			s.addCommands(t)
 			service := startServer(t, dir, env, "-migrate")
@@ -146,12 +151,18 @@ func (s surface) addMetrics(t *testing.T, service *service) {
 		t.Fatal(err)
 	}
 	api.NewHandler(api.Config{Accepter: engine, Reader: engine, Registerer: r})
+	s.addServedMetrics(t, service, r.names)
+}
+
+// addServedMetrics records the metrics and labels at /metrics, except those in skip.
+func (s surface) addServedMetrics(t *testing.T, service *service, skip map[string]bool) {
+	t.Helper()
 	response, page := service.sendRequest(t, "GET /metrics", "")
 	if response.StatusCode != http.StatusOK {
 		t.Fatalf("GET /metrics: %s", response.Status)
 	}
 	for _, m := range scraped.FindAllStringSubmatch(page.(string), -1) {
-		if !r.names[m[1]] {
+		if !skip[m[1]] {
 			s.add("metric %s", m[1])
 			for _, label := range labelName.FindAllStringSubmatch(m[2], -1) {
 				s.add("metric %s label %s", m[1], label[1])

@@ -12,11 +12,12 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The server's limits for POST /v1/batches.
+// The server's limits. The sizes include attachments.
 const (
-	maxBatchItems   = 1000
-	maxBatchBytes   = 4 << 20
-	maxMessageBytes = maxBatchBytes - len(batchPrefix+","+batchSuffix) // including attachments
+	maxBatchItems = 1000
+	maxBatchBytes = 4 << 20
+	maxItemBytes  = maxBatchBytes - len(batchPrefix+","+batchSuffix)
+	maxSendBytes  = 16 << 20 // for POST /v1/notifications
 )
 
 const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
@@ -25,11 +26,15 @@ const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
 type endpoint struct {
 	// prefix is the request body up to the first item.
 	path, prefix string
+	// maxBytes limits the size of an item. Items over maxItemBytes are sent individually.
+	maxBytes int
 	// onResponse, if set, receives the body of each valid response, possibly concurrently.
 	onResponse func(body []byte)
 }
 
-func batchEndpoint() *endpoint { return &endpoint{path: "/v1/batches", prefix: batchPrefix} }
+func batchEndpoint() *endpoint {
+	return &endpoint{path: "/v1/batches", prefix: batchPrefix, maxBytes: maxSendBytes}
+}
 
 // Result is the outcome of one message in a batch.
 type Result struct {
@@ -39,7 +44,8 @@ type Result struct {
 }
 
 // SendBatch sends any number of messages in as few requests as the server's limits allow.
-// A batch is not atomic: each message is stored, rejected or retried on its own.
+// A batch is not atomic: each message is stored, rejected or retried on its own. A message
+// whose attachments do not fit in a batch gets its own request.
 //
 // It always returns one result per message, in order. If any message failed, it also
 // returns an error that wraps one failure, and matches ErrMaybeStored if any failure does.
@@ -81,9 +87,9 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 		switch body, home, err := encode(i); {
 		case err != nil:
 			results[i].Err = err
-		case len(body) > maxMessageBytes:
+		case len(body) > to.maxBytes:
 			results[i].Err = &Error{Status: http.StatusRequestEntityTooLarge, Code: notifier.CodeRequestTooLarge, Field: "body",
-				Detail: fmt.Sprintf("the message exceeds the batch limit of %d bytes; use Send for large attachments", maxMessageBytes)}
+				Detail: fmt.Sprintf("the message exceeds the limit of %d bytes", to.maxBytes)}
 		default:
 			pending = append(pending, &batchItem{operation{server: c.serverFor(home), idempotent: true}, body, &results[i]})
 		}
@@ -152,7 +158,7 @@ func nextChunk(items []*batchItem) (chunk, rest []*batchItem) {
 			rest = append(rest, item)
 			continue
 		}
-		if size += len(item.body) + len(","); size > maxBatchBytes || len(chunk) == maxBatchItems {
+		if size += len(item.body) + len(","); size > maxBatchBytes && len(chunk) > 0 || len(chunk) == maxBatchItems {
 			return chunk, append(rest, items[i:]...)
 		}
 		chunk = append(chunk, item)
@@ -162,6 +168,9 @@ func nextChunk(items []*batchItem) (chunk, rest []*batchItem) {
 
 // postBatch makes one attempt and returns one result per item.
 func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem) []Result {
+	if len(items[0].body) > maxItemBytes {
+		return []Result{c.postLargeItem(ctx, items[0])}
+	}
 	body := []byte(to.prefix)
 	for _, item := range items {
 		body = append(append(body, item.body...), ',')
@@ -185,6 +194,20 @@ func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem
 		e.WholeBatch = true
 	}
 	return slices.Repeat([]Result{{Err: err}}, len(items))
+}
+
+// postLargeItem makes one attempt to send a message that does not fit in a batch. It sets
+// WholeBatch for the errors that would have failed a batch request.
+func (c *Client) postLargeItem(ctx context.Context, item *batchItem) (result Result) {
+	resp, err := c.attempt(ctx, item.server, sendRequest(item.body))
+	if err == nil {
+		result.Accepted, err = parseAccepted(resp)
+	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		e.WholeBatch = e.Code == "" || slices.Contains([]string{"Authorization", "Host", "path"}, e.Field)
+	}
+	result.Err = err
+	return result
 }
 
 // parseResults returns the results in a batch response, or nil if it is malformed.

@@ -215,6 +215,28 @@ func TestSendBatch_SplitsAtLimits(t *testing.T) {
 	}
 }
 
+func TestSendBatch_SendsLargeMessagesIndividually(t *testing.T) {
+	for _, tc := range []struct {
+		reply             reply
+		fails, wholeBatch bool
+	}{
+		{reply: reply{status: 202, body: storedBody}},
+		{reply: reply{status: 413, body: `{"code":"payload_too_large","field":"attachments"}`}, fails: true},
+		{reply: reply{status: 401, body: `{"code":"unauthenticated","field":"Authorization"}`}, fails: true, wholeBatch: true},
+		{reply: reply{status: 413}, fails: true, wholeBatch: true},
+	} {
+		c, s := scriptedClient(t, batchReply(storedBody), tc.reply, batchReply(storedBody))
+		results, _ := c.SendBatch(t.Context(), []Message{{Key: "a"}, {Key: "large", Type: strings.Repeat("x", maxBatchBytes)}, {Key: "b"}})
+		e, failed := errors.AsType[*Error](results[1].Err)
+		if results[0].Err != nil || results[2].Err != nil || failed != tc.fails || failed && e.WholeBatch != tc.wholeBatch {
+			t.Errorf("%+v: got %+v", tc, results)
+		}
+		if !strings.HasPrefix(s.bodies[1], `{"key":"large"`) {
+			t.Errorf("got the request %.40s, want a single send", s.bodies[1])
+		}
+	}
+}
+
 // stalledHost is a transport on which one host never responds.
 type stalledHost struct {
 	host   string

@@ -78,7 +78,7 @@ func sendFanout[R Recipient | json.RawMessage](ctx context.Context, c *Client, f
 	}
 	var response struct{ ID string }
 	var mu sync.Mutex
-	to := &endpoint{path: "/v1/fanouts", prefix: prefix, onResponse: func(body []byte) {
+	to := &endpoint{path: "/v1/fanouts", prefix: prefix, maxBytes: maxItemBytes, onResponse: func(body []byte) {
 		mu.Lock()
 		defer mu.Unlock()
 		if response.ID == "" {

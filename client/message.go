@@ -34,6 +34,10 @@ type Message struct {
 	Home string `json:"home,omitempty"`
 	// Attachments are sent with every email. The policy must allow them.
 	Attachments []notifier.Attachment `json:"attachments,omitempty"`
+	// CreatedAt is when the message was created, if it has waited in a queue since. The
+	// policy's expires_after counts from then, or from a later SendAt. The relay defaults
+	// it to the record's timestamp.
+	CreatedAt time.Time `json:"created_at,omitzero"`
 }
 
 // To lists a recipient's addresses. Each address becomes one delivery.

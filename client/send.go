@@ -27,13 +27,25 @@ func (c *Client) Send(ctx context.Context, m Message) (Accepted, error) {
 	if err != nil {
 		return Accepted{}, err
 	}
-	resp, err := c.In(m.Home).Do(ctx, Request{Method: http.MethodPost, Path: "/v1/notifications", Body: body, Idempotent: true})
+	resp, err := c.In(m.Home).Do(ctx, sendRequest(body))
 	if err != nil {
 		return Accepted{}, err
 	}
+	a, err := parseAccepted(resp)
+	if err != nil {
+		return Accepted{}, fmt.Errorf("%w: %w", ErrMaybeStored, err)
+	}
+	return a, nil
+}
+
+func sendRequest(body []byte) Request {
+	return Request{Method: http.MethodPost, Path: "/v1/notifications", Body: body, Idempotent: true}
+}
+
+func parseAccepted(resp *Response) (Accepted, error) {
 	a := Accepted{Replayed: resp.Header.Get("Idempotent-Replayed") == "true"}
 	if json.Unmarshal(resp.Body, &a) != nil || a.ID.IsZero() {
-		return Accepted{}, fmt.Errorf("%w: %w", ErrMaybeStored, &Error{Status: resp.Status})
+		return Accepted{}, &Error{Status: resp.Status}
 	}
 	return a, nil
 }

@@ -21,7 +21,7 @@ import (
 //go:embed schema.sql
 var Schema string
 
-// maxMessageBytes is the size above which the relay dead-letters a row.
+// maxMessageBytes is the server's limit for a message without its attachments.
 const maxMessageBytes = 256 << 10
 
 const insertSQL = `INSERT INTO notifier_outbox (message) VALUES ($1::text::json)`
@@ -32,8 +32,9 @@ type Tx[Tag any] interface {
 }
 
 // Insert adds a message to the outbox within a pgx transaction. It validates only the
-// idempotency key and the size, at most 256 KiB of JSON including attachments. The server
-// validates the rest when the relay forwards the row.
+// idempotency key and the size: at most 256 KiB of JSON and 10 MiB of attachments. The
+// server validates the rest, including the policy's limit for attachments, when the relay
+// forwards the row.
 func Insert[Tag any](ctx context.Context, tx Tx[Tag], m client.Message) error {
 	return insert(ctx, tx.Exec, &m)
 }
@@ -47,15 +48,35 @@ func insert[R any](ctx context.Context, exec func(context.Context, string, ...an
 	if err := notifier.CheckKey(m.Key); err != nil {
 		return fmt.Errorf("outbox: %w", err)
 	}
-	body, err := json.Marshal(m)
+	body, err := encodeMessage(m)
 	if err != nil {
-		return fmt.Errorf("outbox: encode message: %w", err)
-	}
-	if len(body) > maxMessageBytes {
-		return fmt.Errorf("outbox: the message has %d bytes, including attachments; the limit is %d", len(body), maxMessageBytes)
+		return fmt.Errorf("outbox: %w", err)
 	}
 	if _, err := exec(ctx, insertSQL, string(body)); err != nil {
 		return fmt.Errorf("outbox: insert message: %w", err)
 	}
 	return nil
+}
+
+// encodeMessage returns m as JSON, or an error if it is too large for any policy.
+func encodeMessage(m *client.Message) ([]byte, error) {
+	files := 0
+	for _, a := range m.Attachments {
+		files += len(a.Content)
+	}
+	if files > notifier.MaxAttachmentBytes {
+		return nil, fmt.Errorf("the attachments have %d bytes; the limit is %d", files, notifier.MaxAttachmentBytes)
+	}
+	withoutFiles := *m
+	withoutFiles.Attachments = nil
+	body, err := json.Marshal(&withoutFiles)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("encode message: %w", err)
+	case len(body) > maxMessageBytes:
+		return nil, fmt.Errorf("the message has %d bytes without attachments; the limit is %d", len(body), maxMessageBytes)
+	case len(m.Attachments) == 0:
+		return body, nil
+	}
+	return json.Marshal(m)
 }

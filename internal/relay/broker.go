@@ -3,6 +3,7 @@ package relay
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -23,15 +24,32 @@ const (
 	omittedHeader = "Notifier-Body-Omitted"
 )
 
-// A broker source stops reading new records while this many wait for a retry. The byte
-// limit applies to Kafka, whose records wait in the relay's memory.
+// A broker source stops reading new records while this many wait for a retry. An existing
+// NATS consumer has its own limit, MaxAckPending. The byte limit applies to Kafka, whose
+// records wait in the relay's memory.
 const (
 	maxWaiting      = 10_000
 	maxWaitingBytes = 64 << 20
 )
 
-// deadLetterRetry is the delay for a record that could not be dead-lettered.
-const deadLetterRetry = 10 * time.Second
+const (
+	// deadLetterTimeout limits the time to write the dead letters of one batch.
+	deadLetterTimeout = 5 * time.Second
+	// deadLetterRetry is the delay for a record that could not be dead-lettered.
+	deadLetterRetry = 10 * time.Second
+	// A broker source that receives nothing verifies its consumer or topic every
+	// verifyInterval, because a deleted one looks like an empty one.
+	verifyInterval = 3 * time.Second
+	verifyTimeout  = 5 * time.Second
+)
+
+// errDeadLetter matches a failure to write a dead letter. Valid records are not affected,
+// so the relay neither pauses nor reports that it is unhealthy.
+var errDeadLetter = errors.New("dead-letter")
+
+func deadLetterError(r *record, destination string, err error) error {
+	return fmt.Errorf("%w %s to %s: %w", errDeadLetter, r.origin, destination, err)
+}
 
 // checkBrokerURL validates the parts of a URL that NATS and Kafka share. path describes
 // the URL's path, and options lists the broker's own options.

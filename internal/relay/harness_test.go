@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -43,8 +44,15 @@ type stubServer struct {
 	attempts, accepted map[string]int
 }
 
-// wholeRequest is the key whose problem becomes a 401 response.
-const wholeRequest = "*"
+const (
+	// wholeRequest is the key whose problem becomes a 401 response.
+	wholeRequest = "*"
+	// oldRelease is the key whose problem makes the server reject created_at.
+	oldRelease = "old release"
+	// blockedPrefix starts a key that a firewall blocks. The rest of the key is the status
+	// of the response. Without a status, the connection is dropped.
+	blockedPrefix = "blocked-"
+)
 
 func newStubServer(t *testing.T) *stubServer {
 	s := &stubServer{t: t, problems: map[string]string{}, attempts: map[string]int{}, accepted: map[string]int{}}
@@ -55,7 +63,12 @@ func newStubServer(t *testing.T) *stubServer {
 }
 
 func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var batch struct{ Notifications []struct{ Key string } }
+	var batch struct {
+		Notifications []struct {
+			Key       string
+			CreatedAt string `json:"created_at"`
+		}
+	}
 	_ = json.NewDecoder(r.Body).Decode(&batch) // a relay that stops aborts its request
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,21 +79,37 @@ func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"code":%q}`, code)
 		return
 	}
+	const stored = `{"id":"ntf_06h2vpm4j1o01719i8kufcr8u0"}`
+	w.Header().Set("Content-Type", "application/json")
+	for _, n := range batch.Notifications {
+		if status, ok := strings.CutPrefix(n.Key, blockedPrefix); ok {
+			code, err := strconv.Atoi(status)
+			if err != nil {
+				panic(http.ErrAbortHandler)
+			}
+			http.Error(w, "Request blocked", code)
+			return
+		}
+	}
 	var results []string
 	for _, n := range batch.Notifications {
 		s.attempts[n.Key]++
-		if code := s.problems[n.Key]; code != "" {
-			results = append(results, fmt.Sprintf(`{"error":{"status":400,"code":%q,"detail":"a\r\nb\u0000"}}`, code))
-		} else {
+		switch problem := s.problems[n.Key]; {
+		case s.problems[oldRelease] != "" && n.CreatedAt != "":
+			results = append(results, `{"error":{"status":400,"code":"unknown_field","field":"created_at"}}`)
+		case strings.HasPrefix(problem, "{"):
+			results = append(results, `{"error":`+problem+`}`)
+		case problem != "":
+			results = append(results, fmt.Sprintf(`{"error":{"status":400,"code":%q,"detail":"a\r\nb\u0000"}}`, problem))
+		default:
 			s.accepted[n.Key]++
-			results = append(results, `{"id":"ntf_06h2vpm4j1o01719i8kufcr8u0"}`)
+			results = append(results, stored)
 		}
 	}
-	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
 }
 
-// setError sets the error code for a key. An empty code clears it.
+// setError sets the error code or problem document for a key. An empty one clears it.
 func (s *stubServer) setError(key, code string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,21 +141,31 @@ func (s *stubServer) wantNoAttempt(key string) {
 	}
 }
 
-// startRelay runs a relay until stop is called or the test ends.
-func (s *stubServer) startRelay(url string) (source Source, stop func()) {
+// newRelay returns a relay to the stub server. The caller closes its source.
+func (s *stubServer) newRelay(url string) *Relay {
 	s.t.Helper()
-	log := slog.New(slog.NewTextHandler(s.t.Output(), nil))
 	// A broker's callbacks may log after the test has ended.
 	source, err := Open(s.t.Context(), url, discard())
 	check(s.t, err)
 	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})
 	check(s.t, err)
-	ctx, cancel := context.WithCancel(s.t.Context())
+	return New(source, c, time.Hour, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
+}
+
+// startRelay runs a relay until stop is called or the test ends.
+func (s *stubServer) startRelay(url string) (source Source, stop func()) {
+	s.t.Helper()
+	r := s.newRelay(url)
+	return r.source, runRelay(s.t, r)
+}
+
+func runRelay(t *testing.T, r *Relay) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { New(source, c, time.Hour, log).Run(ctx) })
-	stop = sync.OnceFunc(func() { cancel(); running.Wait(); source.Close() })
-	s.t.Cleanup(stop)
-	return source, stop
+	running.Go(func() { r.Run(ctx) })
+	stop = sync.OnceFunc(func() { cancel(); running.Wait(); r.source.Close() })
+	t.Cleanup(stop)
+	return stop
 }
 
 func awaitNoLag(t *testing.T, source Source) {

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,8 +21,19 @@ import (
 // single record, so pending records wait in memory while later ones proceed. A
 // partition's committed offset never passes its first waiting record.
 type kafkaSource struct {
-	client                  *kgo.Client
+	// client is replaced, using options, if the topic is recreated.
+	client                  atomic.Pointer[kgo.Client]
+	options                 []kgo.Opt
+	log                     *slog.Logger
 	topic, group, deadTopic string
+
+	// topicID is the ID that the topic had at verifiedAt. Old brokers have no IDs, so
+	// topicMissing also records whether the topic was absent since.
+	topicID      [16]byte
+	topicMissing bool
+	verifiedAt   time.Time
+	// deadLetterWrite, if not nil, receives the result of the dead letters in flight.
+	deadLetterWrite chan error
 
 	mu         sync.Mutex // excludes rebalance callbacks
 	partitions map[int32]*kafkaPartition
@@ -42,7 +55,10 @@ type kafkaRecord struct {
 	headers   []kgo.RecordHeader
 	size      int
 	due       time.Time
-	done      bool
+	// deadReason is set once the record only waits to be dead-lettered.
+	deadReason string
+	// done is set when the record is accepted or its dead letter is written.
+	done atomic.Bool
 }
 
 // newKafkaRecord copies r, which would otherwise keep a whole fetch response in memory.
@@ -62,95 +78,114 @@ func newKafkaRecord(r *kgo.Record) *kafkaRecord {
 }
 
 func (s *kafkaSource) process(ctx context.Context, forward forwardFunc) error {
-	defer s.client.AllowRebalance()
-	fetched, pollErr := s.poll(ctx)
+	fetches := s.poll(ctx)
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range fetched {
-		if s.partitions[r.Partition] == nil {
-			s.partitions[r.Partition] = &kafkaPartition{committed: r.Offset}
-		}
-		s.partitions[r.Partition].next = r.Offset + 1
-		if !r.Attrs.IsControl() {
-			s.waiting = append(s.waiting, newKafkaRecord(r))
-		}
-	}
-	deadErr := s.forwardDue(ctx, forward)
+	fetchErr := s.addFetched(fetches)
+	s.forwardDue(forward)
+	deadErr := s.writeDeadLetters()
+	s.waiting = slices.DeleteFunc(s.waiting, func(r *kafkaRecord) bool { return r.done.Load() })
 	// Crash here: the partition's next owner replays from the last committed offset.
-	return errors.Join(pollErr, deadErr, s.commit(ctx))
+	commitErr := s.commit(ctx)
+	s.mu.Unlock()
+	s.client.Load().AllowRebalance()
+	if fetches.NumRecords() == 0 {
+		fetchErr = cmp.Or(s.verifyTopic(ctx), fetchErr)
+	}
+	return cmp.Or(errors.Join(fetchErr, commitErr), deadErr)
 }
 
-// poll reads new records, unless waiting records are due or have reached their limit.
-func (s *kafkaSource) poll(ctx context.Context) ([]*kgo.Record, error) {
+// poll reads new records, unless waiting records fill a batch or have reached their limit.
+func (s *kafkaSource) poll(ctx context.Context) kgo.Fetches {
 	s.mu.Lock()
-	due, count, size := len(s.due()), len(s.waiting), 0
+	due, full := s.nextBatch()
+	count, size := len(s.waiting), 0
 	for _, r := range s.waiting {
 		size += r.size
 	}
 	s.mu.Unlock()
-	if due == batchSize {
-		return nil, nil
+	if full {
+		return nil
 	}
 	if count >= maxWaiting || size >= maxWaitingBytes {
 		sleep(ctx, idleWait)
-		return nil, nil
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, idleWait)
 	defer cancel()
-	fetches := s.client.PollRecords(ctx, batchSize-due)
-	for _, e := range fetches.Errors() {
-		if !errors.Is(e.Err, context.DeadlineExceeded) {
-			return fetches.Records(), fmt.Errorf("fetch from %s: %w", s.topic, e.Err)
-		}
-	}
-	return fetches.Records(), nil
+	return s.client.Load().PollRecords(ctx, batchSize-len(due))
 }
 
-// due returns the next batch of waiting records, longest overdue first.
-func (s *kafkaSource) due() (due []*kafkaRecord) {
+// addFetched adds fetched records to the waiting ones, and returns the first fetch error.
+func (s *kafkaSource) addFetched(fetches kgo.Fetches) (err error) {
+	for r := range fetches.RecordsAll() {
+		s.advancePartition(r.Partition, r.Offset, r.Offset+1)
+		// A tombstone, which has no value, only deletes its key from a compacted topic.
+		if !r.Attrs.IsControl() && r.Value != nil {
+			s.waiting = append(s.waiting, newKafkaRecord(r))
+		}
+	}
+	for _, e := range fetches.Errors() {
+		if batch, ok := errors.AsType[*kgo.ErrDecompressTooLarge](e.Err); ok {
+			s.skipOversizedBatch(batch)
+		} else if err == nil && !errors.Is(e.Err, context.DeadlineExceeded) {
+			err = fmt.Errorf("fetch from %s: %w", s.topic, e.Err)
+		}
+	}
+	return err
+}
+
+// advancePartition records that the offsets from first up to next have been read.
+func (s *kafkaSource) advancePartition(id int32, first, next int64) {
+	if s.partitions[id] == nil {
+		s.partitions[id] = &kafkaPartition{committed: first}
+	}
+	s.partitions[id].next = next
+}
+
+// skipOversizedBatch replaces a producer's batch, which would stop its partition for good,
+// with one dead letter.
+func (s *kafkaSource) skipOversizedBatch(b *kgo.ErrDecompressTooLarge) {
+	r := newKafkaRecord(&kgo.Record{Topic: b.Topic, Partition: b.Partition, Offset: b.Offset})
+	r.readErr = fmt.Errorf("the batch with offsets %d to %d decompresses to more than %d bytes", b.Offset, b.NextOffset-1, maxDecompressedBytes)
+	s.waiting = append(s.waiting, r)
+	s.advancePartition(b.Partition, b.Offset, b.NextOffset)
+	s.client.Load().SetOffsets(map[string]map[int32]kgo.EpochOffset{b.Topic: {b.Partition: {Epoch: b.Epoch, Offset: b.NextOffset}}})
+}
+
+// nextBatch returns the next records to forward, longest overdue first.
+func (s *kafkaSource) nextBatch() (due []*kafkaRecord, full bool) {
 	now := time.Now()
 	for _, r := range s.waiting {
-		if !r.due.After(now) {
+		if r.deadReason == "" && !r.due.After(now) {
 			due = append(due, r)
 		}
 	}
 	slices.SortStableFunc(due, func(a, b *kafkaRecord) int { return a.due.Compare(b.due) })
-	return due[:min(len(due), batchSize)]
+	size := 0
+	for i, r := range due {
+		if size += r.size; i+1 == batchSize || size >= batchBytes {
+			return due[:i+1], true
+		}
+	}
+	return due, false
 }
 
-func (s *kafkaSource) forwardDue(ctx context.Context, forward forwardFunc) (err error) {
-	due := s.due()
+func (s *kafkaSource) forwardDue(forward forwardFunc) {
+	due, _ := s.nextBatch()
 	if len(due) == 0 {
-		return nil
+		return
 	}
 	records := make([]record, len(due))
 	for i, r := range due {
 		records[i] = r.record
 	}
 	for i, v := range forward(records) {
-		r := due[i]
-		r.done = v.state == accepted
-		if v.state == dead && err == nil {
-			err = s.deadLetter(ctx, r, v.reason)
-			r.done = err == nil
+		due[i].due = time.Now().Add(v.delay)
+		due[i].done.Store(v.state == accepted)
+		if v.state == dead {
+			due[i].deadReason = cmp.Or(v.reason, "rejected")
 		}
-		r.due = time.Now().Add(cmp.Or(v.delay, deadLetterRetry))
 	}
-	s.waiting = slices.DeleteFunc(s.waiting, func(r *kafkaRecord) bool { return r.done })
-	return err
-}
-
-func (s *kafkaSource) deadLetter(ctx context.Context, r *kafkaRecord, reason string) error {
-	headers := []kgo.RecordHeader{{Key: errorHeader, Value: []byte(reason)}, {Key: originHeader, Value: []byte(r.origin)}}
-	err := s.client.ProduceSync(ctx, &kgo.Record{Topic: s.deadTopic, Key: r.key, Value: r.body, Headers: slices.Concat(r.headers, headers)}).FirstErr()
-	if errors.Is(err, kerr.MessageTooLarge) {
-		headers = append(headers, kgo.RecordHeader{Key: omittedHeader, Value: []byte("true")})
-		err = s.client.ProduceSync(ctx, &kgo.Record{Topic: s.deadTopic, Headers: headers}).FirstErr()
-	}
-	if err != nil {
-		return fmt.Errorf("dead-letter %s to %s: %w", r.origin, s.deadTopic, err)
-	}
-	return nil
 }
 
 // commit advances each partition to its first waiting record. The next call retries a
@@ -172,7 +207,7 @@ func (s *kafkaSource) commit(ctx context.Context) error {
 	if len(finished) == 0 {
 		return nil
 	}
-	if err := s.client.CommitRecords(ctx, finished...); err != nil {
+	if err := s.client.Load().CommitRecords(ctx, finished...); err != nil {
 		return fmt.Errorf("commit offsets: %w", err)
 	}
 	for id, offset := range offsets {
@@ -192,7 +227,7 @@ func (s *kafkaSource) release(_ context.Context, _ *kgo.Client, lost map[string]
 }
 
 func (s *kafkaSource) lag(ctx context.Context) (n int64, err error) {
-	admin := kadm.NewClient(s.client)
+	admin := kadm.NewClient(s.client.Load())
 	commits, err := admin.FetchOffsets(ctx, s.group)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		err = nil
@@ -208,4 +243,4 @@ func (s *kafkaSource) lag(ctx context.Context) (n int64, err error) {
 	return n, nil
 }
 
-func (s *kafkaSource) Close() { s.client.CloseAllowingRebalance() }
+func (s *kafkaSource) Close() { s.client.Load().CloseAllowingRebalance() }

@@ -10,20 +10,24 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
+// maxDecompressedBytes limits the memory for one compressed batch of a producer.
+const maxDecompressedBytes = 256 << 20
+
 func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, error) {
 	if err := checkBrokerURL(u, "TOPIC", "group", "sasl", "session_timeout"); err != nil {
 		return nil, err
 	}
 	s := &kafkaSource{
+		log:        log,
 		topic:      u.Path,
 		group:      cmp.Or(u.Query.Get("group"), clientName),
 		deadTopic:  cmp.Or(u.Query.Get("dead_letter"), "dead."+u.Path),
@@ -40,21 +44,26 @@ func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source,
 	if err != nil {
 		return nil, err
 	}
-	s.client, err = kgo.NewClient(append(options,
+	s.options = append(options,
 		kgo.SeedBrokers(u.Hosts...), kgo.ClientID(clientName), kgo.WithHooks(connectLogger{log}),
 		kgo.ConsumeTopics(s.topic), kgo.ConsumerGroup(s.group),
 		kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/15),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*idleWait),
+		kgo.FetchMaxBytes(batchBytes), kgo.MaxDecompressBatchBytes(maxDecompressedBytes),
 		// Committing past transaction markers lets the lag reach zero.
 		kgo.KeepControlRecords(),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.OnPartitionsRevoked(s.release), kgo.OnPartitionsLost(s.release),
 		// An idempotent write cannot be cancelled, and a duplicate dead letter is harmless.
 		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
-	)...)
+		// Azure Event Hubs rejects the default compression. The broker decides what is too large.
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2*maxRecordBytes),
+	)
+	client, err := kgo.NewClient(s.options...)
 	if err != nil {
 		return nil, invalidURL("%v", err)
 	}
+	s.client.Store(client)
 	if err := s.checkTopics(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("open Kafka at %s: %w", strings.Join(u.Hosts, ","), err)
@@ -97,22 +106,63 @@ func kafkaSecurity(u *serverurl.URL) (options []kgo.Opt, err error) {
 	return nil, invalidURL("with a user and password, sasl must be plain, scram-sha-256 or scram-sha-512")
 }
 
-func (s *kafkaSource) checkTopics(ctx context.Context) error {
+func (s *kafkaSource) checkTopics(ctx context.Context) (err error) {
 	// Unlike other requests, Ping fails without retries.
-	if err := s.client.Ping(ctx); err != nil {
+	if err := s.client.Load().Ping(ctx); err != nil {
 		return fmt.Errorf("%w; check the address, TLS settings and credentials", err)
 	}
-	topics, err := kadm.NewClient(s.client).ListTopics(ctx, s.topic, s.deadTopic)
+	if s.topicID, err = s.lookUpTopic(ctx, s.topic); err == nil {
+		_, err = s.lookUpTopic(ctx, s.deadTopic)
+	}
+	s.verifiedAt = time.Now()
+	return err
+}
+
+var errTopicMissing = errors.New("does not exist: create both the source topic and the dead_letter topic")
+
+// lookUpTopic returns a topic's ID, bypassing the client's cache.
+func (s *kafkaSource) lookUpTopic(ctx context.Context, name string) (id [16]byte, err error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	resp, err := req.RequestWith(ctx, s.client.Load())
+	if err == nil {
+		if len(resp.Topics) != 1 || resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+			return id, fmt.Errorf("topic %s %w", name, errTopicMissing)
+		}
+		id, err = resp.Topics[0].TopicID, kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	}
 	if err != nil {
+		return id, fmt.Errorf("topic %s: %w", name, err)
+	}
+	return id, nil
+}
+
+// verifyTopic returns an error if the brokers or the topic are unavailable, which polling
+// does not report. If the topic was recreated, it starts again with a new client, because
+// the old client's offsets belong to the deleted topic.
+func (s *kafkaSource) verifyTopic(ctx context.Context) error {
+	if time.Since(s.verifiedAt) < verifyInterval {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	id, err := s.lookUpTopic(ctx, s.topic)
+	if err != nil {
+		s.topicMissing = s.topicMissing || errors.Is(err, errTopicMissing)
 		return err
 	}
-	for _, name := range []string{s.topic, s.deadTopic} {
-		switch topic, ok := topics[name]; {
-		case !ok, errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
-			return fmt.Errorf("topic %s does not exist: create both the source topic and the dead_letter topic", name)
-		case topic.Err != nil:
-			return fmt.Errorf("topic %s: %w", name, topic.Err)
+	if id != s.topicID || s.topicMissing {
+		s.Close()
+		s.mu.Lock()
+		s.partitions, s.waiting = map[int32]*kafkaPartition{}, nil
+		s.mu.Unlock()
+		client, err := kgo.NewClient(s.options...)
+		if err != nil {
+			return fmt.Errorf("reconnect to Kafka: %w", err)
 		}
+		s.client.Store(client)
+		s.log.Warn("topic was recreated; reconnected", "topic", s.topic)
 	}
+	s.topicID, s.topicMissing, s.verifiedAt = id, false, time.Now()
 	return nil
 }

@@ -21,7 +21,7 @@ type metrics struct {
 	sourceErrors prometheus.Counter
 }
 
-func newMetrics(source Source, log *slog.Logger) *metrics {
+func newMetrics(source Source, sourceFailing func() bool, log *slog.Logger) *metrics {
 	registry := prometheus.NewRegistry()
 	m := &metrics{
 		handler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
@@ -36,7 +36,7 @@ func newMetrics(source Source, log *slog.Logger) *metrics {
 			Name: "notifier_relay_source_errors_total", Help: "Failures to read, acknowledge or dead-letter a batch.",
 		}),
 	}
-	for _, result := range []string{string(accepted), "replayed", string(pending), string(dead)} {
+	for _, result := range []string{string(accepted), "replayed", string(pending), "held", string(dead)} {
 		m.records.WithLabelValues(result)
 	}
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -51,15 +51,26 @@ func newMetrics(source Source, log *slog.Logger) *metrics {
 		}
 		return float64(n)
 	})
-	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag)
+	up := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "notifier_relay_source_up", Help: "Whether the last attempt to read and acknowledge a batch succeeded.",
+	}, func() float64 {
+		if sourceFailing() {
+			return 0
+		}
+		return 1
+	})
+	registry.MustRegister(m.records, m.delay, m.sourceErrors, lag, up)
 	return m
 }
 
 func (m *metrics) observe(r *record, v verdict) {
 	result := string(v.state)
-	if v.replayed {
+	switch {
+	case v.replayed:
 		result = "replayed"
-	} else if v.state == accepted {
+	case v.held:
+		result = "held"
+	case v.state == accepted:
 		m.delay.Observe(max(0, time.Since(r.created).Seconds()))
 	}
 	m.records.WithLabelValues(result).Inc()

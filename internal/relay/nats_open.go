@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -19,7 +20,9 @@ func openNATS(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, 
 		return nil, err
 	}
 	s := &natsSource{
+		log:         log,
 		stream:      u.Path,
+		subject:     u.Query.Get("subject"),
 		name:        cmp.Or(u.Query.Get("consumer"), clientName),
 		deadSubject: cmp.Or(u.Query.Get("dead_letter"), "dead."+u.Path),
 	}
@@ -36,7 +39,7 @@ func openNATS(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source, 
 		return nil, fmt.Errorf("connect to NATS at %s: %w", servers, err)
 	}
 	if s.js, err = jetstream.New(conn); err == nil {
-		err = s.bind(ctx, u.Query.Get("subject"))
+		err = s.bindConsumer(ctx)
 	}
 	if err != nil {
 		conn.Close()
@@ -77,10 +80,10 @@ func natsOptions(u *serverurl.URL, log *slog.Logger) ([]nats.Option, error) {
 	return options, nil
 }
 
-// bind checks the dead-letter stream and finds or creates the durable consumer. It never
-// modifies an existing consumer.
-func (s *natsSource) bind(ctx context.Context, subject string) (err error) {
-	s.consumer, err = s.js.Consumer(ctx, s.stream, s.name)
+// bindConsumer checks the dead-letter stream and finds or creates the durable consumer. It
+// never modifies an existing consumer.
+func (s *natsSource) bindConsumer(ctx context.Context) error {
+	c, err := s.js.Consumer(ctx, s.stream, s.name)
 	missing := errors.Is(err, jetstream.ErrConsumerNotFound)
 	if err != nil && !missing {
 		return err
@@ -92,16 +95,24 @@ func (s *natsSource) bind(ctx context.Context, subject string) (err error) {
 		return fmt.Errorf("find the stream for %s: %w", s.deadSubject, err)
 	}
 	if missing {
-		s.consumer, err = s.js.CreateConsumer(ctx, s.stream, jetstream.ConsumerConfig{
-			Durable: s.name, FilterSubject: subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: batchTimeout, MaxAckPending: maxWaiting,
+		c, err = s.js.CreateConsumer(ctx, s.stream, jetstream.ConsumerConfig{
+			Durable: s.name, FilterSubject: s.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: batchTimeout, MaxAckPending: maxWaiting,
 		})
-		return err
+		if err != nil {
+			return err
+		}
 	}
-	switch cfg := s.consumer.CachedInfo().Config; {
+	return s.useConsumer(c.CachedInfo())
+}
+
+// useConsumer validates a consumer's settings and applies them to later fetches.
+func (s *natsSource) useConsumer(info *jetstream.ConsumerInfo) error {
+	switch cfg := info.Config; {
 	case cfg.AckPolicy != jetstream.AckExplicitPolicy, cfg.MaxDeliver > 0, cfg.HeadersOnly:
 		return fmt.Errorf("consumer %s could lose messages: it needs explicit acknowledgements, unlimited deliveries and message bodies", s.name)
-	case subject != "" && subject != cfg.FilterSubject:
-		return fmt.Errorf("consumer %s has the filter %q, not %q: edit it, or set another consumer", s.name, cfg.FilterSubject, subject)
+	case s.subject != "" && s.subject != cfg.FilterSubject:
+		return fmt.Errorf("consumer %s has the filter %q, not %q: edit it, or set another consumer", s.name, cfg.FilterSubject, s.subject)
 	}
+	s.consumer, s.verifiedAt = info, time.Now()
 	return nil
 }

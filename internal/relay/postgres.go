@@ -1,65 +1,57 @@
 package relay
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
 // postgresSource reads the notifier_outbox table. It selects rows by state, because a
 // cursor over IDs would skip transactions that commit out of order.
-type postgresSource struct{ pool *pgxpool.Pool }
-
-func openPostgres(ctx context.Context, u *serverurl.URL) (Source, error) {
-	cfg, err := pgxpool.ParseConfig(u.String())
-	if err != nil {
-		// The outer error quotes the URL.
-		return nil, invalidURL("%v", cmp.Or(errors.Unwrap(err), errors.New("invalid Postgres connection parameters")))
-	}
-	// Unnamed statements work through PgBouncer's transaction pooling.
-	cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec
-	params := cfg.ConnConfig.RuntimeParams
-	params["application_name"], params["client_encoding"], params["DateStyle"] = cmp.Or(params["application_name"], clientName), "UTF8", "ISO"
-	pool, err := pgxpool.NewWithConfig(ctx, cfg)
-	if err != nil {
-		return nil, fmt.Errorf("open outbox: %w", err)
-	}
-	// Check the columns and permissions without touching a row.
-	if _, err = pool.Exec(ctx, lockDueSQL, 0, 0); err == nil {
-		_, err = pool.Exec(ctx, markSQL, nil, nil, nil, nil, nil)
-	}
-	if err != nil {
-		pool.Close()
-		const undefinedTable = "42P01"
-		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == undefinedTable {
-			return nil, errors.New(`table notifier_outbox does not exist: create it with the SQL from "notifier relay -schema"`)
-		}
-		return nil, fmt.Errorf("open outbox: %w", err)
-	}
-	return &postgresSource{pool}, nil
+type postgresSource struct {
+	pool *pgxpool.Pool
+	// searchPath, if not empty, is set in each transaction, which works through PgBouncer.
+	searchPath string
 }
 
 // The timeout releases the row locks of a relay that freezes or loses its network.
 const beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '60s'`
 
+func (s *postgresSource) inTransaction(ctx context.Context, run func(pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: beginSQL}, func(tx pgx.Tx) error {
+		if s.searchPath != "" {
+			if _, err := tx.Exec(ctx, `SELECT set_config('search_path', $1, true)`, s.searchPath); err != nil {
+				return err
+			}
+		}
+		return run(tx)
+	})
+}
+
 func (s *postgresSource) process(ctx context.Context, forward forwardFunc) error {
 	idle := false
-	err := pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: beginSQL}, func(tx pgx.Tx) error {
-		ids, records, err := lockDue(ctx, tx)
+	err := s.inTransaction(ctx, func(tx pgx.Tx) error {
+		ids, err := lockDue(ctx, tx)
 		if idle = len(ids) == 0; err != nil || idle {
+			return err
+		}
+		records, err := readRows(ctx, tx, ids)
+		if isUndecodable(err) {
+			records, err = readRowsIndividually(ctx, tx, ids)
+		}
+		if err != nil {
 			return err
 		}
 		verdicts := forward(records)
 		// Crash here: the rows stay pending, and the next attempt is a replay.
-		return mark(ctx, tx, ids, verdicts)
+		return markRows(ctx, tx, ids[:len(records)], verdicts)
 	})
 	if err != nil {
 		return fmt.Errorf("process outbox rows: %w", err)
@@ -70,22 +62,73 @@ func (s *postgresSource) process(ctx context.Context, forward forwardFunc) error
 	return nil
 }
 
-// An oversized message is read only far enough to reject it.
+// pg_column_size returns the compressed size without reading the message.
 const lockDueSQL = `
-SELECT id, left(message::text, $2), created_at FROM notifier_outbox
+SELECT id, coalesce(pg_column_size(message), 0) FROM notifier_outbox
 WHERE state = 'pending' AND due_at <= now()
 ORDER BY due_at LIMIT $1 FOR UPDATE SKIP LOCKED`
 
-func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, records []record, err error) {
-	rows, _ := tx.Query(ctx, lockDueSQL, batchSize, maxRecordBytes+1) // CollectRows returns the error
-	records, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (r record, err error) {
-		var id int64
-		err = row.Scan(&id, &r.body, &r.created)
-		ids, r.origin = append(ids, id), "notifier_outbox/"+strconv.FormatInt(id, 10)
-		return r, err
+// lockDue locks the next due rows, and returns the IDs of those that may fit in a batch.
+func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, err error) {
+	var id, size, total int64
+	rows, _ := tx.Query(ctx, lockDueSQL, batchSize) // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, []any{&id, &size}, func() error {
+		if total < batchBytes {
+			ids, total = append(ids, id), total+size
+		}
+		return nil
 	})
-	return ids, records, err
+	return ids, err
 }
+
+// An oversized message is read only far enough to reject it. The timestamp is clamped and
+// read as microseconds, so that NULL, infinity and distant years are only invalid values.
+const readSQL = `
+SELECT left(o.message::text, $2), (least(greatest(extract(epoch FROM o.created_at), 0), 1e11) * 1e6)::bigint
+FROM unnest($1::bigint[]) WITH ORDINALITY AS wanted (id, n) JOIN notifier_outbox o USING (id)
+ORDER BY wanted.n`
+
+// readRows returns the records of locked rows in order, until the batch is full. It uses a
+// savepoint, so the transaction survives an error.
+func readRows(ctx context.Context, tx pgx.Tx, ids []int64) (records []record, err error) {
+	err = pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
+		rows, _ := tx.Query(ctx, readSQL, ids, maxRecordBytes+1) // rows.Err returns the error
+		for size := 0; size < batchBytes && len(records) < len(ids) && rows.Next(); {
+			r := record{origin: rowOrigin(ids[len(records)]), holdable: true}
+			var micros int64
+			if rows.Scan(&r.body, &micros) == nil {
+				r.created = time.UnixMicro(micros)
+				records, size = append(records, r), size+len(r.body)
+			}
+		}
+		rows.Close()
+		return rows.Err()
+	})
+	return records, err
+}
+
+// readRowsIndividually is like readRows, but an undecodable row fails only its own record.
+func readRowsIndividually(ctx context.Context, tx pgx.Tx, ids []int64) (records []record, err error) {
+	for i, size := 0, 0; i < len(ids) && size < batchBytes; i++ {
+		one, err := readRows(ctx, tx, ids[i:i+1])
+		if isUndecodable(err) {
+			one = []record{{origin: rowOrigin(ids[i]), readErr: fmt.Errorf("the row cannot be decoded: %w", err)}}
+		} else if err != nil {
+			return nil, err
+		}
+		records, size = append(records, one[0]), size+len(one[0].body)
+	}
+	return records, nil
+}
+
+// isUndecodable reports whether err is a data exception, such as text that has no UTF-8
+// form in a database with another encoding.
+func isUndecodable(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && strings.HasPrefix(e.Code, "22")
+}
+
+func rowOrigin(id int64) string { return "notifier_outbox/" + strconv.FormatInt(id, 10) }
 
 const markSQL = `
 UPDATE notifier_outbox o
@@ -95,18 +138,26 @@ SET state = v.state, error = nullif(v.reason, ''),
 FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[], $5::float8[]) AS v (id, state, notification, reason, delay)
 WHERE o.id = v.id`
 
-func mark(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) error {
+func markRows(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) error {
 	n := len(verdicts)
 	states, notifications, reasons, delays := make([]string, n), make([]string, n), make([]string, n), make([]float64, n)
 	for i, v := range verdicts {
 		states[i], notifications[i], reasons[i], delays[i] = string(v.state), v.id, v.reason, v.delay.Seconds()
+		// A reason may quote characters that the database's encoding lacks.
+		if v.reason != "" && tx.Conn().PgConn().ParameterStatus("server_encoding") != "UTF8" {
+			quoted := strconv.QuoteToASCII(v.reason)
+			reasons[i] = quoted[1 : len(quoted)-1]
+		}
 	}
 	_, err := tx.Exec(ctx, markSQL, ids, states, notifications, reasons, delays)
 	return err
 }
 
+// The limit on due_at includes rows that await a retry, and excludes held rows.
+const lagSQL = `SELECT count(*) FROM notifier_outbox WHERE state = 'pending' AND due_at <= now() + make_interval(secs => $1)`
+
 func (s *postgresSource) lag(ctx context.Context) (n int64, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT count(*) FROM notifier_outbox WHERE state = 'pending'`).Scan(&n)
+	err = s.inTransaction(ctx, func(tx pgx.Tx) error { return tx.QueryRow(ctx, lagSQL, 2*maxRetryDelay.Seconds()).Scan(&n) })
 	return n, err
 }
 

@@ -8,13 +8,13 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/text/spelling"
-	"github.com/notifier/notifier/internal/text/textfile"
 )
 
 const (
-	// maxRecordBytes is the server's limit for one message.
-	maxRecordBytes = 256 << 10
+	// maxRecordBytes is the server's limit for one message with attachments.
+	maxRecordBytes = 16 << 20
 	// maxClockSkew limits timestamps in the future, which would extend the maximum age.
 	maxClockSkew = time.Hour
 )
@@ -28,42 +28,63 @@ type record struct {
 	headerKey string
 	body      []byte
 	created   time.Time
+	// readErr is the reason why the source could not decode the body, if any.
+	readErr error
+	// holdable is true if the record can wait for days without blocking other records.
+	holdable bool
 }
 
-// request returns the record as a batch item with a fixed expiry. Once the server has
-// forgotten the idempotency key, it rejects a replay as expired instead of sending it again.
-func (r *record) request(now time.Time, maxAge time.Duration) (body []byte, expires time.Time, err error) {
-	if r.created.Unix() <= 0 || r.created.After(now.Add(maxClockSkew)) {
-		return nil, expires, errors.New("the record's timestamp is missing or more than an hour in the future")
+// message is a record that is ready to be sent.
+type message struct {
+	fields          object
+	sendAt, expires time.Time
+	// addedCreatedAt is true if created_at comes from the relay rather than the producer.
+	addedCreatedAt bool
+	result         client.Result
+}
+
+// toMessage decodes the record and gives it a fixed expiry. Once the server has forgotten
+// the idempotency key, it rejects a replay as expired instead of sending it again.
+func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error) {
+	switch {
+	case r.readErr != nil:
+		return nil, r.readErr
+	case r.created.Unix() <= 0 || r.created.After(now.Add(maxClockSkew)):
+		return nil, errors.New("the record's timestamp is missing or more than an hour in the future")
+	case len(r.body) > maxRecordBytes:
+		return nil, fmt.Errorf("the record exceeds the limit of %d bytes", maxRecordBytes)
 	}
-	fields, err := parseObject(r.body)
+	fields, err := unwrapMessage(r.body)
 	if err != nil {
-		return nil, expires, err
+		return nil, err
 	}
 	switch key := fields.text("key"); {
 	case key == "" && r.headerKey == "":
-		return nil, expires, errors.New(`the record has no idempotency key: set the "key" field`)
+		return nil, errors.New(`the record has no idempotency key: set the message's "key" field`)
 	case key == "":
 		fields.set("key", r.headerKey)
 	case r.headerKey != "" && r.headerKey != key:
-		return nil, expires, errors.New(`the "key" field and the Idempotency-Key header differ`)
+		return nil, errors.New(`the "key" field and the Idempotency-Key header differ`)
 	}
-	start, err := fields.time("send_at")
-	if err != nil {
-		return nil, expires, err
+	m := &message{fields: fields, addedCreatedAt: fields.text("created_at") == ""}
+	if m.addedCreatedAt {
+		fields.setTime("created_at", r.created)
 	}
-	if start.Before(r.created) {
-		start = r.created
+	if m.sendAt, err = fields.time("send_at"); err != nil {
+		return nil, err
 	}
-	if expires, err = fields.time("expires_at"); err != nil {
-		return nil, expires, err
+	if m.expires, err = fields.time("expires_at"); err != nil {
+		return nil, err
 	}
-	if limit := start.Add(maxAge); expires.IsZero() || expires.After(limit) {
-		expires = limit
-		fields.set("expires_at", limit.UTC().Format(time.RFC3339Nano))
+	start := r.created
+	if m.sendAt.After(start) {
+		start = m.sendAt
 	}
-	body, err = json.Marshal(fields, json.Deterministic(true))
-	return body, expires, err
+	if limit := start.Add(maxAge); m.expires.IsZero() || m.expires.After(limit) {
+		m.expires = limit
+		fields.setTime("expires_at", limit)
+	}
+	return m, nil
 }
 
 // object is a JSON object with undecoded values, so unknown fields and large numbers
@@ -71,10 +92,6 @@ func (r *record) request(now time.Time, maxAge time.Duration) (body []byte, expi
 type object map[string]jsontext.Value
 
 func parseObject(body []byte) (object, error) {
-	if len(body) > maxRecordBytes {
-		return nil, fmt.Errorf("the record exceeds the limit of %d bytes", maxRecordBytes)
-	}
-	body = textfile.Unmarked(body)
 	if jsontext.Value(body).Kind() != jsontext.KindBeginObject {
 		return nil, errors.New("the record must be a JSON object")
 	}
@@ -83,6 +100,11 @@ func parseObject(body []byte) (object, error) {
 		return nil, fmt.Errorf("the record is not valid JSON: %w", err)
 	}
 	return o, nil
+}
+
+func (o object) encode() []byte {
+	body, _ := json.Marshal(o, json.Deterministic(true)) // the values were validated when they were parsed
+	return body
 }
 
 // text returns a string field's value, "" for a missing or null field, and otherwise
@@ -97,6 +119,8 @@ func (o object) text(name string) (s string) {
 func (o object) set(name, value string) {
 	o[name], _ = jsontext.AppendQuote(nil, value) // invalid UTF-8 becomes U+FFFD, which no key may contain
 }
+
+func (o object) setTime(name string, t time.Time) { o.set(name, t.UTC().Format(time.RFC3339Nano)) }
 
 func (o object) time(name string) (time.Time, error) {
 	s := o.text(name)

@@ -11,10 +11,10 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-func TestRecord_Request(t *testing.T) {
+func TestRecord_ToMessage(t *testing.T) {
 	t.Parallel()
 	created := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	const limited = `{"expires_at":"2026-12-01T10:00:00Z","key":"k"}`
+	const limited = `{"created_at":"2026-12-01T09:00:00Z","expires_at":"2026-12-01T10:00:00Z","key":"k"}`
 	for _, tc := range []struct {
 		body, header  string
 		created       time.Time
@@ -28,6 +28,20 @@ func TestRecord_Request(t *testing.T) {
 		{body: `{"key":"k","send_at":"2026-12-03T09:00:00Z"}`, want: `"expires_at":"2026-12-03T10:00:00Z"`},
 		{body: `{"key":"k","send_at":"2026-11-03T09:00:00Z"}`, want: `"expires_at":"2026-12-01T10:00:00Z"`},
 		{body: `{"key":9007199254740993,"new":[1.50,"<"]}`, header: "9007199254740993", want: `"key":9007199254740993,"new":[1.50,"<"]`},
+		{body: `{"key":"k","created_at":"2026-11-30T09:00:00Z"}`, want: `"created_at":"2026-11-30T09:00:00Z"`},
+		{body: `"{\"key\":\"k\"}"`, want: limited},
+		{body: `{"schema":{"type":"string"},"payload":"{\"key\":\"k\"}"}`, want: limited},
+		{body: `{"schema":{},"payload":{"payload":{},"eventType":"x"}}`, header: "k", want: limited},
+		{body: `{"specversion":"1.0","id":"1","type":"x","data":{"key":"k"}}`, want: limited},
+		{body: `{"specversion":"1.0","data":{"schema":{},"payload":{"payload":{"key":"k"}}}}`, want: limited},
+		{body: `{"specversion":"1.0","data_base64":"eyJrZXkiOiJrIn0="}`, want: limited},
+		{body: `{"key":"k","recipient":"u","payload":{}}`, want: `"payload":{}`},
+		{body: `{"specversion":"1.0","data_base64":"!"}`, wantErr: "envelope's data_base64"},
+		{body: `{"specversion":"1.0"}`, wantErr: "inside the envelope"},
+		{body: `{"schema":{},"payload":null}`, wantErr: "inside the envelope"},
+		{body: `{"schema":{},"payload":{"op":"c","source":{},"after":{}}}`, wantErr: "outbox event router"},
+		{body: `{"payload":{"payload":{"payload":{"payload":{}}}}}`, wantErr: "nested envelopes"},
+		{body: keyed(strings.Repeat("x", maxRecordBytes)), wantErr: "exceeds the limit"},
 		{body: `{"key":"k"}`, header: "other", wantErr: "differ"},
 		{body: `{"key":""}`, wantErr: "no idempotency key"},
 		{body: `{"key":"a","key":"b"}`, wantErr: "duplicate"},
@@ -40,9 +54,13 @@ func TestRecord_Request(t *testing.T) {
 		{body: `{"key":"k"}`, created: created.AddDate(0, 1, 0), wantErr: "timestamp"},
 	} {
 		r := record{body: []byte(tc.body), headerKey: tc.header, created: cmp.Or(tc.created, created)}
-		got, _, err := r.request(created.Add(time.Minute), time.Hour)
+		var got []byte
+		m, err := r.toMessage(created.Add(time.Minute), time.Hour)
+		if err == nil {
+			got = m.fields.encode()
+		}
 		if (err != nil) != (tc.wantErr != "") || !strings.Contains(string(got), tc.want) || err != nil && !strings.Contains(err.Error(), tc.wantErr) {
-			t.Errorf("%q: got %s, %v; want %s%s", tc.body, got, err, tc.want, tc.wantErr)
+			t.Errorf("%.100q: got %s, %v; want %s%s", tc.body, got, err, tc.want, tc.wantErr)
 		}
 	}
 }
@@ -68,6 +86,7 @@ func TestJudge(t *testing.T) {
 		{&client.Error{Status: 503, Code: "ledger_unavailable"}, pending, pending, failurePause},
 		{&client.Error{Status: 400, Code: "invalid", WholeBatch: true}, pending, pending, failurePause},
 		{errors.Join(client.ErrMaybeStored, &client.Error{Status: 400}), pending, pending, failurePause},
+		{errors.Join(errBlocked, &client.Error{Status: 403, WholeBatch: true}), pending, dead, 0},
 		{io.EOF, pending, pending, failurePause},
 	} {
 		result := client.Result{Err: tc.err}

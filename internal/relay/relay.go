@@ -8,17 +8,20 @@ package relay
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/notifier/notifier/client"
 )
 
 const (
-	batchSize = 100
+	// A batch is full once it has batchSize records or batchBytes of bodies.
+	batchSize  = 100
+	batchBytes = 16 << 20
 	// sendTimeout limits a batch's requests to the server. batchTimeout also includes
 	// reading and acknowledging the batch.
 	sendTimeout  = 30 * time.Second
@@ -36,12 +39,18 @@ type Relay struct {
 	maxAge  time.Duration
 	log     *slog.Logger
 	metrics *metrics
+	// sourceFailing is true if the last attempt to read or acknowledge a batch failed.
+	sourceFailing atomic.Bool
+	// oldServerLogged limits the warning about a server without created_at to one.
+	oldServerLogged sync.Once
 }
 
 // New returns a relay whose notifications expire at most maxAge after the record's
 // creation or send_at. Sources schedule retries per record, so c should not retry.
 func New(source Source, c *client.Client, maxAge time.Duration, log *slog.Logger) *Relay {
-	return &Relay{source: source, client: c, maxAge: maxAge, log: log, metrics: newMetrics(source, log)}
+	r := &Relay{source: source, client: c, maxAge: maxAge, log: log}
+	r.metrics = newMetrics(source, r.sourceFailing.Load, log)
+	return r
 }
 
 // Run forwards records until ctx ends. It logs and retries all failures.
@@ -59,6 +68,9 @@ func (r *Relay) Run(ctx context.Context) {
 		if err != nil {
 			r.metrics.sourceErrors.Inc()
 			r.log.Error("source failed", "error", err)
+		}
+		failing := err != nil && !errors.Is(err, errDeadLetter)
+		if r.sourceFailing.Store(failing); failing {
 			pause = max(pause, failurePause)
 		}
 		sleep(ctx, pause)
@@ -70,22 +82,26 @@ func (r *Relay) Run(ctx context.Context) {
 func (r *Relay) forward(ctx context.Context, records []record) (verdicts []verdict, pause time.Duration) {
 	now := time.Now()
 	verdicts = make([]verdict, len(records))
-	expiries := make([]time.Time, len(records))
-	var bodies []json.RawMessage
-	var indexes []int // of each body in records
+	messages := make([]*message, 0, len(records))
+	var indexes []int // of each message in records
 	for i := range records {
-		body, expires, err := records[i].request(now, r.maxAge)
+		m, err := records[i].toMessage(now, r.maxAge)
 		if err != nil {
 			verdicts[i] = verdict{state: dead, reason: reasonText("invalid: " + err.Error())}
 			continue
 		}
-		bodies, indexes, expiries[i] = append(bodies, body), append(indexes, i), expires
+		messages, indexes = append(messages, m), append(indexes, i)
 	}
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
-	results, _ := r.client.SendBatchJSON(ctx, bodies) // each result has its own error
-	for n, i := range indexes {
-		verdicts[i] = judge(results[n], now.Sub(records[i].created), !now.Before(expiries[i]))
+	r.send(ctx, messages)
+	results := make([]client.Result, len(messages))
+	for n, m := range messages {
+		i := indexes[n]
+		results[n] = m.result
+		if isTooEarly(m.result.Err) {
+			verdicts[i] = judgeEarly(m.result.Err, m.sendAt.Sub(now), records[i].holdable)
+		} else {
+			verdicts[i] = judge(m.result, now.Sub(records[i].created), !now.Before(m.expires))
+		}
 	}
 	return verdicts, pauseAfter(results)
 }
@@ -98,7 +114,7 @@ func pauseAfter(results []client.Result) (pause time.Duration) {
 		if e, ok := errors.AsType[*client.Error](result.Err); ok {
 			pause = max(pause, e.RetryAfter)
 		}
-		failed = failed && result.Err != nil && rejection(result.Err) == nil
+		failed = failed && result.Err != nil && rejection(result.Err) == nil && !errors.Is(result.Err, errBlocked)
 	}
 	if failed {
 		return max(pause, failurePause)
@@ -111,11 +127,10 @@ func (r *Relay) report(records []record, verdicts []verdict) {
 	waiting, last := 0, 0
 	for i, v := range verdicts {
 		r.metrics.observe(&records[i], v)
-		switch v.state {
-		case accepted:
-		case dead:
+		switch {
+		case v.state == dead:
 			r.log.Error("record rejected", "record", records[i].origin, "error", v.reason)
-		case pending:
+		case v.state == pending && !v.held:
 			waiting, last = waiting+1, i
 		}
 	}
@@ -128,7 +143,12 @@ func (r *Relay) report(records []record, verdicts []verdict) {
 func (r *Relay) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", r.metrics.handler)
-	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		if r.sourceFailing.Load() {
+			// The endpoint has no authentication, so the cause is only logged.
+			http.Error(w, "the source is failing; see the relay's log", http.StatusServiceUnavailable)
+		}
+	})
 	return mux
 }
 

@@ -12,11 +12,11 @@ import (
 
 // Source is a table, stream or topic of records.
 type Source interface {
-	// process passes up to batchSize due records to forward and applies the verdicts. If
-	// no record is due, it returns after about idleWait. A record whose verdict was not
-	// applied is delivered again.
+	// process passes a batch of due records to forward and applies the verdicts. If no
+	// record is due, it returns after about idleWait. A record whose verdict was not
+	// applied is delivered again. The error matches errDeadLetter only if nothing else failed.
 	process(ctx context.Context, forward forwardFunc) error
-	// lag counts unacknowledged records. It may run concurrently with process.
+	// lag counts unacknowledged records, except held ones. It may run concurrently with process.
 	lag(ctx context.Context) (int64, error)
 	Close()
 }
@@ -46,12 +46,12 @@ func Open(ctx context.Context, rawURL string, log *slog.Logger) (Source, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	switch u.Scheme {
-	case "postgres", "postgresql":
+	switch {
+	case postgresScheme.MatchString(u.Scheme):
 		return openPostgres(ctx, u)
-	case "nats":
+	case u.Scheme == "nats":
 		return openNATS(ctx, u, log)
-	case "kafka":
+	case u.Scheme == "kafka":
 		return openKafka(ctx, u, log)
 	}
 	return nil, invalidURL("the scheme must be postgres, nats or kafka")

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
@@ -32,7 +33,6 @@ func TestSources_DeadLetterInvalidRecords(t *testing.T) {
 			`{"type":"t"}`: "no idempotency key",
 			`[1]`:          "must be a JSON object",
 		}
-		want[keyed(strings.Repeat("x", maxRecordBytes))] = "exceeds the limit"
 		for body := range want {
 			producer.Publish(body)
 		}
@@ -84,6 +84,15 @@ func TestSources_RevokedAPIKeyLosesNothing(t *testing.T) {
 	})
 }
 
+func TestRelay_OldServerGetsNoCreatedAt(t *testing.T) {
+	t.Parallel()
+	db, s := relaytest.NewPostgres(t), newStubServer(t)
+	s.setError(oldRelease, "yes")
+	db.Publish(keyed("a"), keyed("b"))
+	s.startRelay(db.URL())
+	s.awaitAccepted("a", "b")
+}
+
 func TestPostgres_CommitsOutOfOrder(t *testing.T) {
 	t.Parallel()
 	ctx, db, s := t.Context(), relaytest.NewPostgres(t), newStubServer(t)
@@ -95,8 +104,11 @@ func TestPostgres_CommitsOutOfOrder(t *testing.T) {
 	if outbox.Insert(ctx, slow, client.Message{}) == nil {
 		t.Error("Insert accepted a message without a key")
 	}
-	if outbox.Insert(ctx, slow, client.Message{Key: "large", Type: strings.Repeat("x", maxRecordBytes)}) == nil {
+	if outbox.Insert(ctx, slow, client.Message{Key: "large", Type: strings.Repeat("x", 256<<10)}) == nil {
 		t.Error("Insert accepted a message that is too large to relay")
+	}
+	if outbox.Insert(ctx, slow, client.Message{Key: "large", Attachments: []notifier.Attachment{{Content: make([]byte, notifier.MaxAttachmentBytes+1)}}}) == nil {
+		t.Error("Insert accepted attachments that no policy allows")
 	}
 
 	sqlDB := stdlib.OpenDBFromPool(db.Pool)

@@ -30,7 +30,12 @@ type verdict struct {
 	reason string
 	// delay is the time until a pending record's next attempt.
 	delay time.Duration
+	// held is true for a pending record that only waits for its send_at to come closer.
+	held bool
 }
+
+// maxRetryDelay limits the delay of a pending record that is not held.
+const maxRetryDelay = time.Minute
 
 // judge turns the server's result for a record of the given age into a verdict.
 func judge(result client.Result, age time.Duration, expired bool) verdict {
@@ -39,13 +44,30 @@ func judge(result client.Result, age time.Duration, expired bool) verdict {
 	}
 	reason := reasonText(result.Err.Error())
 	switch e := rejection(result.Err); {
-	case e != nil && expired:
+	case expired && (e != nil || errors.Is(result.Err, errBlocked)):
 		return verdict{state: dead, reason: "expired: the record is past its expires_at or -max-age; " + reason}
 	case e != nil && isFinal(e):
 		return verdict{state: dead, reason: reason}
 	}
 	// A delay proportional to the age backs off without an attempt counter.
-	return verdict{state: pending, reason: reason, delay: min(max(age/10, time.Second), time.Minute)}
+	return verdict{state: pending, reason: reason, delay: min(max(age/10, time.Second), maxRetryDelay)}
+}
+
+// isTooEarly reports whether the server rejected a send_at as too far ahead. Only the
+// detail identifies this error in all releases of the server.
+func isTooEarly(err error) bool {
+	e := rejection(err)
+	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")
+}
+
+// judgeEarly returns the verdict for a record whose send_at is too far ahead. Halving the
+// remaining time reaches any type's scheduling limit in a few attempts, and before send_at.
+func judgeEarly(err error, untilSend time.Duration, holdable bool) verdict {
+	if holdable {
+		return verdict{state: pending, held: true, reason: reasonText("held: " + err.Error()), delay: max(untilSend/2, time.Second)}
+	}
+	const remedy = "too early: publish the record closer to its send_at, increase the type's dedupe_window, or use a Postgres outbox; "
+	return verdict{state: dead, reason: reasonText(remedy + err.Error())}
 }
 
 // rejection returns err if the server rejected this particular message. It returns nil

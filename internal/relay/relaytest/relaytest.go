@@ -29,6 +29,8 @@ type Source interface {
 	DeadLetters() []DeadLetter
 	// Rewind returns a URL from which a relay reads all records again.
 	Rewind() string
+	// Delete drops the table, stream or topic, and returns a function that creates an empty one.
+	Delete() (recreate func())
 }
 
 // DeadLetter is a dead-lettered record.
@@ -75,7 +77,7 @@ func (p *Postgres) Publish(bodies ...string) {
 
 // DeadLetters implements Source.
 func (p *Postgres) DeadLetters() []DeadLetter {
-	rows, _ := p.Pool.Query(p.t.Context(), `SELECT message::text, error FROM notifier_outbox WHERE state = 'dead'`)
+	rows, _ := p.Pool.Query(p.t.Context(), `SELECT coalesce(message::text, ''), error FROM notifier_outbox WHERE state = 'dead'`)
 	letters, err := pgx.CollectRows(rows, pgx.RowToStructByPos[DeadLetter])
 	check(p.t, err)
 	return letters
@@ -86,6 +88,16 @@ func (p *Postgres) Rewind() string {
 	_, err := p.Pool.Exec(p.t.Context(), `UPDATE notifier_outbox SET state = 'pending'`)
 	check(p.t, err)
 	return p.URL()
+}
+
+// Delete implements Source.
+func (p *Postgres) Delete() (recreate func()) {
+	_, err := p.Pool.Exec(p.t.Context(), `DROP TABLE notifier_outbox`)
+	check(p.t, err)
+	return func() {
+		_, err := p.Pool.Exec(p.t.Context(), outbox.Schema)
+		check(p.t, err)
+	}
 }
 
 // NATS is a server with a source stream and a dead-letter stream.
@@ -139,6 +151,15 @@ func (n *NATS) DeadLetters() (letters []DeadLetter) {
 
 // Rewind implements Source.
 func (n *NATS) Rewind() string { return n.URL() + "?consumer=replay" }
+
+// Delete implements Source.
+func (n *NATS) Delete() (recreate func()) {
+	check(n.t, n.JS.DeleteStream(n.t.Context(), Name))
+	return func() {
+		_, err := n.JS.CreateStream(n.t.Context(), jetstream.StreamConfig{Name: Name})
+		check(n.t, err)
+	}
+}
 
 // Kafka is a broker with a source topic of two partitions and a dead-letter topic.
 type Kafka struct {
@@ -201,3 +222,15 @@ func (k *Kafka) DeadLetters() []DeadLetter {
 
 // Rewind implements Source.
 func (k *Kafka) Rewind() string { return k.URL() + "&group=replay" }
+
+// Delete implements Source.
+func (k *Kafka) Delete() (recreate func()) {
+	admin := kadm.NewClient(k.Client)
+	_, err := admin.DeleteTopic(k.t.Context(), Name)
+	check(k.t, err)
+	return func() {
+		_, err := admin.CreateTopic(k.t.Context(), 2, 1, nil, Name)
+		check(k.t, err)
+		k.Client.PurgeTopicsFromProducing(Name)
+	}
+}

@@ -1,0 +1,83 @@
+package relay
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/notifier/notifier/internal/relay/relaytest"
+	"github.com/notifier/notifier/servertest"
+)
+
+func TestPostgres_ApplicationURLsThroughPgBouncer(t *testing.T) {
+	t.Parallel()
+	db := relaytest.NewPostgres(t)
+	_, err := db.Pool.Exec(t.Context(), `CREATE SCHEMA "Shop"; ALTER TABLE notifier_outbox SET SCHEMA "Shop"`)
+	check(t, err)
+	bouncer := servertest.NewPgBouncer(t, servertest.SharedPostgres(t), "pool_mode = transaction")
+	base, _, _ := strings.Cut(bouncer.URL(db.URL()), "?")
+	_, base, _ = strings.Cut(base, "://")
+	for _, u := range []string{
+		"postgresql://" + base + "?schema=Shop&connection_limit=5&pgbouncer=true",
+		"jdbc:postgresql://" + base + `?currentSchema="Shop"&prepareThreshold=0&ssl=false`,
+		"postgresql+psycopg2://" + base + `?options=-csearch_path%3D"Shop"`,
+		"postgres://" + base + `?search_path=public,"Shop"&pool=5`,
+	} {
+		_, err := db.Pool.Exec(t.Context(), `INSERT INTO "Shop".notifier_outbox (message) VALUES ('{"key":"a"}')`)
+		check(t, err)
+		s := newStubServer(t)
+		source, stop := s.startRelay(u)
+		s.awaitAccepted("a")
+		awaitNoLag(t, source)
+		stop()
+	}
+	// No setting leaks to the pooler's other clients.
+	wantOpenError(t, "postgres://"+base, "does not exist")
+}
+
+func TestPostgres_URLParameters(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ query, wantQuery, wantPath string }{
+		{"ssl=true", "sslmode=verify-full", ""},
+		{"ssl=true&sslmode=verify-ca", "sslmode=verify-ca", ""},
+		{"ssl=require", "sslmode=require", ""},
+		{"sslmode=no-verify", "sslmode=require", ""},
+		{"sslmode=require&sslaccept=strict", "sslmode=verify-full", ""},
+		{"ssl=0&misspelled=1", "misspelled=1", ""},
+		{`options=-c search_path=a,\ b -c jit=off`, "options=-c+jit%3Doff", "a, b"},
+		{"options=--search-path=a", "", "a"},
+	} {
+		params, err := url.ParseQuery(tc.query)
+		check(t, err)
+		path := takeSearchPath(params)
+		if translateDriverParams(params); params.Encode() != tc.wantQuery || path != tc.wantPath {
+			t.Errorf("%+v: got %s with search_path %q", tc, params.Encode(), path)
+		}
+	}
+}
+
+// Postgres compresses these rows, so only reading them reveals their size.
+func TestPostgres_LimitsBatchesOfLargeRows(t *testing.T) {
+	t.Parallel()
+	const rowBytes = 6 << 20
+	db := relaytest.NewPostgres(t)
+	_, err := db.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message) SELECT to_json(repeat('x', $1)) FROM generate_series(1, 5)`, rowBytes)
+	check(t, err)
+	source, err := Open(t.Context(), db.URL(), discard())
+	check(t, err)
+	defer source.Close()
+	for _, want := range []int{3, 2} {
+		check(t, source.process(t.Context(), func(records []record) (verdicts []verdict) {
+			for _, r := range records {
+				if len(r.body) > rowBytes {
+					verdicts = append(verdicts, verdict{state: accepted})
+				}
+			}
+			if len(verdicts) != want {
+				t.Errorf("got %d complete rows, want %d", len(verdicts), want)
+			}
+			return verdicts
+		}))
+	}
+	awaitNoLag(t, source)
+}

@@ -1,0 +1,127 @@
+package relay
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/notifier/notifier/internal/relay/relaytest"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// awaitHealth waits until /healthz and the metric report the given health.
+func awaitHealth(t *testing.T, r *Relay, healthy bool) {
+	t.Helper()
+	get := func(path string) *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		r.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		return w
+	}
+	testkit.Eventually(t, fmt.Sprint("the relay's health is ", healthy), func() bool {
+		return (get("/healthz").Code == http.StatusOK) == healthy &&
+			strings.Contains(get("/metrics").Body.String(), "notifier_relay_source_up 1") == healthy
+	})
+}
+
+func TestSources_ReportDeletionAndRecover(t *testing.T) {
+	t.Parallel()
+	relaytest.Each(t, func(t *testing.T, producer relaytest.Source) {
+		s := newStubServer(t)
+		r := s.newRelay(producer.URL())
+		runRelay(t, r)
+		producer.Publish(keyed("a"), keyed("b"), keyed("c"), keyed("d"))
+		s.awaitAccepted("a", "b", "c", "d")
+		awaitNoLag(t, r.source)
+		awaitHealth(t, r, true)
+
+		recreate := producer.Delete()
+		awaitHealth(t, r, false)
+		recreate()
+		producer.Publish(keyed("e"), keyed("f"))
+		s.awaitAccepted("e", "f")
+		awaitHealth(t, r, true)
+		awaitNoLag(t, r.source)
+	})
+}
+
+func TestKafka_TopicRecreatedBetweenChecks(t *testing.T) {
+	t.Parallel()
+	k, s := relaytest.NewKafka(t, nil), newStubServer(t)
+	k.Publish(keyed("a"), keyed("b"), keyed("c"), keyed("d"))
+	source, _ := s.startRelay(k.URL())
+	awaitNoLag(t, source)
+	k.Delete()()
+	k.Publish(keyed("e"), keyed("f"))
+	s.awaitAccepted("e", "f")
+}
+
+func TestKafka_DeadLetterTopicRecreated(t *testing.T) {
+	t.Parallel()
+	k, s := relaytest.NewKafka(t, nil), newStubServer(t)
+	k.Publish("first")
+	source, _ := s.startRelay(k.URL())
+	awaitNoLag(t, source)
+	admin := kadm.NewClient(k.Client)
+	_, err := admin.DeleteTopic(t.Context(), relaytest.DeadName)
+	check(t, err)
+	_, err = admin.CreateTopic(t.Context(), 1, 1, nil, relaytest.DeadName)
+	check(t, err)
+	k.Publish("second")
+	awaitNoLag(t, source)
+}
+
+func TestKafka_StalledDeadLetterBlocksNothing(t *testing.T) {
+	t.Parallel()
+	k, s := relaytest.NewKafka(t, nil), newStubServer(t)
+	k.Publish("invalid" + strings.Repeat(" ", 1000))
+	compressed, release := make(chan bool, 1), make(chan struct{})
+	k.Cluster.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		records := req.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records
+		var batch kmsg.RecordBatch
+		if batch.ReadFrom(records) == nil && batch.ProducerID < 0 { // only the relay's writes are not idempotent
+			select {
+			case compressed <- batch.Attributes&0b111 != 0:
+			default:
+			}
+			k.Cluster.SleepControl(func() { <-release })
+		}
+		return nil, nil, false
+	})
+	r := s.newRelay(k.URL())
+	runRelay(t, r)
+	testkit.Eventually(t, "a dead letter is in flight", func() bool { return len(compressed) > 0 })
+	if <-compressed {
+		t.Error("the dead letter is compressed")
+	}
+	k.Publish(keyed("a"), keyed("b"))
+	s.awaitAccepted("a", "b")
+	awaitHealth(t, r, true)
+	wantLag(t, r.source)
+	close(release)
+	awaitNoLag(t, r.source)
+}
+
+func TestNATS_RecreatesConsumerWithItsSettings(t *testing.T) {
+	t.Parallel()
+	n, s := relaytest.NewNATS(t, nil), newStubServer(t)
+	_, err := n.JS.CreateConsumer(t.Context(), relaytest.Name, jetstream.ConsumerConfig{Durable: "small", FilterSubject: relaytest.Name, MaxAckPending: 2})
+	check(t, err)
+	source, _ := s.startRelay(n.URL() + "?consumer=small")
+	check(t, n.JS.DeleteConsumer(t.Context(), relaytest.Name, "small"))
+	// A relay that waits out each pull at the MaxAckPending limit needs minutes for these.
+	for i := range 300 {
+		n.Publish(keyed(fmt.Sprint(i)))
+	}
+	awaitNoLag(t, source)
+	c, err := n.JS.Consumer(t.Context(), relaytest.Name, "small")
+	check(t, err)
+	if cfg := c.CachedInfo().Config; cfg.MaxAckPending != 2 || cfg.FilterSubject != relaytest.Name {
+		t.Errorf("got %+v, want the deleted consumer's settings", cfg)
+	}
+}

@@ -1,0 +1,113 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/client"
+)
+
+const (
+	// firstSendTimeout leaves a part of sendTimeout for sending the messages individually.
+	firstSendTimeout = 20 * time.Second
+	// maxIndividualSends limits the concurrent single-message requests to one region.
+	maxIndividualSends = 8
+)
+
+// errBlocked marks a message whose request fails although the server is reachable.
+var errBlocked = errors.New("blocked: the server is reachable, but requests with this record fail; check proxies and firewalls")
+
+// send forwards messages and sets their results.
+func (r *Relay) send(ctx context.Context, messages []*message) {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	first, cancelFirst := context.WithTimeout(ctx, firstSendTimeout)
+	defer cancelFirst()
+	r.post(first, messages)
+
+	failedByHome := map[string][]*message{}
+	for _, m := range messages {
+		if requestFailed(m.result.Err) {
+			home := m.fields.text("home")
+			failedByHome[home] = append(failedByHome[home], m)
+		}
+	}
+	var regions sync.WaitGroup
+	for home, failed := range failedByHome {
+		regions.Go(func() {
+			if r.isReachable(ctx, home) {
+				r.postIndividually(ctx, failed)
+			}
+		})
+	}
+	regions.Wait()
+}
+
+// requestFailed reports whether err is the failure of a whole request, which any message
+// in it may have caused. It excludes requests to slow down.
+func requestFailed(err error) bool {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		return e.WholeBatch && e.RetryAfter == 0 && e.Status != http.StatusTooManyRequests
+	}
+	return err != nil
+}
+
+// isReachable distinguishes an outage from a blocked message. The status cannot, because
+// firewalls block with anything from a 200 to a dropped connection. It sends an empty
+// message, which the server rejects without storing anything.
+func (r *Relay) isReachable(ctx context.Context, home string) bool {
+	results, _ := r.client.In(home).SendBatchJSON(ctx, []json.RawMessage{[]byte("{}")})
+	return results[0].Err == nil || rejection(results[0].Err) != nil
+}
+
+// postIndividually sends each message in its own request, so that a blocked one fails
+// alone. Bisecting would need fewer requests, but would trigger the firewall repeatedly.
+func (r *Relay) postIndividually(ctx context.Context, messages []*message) {
+	var requests sync.WaitGroup
+	slots := make(chan struct{}, maxIndividualSends)
+	for _, m := range messages {
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
+		requests.Go(func() {
+			defer func() { <-slots }()
+			r.post(ctx, []*message{m})
+			if requestFailed(m.result.Err) && !errors.Is(ctx.Err(), context.Canceled) {
+				m.result.Err = fmt.Errorf("%w: %w", errBlocked, m.result.Err)
+			}
+		})
+	}
+	requests.Wait()
+}
+
+// post sends messages as a batch and sets their results. It resends them without
+// created_at to a server that predates the field. That is not remembered, because the next
+// request may reach an upgraded node.
+func (r *Relay) post(ctx context.Context, messages []*message) {
+	bodies := make([]json.RawMessage, len(messages))
+	for i, m := range messages {
+		bodies[i] = m.fields.encode()
+	}
+	results, _ := r.client.SendBatchJSON(ctx, bodies) // each result has its own error
+	var resend []*message
+	for i, m := range messages {
+		m.result = results[i]
+		e := rejection(m.result.Err)
+		if e != nil && e.Code == notifier.CodeUnknownField && e.Field == "created_at" && m.addedCreatedAt {
+			delete(m.fields, "created_at")
+			m.addedCreatedAt, resend = false, append(resend, m)
+		}
+	}
+	if len(resend) > 0 {
+		r.oldServerLogged.Do(func() {
+			r.log.Warn("server does not support created_at; until it is upgraded, expires_after counts from acceptance")
+		})
+		r.post(ctx, resend)
+	}
+}

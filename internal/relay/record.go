@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier/client"
-	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 const (
@@ -127,7 +127,7 @@ func (o object) time(name string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
-	t, err := spelling.Time(s)
+	t, err := timestamp.Parse(s)
 	if err != nil {
 		return t, fmt.Errorf("%s must be an RFC 3339 time, such as 2026-12-01T09:00:00Z", name)
 	}

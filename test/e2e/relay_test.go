@@ -17,12 +17,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/client/outbox"
 	"github.com/notifier/notifier/internal/relay/relaytest"
 	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
@@ -198,6 +200,94 @@ func TestRelay_ReplayAfterWindowSendsNothing(t *testing.T) {
 		t.Errorf("got dead letters %v, want one that expired", dead)
 	}
 	wantRelayed(t, s, sim, map[string]int{})
+}
+
+func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
+	t.Parallel()
+	sim, source := startProviders(t), relaytest.NewPostgres(t)
+	policy := quickPolicy(notifier.OrderSendFirst, 0) + "attachments: {max_bytes: 5000000}\n" // expires after 1h
+	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": policy}))
+	s.start()
+	now := time.Now()
+	rows := map[string]struct {
+		created, sendAt time.Time
+		fileBytes       int
+		want            string // the state and the start of the error
+	}{
+		"late":      {created: now.Add(-2 * time.Hour), want: "dead invalid (created_at)"},
+		"scheduled": {created: now.Add(-2 * time.Hour), sendAt: now.Add(-time.Minute), want: "accepted"},
+		"early":     {created: now, sendAt: now.AddDate(0, 0, 6), want: "pending held"},
+		"receipt":   {created: now, fileBytes: 200_000, want: "accepted"},
+		"large":     {created: now, fileBytes: 3_500_000, want: "accepted"}, // too large for a batch in base64
+		"too-large": {created: now, fileBytes: 5_000_001, want: "dead payload_too_large"},
+	}
+	update := func(sql string, args ...any) {
+		t.Helper()
+		if _, err := source.Pool.Exec(t.Context(), sql, args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for key, row := range rows {
+		m := relayedNote(0)
+		m.Key, m.SendAt, m.To = key, row.sendAt, sdk.To{Email: []sdk.Email{{Address: key + "@example.com"}}}
+		if row.fileBytes > 0 {
+			m.Attachments = []notifier.Attachment{{Filename: "a.pdf", ContentType: "application/pdf", Content: make([]byte, row.fileBytes)}}
+		}
+		if err := outbox.Insert(t.Context(), source.Pool, m); err != nil {
+			t.Fatal(err)
+		}
+		update(`UPDATE notifier_outbox SET created_at = $1 WHERE id = (SELECT max(id) FROM notifier_outbox)`, row.created)
+	}
+	r := launchRelay(t, source.URL(), s.url())
+	checkRows := func() {
+		t.Helper()
+		r.awaitNoLag()
+		for key, row := range rows {
+			var got string
+			err := source.Pool.QueryRow(t.Context(), `SELECT concat_ws(' ', state, error) FROM notifier_outbox WHERE message->>'key' = $1`, key).Scan(&got)
+			if !strings.HasPrefix(got, row.want) {
+				t.Errorf("%s: got %q, %v; want %q", key, got, err, row.want)
+			}
+		}
+		wantRelayed(t, s, sim, map[string]int{"scheduled@example.com": 1, "receipt@example.com": 1, "large@example.com": 1})
+	}
+	checkRows()
+	var dueInTime bool
+	err := source.Pool.QueryRow(t.Context(), `SELECT due_at < now() + interval '5 days' FROM notifier_outbox WHERE state = 'pending'`).Scan(&dueInTime)
+	if !dueInTime || r.count("held") != 1 {
+		t.Errorf("got %d held rows, due before send_at: %t, %v; want one that is", r.count("held"), dueInTime, err)
+	}
+
+	// A stored row stays a replay after its expires_after has passed.
+	update(`UPDATE notifier_outbox SET state = 'pending', created_at = now() - interval '3 hours' WHERE state = 'accepted'`)
+	checkRows()
+	if n := r.count("replayed"); n < 3 {
+		t.Errorf("got %d replays, want 3", n)
+	}
+}
+
+func TestRelay_AlertRules(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(deploy, "prometheus")
+	promtool := exec.Command(servertest.PrometheusBinary(t, "promtool"), "test", "rules", "relay_rules_test.yaml")
+	promtool.Dir = dir
+	if out, err := promtool.CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
+	}
+	rules, err := os.ReadFile(filepath.Join(dir, "relay_rules.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := launchRelay(t, relaytest.NewKafka(t, nil).URL(), "http://"+testkit.FreeAddress(t))
+	for _, m := range regexp.MustCompile(`notifier_relay_(\w+(?:\{.*?\})?)`).FindAllSubmatch(rules, -1) {
+		r.metric(string(m[1])) // fails unless the series exists from the start
+	}
+	runbook := manualPage(t, "on-call.md")
+	for _, m := range regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+).*?#(\w+)\n`).FindAllStringSubmatch(string(rules), -1) {
+		if !strings.Contains(runbook, "### "+m[1]+"\n\n`"+m[2]+"`. ") || m[3] != strings.ToLower(m[1]) {
+			t.Errorf("%s does not link to a runbook entry with the severity %s", m[1], m[2])
+		}
+	}
 }
 
 func TestRelay_ShopExample(t *testing.T) {

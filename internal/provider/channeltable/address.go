@@ -5,25 +5,24 @@ import (
 	"strings"
 )
 
-// MaxAddress is the longest address of any channel, in bytes: a token of FCM's,
-// of which Google promises no length.
+// MaxAddress is the longest address of any channel, in bytes. It allows for FCM tokens, whose
+// length Google does not limit.
 const MaxAddress = 4096
 
-// Address is how requests write an address of a channel.
+// Address describes a channel's address object in requests.
 type Address struct {
-	// Value is the name of the field with the address itself: the token, the number.
+	// Value names the field that holds the address itself, such as "token".
 	Value string
-	// MaxBytes is the longest value that is stored. What a provider can take is for
-	// the channel to say.
+	// MaxBytes is the longest value that is stored. The channel checks the provider's own limits.
 	MaxBytes int
-	// Also are the other fields that an address may have, as messages list them.
+	// Also lists the other allowed fields, in the order used in error messages.
 	Also []AddressField
 }
 
-// AddressField is the name of a field that means the same on every channel that has it.
+// AddressField names an optional address field, which has the same meaning on every channel.
 type AddressField string
 
-// The fields that an address may have beside the address itself.
+// The optional address fields.
 const (
 	FieldKeys           AddressField = "keys"
 	FieldExpirationTime AddressField = "expirationTime"
@@ -37,7 +36,7 @@ const (
 // Has reports whether an address may have the field.
 func (a *Address) Has(f AddressField) bool { return slices.Contains(a.Also, f) }
 
-// Names lists the fields for people.
+// Names lists the fields for an error message.
 func (a *Address) Names() string {
 	names := []string{a.Value}
 	for _, f := range a.Also {

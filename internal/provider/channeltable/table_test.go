@@ -15,7 +15,7 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// Every channel has a row, and no row lacks what every channel has.
+// Every channel has a row with all required settings.
 func TestRows_Complete(t *testing.T) {
 	t.Parallel()
 	if len(channeltable.Rows) != len(notifier.Channels) {
@@ -36,7 +36,7 @@ func TestRows_Complete(t *testing.T) {
 	}
 }
 
-// checkTemplate wants fields, and among them all that the template needs.
+// checkTemplate checks that a template has fields, including all those that it requires.
 func checkTemplate(t *testing.T, ch notifier.Channel, of channeltable.Template) {
 	t.Helper()
 	if len(of.Needs) == 0 {
@@ -49,8 +49,8 @@ func checkTemplate(t *testing.T, ch notifier.Channel, of channeltable.Template) 
 	}
 }
 
-// wanted is the fields of an address by channel, sorted, as the table has them.
-func wanted() map[string][]string {
+// addressFields returns each channel's sorted address fields according to the table.
+func addressFields() map[string][]string {
 	all := map[string][]string{}
 	for ch, row := range channeltable.Rows {
 		fields := []string{row.Address.Value}
@@ -63,7 +63,7 @@ func wanted() map[string][]string {
 	return all
 }
 
-// notifier.proto has the same channels, with the same fields of an address.
+// notifier.proto has the same channels and address fields.
 func TestRows_Proto(t *testing.T) {
 	t.Parallel()
 	got := map[string][]string{}
@@ -72,26 +72,25 @@ func TestRows_Proto(t *testing.T) {
 		var fields []string
 		of := channels.Get(i).Message().Fields()
 		for j := range of.Len() {
-			fields = append(fields, inJSON(of.Get(j)))
+			fields = append(fields, jsonName(of.Get(j)))
 		}
 		slices.Sort(fields)
 		got[string(channels.Get(i).Name())] = fields
 	}
-	if diff := cmp.Diff(wanted(), got); diff != "" {
+	if diff := cmp.Diff(addressFields(), got); diff != "" {
 		t.Errorf("(-table +notifier.proto):\n%s", diff)
 	}
 }
 
-// inJSON is what the HTTP API calls a field. Browsers write one in their own way.
-func inJSON(f protoreflect.FieldDescriptor) string {
+// jsonName returns a field's name in the HTTP API. expirationTime keeps the browser's spelling.
+func jsonName(f protoreflect.FieldDescriptor) string {
 	if f.JSONName() == string(channeltable.FieldExpirationTime) {
 		return f.JSONName()
 	}
 	return string(f.Name())
 }
 
-// openapi.json has the same channels, with the same fields of an address, and lists
-// them in the same order as notifier.Channels.
+// openapi.json has the same channels and address fields, in the order of notifier.Channels.
 func TestRows_OpenAPI(t *testing.T) {
 	t.Parallel()
 	src, err := os.ReadFile("../../../api/openapi.json")
@@ -126,7 +125,7 @@ func TestRows_OpenAPI(t *testing.T) {
 		address := named(list.Items.Ref[len("#/components/schemas/"):])
 		got[ch] = slices.Sorted(maps.Keys(address.Properties))
 	}
-	if diff := cmp.Diff(wanted(), got); diff != "" {
+	if diff := cmp.Diff(addressFields(), got); diff != "" {
 		t.Errorf("(-table +openapi.json):\n%s", diff)
 	}
 }

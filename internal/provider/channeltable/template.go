@@ -6,17 +6,18 @@ import (
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
-// Template is what a template's file may say, and what it must not be without.
+// Template describes the allowed and required fields of a template file.
 type Template struct {
 	Fields []TemplateField
-	// Needs lists groups of fields; one of each must be there and say something.
+	// Needs lists groups of fields. At least one field of each group must be non-empty.
 	Needs [][]string
-	// Unseen are fields of which one is enough for a file that has no field of Needs:
-	// what it makes is for the app, and shows nothing. None: there is no such thing.
+	// Unseen lists the fields that suffice for a silent message, which has none of the fields in
+	// Needs. It is empty if the channel has no silent messages.
 	Unseen []string
 }
 
-// Required is Needs for a file that has some fields, or Unseen where that is enough.
+// Required returns the groups of fields that a file must have: Unseen for a silent message, and
+// otherwise Needs.
 func (t *Template) Required(has func(field string) bool) [][]string {
 	if slices.ContainsFunc(t.Unseen, has) && !slices.ContainsFunc(slices.Concat(t.Needs...), has) {
 		return [][]string{t.Unseen}
@@ -24,23 +25,22 @@ func (t *Template) Required(has func(field string) bool) [][]string {
 	return t.Needs
 }
 
-// TemplateField is one field of a template's file.
+// TemplateField is one field of a template file.
 type TemplateField struct {
 	Name  string
 	Holds Holds
 }
 
-// Holds is what a field holds.
+// Holds is the type of a template field's value.
 type Holds uint8
 
-// What a field may hold.
+// The types of template fields.
 const (
-	// HoldsLine is text that ends up in a header or on one line: no control
-	// characters, so that data cannot add a header of its own.
+	// HoldsLine is a single line. Control characters are rejected to prevent header injection.
 	HoldsLine Holds = iota
-	// HoldsMailbox is a line that is one mail address, with or without a name.
+	// HoldsMailbox is one email address with an optional display name.
 	HoldsMailbox
-	// HoldsText has lines.
+	// HoldsText is multiline text.
 	HoldsText
 	// HoldsPage is HTML.
 	HoldsPage
@@ -50,7 +50,7 @@ const (
 	HoldsObject
 	// HoldsAnything is any JSON.
 	HoldsAnything
-	// HoldsURL is a line that is one URL.
+	// HoldsURL is one URL.
 	HoldsURL
 	// HoldsSetting is a constant string that controls rendering and is not sent.
 	HoldsSetting
@@ -64,8 +64,7 @@ var LocaleField = TemplateField{"locale", HoldsSetting}
 // OneLine reports whether it is text without line breaks.
 func (h Holds) OneLine() bool { return h == HoldsLine || h == HoldsMailbox || h == HoldsURL }
 
-// PushTemplate is what push.yaml may say, and the templates of all channels that show
-// a push.
+// PushTemplate describes push.yaml and the templates of the push channels.
 var PushTemplate = Template{
 	Fields: []TemplateField{{"title", HoldsLine}, {"body", HoldsText}, {"subtitle", HoldsLine}, {"sound", HoldsLine}, {"badge", HoldsCount},
 		{"image", HoldsURL}, {"url", HoldsURL}, {"data", HoldsObject},

@@ -1,5 +1,5 @@
-// Package keyfile says in words what a key file holds. Providers hand out several
-// files that look alike, and who takes the wrong one needs to hear which it is.
+// Package keyfile identifies the contents of a key file. Providers issue several similar files, so
+// an error should name the one that was supplied by mistake.
 package keyfile
 
 import (
@@ -15,10 +15,10 @@ import (
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
-// None is the kind of what looks like no key file at all.
+// None is the kind of an unrecognized file.
 const None = "in an unrecognized format"
 
-// Kind names what a file holds, as in "a certificate", and quotes none of it.
+// Kind describes a file, as in "a certificate", without quoting its contents.
 func Kind(src []byte) string {
 	text := bytes.TrimSpace(textfile.Unmarked(src))
 	if block, _ := pem.Decode(text); block != nil {
@@ -84,7 +84,7 @@ func privateKind(der []byte) string {
 	}
 }
 
-// isPKCS12 looks for the version, 3, with which such a file begins (RFC 7292 section 4).
+// isPKCS12 looks for version 3 at the start of the file (RFC 7292 section 4).
 func isPKCS12(src []byte) bool {
 	return len(src) > 8 && src[0] == 0x30 && bytes.Contains(src[1:8], []byte{2, 1, 3})
 }

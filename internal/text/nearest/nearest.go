@@ -1,4 +1,4 @@
-// Package nearest finds what somebody meant who has typed something else.
+// Package nearest suggests corrections for typos.
 package nearest
 
 import (
@@ -6,34 +6,31 @@ import (
 	"slices"
 )
 
-// Word returns the word that somebody who typed something else probably meant;
-// empty: nothing is near.
+// Word returns the word that is closest to typed, or "" if none is close.
 func Word(typed string, words []string) (word string) {
-	// Two slips are forgiven, and in a short word fewer: most short words are near
-	// each other.
+	// Allow two typos, or fewer in a short word, because most short words resemble each other.
 	least := min(2, len(typed)/2) + 1
 	for _, w := range words {
-		if d := distance(typed, w); d < least {
+		if d := editDistance(typed, w); d < least {
 			word, least = w, d
 		}
 	}
 	return word
 }
 
-// First returns at most so many of the words, those that are most like what was typed
-// first. To leave letters out counts for nothing: a beginning is like all that it begins.
+// First returns up to most words, ordered by similarity to typed. Omitted letters are free, so a
+// prefix matches every word that starts with it.
 func First(typed string, words []string, most int) []string {
-	slips := func(w string) int { return distance(typed, w) - max(len(w)-len(typed), 0) }
+	typos := func(w string) int { return editDistance(typed, w) - max(len(w)-len(typed), 0) }
 	sorted := slices.SortedFunc(slices.Values(words), func(a, b string) int {
-		return cmp.Or(cmp.Compare(slips(a), slips(b)), cmp.Compare(distance(typed, a), distance(typed, b)), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(typos(a), typos(b)), cmp.Compare(editDistance(typed, a), editDistance(typed, b)), cmp.Compare(a, b))
 	})
 	return sorted[:min(most, len(sorted))]
 }
 
-// distance is how many letters have to be added, left out or changed to make b
-// of a.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1) // from the letters of a so far to each beginning of b
+// editDistance returns the Levenshtein distance between a and b.
+func editDistance(a, b string) int {
+	row := make([]int, len(b)+1) // distances from a[:i] to each prefix of b
 	for j := range row {
 		row[j] = j
 	}

@@ -1,15 +1,12 @@
-// Package serverurl reads the URLs of servers that one logs in to, such as
-// smtp://user:password@host:587 and postgres://user:password@host/database.
+// Package serverurl parses server URLs with credentials, such as smtp://user:password@host:587 and
+// postgres://user:password@host/database.
 //
-// Passwords are made by programs and put into the URL by other programs, often as
-// they are. So they may hold any character, among them those with a meaning in URLs:
-// the user and the password end at the @ behind which there is a host, and not at
-// the first slash. %XX is decoded where it stands for a character that URL encoders
-// write so. It is literal where it stands for a letter, a digit or one of - . _ ~,
-// which none of them encodes, and for what is no character. All else is literal, +
-// included.
+// Generated passwords are often inserted without escaping, so a password may contain any character.
+// The credentials end at the first @ that is followed by a valid host, not at the first slash. %XX
+// is decoded only if an encoder could have produced it: it stays literal for letters, digits, - . _
+// ~, control characters and invalid UTF-8. Everything else, including +, is literal.
 //
-// No error holds a piece of the URL: any piece may be a password in the wrong place.
+// Errors never quote the URL, because any part of it may be a misplaced password.
 package serverurl
 
 import (
@@ -23,18 +20,16 @@ import (
 	"unicode/utf8"
 )
 
-// URL is a server's URL, taken apart and decoded.
+// URL is a parsed and decoded server URL.
 type URL struct {
-	// Scheme is in small letters.
+	// Scheme is lowercase.
 	Scheme string
-	// User is nil where the URL names none.
+	// User is nil if the URL has no credentials.
 	User *url.Userinfo
-	// Hosts are host:port, or host alone, as they are written: one, or where the
-	// scheme knows such a thing several. A host may be empty.
+	// Hosts holds each comma-separated host or host:port as written. A host may be empty.
 	Hosts []string
-	// Path is without the slash that it begins with.
-	Path string
-	// Query has the options.
+	// Path has no leading slash.
+	Path  string
 	Query url.Values
 }
 
@@ -45,10 +40,10 @@ const (
 )
 
 var (
-	// server is what may stand behind the user of a server alone.
+	// server matches what follows the credentials in a URL without a path or options.
 	server = regexp.MustCompile(`^` + hosts + `/?$`)
-	// store is the same with a path and options. An option may hold an @, a path
-	// not: what is before it would be a part of the password.
+	// store also allows a path and options. An option may contain @, but a path may not, because
+	// the text before it would be part of the password.
 	store = regexp.MustCompile(`^` + hosts + `(?:/([^?#@]*))?(?:\?((?:` + option + `(?:&` + option + `)*)?))?$`)
 )
 
@@ -57,11 +52,10 @@ var errForm = errors.New("cannot be parsed: expected a host and an optional nume
 // Parse reads the URL of a server that has no path and no options.
 func Parse(raw string) (*URL, error) { return parse(raw, server) }
 
-// ParseStore reads the URL of a store, which may have a path and options.
+// ParseStore parses a database URL, which may have a path and options.
 func ParseStore(raw string) (*URL, error) { return parse(raw, store) }
 
-// parse takes for the host what first looks like one: from the beginning, or from
-// behind an @.
+// parse tries form at the start of the authority and then after each @, and uses the first match.
 func parse(raw string, form *regexp.Regexp) (*URL, error) {
 	scheme, rest, ok := strings.Cut(raw, "://")
 	if !ok || scheme == "" {
@@ -72,10 +66,10 @@ func parse(raw string, form *regexp.Regexp) (*URL, error) {
 		if m := form.FindStringSubmatch(rest[from:]); m != nil {
 			u := &URL{Scheme: strings.ToLower(scheme), Hosts: strings.Split(m[1], ","), Query: url.Values{}}
 			if from > 0 {
-				u.User = userinfo(login)
+				u.User = parseUserinfo(login)
 			}
 			if len(m) > 2 {
-				u.Path, u.Query = decode(m[2]), options(m[3])
+				u.Path, u.Query = decodeEscapes(m[2]), parseOptions(m[3])
 			}
 			return u, nil
 		}
@@ -88,25 +82,25 @@ func parse(raw string, form *regexp.Regexp) (*URL, error) {
 	}
 }
 
-func userinfo(s string) *url.Userinfo {
+func parseUserinfo(s string) *url.Userinfo {
 	name, password, has := strings.Cut(s, ":")
 	if !has {
-		return url.User(decode(name))
+		return url.User(decodeEscapes(name))
 	}
-	return url.UserPassword(decode(name), decode(password))
+	return url.UserPassword(decodeEscapes(name), decodeEscapes(password))
 }
 
-func options(s string) url.Values {
+func parseOptions(s string) url.Values {
 	q := url.Values{}
 	for pair := range strings.SplitSeq(s, "&") {
 		if name, value, ok := strings.Cut(pair, "="); ok {
-			q.Add(name, decode(value))
+			q.Add(name, decodeEscapes(value))
 		}
 	}
 	return q
 }
 
-// String is the URL with every character encoded that has to be, as libraries want it.
+// String returns the URL with standard escaping, as client libraries require.
 func (u *URL) String() string {
 	var b strings.Builder
 	b.WriteString(u.Scheme + "://")
@@ -123,8 +117,8 @@ func (u *URL) String() string {
 	return b.String()
 }
 
-// Encoded is a store's URL with every character encoded that has to be. What is no
-// such URL comes back as it is, for others to refuse.
+// Encoded returns a database URL with standard escaping. An invalid URL is returned unchanged, for
+// the caller's library to reject.
 func Encoded(raw string) string {
 	if u, err := ParseStore(raw); err == nil {
 		return u.String()
@@ -132,11 +126,10 @@ func Encoded(raw string) string {
 	return raw
 }
 
-// escapes are %XX in a row: a character outside ASCII takes several.
+// escapes matches consecutive %XX escapes, because a non-ASCII character takes several.
 var escapes = regexp.MustCompile(`(?:%[0-9A-Fa-f]{2})+`)
 
-// PortExists reports whether a URL may name the port: one from 1 to 65535, or none.
-// net/url reads any number.
+// PortExists reports whether port is empty or between 1 and 65535. net/url accepts any number.
 func PortExists(port string) bool {
 	n, err := strconv.ParseUint(port, 10, 16)
 	return port == "" || err == nil && n > 0
@@ -144,7 +137,7 @@ func PortExists(port string) bool {
 
 const escapeLength = len("%XX")
 
-func decode(s string) string {
+func decodeEscapes(s string) string {
 	return escapes.ReplaceAllStringFunc(s, func(row string) string {
 		bytes, err := hex.DecodeString(strings.ReplaceAll(row, "%", ""))
 		if err != nil {
@@ -153,7 +146,7 @@ func decode(s string) string {
 		var made strings.Builder
 		for at := 0; at < len(bytes); {
 			c, size := utf8.DecodeRune(bytes[at:])
-			if c == utf8.RuneError && size == 1 || unicode.IsControl(c) || unreserved(c) {
+			if c == utf8.RuneError && size == 1 || unicode.IsControl(c) || isUnreserved(c) {
 				made.WriteString(row[at*escapeLength : (at+size)*escapeLength])
 			} else {
 				made.WriteRune(c)
@@ -164,7 +157,7 @@ func decode(s string) string {
 	})
 }
 
-// unreserved are the characters that no URL encoder encodes (RFC 3986 section 2.3).
-func unreserved(c rune) bool {
+// isUnreserved reports whether encoders leave c unescaped (RFC 3986 section 2.3).
+func isUnreserved(c rune) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("-._~", c)
 }

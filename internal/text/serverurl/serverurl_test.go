@@ -10,8 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// passwords are what people have and programs make, as they stand in a URL and as
-// the server is to get them.
+// passwords maps a password as written in a URL to the value that the server must receive.
 var passwords = map[string]string{
 	"plain":                "plain",
 	"a/b":                  "a/b",
@@ -20,17 +19,17 @@ var passwords = map[string]string{
 	"a@b":                  "a@b",
 	"a:b":                  "a:b",
 	"a%b":                  "a%b",
-	"50%41":                "50%41", // no encoder writes an A so
+	"50%41":                "50%41", // no encoder escapes a letter
 	"100%":                 "100%",
-	"12/34":                "12/34", // what is before the slash could be a port
+	"12/34":                "12/34", // the text before the slash looks like a port
 	"BGx+/w1Zq=":           "BGx+/w1Zq=",
 	"p/a#b%c@d:e?f&g=h":    "p/a#b%c@d:e?f&g=h",
 	"a b":                  "a b",
 	"[x]{y}|\\^`<>\"":      "[x]{y}|\\^`<>\"",
 	"pässwörd":             "pässwörd",
 	"a%2Fb%40c%3a%25%23":   "a/b@c:%#",
-	"a%2Bb%3D%20%C3%A4":    "a+b= ä",          // as encoders write what need not be
-	"50%bar%ff%0a%C3":      "50%bar%ff%0a%C3", // no characters
+	"a%2Bb%3D%20%C3%A4":    "a+b= ä",          // escaped by an encoder
+	"50%bar%ff%0a%C3":      "50%bar%ff%0a%C3", // invalid UTF-8 and control characters
 	"a%252Fb":              "a%2Fb",
 	"%%41%2541":            "%%41%41",
 	"p@ss/w@rd@":           "p@ss/w@rd@",
@@ -57,7 +56,7 @@ func TestPasswordsArriveAsTheyAre(t *testing.T) {
 			if password, _ := got.User.Password(); password != want {
 				t.Errorf("%s%s@%s: got the password %q, want %q", u.begin, written, u.rest, password, want)
 			}
-			// What libraries are given means the same to the standard library.
+			// net/url must parse the escaped form to the same values.
 			strict, err := url.Parse(strings.Replace(got.String(), "a:1,b", "a", 1))
 			if err != nil {
 				t.Errorf("%q as others want it: %v", written, err)
@@ -103,15 +102,14 @@ func TestParse_Refuses(t *testing.T) {
 	}
 }
 
-// FuzzURL: what an encoder wrote is read as it was meant, and nothing that is read
-// changes when it is written and read again.
+// FuzzURL checks that encoded passwords are recovered, and that parsing is stable after String.
 func FuzzURL(f *testing.F) {
 	f.Add("u", "p/a#b%c@d:e", "h:1/db?a=b")
 	f.Add("me@example.com", "50%41%2F", "a,b:2/")
 	f.Add("", "é%C3", "[::1]:1")
 	f.Fuzz(func(t *testing.T, name, password, rest string) {
 		if all := name + "," + password + "," + rest; strings.ContainsFunc(all, unicode.IsControl) || !utf8.ValidString(all) {
-			return // %00 is no character, so that these do not come back
+			return // control characters stay escaped
 		}
 		if u, err := ParseStore("s://" + name + ":" + password + "@" + rest); err == nil {
 			if again, err := ParseStore(u.String()); err != nil || again.String() != u.String() || again.User.String() != u.User.String() {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// NamedMailbox reads a mailbox with the name that it may have: Shop <no-reply@example.com>.
-// The name is what stands before the last <, whatever it holds: commas, quotes and
-// brackets come from people, and are for whoever writes the header to quote. One that is
-// in quotes already is taken out of them. The address is not checked.
+// NamedMailbox parses an address with an optional display name, such as Shop
+// <no-reply@example.com>. The name is everything before the last <, even if it has commas, quotes
+// or brackets, so the caller must quote it in a header. A name that is already quoted is unquoted.
+// The address is not validated.
 func NamedMailbox(s string) (name, address string, ok bool) {
 	s = Trim(s)
 	parsed, err := mail.ParseAddress(s)
@@ -18,11 +18,11 @@ func NamedMailbox(s string) (name, address string, ok bool) {
 		if err != nil {
 			return "", "", false
 		}
-		return parsed.Name, addrSpec(parsed.Address), true // alone, with its name behind it, or encoded
+		return parsed.Name, addrSpec(parsed.Address), true // a bare address, a trailing comment or an encoded name
 	}
 	name = strings.TrimSpace(s[:at])
 	if len(name) > 1 && name[0] == '"' && name[len(name)-1] == '"' {
-		name = quoted.Replace(name[1 : len(name)-1])
+		name = unescapeQuoted.Replace(name[1 : len(name)-1])
 	}
 	return name, s[at+1 : len(s)-1], true
 }
@@ -57,11 +57,11 @@ func minimalQuoting(local string) string {
 	return strings.TrimSuffix(addrSpec(content+"@"), "@")
 }
 
-// quoted takes a text out of the form that it has in quotes (RFC 5322 section 3.2.4).
-var quoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+// unescapeQuoted removes the escapes of a quoted string (RFC 5322 section 3.2.4).
+var unescapeQuoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 
-// another is where one mailbox ends and the next one begins.
-var another = regexp.MustCompile(`@[^<>]*>\s*[,;]`)
+// mailboxSeparator matches the end of one mailbox in a list.
+var mailboxSeparator = regexp.MustCompile(`@[^<>]*>\s*[,;]`)
 
-// SeveralMailboxes reports whether a text that somebody wrote for one mailbox names more.
-func SeveralMailboxes(s string) bool { return another.MatchString(s) }
+// SeveralMailboxes reports whether s is a list of mailboxes.
+func SeveralMailboxes(s string) bool { return mailboxSeparator.MatchString(s) }

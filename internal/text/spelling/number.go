@@ -5,33 +5,32 @@ import (
 	"unicode"
 )
 
-// The digits of a number in the form of E.164, with its country code.
-const leastDigits, mostDigits = 7, 15
+// The length of an E.164 number, including its country code.
+const minDigits, maxDigits = 7, 15
 
-// trunk is how people write a zero that is dialled within the country alone.
+// trunk is the usual notation for a zero that is dialed only within the country.
 const trunk = "(0)"
 
-// Number is a telephone number as E.164 has it: +4930123456 for +49 (0)30 / 12 34-56
-// and for 0049 30 123456.
+// Number normalizes a phone number to E.164. Both +49 (0)30 / 12 34-56 and 0049 30 123456 become
+// +4930123456.
 func Number(s string) string {
 	s = Trim(s)
 	written := withoutScheme(s, "tel:")
 	country, rest, found := strings.Cut(written, trunk)
-	country, ok := digits(country)
+	country, ok := extractDigits(country)
 	if found && country == "+39" {
-		rest = "0" + rest // Italy dials it from abroad as well
+		rest = "0" + rest // Italian numbers keep the zero in international form
 	}
-	rest, restOK := digits(rest)
+	rest, restOK := extractDigits(rest)
 	number := country + rest
-	if n := len(number) - 1; !ok || !restOK || !strings.HasPrefix(number, "+") || strings.Contains(rest, "+") || n < leastDigits || n > mostDigits {
+	if n := len(number) - 1; !ok || !restOK || !strings.HasPrefix(number, "+") || strings.Contains(rest, "+") || n < minDigits || n > maxDigits {
 		return s
 	}
 	return number
 }
 
-// digits takes out what stands between the digits of a number. The 00 that is dialled
-// before a country code is its +.
-func digits(s string) (string, bool) {
+// extractDigits removes the separators from a number and replaces a leading 00 with +.
+func extractDigits(s string) (string, bool) {
 	b := make([]byte, 0, 32)
 	for _, r := range s {
 		switch {
@@ -43,8 +42,8 @@ func digits(s string) (string, bool) {
 		}
 	}
 	number := string(b)
-	if abroad, ok := strings.CutPrefix(number, "00"); ok {
-		return "+" + abroad, true
+	if international, ok := strings.CutPrefix(number, "00"); ok {
+		return "+" + international, true
 	}
 	return number, true
 }

@@ -2,7 +2,7 @@ package spelling
 
 import "testing"
 
-// However a URL is written, it leads to one server, whose trouble is counted once.
+// All spellings of a URL must have one origin, so that they share a circuit breaker.
 func TestOrigin(t *testing.T) {
 	t.Parallel()
 	for want, all := range map[string][]string{

@@ -1,9 +1,8 @@
-// Package spelling knows the ways in which people and their programs write one value:
-// a number with brackets, a mailbox under a domain with umlauts, a time with +0100.
+// Package spelling normalizes the different spellings of a value, such as a phone number with
+// brackets or an email address with an internationalized domain.
 //
-// Each function returns the one form that is sent and compared. What callers wrote is
-// kept beside it. A text that is nothing of the kind comes back without the blanks
-// around it, for others to say what is wrong with it.
+// Each function returns the canonical form, which is used for sending and comparing. Invalid input
+// is only trimmed; validation is left to the caller.
 package spelling
 
 import (
@@ -14,7 +13,7 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// Address is the form of an address on whichever channel it looks like.
+// Address normalizes an address of any channel, which it infers from the syntax.
 func Address(s string) string {
 	switch {
 	case strings.Contains(s, "://"):
@@ -28,8 +27,8 @@ func Address(s string) string {
 	return DeviceToken(s)
 }
 
-// Trim takes off blanks, and the marks without a width that come along when text is
-// copied from a page or an address book. Line breaks stay: they belong in no address.
+// Trim removes spaces and the zero-width characters that come with copied text. It keeps line
+// breaks, so that validation rejects them.
 func Trim(s string) string { return strings.TrimFunc(s, isBlank) }
 
 func isBlank(r rune) bool {
@@ -43,12 +42,12 @@ func Mailbox(s string) string {
 	s = withoutScheme(Trim(s), "mailto:")
 	at := strings.LastIndexByte(s, '@')
 	if at > 0 && s[0] == '"' {
-		return minimalQuoting(s[:at]) + "@" + domain(s[at+1:])
+		return minimalQuoting(s[:at]) + "@" + asciiDomain(s[at+1:])
 	}
-	return s[:at+1] + domain(s[at+1:])
+	return s[:at+1] + asciiDomain(s[at+1:])
 }
 
-// URL has its host as DNS has it. All else stays as it is.
+// URL converts a URL's host to ASCII and leaves the rest unchanged.
 func URL(s string) string {
 	s = Trim(s)
 	if isASCII(s) {
@@ -58,11 +57,11 @@ func URL(s string) string {
 	if err != nil || isASCII(u.Hostname()) {
 		return s
 	}
-	return strings.Replace(s, u.Hostname(), domain(u.Hostname()), 1)
+	return strings.Replace(s, u.Hostname(), asciiDomain(u.Hostname()), 1)
 }
 
-// domain leaves one as it is that is in ASCII, or has no form in DNS.
-func domain(s string) string {
+// asciiDomain converts a domain to Punycode. An invalid one is returned unchanged.
+func asciiDomain(s string) string {
 	if isASCII(s) {
 		return s
 	}
@@ -76,7 +75,7 @@ func isASCII(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII })
 }
 
-// withoutScheme takes off what a link to an address begins with.
+// withoutScheme removes a prefix such as "mailto:", ignoring case.
 func withoutScheme(s, scheme string) string {
 	if len(s) > len(scheme) && strings.EqualFold(s[:len(scheme)], scheme) {
 		return s[len(scheme):]
@@ -84,18 +83,18 @@ func withoutScheme(s, scheme string) string {
 	return s
 }
 
-// leastToken is the length of the shortest token that APNs gives out.
-const leastToken = 64
+// minTokenLength is the length of the shortest APNs token.
+const minTokenLength = 64
 
-// DeviceToken is a token of APNs in hexadecimal without what old versions of iOS print
-// around and between its digits: <740f4707 bebcf74f …>.
+// DeviceToken removes the brackets and spaces with which old versions of iOS print an APNs token,
+// as in <740f4707 bebcf74f …>.
 func DeviceToken(s string) string {
 	s = Trim(s)
 	if !strings.ContainsAny(s, "< ") {
 		return s
 	}
 	digits := strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(s, "<"), ">"), " ", "")
-	if len(digits) < leastToken || strings.Trim(digits, "0123456789abcdefABCDEF") != "" {
+	if len(digits) < minTokenLength || strings.Trim(digits, "0123456789abcdefABCDEF") != "" {
 		return s
 	}
 	return digits

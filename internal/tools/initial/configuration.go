@@ -1,6 +1,5 @@
-// Package initial makes the files that an installation begins with: a
-// configuration, and policies with their templates. The command init lays them
-// out for people, the demo and the bench for the servers that they start.
+// Package initial generates the files of a new installation: the configuration, policies and
+// templates. The init command, the demo and the benchmark use it.
 package initial
 
 import (
@@ -19,31 +18,28 @@ import (
 //go:embed notifier.yaml simulated.yaml
 var configurations embed.FS
 
-// Where the configurations have the server answer, by HTTP and by gRPC.
+// The HTTP and gRPC listen addresses in the generated configurations.
 const (
 	HTTPAddress = "127.0.0.1:8080"
 	GRPCAddress = "127.0.0.1:8090"
 )
 
-// Addresses is where simulated providers answer, each as host:port. HTTP is for
-// web push, text messages and webhooks.
+// Addresses holds the simulator's listeners as host:port. HTTP serves Web Push, SMS and webhooks.
 type Addresses struct{ APNs, FCM, SMTP, HTTP string }
 
-// settings is what the templates of the configurations name.
+// settings is the data for the configuration templates.
 type settings struct {
 	simulate.Files
 	APNsAddr, FCMAddr, SMTPAddr, HTTPAddr string
 }
 
-// Configuration returns a configuration whose accounts are to be filled in. It has
-// a secret of its own for webhooks.
+// Configuration returns a configuration with placeholder accounts and a new webhook secret.
 func Configuration() ([]byte, error) {
-	return fill("notifier.yaml", &settings{Files: simulate.Files{WebhookSecret: newSecret()}})
+	return renderConfiguration("notifier.yaml", &settings{Files: simulate.Files{WebhookSecret: newSecret()}})
 }
 
-// SimulatedConfiguration returns a configuration whose every channel goes to
-// simulated providers. It belongs into the folder dir, where their keys and
-// certificates are made if they are missing.
+// SimulatedConfiguration returns a configuration for dir in which every channel uses the simulator.
+// It creates any missing keys and certificates in dir.
 func SimulatedConfiguration(dir string, at Addresses) ([]byte, error) {
 	if err := protectCredentials(dir); err != nil {
 		return nil, err
@@ -54,7 +50,7 @@ func SimulatedConfiguration(dir string, at Addresses) ([]byte, error) {
 	}
 	files.APNsKeyFile, files.CAFile = filepath.Base(files.APNsKeyFile), filepath.Base(files.CAFile)
 	files.FCMCredentialsFile = filepath.Base(files.FCMCredentialsFile)
-	return fill("simulated.yaml", &settings{Files: files, APNsAddr: at.APNs, FCMAddr: at.FCM, SMTPAddr: at.SMTP, HTTPAddr: at.HTTP})
+	return renderConfiguration("simulated.yaml", &settings{Files: files, APNsAddr: at.APNs, FCMAddr: at.FCM, SMTPAddr: at.SMTP, HTTPAddr: at.HTTP})
 }
 
 // protectCredentials returns an error if setting up the simulator in dir would
@@ -68,7 +64,7 @@ func protectCredentials(dir string) error {
 	})
 }
 
-func fill(name string, s *settings) ([]byte, error) {
+func renderConfiguration(name string, s *settings) ([]byte, error) {
 	t, err := template.ParseFS(configurations, name)
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration to copy: %w", err)
@@ -83,6 +79,6 @@ func fill(name string, s *settings) ([]byte, error) {
 // newSecret returns a secret for signing webhooks: 32 random bytes.
 func newSecret() string {
 	b := make([]byte, 32)
-	_, _ = rand.Read(b) // it never fails: it ends the process instead
+	_, _ = rand.Read(b) // never fails
 	return "whsec_" + base64.StdEncoding.EncodeToString(b)
 }

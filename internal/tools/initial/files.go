@@ -13,16 +13,16 @@ import (
 	"github.com/notifier/notifier/examples"
 )
 
-// File is a file that is about to be made.
+// File is a file to be created.
 type File struct {
-	// Name is relative to the folder of the installation, with slashes.
+	// Name is a slash-separated path relative to the installation's directory.
 	Name    string
 	Content []byte
-	// Secret files are for their owner alone.
+	// Secret files are readable only by their owner.
 	Secret bool
 }
 
-// Examples returns the policies and templates of some of the example types.
+// Examples returns the policies and templates of the given example types.
 func Examples(types ...string) ([]File, error) {
 	var files []File
 	err := fs.WalkDir(examples.Files(), ".", func(name string, d fs.DirEntry, err error) error {
@@ -47,8 +47,7 @@ func Examples(types ...string) ([]File, error) {
 	return files, nil
 }
 
-// RefuseExisting returns an error that names the files that are in dir already; nil:
-// none is.
+// RefuseExisting returns an error that lists the files that already exist in dir, if there are any.
 func RefuseExisting(dir string, files []File) error {
 	var there []string
 	for _, file := range files {
@@ -62,7 +61,7 @@ func RefuseExisting(dir string, files []File) error {
 	return fmt.Errorf("%s: these files already exist: %s; nothing was written: choose another directory, or remove the files", dir, strings.Join(there, ", "))
 }
 
-// Write makes the file in dir. One that is there is not written over.
+// Write creates the file in dir. It never overwrites an existing file.
 func (f File) Write(dir string) error {
 	name := filepath.Join(dir, f.Name)
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

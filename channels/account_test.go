@@ -125,7 +125,7 @@ func TestAccountConfig_CheckEndpoint(t *testing.T) {
 	}
 }
 
-func TestNewClient_Mistakes(t *testing.T) {
+func TestNewClient_InvalidConfig(t *testing.T) {
 	t.Parallel()
 	empty := filepath.Join(t.TempDir(), "empty.pem")
 	if err := os.WriteFile(empty, []byte("not PEM"), 0o600); err != nil {

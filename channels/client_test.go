@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// authority makes a certificate in PEM.
-func authority(t *testing.T, name string) string {
+// newCAPEM returns a new CA certificate in PEM format.
+func newCAPEM(t *testing.T, name string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -29,11 +29,10 @@ func authority(t *testing.T, name string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
-// However a bundle was saved, each of its certificates is trusted: the first one used
-// to be passed over behind a byte-order mark.
+// Every certificate in a bundle is trusted, even the first one after a byte-order mark.
 func TestAccountConfig_TLSOfABundleAsSaved(t *testing.T) {
 	t.Parallel()
-	bundle := authority(t, "one") + authority(t, "two")
+	bundle := newCAPEM(t, "one") + newCAPEM(t, "two")
 	want := x509.NewCertPool()
 	if !want.AppendCertsFromPEM([]byte(bundle)) {
 		t.Fatal("no certificate was made")

@@ -98,8 +98,8 @@ func (g *Guard) Answer() *Answer {
 	return g.answer.Load()
 }
 
-// fail records the first transport error.
-func (g *Guard) fail(err error) { g.fault.CompareAndSwap(nil, &err) }
+// recordError records the first transport error.
+func (g *Guard) recordError(err error) { g.fault.CompareAndSwap(nil, &err) }
 
 func (g *Guard) err() error {
 	if p := g.fault.Load(); p != nil {

@@ -59,22 +59,22 @@ func (p *Poster) Post(ctx context.Context, g *Guard, addr string, r *Post) error
 		g.hiddenResend.Store(true)
 		return ErrSecondSend
 	}
-	r.Leave = g.leave
+	r.Leave = g.authorizeWrite
 	a, err := p.client.Do(ctx, addr, r)
 	if p.trustRefusals && errors.Is(err, streams.ErrRefused) {
-		err = &streams.UnprocessedError{Said: "REFUSED_STREAM"}
+		err = &streams.UnprocessedError{Cause: "REFUSED_STREAM"}
 	}
 	if err != nil {
-		g.fail(err)
+		g.recordError(err)
 		return err
 	}
 	g.answer.Store(a)
 	return nil
 }
 
-// leave runs the pre-send check. If the request may proceed, leave records that it is
+// authorizeWrite runs the pre-send check. If the request may proceed, leave records that it is
 // being written to a connection.
-func (g *Guard) leave() error {
+func (g *Guard) authorizeWrite() error {
 	if err := g.Pass(); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (t postTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Scheme != "https" {
 		return nil, fmt.Errorf("unsupported scheme %s: HTTP/2 requires https", req.URL.Scheme)
 	}
-	post := &Post{Method: req.Method, Authority: req.URL.Host, Path: req.URL.RequestURI(), Fields: fields(req.Header)}
+	post := &Post{Method: req.Method, Authority: req.URL.Host, Path: req.URL.RequestURI(), Fields: headerFields(req.Header)}
 	if req.Host != "" {
 		post.Authority = req.Host
 	}
@@ -112,7 +112,7 @@ func (t postTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	a := g.Answer()
 	rest := io.Reader(bytes.NewReader(a.Body))
 	if a.Err != nil {
-		rest = io.MultiReader(rest, failing{a.Err})
+		rest = io.MultiReader(rest, errorReader{a.Err})
 	}
 	return &http.Response{
 		Status: strconv.Itoa(a.Status) + " " + http.StatusText(a.Status), StatusCode: a.Status, Proto: "HTTP/2.0", ProtoMajor: 2,
@@ -131,9 +131,9 @@ func HostPort(u *url.URL) string {
 	return net.JoinHostPort(u.Hostname(), "443")
 }
 
-// fields converts h to HTTP/2 header fields. It drops Host, Content-Length and
+// headerFields converts h to HTTP/2 header fields. It drops Host, Content-Length and
 // connection-specific headers (RFC 9113 section 8.2.2).
-func fields(h http.Header) []Field {
+func headerFields(h http.Header) []Field {
 	all := make([]Field, 0, len(h)+1)
 	if _, set := h["User-Agent"]; !set {
 		all = append(all, Field{Name: "user-agent", Value: "notifier"})

@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// A connection that is left takes no new call, and hurts none that is under way on it.
-// Calls that were answered on one connection leave it once, not the next one too.
+// A retired connection takes no new calls and finishes those in flight. Retiring it twice does not
+// affect its successor.
 func TestGuard_LeaveConnection(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
 	arrived := make(chan struct{}, 8)
-	s, c := serve(t, HTTP2, func(_ http.ResponseWriter, r *http.Request) {
+	s, c := startServer(t, HTTP2, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			arrived <- struct{}{}
 			<-release
@@ -21,7 +21,7 @@ func TestGuard_LeaveConnection(t *testing.T) {
 	var slow sync.WaitGroup
 	for range cap(arrived) {
 		slow.Go(func() {
-			if err := do(t.Context(), t, c, &Guard{}, s.URL+"/slow", "{}", nil); err != nil {
+			if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL+"/slow", "{}", nil); err != nil {
 				t.Errorf("a call under way: %v", err)
 			}
 		})
@@ -32,7 +32,7 @@ func TestGuard_LeaveConnection(t *testing.T) {
 	call := func(wantConns int32) *Guard {
 		t.Helper()
 		g := &Guard{}
-		if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err != nil {
+		if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err != nil {
 			t.Fatal(err)
 		}
 		if got := s.conns.Load(); got != wantConns {
@@ -44,23 +44,23 @@ func TestGuard_LeaveConnection(t *testing.T) {
 	first.LeaveConnection()
 	call(2)
 	second.LeaveConnection()
-	call(2).LeaveConnection() // nothing is under way on this one
+	call(2).LeaveConnection() // no call is in flight on this connection
 	call(3)
 	close(release)
 	slow.Wait()
 	(&Guard{}).LeaveConnection() // a call that had no connection
 }
 
-// Calls that begin while a connection is left all arrive, once each.
-func TestGuard_LeaveConnectionInACrowd(t *testing.T) {
+// Calls that start while a connection is being retired each arrive exactly once.
+func TestGuard_LeaveConnectionConcurrently(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP2, ok)
+	s, c := startServer(t, HTTP2, respondOK)
 	const calls = 300
 	var wg sync.WaitGroup
 	for i := range calls {
 		wg.Go(func() {
 			g := &Guard{}
-			if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.HiddenResend() {
+			if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.HiddenResend() {
 				t.Errorf("call %d: %v, sent again: %v", i, err, g.HiddenResend())
 			}
 			if i%10 == 0 {

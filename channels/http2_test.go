@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier/internal/provider/streams"
 )
 
-// A provider that takes one stream at a time is met by one connection, however
-// many calls come at once, and every call gets its turn.
+// Concurrent calls share one connection and all succeed, even if the provider allows only one
+// stream.
 func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []int{1, 7} {
@@ -42,7 +42,7 @@ func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 				if i%3 == 1 {
 					g.Look = func() error { return errors.New("too late") }
 				}
-				err := do(ctx, t, c, g, s.URL, "{}", nil)
+				err := sendRequest(ctx, t, c, g, s.URL, "{}", nil)
 				if refused := i%3 == 1; refused != errors.Is(err, ErrGate) || refused != (err != nil) {
 					t.Errorf("limit %d, call %d: %v", limit, i, err)
 				}
@@ -62,14 +62,14 @@ func serveLimited(t *testing.T, streams int, handler http.HandlerFunc) (*server,
 	s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: streams}
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	return s, s.client(t, HTTP2)
+	return s, s.newClient(t, HTTP2)
 }
 
 func TestNewClient_AfterThePeerClosed(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP2, ok)
+	s, c := startServer(t, HTTP2, respondOK)
 	for want := range int32(3) {
-		if err := do(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
+		if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
 			t.Fatalf("call %d: %v", want, err)
 		}
 		if got := s.conns.Load(); got != want+1 {
@@ -79,8 +79,7 @@ func TestNewClient_AfterThePeerClosed(t *testing.T) {
 	}
 }
 
-// Calls that waited for a connection that could not be made do not each try
-// again; calls that come later do.
+// Calls that waited for a failed dial share its error. Later calls dial again.
 func TestStreams_FailedDialIsShared(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -96,7 +95,7 @@ func TestStreams_FailedDialIsShared(t *testing.T) {
 		for range 50 {
 			wg.Go(func() {
 				g := &Guard{}
-				err := do(t.Context(), t, c, g, "https://example.com", "{}", nil)
+				err := sendRequest(t.Context(), t, c, g, "https://example.com", "{}", nil)
 				if r := TransportResult(err, g); r.Outcome != notifier.OutcomeNotSent || r.ProviderStatus != "no route" {
 					t.Errorf("got %+v, want not_sent: no route", r)
 				}
@@ -108,15 +107,15 @@ func TestStreams_FailedDialIsShared(t *testing.T) {
 		if n := dials.Load(); n != 1 {
 			t.Errorf("50 calls at once dialled %d times, want 1", n)
 		}
-		_ = do(t.Context(), t, c, &Guard{}, "https://example.com", "{}", nil)
+		_ = sendRequest(t.Context(), t, c, &Guard{}, "https://example.com", "{}", nil)
 		if n := dials.Load(); n != 2 {
 			t.Errorf("a call after them: %d dials, want 2", n)
 		}
 	})
 }
 
-// A peer that ends each connection before it takes a request is not reached. The
-// call says so, and does not go on making connections until its time is up.
+// If a peer closes every connection before accepting a request, the call fails promptly instead of
+// reconnecting until its deadline.
 func TestNewClient_GoAwayOnEachNewConnection(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewUnstartedServer(nil)
@@ -125,16 +124,16 @@ func TestNewClient_GoAwayOnEachNewConnection(t *testing.T) {
 	s.Config.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
 		http2.NextProtoTLS: func(_ *http.Server, c *tls.Conn, _ http.Handler) {
 			conns.Add(1)
-			goodbye(c)
+			sendImmediateGoAway(c)
 		},
 	}
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	c := (&server{Server: s}).client(t, HTTP2)
+	c := (&server{Server: s}).newClient(t, HTTP2)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	g := &Guard{}
-	err := do(ctx, t, c, g, s.URL, "{}", nil)
+	err := sendRequest(ctx, t, c, g, s.URL, "{}", nil)
 	if r := TransportResult(err, g); ctx.Err() != nil || r.Outcome != notifier.OutcomeNotSent || r.Reason != notifier.ReasonUnreachable || r.Again {
 		t.Errorf("got %+v, want not_sent, unreachable, before the call's time is up", r)
 	}
@@ -158,14 +157,14 @@ func TestNewClient_Draining(t *testing.T) {
 		}
 		s.StartTLS()
 		t.Cleanup(s.Close)
-		c := (&server{Server: s}).client(t, HTTP2)
+		c := (&server{Server: s}).newClient(t, HTTP2)
 		if test.last > 0 {
-			if err := do(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
+			if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		g := &Guard{}
-		got := TransportResult(do(t.Context(), t, c, g, s.URL, "{}", nil), g)
+		got := TransportResult(sendRequest(t.Context(), t, c, g, s.URL, "{}", nil), g)
 		if got.Outcome != notifier.OutcomeNotSent || !got.Again || got.Draining != test.want {
 			t.Errorf("%+v: got %+v", test, got)
 		}
@@ -195,8 +194,8 @@ func serveUpTo(c net.Conn, last uint32, code http2.ErrCode) {
 	}
 }
 
-// goodbye says GOAWAY before anything else, and answers pings.
-func goodbye(c net.Conn) {
+// sendImmediateGoAway sends GOAWAY as its first frame and then acknowledges pings.
+func sendImmediateGoAway(c net.Conn) {
 	if _, err := io.ReadFull(c, make([]byte, len(http2.ClientPreface))); err != nil {
 		return
 	}
@@ -215,11 +214,11 @@ func goodbye(c net.Conn) {
 	}
 }
 
-// A program's own request goes over HTTP/2 as net/http would send it.
+// An arbitrary http.Request is sent over HTTP/2 as net/http would send it.
 func TestNewClient_AnyRequest(t *testing.T) {
 	t.Parallel()
 	var got *http.Request
-	s, c := serve(t, HTTP2, func(_ http.ResponseWriter, r *http.Request) { got = r })
+	s, c := startServer(t, HTTP2, func(_ http.ResponseWriter, r *http.Request) { got = r })
 	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodPost} {
 		req, err := http.NewRequestWithContext(WithGuard(t.Context(), &Guard{}), method, s.URL+"/a?b=c", http.NoBody)
 		if err != nil {
@@ -253,7 +252,7 @@ func TestHostPort(t *testing.T) {
 
 func TestNewClient_WaitingForAnothersDial(t *testing.T) {
 	t.Parallel()
-	// A peer that takes connections and never says a word.
+	// This peer accepts connections but never responds.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -266,7 +265,7 @@ func TestNewClient_WaitingForAnothersDial(t *testing.T) {
 	url := "https://" + l.Addr().String()
 	first, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = do(first, t, c, &Guard{}, url, "{}", nil) })
+	wg.Go(func() { _ = sendRequest(first, t, c, &Guard{}, url, "{}", nil) })
 	conn, err := l.Accept() // the first call is dialling now
 	if err != nil {
 		t.Fatal(err)
@@ -276,7 +275,7 @@ func TestNewClient_WaitingForAnothersDial(t *testing.T) {
 	defer done()
 	g := &Guard{}
 	start := time.Now()
-	err = do(second, t, c, g, url, "{}", nil)
+	err = sendRequest(second, t, c, g, url, "{}", nil)
 	if took := time.Since(start); took > handshakeTimeout/2 {
 		t.Errorf("the second call came back after %v; its context had ended after 50ms", took)
 	}

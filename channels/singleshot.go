@@ -22,12 +22,12 @@ var (
 )
 
 const (
-	// maxAnswerBytes limits how much of a response body is read.
-	maxAnswerBytes = 64 << 10
-	// answerPatience is the timeout for reading a response body once the status has
+	// maxResponseBytes limits how much of a response body is read.
+	maxResponseBytes = 64 << 10
+	// bodyTimeout is the timeout for reading a response body once the status has
 	// arrived. It keeps slow responses from using up the account's limit on concurrent
 	// requests.
-	answerPatience = 5 * time.Second
+	bodyTimeout = 5 * time.Second
 )
 
 // SingleShot is an http.RoundTripper that sends at most one request per attempt and
@@ -60,21 +60,21 @@ func (s SingleShot) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithCancel(req.Context())
 	defer cancel()
-	resp, err := s.Base.RoundTrip(s.once(ctx, req, g))
+	resp, err := s.Base.RoundTrip(s.singleUseRequest(ctx, req, g))
 	if err != nil {
-		g.fail(err)
+		g.recordError(err)
 		return nil, err
 	}
-	patience := time.AfterFunc(answerPatience, cancel)
+	patience := time.AfterFunc(bodyTimeout, cancel)
 	defer patience.Stop()
-	keep(resp, g)
+	bufferResponse(resp, g)
 	return resp, nil
 }
 
-// once returns a copy of req that net/http cannot resend. The copy's body can be read
+// singleUseRequest returns a copy of req that net/http cannot resend. The copy's body can be read
 // only once, and only if g authorizes the request.
-func (s SingleShot) once(ctx context.Context, req *http.Request, g *Guard) *http.Request {
-	r := req.WithContext(httptrace.WithClientTrace(ctx, g.trace())) // shallow copy: shares the headers
+func (s SingleShot) singleUseRequest(ctx context.Context, req *http.Request, g *Guard) *http.Request {
+	r := req.WithContext(httptrace.WithClientTrace(ctx, g.clientTrace())) // shallow copy: shares the headers
 	r.GetBody = nil
 	if r.Body == nil || r.Body == http.NoBody {
 		// net/http may resend a request that has no body, so substitute an empty body of
@@ -84,13 +84,13 @@ func (s SingleShot) once(ctx context.Context, req *http.Request, g *Guard) *http
 		r.ContentLength = -1
 	}
 	r.Body = &gatedBody{ReadCloser: r.Body, guard: g}
-	r.Header = lowered(r.Header)
+	r.Header = lowerIdempotencyHeaders(r.Header)
 	return r
 }
 
-// lowered returns h with the idempotency header names in lowercase. It does not
+// lowerIdempotencyHeaders returns h with the idempotency header names in lowercase. It does not
 // modify h.
-func lowered(h http.Header) http.Header {
+func lowerIdempotencyHeaders(h http.Header) http.Header {
 	for _, k := range [...]string{"Idempotency-Key", "X-Idempotency-Key"} {
 		v, ok := h[k]
 		if !ok {
@@ -112,24 +112,24 @@ func (s SingleShot) CloseIdleConnections() {
 	}
 }
 
-// keep records resp in g and replaces its body with a buffered copy.
-func keep(resp *http.Response, g *Guard) {
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
-	if len(body) > maxAnswerBytes {
-		body, err = body[:maxAnswerBytes], io.ErrShortBuffer
+// bufferResponse records resp in g and replaces its body with a buffered copy.
+func bufferResponse(resp *http.Response, g *Guard) {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	if len(body) > maxResponseBytes {
+		body, err = body[:maxResponseBytes], io.ErrShortBuffer
 	}
 	resp.Body.Close()
 	g.answer.CompareAndSwap(nil, &Answer{Status: resp.StatusCode, Header: resp.Header.Clone(), Body: body, Err: err})
 	rest := io.Reader(bytes.NewReader(body))
 	if err != nil {
-		rest = io.MultiReader(rest, failing{err})
+		rest = io.MultiReader(rest, errorReader{err})
 	}
 	resp.Body = io.NopCloser(rest)
 }
 
-type failing struct{ err error }
+type errorReader struct{ err error }
 
-func (f failing) Read([]byte) (int, error) { return 0, f.err }
+func (f errorReader) Read([]byte) (int, error) { return 0, f.err }
 
 func closeBody(req *http.Request) {
 	if req.Body != nil {
@@ -155,9 +155,9 @@ func (b *gatedBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// trace counts transport events. GotConn always fires before the first byte is
+// clientTrace counts transport events. GotConn always fires before the first byte is
 // written. WroteHeaders can fire even if nothing reached the network.
-func (g *Guard) trace() *httptrace.ClientTrace {
+func (g *Guard) clientTrace() *httptrace.ClientTrace {
 	return &httptrace.ClientTrace{
 		GotConn:              func(httptrace.GotConnInfo) { g.gotConn.Add(1) },
 		WroteHeaders:         func() { g.wroteHeaders.Add(1) },

@@ -23,20 +23,20 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// server is a loopback server that counts the requests it read whole.
+// server is a loopback server that counts complete requests.
 type server struct {
 	*httptest.Server
 	whole, conns atomic.Int32
 }
 
-// serve starts a server whose handler runs after the body was read whole.
-func serve(t *testing.T, p Protocol, handler http.HandlerFunc) (*server, *http.Client) {
+// startServer starts a server whose handler runs after the whole body is read.
+func startServer(t *testing.T, p Protocol, handler http.HandlerFunc) (*server, *http.Client) {
 	t.Helper()
 	s := newServer(handler)
 	s.EnableHTTP2 = p == HTTP2
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	return s, s.client(t, p)
+	return s, s.newClient(t, p)
 }
 
 func newServer(handler http.HandlerFunc) *server {
@@ -57,7 +57,7 @@ func newServer(handler http.HandlerFunc) *server {
 	return s
 }
 
-func (s *server) client(t *testing.T, p Protocol) *http.Client {
+func (s *server) newClient(t *testing.T, p Protocol) *http.Client {
 	t.Helper()
 	c, err := NewClient(AccountConfig{CAFile: caFile(t, s.Server), AllowPrivate: true}, p)
 	if err != nil {
@@ -77,8 +77,8 @@ func caFile(t *testing.T, s *httptest.Server) string {
 	return path
 }
 
-// do sends one request under g and returns the client's error.
-func do(ctx context.Context, t *testing.T, c *http.Client, g *Guard, url, body string, header http.Header) error {
+// sendRequest sends one request under g and returns the client's error.
+func sendRequest(ctx context.Context, t *testing.T, c *http.Client, g *Guard, url, body string, header http.Header) error {
 	t.Helper()
 	req, err := http.NewRequestWithContext(WithGuard(ctx, g), http.MethodPost, url, strings.NewReader(body))
 	if err != nil {
@@ -94,7 +94,7 @@ func do(ctx context.Context, t *testing.T, c *http.Client, g *Guard, url, body s
 	return err
 }
 
-func ok(http.ResponseWriter, *http.Request) {}
+func respondOK(http.ResponseWriter, *http.Request) {}
 
 func hangUp(w http.ResponseWriter, _ *http.Request) {
 	conn, _, err := http.NewResponseController(w).Hijack()
@@ -107,18 +107,18 @@ func TestSingleShot_IdempotencyKeyOnAKeptConnection(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"Idempotency-Key", "X-Idempotency-Key"} {
 		var got atomic.Value
-		s, c := serve(t, HTTP1, func(w http.ResponseWriter, r *http.Request) {
+		s, c := startServer(t, HTTP1, func(w http.ResponseWriter, r *http.Request) {
 			if key := r.Header.Get(name); key != "" {
 				got.Store(key)
 				hangUp(w, r)
 			}
 		})
 		header := http.Header{name: {"k1"}}
-		if err := do(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
+		if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
 			t.Fatal(err)
 		}
 		g := &Guard{}
-		err := do(t.Context(), t, c, g, s.URL, "{}", header)
+		err := sendRequest(t.Context(), t, c, g, s.URL, "{}", header)
 		r := TransportResult(err, g)
 		if r.Outcome != notifier.OutcomeUnknown || r.Reason != notifier.ReasonReplyLost || g.HiddenResend() {
 			t.Errorf("%s: got %+v, hidden resend %v, want unknown, reply_lost", name, r, g.HiddenResend())
@@ -133,9 +133,9 @@ func TestSingleShot_IdempotencyKeyOnAKeptConnection(t *testing.T) {
 		// The same fault under a plain client: the request is sent twice.
 		plain := s.Client()
 		plain.Transport.(*http.Transport).ForceAttemptHTTP2 = false
-		_ = do(t.Context(), t, plain, &Guard{}, s.URL, "{}", nil)
+		_ = sendRequest(t.Context(), t, plain, &Guard{}, s.URL, "{}", nil)
 		before := s.whole.Load()
-		_ = do(t.Context(), t, plain, &Guard{}, s.URL, "{}", header)
+		_ = sendRequest(t.Context(), t, plain, &Guard{}, s.URL, "{}", header)
 		if n := s.whole.Load() - before; n != 2 {
 			t.Errorf("%s: a plain client sent %d requests; this test shows nothing", name, n)
 		}
@@ -144,12 +144,12 @@ func TestSingleShot_IdempotencyKeyOnAKeptConnection(t *testing.T) {
 
 func TestSingleShot_SecondRequestUnderOneGuard(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP1, ok)
+	s, c := startServer(t, HTTP1, respondOK)
 	g := &Guard{}
-	if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.HiddenResend() {
+	if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.HiddenResend() {
 		t.Fatalf("first: %v, hidden resend %v", err, g.HiddenResend())
 	}
-	if err := do(t.Context(), t, c, g, s.URL, "{}", nil); !errors.Is(err, ErrSecondSend) || !g.HiddenResend() {
+	if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); !errors.Is(err, ErrSecondSend) || !g.HiddenResend() {
 		t.Errorf("second: %v, hidden resend %v, want ErrSecondSend, true", err, g.HiddenResend())
 	}
 	if n := s.whole.Load(); n != 1 {
@@ -162,16 +162,16 @@ func TestSingleShot_SecondRequestUnderOneGuard(t *testing.T) {
 
 func TestSingleShot_RedirectByALibraryThatFollows(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP1, func(w http.ResponseWriter, r *http.Request) {
+	s, c := startServer(t, HTTP1, func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect)
 	})
 	g := &Guard{}
-	if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.Answer().Status != http.StatusTemporaryRedirect {
+	if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err != nil || g.Answer().Status != http.StatusTemporaryRedirect {
 		t.Errorf("got %v and %+v, want the redirect itself", err, g.Answer())
 	}
 	c.CheckRedirect = nil
 	g = &Guard{}
-	if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err == nil || g.Answer() == nil || g.Answer().Status != http.StatusTemporaryRedirect {
+	if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err == nil || g.Answer() == nil || g.Answer().Status != http.StatusTemporaryRedirect {
 		t.Errorf("following: got %v and %+v, want an error and the redirect kept", err, g.Answer())
 	}
 	if n := s.whole.Load(); n != 2 {
@@ -181,7 +181,7 @@ func TestSingleShot_RedirectByALibraryThatFollows(t *testing.T) {
 
 func TestSingleShot_NoGuard(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP1, ok)
+	s, c := startServer(t, HTTP1, respondOK)
 	resp, err := c.Post(s.URL, "application/json", strings.NewReader("{}"))
 	if err == nil {
 		resp.Body.Close()
@@ -196,16 +196,16 @@ func TestSingleShot_Gate(t *testing.T) {
 	no := errors.New("too late")
 	for _, p := range []Protocol{HTTP1, HTTP2} {
 		for _, body := range []string{"{}", ""} {
-			s, c := serve(t, p, ok)
+			s, c := startServer(t, p, respondOK)
 			g := &Guard{Look: func() error { return no }}
-			err := do(t.Context(), t, c, g, s.URL, body, nil)
+			err := sendRequest(t.Context(), t, c, g, s.URL, body, nil)
 			if !errors.Is(err, ErrGate) || !errors.Is(err, no) {
 				t.Errorf("HTTP/%d, body %q: got %v, want the gate's error", p, body, err)
 			}
 			if r := TransportResult(err, g); r.Outcome != notifier.OutcomeNotSent || r.Reason != notifier.ReasonGate {
 				t.Errorf("HTTP/%d, body %q: got %+v, want not_sent, gate", p, body, r)
 			}
-			if err := do(t.Context(), t, c, &Guard{}, s.URL, body, nil); err != nil {
+			if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, body, nil); err != nil {
 				t.Errorf("HTTP/%d, body %q: the next request: %v", p, body, err)
 			}
 			if n := s.whole.Load(); n != 1 {
@@ -215,10 +215,10 @@ func TestSingleShot_Gate(t *testing.T) {
 	}
 }
 
-func TestSingleShot_GateHurtsNoNeighbour(t *testing.T) {
+func TestSingleShot_GuardSparesOtherStreams(t *testing.T) {
 	t.Parallel()
-	s, c := serve(t, HTTP2, ok)
-	if err := do(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
+	s, c := startServer(t, HTTP2, respondOK)
+	if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
 		t.Fatal(err)
 	}
 	const calls = 400
@@ -229,7 +229,7 @@ func TestSingleShot_GateHurtsNoNeighbour(t *testing.T) {
 			if i%2 == 1 {
 				g.Look = func() error { return errors.New("too late") }
 			}
-			err := do(t.Context(), t, c, g, s.URL, "{}", nil)
+			err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil)
 			if refused := i%2 == 1; refused != errors.Is(err, ErrGate) || refused != (err != nil) {
 				t.Errorf("call %d: %v", i, err)
 			}
@@ -244,9 +244,9 @@ func TestSingleShot_GateHurtsNoNeighbour(t *testing.T) {
 	}
 }
 
-func TestSingleShot_KeepsTheAnswer(t *testing.T) {
+func TestSingleShot_RecordsResponse(t *testing.T) {
 	t.Parallel()
-	long := strings.Repeat("x", maxAnswerBytes+100)
+	long := strings.Repeat("x", maxResponseBytes+100)
 	for _, test := range []struct {
 		name    string
 		handler http.HandlerFunc
@@ -254,8 +254,8 @@ func TestSingleShot_KeepsTheAnswer(t *testing.T) {
 		cut     bool
 	}{
 		{"whole", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html>") }, "<html>", false},
-		{"empty", ok, "", false},
-		{"too long", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, long) }, long[:maxAnswerBytes], true},
+		{"empty", respondOK, "", false},
+		{"too long", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, long) }, long[:maxResponseBytes], true},
 		{"cut off", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", "100")
 			io.WriteString(w, "half")
@@ -264,9 +264,9 @@ func TestSingleShot_KeepsTheAnswer(t *testing.T) {
 		}, "half", true},
 	} {
 		for _, p := range []Protocol{HTTP1, HTTP2} {
-			s, c := serve(t, p, test.handler)
+			s, c := startServer(t, p, test.handler)
 			g := &Guard{}
-			if err := do(t.Context(), t, c, g, s.URL, "{}", nil); err != nil {
+			if err := sendRequest(t.Context(), t, c, g, s.URL, "{}", nil); err != nil {
 				t.Errorf("%s, HTTP/%d: %v", test.name, p, err)
 			}
 			a := g.Answer()
@@ -277,10 +277,10 @@ func TestSingleShot_KeepsTheAnswer(t *testing.T) {
 	}
 }
 
-// dribble is a transport whose answers begin and never end.
-type dribble struct{}
+// endlessBody is a transport whose response bodies never end.
+type endlessBody struct{}
 
-func (dribble) RoundTrip(r *http.Request) (*http.Response, error) {
+func (endlessBody) RoundTrip(r *http.Request) (*http.Response, error) {
 	if _, err := io.Copy(io.Discard, r.Body); err != nil {
 		return nil, err
 	}
@@ -289,14 +289,14 @@ func (dribble) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusAccepted, Body: pr}, nil
 }
 
-func TestSingleShot_AnswerThatNeverEnds(t *testing.T) {
+func TestSingleShot_EndlessBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := &Guard{}
 		start := time.Now()
-		err := do(t.Context(), t, &http.Client{Transport: SingleShot{dribble{}}}, g, "https://example.com", "{}", nil)
-		if took := time.Since(start); err != nil || took != answerPatience {
-			t.Errorf("got %v after %v, want an answer after %v", err, took, answerPatience)
+		err := sendRequest(t.Context(), t, &http.Client{Transport: SingleShot{endlessBody{}}}, g, "https://example.com", "{}", nil)
+		if took := time.Since(start); err != nil || took != bodyTimeout {
+			t.Errorf("got %v after %v, want an answer after %v", err, took, bodyTimeout)
 		}
 		if a := g.Answer(); a == nil || a.Status != http.StatusAccepted || a.Err == nil {
 			t.Errorf("kept %+v, want status 202 and an error for the body", a)
@@ -304,10 +304,10 @@ func TestSingleShot_AnswerThatNeverEnds(t *testing.T) {
 	})
 }
 
-// wire is a transport that keeps the request as the base saw it.
-type wire struct{ got *http.Request }
+// recordingTransport records the request that it receives.
+type recordingTransport struct{ got *http.Request }
 
-func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	w.got = r
 	_, err := io.Copy(io.Discard, r.Body)
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: http.NoBody}, err
@@ -316,9 +316,9 @@ func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestSingleShot_NothingToRewind(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{"{}", ""} {
-		w := &wire{}
+		w := &recordingTransport{}
 		header := http.Header{"Idempotency-Key": {"k1"}, "X-Idempotency-Key": nil, "Accept": {"*/*"}}
-		if err := do(t.Context(), t, &http.Client{Transport: SingleShot{w}}, &Guard{}, "https://example.com", body, header); err != nil {
+		if err := sendRequest(t.Context(), t, &http.Client{Transport: SingleShot{w}}, &Guard{}, "https://example.com", body, header); err != nil {
 			t.Fatal(err)
 		}
 		if w.got.GetBody != nil || w.got.Body == http.NoBody {

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/http"
 	"net/url"
 	"strings"
 	"unicode"
@@ -49,6 +50,20 @@ func TransportResult(err error, g *Guard) Result {
 	}
 	res.Draining = res.Again && proof.Draining
 	return res
+}
+
+// ClassifyStatus classifies an HTTP response for which a channel has no specific rule. A
+// redirect is a rejection, because redirects are not followed. A 408 or 5xx is an unknown
+// outcome, because a proxy can return it after forwarding the request.
+func ClassifyStatus(status int) (notifier.Outcome, notifier.Reason) {
+	switch {
+	case status >= 200 && status < 300:
+		return notifier.OutcomeSent, notifier.ReasonNone
+	case status >= 300 && status < 500 && status != http.StatusRequestTimeout:
+		return notifier.OutcomeRejected, notifier.ReasonRefused
+	default:
+		return notifier.OutcomeUnknown, notifier.ReasonProviderError
+	}
 }
 
 // lostReason distinguishes a timeout from a broken connection.

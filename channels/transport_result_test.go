@@ -19,8 +19,8 @@ import (
 	"github.com/notifier/notifier/internal/provider/streams"
 )
 
-// passed is a guard whose request may have left.
-func passed() *Guard {
+// passedGuard returns a guard that has authorized its request.
+func passedGuard() *Guard {
 	g := &Guard{}
 	_ = g.Pass()
 	g.gotConn.Add(1)
@@ -29,7 +29,7 @@ func passed() *Guard {
 
 func TestTransportResult_Errors(t *testing.T) {
 	t.Parallel()
-	refused := &streams.UnprocessedError{Said: "REFUSED_STREAM"}
+	refused := &streams.UnprocessedError{Cause: "REFUSED_STREAM"}
 	for _, test := range []struct {
 		name    string
 		err     error
@@ -52,9 +52,10 @@ func TestTransportResult_Errors(t *testing.T) {
 		if err != nil {
 			err = &url.Error{Op: "Post", URL: "https://example.com/secret", Err: err}
 		}
-		// All that is not sent here was refused by the peer, and may go again at once.
+		// In these cases, not_sent means that the peer refused the stream, so an immediate retry is
+		// safe.
 		again := test.outcome == notifier.OutcomeNotSent
-		got := TransportResult(err, passed())
+		got := TransportResult(err, passedGuard())
 		if got.Outcome != test.outcome || got.Reason != test.reason || got.Again != again {
 			t.Errorf("%s: got %v, %s, again %v; want %v, %s, %v", test.name, got.Outcome, got.Reason, got.Again, test.outcome, test.reason, again)
 		}
@@ -64,7 +65,7 @@ func TestTransportResult_Errors(t *testing.T) {
 		if unsent := TransportResult(err, &Guard{}); unsent.Outcome != notifier.OutcomeNotSent || unsent.Again != again {
 			t.Errorf("%s, before the gate: got %v, again %v; want not_sent, %v", test.name, unsent.Outcome, unsent.Again, again)
 		}
-		g := passed()
+		g := passedGuard()
 		g.firstByte.Add(1)
 		if begun := TransportResult(err, g); begun.Outcome != notifier.OutcomeUnknown {
 			t.Errorf("%s, after an answer began: got %v, want unknown", test.name, begun.Outcome)
@@ -81,10 +82,10 @@ func TestTransportResult_ClosesTheGate(t *testing.T) {
 	}
 }
 
-func TestTransportResult_KeptErrorGoesFirst(t *testing.T) {
+func TestTransportResult_RecordedErrorWins(t *testing.T) {
 	t.Parallel()
 	first := error(&url.Error{Op: "Post", Err: context.DeadlineExceeded})
-	g := passed()
+	g := passedGuard()
 	g.fault.Store(&first)
 	if got := TransportResult(errors.New("the library's own words"), g); got.Reason != notifier.ReasonTimeOut {
 		t.Errorf("got %+v, want the reason of the first error", got)
@@ -98,7 +99,7 @@ func TestTransportResult_RealConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	closed.Close()
-	s, trusting := serve(t, HTTP1, ok)
+	s, trusting := startServer(t, HTTP1, respondOK)
 	strangers, err := NewClient(AccountConfig{AllowPrivate: true}, HTTP1)
 	if err != nil {
 		t.Fatal(err)
@@ -122,13 +123,13 @@ func TestTransportResult_RealConnections(t *testing.T) {
 		{"connection refused", t.Context(), trusting, "https://" + closed.Addr().String()},
 		{"unknown certificate", t.Context(), strangers, s.URL},
 		{"unknown certificate, HTTP/2", t.Context(), strangers2, s.URL},
-		{"no HTTP/2 there", t.Context(), s.client(t, HTTP2), s.URL},
+		{"no HTTP/2 there", t.Context(), s.newClient(t, HTTP2), s.URL},
 		{"private network", t.Context(), public, s.URL},
 		{"no such host", t.Context(), trusting, "https://host.invalid"},
 		{"context ended", ended, trusting, s.URL},
 	} {
 		g := &Guard{}
-		err := do(test.ctx, t, test.client, g, test.url, "{}", nil)
+		err := sendRequest(test.ctx, t, test.client, g, test.url, "{}", nil)
 		got := TransportResult(err, g)
 		if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonUnreachable || got.ProviderStatus == "" {
 			t.Errorf("%s: got %+v, want not_sent, unreachable", test.name, got)
@@ -139,8 +140,8 @@ func TestTransportResult_RealConnections(t *testing.T) {
 	}
 }
 
-// In TLS 1.3 the refusal of our certificate comes after the handshake, and
-// meets whatever was written meanwhile.
+// In TLS 1.3, the server rejects the client certificate after the handshake, when the request may
+// already be written.
 func TestTransportResult_CertificateRequired(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -155,7 +156,7 @@ func TestTransportResult_CertificateRequired(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := &Guard{}
-	err = do(t.Context(), t, c, g, s.URL, "{}", nil)
+	err = sendRequest(t.Context(), t, c, g, s.URL, "{}", nil)
 	if got := TransportResult(err, g); got.Outcome != notifier.OutcomeNotSent && got.Reason != notifier.ReasonReplyLost {
 		t.Errorf("got %+v for %v, want not_sent, or reply_lost where the write failed first", got, err)
 	}
@@ -170,7 +171,7 @@ func TestTransportResult_CertificateRequired(t *testing.T) {
 	}
 	defer conn.Close()
 	_, alert := conn.Read(make([]byte, 1))
-	if got := TransportResult(alert, passed()); got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials {
+	if got := TransportResult(alert, passedGuard()); got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials {
 		t.Errorf("got %+v for %v, want not_sent, bad_credentials", got, alert)
 	}
 }
@@ -178,14 +179,14 @@ func TestTransportResult_CertificateRequired(t *testing.T) {
 func TestTransportResult_HangsUntilTheDeadline(t *testing.T) {
 	t.Parallel()
 	for _, p := range []Protocol{HTTP1, HTTP2} {
-		s, c := serve(t, p, func(_ http.ResponseWriter, r *http.Request) {
+		s, c := startServer(t, p, func(_ http.ResponseWriter, r *http.Request) {
 			<-r.Context().Done()
-			panic(http.ErrAbortHandler) // a handler that returns would answer
+			panic(http.ErrAbortHandler) // returning would send a response
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		g := &Guard{}
-		err := do(ctx, t, c, g, s.URL, "{}", nil)
+		err := sendRequest(ctx, t, c, g, s.URL, "{}", nil)
 		if got := TransportResult(err, g); got.Outcome != notifier.OutcomeUnknown || got.Reason != notifier.ReasonTimeOut {
 			t.Errorf("HTTP/%d: got %+v, want unknown, time_out", p, got)
 		}

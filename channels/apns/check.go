@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// nobody is a well-formed token that belongs to no device.
-var nobody = strings.Repeat("0", 64)
+// unusedToken is a well-formed token that belongs to no device.
+var unusedToken = strings.Repeat("0", 64)
 
 // Check verifies the account's credentials by sending a background push to a
 // nonexistent device. APNs authenticates first, so an error about the device token
@@ -19,7 +19,7 @@ var nobody = strings.Repeat("0", 64)
 // that requires a real device.
 func (s *Sender) Check(ctx context.Context) error {
 	d := &notifier.Delivery{
-		Address: notifier.Address{Value: nobody}, EffectKey: notifier.Child("check", s.topic),
+		Address: notifier.Address{Value: unusedToken}, EffectKey: notifier.Child("check", s.topic),
 		Content:   notifier.Content(`{"push_type":"background","payload":{"aps":{"content-available":1}}}`),
 		ExpiresAt: time.Unix(1, 0), // already expired, so APNs does not store it
 	}

@@ -27,7 +27,7 @@ func TestCollapseID(t *testing.T) {
 	if got := collapseID(&notifier.Delivery{CollapseID: own, EffectKey: own}); got != own {
 		t.Errorf("got %q, want the effect key as it is", got)
 	}
-	// The last one is another's hash, written out: it is no better off for it.
+	// The last ID equals another ID's hash, and must still not collide with it.
 	seen := map[string]string{}
 	for _, in := range []string{long, long + "y", " order-42", "order-42 ", "commande-é", "a\r\nb", "a\x00", "\x7f", "語", "\xff", " ",
 		collapseID(&notifier.Delivery{CollapseID: "語"})} {
@@ -39,7 +39,7 @@ func TestCollapseID(t *testing.T) {
 	}
 }
 
-// Any collapse id gives a header that HTTP carries as it is, and always the same.
+// Any collapse ID yields a stable, valid header value.
 func FuzzCollapseID(f *testing.F) {
 	for _, s := range []string{"", "order-42", "語", "a\r\nb", " x", strings.Repeat("é", 40), "\xff\xfe", strings.Repeat("x", 65)} {
 		f.Add(s)
@@ -61,7 +61,7 @@ func FuzzCollapseID(f *testing.F) {
 	})
 }
 
-// The same over many random texts in every run of the tests.
+// Runs the fuzz test's checks on random input in every test run.
 func TestCollapseID_AnyText(t *testing.T) {
 	t.Parallel()
 	for range 2000 {

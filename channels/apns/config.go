@@ -74,7 +74,7 @@ func (c Config) host() string {
 	}
 }
 
-func (c Config) key() (*token.Token, error) {
+func (c Config) loadKey() (*token.Token, error) {
 	text, err := os.ReadFile(c.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the key file %q: %w", c.KeyFile, err)

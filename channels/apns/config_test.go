@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// keyFile writes an authentication key.
+// keyFile writes an authentication key and returns its path.
 func keyFile(t *testing.T, curve elliptic.Curve) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
@@ -69,8 +69,7 @@ func TestConfig_Validate(t *testing.T) {
 	}
 }
 
-// TestConfig_KeyAsSaved has the files that people take for the key, and the key as
-// Windows saves it.
+// Covers files that are mistaken for the key, and the key as Windows saves it.
 func TestConfig_KeyAsSaved(t *testing.T) {
 	t.Parallel()
 	good, err := os.ReadFile(keyFile(t, elliptic.P256()))
@@ -98,7 +97,7 @@ func TestConfig_KeyAsSaved(t *testing.T) {
 		if err := os.WriteFile(cfg.KeyFile, []byte(test.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := cfg.key()
+		_, err := cfg.loadKey()
 		if want := "the file is " + test.kind + "; expected an APNs .p8 key"; test.kind == "" && err != nil || test.kind != "" && (err == nil || !strings.HasSuffix(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", name, err, test.kind)
 		}

@@ -9,10 +9,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Apple goes on to refuse on a connection what it has refused there of team and topic.
-// So the delivery that comes after the mend has to find another one. What is about one
-// device, or too much, is no reason to connect again.
-func TestSender_LeavesTheConnection(t *testing.T) {
+// APNs keeps rejecting a team or topic on the connection where it first did, so later deliveries
+// need a new connection. Device errors and throttling do not.
+func TestSender_RetiresConnection(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status int
@@ -23,7 +22,7 @@ func TestSender_LeavesTheConnection(t *testing.T) {
 		{400, "TopicDisallowed", true},
 		{400, "BadTopic", true},
 		{403, "UnrelatedKeyIdInToken", true},
-		{403, "ExpiredProviderToken", true}, // of a token that was just made
+		{403, "ExpiredProviderToken", true}, // for a new token
 		{403, "", true},
 		{503, "Shutdown", true},
 		{400, "BadDeviceToken", false},
@@ -35,7 +34,7 @@ func TestSender_LeavesTheConnection(t *testing.T) {
 		t.Run(fmt.Sprint(test.status, test.reason), func(t *testing.T) {
 			t.Parallel()
 			var mu sync.Mutex
-			var tied string // the connection on which the refusal stands
+			var tied string // the connection that received the error
 			a := serveApple(t, func(w http.ResponseWriter, r *http.Request) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -47,7 +46,7 @@ func TestSender_LeavesTheConnection(t *testing.T) {
 					fmt.Fprintf(w, `{"reason":%q}`, test.reason)
 				}
 			})
-			s, d := a.sender(t), newDelivery(t, map[string]any{"title": "T"})
+			s, d := a.newSender(t), newDelivery(t, map[string]any{"title": "T"})
 			if got := send(t, s, d, 1); got.Outcome == notifier.OutcomeSent {
 				t.Fatalf("got %+v, want it refused", got)
 			}

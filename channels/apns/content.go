@@ -39,7 +39,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := check(m, fields); err != nil {
+	if err := checkMessage(m, fields); err != nil {
 		return nil, err
 	}
 	body, err := push.EncodeWith(newPayload(m), m.Options[pushoptions.APNs], "aps")
@@ -53,7 +53,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 			Details: map[string]any{"channel": string(notifier.ChannelAPNs), "size": len(body), "limit": maxPayloadBytes},
 		}
 	}
-	return content{PushType: pushType(m), Payload: body}.write(), nil
+	return content{PushType: pushType(m), Payload: body}.encodeJSON(), nil
 }
 
 // These fragments surround the push type and the payload in the JSON that is stored
@@ -64,9 +64,9 @@ const (
 	afterPayload  = `}`
 )
 
-// write encodes c as JSON in a fixed layout, so that readContent can extract the
+// encodeJSON encodes c as JSON in a fixed layout, so that readContent can extract the
 // fields without a JSON parser.
-func (c content) write() []byte {
+func (c content) encodeJSON() []byte {
 	b := make([]byte, 0, len(beforeType)+len(c.PushType)+len(beforePayload)+len(c.Payload)+len(afterPayload))
 	b = append(append(b, beforeType...), c.PushType...)
 	b = append(append(b, beforePayload...), c.Payload...)
@@ -93,9 +93,9 @@ func readContent(b []byte) (content, error) {
 	return c, nil
 }
 
-// check rejects an empty push. It also rejects a push that is meant to be displayed,
+// checkMessage rejects an empty push. It also rejects a push that is meant to be displayed,
 // such as one with an image, but has no title or body.
-func check(m *push.Message, fields map[string]any) error {
+func checkMessage(m *push.Message, fields map[string]any) error {
 	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", pushoptions.APNs)
 	if err == nil && silent && m.Sound == "" && m.Badge == nil && len(m.Data) == 0 {
 		err = push.Failed("body", "the push notification is empty: set title, body, sound, badge or data", nil)

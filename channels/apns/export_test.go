@@ -6,15 +6,15 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 )
 
-// Answers is the table of answers, for the suite to play.
+// Answers returns a conformance case for each response rule.
 func Answers() []channelstest.Case {
 	var cases []channelstest.Case
-	for _, row := range answers {
+	for _, row := range responseRules {
 		c := channelstest.Answer(row.status, row.name,
 			channels.Result{Outcome: row.outcome, Reason: row.reason, AccountWide: row.name == tooManyTokens})
 		c.Want.ProviderStatus = c.Name
 		if row.name == expiredToken {
-			// Of a token that was made a moment ago: a new one would be no better.
+			// The token is new, so replacing it would not help.
 			c.Want.Reason = notifier.ReasonBadCredentials
 		}
 		cases = append(cases, c)

@@ -17,8 +17,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// plainClient is apns2 as others use it: its own transport, which is only told
-// which authority to trust.
+// plainClient returns an apns2 client with its default transport, which trusts the simulator's CA.
 func plainClient(t *testing.T, s *simulate.Server) *apns2.Client {
 	t.Helper()
 	f := s.Files()
@@ -39,7 +38,7 @@ func plainClient(t *testing.T, s *simulate.Server) *apns2.Client {
 	return c
 }
 
-// A client of default settings sends to the simulator and reads its errors as Apple's.
+// A default client can send to the simulator and parses its errors as Apple's.
 func TestSimulator_PlainClient(t *testing.T) {
 	t.Parallel()
 	s, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
@@ -48,7 +47,7 @@ func TestSimulator_PlainClient(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	c := plainClient(t, s)
-	device, payload := address(s, 1).Value, `{"aps":{"alert":"Hello"}}`
+	device, payload := testAddress(s, 1).Value, `{"aps":{"alert":"Hello"}}`
 	for _, test := range []struct {
 		name   string
 		fault  *simulate.Fault

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// answer maps a response to an outcome.
-type answer struct {
+// responseRule maps a response to an outcome.
+type responseRule struct {
 	status int
 	// name is the "reason" field of an APNs error response, such as "BadDeviceToken". An
 	// empty name matches any reason.
@@ -33,10 +33,10 @@ const (
 	tooManyTokens = "TooManyProviderTokenUpdates"
 )
 
-// answers classifies APNs responses. The first matching row applies, and byStatus
+// responseRules classifies APNs responses. The first matching row applies, and channels.ClassifyStatus
 // handles the rest.
 // https://developer.apple.com/documentation/usernotifications/handling-notification-responses-from-apns
-var answers = [...]answer{
+var responseRules = [...]responseRule{
 	// APNs accepted the push. That does not guarantee that the device displays it.
 	{200, "", sent, notifier.ReasonNone},
 
@@ -110,44 +110,29 @@ var answers = [...]answer{
 	{503, "", unknown, notifier.ReasonProviderError},
 }
 
-// byStatus classifies a status that is not in answers, typically one from a proxy.
-func byStatus(status int) (notifier.Outcome, notifier.Reason) {
-	switch {
-	case status >= 200 && status < 300:
-		return sent, notifier.ReasonNone
-	case status == http.StatusRequestTimeout:
-		// A proxy timed out and may have forwarded the request.
-		return unknown, notifier.ReasonProviderError
-	case status >= 300 && status < 500:
-		return rejected, notifier.ReasonRefused
-	default:
-		return unknown, notifier.ReasonProviderError
-	}
-}
-
-// tied reports whether the connection must be replaced after res, which is the case
+// needsNewConnection reports whether the connection must be replaced after res, which is the case
 // after a credentials error or a server shutdown. APNs decides at a connection's first
 // push which developer account and apps may use it. A credentials error therefore
 // persists on that connection even after its cause is fixed.
 // https://developer.apple.com/documentation/usernotifications/establishing-a-connection-to-apns
-func tied(res *channels.Result) bool {
+func needsNewConnection(res *channels.Result) bool {
 	return res.Reason == notifier.ReasonBadCredentials || res.ProviderStatus == "503 Shutdown"
 }
 
-func find(status int, name string) (notifier.Outcome, notifier.Reason) {
-	for _, a := range answers {
+func findRule(status int, name string) (notifier.Outcome, notifier.Reason) {
+	for _, a := range responseRules {
 		if a.status == status && (a.name == name || a.name == "") {
 			return a.outcome, a.reason
 		}
 	}
-	return byStatus(status)
+	return channels.ClassifyStatus(status)
 }
 
-// read converts an APNs response to a result and reports whether our authentication
+// classifyResponse converts an APNs response to a result and reports whether our authentication
 // token has expired. If the body cannot be parsed, only the HTTP status is used.
-func read(a *channels.Answer, now time.Time) (res channels.Result, expired bool) {
+func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, expired bool) {
 	body := refusalOf(a.Body)
-	res.Outcome, res.Reason = find(a.Status, body.Reason)
+	res.Outcome, res.Reason = findRule(a.Status, body.Reason)
 	// APNs always includes a reason, so a rejection without one comes from a proxy and
 	// may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest && body.Reason == ""
@@ -163,21 +148,21 @@ func read(a *channels.Answer, now time.Time) (res channels.Result, expired bool)
 	return res, a.Status == http.StatusForbidden && body.Reason == expiredToken
 }
 
-// refusal is the body of an APNs error response.
-type refusal struct {
+// errorBody is the body of an APNs error response.
+type errorBody struct {
 	Reason    string `json:"reason"`
 	Timestamp int64  `json:"timestamp"` // Unix milliseconds; only with status 410
 }
 
 func isAppleError(body []byte) bool { return refusalOf(body).Reason != "" }
 
-func refusalOf(body []byte) refusal {
+func refusalOf(body []byte) errorBody {
 	if len(body) == 0 {
-		return refusal{}
+		return errorBody{}
 	}
-	var said refusal
+	var said errorBody
 	if err := json.Unmarshal(body, &said); err != nil {
-		return refusal{}
+		return errorBody{}
 	}
 	return said
 }

@@ -13,17 +13,17 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-func TestRead_EveryRow(t *testing.T) {
+func TestClassify_EveryRow(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	for i, row := range answers {
+	for i, row := range responseRules {
 		body := []byte("<html>")
 		words := fmt.Sprint(row.status)
 		if row.name != "" {
 			body = fmt.Appendf(nil, `{"reason":%q}`, row.name)
 			words += " " + row.name
 		}
-		got, expired := read(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, now)
+		got, expired := classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, now)
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
 			AccountWide: row.name == "TooManyProviderTokenUpdates"}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -32,7 +32,7 @@ func TestRead_EveryRow(t *testing.T) {
 		if expired != (row.name == expiredToken) {
 			t.Errorf("%s: expired %v", words, expired)
 		}
-		for _, earlier := range answers[:i] {
+		for _, earlier := range responseRules[:i] {
 			if earlier.status == row.status && (earlier.name == row.name || earlier.name == "") {
 				t.Errorf("%s: an earlier row hides this one", words)
 			}
@@ -40,7 +40,7 @@ func TestRead_EveryRow(t *testing.T) {
 	}
 }
 
-func TestRead_StatusFirst(t *testing.T) {
+func TestClassify_StatusFirst(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status  int
@@ -64,7 +64,7 @@ func TestRead_StatusFirst(t *testing.T) {
 		{503, "", notifier.OutcomeUnknown, notifier.ReasonProviderError},
 		{599, "", notifier.OutcomeUnknown, notifier.ReasonProviderError},
 	} {
-		got, _ := read(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
+		got, _ := classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
 		if got.Outcome != test.outcome || got.Reason != test.reason {
 			t.Errorf("%d %s: got %v, %s, want %v, %s", test.status, test.body, got.Outcome, got.Reason, test.outcome, test.reason)
 		}
@@ -72,14 +72,14 @@ func TestRead_StatusFirst(t *testing.T) {
 			t.Errorf("%d %s: got not final %v, want %v", test.status, test.body, got.NotFinal, want)
 		}
 	}
-	got, _ := read(&channels.Answer{Status: 410, Body: []byte(`{"reason":"Unregistered","timestamp":1764553976123}`)}, time.Now())
+	got, _ := classifyResponse(&channels.Answer{Status: 410, Body: []byte(`{"reason":"Unregistered","timestamp":1764553976123}`)}, time.Now())
 	if want := time.UnixMilli(1764553976123); !got.InvalidSince.Equal(want) {
 		t.Errorf("invalid since %v, want %v", got.InvalidSince, want)
 	}
 }
 
-// What is about our account, or the way to Apple, ends no push.
-func TestRead_AboutOurAccount(t *testing.T) {
+// Account and proxy errors never fail a push.
+func TestClassify_AccountErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status int
@@ -87,10 +87,10 @@ func TestRead_AboutOurAccount(t *testing.T) {
 	}{
 		{400, `{"reason":"TopicDisallowed"}`},
 		{403, `{"reason":"BadEnvironmentKeyIdInToken"}`},
-		{403, `{"reason":"TeamSuspended"}`}, // a word that is not in the table
+		{403, `{"reason":"TeamSuspended"}`}, // a reason that has no rule
 		{401, "<html>"}, {402, "<html>"}, {404, "<html>"}, {407, "<html>"},
 	} {
-		got, _ := read(&channels.Answer{Status: test.status, Body: []byte(test.body)}, time.Now())
+		got, _ := classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body)}, time.Now())
 		if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly {
 			t.Errorf("%d %s: got %+v, want it to wait for the account", test.status, test.body, got)
 		}

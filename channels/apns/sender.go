@@ -32,7 +32,7 @@ func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	key, err := cfg.key()
+	key, err := cfg.loadKey()
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
 			ProviderStatus: "the address is not a device token"}
 	}
-	used := bearer(s.key, time.Now())
+	used := currentToken(s.key, time.Now())
 	ctx = context.WithValue(channels.WithGuard(ctx, c.Guard), attemptKey{}, s.newAttempt(c, stored.Payload, used))
 	// Use the raw response that the transport saved in c.Guard. The apns2 library discards
 	// the Retry-After header, and also loses the status if the body is truncated or is not
@@ -74,16 +74,16 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if a == nil {
 		return channels.TransportResult(err, c.Guard)
 	}
-	res, expired := read(a, time.Now())
+	res, expired := classifyResponse(a, time.Now())
 	if expired {
 		// Renew the expired authentication token and request a retry. If the token was signed
 		// only recently, the system clock is probably wrong, so report bad credentials
 		// instead.
-		if res.Again = renew(s.key, used, time.Now()); !res.Again {
+		if res.Again = renewToken(s.key, used, time.Now()); !res.Again {
 			res.Reason = notifier.ReasonBadCredentials
 		}
 	}
-	if tied(&res) {
+	if needsNewConnection(&res) {
 		c.Guard.LeaveConnection()
 	}
 	return s.account.VerifyRejection(res, a, isAppleError)

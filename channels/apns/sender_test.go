@@ -31,17 +31,17 @@ func TestExpiration_NeverZero(t *testing.T) {
 	}
 }
 
-// apple is a loopback server that keeps what it was sent.
-type apple struct {
+// recordingServer is a loopback APNs that records its requests.
+type recordingServer struct {
 	*httptest.Server
 	mu       sync.Mutex
 	requests []*http.Request
 	bodies   []string
 }
 
-func serveApple(t *testing.T, answer http.HandlerFunc) *apple {
+func serveApple(t *testing.T, answer http.HandlerFunc) *recordingServer {
 	t.Helper()
-	a := &apple{}
+	a := &recordingServer{}
 	a.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -58,7 +58,7 @@ func serveApple(t *testing.T, answer http.HandlerFunc) *apple {
 	return a
 }
 
-func (a *apple) sender(t *testing.T) *Sender {
+func (a *recordingServer) newSender(t *testing.T) *Sender {
 	t.Helper()
 	cfg := goodConfig(t)
 	cfg.AccountConfig = channels.AccountConfig{Endpoint: a.URL, AllowPrivate: true, CAFile: writePEM(t, "CERTIFICATE", a.Certificate().Raw)}
@@ -97,7 +97,7 @@ func send(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.R
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
 	a := serveApple(t, func(w http.ResponseWriter, r *http.Request) { w.Header().Set("apns-id", r.Header.Get("apns-id")) })
-	s := a.sender(t)
+	s := a.newSender(t)
 	d := newDelivery(t, map[string]any{"title": "<&>", "body": "語🎉\u2028"})
 	got := send(t, s, d, 3)
 	if want := (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(d.EffectKey)}); got != want {
@@ -162,13 +162,13 @@ func TestSender_BrokenContent(t *testing.T) {
 	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})
 	d := newDelivery(t, map[string]any{"title": "T"})
 	d.Content = notifier.Content(`{"title":"T"}`)
-	if got := send(t, a.sender(t), d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || len(a.bodies) != 0 {
+	if got := send(t, a.newSender(t), d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || len(a.bodies) != 0 {
 		t.Errorf("got %+v after %d requests, want rejected, bad_content after none", got, len(a.bodies))
 	}
 }
 
-// A token that Apple calls expired is replaced once, by whichever call hears
-// of it first; the others try again with the new one.
+// The first call that learns of an expired token replaces it. The other calls retry with the new
+// one.
 func TestSender_ExpiredToken(t *testing.T) {
 	t.Parallel()
 	valid := func(r *http.Request) bool {
@@ -184,9 +184,9 @@ func TestSender_ExpiredToken(t *testing.T) {
 			io.WriteString(w, `{"reason":"ExpiredProviderToken"}`)
 		}
 	})
-	s := a.sender(t)
-	old := sign(t, s.key, time.Now().Add(-2*time.Hour))
-	// The process slept: by its own reckoning the token is half an hour old.
+	s := a.newSender(t)
+	old := signToken(t, s.key, time.Now().Add(-2*time.Hour))
+	// After a suspension, the process believes that the token is half an hour old.
 	s.key.Bearer, s.key.IssuedAt = old, time.Now().Add(-30*time.Minute).Unix()
 	d := newDelivery(t, map[string]any{"title": "T"})
 	const calls = 8
@@ -217,14 +217,14 @@ func TestSender_ExpiredToken(t *testing.T) {
 	}
 }
 
-// A token from before the clock was set back is replaced before it is sent, and
-// when Apple refuses it.
+// A token from before the clock was set back is replaced, both before sending and after a
+// rejection.
 func TestSender_TokenFromTheFuture(t *testing.T) {
 	t.Parallel()
 	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})
-	s := a.sender(t)
+	s := a.newSender(t)
 	key, late := s.key, time.Now().Add(5*time.Hour)
-	old := sign(t, key, late)
+	old := signToken(t, key, late)
 	key.Bearer, key.IssuedAt = old, late.Unix()
 	if got := send(t, s, newDelivery(t, map[string]any{"title": "T"}), 1); got.Outcome != notifier.OutcomeSent {
 		t.Fatalf("got %+v, want sent", got)
@@ -233,12 +233,12 @@ func TestSender_TokenFromTheFuture(t *testing.T) {
 		t.Error("the token from the future was sent")
 	}
 	key.Bearer, key.IssuedAt = old, late.Unix()
-	if !renew(key, old, time.Now()) || key.Bearer == old {
+	if !renewToken(key, old, time.Now()) || key.Bearer == old {
 		t.Error("the token from the future was kept when it was refused")
 	}
 }
 
-func sign(t *testing.T, key *token.Token, at time.Time) string {
+func signToken(t *testing.T, key *token.Token, at time.Time) string {
 	t.Helper()
 	jwtToken := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"iss": key.TeamID, "iat": at.Unix()})
 	jwtToken.Header["kid"] = key.KeyID

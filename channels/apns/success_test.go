@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Whatever the form in which Apple takes a push, it is sent.
-func TestSender_EveryFormOfAYes(t *testing.T) {
+// Every form of a success response counts as sent.
+func TestSender_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	says := func(status int, body string, cut int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
@@ -40,7 +40,7 @@ func TestSender_EveryFormOfAYes(t *testing.T) {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
 			a := serveApple(t, answer)
-			got := send(t, a.sender(t), newDelivery(t, map[string]any{"title": "Hello"}), 1)
+			got := send(t, a.newSender(t), newDelivery(t, map[string]any{"title": "Hello"}), 1)
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			if got.Outcome != notifier.OutcomeSent || len(a.requests) != 1 {

@@ -17,7 +17,7 @@ var (
 	_ channels.Channel = (*apns.Sender)(nil)
 )
 
-func config(s *simulate.Server) apns.Config {
+func simulatedAccount(s *simulate.Server) apns.Config {
 	f := s.Files()
 	return apns.Config{
 		AccountConfig: channels.AccountConfig{Endpoint: s.APNsURL(), TrustEndpoint: true, CAFile: s.CAFile(), AllowPrivate: true},
@@ -29,24 +29,24 @@ func config(s *simulate.Server) apns.Config {
 	}
 }
 
-func open(t *testing.T, s *simulate.Server) channels.Channel {
+func openSender(t *testing.T, s *simulate.Server) channels.Channel {
 	t.Helper()
-	sender, err := apns.New(config(s))
+	sender, err := apns.New(simulatedAccount(s))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return sender
 }
 
-func address(_ *simulate.Server, n int) notifier.Address {
+func testAddress(_ *simulate.Server, n int) notifier.Address {
 	return notifier.Address{Value: fmt.Sprintf("%064x", n+1)}
 }
 
-func status(code int, reason string) simulate.Fault {
+func statusFault(code int, reason string) simulate.Fault {
 	return simulate.Fault{Kind: simulate.FaultStatus, Status: code, Reason: reason}
 }
 
-func result(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
+func wantResult(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
 	return channels.Result{Outcome: o, Reason: r, ProviderStatus: words}
 }
 
@@ -54,33 +54,33 @@ func TestChannel(t *testing.T) {
 	t.Parallel()
 	cases := append(channelstest.HTTPCases(), channelstest.HTTP2Cases()...)
 	cases = append(cases,
-		// Of a token that was made a moment ago: a new one would be no better.
-		channelstest.Case{Name: "expired_new_token", Fault: status(403, "ExpiredProviderToken"), Received: 1,
-			Want: result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 ExpiredProviderToken")},
-		channelstest.Case{Name: "bad_key", Fault: status(403, "InvalidProviderToken"), Received: 1,
-			Want: result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 InvalidProviderToken")},
-		channelstest.Case{Name: "bad_device_token", Fault: status(400, "BadDeviceToken"), Received: 1,
-			Want: result(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "400 BadDeviceToken")},
+		// The token is new, so replacing it would not help.
+		channelstest.Case{Name: "expired_new_token", Fault: statusFault(403, "ExpiredProviderToken"), Received: 1,
+			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 ExpiredProviderToken")},
+		channelstest.Case{Name: "bad_key", Fault: statusFault(403, "InvalidProviderToken"), Received: 1,
+			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 InvalidProviderToken")},
+		channelstest.Case{Name: "bad_device_token", Fault: statusFault(400, "BadDeviceToken"), Received: 1,
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "400 BadDeviceToken")},
 		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
-			Want: result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered"),
+			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered"),
 			After: func(t *testing.T, r channels.Result) {
 				if age := time.Since(r.InvalidSince); age < 59*time.Minute || age > 61*time.Minute {
 					t.Errorf("invalid since %v, want an hour ago", r.InvalidSince)
 				}
 			}},
 		channelstest.Case{Name: "410_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 410, HTML: true}, Received: 1,
-			Want: result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410")},
-		channelstest.Case{Name: "too_large", Fault: status(413, "PayloadTooLarge"), Received: 1,
-			Want: result(notifier.OutcomeRejected, notifier.ReasonBadContent, "413 PayloadTooLarge")},
-		channelstest.Case{Name: "unknown_4xx", Fault: status(400, "SomethingNew"), Received: 1,
-			Want: result(notifier.OutcomeRejected, notifier.ReasonRefused, "400 SomethingNew")},
-		channelstest.Case{Name: "shutdown", Fault: status(503, "Shutdown"), Received: 1,
-			Want: result(notifier.OutcomeUnknown, notifier.ReasonProviderError, "503 Shutdown")},
+			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410")},
+		channelstest.Case{Name: "too_large", Fault: statusFault(413, "PayloadTooLarge"), Received: 1,
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonBadContent, "413 PayloadTooLarge")},
+		channelstest.Case{Name: "unknown_4xx", Fault: statusFault(400, "SomethingNew"), Received: 1,
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonRefused, "400 SomethingNew")},
+		channelstest.Case{Name: "shutdown", Fault: statusFault(503, "Shutdown"), Received: 1,
+			Want: wantResult(notifier.OutcomeUnknown, notifier.ReasonProviderError, "503 Shutdown")},
 	)
 	channelstest.Run(t, channelstest.Subject{
 		Kind:    apns.Kind{},
-		Open:    open,
-		Address: address,
+		Open:    openSender,
+		Address: testAddress,
 		Fields:  map[string]any{"title": "Your order <42> is on its way", "body": "It arrives tomorrow & not later 🎉", "data": map[string]any{"order_id": "42"}},
 		Crowd:   400,
 		Cases:   cases,
@@ -97,7 +97,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	cfg := config(s)
+	cfg := simulatedAccount(s)
 	cfg.TrustEndpoint = false
 	sender, err := apns.New(cfg)
 	if err != nil {
@@ -108,7 +108,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &notifier.Delivery{Address: address(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
+	d := &notifier.Delivery{Address: testAddress(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
 	for _, test := range []struct {
 		fault simulate.Fault
 		want  notifier.Outcome

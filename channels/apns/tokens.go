@@ -15,10 +15,10 @@ const renewEvery = 20 * time.Minute
 // clock corrections.
 const ahead = time.Minute
 
-// bearer returns the current APNs authentication token. If the token's issue time is
+// currentToken returns the current APNs authentication token. If the token's issue time is
 // in the future, the system clock was set back and the token is replaced. Otherwise
 // the apns2 library would keep using it after it has expired.
-func bearer(key *token.Token, now time.Time) string {
+func currentToken(key *token.Token, now time.Time) string {
 	key.Lock()
 	if time.Unix(key.IssuedAt, 0).Sub(now) > ahead {
 		key.IssuedAt = 0
@@ -27,14 +27,14 @@ func bearer(key *token.Token, now time.Time) string {
 	return key.GenerateIfExpired()
 }
 
-// renew replaces an authentication token that APNs reported as expired, and reports
+// renewToken replaces an authentication token that APNs reported as expired, and reports
 // whether a retry can succeed. Concurrent calls for the same token renew it once.
 //
 // Tokens last an hour and the apns2 library renews them after 50 minutes, so a token
 // expires only if the process was paused or the clock is slow. If the token appears to
 // be under 20 minutes old, the clock is over 40 minutes slow. A new token would not
 // fix that, so renew returns false.
-func renew(key *token.Token, refused string, now time.Time) bool {
+func renewToken(key *token.Token, refused string, now time.Time) bool {
 	key.Lock()
 	defer key.Unlock()
 	if key.Bearer != refused {

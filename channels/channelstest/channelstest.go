@@ -73,29 +73,29 @@ func Run(t *testing.T, s Subject) {
 	for _, c := range s.Cases {
 		t.Run("fresh/"+c.Name, func(t *testing.T) {
 			t.Parallel()
-			s.strike(t, c, false)
+			s.runCase(t, c, false)
 		})
 		if c.Fresh {
 			continue
 		}
 		t.Run("warm/"+c.Name, func(t *testing.T) {
 			t.Parallel()
-			s.strike(t, c, true)
+			s.runCase(t, c, true)
 		})
 	}
-	t.Run("answers", func(t *testing.T) { t.Parallel(); s.answered(t) })
-	t.Run("gate/refuses_alone", func(t *testing.T) { t.Parallel(); s.refusedAlone(t) })
-	t.Run("gate/hurts_no_neighbour", func(t *testing.T) { t.Parallel(); s.refusedInACrowd(t) })
+	t.Run("answers", func(t *testing.T) { t.Parallel(); s.testResponses(t) })
+	t.Run("gate/refuses_alone", func(t *testing.T) { t.Parallel(); s.testBlockedRequest(t) })
+	t.Run("gate/hurts_no_neighbour", func(t *testing.T) { t.Parallel(); s.testBlockedConcurrently(t) })
 	t.Run("gate/looks_once", func(t *testing.T) { t.Parallel(); s.looksOnce(t) })
 	t.Run("gate/none", func(t *testing.T) { t.Parallel(); s.noGuard(t) })
 	t.Run("context/ended_before", func(t *testing.T) { t.Parallel(); s.endedBefore(t) })
-	t.Run("provider/unreachable", func(t *testing.T) { t.Parallel(); s.unreachable(t) })
+	t.Run("provider/unreachable", func(t *testing.T) { t.Parallel(); s.testUnreachable(t) })
 	t.Run("collapse/any_text", func(t *testing.T) { t.Parallel(); s.anyCollapseID(t) })
 	t.Run("content/same_bytes", func(t *testing.T) { t.Parallel(); s.sameContent(t) })
 }
 
-// bench is a test fixture with a dedicated simulator and a sender.
-type bench struct {
+// harness is a test fixture with a dedicated simulator and a sender.
+type harness struct {
 	t       *testing.T
 	subject *Subject
 	server  *simulate.Server
@@ -103,7 +103,7 @@ type bench struct {
 	content notifier.Content
 }
 
-func (s *Subject) bench(t *testing.T) *bench {
+func (s *Subject) newHarness(t *testing.T) *harness {
 	t.Helper()
 	server, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -124,12 +124,12 @@ func (s *Subject) bench(t *testing.T) *bench {
 			t.Errorf("close the sender: %v", err)
 		}
 	})
-	return &bench{t: t, subject: s, server: server, sender: sender, content: content}
+	return &harness{t: t, subject: s, server: server, sender: sender, content: content}
 }
 
-// delivery returns the nth test delivery. Only its time-based fields vary
+// newDelivery returns the nth test delivery. Only its time-based fields vary
 // between calls.
-func (b *bench) delivery(n int) *notifier.Delivery {
+func (b *harness) newDelivery(n int) *notifier.Delivery {
 	b.t.Helper()
 	address := b.subject.Address(b.server, n)
 	if err := b.subject.Kind.CheckAddress(address); err != nil {
@@ -156,8 +156,8 @@ func (b *bench) delivery(n int) *notifier.Delivery {
 	}
 }
 
-// attempt sends d once and fails the test if the channel retries internally.
-func (b *bench) attempt(d *notifier.Delivery, fence int64, timeout time.Duration, look func() error) channels.Result {
+// sendAttempt sends d once and fails the test if the channel retries internally.
+func (b *harness) sendAttempt(d *notifier.Delivery, fence int64, timeout time.Duration, look func() error) channels.Result {
 	b.t.Helper()
 	if timeout == 0 {
 		timeout = ample
@@ -172,8 +172,8 @@ func (b *bench) attempt(d *notifier.Delivery, fence int64, timeout time.Duration
 	return r
 }
 
-// received returns the provider's log lines for one attempt.
-func (b *bench) received(d *notifier.Delivery, fence int64) []simulate.Entry {
+// logEntries returns the provider's log lines for one attempt.
+func (b *harness) logEntries(d *notifier.Delivery, fence int64) []simulate.Entry {
 	var found []simulate.Entry
 	for _, e := range b.server.Effects() {
 		if e.Delivery == d.ID.String() && e.Fence == fence {
@@ -183,23 +183,23 @@ func (b *bench) received(d *notifier.Delivery, fence int64) []simulate.Entry {
 	return found
 }
 
-// strike runs c on a new simulator. If warm is true, it first sends a message
+// runCase runs c on a new simulator. If warm is true, it first sends a message
 // to open a connection.
-func (s *Subject) strike(t *testing.T, c Case, warm bool) {
-	b := s.bench(t)
+func (s *Subject) runCase(t *testing.T, c Case, warm bool) {
+	b := s.newHarness(t)
 	if warm {
-		b.mustSend(b.delivery(0), 1)
+		b.mustSend(b.newDelivery(0), 1)
 	}
-	b.strike(c, b.delivery(1))
+	b.sendWithFault(c, b.newDelivery(1))
 }
 
-// answered checks how the channel classifies each provider response listed in
+// testResponses checks how the channel classifies each provider response listed in
 // s.Answers.
-func (s *Subject) answered(t *testing.T) {
+func (s *Subject) testResponses(t *testing.T) {
 	if len(s.Answers) == 0 {
 		t.Fatal("Subject.Answers is empty")
 	}
-	shared := s.bench(t)
+	shared := s.newHarness(t)
 	for i, c := range s.Answers {
 		t.Run(c.Name, func(t *testing.T) {
 			b := *shared
@@ -207,26 +207,26 @@ func (s *Subject) answered(t *testing.T) {
 				b.sender = s.Open(t, b.server)
 				defer b.sender.Close()
 			}
-			b.strike(c, b.delivery(i+1))
+			b.sendWithFault(c, b.newDelivery(i+1))
 		})
 	}
 }
 
-// strike sends d with c's fault and then without it. It checks both results and
+// sendWithFault sends d with c's fault and then without it. It checks both results and
 // that both requests had the same IDs and content.
-func (b *bench) strike(c Case, d *notifier.Delivery) {
+func (b *harness) sendWithFault(c Case, d *notifier.Delivery) {
 	b.t.Helper()
 	f := c.Fault
 	f.Channel, f.Times = string(b.subject.Kind.Channel()), 1
 	b.server.SetFaults([]simulate.Fault{f})
-	got := b.attempt(d, 1, c.Timeout, nil)
-	first := b.received(d, 1)
-	b.check(c, got, first)
+	got := b.sendAttempt(d, 1, c.Timeout, nil)
+	first := b.logEntries(d, 1)
+	b.checkResult(c, got, first)
 
 	b.server.SetFaults(nil)
 	b.mustSend(d, 2)
-	second := b.received(d, 2)
-	if again := b.received(d, 1); len(again) != len(first) {
+	second := b.logEntries(d, 2)
+	if again := b.logEntries(d, 1); len(again) != len(first) {
 		b.t.Errorf("the first attempt had %d requests when it ended and has %d now", len(first), len(again))
 	}
 	if len(first) != 1 || len(second) != 1 {
@@ -239,8 +239,8 @@ func (b *bench) strike(c Case, d *notifier.Delivery) {
 	}
 }
 
-// check compares a result with c and with the provider's log.
-func (b *bench) check(c Case, got channels.Result, received []simulate.Entry) {
+// checkResult compares a result with c and with the provider's log.
+func (b *harness) checkResult(c Case, got channels.Result, received []simulate.Entry) {
 	b.t.Helper()
 	want := c.Want
 	if c.Also != nil && got.Outcome == c.Also.Outcome {
@@ -267,14 +267,14 @@ func (b *bench) check(c Case, got channels.Result, received []simulate.Entry) {
 	if len(received) != c.Received {
 		b.t.Errorf("the provider received %d requests, want %d: %+v", len(received), c.Received, received)
 	}
-	b.believable(got, received)
+	b.checkAgainstLog(got, received)
 	if c.After != nil {
 		c.After(b.t, got)
 	}
 }
 
-// believable checks that an outcome does not contradict the provider's log.
-func (b *bench) believable(got channels.Result, received []simulate.Entry) {
+// checkAgainstLog checks that an outcome does not contradict the provider's log.
+func (b *harness) checkAgainstLog(got channels.Result, received []simulate.Entry) {
 	b.t.Helper()
 	effects, maybe := 0, 0
 	for _, e := range received {
@@ -302,19 +302,19 @@ func (b *bench) believable(got channels.Result, received []simulate.Entry) {
 	}
 }
 
-func (b *bench) mustSend(d *notifier.Delivery, fence int64) {
+func (b *harness) mustSend(d *notifier.Delivery, fence int64) {
 	b.t.Helper()
-	got := b.attempt(d, fence, 0, nil)
+	got := b.sendAttempt(d, fence, 0, nil)
 	if got.Outcome != notifier.OutcomeSent {
 		b.t.Fatalf("fence %d: got %+v, want sent", fence, got)
 	}
-	if n := len(b.received(d, fence)); n != 1 {
+	if n := len(b.logEntries(d, fence)); n != 1 {
 		b.t.Fatalf("fence %d: the provider received %d requests, want 1", fence, n)
 	}
 }
 
-// each runs f(0) through f(n-1) concurrently and waits for them.
-func each(n int, f func(i int)) {
+// runConcurrently runs f(0) through f(n-1) concurrently and waits for them.
+func runConcurrently(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	for i := range n {
 		wg.Go(func() { f(i) })

@@ -35,14 +35,14 @@ func collapseTexts() []string {
 // anyCollapseID checks that every collapse ID is accepted, is encoded
 // identically on a retry, and does not collide with another.
 func (s *Subject) anyCollapseID(t *testing.T) {
-	b := s.bench(t)
+	b := s.newHarness(t)
 	texts := map[string]string{} // delivery ID → collapse ID
 	for i, text := range collapseTexts() {
-		d := b.delivery(i)
+		d := b.newDelivery(i)
 		d.CollapseID = text
 		texts[d.ID.String()] = text
 		for fence := range int64(2) {
-			if got := b.attempt(d, fence+1, 0, nil); got.Outcome != notifier.OutcomeSent {
+			if got := b.sendAttempt(d, fence+1, 0, nil); got.Outcome != notifier.OutcomeSent {
 				t.Errorf("%q: got %+v, want sent", text, got)
 			}
 		}

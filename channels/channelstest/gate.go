@@ -15,44 +15,44 @@ import (
 
 var errTooLate = errors.New("the lease has expired")
 
-func refuse() error { return errTooLate }
+func blockRequest() error { return errTooLate }
 
-// refusedAlone checks that a request blocked by the guard is not received and
+// testBlockedRequest checks that a request blocked by the guard is not received and
 // that the sender remains usable.
-func (s *Subject) refusedAlone(t *testing.T) {
+func (s *Subject) testBlockedRequest(t *testing.T) {
 	for _, warm := range []bool{false, true} {
-		b := s.bench(t)
+		b := s.newHarness(t)
 		if warm {
-			b.mustSend(b.delivery(0), 1)
+			b.mustSend(b.newDelivery(0), 1)
 		}
-		d := b.delivery(1)
-		got := b.attempt(d, 1, 0, refuse)
+		d := b.newDelivery(1)
+		got := b.sendAttempt(d, 1, 0, blockRequest)
 		if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonGate {
 			t.Errorf("warm %v: got %+v, want not_sent, gate", warm, got)
 		}
 		b.mustSend(d, 2)
-		if r := b.received(d, 1); len(r) != 0 {
+		if r := b.logEntries(d, 1); len(r) != 0 {
 			t.Errorf("warm %v: the provider received a request that the gate blocked: %+v", warm, r)
 		}
 	}
 }
 
-// refusedInACrowd blocks half of a set of concurrent calls and checks that each
+// testBlockedConcurrently blocks half of a set of concurrent calls and checks that each
 // of the others arrives exactly once.
-func (s *Subject) refusedInACrowd(t *testing.T) {
+func (s *Subject) testBlockedConcurrently(t *testing.T) {
 	n := s.Crowd
 	if n == 0 {
 		n = 40
 	}
-	b := s.bench(t)
-	b.mustSend(b.delivery(n), 1)
+	b := s.newHarness(t)
+	b.mustSend(b.newDelivery(n), 1)
 	results := make([]channels.Result, n)
-	each(n, func(i int) {
+	runConcurrently(n, func(i int) {
 		var look func() error
 		if i%2 == 1 {
-			look = refuse
+			look = blockRequest
 		}
-		results[i] = b.attempt(b.delivery(i), 1, 0, look)
+		results[i] = b.sendAttempt(b.newDelivery(i), 1, 0, look)
 	})
 	count := map[notifier.Outcome]int{}
 	for i, r := range results {
@@ -83,9 +83,9 @@ func (s *Subject) refusedInACrowd(t *testing.T) {
 // looksOnce verifies that the channel runs the pre-send check (Guard.Look) exactly
 // once per attempt.
 func (s *Subject) looksOnce(t *testing.T) {
-	b := s.bench(t)
+	b := s.newHarness(t)
 	var looks atomic.Int32
-	got := b.attempt(b.delivery(1), 1, 0, func() error { looks.Add(1); return nil })
+	got := b.sendAttempt(b.newDelivery(1), 1, 0, func() error { looks.Add(1); return nil })
 	if got.Outcome != notifier.OutcomeSent || looks.Load() != 1 {
 		t.Errorf("got %+v after %d calls to Look, want sent after 1", got, looks.Load())
 	}
@@ -94,13 +94,13 @@ func (s *Subject) looksOnce(t *testing.T) {
 // noGuard checks that a call without a Guard sends nothing and reports the
 // missing Guard.
 func (s *Subject) noGuard(t *testing.T) {
-	b := s.bench(t)
-	d := b.delivery(1)
+	b := s.newHarness(t)
+	d := b.newDelivery(1)
 	got := b.sender.Send(t.Context(), &channels.Call{Delivery: d, Fence: 1})
 	if got.Outcome != notifier.OutcomeNotSent || !strings.Contains(got.ProviderStatus, "no Guard") {
 		t.Errorf("got %+v, want not_sent because the guard is missing", got)
 	}
-	if r := b.received(d, 1); len(r) != 0 {
+	if r := b.logEntries(d, 1); len(r) != 0 {
 		t.Errorf("the provider received a request without a guard: %+v", r)
 	}
 	b.mustSend(d, 2)
@@ -108,8 +108,8 @@ func (s *Subject) noGuard(t *testing.T) {
 
 // endedBefore checks that nothing is sent if the context is already canceled.
 func (s *Subject) endedBefore(t *testing.T) {
-	b := s.bench(t)
-	d := b.delivery(1)
+	b := s.newHarness(t)
+	d := b.newDelivery(1)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	got := b.sender.Send(ctx, &channels.Call{Delivery: d, Fence: 1, Guard: &channels.Guard{}})
@@ -117,19 +117,19 @@ func (s *Subject) endedBefore(t *testing.T) {
 		t.Errorf("got %+v, want not_sent", got)
 	}
 	b.mustSend(d, 2)
-	if r := b.received(d, 1); len(r) != 0 {
+	if r := b.logEntries(d, 1); len(r) != 0 {
 		t.Errorf("the provider received a request whose context had ended: %+v", r)
 	}
 }
 
-// unreachable checks that a failure to connect is reported as not_sent.
-func (s *Subject) unreachable(t *testing.T) {
-	b := s.bench(t)
-	d := b.delivery(1)
+// testUnreachable checks that a failure to connect is reported as not_sent.
+func (s *Subject) testUnreachable(t *testing.T) {
+	b := s.newHarness(t)
+	d := b.newDelivery(1)
 	if err := b.server.Close(); err != nil {
 		t.Fatalf("close the provider: %v", err)
 	}
-	got := b.attempt(d, 1, 0, nil)
+	got := b.sendAttempt(d, 1, 0, nil)
 	if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonUnreachable {
 		t.Errorf("got %+v, want not_sent, unreachable", got)
 	}

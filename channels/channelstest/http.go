@@ -26,7 +26,7 @@ var (
 	unseen   = channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, Again: true}
 )
 
-func throttled(d time.Duration) channels.Result {
+func throttledResult(d time.Duration) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: d}
 }
 
@@ -54,10 +54,10 @@ func HTTPCases() []Case {
 		{Name: "500", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 500, Reason: "InternalServerError"}, Want: failed, Received: 1},
 		{Name: "503_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 503, HTML: true}, Want: failed, Received: 1},
 		{Name: "429_seconds", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 429, Reason: "TooManyRequests", RetryAfter: "7"},
-			Want: throttled(7 * time.Second), Received: 1},
+			Want: throttledResult(7 * time.Second), Received: 1},
 		{Name: "429_date", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 429, HTML: true, RetryAfter: inAnHour},
-			Want: throttled(time.Hour), Received: 1},
-		{Name: "429_without", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 429}, Want: throttled(0), Received: 1},
+			Want: throttledResult(time.Hour), Received: 1},
+		{Name: "429_without", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 429}, Want: throttledResult(0), Received: 1},
 		{Name: "418_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 418, HTML: true}, Want: refused, Received: 1},
 		{Name: "307", Fault: simulate.Fault{Kind: simulate.FaultRedirect}, Want: refused, Received: 1},
 		{Name: "308", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 308}, Want: refused, Received: 1},

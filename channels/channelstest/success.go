@@ -29,9 +29,9 @@ type Yes struct {
 	Body   string
 }
 
-// forms returns raw HTTP responses that all indicate success, keyed by test
+// successResponses returns raw HTTP responses that all indicate success, keyed by test
 // name.
-func (y Yes) forms() map[string]string {
+func (y Yes) successResponses() map[string]string {
 	head, length := fmt.Sprintf("HTTP/1.1 %d ", y.Status), fmt.Sprintf("Content-Length: %d\r\n", len(y.Body))
 	usual := head + "Fine\r\n" + length + "\r\n" + y.Body
 	return map[string]string{
@@ -63,10 +63,10 @@ func TakesEveryYes(t *testing.T, y Yes) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, form := range y.forms() {
+	for name, form := range y.successResponses() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			url, received := say(t, form)
+			url, received := startRawServer(t, form)
 			sender := y.Open(t, url)
 			defer sender.Close()
 			now := time.Now()
@@ -81,9 +81,9 @@ func TakesEveryYes(t *testing.T, y Yes) {
 	}
 }
 
-// say starts a server that responds to each request with answer and closes the
+// startRawServer starts a server that responds to each request with answer and closes the
 // connection.
-func say(t *testing.T, answer string) (url string, received *atomic.Int32) {
+func startRawServer(t *testing.T, answer string) (url string, received *atomic.Int32) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -25,9 +25,9 @@ type entity struct {
 	writeBody func(io.Writer) error
 }
 
-// attach completes a message whose other headers are in w. The structure is
+// addAttachments completes a message whose other headers are in w. The structure is
 // mixed(related(text, inline files), other files), without containers of a single part.
-func (m *message) attach(w *writer, c *content, call *channels.Call, token unsubscribeToken) error {
+func (m *message) addAttachments(w *writer, c *content, call *channels.Call, token unsubscribeToken) error {
 	if call.Attachments == nil || len(*call.Attachments) == 0 {
 		return errors.New("the attachments are no longer stored")
 	}
@@ -48,7 +48,7 @@ func (m *message) attach(w *writer, c *content, call *channels.Call, token unsub
 		}
 		*parts = append(*parts, part)
 	}
-	root = combine("mixed", key, combine("related", key, root, related), mixed)
+	root = multipartEntity("mixed", key, multipartEntity("related", key, root, related), mixed)
 	if err := textproto.WriteHeader(w, root.header); err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (n *byteCounter) Write(b []byte) (int, error) {
 // textEntity returns the body that the email would have without attachments.
 func textEntity(c *content, effectKey string, token unsubscribeToken) (entity, error) {
 	var text writer
-	if err := text.body(c, effectKey, token); err != nil {
+	if err := text.writeBody(c, effectKey, token); err != nil {
 		return entity{}, err
 	}
 	r := bufio.NewReader(&text)
@@ -110,8 +110,8 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 	}}, nil
 }
 
-// combine returns a multipart entity of first and rest, or first if rest is empty.
-func combine(subtype, effectKey string, first entity, rest []entity) entity {
+// multipartEntity returns a multipart entity of first and rest, or first if rest is empty.
+func multipartEntity(subtype, effectKey string, first entity, rest []entity) entity {
 	if len(rest) == 0 {
 		return first
 	}

@@ -27,7 +27,7 @@ func encode(t *testing.T, s *Sender, c content, files ...notifier.Attachment) *m
 	d.Terms.Attachments = len(files) > 0
 	var out [2]bytes.Buffer
 	for i := range out {
-		m, err := s.write(&c, &channels.Call{Delivery: &d, Attachments: &files})
+		m, err := s.buildMessage(&c, &channels.Call{Delivery: &d, Attachments: &files})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,8 +50,8 @@ func encode(t *testing.T, s *Sender, c content, files ...notifier.Attachment) *m
 	return parsed
 }
 
-// outline returns the structure and the files of a MIME entity, using the standard library.
-func outline(t *testing.T, h textproto.MIMEHeader, body io.Reader) (shape string, files []notifier.Attachment) {
+// mimeStructure returns the structure and the files of a MIME entity, using the standard library.
+func mimeStructure(t *testing.T, h textproto.MIMEHeader, body io.Reader) (shape string, files []notifier.Attachment) {
 	t.Helper()
 	media, params, _ := mime.ParseMediaType(h.Get("Content-Type"))
 	if disposition, file, err := mime.ParseMediaType(h.Get("Content-Disposition")); err == nil {
@@ -73,7 +73,7 @@ func outline(t *testing.T, h textproto.MIMEHeader, body io.Reader) (shape string
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		shape, more := outline(t, part.Header, part)
+		shape, more := mimeStructure(t, part.Header, part)
 		shapes, files = append(shapes, shape), append(files, more...)
 	}
 }
@@ -91,7 +91,7 @@ func TestAttachments_Structure(t *testing.T) {
 		"mixed(related(alternative(plain html) inline) attachment)": {"t", "h", []notifier.Attachment{logo, csv}},
 	} {
 		m := encode(t, shop, content{Subject: "s", Text: tc.text, HTML: tc.html}, tc.files...)
-		if got, files := outline(t, textproto.MIMEHeader(m.Header), m.Body); got != want || !cmp.Equal(files, tc.files) {
+		if got, files := mimeStructure(t, textproto.MIMEHeader(m.Header), m.Body); got != want || !cmp.Equal(files, tc.files) {
 			t.Errorf("got %s with %q, want %s", got, files, want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestAttachments_MissingFilesRejectTheEmail(t *testing.T) {
 	t.Parallel()
 	d := testDelivery
 	d.Content, d.Terms.Attachments = []byte(`{"subject":"s","text":"t"}`), true
-	_, res := shop.prepare(&channels.Call{Delivery: &d, Guard: new(channels.Guard), Attachments: new([]notifier.Attachment)})
+	_, res := shop.prepareMessage(&channels.Call{Delivery: &d, Guard: new(channels.Guard), Attachments: new([]notifier.Attachment)})
 	if res == nil || res.Reason != notifier.ReasonBadContent {
 		t.Errorf("got %+v, want bad_content", res)
 	}
@@ -154,7 +154,7 @@ func FuzzEmailStructure(f *testing.F) {
 			if !slices.Equal(slices.Sorted(maps.Keys(m.Header)), wantHeaders) || value != c.Headers[header] || len(cc) != 2 || cc[0].Name != v[4] {
 				t.Errorf("%q: got headers %q", v, m.Header)
 			}
-			shape, files := outline(t, textproto.MIMEHeader(m.Header), m.Body)
+			shape, files := mimeStructure(t, textproto.MIMEHeader(m.Header), m.Body)
 			if shape != "mixed(plain attachment)" || files[0].Filename != file.Filename || !bytes.Equal(files[0].Content, file.Content) {
 				t.Errorf("%q: got %s with %q", v, shape, files)
 			}

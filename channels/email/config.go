@@ -61,7 +61,7 @@ const (
 // Validate returns an error for each invalid field. Errors never include the password.
 func (c Config) Validate() []*channels.FieldError {
 	wrong := c.AccountConfig.Validate()
-	srv, bad := c.server()
+	srv, bad := c.parseServer()
 	wrong = append(wrong, bad...)
 	if len(bad) == 0 {
 		wrong = append(wrong, c.checkOAuth(srv.user, srv.password)...)
@@ -100,7 +100,7 @@ type server struct {
 	tokens *tokens
 }
 
-func (c Config) server() (server, []*channels.FieldError) {
+func (c Config) parseServer() (server, []*channels.FieldError) {
 	s := server{tls: c.TLS}
 	if s.tls == "" {
 		s.tls = tlsStart

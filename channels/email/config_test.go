@@ -13,7 +13,7 @@ func TestConfig_Validate(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		edit  func(*email.Config)
-		field string // "": nothing is wrong
+		field string // empty if the configuration is valid
 	}{
 		{"good", func(*email.Config) {}, ""},
 		{"no user", func(c *email.Config) { c.SMTP = "smtp://mail.example.com"; c.TLS = "none" }, ""},

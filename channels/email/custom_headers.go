@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// In the id_header and key_header settings, these placeholders stand for the delivery
-// ID and the idempotency key.
+// The placeholders for the delivery ID and the idempotency key in the id_header and key_header
+// settings.
 const (
 	idPlaceholder  = "{id}"
 	keyPlaceholder = "{key}"
@@ -48,8 +48,8 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 	return h, nil
 }
 
-// headers parses id_header and key_header.
-func (c Config) headers() (id, key customHeader, wrong []*channels.FieldError) {
+// parseCustomHeaders parses id_header and key_header.
+func (c Config) parseCustomHeaders() (id, key customHeader, wrong []*channels.FieldError) {
 	id, badID := parseHeader("id_header", cmp.Or(c.IDHeader, c.webhookConfig().IDHeader()), idPlaceholder)
 	key, badKey := parseHeader("key_header", c.KeyHeader, keyPlaceholder)
 	for _, bad := range []*channels.FieldError{badID, badKey} {
@@ -64,13 +64,13 @@ func (c Config) headers() (id, key customHeader, wrong []*channels.FieldError) {
 }
 
 func (c Config) checkHeaders() []*channels.FieldError {
-	_, _, wrong := c.headers()
+	_, _, wrong := c.parseCustomHeaders()
 	return wrong
 }
 
-// custom writes h with its placeholder replaced by value, if h is configured.
-func (w *writer) custom(h customHeader, place, value string) {
+// writeCustomHeader writes h with its placeholder replaced by value, if h is configured.
+func (w *writer) writeCustomHeader(h customHeader, place, value string) {
 	if h.name != "" {
-		w.header(h.name, strings.Replace(h.text, place, value, 1))
+		w.writeHeader(h.name, strings.Replace(h.text, place, value, 1))
 	}
 }

@@ -168,10 +168,10 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 		}
 		p, ok := into[name]
 		if !ok {
-			return nil, failed(name, "unknown email field; allowed: subject, text, html, from, reply_to, headers")
+			return nil, templateError(name, "unknown email field; allowed: subject, text, html, from, reply_to, headers")
 		}
 		if *p, ok = v.(string); !ok && v != nil {
-			return nil, failed(name, fmt.Sprintf("must be a string, got %T", v))
+			return nil, templateError(name, fmt.Sprintf("must be a string, got %T", v))
 		}
 	}
 	if err := c.check(); err != nil {
@@ -186,20 +186,20 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 
 func (c *content) check() error {
 	if c.Subject == "" {
-		return failed("subject", "a subject is required")
+		return templateError("subject", "a subject is required")
 	}
 	if c.Text == "" && c.HTML == "" {
-		return failed("text", "at least one of text and html is required")
+		return templateError("text", "at least one of text and html is required")
 	}
 	if len(c.Subject) > maxSubject {
-		return failed("subject", fmt.Sprintf("has %d bytes; at most %d are allowed", len(c.Subject), maxSubject))
+		return templateError("subject", fmt.Sprintf("has %d bytes; at most %d are allowed", len(c.Subject), maxSubject))
 	}
 	if msg := lineProblem(c.Subject); msg != "" {
-		return failed("subject", msg)
+		return templateError("subject", msg)
 	}
 	for _, f := range []struct{ name, value string }{{"text", c.Text}, {"html", c.HTML}} {
 		if strings.ContainsRune(f.value, 0) || !utf8.ValidString(f.value) {
-			return failed(f.name, "must be valid UTF-8 without NUL bytes")
+			return templateError(f.name, "must be valid UTF-8 without NUL bytes")
 		}
 	}
 	for _, f := range []struct{ name, value string }{{"from", c.From}, {"reply_to", c.ReplyTo}} {
@@ -207,7 +207,7 @@ func (c *content) check() error {
 			continue
 		}
 		if _, err := parseMailbox(f.value); err != nil {
-			return failed(f.name, err.Error())
+			return templateError(f.name, err.Error())
 		}
 	}
 	if size := len(c.Subject) + len(c.Text) + len(c.HTML); size > maxContent {
@@ -239,6 +239,6 @@ func parseMailbox(s string) (*mail.Address, error) {
 	return a, nil
 }
 
-func failed(field, message string) error {
+func templateError(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message}
 }

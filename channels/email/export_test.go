@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// Plain is the address of a server that takes logins in the clear, in front of a
-// simulated one, which does not.
+// Plain starts a server that allows logins without TLS and relays them to the simulator, which does
+// not. It returns the server's address.
 func Plain(t *testing.T, sim *simulate.Server) string {
 	t.Helper()
 	accounts := channels.AccountConfig{CAFile: sim.CAFile()}
@@ -58,8 +58,7 @@ func relay(client net.Conn, to string, trust *tls.Config) {
 	_, _ = io.Copy(client, secure)
 }
 
-// Answers is the table of replies, for the suite to play: each row at every
-// command at which it holds.
+// Answers returns a conformance case for each reply rule and each command to which it applies.
 func Answers() []channelstest.Case {
 	commands := []struct {
 		name string

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// What each service gives back of a mail, and takes for the same mail.
+// The headers with which each provider identifies and deduplicates an email.
 func TestWrite_OwnHeaders(t *testing.T) {
 	t.Parallel()
 	id, key := testDelivery.ID.String(), testDelivery.EffectKey
@@ -28,7 +28,7 @@ func TestWrite_OwnHeaders(t *testing.T) {
 		}
 		var first []byte
 		for fence := range int64(2) {
-			m, err := s.write(&content{Subject: "s", Text: "t"}, &channels.Call{Delivery: &testDelivery, Fence: fence + 1})
+			m, err := s.buildMessage(&content{Subject: "s", Text: "t"}, &channels.Call{Delivery: &testDelivery, Fence: fence + 1})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -50,15 +50,15 @@ func TestWrite_OwnHeaders(t *testing.T) {
 	}
 }
 
-// Mails of a type that readers can end say which list they are of.
+// Emails with an unsubscribe link have a List-Id.
 func TestWrite_ListID(t *testing.T) {
 	t.Parallel()
 	d := testDelivery
 	d.Type = "weekly_digest"
-	if m, _ := written(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d, Unsubscribe: link}); m.Header.Get("List-Id") != "<weekly_digest.shop.example>" {
+	if m, _ := buildAndParse(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d, Unsubscribe: link}); m.Header.Get("List-Id") != "<weekly_digest.shop.example>" {
 		t.Errorf("got %q", m.Header.Get("List-Id"))
 	}
-	if m, _ := written(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d}); m.Header.Get("List-Id") != "" {
+	if m, _ := buildAndParse(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d}); m.Header.Get("List-Id") != "" {
 		t.Errorf("without unsubscribe: got %q, want none", m.Header.Get("List-Id"))
 	}
 }

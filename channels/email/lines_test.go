@@ -10,20 +10,20 @@ import (
 	"testing"
 )
 
-// speech is a connection on which a server says something.
-type speech struct {
+// readerConn is a connection whose input comes from a reader.
+type readerConn struct {
 	net.Conn
 	io.Reader
 }
 
-func (s speech) Read(b []byte) (int, error)  { return s.Reader.Read(b) }
-func (s speech) Write(b []byte) (int, error) { return len(b), nil }
+func (s readerConn) Read(b []byte) (int, error)  { return s.Reader.Read(b) }
+func (s readerConn) Write(b []byte) (int, error) { return len(b), nil }
 
 func TestLines(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		said string
-		code int // 0: no reply
+		code int // 0 if there is no valid reply
 		text string
 	}{
 		{"250\r\n", 250, ""},
@@ -36,7 +36,7 @@ func TestLines(t *testing.T) {
 		{"550 5.1.1\r\n", 550, "5.1.1 "},
 		{"550-5.1.1\r\n550 5.1.1 No\r\n", 550, "5.1.1 \n5.1.1 No"},
 		{"334\r\n", 334, ""},
-		// Cut behind the digits, which say it all.
+		// Truncated after the code, which is sufficient.
 		{"250", 250, ""},
 		{"25", 0, ""},
 		{"25\r\n", 0, ""},
@@ -47,7 +47,7 @@ func TestLines(t *testing.T) {
 		{"250-a\r\n", 0, ""},
 		{"", 0, ""},
 	} {
-		l := newLines(speech{Reader: strings.NewReader(tt.said)}, "")
+		l := newLines(readerConn{Reader: strings.NewReader(tt.said)}, "")
 		l.pending = "NOOP"
 		r := textproto.NewReader(bufio.NewReader(l))
 		code, text, err := r.ReadResponse(0)
@@ -57,21 +57,21 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// drone repeats itself for ever.
-type drone string
+// repeatReader repeats a string forever.
+type repeatReader string
 
-func (d drone) Read(b []byte) (int, error) { return copy(b, d), nil }
+func (d repeatReader) Read(b []byte) (int, error) { return copy(b, d), nil }
 
 func TestLines_Endless(t *testing.T) {
 	t.Parallel()
-	for _, said := range []drone{"250-a\r\n", "\n", "a"} {
-		r := textproto.NewReader(bufio.NewReader(newLines(speech{Reader: said}, "")))
+	for _, said := range []repeatReader{"250-a\r\n", "\n", "a"} {
+		r := textproto.NewReader(bufio.NewReader(newLines(readerConn{Reader: said}, "")))
 		if _, _, err := r.ReadResponse(0); err == nil {
 			t.Errorf("%q for ever: got a reply", said)
 		}
 	}
-	// What is bounded is one reply, not the connection.
-	l := newLines(speech{Reader: drone("250 Ok\r\n")}, "")
+	// The size limit applies to each reply, not to the connection.
+	l := newLines(readerConn{Reader: repeatReader("250 Ok\r\n")}, "")
 	l.pending = ""
 	r := textproto.NewReader(bufio.NewReader(l))
 	for range 2 * maxReply / len("250 Ok\r\n") {

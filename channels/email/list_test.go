@@ -10,15 +10,15 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// shop is an account through which no mail leaves.
+// shop is a sender that only builds messages.
 var shop = &Sender{from: &mail.Address{Name: "Shop", Address: "no-reply@shop.example"}}
 
 const link = "https://notify.example.com/unsubscribe/AbC-_9"
 
-// written is a mail as its reader's program sees it.
-func written(t *testing.T, c content, call channels.Call) (*mail.Message, []byte) {
+// buildAndParse builds an email and parses it as a mail client would.
+func buildAndParse(t *testing.T, c content, call channels.Call) (*mail.Message, []byte) {
 	t.Helper()
-	m, err := shop.write(&c, &call)
+	m, err := shop.buildMessage(&c, &call)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,34 +33,35 @@ func TestWrite_Unsubscribe(t *testing.T) {
 	t.Parallel()
 	slot := "https://notify.example.com/unsubscribe/" + channels.UnsubscribeSlot
 	c := content{Subject: "s", Text: "No more: " + slot + "\n", HTML: `<a href="` + slot + `">No more</a>`}
-	m, first := written(t, c, channels.Call{Delivery: &testDelivery, Fence: 1, Unsubscribe: link})
+	m, first := buildAndParse(t, c, channels.Call{Delivery: &testDelivery, Fence: 1, Unsubscribe: link})
 	for name, want := range map[string]string{"List-Unsubscribe": "<" + link + ">", "List-Unsubscribe-Post": "List-Unsubscribe=One-Click"} {
 		if got := m.Header[name]; len(got) != 1 || got[0] != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
-	if got := bodies(t, first); got[0] != "No more: "+link+"\n" || got[1] != `<a href="`+link+`">No more</a>` {
+	if got := decodeBodies(t, first); got[0] != "No more: "+link+"\n" || got[1] != `<a href="`+link+`">No more</a>` {
 		t.Errorf("got %q, want the link in both", got)
 	}
-	_, again := written(t, c, channels.Call{Delivery: &testDelivery, Fence: 2, Unsubscribe: link})
+	_, again := buildAndParse(t, c, channels.Call{Delivery: &testDelivery, Fence: 2, Unsubscribe: link})
 	if got := bytes.Replace(again, []byte("X-Attempt: 2\r\n"), []byte("X-Attempt: 1\r\n"), 1); !bytes.Equal(first, got) {
 		t.Errorf("got\n%s\nand\n%s", first, again)
 	}
-	if m, _ := written(t, c, channels.Call{Delivery: &testDelivery, Fence: 1}); m.Header["List-Unsubscribe"] != nil || m.Header["List-Unsubscribe-Post"] != nil {
+	if m, _ := buildAndParse(t, c, channels.Call{Delivery: &testDelivery, Fence: 1}); m.Header["List-Unsubscribe"] != nil || m.Header["List-Unsubscribe-Post"] != nil {
 		t.Errorf("without a link: got %v", m.Header)
 	}
 }
 
-// Mails with one collapse id refer to one that never was, each mailbox's own.
+// Emails with the same collapse ID reference the same fictitious message, which differs per
+// mailbox.
 func TestWrite_Thread(t *testing.T) {
 	t.Parallel()
 	thread := func(key, collapse, address string) string {
 		d := testDelivery
 		d.EffectKey, d.CollapseID, d.Address.Value = notifier.Child(key), collapse, address
 		if collapse == "" {
-			d.CollapseID = d.EffectKey // as acceptance has it
+			d.CollapseID = d.EffectKey // the default at acceptance
 		}
-		m, _ := written(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d, Fence: 1})
+		m, _ := buildAndParse(t, content{Subject: "s", Text: "t"}, channels.Call{Delivery: &d, Fence: 1})
 		if m.Header.Get("Message-Id") == m.Header.Get("References") {
 			t.Errorf("%s refers to itself", key)
 		}
@@ -86,8 +87,7 @@ func TestWrite_Thread(t *testing.T) {
 	}
 }
 
-// FuzzListHeaders: whatever link, collapse id and text there are, the mail has the
-// headers that it should have, or is not written.
+// FuzzListHeaders checks that any link, collapse ID and text yield the right headers or an error.
 func FuzzListHeaders(f *testing.F) {
 	f.Add(link, "order-42", "text")
 	f.Add("https://x.example/a\r\nBcc: bob@example.com", "a\r\nb", "a")
@@ -101,7 +101,7 @@ func FuzzListHeaders(f *testing.F) {
 		if c.check() != nil {
 			return
 		}
-		m, err := shop.write(&c, &channels.Call{Delivery: &d, Fence: 1, Unsubscribe: link})
+		m, err := shop.buildMessage(&c, &channels.Call{Delivery: &d, Fence: 1, Unsubscribe: link})
 		if err != nil {
 			if len(link) <= maxLink && !strings.ContainsFunc(link, func(r rune) bool { return r <= ' ' || r > '~' || r == '<' || r == '>' }) {
 				t.Fatalf("%q: %v", link, err)

@@ -26,7 +26,7 @@ func (c *session) authenticate(ctx context.Context, srv server) error {
 	var mechanisms []sasl.Client
 	secret := srv.password
 	if srv.tokens != nil {
-		token, err := srv.tokens.get(ctx)
+		token, err := srv.tokens.currentToken(ctx)
 		if err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (c *session) authenticate(ctx context.Context, srv server) error {
 		err = c.client.Auth(mechanism)
 		if reply := (*smtp.SMTPError)(nil); errors.As(err, &reply) {
 			if srv.tokens != nil {
-				srv.tokens.drop(secret)
+				srv.tokens.evictToken(secret)
 			}
 			reply.Message = redactSecrets(reply.Message, string(first), secret)
 		}

@@ -19,9 +19,9 @@ import (
 	"github.com/notifier/notifier/channels/email"
 )
 
-// offers is a mail server that knows some ways to log in and takes every mail. It
-// returns its URL without a scheme and, once a client has logged in, what it said.
-func offers(t *testing.T, auth string, answer func(line string) string) (addr string, heard <-chan []string) {
+// startAuthServer starts an SMTP server that offers the given mechanisms and accepts every email.
+// It returns its address and a channel with the lines of each client's login.
+func startAuthServer(t *testing.T, auth string, answer func(line string) string) (addr string, heard <-chan []string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -70,8 +70,7 @@ func offers(t *testing.T, auth string, answer func(line string) string) (addr st
 
 func b64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
-// Microsoft 365 offers no PLAIN, and servers ask for name and password in words of
-// their own.
+// Microsoft 365 does not offer PLAIN, and the LOGIN prompts vary between servers.
 func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 	t.Parallel()
 	const password = "p/a#s%s@w:ord"
@@ -85,15 +84,15 @@ func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 	} {
 		t.Run(tt.auth, func(t *testing.T) {
 			t.Parallel()
-			addr, heard := offers(t, tt.auth, func(line string) string {
+			addr, heard := startAuthServer(t, tt.auth, func(line string) string {
 				if line == tt.want[len(tt.want)-1] {
 					return "235 2.7.0 Ok"
 				}
 				return "334 " + b64(tt.ask)
 			})
-			sender := open(t, email.Config{SMTP: "smtp://shop:" + password + "@" + addr, TLS: "none", From: "no-reply@example.com"})
+			sender := openSender(t, email.Config{SMTP: "smtp://shop:" + password + "@" + addr, TLS: "none", From: "no-reply@example.com"})
 			defer sender.Close()
-			if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+			if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 				t.Errorf("got %+v, want sent", got)
 			}
 			if got := <-heard; strings.Join(got, "\n") != strings.Join(tt.want, "\n") {
@@ -103,8 +102,8 @@ func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 	}
 }
 
-// Where no way fits, and where the server repeats what it refuses, the status says what
-// to do, and no secret.
+// If no mechanism fits or the server echoes the credentials, the status gives a remedy and contains
+// no secret.
 func TestSend_LoginRefused(t *testing.T) {
 	t.Parallel()
 	const password = "hunter2hunter2"
@@ -113,25 +112,24 @@ func TestSend_LoginRefused(t *testing.T) {
 		{"AUTH PLAIN", "535 5.7.8 Bad line: AUTH PLAIN " + b64("\x00shop\x00"+password), "535 5.7.8 Bad line: AUTH PLAIN …"},
 		{"AUTH PLAIN", "535 5.7.8 Not the password of shop: " + password, "535 5.7.8 Not the password of shop: …"},
 	} {
-		addr, _ := offers(t, tt.auth, func(string) string { return tt.reply })
-		sender := open(t, email.Config{SMTP: "smtp://shop:" + password + "@" + addr, TLS: "none", From: "no-reply@example.com"})
+		addr, _ := startAuthServer(t, tt.auth, func(string) string { return tt.reply })
+		sender := openSender(t, email.Config{SMTP: "smtp://shop:" + password + "@" + addr, TLS: "none", From: "no-reply@example.com"})
 		defer sender.Close()
-		got := attempt(t, sender, small(t), 2*time.Minute, nil)
+		got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil)
 		if got.Reason != notifier.ReasonBadCredentials || !strings.Contains(got.ProviderStatus, tt.want) {
 			t.Errorf("%s: got %+v, want bad_credentials, %q", tt.auth, got, tt.want)
 		}
 	}
 }
 
-// An account with oauth fetches a token, keeps it while it holds, and fetches another
-// once the server has refused it.
+// An OAuth account caches its token, and fetches a new one after the server rejects it.
 func TestSend_AccessTokens(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	f := s.Files()
 	var asked atomic.Int32
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		token := f.SMTPPassword // which the simulated server takes for a token
+		token := f.SMTPPassword // the simulator accepts its password as a token
 		if asked.Add(1) == 1 {
 			token = "old"
 		}
@@ -148,20 +146,20 @@ func TestSend_AccessTokens(t *testing.T) {
 		"refresh_token": {RefreshToken: "given"},
 	} {
 		asked.Store(0)
-		cfg := account(s)
+		cfg := simulatedAccount(s)
 		cfg.SMTP, cfg.AllowPrivate = "smtp://"+f.SMTPUser+"@"+s.SMTPAddr(), true
 		cfg.OAuth = oauth
 		cfg.OAuth.TokenURL, cfg.OAuth.ClientID, cfg.OAuth.ClientSecret = endpoint.URL+"/?want="+name, "app", "s/cret"
-		sender := open(t, cfg)
+		sender := openSender(t, cfg)
 		defer sender.Close()
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Reason != notifier.ReasonBadCredentials || !strings.HasPrefix(got.ProviderStatus, "535 ") {
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Reason != notifier.ReasonBadCredentials || !strings.HasPrefix(got.ProviderStatus, "535 ") {
 			t.Errorf("%s: with an old token: got %+v, want bad_credentials, 535", name, got)
 		}
 		for range 2 {
-			if err := sender.Check(t.Context()); err != nil { // a login of its own
+			if err := sender.Check(t.Context()); err != nil { // logs in separately
 				t.Errorf("%s: %v", name, err)
 			}
-			if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+			if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 				t.Errorf("%s: got %+v, want sent", name, got)
 			}
 		}
@@ -171,14 +169,14 @@ func TestSend_AccessTokens(t *testing.T) {
 	}
 }
 
-// A file with the token is read for each login.
+// A token file is reread for each login.
 func TestSend_TokenFile(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	file := filepath.Join(t.TempDir(), "token")
-	cfg := account(s)
+	cfg := simulatedAccount(s)
 	cfg.SMTP, cfg.OAuth = "smtp://"+s.Files().SMTPUser+"@"+s.SMTPAddr(), email.OAuthConfig{TokenFile: file}
-	sender := open(t, cfg)
+	sender := openSender(t, cfg)
 	defer sender.Close()
 	for _, tt := range []struct{ token, want string }{
 		{"", "no access token: "},
@@ -191,14 +189,14 @@ func TestSend_TokenFile(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got := attempt(t, sender, small(t), 2*time.Minute, nil)
+		got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil)
 		if !strings.HasPrefix(got.ProviderStatus, tt.want) || tt.want != "250 " && got.Reason != notifier.ReasonBadCredentials {
 			t.Errorf("%q: got %+v, want %s…", tt.token, got, tt.want)
 		}
 	}
 }
 
-// Trouble on the way to a token is none with the account.
+// A temporary failure to fetch a token is not a credentials error.
 func TestSend_NoToken(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -208,21 +206,21 @@ func TestSend_NoToken(t *testing.T) {
 		_, _ = io.WriteString(w, `{"error": "invalid_client", "error_description": "secret"}`)
 	}))
 	defer endpoint.Close()
-	cfg := account(s)
+	cfg := simulatedAccount(s)
 	cfg.SMTP, cfg.AllowPrivate = "smtp://"+s.Files().SMTPUser+"@"+s.SMTPAddr(), true
 	cfg.OAuth = email.OAuthConfig{TokenURL: endpoint.URL + "/secret", ClientID: "app", ClientSecret: "secret"}
-	sender := open(t, cfg)
+	sender := openSender(t, cfg)
 	defer sender.Close()
 	for code, want := range map[int]notifier.Reason{401: notifier.ReasonBadCredentials, 400: notifier.ReasonBadCredentials,
 		429: notifier.ReasonThrottled, 503: notifier.ReasonUnreachable} {
 		status.Store(int32(code))
-		got := attempt(t, sender, small(t), 2*time.Minute, nil)
+		got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil)
 		if got.Outcome != notifier.OutcomeNotSent || got.Reason != want || strings.Contains(got.ProviderStatus, "secret") {
 			t.Errorf("%d: got %+v, want not_sent, %s", code, got, want)
 		}
 	}
 	endpoint.Close()
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Reason != notifier.ReasonUnreachable || strings.Contains(got.ProviderStatus, "secret") {
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Reason != notifier.ReasonUnreachable || strings.Contains(got.ProviderStatus, "secret") {
 		t.Errorf("nobody there: got %+v, want unreachable", got)
 	}
 }

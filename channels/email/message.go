@@ -50,10 +50,10 @@ func (m *message) writeTo(w io.Writer) error {
 	return m.writeRest(w)
 }
 
-// write builds the message for one attempt. Attempts differ only in X-Attempt. That header
+// buildMessage builds the message for one attempt. Attempts differ only in X-Attempt. That header
 // is omitted if key_header is set, because a provider that deduplicates may require
 // identical content.
-func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
+func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error) {
 	d, from := call.Delivery, s.from
 	if c.From != "" {
 		var err error
@@ -64,9 +64,9 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	to := spelling.Mailbox(d.Address.Value)
 	w := &writer{}
 	token := tokenOfLink(call.Unsubscribe)
-	w.mailbox("From", token.fillName(from))
+	w.writeAddressHeader("From", token.fillName(from))
 	if len(c.To)+len(c.Cc) == 0 {
-		w.mailbox("To", &mail.Address{Name: d.Address.Name, Address: to})
+		w.writeAddressHeader("To", &mail.Address{Name: d.Address.Name, Address: to})
 	} else if err := cmp.Or(w.addressList("To", c.To), w.addressList("Cc", c.Cc)); err != nil {
 		return nil, err
 	}
@@ -75,32 +75,32 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.mailbox("Reply-To", token.fillName(a))
+		w.writeAddressHeader("Reply-To", token.fillName(a))
 	}
-	w.text("Subject", token.fill(c.Subject))
-	w.header("Date", date(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
-	w.header("Message-ID", messageID(d.EffectKey, from.Address))
+	w.writeTextHeader("Subject", token.fillPlaceholders(c.Subject))
+	w.writeHeader("Date", dateHeader(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
+	w.writeHeader("Message-ID", messageID(d.EffectKey, from.Address))
 	if root := threadID(d); root != "" {
-		w.header("References", messageID(root, from.Address))
+		w.writeHeader("References", messageID(root, from.Address))
 	}
-	err := w.list(call.Unsubscribe, listID(d.Type, from.Address))
+	err := w.writeListHeaders(call.Unsubscribe, listID(d.Type, from.Address))
 	if err != nil {
 		return nil, err
 	}
-	w.header("X-Delivery", d.ID.String())
-	w.custom(s.id, idPlaceholder, d.ID.String())
-	if w.custom(s.key, keyPlaceholder, plainKey(d.EffectKey)); s.key.name == "" {
-		w.header("X-Attempt", strconv.FormatInt(call.Fence, 10))
+	w.writeHeader("X-Delivery", d.ID.String())
+	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
+	if w.writeCustomHeader(s.key, keyPlaceholder, plainKey(d.EffectKey)); s.key.name == "" {
+		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
 	s.writeTemplateHeaders(w, c.Headers, token)
 	// Suppress out-of-office replies (RFC 3834 section 5).
-	w.header("Auto-Submitted", "auto-generated")
-	w.header("MIME-Version", "1.0")
+	w.writeHeader("Auto-Submitted", "auto-generated")
+	w.writeHeader("MIME-Version", "1.0")
 	m := &message{from: from.Address, to: to}
 	if d.Terms.Attachments {
-		err = m.attach(w, c, call, token)
+		err = m.addAttachments(w, c, call, token)
 	} else {
-		err = w.body(c, d.EffectKey, token)
+		err = w.writeBody(c, d.EffectKey, token)
 	}
 	if err != nil {
 		return nil, err
@@ -109,8 +109,8 @@ func (s *Sender) write(c *content, call *channels.Call) (*message, error) {
 	return m, nil
 }
 
-// date returns the delivery's due time, which is the same for every attempt.
-func date(d *notifier.Delivery) time.Time {
+// dateHeader returns the delivery's due time, which is the same for every attempt.
+func dateHeader(d *notifier.Delivery) time.Time {
 	if d.SendAt.IsZero() {
 		return d.AcceptedAt
 	}
@@ -155,9 +155,9 @@ func threadID(d *notifier.Delivery) string {
 
 type writer struct{ bytes.Buffer }
 
-// list writes the List-Id and one-click unsubscribe headers (RFC 2369 section 3.2, RFC
+// writeListHeaders writes the List-Id and one-click unsubscribe headers (RFC 2369 section 3.2, RFC
 // 8058 section 3.1). It writes nothing if link is empty.
-func (w *writer) list(link, id string) error {
+func (w *writer) writeListHeaders(link, id string) error {
 	if link == "" {
 		return nil
 	}
@@ -166,19 +166,19 @@ func (w *writer) list(link, id string) error {
 		return fmt.Errorf("invalid unsubscribe URL (%d bytes): must be at most %d ASCII characters, without spaces or <>; check public_url", len(link), maxLink)
 	}
 	if id != "" {
-		w.header("List-Id", id)
+		w.writeHeader("List-Id", id)
 	}
-	w.header("List-Unsubscribe", "<"+link+">")
-	w.header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click")
+	w.writeHeader("List-Unsubscribe", "<"+link+">")
+	w.writeHeader("List-Unsubscribe-Post", "List-Unsubscribe=One-Click")
 	return nil
 }
 
-// header writes a header field, folding it at spaces. value must not contain consecutive
+// writeHeader writes a header field, folding it at spaces. value must not contain consecutive
 // spaces, which could produce a blank line and end the header section.
-func (w *writer) header(name, value string) { w.fold(name, strings.Split(value, " ")) }
+func (w *writer) writeHeader(name, value string) { w.writeFolded(name, strings.Split(value, " ")) }
 
-// fold writes a header field, breaking long lines only between words.
-func (w *writer) fold(name string, words []string) {
+// writeFolded writes a header field, breaking long lines only between words.
+func (w *writer) writeFolded(name string, words []string) {
 	line := name + ":"
 	for i, word := range words {
 		if len(line)+1+len(word) > foldAt && i > 0 {
@@ -190,12 +190,12 @@ func (w *writer) fold(name string, words []string) {
 	w.WriteString(line + crlf)
 }
 
-// text writes a free-text header field, using RFC 2047 encoding if necessary.
-func (w *writer) text(name, s string) {
+// writeTextHeader writes a free-text header field, using RFC 2047 encoding if necessary.
+func (w *writer) writeTextHeader(name, s string) {
 	if !isPlain(s) {
 		s = encodedWords(s, name)
 	}
-	w.header(name, s)
+	w.writeHeader(name, s)
 }
 
 // isPlain reports whether s can appear in an email header without encoding. That
@@ -226,8 +226,10 @@ func encodedWords(s, name string) string {
 	return strings.Join(words, " ")
 }
 
-// mailbox writes an address header field. a must already be validated.
-func (w *writer) mailbox(field string, a *mail.Address) { w.fold(field, mailboxWords(field, a)) }
+// writeAddressHeader writes an address header field. a must already be validated.
+func (w *writer) writeAddressHeader(field string, a *mail.Address) {
+	w.writeFolded(field, mailboxWords(field, a))
+}
 
 // addressList writes a header field with several addresses, unless list is empty.
 func (w *writer) addressList(field string, list []notifier.Address) error {
@@ -242,7 +244,7 @@ func (w *writer) addressList(field string, list []notifier.Address) error {
 		words = append(words, mailboxWords(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
 	}
 	if len(words) > 0 {
-		w.fold(field, words)
+		w.writeFolded(field, words)
 	}
 	return nil
 }
@@ -259,25 +261,25 @@ func mailboxWords(field string, a *mail.Address) []string {
 	return append(words, "<"+a.Address+">")
 }
 
-// body writes the text or HTML part, or both as multipart/alternative with the preferred
+// writeBody writes the text or HTML part, or both as multipart/alternative with the preferred
 // HTML part last (RFC 2046 section 5.1.4). token replaces the placeholder in unsubscribe
 // links.
-func (w *writer) body(c *content, effectKey string, token unsubscribeToken) error {
-	plain, html := token.fill(c.Text), token.fill(c.HTML)
+func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken) error {
+	plain, html := token.fillPlaceholders(c.Text), token.fillPlaceholders(c.HTML)
 	switch {
 	case html == "":
-		return w.part("plain", plain)
+		return w.writePart("plain", plain)
 	case plain == "":
-		return w.part("html", html)
+		return w.writePart("html", html)
 	}
 	// Quoted-printable output never contains "=_", so the content cannot contain the
 	// boundary.
 	boundary := "=_" + notifier.Child("boundary", effectKey)[:32]
-	w.header("Content-Type", fmt.Sprintf("multipart/alternative; boundary=%q", boundary))
+	w.writeHeader("Content-Type", fmt.Sprintf("multipart/alternative; boundary=%q", boundary))
 	w.WriteString(crlf)
 	for _, p := range []struct{ kind, text string }{{"plain", plain}, {"html", html}} {
 		w.WriteString("--" + boundary + crlf)
-		if err := w.part(p.kind, p.text); err != nil {
+		if err := w.writePart(p.kind, p.text); err != nil {
 			return err
 		}
 	}
@@ -285,10 +287,10 @@ func (w *writer) body(c *content, effectKey string, token unsubscribeToken) erro
 	return nil
 }
 
-// part writes one MIME part in quoted-printable encoding.
-func (w *writer) part(kind, text string) error {
-	w.header("Content-Type", "text/"+kind+"; charset=utf-8")
-	w.header("Content-Transfer-Encoding", "quoted-printable")
+// writePart writes one MIME part in quoted-printable encoding.
+func (w *writer) writePart(kind, text string) error {
+	w.writeHeader("Content-Type", "text/"+kind+"; charset=utf-8")
+	w.writeHeader("Content-Transfer-Encoding", "quoted-printable")
 	w.WriteString(crlf)
 	qp := quotedprintable.NewWriter(&w.Buffer)
 	if _, err := qp.Write([]byte(text)); err != nil {

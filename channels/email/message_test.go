@@ -28,14 +28,14 @@ var testDelivery = notifier.Delivery{
 
 func mustWrite(t *testing.T, c content, d notifier.Delivery, fence int64) []byte {
 	t.Helper()
-	m, err := shop.write(&c, &channels.Call{Delivery: &d, Fence: fence})
+	m, err := shop.buildMessage(&c, &channels.Call{Delivery: &d, Fence: fence})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return m.bytes
 }
 
-// A mail that was asked for in advance is not shown as days old.
+// The Date of a scheduled email is its due time, so it does not appear days old.
 func TestWrite_DateIsWhenItIsDue(t *testing.T) {
 	t.Parallel()
 	d := testDelivery
@@ -96,7 +96,7 @@ func TestWrite_RepeatsDifferInAttemptAlone(t *testing.T) {
 
 func TestWrite_From(t *testing.T) {
 	t.Parallel()
-	m, err := shop.write(&content{Subject: "s", Text: "t", From: "Café <eu@other.example>"}, &channels.Call{Delivery: &testDelivery, Fence: 1})
+	m, err := shop.buildMessage(&content{Subject: "s", Text: "t", From: "Café <eu@other.example>"}, &channels.Call{Delivery: &testDelivery, Fence: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,17 +113,17 @@ func TestWrite_From(t *testing.T) {
 	}
 }
 
-// Content that tries to end a part stays content.
-func TestWrite_BoundaryCannotBeHeld(t *testing.T) {
+// Content cannot inject a MIME boundary.
+func TestWrite_BoundaryInjection(t *testing.T) {
 	t.Parallel()
 	text := "--=_" + notifier.Child("boundary", testDelivery.EffectKey)[:32] + "--\n"
-	if got := bodies(t, mustWrite(t, content{Subject: "s", Text: text, HTML: "h"}, testDelivery, 1)); len(got) != 2 || got[0] != text {
+	if got := decodeBodies(t, mustWrite(t, content{Subject: "s", Text: text, HTML: "h"}, testDelivery, 1)); len(got) != 2 || got[0] != text {
 		t.Errorf("got %q", got)
 	}
 }
 
-// bodies decodes the parts of a mail.
-func bodies(t *testing.T, b []byte) []string {
+// decodeBodies returns the decoded parts of an email.
+func decodeBodies(t *testing.T, b []byte) []string {
 	t.Helper()
 	m, err := mail.ReadMessage(bytes.NewReader(b))
 	if err != nil {
@@ -138,7 +138,7 @@ func bodies(t *testing.T, b []byte) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return []string{unix(strings.TrimSuffix(string(text), "\r\n"))}
+		return []string{unixNewlines(strings.TrimSuffix(string(text), "\r\n"))}
 	}
 	var all []string
 	for r := multipart.NewReader(m.Body, params["boundary"]); ; {
@@ -153,11 +153,11 @@ func bodies(t *testing.T, b []byte) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, unix(string(text)))
+		all = append(all, unixNewlines(string(text)))
 	}
 }
 
-func unix(s string) string {
+func unixNewlines(s string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n")
 }
 
@@ -165,7 +165,7 @@ func TestKind_CheckAddress(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 64)
 	for _, tt := range []struct {
-		address, name, field string // field "": it is taken
+		address, name, field string // field is empty for a valid address
 	}{
 		{"ann@example.com", "Ann", ""},
 		{"ann@example.com", "Ännchen \"A\" <x>", ""},
@@ -225,7 +225,7 @@ func TestKind_CheckAddress(t *testing.T) {
 	}
 }
 
-// What cannot be sent to is refused with what can be done about it.
+// The error for an unsupported address includes a remedy.
 func TestKind_CheckAddress_International(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]string{
@@ -248,7 +248,7 @@ func TestKind_Prepare(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		fields map[string]any
-		code   notifier.Code // "": it is taken
+		code   notifier.Code // empty for valid fields
 		field  string
 	}{
 		{"text", map[string]any{"subject": "s", "text": "t"}, "", ""},
@@ -295,9 +295,8 @@ func TestOpening_LeavesTimeForTheDot(t *testing.T) {
 	}
 }
 
-// FuzzHeaders: whatever subject, names and address are taken, the mail has the
-// headers that it should have, they read as what was put in, no line is longer
-// than SMTP carries, and the body is the text.
+// FuzzHeaders checks that any accepted subject, names and address round-trip through the headers,
+// that no line exceeds SMTP's limit, and that the body is unchanged.
 func FuzzHeaders(f *testing.F) {
 	f.Add("Your order", "Ann Lee", "ann@example.com", "Shop <no-reply@example.com>", "Hello")
 	f.Add("Café "+strings.Repeat("long ", 50), "Ännchen", "a+b@sub.example.com", "Café <a@example.com>", ".\n..\n")
@@ -325,7 +324,7 @@ func FuzzHeaders(f *testing.F) {
 		}
 		want := []string{"From", "To", "Subject", "Date", "Message-Id", "X-Delivery", "X-Attempt", "Auto-Submitted", "Mime-Version", "Content-Type"}
 		if c.From == "" {
-			// The account's takes its place.
+			// The account's sender is the default.
 			from = `"Shop" <no-reply@shop.example>`
 		}
 		for _, h := range want {
@@ -350,7 +349,7 @@ func FuzzHeaders(f *testing.F) {
 		if got, err := m.Header.AddressList("From"); err != nil || len(got) != 1 || *got[0] != *wantFrom {
 			t.Errorf("from: got %v %v, want %v", got, err, wantFrom)
 		}
-		if got := bodies(t, b); len(got) != 2 || got[0] != unix(text) || got[1] != unix(text) {
+		if got := decodeBodies(t, b); len(got) != 2 || got[0] != unixNewlines(text) || got[1] != unixNewlines(text) {
 			t.Errorf("bodies: got %q, want %q twice", got, text)
 		}
 	})

@@ -117,8 +117,8 @@ func newTokens(cfg Config) (*tokens, error) {
 	return t, nil
 }
 
-// get returns an access token, fetching a new one if necessary.
-func (t *tokens) get(ctx context.Context) (string, error) {
+// currentToken returns an access token, fetching a new one if necessary.
+func (t *tokens) currentToken(ctx context.Context) (string, error) {
 	if t.file != "" {
 		return readToken(t.file)
 	}
@@ -139,8 +139,8 @@ func (t *tokens) get(ctx context.Context) (string, error) {
 	}
 }
 
-// drop evicts a token that the server rejected, so that the next login fetches a new one.
-func (t *tokens) drop(refused string) {
+// evictToken evicts a token that the server rejected, so that the next login fetches a new one.
+func (t *tokens) evictToken(refused string) {
 	have := <-t.held
 	if have != nil && have.AccessToken == refused {
 		have = nil

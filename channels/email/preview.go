@@ -11,7 +11,7 @@ import (
 // sender is sender@example.com unless the content has its own.
 func Preview(w io.Writer, call *channels.Call) error {
 	s := Sender{from: &mail.Address{Address: "sender@example.com"}}
-	m, err := s.build(call)
+	m, err := s.encodeContent(call)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ func TestReceiptProvider_SetsIDHeader(t *testing.T) {
 		"postmark": {"X-PM-Metadata-delivery", "{id}"},
 		"resend":   {},
 	} {
-		if got, _, errs := (Config{ReceiptProvider: provider}).headers(); got != want || errs != nil {
+		if got, _, errs := (Config{ReceiptProvider: provider}).parseCustomHeaders(); got != want || errs != nil {
 			t.Errorf("%s: got %v and %v, want %v", provider, got, errs, want)
 		}
 	}

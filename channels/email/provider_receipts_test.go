@@ -74,9 +74,9 @@ func TestReceiptProvider_BounceWithAnotherMessageID(t *testing.T) {
 	go func() { _ = server.Serve(listener) }()
 	cfg := email.Config{SMTP: "smtp://" + listener.Addr().String(), TLS: "none", From: "a@example.com"}
 	cfg.ReceiptProvider, cfg.ReceiptSecrets = "postmark", []string{webhookPassword}
-	sender, d := open(t, cfg), small(t)
+	sender, d := openSender(t, cfg), smallDelivery(t)
 	defer sender.Close()
-	result := attempt(t, sender, d, time.Minute, nil)
+	result := sendAttempt(t, sender, d, time.Minute, nil)
 	if result.Outcome != notifier.OutcomeSent || !strings.Contains(result.ProviderStatus, "queued as") {
 		t.Fatalf("got %+v, want sent with a queue ID", result)
 	}

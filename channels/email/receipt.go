@@ -48,24 +48,24 @@ func (s *Sender) Receipts(url string, header http.Header, body []byte) ([]notifi
 	d := json.NewDecoder(bytes.NewReader(textfile.Unmarked(body)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&e); err != nil {
-		return nil, invalid("body", "must be a JSON object with delivery, event, status and at: %v", err)
+		return nil, invalidField("body", "must be a JSON object with delivery, event, status and at: %v", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, invalid("body", "must contain exactly one JSON object")
+		return nil, invalidField("body", "must contain exactly one JSON object")
 	}
-	r, err := e.receipt()
+	r, err := e.toReceipt()
 	if err != nil {
 		return nil, err
 	}
 	return []notifier.Receipt{r}, nil
 }
 
-func (e *event) receipt() (r notifier.Receipt, err error) {
+func (e *event) toReceipt() (r notifier.Receipt, err error) {
 	if r.Delivery, err = notifier.ParseDeliveryID(e.Delivery); err != nil {
-		return r, invalid("delivery", "must be the delivery ID (dlv_…) from the email's X-Delivery header")
+		return r, invalidField("delivery", "must be the delivery ID (dlv_…) from the email's X-Delivery header")
 	}
 	if e.Status != "" && !enhancedStatus.MatchString(e.Status) {
-		return r, invalid("status", "must be an enhanced status code such as 5.1.1")
+		return r, invalidField("status", "must be an enhanced status code such as 5.1.1")
 	}
 	r.At, r.ProviderStatus = e.At, e.Event
 	if e.Status != "" {
@@ -77,16 +77,16 @@ func (e *event) receipt() (r notifier.Receipt, err error) {
 	case "complained":
 		r.State, r.Complaint = notifier.StateDelivered, true
 	case "bounced":
-		r.State, r.Reason = notifier.StateRejected, bounced(e.Status)
+		r.State, r.Reason = notifier.StateRejected, bounceReason(e.Status)
 	default:
-		return r, invalid("event", "invalid value %q: must be delivered, bounced or complained", e.Event)
+		return r, invalidField("event", "invalid value %q: must be delivered, bounced or complained", e.Event)
 	}
 	return r, nil
 }
 
-// bounced returns the failure reason for a bounce's status code, such as 5.1.1. A code
+// bounceReason returns the failure reason for a bounce's status code, such as 5.1.1. A code
 // that marks the address as invalid in an SMTP reply also does so in a bounce.
-func bounced(status string) notifier.Reason {
+func bounceReason(status string) notifier.Reason {
 	for _, r := range replies {
 		c := r.enhanced
 		if c != (smtp.EnhancedCode{}) && status == fmt.Sprintf("%d.%d.%d", c[0], c[1], c[2]) && r.outcome == notifier.OutcomeInvalidAddress {
@@ -96,7 +96,7 @@ func bounced(status string) notifier.Reason {
 	return notifier.ReasonRefused
 }
 
-func invalid(field, format string, args ...any) error {
+func invalidField(field, format string, args ...any) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: fmt.Sprintf(format, args...)}
 }
 

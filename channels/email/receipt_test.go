@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The secrets of an account that is exchanging one, and one that is nobody's.
+// The two secrets of an account during a rotation, and an unrelated one.
 var (
 	oldSecret, newSecret = secretOf("o"), secretOf("n")
 	foreignSecret        = secretOf("x")
@@ -25,7 +25,7 @@ func secretOf(s string) string {
 	return "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat(s, 32)))
 }
 
-func receiver(t *testing.T, secrets ...string) *Sender {
+func newReceiver(t *testing.T, secrets ...string) *Sender {
 	t.Helper()
 	s, err := New(Config{SMTP: "smtp://127.0.0.1", TLS: tlsNone, From: "a@example.com", ReceiptSecrets: secrets})
 	if err != nil {
@@ -35,8 +35,8 @@ func receiver(t *testing.T, secrets ...string) *Sender {
 	return s
 }
 
-// reported has a call signed by the library that Standard Webhooks gives out.
-func reported(t *testing.T, secret, body string, at time.Time) http.Header {
+// signCallback signs a callback with the reference library of Standard Webhooks.
+func signCallback(t *testing.T, secret, body string, at time.Time) http.Header {
 	t.Helper()
 	hook, err := standardwebhooks.NewWebhook(secret)
 	if err != nil {
@@ -51,7 +51,7 @@ func reported(t *testing.T, secret, body string, at time.Time) http.Header {
 
 func TestReceipts(t *testing.T) {
 	t.Parallel()
-	s, id := receiver(t, newSecret, oldSecret), testDelivery.ID
+	s, id := newReceiver(t, newSecret, oldSecret), testDelivery.ID
 	at := time.Date(2026, 12, 1, 9, 0, 3, 0, time.UTC)
 	for body, want := range map[string]notifier.Receipt{
 		`"event":"delivered"`:                             {State: notifier.StateDelivered, ProviderStatus: "delivered"},
@@ -65,7 +65,7 @@ func TestReceipts(t *testing.T) {
 	} {
 		body, want.Delivery = `{"delivery":"`+id.String()+`",`+body+`}`, id
 		for _, secret := range []string{oldSecret, newSecret} {
-			got, err := s.Receipts("", reported(t, secret, body, time.Now()), []byte(body))
+			got, err := s.Receipts("", signCallback(t, secret, body, time.Now()), []byte(body))
 			if diff := cmp.Diff([]notifier.Receipt{want}, got); err != nil || diff != "" {
 				t.Errorf("%s: %v (-want +got):\n%s", body, err, diff)
 			}
@@ -75,10 +75,10 @@ func TestReceipts(t *testing.T) {
 
 func TestReceipts_Refused(t *testing.T) {
 	t.Parallel()
-	s, now := receiver(t, newSecret), time.Now()
+	s, now := newReceiver(t, newSecret), time.Now()
 	good := `{"delivery":"` + testDelivery.ID.String() + `","event":"bounced"}`
 	header := func(change func(http.Header)) http.Header {
-		h := reported(t, newSecret, good, now)
+		h := signCallback(t, newSecret, good, now)
 		change(h)
 		return h
 	}
@@ -89,16 +89,16 @@ func TestReceipts_Refused(t *testing.T) {
 		body   string
 		field  string
 	}{
-		"no secret":         {receiver(t), reported(t, newSecret, good, now), good, signature},
-		"another's secret":  {s, reported(t, foreignSecret, good, now), good, signature},
-		"another body":      {s, reported(t, newSecret, good, now), good + " ", signature},
+		"no secret":         {newReceiver(t), signCallback(t, newSecret, good, now), good, signature},
+		"another's secret":  {s, signCallback(t, foreignSecret, good, now), good, signature},
+		"another body":      {s, signCallback(t, newSecret, good, now), good + " ", signature},
 		"another id":        {s, header(func(h http.Header) { h.Set("Webhook-Id", "evt_2") }), good, signature},
 		"another time":      {s, header(func(h http.Header) { h.Set(timestamp, strconv.FormatInt(now.Unix()-1, 10)) }), good, signature},
 		"no signature":      {s, header(func(h http.Header) { h.Del(signature) }), good, signature},
 		"no id":             {s, header(func(h http.Header) { h.Del("Webhook-Id") }), good, "Webhook-Id"},
 		"no time":           {s, header(func(h http.Header) { h.Del(timestamp) }), good, timestamp},
-		"an old one again":  {s, reported(t, newSecret, good, now.Add(-6*time.Minute)), good, timestamp},
-		"one from tomorrow": {s, reported(t, newSecret, good, now.Add(24*time.Hour)), good, timestamp},
+		"an old one again":  {s, signCallback(t, newSecret, good, now.Add(-6*time.Minute)), good, timestamp},
+		"one from tomorrow": {s, signCallback(t, newSecret, good, now.Add(24*time.Hour)), good, timestamp},
 	} {
 		_, err := tc.by.Receipts("", tc.header, []byte(tc.body))
 		var e *notifier.Error
@@ -114,7 +114,7 @@ func TestReceipts_Refused(t *testing.T) {
 		strings.Replace(good, `"event"`, `"at":"yesterday","event"`, 1):        "body",
 		strings.Replace(good, `"event":"bounced"`, `"event":["delivered"]`, 1): "body",
 	} {
-		_, err := s.Receipts("", reported(t, newSecret, body, now), []byte(body))
+		_, err := s.Receipts("", signCallback(t, newSecret, body, now), []byte(body))
 		var e *notifier.Error
 		if !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != field {
 			t.Errorf("%s: got %v, want invalid on %s", body, err, field)

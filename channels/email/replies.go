@@ -159,7 +159,7 @@ func classifyError(ctx context.Context, at stage, err error, to string) channels
 	var res channels.Result
 	if reply, ok := errors.AsType[*smtp.SMTPError](err); ok {
 		res = classifyReply(at, reply, to)
-		res.ProviderStatus = channels.ShortStatus(redact(status(reply), to))
+		res.ProviderStatus = channels.ShortStatus(redactMailbox(formatReply(reply), to))
 		return res
 	}
 	res.ProviderStatus = channels.ShortStatus(err.Error())
@@ -183,8 +183,8 @@ func classifyError(ctx context.Context, at stage, err error, to string) channels
 	return res
 }
 
-// redact masks the recipient address, which many servers echo in their replies.
-func redact(text, mailbox string) string {
+// redactMailbox masks the recipient address, which many servers echo in their replies.
+func redactMailbox(text, mailbox string) string {
 	if mailbox == "" {
 		return text
 	}
@@ -196,8 +196,8 @@ func redact(text, mailbox string) string {
 	return regexp.MustCompile(pattern).ReplaceAllLiteralString(text, notifier.Redact(mailbox))
 }
 
-// status formats a reply on one line.
-func status(e *smtp.SMTPError) string {
+// formatReply formats a reply on one line.
+func formatReply(e *smtp.SMTPError) string {
 	message := strings.ReplaceAll(e.Message, "\n", " ")
 	if c := e.EnhancedCode; c[0] > 0 {
 		return fmt.Sprintf("%d %d.%d.%d %s", e.Code, c[0], c[1], c[2], message)

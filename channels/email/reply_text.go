@@ -203,7 +203,7 @@ func accountFault(at stage, reply *smtp.SMTPError, recipient string) (f fault, o
 	// Some servers, including Microsoft 365, stop sending when the sender's mailbox is full.
 	senderFull := full && reply.Code/100 == 5 &&
 		(at < stageRcpt && !strings.Contains(text, "storage") || strings.Contains(text, "storedrv-submission"))
-	namesRecipient := code[0] == 1 || code[0] == 2 || mailboxText.MatchString(text) || redact(reply.Message, recipient) != reply.Message
+	namesRecipient := code[0] == 1 || code[0] == 2 || mailboxText.MatchString(text) || redactMailbox(reply.Message, recipient) != reply.Message
 	if senderFull || stoppedAccountText.MatchString(text) && !namesRecipient {
 		return fault{reason: notifier.ReasonBadCredentials}, true
 	}

@@ -58,11 +58,11 @@ func New(cfg Config) (*Sender, error) {
 		return nil, wrong[0]
 	}
 	s := &Sender{}
-	s.server, _ = cfg.server() // validated above
+	s.server, _ = cfg.parseServer() // validated above
 	if err := s.configureReceipts(cfg); err != nil {
 		return nil, err
 	}
-	s.id, s.key, _ = cfg.headers()
+	s.id, s.key, _ = cfg.parseCustomHeaders()
 	var err error
 	if s.from, err = parseMailbox(cfg.From); err != nil {
 		return nil, err
@@ -104,16 +104,16 @@ func (s *Sender) Close() error {
 // Send makes one delivery attempt. It reports the email as sent only if the server
 // confirms that it accepted the complete message.
 func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result {
-	m, refused := s.prepare(call)
+	m, refused := s.prepareMessage(call)
 	if refused != nil {
 		return *refused
 	}
 	// Connecting and transmitting the email get only part of the timeout, to leave time
 	// for the server's confirmation. A timeout during those steps is safe, because the
 	// server discards an incomplete email.
-	open, cancel := opening(ctx)
+	open, cancel := transmitContext(ctx)
 	defer cancel()
-	c, at, err := s.begin(open, m)
+	c, at, err := s.beginTransaction(open, m)
 	if err != nil {
 		call.Guard.ProveUnsent()
 		res := classifyError(ctx, at, err, m.to)
@@ -128,7 +128,7 @@ func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result 
 		res.ProviderID = ""
 	}
 	if ok {
-		s.keep(c)
+		s.releaseSession(c)
 	} else {
 		c.close()
 	}
@@ -141,14 +141,14 @@ func (s *Sender) templateSenderRejected(res *channels.Result, from string, at st
 	return from != s.from.Address && res.Reason == notifier.ReasonBadCredentials && (res.AddressOnly || at == stageMail)
 }
 
-func (s *Sender) prepare(call *channels.Call) (*message, *channels.Result) {
+func (s *Sender) prepareMessage(call *channels.Call) (*message, *channels.Result) {
 	d := call.Delivery
 	if err := (Kind{}).CheckAddress(d.Address); err != nil {
 		call.Guard.ProveUnsent()
 		return nil, &channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
 			ProviderStatus: "invalid email address"}
 	}
-	m, err := s.build(call)
+	m, err := s.encodeContent(call)
 	if err != nil {
 		call.Guard.ProveUnsent()
 		return nil, &channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent,
@@ -157,8 +157,8 @@ func (s *Sender) prepare(call *channels.Call) (*message, *channels.Result) {
 	return m, nil
 }
 
-// build validates the stored content and encodes it.
-func (s *Sender) build(call *channels.Call) (*message, error) {
+// encodeContent validates the stored content and encodes it.
+func (s *Sender) encodeContent(call *channels.Call) (*message, error) {
 	var c content
 	if err := json.Unmarshal(call.Delivery.Content, &c); err != nil {
 		return nil, err
@@ -166,12 +166,12 @@ func (s *Sender) build(call *channels.Call) (*message, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	return s.write(&c, call)
+	return s.buildMessage(&c, call)
 }
 
-// opening returns the context for connecting, logging in and transmitting an email. It
+// transmitContext returns the context for connecting, logging in and transmitting an email. It
 // expires before ctx, to leave time for the server's confirmation.
-func opening(ctx context.Context) (context.Context, context.CancelFunc) {
+func transmitContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return context.WithTimeout(ctx, openTimeout)
@@ -183,12 +183,12 @@ func openingTime(total time.Duration) time.Duration {
 	return min(total/2, max(total-dotTimeout, openTimeout))
 }
 
-// begin returns a session that is ready for the message content. If MAIL reveals that the
+// beginTransaction returns a session that is ready for the message content. If MAIL reveals that the
 // server closed a pooled connection, begin retries on a new one, which is safe because
 // nothing has been sent.
-func (s *Sender) begin(ctx context.Context, m *message) (*session, stage, error) {
-	if c := s.take(); c != nil {
-		at, err := c.envelope(ctx, m)
+func (s *Sender) beginTransaction(ctx context.Context, m *message) (*session, stage, error) {
+	if c := s.takeSession(); c != nil {
+		at, err := c.sendEnvelope(ctx, m)
 		if err == nil {
 			return c, at, nil
 		}
@@ -201,16 +201,16 @@ func (s *Sender) begin(ctx context.Context, m *message) (*session, stage, error)
 	if err != nil {
 		return nil, at, err
 	}
-	if at, err = c.envelope(ctx, m); err != nil {
+	if at, err = c.sendEnvelope(ctx, m); err != nil {
 		c.close()
 		return nil, at, err
 	}
 	return c, at, nil
 }
 
-// take removes the most recently used connection from the pool. It returns nil if none is
+// takeSession removes the most recently used connection from the pool. It returns nil if none is
 // available.
-func (s *Sender) take() *session {
+func (s *Sender) takeSession() *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.idle) > 0 {
@@ -223,8 +223,8 @@ func (s *Sender) take() *session {
 	return nil
 }
 
-// keep returns a connection to the pool, or closes it if the pool is full or closed.
-func (s *Sender) keep(c *session) {
+// releaseSession returns a connection to the pool, or closes it if the pool is full or closed.
+func (s *Sender) releaseSession(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.idle) >= maxIdle {
@@ -235,9 +235,9 @@ func (s *Sender) keep(c *session) {
 	s.idle = append(s.idle, c)
 }
 
-// sent builds the result for an accepted message, including the server's message ID.
-func sent(r *smtp.DataResponse, to string) channels.Result {
-	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + redact(r.StatusText, to))}
+// sentResult builds the result for an accepted message, including the server's message ID.
+func sentResult(r *smtp.DataResponse, to string) channels.Result {
+	res := channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: channels.ShortStatus("250 " + redactMailbox(r.StatusText, to))}
 	for _, form := range queued {
 		if m := form.FindStringSubmatch(r.StatusText); m != nil && !strings.EqualFold(m[1], to) {
 			res.ProviderID = channels.ShortStatus(strings.TrimRight(m[1], ".,;"))

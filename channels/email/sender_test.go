@@ -28,7 +28,7 @@ func startServer(t *testing.T) *simulate.Server {
 	return s
 }
 
-func delivery(t *testing.T, fields map[string]any) *notifier.Delivery {
+func newDelivery(t *testing.T, fields map[string]any) *notifier.Delivery {
 	t.Helper()
 	c, err := email.Kind{}.Prepare(fields)
 	if err != nil {
@@ -42,28 +42,28 @@ func delivery(t *testing.T, fields map[string]any) *notifier.Delivery {
 	}
 }
 
-func small(t *testing.T) *notifier.Delivery {
+func smallDelivery(t *testing.T) *notifier.Delivery {
 	t.Helper()
-	return delivery(t, map[string]any{"subject": "Hello", "text": "Hello"})
+	return newDelivery(t, map[string]any{"subject": "Hello", "text": "Hello"})
 }
 
-func attempt(t *testing.T, s *email.Sender, d *notifier.Delivery, timeout time.Duration, look func() error) channels.Result {
+func sendAttempt(t *testing.T, s *email.Sender, d *notifier.Delivery, timeout time.Duration, look func() error) channels.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: 1, Guard: &channels.Guard{Look: look}})
 }
 
-// A mail that is larger than what the network holds breaks in the content when
-// the server closes: the dot never left, whoever asks.
+// If the server closes during an email that exceeds the socket buffers, the final dot was provably
+// not sent.
 func TestSend_BreaksInTheContent(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	s.SetFaults([]simulate.Fault{{Kind: simulate.FaultCloseBeforeDot}})
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	looked := false
-	got := attempt(t, sender, delivery(t, map[string]any{"subject": "Hello", "text": strings.Repeat("0123456789\n", 900_000)}),
+	got := sendAttempt(t, sender, newDelivery(t, map[string]any{"subject": "Hello", "text": strings.Repeat("0123456789\n", 900_000)}),
 		2*time.Minute, func() error { looked = true; return nil })
 	if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonUnreachable {
 		t.Errorf("got %+v, want not_sent, unreachable", got)
@@ -73,14 +73,13 @@ func TestSend_BreaksInTheContent(t *testing.T) {
 	}
 }
 
-// The gate is asked when the server has all but the end of the mail; refused,
-// the mail is taken back.
-func TestSend_GateRefusesALargeMail(t *testing.T) {
+// The pre-send check runs just before the final dot. If it fails, the email is aborted.
+func TestSend_GuardBlocksLargeEmail(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
-	got := attempt(t, sender, delivery(t, map[string]any{"subject": "Hello", "text": strings.Repeat("0123456789\n", 100_000)}),
+	got := sendAttempt(t, sender, newDelivery(t, map[string]any{"subject": "Hello", "text": strings.Repeat("0123456789\n", 100_000)}),
 		2*time.Minute, func() error { return errors.New("too late") })
 	if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonGate {
 		t.Errorf("got %+v, want not_sent, gate", got)
@@ -90,19 +89,19 @@ func TestSend_GateRefusesALargeMail(t *testing.T) {
 	}
 }
 
-// An attempt that is cancelled while it waits for the reply to the dot ends at
-// once, and nobody knows what became of the mail.
+// An attempt that is cancelled while awaiting the reply to the dot ends at once with an unknown
+// outcome.
 func TestSend_CancelledAfterTheDot(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	s.SetFaults([]simulate.Fault{{Kind: simulate.FaultHang}})
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan channels.Result, 1)
 	go func() {
-		done <- sender.Send(ctx, &channels.Call{Delivery: small(t), Fence: 1, Guard: &channels.Guard{}})
+		done <- sender.Send(ctx, &channels.Call{Delivery: smallDelivery(t), Fence: 1, Guard: &channels.Guard{}})
 	}()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -115,8 +114,7 @@ func TestSend_CancelledAfterTheDot(t *testing.T) {
 	}
 }
 
-// proxy forwards connections, ending TLS where it is given a configuration,
-// and counts them. cut closes those that are open.
+// proxy forwards and counts connections, terminating TLS if it has a configuration.
 type proxy struct {
 	net.Listener
 	to  string
@@ -134,7 +132,7 @@ func startProxy(t *testing.T, to string, c *tls.Config) *proxy {
 		t.Fatal(err)
 	}
 	p := &proxy{Listener: l, to: to, tls: c}
-	t.Cleanup(func() { _ = l.Close(); p.cut() })
+	t.Cleanup(func() { _ = l.Close(); p.closeConnections() })
 	go func() {
 		for {
 			nc, err := l.Accept()
@@ -165,7 +163,7 @@ func (p *proxy) forward(nc net.Conn) {
 	_ = nc.Close()
 }
 
-func (p *proxy) cut() {
+func (p *proxy) closeConnections() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.open {
@@ -180,26 +178,26 @@ func (p *proxy) connections() int {
 	return p.count
 }
 
-// Mails share a connection; one that the server has closed meanwhile is
-// replaced, and the mail is received once.
+// Emails share a connection. One that the server has closed is replaced without causing a
+// duplicate.
 func TestSend_KeepsConnections(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	p := startProxy(t, s.SMTPAddr(), nil)
-	cfg := account(s)
+	cfg := simulatedAccount(s)
 	cfg.Endpoint = "smtp://" + p.Addr().String()
-	sender := open(t, cfg)
+	sender := openSender(t, cfg)
 	defer sender.Close()
 	for i := range 3 {
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 			t.Fatalf("mail %d: got %+v, want sent", i, got)
 		}
 	}
 	if n := p.connections(); n != 1 {
 		t.Errorf("three mails took %d connections, want 1", n)
 	}
-	p.cut()
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+	p.closeConnections()
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 		t.Errorf("after the cut: got %+v, want sent", got)
 	}
 	if n := p.connections(); n != 2 {
@@ -210,17 +208,17 @@ func TestSend_KeepsConnections(t *testing.T) {
 	}
 }
 
-// A farewell on a kept connection is answered by another connection.
-func TestSend_FarewellBetweenMails(t *testing.T) {
+// The sender reconnects if the server closes a pooled connection with 421.
+func TestSend_ServerClosesPooledConnection(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 		t.Fatalf("got %+v, want sent", got)
 	}
 	s.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Channel: "email", Stage: simulate.StageMail, Status: 421, Times: 1}})
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 		t.Errorf("got %+v, want sent", got)
 	}
 }
@@ -235,7 +233,7 @@ func TestSend_TLS(t *testing.T) {
 	}
 	implicit := startProxy(t, email.Plain(t, s), &tls.Config{Certificates: []tls.Certificate{cert}})
 	with := func(mode, ca, addr string) email.Config {
-		c := account(s)
+		c := simulatedAccount(s)
 		c.TLS, c.CAFile = mode, ca
 		if addr != "" {
 			c.Endpoint = "smtp://" + addr
@@ -255,10 +253,10 @@ func TestSend_TLS(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			sender := open(t, tt.cfg)
+			sender := openSender(t, tt.cfg)
 			defer sender.Close()
-			for range 2 { // on a fresh connection, and on a kept one
-				if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != tt.want {
+			for range 2 { // on a new and on a pooled connection
+				if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != tt.want {
 					t.Errorf("got %+v, want %v", got, tt.want)
 				}
 			}
@@ -266,21 +264,20 @@ func TestSend_TLS(t *testing.T) {
 	}
 }
 
-// Replies without text are read in every part of the dialogue: before STARTTLS and
-// after it, and at the commands of a check.
+// Replies without text are accepted before and after STARTTLS, and during a live check.
 func TestSend_RepliesWithoutText(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	s.SetFaults([]simulate.Fault{{Kind: simulate.FaultTerse}})
-	cfg := account(s)
+	cfg := simulatedAccount(s)
 	cfg.TLS, cfg.CAFile = "starttls", s.Files().CAFile
-	sender := open(t, cfg)
+	sender := openSender(t, cfg)
 	defer sender.Close()
 	if err := sender.Check(t.Context()); err != nil {
 		t.Errorf("check: %v", err)
 	}
-	for range 2 { // on a fresh connection, and on a kept one
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+	for range 2 { // on a new and on a pooled connection
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 			t.Errorf("got %+v, want sent", got)
 		}
 	}
@@ -289,7 +286,7 @@ func TestSend_RepliesWithoutText(t *testing.T) {
 	}
 }
 
-// A server without STARTTLS is not given the password, nor the mail.
+// A server without STARTTLS receives neither the password nor the email.
 func TestSend_StartTLSIsRequired(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -313,9 +310,9 @@ func TestSend_StartTLSIsRequired(t *testing.T) {
 		heard <- string(b[n : n+m])
 	}()
 	u := url.URL{Scheme: "smtp", User: url.UserPassword("user", "secret"), Host: l.Addr().String()}
-	sender := open(t, email.Config{SMTP: u.String(), From: "no-reply@example.com"})
+	sender := openSender(t, email.Config{SMTP: u.String(), From: "no-reply@example.com"})
 	defer sender.Close()
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeNotSent {
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeNotSent {
 		t.Errorf("got %+v, want not_sent", got)
 	}
 	if got := <-heard; !strings.HasPrefix(got, "EHLO ") || strings.Contains(got, "localhost") {
@@ -326,12 +323,12 @@ func TestSend_StartTLSIsRequired(t *testing.T) {
 	}
 }
 
-// Servers repeat the mailbox, in letters of their own, and the status is shown to
-// more people than may see it.
+// Servers echo the recipient, in any case. The status must redact it, because it is shown to users
+// who may not see addresses.
 func TestSend_StatusWithoutTheMailbox(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	for _, tt := range []struct {
 		stage, reason, want string
@@ -341,17 +338,17 @@ func TestSend_StatusWithoutTheMailbox(t *testing.T) {
 		{simulate.StageDot, "2.0.0 <ann@example.com> Ok", "250 2.0.0 <a…m> Ok", 250},
 	} {
 		s.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Channel: "email", Stage: tt.stage, Status: tt.status, Reason: tt.reason, Times: 1}})
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.ProviderStatus != tt.want {
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.ProviderStatus != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.stage, got.ProviderStatus, tt.want)
 		}
 	}
 }
 
-// Refused for a sender that only one template has, the others go on.
+// Rejecting one template's sender does not block the account's other emails.
 func TestSend_SenderRefused(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	for from, alone := range map[string]bool{"": false, "Digest <digest@example.net>": true} {
 		s.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Channel: "email", Stage: simulate.StageMail, Status: 553, Reason: "5.7.1 Not owned by user", Times: 1}})
@@ -359,17 +356,17 @@ func TestSend_SenderRefused(t *testing.T) {
 		if from != "" {
 			fields["from"] = from
 		}
-		if got := attempt(t, sender, delivery(t, fields), 2*time.Minute, nil); got.Reason != notifier.ReasonBadCredentials || got.AddressOnly != alone {
+		if got := sendAttempt(t, sender, newDelivery(t, fields), 2*time.Minute, nil); got.Reason != notifier.ReasonBadCredentials || got.AddressOnly != alone {
 			t.Errorf("from %q: got %+v, want bad_credentials, of it alone: %v", from, got, alone)
 		}
 	}
 }
 
-// What servers call the mail is kept: by that they find it in their logs and events.
+// The server's message ID is recorded, because its logs and events refer to it.
 func TestSend_ReportsTheServersID(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	for reply, want := range map[string]string{
 		"2.0.0 Ok: queued as 4F2A1":                                       "4F2A1",
@@ -383,7 +380,7 @@ func TestSend_ReportsTheServersID(t *testing.T) {
 		"2.0.0 Ok":                   "",
 	} {
 		s.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Channel: "email", Stage: simulate.StageDot, Status: 250, Reason: reply}})
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent || got.ProviderID != want {
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent || got.ProviderID != want {
 			t.Errorf("%s: got %+v, want sent, %q", reply, got, want)
 		}
 	}
@@ -393,7 +390,7 @@ func TestSend_ReportsTheServersID(t *testing.T) {
 func TestSend_QuotedLocalPart(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	sender := open(t, account(s))
+	sender := openSender(t, simulatedAccount(s))
 	defer sender.Close()
 	for address, want := range map[string]string{
 		`"ann..b."@example.com`:   `"ann..b."@example.com`,
@@ -402,9 +399,9 @@ func TestSend_QuotedLocalPart(t *testing.T) {
 		`"a\nn"@example.com`:      `ann@example.com`,
 		`".ann"@bücher.example`:   `".ann"@xn--bcher-kva.example`,
 	} {
-		d := delivery(t, map[string]any{"subject": "Hello", "text": "Hello", "from": address, "reply_to": "Ann <" + address + ">"})
+		d := newDelivery(t, map[string]any{"subject": "Hello", "text": "Hello", "from": address, "reply_to": "Ann <" + address + ">"})
 		d.Address.Value = address
-		if got := attempt(t, sender, d, 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+		if got := sendAttempt(t, sender, d, 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 			t.Fatalf("%s: got %+v, want sent", address, got)
 		}
 		effects := s.Effects()
@@ -413,9 +410,9 @@ func TestSend_QuotedLocalPart(t *testing.T) {
 		}
 	}
 	s.SetFaults([]simulate.Fault{{Kind: simulate.FaultReply, Stage: simulate.StageRcpt, Status: 550, Reason: "5.1.1 <ann..b.@example.com>"}})
-	d := small(t)
+	d := smallDelivery(t)
 	d.Address.Value = `"ann..b."@example.com`
-	if got := attempt(t, sender, d, 2*time.Minute, nil); strings.Contains(got.ProviderStatus, "ann..b") {
+	if got := sendAttempt(t, sender, d, 2*time.Minute, nil); strings.Contains(got.ProviderStatus, "ann..b") {
 		t.Errorf("got %q, want the address redacted", got.ProviderStatus)
 	}
 }

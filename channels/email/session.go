@@ -134,8 +134,8 @@ func helloName(host, from string) string {
 	return domain
 }
 
-// envelope sends MAIL, RCPT and DATA.
-func (c *session) envelope(ctx context.Context, m *message) (stage, error) {
+// sendEnvelope sends MAIL, RCPT and DATA.
+func (c *session) sendEnvelope(ctx context.Context, m *message) (stage, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.wire.Close() })
 	defer stop()
 	if err := c.client.Mail(m.from, &smtp.MailOptions{Size: m.size()}); err != nil {
@@ -172,13 +172,13 @@ func (c *session) deliver(ctx, open context.Context, g *channels.Guard, m *messa
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate,
 			ProviderStatus: channels.ShortStatus(err.Error())}, false
 	}
-	return c.dot(ctx, m.to)
+	return c.sendFinalDot(ctx, m.to)
 }
 
-// dot sends any buffered content and the "." line that completes the email, then reads
+// sendFinalDot sends any buffered content and the "." line that completes the email, then reads
 // the server's reply. If the write is incomplete, the email was not sent. If the write
 // succeeds but no reply arrives, the outcome is unknown.
-func (c *session) dot(ctx context.Context, to string) (channels.Result, bool) {
+func (c *session) sendFinalDot(ctx context.Context, to string) (channels.Result, bool) {
 	stop := context.AfterFunc(ctx, func() { _ = c.wire.Close() })
 	c.wire.reading, c.wire.torn = false, false
 	r, err := c.data.CloseWithResponse()
@@ -186,7 +186,7 @@ func (c *session) dot(ctx context.Context, to string) (channels.Result, bool) {
 	switch {
 	case err == nil:
 		c.used = true
-		return sent(r, to), usable
+		return sentResult(r, to), usable
 	case c.wire.torn:
 		return classifyError(ctx, stageContent, err, to), false
 	}

@@ -20,9 +20,9 @@ func TestHelloName(t *testing.T) {
 	}
 }
 
-// The dot that could not be written did not leave, although the gate was
-// passed; what had left of the mail is taken back by the end of the connection.
-func TestDeliver_DotDoesNotLeave(t *testing.T) {
+// If the final dot cannot be written, the email is not sent, although the guard authorized it.
+// Closing the connection aborts the partial content.
+func TestDeliver_DotWriteFails(t *testing.T) {
 	t.Parallel()
 	sim, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -42,11 +42,11 @@ func TestDeliver_DotDoesNotLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := &message{from: "a@shop.example", to: "ann@example.com", bytes: mustWrite(t, content{Subject: "s", Text: "t"}, testDelivery, 1)}
-		c, _, err := s.begin(t.Context(), m)
+		c, _, err := s.beginTransaction(t.Context(), m)
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The look is the last moment before the dot.
+		// The pre-send check is the last step before the dot.
 		g := &channels.Guard{Look: func() error { return c.wire.Close() }}
 		got, usable := c.deliver(t.Context(), t.Context(), g, m)
 		if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonUnreachable || usable {

@@ -15,26 +15,25 @@ import (
 	"github.com/notifier/notifier/channels/email"
 )
 
-// spoken is a mail server that replies word for word as a test says, by the command, or
-// "greeting" and "." for what is none. After hangUp, or a line without an end, it closes
-// the connection.
-type spoken struct {
+// scriptedServer is an SMTP server with fixed replies, keyed by command, "greeting" or ".". It
+// closes the connection after hangUp or an unterminated line.
+type scriptedServer struct {
 	net.Listener
 	replies map[string]string
-	// mails counts those whose final dot it has read.
+	// mails counts the emails whose final dot was read.
 	mails atomic.Int32
 }
 
 const hangUp = "\n(hangs up)"
 
-func speak(t *testing.T, replies map[string]string) *spoken {
+func startScriptedServer(t *testing.T, replies map[string]string) *scriptedServer {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	s := &spoken{Listener: l, replies: map[string]string{
+	s := &scriptedServer{Listener: l, replies: map[string]string{
 		"greeting": "220 mail.example ESMTP\r\n", "EHLO": "250-mail.example\r\n250 AUTH PLAIN\r\n", "AUTH": "235 2.7.0 Ok\r\n",
 		"MAIL": "250 2.1.0 Ok\r\n", "RCPT": "250 2.1.5 Ok\r\n", "DATA": "354 Go on\r\n", ".": "250 2.0.0 Ok\r\n",
 	}}
@@ -45,13 +44,13 @@ func speak(t *testing.T, replies map[string]string) *spoken {
 			if err != nil {
 				return
 			}
-			go s.talk(nc)
+			go s.serveConn(nc)
 		}
 	}()
 	return s
 }
 
-func (s *spoken) talk(nc net.Conn) {
+func (s *scriptedServer) serveConn(nc net.Conn) {
 	defer nc.Close()
 	in, said := bufio.NewReader(nc), "greeting"
 	for {
@@ -79,8 +78,8 @@ func (s *spoken) talk(nc net.Conn) {
 	}
 }
 
-// Whatever the form of a yes, the mail is sent, once, and so is the next.
-func TestSend_EveryFormOfAYes(t *testing.T) {
+// Every form of a success reply sends the email once and leaves the sender usable.
+func TestSend_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	for name, replies := range map[string]map[string]string{
 		"digits alone":                    {"greeting": "220\r\n", "AUTH": "235\r\n", "MAIL": "250\r\n", "RCPT": "250\r\n", "DATA": "354\r\n", ".": "250\r\n"},
@@ -100,12 +99,12 @@ func TestSend_EveryFormOfAYes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := speak(t, replies)
+			s := startScriptedServer(t, replies)
 			u := url.URL{Scheme: "smtp", User: url.UserPassword("user", "secret"), Host: s.Addr().String()}
-			sender := open(t, email.Config{SMTP: u.String(), TLS: "none", From: "no-reply@example.com"})
+			sender := openSender(t, email.Config{SMTP: u.String(), TLS: "none", From: "no-reply@example.com"})
 			defer sender.Close()
 			for n := int32(1); n <= 2; n++ {
-				if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent || s.mails.Load() != n {
+				if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent || s.mails.Load() != n {
 					t.Errorf("mail %d: got %+v and %d mails at the server", n, got, s.mails.Load())
 				}
 			}
@@ -113,14 +112,14 @@ func TestSend_EveryFormOfAYes(t *testing.T) {
 	}
 }
 
-// A reply that begins with a yes and ends with a no is neither: the mail may have been taken.
-func TestSend_ReplyOfTwoMinds(t *testing.T) {
+// A multiline reply that starts with success and ends with failure is an unknown outcome.
+func TestSend_ContradictoryReply(t *testing.T) {
 	t.Parallel()
-	s := speak(t, map[string]string{".": "250-2.0.0 Ok\r\n554 5.7.1 Blocked\r" + hangUp})
+	s := startScriptedServer(t, map[string]string{".": "250-2.0.0 Ok\r\n554 5.7.1 Blocked\r" + hangUp})
 	u := url.URL{Scheme: "smtp", User: url.UserPassword("user", "secret"), Host: s.Addr().String()}
-	sender := open(t, email.Config{SMTP: u.String(), TLS: "none", From: "no-reply@example.com"})
+	sender := openSender(t, email.Config{SMTP: u.String(), TLS: "none", From: "no-reply@example.com"})
 	defer sender.Close()
-	if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeUnknown {
+	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeUnknown {
 		t.Errorf("got %+v, want unknown", got)
 	}
 }

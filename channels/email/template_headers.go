@@ -17,14 +17,14 @@ const maxHeaderValue = 900
 func (c *content) setHeaders(field any) error {
 	headers, ok := field.(map[string]any)
 	if !ok && field != nil {
-		return failed("headers", "must be a mapping of header names to values")
+		return templateError("headers", "must be a mapping of header names to values")
 	}
 	c.Headers = make(map[string]string, len(headers))
 	for name, v := range headers {
 		switch v.(type) {
 		case nil:
 		case []any, map[string]any:
-			return failed("headers."+name, "must be one line of text, not a list or an object")
+			return templateError("headers."+name, "must be one line of text, not a list or an object")
 		default:
 			if text := strings.TrimSpace(fmt.Sprint(v)); text != "" {
 				c.Headers[name] = text
@@ -37,10 +37,10 @@ func (c *content) setHeaders(field any) error {
 func (c *content) checkHeaders() error {
 	for name, value := range c.Headers {
 		if problem := cmp.Or(channeltable.HeaderProblem(name), lineProblem(value)); problem != "" {
-			return failed("headers."+name, problem)
+			return templateError("headers."+name, problem)
 		}
 		if len(value) > maxHeaderValue {
-			return failed("headers."+name, fmt.Sprintf("has %d bytes; at most %d are allowed", len(value), maxHeaderValue))
+			return templateError("headers."+name, fmt.Sprintf("has %d bytes; at most %d are allowed", len(value), maxHeaderValue))
 		}
 	}
 	return nil
@@ -53,14 +53,14 @@ func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, toke
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		switch value := token.fill(headers[name]); {
+		switch value := token.fillPlaceholders(headers[name]); {
 		case strings.EqualFold(name, s.id.name) || strings.EqualFold(name, s.key.name):
 		case isASCII(value) && !strings.Contains(value, "=?") && len(value) <= maxHeaderValue:
 			// Providers parse JSON and URLs in headers, so these are neither encoded nor folded,
 			// unless an unsubscribe token makes the value too long for one line.
 			w.WriteString(name + ": " + value + crlf)
 		default:
-			w.header(name, encodedWords(value, name))
+			w.writeHeader(name, encodedWords(value, name))
 		}
 	}
 }

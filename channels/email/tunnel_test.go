@@ -26,12 +26,12 @@ func TestSend_FetchesTokensThroughAProxy(t *testing.T) {
 		handler := &tunneltest.Proxy{Routes: routes}
 		proxy := httptest.NewServer(handler)
 		defer proxy.Close()
-		cfg := account(s)
+		cfg := simulatedAccount(s)
 		cfg.SMTP, cfg.AllowPrivate, cfg.Proxy = "smtp://"+s.Files().SMTPUser+"@"+s.SMTPAddr(), true, proxy.URL
 		cfg.OAuth = email.OAuthConfig{TokenURL: endpoint.URL, ClientID: "app", ClientSecret: "secret"}
-		sender := open(t, cfg)
+		sender := openSender(t, cfg)
 		defer sender.Close()
-		if got := attempt(t, sender, small(t), 2*time.Minute, nil); got.Outcome != want || !slices.Equal(handler.Targets(), []string{addr}) {
+		if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != want || !slices.Equal(handler.Targets(), []string{addr}) {
 			t.Errorf("got %+v after CONNECT to %v; want %v after one CONNECT to the token endpoint", got, handler.Targets(), want)
 		}
 	}

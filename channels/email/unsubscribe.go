@@ -15,8 +15,8 @@ func tokenOfLink(link string) unsubscribeToken {
 	return unsubscribeToken(link[strings.LastIndexByte(link, '/')+1:])
 }
 
-// fill replaces the placeholders in s, unless the email has no link.
-func (t unsubscribeToken) fill(s string) string {
+// fillPlaceholders replaces the placeholders in s, unless the email has no link.
+func (t unsubscribeToken) fillPlaceholders(s string) string {
 	if t == "" {
 		return s
 	}
@@ -25,5 +25,5 @@ func (t unsubscribeToken) fill(s string) string {
 
 // fillName returns a copy of a with the placeholders in its display name replaced.
 func (t unsubscribeToken) fillName(a *mail.Address) *mail.Address {
-	return &mail.Address{Name: t.fill(a.Name), Address: a.Address}
+	return &mail.Address{Name: t.fillPlaceholders(a.Name), Address: a.Address}
 }

@@ -19,7 +19,7 @@ func TestWrite_UnsubscribeLinkInHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, link := range []string{base + "short", base + strings.Repeat("t", 500)} {
-		m, raw := written(t, c, channels.Call{Delivery: &testDelivery, Fence: 1, Unsubscribe: link})
+		m, raw := buildAndParse(t, c, channels.Call{Delivery: &testDelivery, Fence: 1, Unsubscribe: link})
 		for _, name := range []string{"Subject", "From", "Reply-To", "X-Link", "X-Encoded", "X-Long"} {
 			if got, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get(name)); err != nil || !strings.Contains(got, link) {
 				t.Errorf("%s: got %q, %v, want it to contain %s", name, got, err, link)

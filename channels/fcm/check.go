@@ -12,22 +12,22 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// nobody is a deliberately invalid registration token.
-const nobody = "notifier-check"
+// unusedToken is a deliberately invalid registration token.
+const unusedToken = "notifier-check"
 
 // Check verifies the credentials with a dry run to an invalid registration token.
 // FCM authenticates first, so an address error means that the credentials are
 // valid.
 func (s *Sender) Check(ctx context.Context) error {
 	for again := 0; ; again++ {
-		token, err := s.tokens.get(ctx)
+		token, err := s.tokens.currentToken(ctx)
 		if err != nil {
 			res := withoutToken(err, time.Now())
 			return fmt.Errorf("%s: %s", res.Reason, res.ProviderStatus)
 		}
 		//lint:ignore SA1019 the check relies on FCM's response to an invalid token
-		m := &messaging.Message{Token: nobody, Notification: &messaging.Notification{Title: "check"}}
-		res := s.call(ctx, &attempt{bearer: token}, &channels.Guard{}, func(ctx context.Context) (string, error) {
+		m := &messaging.Message{Token: unusedToken, Notification: &messaging.Notification{Title: "check"}}
+		res := s.callSDK(ctx, &attempt{bearer: token}, &channels.Guard{}, func(ctx context.Context) (string, error) {
 			return s.client.SendDryRun(ctx, m)
 		})
 		switch {

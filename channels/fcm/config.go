@@ -59,9 +59,9 @@ type credentials struct {
 	token   *jwt.Config
 }
 
-// credentials loads and validates the key file. Errors never include the private
+// loadCredentials loads and validates the key file. Errors never include the private
 // key.
-func (c Config) credentials() (*credentials, error) {
+func (c Config) loadCredentials() (*credentials, error) {
 	b, err := os.ReadFile(c.CredentialsFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials: %w", err)
@@ -138,8 +138,8 @@ func (c Config) checkTokenURI(uri string) error {
 	return nil
 }
 
-// base returns the API's base URL, or "" for the SDK's default.
-func (c Config) base() string {
+// baseURL returns the API's base URL, or "" for the SDK's default.
+func (c Config) baseURL() string {
 	if c.Endpoint == "" {
 		return ""
 	}

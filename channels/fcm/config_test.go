@@ -45,7 +45,7 @@ func TestNew_Credentials(t *testing.T) {
 		want   string
 	}{
 		"good":           {nil, ""},
-		"no token_uri":   {map[string]any{"token_uri": ""}, ""}, // Google's own
+		"no token_uri":   {map[string]any{"token_uri": ""}, ""}, // defaults to Google's
 		"a user's":       {map[string]any{"type": "authorized_user"}, `invalid type "authorized_user": must be service_account`},
 		"no email":       {map[string]any{"client_email": ""}, "client_email is missing"},
 		"no project":     {map[string]any{"project_id": ""}, "set project_id"},
@@ -57,7 +57,7 @@ func TestNew_Credentials(t *testing.T) {
 		"no endpoint":    {map[string]any{"token_uri": "here"}, "token_uri: is not a URL"},
 		"wrong field":    {map[string]any{"private_key": 7}, "invalid service account key file"},
 	} {
-		s, err := New(Config{CredentialsFile: none.account(t, test.change)})
+		s, err := New(Config{CredentialsFile: none.writeKeyFile(t, test.change)})
 		switch {
 		case test.want == "" && err != nil:
 			t.Errorf("%s: %v", name, err)
@@ -82,7 +82,7 @@ func TestNew_Credentials(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", name, err, test.want)
 		}
 	}
-	saved, err := os.ReadFile(none.account(t, nil))
+	saved, err := os.ReadFile(none.writeKeyFile(t, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestNew_Credentials(t *testing.T) {
 	for name, c := range map[string]Config{
 		"no file":     {CredentialsFile: "/nowhere/sa.json"},
 		"not JSON":    {CredentialsFile: writeFile(t, []byte("-----BEGIN"))},
-		"no CA":       {CredentialsFile: none.account(t, nil), AccountConfig: channels.AccountConfig{CAFile: "/nowhere/ca.pem"}},
+		"no CA":       {CredentialsFile: none.writeKeyFile(t, nil), AccountConfig: channels.AccountConfig{CAFile: "/nowhere/ca.pem"}},
 		"not allowed": {},
 	} {
 		if _, err := New(c); err == nil {

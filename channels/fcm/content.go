@@ -91,7 +91,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := check(m, fields); err != nil {
+	if err := checkMessage(m, fields); err != nil {
 		return nil, err
 	}
 	p, err := newPayload(m)
@@ -133,9 +133,9 @@ func (p *payload) sizeOnTheWire() (int, error) {
 	return len(b), err
 }
 
-// check rejects an empty push and an invalid image URL. It also rejects a push that is
+// checkMessage rejects an empty push and an invalid image URL. It also rejects a push that is
 // meant to be displayed, such as one with an image, but has no title or body.
-func check(m *push.Message, fields map[string]any) error {
+func checkMessage(m *push.Message, fields map[string]any) error {
 	if u, err := url.ParseRequestURI(m.Image); m.Image != "" && (err != nil || u.Host == "") {
 		return push.Failed("image", "must be an absolute URL such as https://example.com/image.png", nil)
 	}
@@ -147,7 +147,7 @@ func check(m *push.Message, fields map[string]any) error {
 }
 
 func newPayload(m *push.Message) (*payload, error) {
-	data, err := texts(m)
+	data, err := stringData(m)
 	if err != nil {
 		return nil, err
 	}
@@ -184,8 +184,8 @@ func newPayload(m *push.Message) (*payload, error) {
 	return p, nil
 }
 
-// texts converts the data and URL of m to FCM's string map.
-func texts(m *push.Message) (map[string]string, error) {
+// stringData converts the data and URL of m to FCM's string map.
+func stringData(m *push.Message) (map[string]string, error) {
 	all := make(map[string]string, len(m.Data)+1)
 	if m.URL != "" {
 		all["url"] = m.URL
@@ -197,7 +197,7 @@ func texts(m *push.Message) (map[string]string, error) {
 			continue
 		case key == "url" && m.URL != "":
 			return nil, push.Failed(field, "conflicts with the url field, which is sent as data.url: remove one of them", nil)
-		case key == "" || reserved(key):
+		case key == "" || isReservedKey(key):
 			return nil, push.Failed(field, "is an empty or reserved key: the reserved keys are from, message_type, collapse_key, google*, gcm* and "+idField, nil)
 		}
 		text, ok := value.(string)
@@ -213,9 +213,9 @@ func texts(m *push.Message) (map[string]string, error) {
 	return all, nil
 }
 
-// reserved reports whether FCM or this package reserves the data key.
+// isReservedKey reports whether FCM or this package reserves the data key.
 // https://firebase.google.com/docs/reference/fcm/rest/v1/ErrorCode
-func reserved(key string) bool {
+func isReservedKey(key string) bool {
 	switch key {
 	case "from", "message_type", "collapse_key", idField:
 		return true

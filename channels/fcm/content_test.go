@@ -110,8 +110,8 @@ func TestKind_PrepareRefuses(t *testing.T) {
 	}
 }
 
-// whatCounts is the payload within a message as the SDK would send it.
-func whatCounts(t *testing.T, d *notifier.Delivery) int {
+// payloadSize returns the size of a message's payload as the SDK sends it.
+func payloadSize(t *testing.T, d *notifier.Delivery) int {
 	t.Helper()
 	m, err := attemptMessage(d, time.Now())
 	if err != nil {
@@ -142,8 +142,8 @@ func whatCounts(t *testing.T, d *notifier.Delivery) int {
 	return len(encoded)
 }
 
-// The limit is met to the byte, whatever the letters are, in what is shown and
-// in data, with the id and the longest tag that an attempt adds.
+// The size limit is exact in bytes for any characters, in the notification and in data. It includes
+// the ID and the longest tag that an attempt adds.
 func TestKind_PrepareLimit(t *testing.T) {
 	t.Parallel()
 	body := func(text string) map[string]any { return map[string]any{"body": text} }
@@ -173,7 +173,7 @@ func TestKind_PrepareLimit(t *testing.T) {
 				continue
 			}
 			d := &notifier.Delivery{Content: content, CollapseID: strings.Repeat("c", 200), EffectKey: "k"}
-			if n := whatCounts(t, d); n != maxPayloadBytes {
+			if n := payloadSize(t, d); n != maxPayloadBytes {
 				t.Errorf("%s of %q: the payload has %d bytes, want %d; this test shows nothing", name, letter, n, maxPayloadBytes)
 			}
 			_, err = Kind{}.Prepare(fields(fits + "a"))
@@ -189,8 +189,7 @@ func TestKind_PrepareLimit(t *testing.T) {
 	}
 }
 
-// Whatever stands in the data stands in a string of its own: no value makes a
-// field of the message.
+// Data values stay strings and cannot inject message fields.
 func TestKind_PrepareKeepsStructure(t *testing.T) {
 	t.Parallel()
 	for _, evil := range []string{"a\r\nb", "\x00", "\u2028\u2029", "{{.x}}", `","token":"other`, `"}},"topic":"all`, "<script>", "%s%d", "\\u0022", "🎉\u202e"} {

@@ -8,10 +8,10 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 )
 
-// Answers is the table of answers, for the suite to play.
+// Answers returns a conformance case for each response rule.
 func Answers() []channelstest.Case {
 	var cases []channelstest.Case
-	for _, row := range answers {
+	for _, row := range responseRules {
 		c := channelstest.Answer(row.status, row.code, channels.Result{Outcome: row.outcome, Reason: row.reason, RetryAfter: row.wait})
 		if row.code != "" {
 			c.Want.ProviderStatus = c.Name
@@ -22,7 +22,7 @@ func Answers() []channelstest.Case {
 		case row.code == badToken:
 			c.Fault.Reason = "INVALID_ARGUMENT message.token"
 		case row.status == http.StatusUnauthorized && row.code == "":
-			// A new access token may help, at once.
+			// An immediate retry with a new access token may succeed.
 			c.Want.Reason, c.Want.Again = notifier.ReasonNone, true
 		case row.status == http.StatusTooManyRequests:
 			c.Want.RetryAfter, c.Want.AccountWide = quotaWait, true

@@ -37,19 +37,19 @@ const maxTokenBytes = 4096
 func (Kind) CheckAddress(a notifier.Address) error {
 	switch token := spelling.Trim(a.Value); {
 	case token == "":
-		return invalid("token", "a registration token is required")
+		return invalidField("token", "a registration token is required")
 	case len(token) > maxTokenBytes:
-		return invalid("token", fmt.Sprintf("the registration token has %d bytes; at most %d are allowed", len(token), maxTokenBytes))
+		return invalidField("token", fmt.Sprintf("the registration token has %d bytes; at most %d are allowed", len(token), maxTokenBytes))
 	case strings.TrimFunc(token, isVisible) != "":
-		return invalid("token", "the registration token must be printable ASCII without spaces")
+		return invalidField("token", "the registration token must be printable ASCII without spaces")
 	case a.Secret != "":
-		return invalid("secret", "must be omitted for a device token")
+		return invalidField("secret", "must be omitted for a device token")
 	}
 	return nil
 }
 
 func isVisible(r rune) bool { return r > 0x20 && r < 0x7f }
 
-func invalid(field, message string) error {
+func invalidField(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }

@@ -78,7 +78,7 @@ func forAndroid(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
 	if m.Android.Notification == nil {
 		m.Android.Notification = &messaging.AndroidNotification{}
 	}
-	m.Android.Notification.Tag = tag(d)
+	m.Android.Notification.Tag = collapseTag(d)
 }
 
 // forApple sets the headers that FCM forwards to APNs.
@@ -90,7 +90,7 @@ func forApple(m *messaging.Message, d *notifier.Delivery) {
 	h := map[string]string{"apns-expiration": strconv.FormatInt(max(d.ExpiresAt.Unix(), 0), 10), "apns-push-type": "alert", "apns-priority": "10"}
 	switch p := m.APNS.Payload; {
 	case m.Notification != nil:
-		h["apns-collapse-id"] = tag(d)
+		h["apns-collapse-id"] = collapseTag(d)
 	case p == nil || p.Aps == nil || p.Aps.Badge == nil: // a badge requires the alert push type
 		h["apns-push-type"], h["apns-priority"] = "background", "5"
 	}
@@ -111,14 +111,14 @@ func forBrowsers(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) 
 		h["Urgency"] = "low"
 	}
 	if m.Notification != nil {
-		h["Topic"] = topic(d)
+		h["Topic"] = webPushTopic(d)
 		// The size check at acceptance did not include the browser's collapse ID (Tag), so
 		// omit it if the message is close to FCM's size limit.
 		if len(d.Content) <= maxPayloadBytes-tagsRoom {
 			if m.Webpush.Notification == nil {
 				m.Webpush.Notification = &messaging.WebpushNotification{}
 			}
-			m.Webpush.Notification.Tag = tag(d)
+			m.Webpush.Notification.Tag = collapseTag(d)
 		}
 	}
 	m.Webpush.Headers = h
@@ -144,10 +144,10 @@ func collapseID(d *notifier.Delivery) string {
 	return d.EffectKey
 }
 
-// tag returns the collapse ID unchanged if it is printable ASCII under 64 bytes.
+// collapseTag returns the collapse ID unchanged if it is printable ASCII under 64 bytes.
 // Otherwise it returns the ID's 64-character SHA-256 hash, which is too long to
 // collide with an unchanged ID.
-func tag(d *notifier.Delivery) string {
+func collapseTag(d *notifier.Delivery) string {
 	id := collapseID(d)
 	outside := func(r rune) bool { return r < 0x20 || r > 0x7e }
 	// HTTP strips leading and trailing spaces from header values, so an ID with such
@@ -159,9 +159,9 @@ func tag(d *notifier.Delivery) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// topic returns the collapse ID if it has fewer than 32 characters, all from the
+// webPushTopic returns the collapse ID if it has fewer than 32 characters, all from the
 // base64url alphabet, and otherwise a 32-character hash.
-func topic(d *notifier.Delivery) string {
+func webPushTopic(d *notifier.Delivery) string {
 	id := collapseID(d)
 	outside := func(r rune) bool {
 		return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') && r != '-' && r != '_'

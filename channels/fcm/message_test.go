@@ -22,16 +22,16 @@ import (
 func TestTag(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{"order-42": "order-42", "two words": "two words", strings.Repeat("x", 63): strings.Repeat("x", 63)} {
-		if got := tag(&notifier.Delivery{CollapseID: in, EffectKey: "effect"}); got != want {
+		if got := collapseTag(&notifier.Delivery{CollapseID: in, EffectKey: "effect"}); got != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}
 	long := strings.Repeat("x", 64)
 	sum := sha256.Sum256([]byte(long))
-	// The last one is another's hash, written out: it is no better off for it.
+	// The last ID equals another ID's hash, and must still not collide with it.
 	seen := map[string]string{}
 	for _, in := range []string{long, long + "y", " order-42", "order-42 ", "commande-é", "a\r\nb", "a\x00", "\x7f", "語", " ", hex.EncodeToString(sum[:])} {
-		got := tag(&notifier.Delivery{CollapseID: in})
+		got := collapseTag(&notifier.Delivery{CollapseID: in})
 		if other, taken := seen[got]; taken || len(got) != maxTagBytes {
 			t.Errorf("%q: got %q, which is %q's too", in, got, other)
 		}
@@ -44,18 +44,18 @@ var (
 	legalTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`) // RFC 8030 section 5.4
 )
 
-// checkIDs holds what is made of a collapse id to what providers take.
+// checkIDs checks that the tag and topic of a collapse ID are valid.
 func checkIDs(t *testing.T, s string) (tagged, topical string) {
 	t.Helper()
 	d := &notifier.Delivery{CollapseID: s, EffectKey: strings.Repeat("0", 64)}
-	tagged, topical = tag(d), topic(d)
+	tagged, topical = collapseTag(d), webPushTopic(d)
 	if !legalTag.MatchString(tagged) || strings.TrimSpace(tagged) != tagged {
 		t.Fatalf("%q: the tag %q is not a legal header", s, tagged)
 	}
 	if !legalTopic.MatchString(topical) {
 		t.Fatalf("%q: %q is not a legal topic", s, topical)
 	}
-	if tag(d) != tagged || topic(d) != topical {
+	if collapseTag(d) != tagged || webPushTopic(d) != topical {
 		t.Fatalf("%q: not the same the second time", s)
 	}
 	var wire bytes.Buffer
@@ -65,7 +65,7 @@ func checkIDs(t *testing.T, s string) (tagged, topical string) {
 	return tagged, topical
 }
 
-// Any collapse id gives ids that are legal, always the same, and another's never.
+// Any collapse ID yields valid, stable and distinct IDs.
 func FuzzTag(f *testing.F) {
 	for _, s := range []string{"", "order-42", "語", "a\r\nb", " x", strings.Repeat("é", 40), "\xff\xfe", strings.Repeat("x", 65)} {
 		f.Add(s, s+"x")
@@ -79,7 +79,7 @@ func FuzzTag(f *testing.F) {
 	})
 }
 
-// The same over many random texts in every run of the tests.
+// Runs the fuzz test's checks on random input in every test run.
 func TestTag_AnyText(t *testing.T) {
 	t.Parallel()
 	tags, topics := map[string]string{}, map[string]string{}
@@ -110,8 +110,8 @@ func TestAttemptMessage(t *testing.T) {
 	now := time.Unix(1764553976, 500)
 	d := &notifier.Delivery{Type: "order_shipped", Address: notifier.Address{Value: "device"}, CollapseID: "order-42", EffectKey: notifier.EffectKey("t", "k", "fcm", "device"),
 		ExpiresAt: time.Unix(1764557576, 0), Lane: notifier.Lane{Priority: notifier.PriorityNormal}}
-	shown := prepared(t, map[string]any{"title": "T"})
-	unseen := prepared(t, map[string]any{"data": map[string]any{"a": "1"}})
+	shown := mustPrepare(t, map[string]any{"title": "T"})
+	unseen := mustPrepare(t, map[string]any{"data": map[string]any{"a": "1"}})
 	id := `"notifier_id":"` + notifier.UUID(d.EffectKey) + `"`
 	for _, test := range []struct {
 		name     string
@@ -131,7 +131,7 @@ func TestAttemptMessage(t *testing.T) {
 		{"unseen, expired and high", unseen, notifier.PriorityHigh, time.Time{},
 			`{"data":{"a":"1",` + id + `},"android":{"ttl":"0s","priority":"high"},"webpush":{"headers":{"TTL":"0","Urgency":"high"}},` +
 				`"apns":{"headers":{"apns-expiration":"0","apns-priority":"5","apns-push-type":"background"},"payload":{"aps":{"content-available":1}}},"token":"device"}`},
-		{"a badge alone", prepared(t, map[string]any{"badge": 0}), notifier.PriorityNormal, d.ExpiresAt,
+		{"a badge alone", mustPrepare(t, map[string]any{"badge": 0}), notifier.PriorityNormal, d.ExpiresAt,
 			`{"data":{"badge":"0",` + id + `},"android":{"ttl":"3599s","priority":"normal"},"webpush":{"headers":{"TTL":"3599","Urgency":"low"}},` +
 				`"apns":{"headers":{"apns-expiration":"1764557576","apns-priority":"10","apns-push-type":"alert"},"payload":{"aps":{"badge":0,"content-available":1}}},"token":"device"}`},
 	} {
@@ -161,20 +161,20 @@ func TestAttemptMessage(t *testing.T) {
 	}
 }
 
-// An address is an installation id or a token, by its form, and each has its own field:
-// FCM calls an id in the other's place no token, which would suppress the device.
+// Installation IDs and tokens go in different fields. FCM rejects an ID in the token field as an
+// invalid token, which would suppress the device.
 func TestAttemptMessage_Target(t *testing.T) {
 	t.Parallel()
 	for address, isID := range map[string]bool{
 		"fGh_12345678-abcdefghi":                                   true,
-		" cAaaaaaaaaaaaaaaaaaaaa ":                                 true,  // as it was pasted
-		"fGh_12345678-abcdefghi:APA91b" + strings.Repeat("x", 134): false, // a token begins with the id
-		"APA91b" + strings.Repeat("x", 134):                        false, // an old one does not
-		"gGh_12345678-abcdefghi":                                   false, // an id begins with c, d, e or f
+		" cAaaaaaaaaaaaaaaaaaaaa ":                                 true,  // with pasted spaces
+		"fGh_12345678-abcdefghi:APA91b" + strings.Repeat("x", 134): false, // a token starts with the ID
+		"APA91b" + strings.Repeat("x", 134):                        false, // a legacy token does not
+		"gGh_12345678-abcdefghi":                                   false, // an ID starts with c, d, e or f
 		"fGh_12345678-abcdefgh":                                    false, // too short
 		"fGh_12345678-abcdefgh.":                                   false,
 	} {
-		m := mustMessage(t, &notifier.Delivery{Content: prepared(t, map[string]any{"title": "T"}), Address: notifier.Address{Value: address}}, time.Now())
+		m := mustMessage(t, &notifier.Delivery{Content: mustPrepare(t, map[string]any{"title": "T"}), Address: notifier.Address{Value: address}}, time.Now())
 		b, err := json.Marshal(m)
 		if err != nil {
 			t.Fatal(err)
@@ -193,12 +193,11 @@ func TestAttemptMessage_Target(t *testing.T) {
 	}
 }
 
-// A message that just passed at acceptance does not become too long by the tag for
-// browsers, which was not counted.
+// The Web Push tag, which acceptance does not count, must not push a message over the limit.
 func TestAttemptMessage_NearTheLimit(t *testing.T) {
 	t.Parallel()
 	for size, tagged := range map[int]bool{100: true, 3800: false} {
-		m := mustMessage(t, &notifier.Delivery{Content: prepared(t, map[string]any{"body": strings.Repeat("x", size)})}, time.Now())
+		m := mustMessage(t, &notifier.Delivery{Content: mustPrepare(t, map[string]any{"body": strings.Repeat("x", size)})}, time.Now())
 		if (m.Webpush.Notification != nil) != tagged {
 			t.Errorf("a body of %d bytes: got %+v, want a tag for browsers: %v", size, m.Webpush.Notification, tagged)
 		}
@@ -214,7 +213,7 @@ func mustMessage(t *testing.T, d *notifier.Delivery, now time.Time) *messaging.M
 	return m
 }
 
-func prepared(t *testing.T, fields map[string]any) notifier.Content {
+func mustPrepare(t *testing.T, fields map[string]any) notifier.Content {
 	t.Helper()
 	c, err := Kind{}.Prepare(fields)
 	if err != nil {

@@ -23,24 +23,22 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// provider is a loopback server: a token endpoint, and an API that keeps what it
-// was sent and answers as the test says.
+// provider is a loopback token endpoint and FCM API that records its requests.
 type provider struct {
 	*httptest.Server
-	grants atomic.Int32 // tokens given out: ya29.1, ya29.2, …
+	grants atomic.Int32 // number of tokens issued: ya29.1, ya29.2, …
 
 	mu       sync.Mutex
 	requests []*http.Request
 	bodies   []string
 }
 
-// serveGoogle answers a request for a token with grant, or where that is nil
-// with a token.
+// serveGoogle starts a provider. If grant is nil, every token request succeeds.
 func serveGoogle(t *testing.T, answer, grant http.HandlerFunc) *provider {
 	t.Helper()
 	g := &provider{}
 	if grant == nil {
-		grant = func(w http.ResponseWriter, _ *http.Request) { g.give(w) }
+		grant = func(w http.ResponseWriter, _ *http.Request) { g.issueToken(w) }
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /token", grant)
@@ -62,23 +60,24 @@ func serveGoogle(t *testing.T, answer, grant http.HandlerFunc) *provider {
 	return g
 }
 
-func (g *provider) give(w http.ResponseWriter) {
+func (g *provider) issueToken(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"access_token":"ya29.%d","expires_in":3599,"token_type":"Bearer"}`, g.grants.Add(1))
 }
 
-func (g *provider) received() int {
+func (g *provider) requestCount() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return len(g.requests)
 }
 
-func taken(w http.ResponseWriter, _ *http.Request) {
+func respondAccepted(w http.ResponseWriter, _ *http.Request) {
 	io.WriteString(w, `{"name":"projects/demo-shop/messages/0:1"}`)
 }
 
-// account is a key file for the server; change spoils it.
-func (g *provider) account(t *testing.T, change map[string]any) string {
+// writeKeyFile writes a service account key file for the server, with the fields in change
+// replaced.
+func (g *provider) writeKeyFile(t *testing.T, change map[string]any) string {
 	t.Helper()
 	url := "https://oauth2.googleapis.com"
 	if g != nil {
@@ -113,10 +112,10 @@ func writeFile(t *testing.T, b []byte) string {
 	return name
 }
 
-func (g *provider) sender(t *testing.T) *Sender {
+func (g *provider) newSender(t *testing.T) *Sender {
 	t.Helper()
 	ca := writeFile(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: g.Certificate().Raw}))
-	s, err := New(Config{AccountConfig: channels.AccountConfig{Endpoint: g.URL, AllowPrivate: true, CAFile: ca}, CredentialsFile: g.account(t, nil)})
+	s, err := New(Config{AccountConfig: channels.AccountConfig{Endpoint: g.URL, AllowPrivate: true, CAFile: ca}, CredentialsFile: g.writeKeyFile(t, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,14 +130,14 @@ func newDelivery(t *testing.T) *notifier.Delivery {
 		ID:         notifier.DeliveryID{Notification: notifier.NewID(time.Unix(1764553976, 0), 1, [8]byte{1}), Ordinal: 2},
 		Type:       "order_shipped",
 		Address:    notifier.Address{Value: token},
-		Content:    prepared(t, map[string]any{"title": "<&>", "body": "語🎉\u2028"}),
+		Content:    mustPrepare(t, map[string]any{"title": "<&>", "body": "語🎉\u2028"}),
 		CollapseID: "order-42",
 		EffectKey:  notifier.EffectKey("t", "k", notifier.ChannelFCM, token),
 		ExpiresAt:  time.Now().Add(time.Hour),
 	}
 }
 
-// send makes an attempt; nothing under it may try a second request.
+// send makes one attempt and fails the test if the SDK tries a second request.
 func send(t *testing.T, s *Sender, d *notifier.Delivery) channels.Result {
 	t.Helper()
 	g := &channels.Guard{}

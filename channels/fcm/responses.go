@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// answer maps a response to an outcome.
-type answer struct {
+// responseRule maps a response to an outcome.
+type responseRule struct {
 	status int
 	// code is the FCM error code in the response body, such as "UNREGISTERED". An empty
 	// code matches any response.
@@ -48,11 +48,11 @@ const (
 	troubleWait = 10 * time.Second
 )
 
-// answers classifies FCM responses. The first matching row applies, and byStatus
+// responseRules classifies FCM responses. The first matching row applies, and channels.ClassifyStatus
 // handles the rest. Codes and delays follow Google's documentation:
 // https://firebase.google.com/docs/reference/fcm/rest/v1/ErrorCode
 // https://firebase.google.com/docs/cloud-messaging/scale-fcm#handling-retries
-var answers = [...]answer{
+var responseRules = [...]responseRule{
 	// FCM accepted the push. That does not guarantee that the device displays it.
 	{200, "", sent, notifier.ReasonNone, 0},
 
@@ -93,29 +93,18 @@ var answers = [...]answer{
 	{503, "", unknown, notifier.ReasonProviderError, troubleWait},
 }
 
-// byStatus classifies a status that is not in answers, typically one from a proxy.
-func byStatus(status int) answer {
-	a := answer{status: status, outcome: unknown, reason: notifier.ReasonProviderError}
-	switch {
-	case status >= 200 && status < 300:
-		a.outcome, a.reason = sent, notifier.ReasonNone
-	case status == http.StatusRequestTimeout:
-		// A proxy timed out and may have forwarded the request.
-	case status >= 300 && status < 500:
-		a.outcome, a.reason = rejected, notifier.ReasonRefused
-	default:
-		a.wait = troubleWait
-	}
-	return a
-}
-
-func find(status int, code string) answer {
-	for _, a := range answers {
+func findRule(status int, code string) responseRule {
+	for _, a := range responseRules {
 		if a.status == status && (a.code == code || a.code == "") {
 			return a
 		}
 	}
-	return byStatus(status)
+	rule := responseRule{status: status}
+	rule.outcome, rule.reason = channels.ClassifyStatus(status)
+	if rule.outcome == unknown && status != http.StatusRequestTimeout {
+		rule.wait = troubleWait
+	}
+	return rule
 }
 
 // reply holds the relevant fields of a response body.
@@ -141,13 +130,13 @@ type reply struct {
 
 func isGoogleError(body []byte) bool {
 	var r reply
-	return json.Unmarshal(body, &r) == nil && (r.Error.Status != "" || r.code() != "")
+	return json.Unmarshal(body, &r) == nil && (r.Error.Status != "" || r.errorCode() != "")
 }
 
-// code returns the FCM error code in the response, or "" if there is none. For an
+// errorCode returns the FCM error code in the response, or "" if there is none. For an
 // INVALID_ARGUMENT error about the device address, it returns the more specific
 // badToken.
-func (r *reply) code() string {
+func (r *reply) errorCode() string {
 	code, aboutToken := "", strings.HasPrefix(r.Error.Message, "The registration token is not a valid FCM registration token")
 	for _, d := range r.Error.Details {
 		switch strings.TrimPrefix(d.Type, "type.googleapis.com/") {
@@ -180,15 +169,15 @@ func (r *reply) oneTarget() bool {
 	return false
 }
 
-// read classifies a response and reports whether the access token was rejected. If
+// classifyResponse classifies a response and reports whether the access token was rejected. If
 // the body cannot be parsed, only the status is used.
-func read(a *channels.Answer, now time.Time) (res channels.Result, unauthenticated bool) {
+func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, unauthenticated bool) {
 	var body reply
 	if len(a.Body) > 0 && json.Unmarshal(a.Body, &body) != nil {
 		body = reply{}
 	}
-	code := body.code()
-	row := find(a.Status, code)
+	code := body.errorCode()
+	row := findRule(a.Status, code)
 	res.Outcome, res.Reason = row.outcome, row.reason
 	// The provider rejects invalid messages with 400. Other statuses suggest a proxy
 	// or routing problem, which may be transient.

@@ -20,9 +20,9 @@ func errorBody(status, code, message string) string {
 
 const tokenMessage = "The registration token is not a valid FCM registration token"
 
-func TestRead_EveryRow(t *testing.T) {
+func TestClassify_EveryRow(t *testing.T) {
 	t.Parallel()
-	for i, row := range answers {
+	for i, row := range responseRules {
 		words, body := fmt.Sprint(row.status), "<html>"
 		switch row.code {
 		case "":
@@ -33,7 +33,7 @@ func TestRead_EveryRow(t *testing.T) {
 			words += " " + row.code
 			body = errorBody("X", row.code, "no")
 		}
-		got, unauthenticated := read(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"33"}}, Body: []byte(body)}, time.Now())
+		got, unauthenticated := classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"33"}}, Body: []byte(body)}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 33 * time.Second,
 			AccountWide: row.status == 429, AddressOnly: row.code == "THIRD_PARTY_AUTH_ERROR"}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -42,7 +42,7 @@ func TestRead_EveryRow(t *testing.T) {
 		if unauthenticated != (row.status == 401 && row.code == "") {
 			t.Errorf("%s: unauthenticated %v", words, unauthenticated)
 		}
-		for _, earlier := range answers[:i] {
+		for _, earlier := range responseRules[:i] {
 			if earlier.status == row.status && (earlier.code == row.code || earlier.code == "") {
 				t.Errorf("%s: an earlier row hides this one", words)
 			}
@@ -50,7 +50,7 @@ func TestRead_EveryRow(t *testing.T) {
 	}
 }
 
-func TestRead_StatusFirst(t *testing.T) {
+func TestClassify_StatusFirst(t *testing.T) {
 	t.Parallel()
 	violation := `{"error":{"status":"INVALID_ARGUMENT","details":[{"@type":"type.googleapis.com/google.firebase.fcm.v1.FcmError","errorCode":"INVALID_ARGUMENT"},` +
 		`{"@type":"type.googleapis.com/google.rpc.BadRequest","fieldViolations":[{"field":%q}]}]}}`
@@ -66,7 +66,7 @@ func TestRead_StatusFirst(t *testing.T) {
 		{400, `{"error":`, rejected, notifier.ReasonRefused},
 		{400, "<html>" + tokenMessage, rejected, notifier.ReasonRefused},
 		{400, errorBody("", "UNREGISTERED", ""), rejected, notifier.ReasonRefused},
-		// FCM's own code is needed, and that the token is what it is about.
+		// A token is invalid only if FCM's error code is present and refers to the token.
 		{400, `{"error":{"message":"` + tokenMessage + `"}}`, rejected, notifier.ReasonRefused},
 		{400, errorBody("", "INVALID_ARGUMENT", "Android message is too big"), rejected, notifier.ReasonRefused},
 		{400, errorBody("", "INVALID_ARGUMENT", tokenMessage), dead, notifier.ReasonInvalidAddress},
@@ -85,7 +85,7 @@ func TestRead_StatusFirst(t *testing.T) {
 		{598, "", unknown, notifier.ReasonProviderError},
 		{100, "", unknown, notifier.ReasonProviderError},
 	} {
-		got, _ := read(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
+		got, _ := classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
 		if got.Outcome != test.outcome || got.Reason != test.reason {
 			t.Errorf("%d %s: got %v, %s, want %v, %s", test.status, test.body, got.Outcome, got.Reason, test.outcome, test.reason)
 		}
@@ -95,7 +95,7 @@ func TestRead_StatusFirst(t *testing.T) {
 	}
 }
 
-func TestRead_RetryAfter(t *testing.T) {
+func TestClassify_RetryAfter(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status int
@@ -110,14 +110,14 @@ func TestRead_RetryAfter(t *testing.T) {
 		if test.header != "" {
 			h.Set("Retry-After", test.header)
 		}
-		if got, _ := read(&channels.Answer{Status: test.status, Header: h}, time.Now()); got.RetryAfter != test.want {
+		if got, _ := classifyResponse(&channels.Answer{Status: test.status, Header: h}, time.Now()); got.RetryAfter != test.want {
 			t.Errorf("%d with %q: got %v, want %v", test.status, test.header, got.RetryAfter, test.want)
 		}
 	}
 }
 
-// A quota of one device is no reason for the others to wait.
-func TestRead_WhoseQuota(t *testing.T) {
+// One device's quota does not delay other devices.
+func TestClassify_QuotaScope(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		violation string
@@ -129,15 +129,15 @@ func TestRead_WhoseQuota(t *testing.T) {
 		{``, true},
 	} {
 		body := `{"error":{"details":[{"@type":"type.googleapis.com/google.rpc.QuotaFailure","violations":[` + test.violation + `]}]}}`
-		got, _ := read(&channels.Answer{Status: 429, Header: http.Header{}, Body: []byte(body)}, time.Now())
+		got, _ := classifyResponse(&channels.Answer{Status: 429, Header: http.Header{}, Body: []byte(body)}, time.Now())
 		if got.AccountWide != test.want || got.Reason != notifier.ReasonThrottled {
 			t.Errorf("%s: got %+v, want account-wide %v", test.violation, got, test.want)
 		}
 	}
 }
 
-// What is about our project, or the way to Google, ends no message.
-func TestRead_AboutOurAccount(t *testing.T) {
+// Project and proxy errors never fail a message.
+func TestClassify_AccountErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status int
@@ -148,7 +148,7 @@ func TestRead_AboutOurAccount(t *testing.T) {
 		{404, `{"error":{"status":"NOT_FOUND","message":"Project 'shop' not found or deleted."}}`},
 		{404, "<html>"}, {402, "<html>"}, {407, "<html>"},
 	} {
-		got, _ := read(&channels.Answer{Status: test.status, Body: []byte(test.body)}, time.Now())
+		got, _ := classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body)}, time.Now())
 		if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly {
 			t.Errorf("%d %s: got %+v, want it to wait for the account", test.status, test.body, got)
 		}

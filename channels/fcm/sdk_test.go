@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// plainSDK is the SDK as others use it: its own retries, its own transport,
-// credentials from the simulator's file. h2 says which HTTP it speaks.
+// plainSDK returns an SDK client with its default retries and transport, and the simulator's
+// credentials. h2 selects HTTP/2.
 func plainSDK(t *testing.T, s *simulate.Server, h2 bool) *messaging.Client {
 	t.Helper()
 	pem, err := os.ReadFile(s.CAFile())
@@ -62,8 +62,8 @@ func startSimulator(t *testing.T) *simulate.Server {
 	return s
 }
 
-// An SDK of default settings sends to the simulator, reads its errors as
-// Google's, and repeats as it would with Google.
+// A default SDK client can send to the simulator, and parses and retries its errors as it does
+// Google's.
 func TestSimulator_PlainSDK(t *testing.T) {
 	t.Parallel()
 	for name, h2 := range map[string]bool{"HTTP/2": true, "HTTP/1.1": false} {
@@ -71,7 +71,7 @@ func TestSimulator_PlainSDK(t *testing.T) {
 			t.Parallel()
 			s := startSimulator(t)
 			c := plainSDK(t, s, h2)
-			token := address(s, 1).Value
+			token := testAddress(s, 1).Value
 			send := func(m *messaging.Message) (string, error) { return c.Send(t.Context(), m) }
 			hello := &messaging.Message{Token: token, Notification: &messaging.Notification{Title: "Hello"}, Data: map[string]string{"a": "1"}}
 			id, err := send(hello)

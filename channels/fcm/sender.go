@@ -32,7 +32,7 @@ func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	cred, err := cfg.credentials()
+	cred, err := cfg.loadCredentials()
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func New(cfg Config) (*Sender, error) {
 	}
 	// Supplying a client stops the SDK from searching for default credentials.
 	opts := []option.ClientOption{option.WithHTTPClient(hc)}
-	if base := cfg.base(); base != "" {
+	if base := cfg.baseURL(); base != "" {
 		opts = append(opts, option.WithEndpoint(base))
 	}
 	app, err := firebase.NewApp(context.Background(), &firebase.Config{ProjectID: cred.project}, opts...)
@@ -75,7 +75,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonInvalidAddress,
 			ProviderStatus: "the address is not a registration token"}
 	}
-	token, err := s.tokens.get(ctx)
+	token, err := s.tokens.currentToken(ctx)
 	if err != nil {
 		c.Guard.ProveUnsent()
 		return withoutToken(err, time.Now())
@@ -90,13 +90,13 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if s.named {
 		a.delivery, a.fence = c.Delivery.ID.String(), strconv.FormatInt(c.Fence, 10)
 	}
-	res := s.call(ctx, a, c.Guard, func(ctx context.Context) (string, error) { return s.client.Send(ctx, m) })
+	res := s.callSDK(ctx, a, c.Guard, func(ctx context.Context) (string, error) { return s.client.Send(ctx, m) })
 	return s.account.VerifyRejection(res, c.Guard.Answer(), isGoogleError)
 }
 
-// call runs send, which calls the Firebase SDK. It derives the result from the raw
+// callSDK runs send, which calls the Firebase SDK. It derives the result from the raw
 // HTTP response that the transport saved in g.
-func (s *Sender) call(ctx context.Context, a *attempt, g *channels.Guard, send func(context.Context) (string, error)) channels.Result {
+func (s *Sender) callSDK(ctx context.Context, a *attempt, g *channels.Guard, send func(context.Context) (string, error)) channels.Result {
 	_, err := send(withAttempt(channels.WithGuard(ctx, g), a))
 	if !a.tried && ctx.Err() == nil {
 		// The SDK's own validation failed, so a retry cannot succeed.
@@ -108,12 +108,12 @@ func (s *Sender) call(ctx context.Context, a *attempt, g *channels.Guard, send f
 	if got == nil {
 		return channels.TransportResult(err, g)
 	}
-	res, unauthenticated := read(got, time.Now())
+	res, unauthenticated := classifyResponse(got, time.Now())
 	if !unauthenticated {
-		s.tokens.accept(a.bearer)
+		s.tokens.recordAccepted(a.bearer)
 		return res
 	}
-	if s.tokens.reject(a.bearer) {
+	if s.tokens.recordRejected(a.bearer) {
 		res.Again, res.Reason = true, notifier.ReasonNone
 	}
 	return res

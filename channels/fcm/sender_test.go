@@ -20,8 +20,8 @@ import (
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, taken, nil)
-	s := g.sender(t)
+	g := serveGoogle(t, respondAccepted, nil)
+	s := g.newSender(t)
 	d := newDelivery(t)
 	got := send(t, s, d)
 	if want := (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "projects/demo-shop/messages/0:1"}); got != want {
@@ -49,7 +49,7 @@ func TestSender_Request(t *testing.T) {
 func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 	t.Parallel()
 	var none *provider
-	s, err := New(Config{CredentialsFile: none.account(t, nil)})
+	s, err := New(Config{CredentialsFile: none.writeKeyFile(t, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,8 +58,8 @@ func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 	}
 }
 
-// The SDK sends again after each of these, up to four times. When a version of
-// it finds a new way, this test is the one that says so.
+// The SDK retries each of these failures up to four times. This test catches a version that
+// bypasses the transport's protection.
 func TestSender_SDKSendsOnce(t *testing.T) {
 	t.Parallel()
 	status := func(code int, header ...string) http.HandlerFunc {
@@ -95,50 +95,50 @@ func TestSender_SDKSendsOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, test.answer, nil)
-			if got := send(t, g.sender(t), newDelivery(t)); got.Outcome != test.outcome {
+			if got := send(t, g.newSender(t), newDelivery(t)); got.Outcome != test.outcome {
 				t.Errorf("got %+v, want %v", got, test.outcome)
 			}
-			if n := g.received(); n != 1 {
+			if n := g.requestCount(); n != 1 {
 				t.Errorf("the server received %d requests, want 1", n)
 			}
 		})
 	}
 }
 
-// Without our transport it does loop, which is what the test above is for: if
-// it no longer did, the transport could go.
+// Without the custom transport, the SDK does retry. If that stops being true, the transport can be
+// removed.
 func TestSender_SDKWouldLoop(t *testing.T) {
 	t.Parallel()
 	g := serveGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, nil)
-	s := g.sender(t)
-	s.http.Transport = bare{s.http.Transport.(once)}
+	s := g.newSender(t)
+	s.http.Transport = unprotectedTransport{s.http.Transport.(once)}
 	gate := &channels.Guard{}
 	ctx := channels.WithGuard(t.Context(), gate)
 	_, _ = s.client.Send(withAttempt(ctx, &attempt{bearer: "x"}), mustMessage(t, newDelivery(t), time.Now()))
 	if !gate.HiddenResend() {
 		t.Error("the SDK did not try a second time after a 503")
 	}
-	if n := g.received(); n != 1 {
+	if n := g.requestCount(); n != 1 {
 		t.Errorf("the server received %d requests, want 1: SingleShot is below", n)
 	}
 }
 
-// bare is the transport without what hides a 503 from the SDK. After the
-// second try it ends the loop with what the SDK does not repeat.
-type bare struct{ once }
+// unprotectedTransport passes a 503 through to the SDK. After the second try, it returns an error
+// that the SDK does not retry.
+type unprotectedTransport struct{ once }
 
-func (b bare) RoundTrip(req *http.Request) (*http.Response, error) {
+func (b unprotectedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := b.next.RoundTrip(req)
 	if err != nil {
-		return answered(req, 400, ""), nil
+		return localResponse(req, 400, ""), nil
 	}
 	return resp, nil
 }
 
 func TestSender_BrokenContent(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, taken, nil)
-	s := g.sender(t)
+	g := serveGoogle(t, respondAccepted, nil)
+	s := g.newSender(t)
 	for _, content := range []string{`{"push_type":"alert"}`, `not JSON`, `{"notification":{"title":"T","image":"i.png"}}`} {
 		d := newDelivery(t)
 		d.Content = notifier.Content(content)
@@ -147,13 +147,12 @@ func TestSender_BrokenContent(t *testing.T) {
 			t.Errorf("%s: got %+v, want rejected, bad_content", content, got)
 		}
 	}
-	if n := g.received(); n != 0 {
+	if n := g.requestCount(); n != 0 {
 		t.Errorf("%d requests were made", n)
 	}
 }
 
-// A refused access token is replaced once: the calls that it failed try again
-// with the new one.
+// A rejected access token is replaced once, and the failed calls retry with the new one.
 func TestSender_RefusedToken(t *testing.T) {
 	t.Parallel()
 	g := serveGoogle(t, func(w http.ResponseWriter, r *http.Request) {
@@ -162,9 +161,9 @@ func TestSender_RefusedToken(t *testing.T) {
 			io.WriteString(w, `{"error":{"code":401,"status":"UNAUTHENTICATED"}}`)
 			return
 		}
-		taken(w, r)
+		respondAccepted(w, r)
 	}, nil)
-	s := g.sender(t)
+	s := g.newSender(t)
 	d := newDelivery(t)
 	var wg sync.WaitGroup
 	for range 8 {
@@ -187,12 +186,12 @@ func TestSender_RefusedToken(t *testing.T) {
 	}
 }
 
-// Where the new token is refused too, the account is at fault: no storm of
-// tokens follows, and deliveries wait.
+// If the new token is rejected too, it is an account error: deliveries wait, and no further tokens
+// are fetched.
 func TestSender_EveryTokenRefused(t *testing.T) {
 	t.Parallel()
 	g := serveGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, nil)
-	s := g.sender(t)
+	s := g.newSender(t)
 	d := newDelivery(t)
 	if r := send(t, s, d); !r.Again || r.Outcome != notifier.OutcomeNotSent {
 		t.Errorf("the first time: got %+v, want not_sent, again", r)
@@ -236,30 +235,30 @@ func TestSender_NoToken(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, taken, test.grant)
-			got := send(t, g.sender(t), newDelivery(t))
+			g := serveGoogle(t, respondAccepted, test.grant)
+			got := send(t, g.newSender(t), newDelivery(t))
 			if got.Outcome != notifier.OutcomeNotSent || got.Reason != test.reason || got.RetryAfter != test.after || !strings.HasPrefix(got.ProviderStatus, test.words) {
 				t.Errorf("got %+v, want not_sent, %s after %v: %s", got, test.reason, test.after, test.words)
 			}
-			if n := g.received(); n != 0 {
+			if n := g.requestCount(); n != 0 {
 				t.Errorf("%d requests were made without a token", n)
 			}
 		})
 	}
 }
 
-// A call does not wait for a token longer than it may, and the token that it
-// left is there for the next.
+// A call stops waiting for a token at its deadline, and the next call uses the token that arrives
+// later.
 func TestSender_TokenTooLate(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}, 1), make(chan struct{})
 	var g *provider
-	g = serveGoogle(t, taken, func(w http.ResponseWriter, _ *http.Request) {
+	g = serveGoogle(t, respondAccepted, func(w http.ResponseWriter, _ *http.Request) {
 		asked <- struct{}{}
 		<-release
-		g.give(w)
+		g.issueToken(w)
 	})
-	s := g.sender(t)
+	s := g.newSender(t)
 	d := newDelivery(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { <-asked; cancel() }()
@@ -283,7 +282,7 @@ func TestSender_Check(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		answer http.HandlerFunc
-		want   string // of the error; empty: none
+		want   string // substring of the error, or empty
 	}{
 		"bad token":    {answer(400, errorBody("INVALID_ARGUMENT", "INVALID_ARGUMENT", tokenMessage)), ""},
 		"other words":  {answer(400, errorBody("INVALID_ARGUMENT", "INVALID_ARGUMENT", "Request contains an invalid argument.")), ""},
@@ -296,12 +295,12 @@ func TestSender_Check(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, test.answer, nil)
-			err := g.sender(t).Check(t.Context())
+			err := g.newSender(t).Check(t.Context())
 			if (err == nil) != (test.want == "") || err != nil && err.Error() != test.want {
 				t.Errorf("got %v, want %q", err, test.want)
 			}
 			for _, body := range g.bodies {
-				if !strings.Contains(body, `"validate_only":true`) || !strings.Contains(body, `"token":"`+nobody+`"`) {
+				if !strings.Contains(body, `"validate_only":true`) || !strings.Contains(body, `"token":"`+unusedToken+`"`) {
 					t.Errorf("a message that might reach somebody was sent: %s", body)
 				}
 			}

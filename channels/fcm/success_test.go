@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// says answers with a status and a body, of which cut bytes do not come.
-func says(status int, body string, cut int) http.HandlerFunc {
+// respondWith returns a handler that sends a status and a body without its last cut bytes.
+func respondWith(status int, body string, cut int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", fmt.Sprint(len(body)))
 		w.WriteHeader(status)
@@ -23,60 +23,60 @@ func says(status int, body string, cut int) http.HandlerFunc {
 	}
 }
 
-// Whatever the form in which Google takes a message, it is sent.
-func TestSender_EveryFormOfAYes(t *testing.T) {
+// Every form of a success response counts as sent.
+func TestSender_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	const name = `{"name":"projects/demo-shop/messages/0:1"}`
 	for form, answer := range map[string]http.HandlerFunc{
-		"without a body":         says(200, "", 0),
-		"another success":        says(202, name, 0),
+		"without a body":         respondWith(200, "", 0),
+		"another success":        respondWith(202, name, 0),
 		"no content":             func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(204) },
-		"cut":                    says(200, name, 10),
-		"cut before the body":    says(200, name, len(name)),
-		"more fields":            says(200, `{"kind":{"a":[1]},"name":"projects/demo-shop/messages/0:1","error":null}`, 0),
-		"a name that is no text": says(200, `{"name":7}`, 0),
-		"not JSON":               says(200, "OK", 0),
+		"cut":                    respondWith(200, name, 10),
+		"cut before the body":    respondWith(200, name, len(name)),
+		"more fields":            respondWith(200, `{"kind":{"a":[1]},"name":"projects/demo-shop/messages/0:1","error":null}`, 0),
+		"a name that is no text": respondWith(200, `{"name":7}`, 0),
+		"not JSON":               respondWith(200, "OK", 0),
 		"after early hints": func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(103)
-			taken(w, r)
+			respondAccepted(w, r)
 		},
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, answer, nil)
-			if got := send(t, g.sender(t), newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.received() != 1 {
-				t.Errorf("got %+v after %d requests, want sent after 1", got, g.received())
+			if got := send(t, g.newSender(t), newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
+				t.Errorf("got %+v after %d requests, want sent after 1", got, g.requestCount())
 			}
 		})
 	}
 }
 
-// Whatever the form in which the token endpoint gives a token, it is used as long as it lasts.
+// Every form of a token response is accepted, and the token is used until it expires.
 func TestTokens_EveryForm(t *testing.T) {
 	t.Parallel()
 	for form, test := range map[string]struct {
 		grant http.HandlerFunc
-		lasts time.Duration // 0: unsaid
+		lasts time.Duration // 0 if the response has no lifetime
 	}{
-		"as Google writes it":     {says(200, `{"access_token":"ya29.1","expires_in":3599,"token_type":"Bearer"}`, 0), 3599 * time.Second},
-		"another success":         {says(201, `{"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
-		"blanks and lines":        {says(200, "\r\n{\n\t\"access_token\" : \"ya29.1\" ,\n\"expires_in\" : 3599 }\n\n", 0), 3599 * time.Second},
-		"a time with a point":     {says(200, `{"access_token":"ya29.1","expires_in":3599.0}`, 0), 3599 * time.Second},
-		"a time with an exponent": {says(200, `{"access_token":"ya29.1","expires_in":3.6e3}`, 0), time.Hour},
-		"a time in quotes":        {says(200, `{"access_token":"ya29.1","expires_in":"3599"}`, 0), 3599 * time.Second},
-		"without a time":          {says(200, `{"access_token":"ya29.1"}`, 0), 0},
-		"an id token as well":     {says(200, `{"id_token":"opaque","access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
-		"more fields":             {says(200, `{"expiry":"soon","refresh_token":null,"scope":["a",{"b":1}],"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
-		"a byte order mark":       {says(200, "\ufeff"+`{"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
-		"cut behind its time":     {says(200, `{"access_token":"ya29.1","expires_in":3599,"token_type":"Bearer"}`, 10), 3599 * time.Second},
-		"cut behind the token":    {says(200, `{"access_token":"ya29.1","expires_in":3599}`, 8), 0},
+		"as Google writes it":     {respondWith(200, `{"access_token":"ya29.1","expires_in":3599,"token_type":"Bearer"}`, 0), 3599 * time.Second},
+		"another success":         {respondWith(201, `{"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
+		"blanks and lines":        {respondWith(200, "\r\n{\n\t\"access_token\" : \"ya29.1\" ,\n\"expires_in\" : 3599 }\n\n", 0), 3599 * time.Second},
+		"a time with a point":     {respondWith(200, `{"access_token":"ya29.1","expires_in":3599.0}`, 0), 3599 * time.Second},
+		"a time with an exponent": {respondWith(200, `{"access_token":"ya29.1","expires_in":3.6e3}`, 0), time.Hour},
+		"a time in quotes":        {respondWith(200, `{"access_token":"ya29.1","expires_in":"3599"}`, 0), 3599 * time.Second},
+		"without a time":          {respondWith(200, `{"access_token":"ya29.1"}`, 0), 0},
+		"an id token as well":     {respondWith(200, `{"id_token":"opaque","access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
+		"more fields":             {respondWith(200, `{"expiry":"soon","refresh_token":null,"scope":["a",{"b":1}],"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
+		"a byte order mark":       {respondWith(200, "\ufeff"+`{"access_token":"ya29.1","expires_in":3599}`, 0), 3599 * time.Second},
+		"cut behind its time":     {respondWith(200, `{"access_token":"ya29.1","expires_in":3599,"token_type":"Bearer"}`, 10), 3599 * time.Second},
+		"cut behind the token":    {respondWith(200, `{"access_token":"ya29.1","expires_in":3599}`, 8), 0},
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, taken, test.grant)
-			s := g.sender(t)
-			if got := send(t, s, newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.received() != 1 {
-				t.Fatalf("got %+v after %d requests, want sent after 1", got, g.received())
+			g := serveGoogle(t, respondAccepted, test.grant)
+			s := g.newSender(t)
+			if got := send(t, s, newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
+				t.Fatalf("got %+v after %d requests, want sent after 1", got, g.requestCount())
 			}
 			if got := g.requests[0].Header.Get("Authorization"); got != "Bearer ya29.1" {
 				t.Errorf("got the authorization %q, want the token's", got)

@@ -18,35 +18,35 @@ var (
 	_ channels.LiveChecker = (*fcm.Sender)(nil)
 )
 
-func config(s *simulate.Server) fcm.Config {
+func simulatedAccount(s *simulate.Server) fcm.Config {
 	return fcm.Config{
 		AccountConfig:   channels.AccountConfig{Endpoint: s.FCMURL(), TrustEndpoint: true, CAFile: s.CAFile(), AllowPrivate: true},
 		CredentialsFile: s.Files().FCMCredentialsFile,
 	}
 }
 
-func open(t *testing.T, s *simulate.Server) channels.Channel {
+func openSender(t *testing.T, s *simulate.Server) channels.Channel {
 	t.Helper()
-	sender, err := fcm.New(config(s))
+	sender, err := fcm.New(simulatedAccount(s))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return sender
 }
 
-func address(_ *simulate.Server, n int) notifier.Address {
+func testAddress(_ *simulate.Server, n int) notifier.Address {
 	return notifier.Address{Value: fmt.Sprintf("fGh-%08d:APA91b_%0140d", n, n)}
 }
 
-func status(code int, reason string) simulate.Fault {
+func statusFault(code int, reason string) simulate.Fault {
 	return simulate.Fault{Kind: simulate.FaultStatus, Status: code, Reason: reason}
 }
 
-func result(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
+func wantResult(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
 	return channels.Result{Outcome: o, Reason: r, ProviderStatus: words}
 }
 
-// httpCases are everybody's, with the times that FCM asks to stay away.
+// httpCases returns the common HTTP cases with FCM's retry delays.
 func httpCases() []channelstest.Case {
 	cases := channelstest.HTTPCases()
 	for i := range cases {
@@ -56,7 +56,7 @@ func httpCases() []channelstest.Case {
 		case "429_without":
 			cases[i].Want.RetryAfter = time.Minute
 		}
-		// Nothing says that it is one device's quota.
+		// Nothing identifies the quota as one device's.
 		cases[i].Want.AccountWide = cases[i].Want.Reason == notifier.ReasonThrottled
 	}
 	return cases
@@ -70,27 +70,27 @@ func TestChannel(t *testing.T) {
 	cases := append(httpCases(), channelstest.HTTP2Cases()...)
 	cases = append(cases,
 		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
-			Want: result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "404 UNREGISTERED")},
-		channelstest.Case{Name: "other_sender", Fault: status(403, "SENDER_ID_MISMATCH"), Received: 1,
-			Want: result(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "403 SENDER_ID_MISMATCH")},
-		channelstest.Case{Name: "may_not_send", Fault: status(403, "PERMISSION_DENIED"), Received: 1,
-			Want: result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 PERMISSION_DENIED")},
+			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "404 UNREGISTERED")},
+		channelstest.Case{Name: "other_sender", Fault: statusFault(403, "SENDER_ID_MISMATCH"), Received: 1,
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "403 SENDER_ID_MISMATCH")},
+		channelstest.Case{Name: "may_not_send", Fault: statusFault(403, "PERMISSION_DENIED"), Received: 1,
+			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 PERMISSION_DENIED")},
 		channelstest.Case{Name: "403_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 403, HTML: true}, Received: 1,
-			Want: result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403")},
+			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403")},
 		channelstest.Case{Name: "404_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 404, HTML: true}, Received: 1,
-			Want: result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "404")},
-		channelstest.Case{Name: "apns_key_refused", Fault: status(401, "THIRD_PARTY_AUTH_ERROR"), Received: 1,
+			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "404")},
+		channelstest.Case{Name: "apns_key_refused", Fault: statusFault(401, "THIRD_PARTY_AUTH_ERROR"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true,
 				ProviderStatus: "401 THIRD_PARTY_AUTH_ERROR"}},
-		channelstest.Case{Name: "token_refused", Fault: status(401, "UNAUTHENTICATED"), Received: 1,
+		channelstest.Case{Name: "token_refused", Fault: statusFault(401, "UNAUTHENTICATED"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Again: true, ProviderStatus: "401 UNAUTHENTICATED"}},
-		channelstest.Case{Name: "bad_argument", Fault: status(400, "INVALID_ARGUMENT"), Received: 1,
-			Want: result(notifier.OutcomeRejected, notifier.ReasonRefused, "400 INVALID_ARGUMENT")},
-		channelstest.Case{Name: "quota", Fault: status(429, "QUOTA_EXCEEDED"), Received: 1,
+		channelstest.Case{Name: "bad_argument", Fault: statusFault(400, "INVALID_ARGUMENT"), Received: 1,
+			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonRefused, "400 INVALID_ARGUMENT")},
+		channelstest.Case{Name: "quota", Fault: statusFault(429, "QUOTA_EXCEEDED"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, ProviderStatus: "429 QUOTA_EXCEEDED",
 				RetryAfter: time.Minute, AccountWide: true}},
-		channelstest.Case{Name: "unavailable", Fault: status(503, "UNAVAILABLE"), Want: trouble, Received: 1},
-		// The message arrived all the same.
+		channelstest.Case{Name: "unavailable", Fault: statusFault(503, "UNAVAILABLE"), Want: trouble, Received: 1},
+		// The message was delivered despite the error.
 		channelstest.Case{Name: "unavailable_delivered", Received: 1, Want: trouble,
 			Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 503, Reason: "UNAVAILABLE", Effect: &yes}},
 		// The SDK would wait these two seconds and send again.
@@ -102,8 +102,8 @@ func TestChannel(t *testing.T) {
 	)
 	channelstest.Run(t, channelstest.Subject{
 		Kind:    fcm.Kind{},
-		Open:    open,
-		Address: address,
+		Open:    openSender,
+		Address: testAddress,
 		Fields: map[string]any{"title": "Your order <42> is on its way", "body": "It arrives tomorrow & not later 🎉", "badge": 2, "sound": "default",
 			"subtitle": "語", "image": "https://example.com/i.png", "url": "https://example.com/o", "data": map[string]any{"order_id": "42", "n": 7}},
 		Crowd: 400,
@@ -120,7 +120,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	cfg := config(s)
+	cfg := simulatedAccount(s)
 	cfg.TrustEndpoint = false
 	sender, err := fcm.New(cfg)
 	if err != nil {
@@ -131,7 +131,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &notifier.Delivery{Address: address(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
+	d := &notifier.Delivery{Address: testAddress(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
 	for _, test := range []struct {
 		fault simulate.Fault
 		want  notifier.Outcome

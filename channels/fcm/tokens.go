@@ -84,8 +84,8 @@ func newTokenClient(cfg channels.AccountConfig) (*http.Client, error) {
 	}, nil
 }
 
-// get returns a valid token, waiting for a fetch if necessary.
-func (t *tokens) get(ctx context.Context) (string, error) {
+// currentToken returns a valid token, waiting for a fetch if necessary.
+func (t *tokens) currentToken(ctx context.Context) (string, error) {
 	for {
 		t.mu.Lock()
 		now := time.Now()
@@ -94,7 +94,7 @@ func (t *tokens) get(ctx context.Context) (string, error) {
 		if t.flight == nil && (!holds || now.After(b.renewAt()) && now.Sub(t.tried) > fetchPause) {
 			t.flight = &flight{done: make(chan struct{})}
 			t.tried = now
-			go t.fly(t.flight)
+			go t.fetchToken(t.flight)
 		}
 		f := t.flight
 		t.mu.Unlock()
@@ -112,10 +112,10 @@ func (t *tokens) get(ctx context.Context) (string, error) {
 	}
 }
 
-// fly fetches an access token, caches it and wakes the attempts waiting on f. Tokens
+// fetchToken fetches an access token, caches it and wakes the attempts waiting on f. Tokens
 // normally last an hour. If the reported lifetime is missing or under a minute, fly
 // assumes two minutes.
-func (t *tokens) fly(f *flight) {
+func (t *tokens) fetchToken(f *flight) {
 	got, err := t.fetch()
 	if err == nil && got.AccessToken == "" {
 		err = errors.New("the response has no access token")
@@ -135,10 +135,10 @@ func (t *tokens) fly(f *flight) {
 	t.current, t.refused = b, false
 }
 
-// reject records that FCM rejected an access token and reports whether to retry with a
+// recordRejected records that FCM rejected an access token and reports whether to retry with a
 // new one. It returns false if the previous token was also rejected, which indicates a
 // problem with the account.
-func (t *tokens) reject(used string) bool {
+func (t *tokens) recordRejected(used string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	b := t.current
@@ -151,8 +151,8 @@ func (t *tokens) reject(used string) bool {
 	return !b.replacement
 }
 
-// accept records that FCM accepted a token.
-func (t *tokens) accept(used string) {
+// recordAccepted records that FCM accepted a token.
+func (t *tokens) recordAccepted(used string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.current != nil && t.current.token == used {

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// A token is renewed ahead of its end, without anybody's waiting for it; while
-// the endpoint is away the old one is used as long as it holds, and asked for
-// another no more often than every ten seconds.
+// A token is renewed in the background before it expires. While the endpoint is unavailable, the
+// old token stays in use, and renewal is tried at most every ten seconds.
 func TestTokens_RenewAhead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -26,7 +25,7 @@ func TestTokens_RenewAhead(t *testing.T) {
 		}}
 		want := func(token string, fetches int) {
 			t.Helper()
-			got, err := ts.get(t.Context())
+			got, err := ts.currentToken(t.Context())
 			synctest.Wait()
 			if (err != nil) != (token == "") || got != token || fetched != fetches {
 				t.Errorf("got %q, %v after %d requests, want %q after %d", got, err, fetched, token, fetches)
@@ -36,7 +35,7 @@ func TestTokens_RenewAhead(t *testing.T) {
 		time.Sleep(53 * time.Minute)
 		want("1", 1)
 		time.Sleep(2 * time.Minute)
-		want("1", 2) // and the new one has come meanwhile
+		want("1", 2) // the new token has arrived
 		want("2", 2)
 		down = true
 		time.Sleep(55 * time.Minute)
@@ -52,8 +51,8 @@ func TestTokens_RenewAhead(t *testing.T) {
 	})
 }
 
-// A token whose end is not said, or is next to now, is used for a while all the
-// same: a loop of requests for better ones would end nowhere.
+// A token with a missing or very short lifetime is still cached for a while, to avoid a loop of
+// token requests.
 func TestTokens_WithoutAnEnd(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -68,7 +67,7 @@ func TestTokens_WithoutAnEnd(t *testing.T) {
 				return token, nil
 			}}
 			for range 5 {
-				if got, err := ts.get(t.Context()); got != "a" || err != nil {
+				if got, err := ts.currentToken(t.Context()); got != "a" || err != nil {
 					t.Errorf("%v: got %q, %v", expiry, got, err)
 				}
 			}

@@ -42,7 +42,7 @@ type once struct{ next http.RoundTripper }
 func (o once) RoundTrip(req *http.Request) (*http.Response, error) {
 	a, _ := req.Context().Value(attemptKey{}).(*attempt)
 	if a == nil {
-		return answered(req, statusLost, errNoAttempt.Error()), nil
+		return localResponse(req, statusLost, errNoAttempt.Error()), nil
 	}
 	a.tried = true
 	r := req.WithContext(req.Context())
@@ -54,23 +54,23 @@ func (o once) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	resp, err := o.next.RoundTrip(r)
 	if err != nil {
-		return answered(req, statusLost, ""), nil
+		return localResponse(req, statusLost, ""), nil
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return answered(req, statusLost, ""), nil
+		return localResponse(req, statusLost, ""), nil
 	}
 	if resp.StatusCode == http.StatusServiceUnavailable {
-		return answered(req, statusUnavailable, ""), nil
+		return localResponse(req, statusUnavailable, ""), nil
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(body))
 	return resp, nil
 }
 
-// answered builds an HTTP response locally, to pass to the Firebase SDK in place of
+// localResponse builds an HTTP response locally, to pass to the Firebase SDK in place of
 // the real result.
-func answered(req *http.Request, status int, body string) *http.Response {
+func localResponse(req *http.Request, status int, body string) *http.Response {
 	return &http.Response{StatusCode: status, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{},
 		Body: io.NopCloser(strings.NewReader(body)), ContentLength: int64(len(body)), Request: req}
 }

@@ -57,24 +57,24 @@ func (p *push) token() string {
 	return token
 }
 
-func (s *apnsServer) asked(p *push) (asked, bool) {
-	return asked{channel: channelAPNs, address: p.token(), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, true
+func (s *apnsServer) requestAttrs(p *push) (requestAttrs, bool) {
+	return requestAttrs{channel: channelAPNs, address: p.token(), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, true
 }
 
 func (s *apnsServer) maxBody() int { return maxVoIPPayload }
 
-func (s *apnsServer) mayTakeEffect(a *answer) bool {
+func (s *apnsServer) mayTakeEffect(a *response) bool {
 	return a.mayTakeEffect() && (a.status != 404 || a.reason == "BadPath") // a 404 without the reason BadPath simulates a wrong endpoint
 }
 
-func (s *apnsServer) struck(f *Fault, ok *answer) *answer { return f.httpAnswer(ok) }
+func (s *apnsServer) faultResponse(f *Fault, ok *response) *response { return f.httpAnswer(ok) }
 
-// decide validates a complete push and returns its log entry and response.
-func (s *apnsServer) decide(p *push, who *provider, now time.Time) (*Entry, *answer) {
-	e := s.entry(p, now)
-	a := who.standing(p)
+// handleRequest validates a complete push and returns its log entry and response.
+func (s *apnsServer) handleRequest(p *push, who *provider, now time.Time) (*Entry, *response) {
+	e := s.newEntry(p, now)
+	a := who.earlierRejection(p)
 	if a == nil {
-		a = s.check(p, who, now)
+		a = s.validatePush(p, who, now)
 	}
 	if a != nil {
 		e.MayTakeEffect = s.mayTakeEffect(a)
@@ -85,11 +85,11 @@ func (s *apnsServer) decide(p *push, who *provider, now time.Time) (*Entry, *ans
 		e.EffectKey = newUUID()
 	}
 	e.TookEffect = true
-	return e, &answer{status: 200, id: e.EffectKey}
+	return e, &response{status: 200, id: e.EffectKey}
 }
 
-// answer is a provider's HTTP response.
-type answer struct {
+// response is a provider's HTTP response.
+type response struct {
 	status     int
 	id         string // apns-id
 	reason     string
@@ -102,7 +102,7 @@ type answer struct {
 }
 
 // body returns the response body, which is empty for an APNs success.
-func (a *answer) body() []byte {
+func (a *response) body() []byte {
 	switch {
 	case a.html:
 		return fmt.Appendf(nil, "<!DOCTYPE html><html><body><h1>%d %s</h1></body></html>", a.status, a.reason)
@@ -117,7 +117,7 @@ func (a *answer) body() []byte {
 	}
 }
 
-func (a *answer) String() string {
+func (a *response) String() string {
 	if a.reason == "" {
 		return strconv.Itoa(a.status)
 	}
@@ -127,7 +127,7 @@ func (a *answer) String() string {
 // mayTakeEffect returns false if the response guarantees that nothing was delivered
 // and the request is safe to retry. That covers rate limits, some other transient
 // errors, and account errors such as a wrong signing key or app ID.
-func (a *answer) mayTakeEffect() bool {
+func (a *response) mayTakeEffect() bool {
 	switch a.status {
 	case 401, 402, 403, 406, 407, 425, 429:
 		return false
@@ -143,27 +143,27 @@ func (a *answer) mayTakeEffect() bool {
 	return true
 }
 
-func refusal(status int, reason string) *answer { return &answer{status: status, reason: reason} }
+func apnsError(status int, reason string) *response { return &response{status: status, reason: reason} }
 
-// check returns the APNs error for the first check that p fails, or nil.
-func (s *apnsServer) check(p *push, who *provider, now time.Time) *answer {
+// validatePush returns the APNs error for the first check that p fails, or nil.
+func (s *apnsServer) validatePush(p *push, who *provider, now time.Time) *response {
 	if p.method != "POST" {
-		return refusal(405, "MethodNotAllowed")
+		return apnsError(405, "MethodNotAllowed")
 	}
 	token, ok := strings.CutPrefix(p.path, "/3/device/")
 	switch {
 	case !ok:
-		return refusal(404, "BadPath")
+		return apnsError(404, "BadPath")
 	case token == "":
-		return refusal(400, "MissingDeviceToken")
+		return apnsError(400, "MissingDeviceToken")
 	case p.duplicate:
-		return refusal(400, "DuplicateHeaders")
+		return apnsError(400, "DuplicateHeaders")
 	}
 	if status, reason := s.checkToken(who, p.headers["authorization"], now); status != 0 {
-		return refusal(status, reason)
+		return apnsError(status, reason)
 	}
 	if reason := s.checkHeaders(p, token); reason != "" {
-		return refusal(400, reason)
+		return apnsError(400, reason)
 	}
 	limit := maxPayload
 	if p.headers["apns-push-type"] == "voip" {
@@ -171,13 +171,13 @@ func (s *apnsServer) check(p *push, who *provider, now time.Time) *answer {
 	}
 	switch {
 	case p.size == 0:
-		return refusal(400, "PayloadEmpty")
+		return apnsError(400, "PayloadEmpty")
 	case p.size > limit:
-		return refusal(413, "PayloadTooLarge")
+		return apnsError(413, "PayloadTooLarge")
 	case !json.Valid(p.body) || p.body[0] != '{':
 		// Apple does not document which error it returns for invalid JSON, so PayloadEmpty is
 		// a guess.
-		return refusal(400, "PayloadEmpty")
+		return apnsError(400, "PayloadEmpty")
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (s *apnsServer) checkHeaders(p *push, token string) string {
 		return "BadDeviceToken"
 	case h["apns-topic"] == "":
 		return "MissingTopic"
-	case !s.allows(h["apns-topic"], h["apns-push-type"]):
+	case !s.allowsTopic(h["apns-topic"], h["apns-push-type"]):
 		return "TopicDisallowed"
 	case id != "" && !isUUID(id):
 		return "BadMessageId"
@@ -218,15 +218,15 @@ var topicSuffixes = map[string]string{
 
 func isPushType(s string) bool { _, ok := topicSuffixes[s]; return ok }
 
-// allows reports whether topic is the app's bundle ID plus the suffix for
+// allowsTopic reports whether topic is the app's bundle ID plus the suffix for
 // pushType. Unknown push types are rejected separately.
-func (s *apnsServer) allows(topic, pushType string) bool {
+func (s *apnsServer) allowsTopic(topic, pushType string) bool {
 	return topic == s.files.APNsTopic+topicSuffixes[pushType]
 }
 
-// tie records a rejected authentication token or app ID (apns-topic). As with the real
+// rememberRejection records a rejected authentication token or app ID (apns-topic). As with the real
 // APNs, later requests on this connection that use the same value are also rejected.
-func (s *apnsServer) tie(p *push, who *provider, a *answer) {
+func (s *apnsServer) rememberRejection(p *push, who *provider, a *response) {
 	about := ""
 	switch {
 	case a.status == 403 && a.reason != "ExpiredProviderToken":
@@ -236,15 +236,15 @@ func (s *apnsServer) tie(p *push, who *provider, a *answer) {
 	}
 	if value := p.headers[about]; value != "" {
 		if who.refused == nil {
-			who.refused = map[string]answer{}
+			who.refused = map[string]response{}
 		}
-		who.refused[value] = answer{status: a.status, reason: a.reason}
+		who.refused[value] = response{status: a.status, reason: a.reason}
 	}
 }
 
-// standing returns the earlier error response if p's authentication token or app ID
+// earlierRejection returns the earlier error response if p's authentication token or app ID
 // was already rejected on this connection. Otherwise it returns nil.
-func (w *provider) standing(p *push) *answer {
+func (w *provider) earlierRejection(p *push) *response {
 	for _, about := range []string{"authorization", "apns-topic"} {
 		if a, ok := w.refused[p.headers[about]]; ok {
 			return &a
@@ -274,8 +274,8 @@ func isUUID(s string) bool {
 	return err == nil
 }
 
-// entry returns the log entry for request p. The response is filled in later.
-func (s *apnsServer) entry(p *push, now time.Time) *Entry {
+// newEntry returns the log entry for request p. The response is filled in later.
+func (s *apnsServer) newEntry(p *push, now time.Time) *Entry {
 	sum := sha256.Sum256(p.body)
 	fence, _ := strconv.ParseInt(p.headers["x-attempt"], 10, 64) // 0 if the header is missing
 	return &Entry{Time: now, Channel: channelAPNs, Account: p.headers["apns-topic"], Address: p.token(),

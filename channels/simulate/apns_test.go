@@ -18,7 +18,7 @@ import (
 
 func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	set := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
 	del := func(k string) func(*http.Request) { return func(r *http.Request) { r.Header.Del(k) } }
 	path := func(p string) func(*http.Request) { return func(r *http.Request) { r.URL.Path = p } }
@@ -28,7 +28,7 @@ func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 	good := newAPNsClient(t, s)
 	f := s.Files()
 	signed := func(kid, iss string, iat time.Time) func(*http.Request) {
-		return set("authorization", "bearer "+good.sign(kid, iss, iat))
+		return set("authorization", "bearer "+good.signToken(kid, iss, iat))
 	}
 	now := time.Now()
 	for _, tt := range []struct {
@@ -67,9 +67,9 @@ func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 		{"header twice", func(r *http.Request) { r.Header.Add("apns-priority", "5"); r.Header.Add("apns-priority", "5") }, 400, "DuplicateHeaders"},
 		{"no body", body(""), 400, "PayloadEmpty"},
 		{"no JSON object", body(`"x"`), 400, "PayloadEmpty"},
-		{"4097 bytes", body(payload(4097)), 413, "PayloadTooLarge"},
+		{"4097 bytes", body(payloadOfSize(4097)), 413, "PayloadTooLarge"},
 		{"voip of 5121", func(r *http.Request) {
-			body(payload(5121))(r)
+			body(payloadOfSize(5121))(r)
 			r.Header.Set("apns-push-type", "voip")
 			r.Header.Set("apns-topic", f.APNsTopic+".voip")
 		}, 413, "PayloadTooLarge"},
@@ -77,13 +77,13 @@ func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 		{"alert to a topic for voip", set("apns-topic", f.APNsTopic+".voip"), 400, "TopicDisallowed"},
 		{"live activity without its suffix", set("apns-push-type", "liveactivity"), 400, "TopicDisallowed"},
 		{"a suffix that there is not", set("apns-topic", f.APNsTopic+".alert"), 400, "TopicDisallowed"},
-		{"300 kB", body(payload(300 << 10)), 413, "PayloadTooLarge"},
+		{"300 kB", body(payloadOfSize(300 << 10)), 413, "PayloadTooLarge"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := newAPNsClient(t, s)
-			got := c.do(c.request(t.Context(), tt.edit))
-			if got.Err != nil || got.Status != tt.status || reason(t, got.Body) != tt.reason {
+			got := c.do(c.newRequest(t.Context(), tt.edit))
+			if got.Err != nil || got.Status != tt.status || errorReason(t, got.Body) != tt.reason {
 				t.Errorf("got %d %s %v, want %d %s", got.Status, got.Body, got.Err, tt.status, tt.reason)
 			}
 		})
@@ -97,18 +97,18 @@ func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 	})
 }
 
-// payload is a JSON object of n bytes.
-func payload(n int) string {
+// payloadOfSize returns a JSON object of n bytes.
+func payloadOfSize(n int) string {
 	const frame = `{"aps":""}`
 	return frame[:8] + strings.Repeat("x", n-len(frame)) + frame[8:]
 }
 
-// What APNs refused of team or topic it refuses on that connection for good, mended or not.
-func TestAPNs_TiesToTheConnection(t *testing.T) {
+// A rejected team or topic stays rejected on its connection, even after the cause is fixed.
+func TestAPNs_RejectionPersistsOnConnection(t *testing.T) {
 	t.Parallel()
 	for reason, tied := range map[string]bool{"403 InvalidProviderToken": true, "403 Forbidden": true, "400 TopicDisallowed": true,
 		"403 ExpiredProviderToken": false, "400 BadDeviceToken": false, "429 TooManyRequests": false} {
-		s := start(t)
+		s := startSimulator(t)
 		c := newAPNsClient(t, s)
 		var status int
 		var word string
@@ -116,13 +116,13 @@ func TestAPNs_TiesToTheConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.SetFaults([]Fault{{Channel: "apns", Kind: FaultStatus, Status: status, Reason: word, Times: 1}})
-		if got := c.do(c.request(t.Context(), nil)); got.Status != status {
+		if got := c.do(c.newRequest(t.Context(), nil)); got.Status != status {
 			t.Errorf("%s: got %+v", reason, got)
 		}
-		if got := c.do(c.request(t.Context(), nil)); (got.Status == status) != tied {
+		if got := c.do(c.newRequest(t.Context(), nil)); (got.Status == status) != tied {
 			t.Errorf("%s: then got %+v, want the same again: %v", reason, got, tied)
 		}
-		if got := newAPNsClient(t, s); got.do(got.request(t.Context(), nil)).Status != 200 {
+		if got := newAPNsClient(t, s); got.do(got.newRequest(t.Context(), nil)).Status != 200 {
 			t.Errorf("%s: another connection is refused too", reason)
 		}
 	}
@@ -130,54 +130,54 @@ func TestAPNs_TiesToTheConnection(t *testing.T) {
 
 func TestAPNs_TakesTheLimits(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
 	for _, edit := range []func(*http.Request){
-		func(r *http.Request) { r.Body, r.ContentLength = readCloser(payload(4096)), 4096 },
+		func(r *http.Request) { r.Body, r.ContentLength = readCloser(payloadOfSize(4096)), 4096 },
 		func(r *http.Request) {
-			r.Body, r.ContentLength = readCloser(payload(5120)), 5120
+			r.Body, r.ContentLength = readCloser(payloadOfSize(5120)), 5120
 			r.Header.Set("apns-push-type", "voip")
 			r.Header.Set("apns-topic", s.Files().APNsTopic+".voip")
 		},
 		func(r *http.Request) { r.Header.Set("apns-collapse-id", strings.Repeat("c", 64)) },
 		func(r *http.Request) { r.URL.Path = "/3/device/" + strings.Repeat("ab", 100) },
 	} {
-		if got := c.do(c.request(t.Context(), edit)); got.Err != nil || got.Status != 200 {
+		if got := c.do(c.newRequest(t.Context(), edit)); got.Err != nil || got.Status != 200 {
 			t.Errorf("got %d %s %v, want 200", got.Status, got.Body, got.Err)
 		}
 	}
 }
 
-// A body larger than every window, many times over one connection: windows
-// that are not given back would end in a hang.
-func TestAPNs_GivesWindowsBack(t *testing.T) {
+// Many large bodies on one connection would hang unless the server replenishes its flow-control
+// windows.
+func TestAPNs_ReplenishesWindows(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
 	for range 5 {
-		got := c.do(c.request(t.Context(), func(r *http.Request) { r.Body, r.ContentLength = readCloser(payload(200<<10)), 200<<10 }))
+		got := c.do(c.newRequest(t.Context(), func(r *http.Request) { r.Body, r.ContentLength = readCloser(payloadOfSize(200<<10)), 200<<10 }))
 		if got.Err != nil || got.Status != 413 {
 			t.Fatalf("got %d %s %v, want 413", got.Status, got.Body, got.Err)
 		}
 	}
-	if got := c.do(c.request(t.Context(), nil)); got.Status != 200 {
+	if got := c.do(c.newRequest(t.Context(), nil)); got.Status != 200 {
 		t.Errorf("got %d %s %v, want 200", got.Status, got.Body, got.Err)
 	}
 }
 
 func TestAPNs_TokenChangesTooSoon(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
 	f := s.Files()
 	do := func(token string) (int, string) {
-		got := c.do(c.request(t.Context(), func(r *http.Request) { r.Header.Set("authorization", "bearer "+token) }))
+		got := c.do(c.newRequest(t.Context(), func(r *http.Request) { r.Header.Set("authorization", "bearer "+token) }))
 		if got.Status == 200 {
 			return 200, ""
 		}
-		return got.Status, reason(t, got.Body)
+		return got.Status, errorReason(t, got.Body)
 	}
-	first, second := c.jwt, c.sign(f.APNsKeyID, f.APNsTeamID, time.Now())
+	first, second := c.jwt, c.signToken(f.APNsKeyID, f.APNsTeamID, time.Now())
 	if status, _ := do(first); status != 200 {
 		t.Fatalf("first token: got %d", status)
 	}
@@ -187,8 +187,8 @@ func TestAPNs_TokenChangesTooSoon(t *testing.T) {
 	if status, _ := do(first); status != 200 {
 		t.Errorf("first token again: got %d, want 200", status)
 	}
-	// One that was refused as expired may be replaced at once.
-	if status, r := do(c.sign(f.APNsKeyID, f.APNsTeamID, time.Now().Add(-2*time.Hour))); status != 403 || r != "ExpiredProviderToken" {
+	// A token that was rejected as expired can be replaced immediately.
+	if status, r := do(c.signToken(f.APNsKeyID, f.APNsTeamID, time.Now().Add(-2*time.Hour))); status != 403 || r != "ExpiredProviderToken" {
 		t.Errorf("old token: got %d %s, want 403 ExpiredProviderToken", status, r)
 	}
 	if status, _ := do(second); status != 200 {
@@ -198,11 +198,11 @@ func TestAPNs_TokenChangesTooSoon(t *testing.T) {
 
 func TestAPNs_SpeaksHTTP2Only(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
 	tr := &http.Transport{TLSClientConfig: c.tr.TLSClientConfig.Clone()}
 	tr.TLSClientConfig.NextProtos = []string{"http/1.1"}
-	if got := read(tr.RoundTrip(c.request(t.Context(), nil))); got.Err == nil {
+	if got := readResponse(tr.RoundTrip(c.newRequest(t.Context(), nil))); got.Err == nil {
 		t.Errorf("HTTP/1.1 got an answer: %+v", got)
 	}
 }
@@ -213,11 +213,11 @@ func TestAPNs_Faults(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		fault Fault
-		// What the client sees: a status, or an error that has this text.
+		// The client receives this status, or an error with this text.
 		status int
 		body   string
 		err    string
-		// What the log says; no line at all when answer is empty.
+		// The expected log entry. There is none if answer is empty.
 		answer    string
 		took, may bool
 	}{
@@ -241,11 +241,11 @@ func TestAPNs_Faults(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
+			s := startSimulator(t)
 			tt.fault.Channel, tt.fault.Times = "apns", 1
 			s.SetFaults([]Fault{tt.fault})
 			c := newAPNsClient(t, s)
-			got := c.do(c.request(t.Context(), nil))
+			got := c.do(c.newRequest(t.Context(), nil))
 			if got.Status != tt.status || got.Body != tt.body || (got.Err == nil) != (tt.err == "") || got.Err != nil && !strings.Contains(got.Err.Error(), tt.err) {
 				t.Errorf("got %+v", got)
 			}
@@ -256,10 +256,10 @@ func TestAPNs_Faults(t *testing.T) {
 				if all := s.Effects(); len(all) != 0 {
 					t.Errorf("got log lines %+v, want none", all)
 				}
-			} else if e := only(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
+			} else if e := onlyEntry(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
 				t.Errorf("log: got %+v, want answer %q, took %v, may %v", e, tt.answer, tt.took, tt.may)
 			}
-			if again := c.do(c.request(t.Context(), nil)); again.Err != nil || again.Status != 200 {
+			if again := c.do(c.newRequest(t.Context(), nil)); again.Err != nil || again.Status != 200 {
 				t.Errorf("the next push: got %+v, want 200", again)
 			}
 		})
@@ -268,27 +268,26 @@ func TestAPNs_Faults(t *testing.T) {
 
 func TestAPNs_DeadTokenSaysSince(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	s.SetFaults([]Fault{{Kind: FaultDeadToken, Address: deviceToken}})
 	c := newAPNsClient(t, s)
-	got := c.do(c.request(t.Context(), nil))
-	if got.Status != 410 || reason(t, got.Body) != "Unregistered" || !strings.Contains(got.Body, `"timestamp":`) {
+	got := c.do(c.newRequest(t.Context(), nil))
+	if got.Status != 410 || errorReason(t, got.Body) != "Unregistered" || !strings.Contains(got.Body, `"timestamp":`) {
 		t.Errorf("got %d %s, want 410 Unregistered with a timestamp", got.Status, got.Body)
 	}
 }
 
-// A hung push is in the log while its sender waits, and its stream is free
-// again once the sender has given up.
+// A hung push is logged while its sender waits, and its stream is released when the sender cancels.
 func TestAPNs_HangLogsAndWaits(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	s.SetFaults([]Fault{{Kind: FaultHang, Times: 1}})
 	c := newAPNsClient(t, s)
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan answerOf, 1)
-	go func() { done <- c.do(c.request(ctx, nil)) }()
+	done := make(chan testResponse, 1)
+	go func() { done <- c.do(c.newRequest(ctx, nil)) }()
 	eventually(t, func() bool { return len(s.Effects()) == 1 })
-	if got := c.do(c.request(t.Context(), nil)); got.Status != 200 {
+	if got := c.do(c.newRequest(t.Context(), nil)); got.Status != 200 {
 		t.Errorf("a neighbour: got %+v, want 200", got)
 	}
 	select {
@@ -305,21 +304,20 @@ func TestAPNs_HangLogsAndWaits(t *testing.T) {
 	}
 }
 
-// Pushes that came in before the GOAWAY are answered; the one that it leaves
-// out is not processed.
+// Pushes from before the GOAWAY get responses. The excluded one is not processed.
 func TestAPNs_GoAwaySparesNeighbours(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
 	other := strings.Repeat("ab", 32)
 	s.SetFaults([]Fault{
 		{Kind: FaultDelay, Delay: 300 * time.Millisecond, Times: 1},
 		{Kind: FaultGoAway, Code: GoAwayUnprocessed, Address: other, Times: 1},
 	})
-	neighbour := make(chan answerOf, 1)
-	go func() { neighbour <- c.do(c.request(t.Context(), nil)) }()
+	neighbour := make(chan testResponse, 1)
+	go func() { neighbour <- c.do(c.newRequest(t.Context(), nil)) }()
 	eventually(t, func() bool { return len(s.Effects()) == 1 })
-	got := c.do(c.request(t.Context(), func(r *http.Request) { r.URL.Path = "/3/device/" + other }))
+	got := c.do(c.newRequest(t.Context(), func(r *http.Request) { r.URL.Path = "/3/device/" + other }))
 	if got.Err == nil {
 		t.Errorf("the push beyond the GOAWAY: got %+v, want an error", got)
 	}
@@ -328,11 +326,10 @@ func TestAPNs_GoAwaySparesNeighbours(t *testing.T) {
 	}
 }
 
-// A push whose body was still coming in when the GOAWAY left it out is not
-// processed when the rest arrives.
-func TestAPNs_GoAwayLeavesOutWhatIsComingIn(t *testing.T) {
+// A push that the GOAWAY excluded is not processed when the rest of its body arrives.
+func TestAPNs_GoAwayExcludesPartialRequest(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	s.SetFaults([]Fault{{Kind: FaultGoAway, Code: GoAwayUnprocessed, Delivery: "dlv_3", Times: 1}})
 	c := newAPNsClient(t, s)
 	cfg := c.tr.TLSClientConfig.Clone()
@@ -385,7 +382,7 @@ func TestAPNs_GoAwayLeavesOutWhatIsComingIn(t *testing.T) {
 	must(fr.WriteData(1, true, []byte("{}")))
 	must(fr.WritePing(false, [8]byte{1}))
 	until(func(f http2.Frame) bool { p, ok := f.(*http2.PingFrame); return ok && p.IsAck() })
-	if e := only(t, s); e.Delivery != "dlv_3" || e.TookEffect || e.MayTakeEffect {
+	if e := onlyEntry(t, s); e.Delivery != "dlv_3" || e.TookEffect || e.MayTakeEffect {
 		t.Errorf("log: got %+v, want the push that met the fault, without effect", e)
 	}
 }

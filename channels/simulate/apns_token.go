@@ -28,7 +28,7 @@ type provider struct {
 	expired bool
 	// refused holds the errors already returned on this connection, keyed by the
 	// Authorization or apns-topic header value that caused them.
-	refused map[string]answer
+	refused map[string]response
 }
 
 // checkToken returns the APNs error status and reason, or 0 for a valid token.
@@ -39,7 +39,7 @@ func (s *apnsServer) checkToken(p *provider, authorization string, now time.Time
 	}
 	issued, ok := s.verified.Load(token)
 	if !ok {
-		t, valid := s.verify(token)
+		t, valid := s.verifyToken(token)
 		if !valid || t.After(now.Add(tokenMaxSkew)) {
 			return 403, "InvalidProviderToken"
 		}
@@ -59,10 +59,10 @@ func (s *apnsServer) checkToken(p *provider, authorization string, now time.Time
 	return 0, ""
 }
 
-// verify returns an authentication token's issue time and reports whether the token is
+// verifyToken returns an authentication token's issue time and reports whether the token is
 // valid. It must have a correct ES256 signature (RFC 7518 section 3.4) and contain the
 // IDs of the simulated signing key and Apple developer account.
-func (s *apnsServer) verify(token string) (issued time.Time, ok bool) {
+func (s *apnsServer) verifyToken(token string) (issued time.Time, ok bool) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
 		return issued, false

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// BenchmarkAPNs pushes with a hundred in flight over one connection. The
-// client's share of the processor is in it.
+// BenchmarkAPNs keeps 100 pushes in flight on one connection. The result includes the client's CPU
+// time.
 func BenchmarkAPNs(b *testing.B) {
 	s, err := Start(Config{Dir: b.TempDir()})
 	if err != nil {
@@ -20,7 +20,7 @@ func BenchmarkAPNs(b *testing.B) {
 	b.SetParallelism(50)
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			if got := c.do(c.request(b.Context(), nil)); got.Status != http.StatusOK {
+			if got := c.do(c.newRequest(b.Context(), nil)); got.Status != http.StatusOK {
 				failed.Add(1)
 			}
 		}

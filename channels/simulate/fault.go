@@ -193,9 +193,9 @@ func errCode(name string) (http2.ErrCode, bool) {
 	return 0, false
 }
 
-// stage returns the step of the SMTP session at which f is injected. HTTP requests
+// smtpStage returns the step of the SMTP session at which f is injected. HTTP requests
 // have no such steps, so for them it always returns the last one, StageDot.
-func (f *Fault) stage(channel string) string {
+func (f *Fault) smtpStage(channel string) string {
 	if channel != channelEmail {
 		return StageDot
 	}
@@ -215,17 +215,17 @@ func (f *Fault) stage(channel string) string {
 	return StageDot
 }
 
-// effect reports whether the message is delivered despite the fault. It returns
+// takesEffect reports whether the message is delivered despite the fault. It returns
 // byDefault unless the fault overrides it.
-func (f *Fault) effect(byDefault bool) bool {
+func (f *Fault) takesEffect(byDefault bool) bool {
 	if f.Effect != nil {
 		return *f.Effect
 	}
 	return byDefault
 }
 
-// asked holds the request attributes that faults are matched against.
-type asked struct {
+// requestAttrs holds the request attributes that faults are matched against.
+type requestAttrs struct {
 	channel, address, delivery, typ, stage string
 	path                                   string // URL path; also matched against Fault.Address
 }
@@ -271,9 +271,9 @@ func (fs *faults) all() []Fault {
 	return list
 }
 
-// take returns the first fault that applies to the request, or nil. It counts the
+// takeMatching returns the first fault that applies to the request, or nil. It counts the
 // request toward that fault's request limit.
-func (fs *faults) take(a asked) *Fault {
+func (fs *faults) takeMatching(a requestAttrs) *Fault {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for i := range fs.list {
@@ -293,8 +293,8 @@ func (fs *faults) take(a asked) *Fault {
 	return nil
 }
 
-func (f *Fault) matches(a asked) bool {
+func (f *Fault) matches(a requestAttrs) bool {
 	kinds, _ := faultKinds(a.channel)
-	return (f.Channel == "" && a.channel != channelFCMToken || f.Channel == a.channel) && slices.Contains(kinds, f.Kind) && f.stage(a.channel) == a.stage &&
+	return (f.Channel == "" && a.channel != channelFCMToken || f.Channel == a.channel) && slices.Contains(kinds, f.Kind) && f.smtpStage(a.channel) == a.stage &&
 		(f.Address == "" || f.Address == a.address || f.Address == a.path) && (f.Delivery == "" || f.Delivery == a.delivery) && (f.Type == "" || f.Type == a.typ)
 }

@@ -19,12 +19,12 @@ func TestFaults_InOrderWithTimes(t *testing.T) {
 		{Kind: FaultStatus, Status: 410, Address: "a"},
 	})
 	var got []int
-	for _, a := range []asked{
+	for _, a := range []requestAttrs{
 		{channel: "apns", delivery: "dlv_2"}, {channel: "apns", delivery: "dlv_2"}, {channel: "webhook", address: "b"},
 		{channel: "apns"}, {channel: "apns"}, {channel: "apns", address: "a"}, {channel: "webhook", path: "a"},
 	} {
 		a.stage = StageDot
-		if f := fs.take(a); f != nil {
+		if f := fs.takeMatching(a); f != nil {
 			got = append(got, f.Status)
 		} else {
 			got = append(got, 0)
@@ -44,7 +44,7 @@ func TestFaults_ChanceFollowsTheSeed(t *testing.T) {
 		fs := newFaults(seed)
 		fs.set([]Fault{{Kind: FaultDropReply, Probability: 0.3}})
 		for range 1000 {
-			if fs.take(asked{channel: "apns", stage: StageDot}) != nil {
+			if fs.takeMatching(requestAttrs{channel: "apns", stage: StageDot}) != nil {
 				pattern += "x"
 				n++
 			} else {
@@ -67,7 +67,7 @@ func TestFaults_ChanceFollowsTheSeed(t *testing.T) {
 	}
 }
 
-func TestCheckFaults_SaysWhatIsAllowed(t *testing.T) {
+func TestCheckFaults_ListsAllowedValues(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		fault Fault
@@ -119,20 +119,20 @@ func TestReadFaults_RoundTrip(t *testing.T) {
 
 func TestControl_FaultsEffectsInbox(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	put := func(body string) int {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.HTTPURL()+"/_simulate/faults", strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return read(http.DefaultTransport.RoundTrip(r)).Status
+		return readResponse(http.DefaultTransport.RoundTrip(r)).Status
 	}
 	get := func(path string) string {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTPURL()+path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return read(http.DefaultTransport.RoundTrip(r)).Body
+		return readResponse(http.DefaultTransport.RoundTrip(r)).Body
 	}
 	if got := put(`[{"channel":"webhook","kind":"status","status":500,"times":1}]`); got != http.StatusNoContent {
 		t.Fatalf("put: got %d", got)
@@ -143,10 +143,10 @@ func TestControl_FaultsEffectsInbox(t *testing.T) {
 	if got := strings.TrimSpace(get("/_simulate/faults")); got != `[{"channel":"webhook","times":1,"kind":"status","status":500}]` {
 		t.Errorf("faults: got %s", got)
 	}
-	if got := hook(t, s, "/", nil); got.Status != 500 {
+	if got := postWebhook(t, s, "/", nil); got.Status != 500 {
 		t.Errorf("first call: got %+v, want 500", got)
 	}
-	if got := hook(t, s, "/", nil); got.Status != 200 {
+	if got := postWebhook(t, s, "/", nil); got.Status != 200 {
 		t.Errorf("second call: got %+v, want 200", got)
 	}
 	if got := strings.TrimSpace(get("/_simulate/faults")); got != `[]` {

@@ -64,17 +64,17 @@ func (s *fcmServer) serveConn(nc net.Conn) {
 	serveHTTP1(c, s.plain)
 }
 
-// tie does nothing because FCM keeps no per-connection state.
-func (s *fcmServer) tie(*push, *provider, *answer) {}
+// rememberRejection does nothing because FCM keeps no per-connection state.
+func (s *fcmServer) rememberRejection(*push, *provider, *response) {}
 
 func (s *fcmServer) maxBody() int { return maxFCMBody }
 
-// asked returns the request attributes that faults are matched against. For a push, it
+// requestAttrs returns the request attributes that faults are matched against. For a push, it
 // returns false until the body has arrived, because the body contains the device
 // token.
-func (s *fcmServer) asked(p *push) (asked, bool) {
+func (s *fcmServer) requestAttrs(p *push) (requestAttrs, bool) {
 	if p.path == tokenPath {
-		return asked{channel: channelFCMToken, stage: StageDot}, true
+		return requestAttrs{channel: channelFCMToken, stage: StageDot}, true
 	}
 	var request struct {
 		Message struct {
@@ -85,13 +85,13 @@ func (s *fcmServer) asked(p *push) (asked, bool) {
 	if p.whole {
 		_ = json.Unmarshal(p.body, &request) // invalid JSON leaves the address empty
 	}
-	return asked{channel: channelFCM, address: cmp.Or(request.Message.Token, request.Message.FID), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, p.whole
+	return requestAttrs{channel: channelFCM, address: cmp.Or(request.Message.Token, request.Message.FID), delivery: p.headers["x-delivery"], typ: p.headers["x-type"], stage: StageDot}, p.whole
 }
 
 // mayTakeEffect returns false for FCM errors that guarantee that nothing was delivered
 // and are safe to retry, later or with new credentials. It returns true for 503, which
 // FCM can send after accepting the message.
-func (s *fcmServer) mayTakeEffect(a *answer) bool {
+func (s *fcmServer) mayTakeEffect(a *response) bool {
 	switch a.status {
 	case http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusProxyAuthRequired, http.StatusTooManyRequests:
 		return false
@@ -105,38 +105,38 @@ func (s *fcmServer) mayTakeEffect(a *answer) bool {
 
 var sendPath = regexp.MustCompile(`^/v1/projects/([^/]+)/messages:send$`)
 
-// decide handles an access token request or a send request.
-func (s *fcmServer) decide(p *push, _ *provider, now time.Time) (*Entry, *answer) {
+// handleRequest handles an access token request or a send request.
+func (s *fcmServer) handleRequest(p *push, _ *provider, now time.Time) (*Entry, *response) {
 	if p.path == tokenPath {
 		p.unlogged = true
-		return &Entry{}, s.grant(p, now)
+		return &Entry{}, s.grantToken(p, now)
 	}
 	sum := sha256.Sum256(p.body)
 	fence, _ := strconv.ParseInt(p.headers["x-attempt"], 10, 64) // 0 if the header is missing
 	e := &Entry{Time: now, Channel: channelFCM, Delivery: p.headers["x-delivery"], Fence: fence, BodyHash: hex.EncodeToString(sum[:])}
-	a := s.admit(p, e, now)
+	a := s.authorizeRequest(p, e, now)
 	if a == nil {
-		a = s.judge(p, e)
+		a = s.validateMessage(p, e)
 	}
 	e.MayTakeEffect = e.MayTakeEffect && s.mayTakeEffect(a)
 	e.TookEffect = e.MayTakeEffect && a.status == http.StatusOK
 	return e, a
 }
 
-// admit checks the method, path, access token and project. It returns an error
+// authorizeRequest checks the method, path, access token and project. It returns an error
 // response or nil.
-func (s *fcmServer) admit(p *push, e *Entry, now time.Time) *answer {
+func (s *fcmServer) authorizeRequest(p *push, e *Entry, now time.Time) *response {
 	e.MayTakeEffect = true
 	path := sendPath.FindStringSubmatch(p.path)
 	if path == nil || p.method != http.MethodPost {
-		return &answer{status: http.StatusNotFound, html: true}
+		return &response{status: http.StatusNotFound, html: true}
 	}
 	e.Account = path[1]
 	scheme, token, _ := strings.Cut(p.headers["authorization"], " ")
 	switch {
 	case token == "" || !strings.EqualFold(scheme, "bearer"):
 		return fcmError(http.StatusUnauthorized, "", "Request is missing required authentication credential.")
-	case !s.good(token, now):
+	case !s.isValidToken(token, now):
 		return fcmError(http.StatusUnauthorized, "", "Request had invalid authentication credentials.")
 	case path[1] != s.project:
 		return fcmError(http.StatusForbidden, "", fmt.Sprintf("Permission 'cloudmessaging.messages.create' denied on project %q (or it may not exist).", path[1]))
@@ -144,8 +144,8 @@ func (s *fcmServer) admit(p *push, e *Entry, now time.Time) *answer {
 	return nil
 }
 
-// judge validates the message, fills in e and returns the response.
-func (s *fcmServer) judge(p *push, e *Entry) *answer {
+// validateMessage validates the message, fills in e and returns the response.
+func (s *fcmServer) validateMessage(p *push, e *Entry) *response {
 	if p.size > len(p.body) {
 		return fcmError(http.StatusBadRequest, invalidArgument, "Request payload size exceeds the limit.")
 	}
@@ -158,17 +158,17 @@ func (s *fcmServer) judge(p *push, e *Entry) *answer {
 	if refused := m.check(); refused != nil {
 		return refused
 	}
-	return s.accepted(m.validateOnly)
+	return s.successResponse(m.validateOnly)
 }
 
-func (s *fcmServer) accepted(dry bool) *answer {
+func (s *fcmServer) successResponse(dry bool) *response {
 	id := "fake_message_id" // FCM's ID for a dry run
 	if !dry {
 		var b [8]byte
 		_, _ = rand.Read(b[:]) // never returns an error
 		id = fmt.Sprintf("0:%d%%%x", time.Now().UnixMicro(), b)
 	}
-	return &answer{status: http.StatusOK, payload: mustJSON(map[string]string{"name": "projects/" + s.project + "/messages/" + id})}
+	return &response{status: http.StatusOK, payload: mustJSON(map[string]string{"name": "projects/" + s.project + "/messages/" + id})}
 }
 
 func mustJSON(v any) []byte {

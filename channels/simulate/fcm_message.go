@@ -39,35 +39,35 @@ type fcmMessage struct {
 
 // readFCM parses a send request. Like Google, it rejects unknown fields and
 // wrong types with an error that gives the field path.
-func readFCM(body []byte) (*fcmMessage, *answer) {
+func readFCM(body []byte) (*fcmMessage, *response) {
 	var request map[string]any
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	if err := d.Decode(&request); err != nil {
 		return nil, badField("", "Invalid JSON payload received.")
 	}
-	request, refused := conform("", request)
+	request, refused := validateSchema("", request)
 	if refused != nil {
 		return nil, refused
 	}
 	m := &fcmMessage{}
 	m.validateOnly, _ = request["validate_only"].(bool)
 	m.message, _ = request["message"].(map[string]any)
-	m.target = cmp.Or(m.text("token"), m.text("fid"))
-	m.effectKey = m.text("data", effectField)
-	m.tag = m.text("android", "notification", "tag")
-	m.title = m.text("notification", "title")
+	m.target = cmp.Or(m.stringAt("token"), m.stringAt("fid"))
+	m.effectKey = m.stringAt("data", effectField)
+	m.tag = m.stringAt("android", "notification", "tag")
+	m.title = m.stringAt("notification", "title")
 	m.hash = m.bodyHash()
 	return m, nil
 }
 
-// text returns the string at path, or "".
-func (m *fcmMessage) text(path ...string) string {
-	s, _ := at(m.message, path...).(string)
+// stringAt returns the string at path, or "".
+func (m *fcmMessage) stringAt(path ...string) string {
+	s, _ := valueAt(m.message, path...).(string)
 	return s
 }
 
-func at(v any, path ...string) any {
+func valueAt(v any, path ...string) any {
 	for _, name := range path {
 		object, _ := v.(map[string]any)
 		v = object[name]
@@ -103,7 +103,7 @@ var deviceTokenForm = regexp.MustCompile(`^[A-Za-z0-9_:-]{32,}$`)
 var installationIDForm = regexp.MustCompile(`^[c-f][A-Za-z0-9_-]{21}$`)
 
 // check returns FCM's error response, or nil if m is valid.
-func (m *fcmMessage) check() *answer {
+func (m *fcmMessage) check() *response {
 	if a := m.checkTarget(); a != nil {
 		return a
 	}
@@ -114,7 +114,7 @@ func (m *fcmMessage) check() *answer {
 		return a
 	}
 	limit := maxFCMPayload
-	if m.text("topic") != "" || m.text("condition") != "" {
+	if m.stringAt("topic") != "" || m.stringAt("condition") != "" {
 		limit = maxFCMTopic
 	}
 	if m.size() > limit {
@@ -123,10 +123,10 @@ func (m *fcmMessage) check() *answer {
 	return nil
 }
 
-func (m *fcmMessage) checkTarget() *answer {
+func (m *fcmMessage) checkTarget() *response {
 	targets := 0
 	for _, name := range []string{"fid", "token", "topic", "condition"} {
-		if m.text(name) != "" {
+		if m.stringAt(name) != "" {
 			targets++
 		}
 	}
@@ -135,15 +135,15 @@ func (m *fcmMessage) checkTarget() *answer {
 		return fcmError(http.StatusBadRequest, invalidArgument, "Recipient of the message is not set.", "message")
 	case targets > 1:
 		return badField("message", "Invalid value at 'message' (oneof), oneof field 'target' is already set.")
-	case m.text("fid") != "" && !installationIDForm.MatchString(m.text("fid")):
+	case m.stringAt("fid") != "" && !installationIDForm.MatchString(m.stringAt("fid")):
 		return fcmError(http.StatusBadRequest, invalidArgument, "The Firebase installation ID is not valid", "message.fid")
-	case m.text("token") != "" && !deviceTokenForm.MatchString(m.text("token")):
+	case m.stringAt("token") != "" && !deviceTokenForm.MatchString(m.stringAt("token")):
 		return fcmError(http.StatusBadRequest, invalidArgument, "The registration token is not a valid FCM registration token")
 	}
 	return nil
 }
 
-func (m *fcmMessage) checkData() *answer {
+func (m *fcmMessage) checkData() *response {
 	data, _ := m.message["data"].(map[string]any)
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		if key == "from" || key == "message_type" || strings.HasPrefix(key, "google") || strings.HasPrefix(key, "gcm") {
@@ -153,22 +153,22 @@ func (m *fcmMessage) checkData() *answer {
 	return nil
 }
 
-func (m *fcmMessage) checkOptions() *answer {
-	if ttl, ok := at(m.message, "android", "ttl").(string); ok {
+func (m *fcmMessage) checkOptions() *response {
+	if ttl, ok := valueAt(m.message, "android", "ttl").(string); ok {
 		n, err := strconv.ParseFloat(strings.TrimSuffix(ttl, "s"), 64)
 		if err != nil || !strings.HasSuffix(ttl, "s") || n < 0 || n > maxFCMTTL.Seconds() {
 			return fcmError(http.StatusBadRequest, invalidArgument, "Invalid TTL.", "message.android.ttl")
 		}
 	}
-	if ttl := m.text("webpush", "headers", "TTL"); ttl != "" {
+	if ttl := m.stringAt("webpush", "headers", "TTL"); ttl != "" {
 		if n, err := strconv.ParseInt(ttl, 10, 64); err != nil || n < 0 || n > int64(maxFCMTTL.Seconds()) {
 			return fcmError(http.StatusBadRequest, invalidArgument, "Invalid TTL.", "message.webpush.headers")
 		}
 	}
-	if p := strings.ToLower(m.text("android", "priority")); p != "" && p != "normal" && p != "high" {
+	if p := strings.ToLower(m.stringAt("android", "priority")); p != "" && p != "normal" && p != "high" {
 		return badField("message.android.priority", fmt.Sprintf("Invalid value at 'message.android.priority', %q", p))
 	}
-	if link := m.text("webpush", "fcm_options", "link"); link != "" {
+	if link := m.stringAt("webpush", "fcm_options", "link"); link != "" {
 		if u, err := url.Parse(link); err != nil || u.Scheme != "https" {
 			return badField("message.webpush.fcm_options.link", "The link must be HTTPS.")
 		}
@@ -179,11 +179,11 @@ func (m *fcmMessage) checkOptions() *answer {
 // size returns the total length of the keys and values sent to an Android
 // device. FCM does not document the exact calculation.
 func (m *fcmMessage) size() int {
-	return measure(m.message["notification"]) + measure(m.message["data"]) + measure(at(m.message, "android", "notification")) +
-		measure(at(m.message, "android", "data"))
+	return payloadBytes(m.message["notification"]) + payloadBytes(m.message["data"]) + payloadBytes(valueAt(m.message, "android", "notification")) +
+		payloadBytes(valueAt(m.message, "android", "data"))
 }
 
-func measure(v any) int {
+func payloadBytes(v any) int {
 	switch v := v.(type) {
 	case string:
 		return len(v)
@@ -194,19 +194,19 @@ func measure(v any) int {
 	case map[string]any:
 		n := 0
 		for name, value := range v {
-			n += len(name) + measure(value)
+			n += len(name) + payloadBytes(value)
 		}
 		return n
 	case []any:
 		n := 0
 		for _, value := range v {
-			n += measure(value)
+			n += payloadBytes(value)
 		}
 		return n
 	}
 	return 0
 }
 
-func badField(field, message string) *answer {
+func badField(field, message string) *response {
 	return fcmError(http.StatusBadRequest, "", message, field)
 }

@@ -19,9 +19,9 @@ const (
 	badRequestType = "type.googleapis.com/google.rpc.BadRequest"
 )
 
-// canonical returns the gRPC code name that Google uses for an HTTP status.
+// grpcCodeName returns the gRPC code name that Google uses for an HTTP status.
 // https://cloud.google.com/apis/design/errors#error_model
-func canonical(status int) string {
+func grpcCodeName(status int) string {
 	switch status {
 	case http.StatusBadRequest:
 		return "INVALID_ARGUMENT"
@@ -43,7 +43,7 @@ func canonical(status int) string {
 
 // fcmError returns an error response in Google's API format. code is an optional FCM
 // error code, such as "UNREGISTERED", to include in the error's details.
-func fcmError(status int, code, message string, violations ...string) *answer {
+func fcmError(status int, code, message string, violations ...string) *response {
 	details := []map[string]any{}
 	if code != "" {
 		details = append(details, map[string]any{"@type": fcmErrorType, "errorCode": code})
@@ -52,22 +52,22 @@ func fcmError(status int, code, message string, violations ...string) *answer {
 		details = append(details, map[string]any{"@type": badRequestType,
 			"fieldViolations": []map[string]any{{"field": field, "description": message}}})
 	}
-	e := map[string]any{"code": status, "message": message, "status": canonical(status)}
+	e := map[string]any{"code": status, "message": message, "status": grpcCodeName(status)}
 	if len(details) > 0 {
 		e["details"] = details
 	}
 	reason := code
 	if reason == "" {
-		reason = canonical(status)
+		reason = grpcCodeName(status)
 	}
-	return &answer{status: status, reason: reason, payload: mustJSON(map[string]any{"error": e})}
+	return &response{status: status, reason: reason, payload: mustJSON(map[string]any{"error": e})}
 }
 
-// struck returns the FCM response that simulates fault f. f.Reason is an error code,
+// faultResponse returns the FCM response that simulates fault f. f.Reason is an error code,
 // optionally followed by a field name: "INVALID_ARGUMENT message.token". A code that
 // only restates the HTTP status, such as NOT_FOUND for 404, is left out of the error's
 // details unless the status is 400 or 5xx.
-func (s *fcmServer) struck(f *Fault, ok *answer) *answer {
+func (s *fcmServer) faultResponse(f *Fault, ok *response) *response {
 	switch {
 	case f.Kind == FaultDeadToken:
 		return fcmError(http.StatusNotFound, unregistered, "Requested entity was not found.")
@@ -85,7 +85,7 @@ func (s *fcmServer) struck(f *Fault, ok *answer) *answer {
 	if found {
 		violations = []string{field}
 	}
-	if code == canonical(f.Status) && f.Status != http.StatusBadRequest && f.Status < 500 {
+	if code == grpcCodeName(f.Status) && f.Status != http.StatusBadRequest && f.Status < 500 {
 		code = ""
 	}
 	a := fcmError(f.Status, code, fmt.Sprintf("Simulated fault with status %d.", f.Status), violations...)

@@ -49,9 +49,9 @@ func ofStrings(path string) bool {
 	return false
 }
 
-// conform validates object against the schema and returns it with snake_case
+// validateSchema validates object against the schema and returns it with snake_case
 // field names, or an error response. It also accepts camelCase names.
-func conform(path string, object map[string]any) (map[string]any, *answer) {
+func validateSchema(path string, object map[string]any) (map[string]any, *response) {
 	if ofStrings(path) {
 		return object, checkStrings(path, object)
 	}
@@ -61,7 +61,7 @@ func conform(path string, object map[string]any) (map[string]any, *answer) {
 	}
 	result := make(map[string]any, len(object))
 	for _, written := range slices.Sorted(maps.Keys(object)) {
-		name, value := snake(written), object[written]
+		name, value := snakeCase(written), object[written]
 		if !slices.Contains(names, name) {
 			return nil, badField(path, fmt.Sprintf("Invalid JSON payload received. Unknown name %q at '%s': Cannot find field.", written, path))
 		}
@@ -75,8 +75,8 @@ func conform(path string, object map[string]any) (map[string]any, *answer) {
 		case wantsObject && !isObject:
 			return nil, badField(below, fmt.Sprintf("Invalid value at '%s', %s", below, mustJSON(value)))
 		case isObject:
-			var refused *answer
-			if value, refused = conform(below, inner); refused != nil {
+			var refused *response
+			if value, refused = validateSchema(below, inner); refused != nil {
 				return nil, refused
 			}
 		case isText(name) && !isString(value):
@@ -101,7 +101,7 @@ func isString(v any) bool { _, ok := v.(string); return ok }
 // checkStrings returns an error response if object has a value that is not a string.
 // The error identifies the first such value by the position of its key in sorted
 // order.
-func checkStrings(path string, object map[string]any) *answer {
+func checkStrings(path string, object map[string]any) *response {
 	for i, name := range slices.Sorted(maps.Keys(object)) {
 		if !isString(object[name]) {
 			place := fmt.Sprintf("%s[%d].value", path, i)
@@ -111,8 +111,8 @@ func checkStrings(path string, object map[string]any) *answer {
 	return nil
 }
 
-// snake converts camelCase to snake_case.
-func snake(name string) string {
+// snakeCase converts camelCase to snake_case.
+func snakeCase(name string) string {
 	var b strings.Builder
 	for _, r := range name {
 		if r >= 'A' && r <= 'Z' {

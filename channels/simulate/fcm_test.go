@@ -20,8 +20,7 @@ import (
 	"time"
 )
 
-// fcmClient is a raw client of the simulated FCM. Nothing under it sends twice:
-// its bodies cannot be rewound.
+// fcmClient is a raw FCM client. It never retries, because its request bodies cannot be rewound.
 type fcmClient struct {
 	t      *testing.T
 	s      *Server
@@ -46,7 +45,7 @@ func newFCMClient(t *testing.T, s *Server, h2 bool) *fcmClient {
 		t.Fatal(err)
 	}
 	c := &fcmClient{t: t, s: s, key: key.(*rsa.PrivateKey), hc: &http.Client{Transport: tr, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
-	got := c.token(c.assertion(nil))
+	got := c.requestToken(c.signAssertion(nil))
 	var granted struct {
 		AccessToken string `json:"access_token"`
 		ExpiresIn   int    `json:"expires_in"`
@@ -58,8 +57,9 @@ func newFCMClient(t *testing.T, s *Server, h2 bool) *fcmClient {
 	return c
 }
 
-// assertion is one that is taken, unless claims spoil it; nil leaves one out.
-func (c *fcmClient) assertion(claims map[string]any) string {
+// signAssertion returns a valid assertion with the given claims overridden. A nil value omits a
+// claim.
+func (c *fcmClient) signAssertion(claims map[string]any) string {
 	c.t.Helper()
 	now := time.Now()
 	a := c.s.fcm.account
@@ -83,7 +83,7 @@ func (c *fcmClient) assertion(claims map[string]any) string {
 	return signed + "." + enc.EncodeToString(sig)
 }
 
-func (c *fcmClient) do(path, contentType, body string, edit func(*http.Request)) answerOf {
+func (c *fcmClient) do(path, contentType, body string, edit func(*http.Request)) testResponse {
 	c.t.Helper()
 	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost, c.s.FCMURL()+path, strings.NewReader(body))
 	if err != nil {
@@ -101,31 +101,31 @@ func (c *fcmClient) do(path, contentType, body string, edit func(*http.Request))
 	}
 	resp, err := c.hc.Do(r)
 	if err != nil {
-		return answerOf{Err: err}
+		return testResponse{Err: err}
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
-	return answerOf{Status: resp.StatusCode, Body: string(b), Header: resp.Header, Err: err}
+	return testResponse{Status: resp.StatusCode, Body: string(b), Header: resp.Header, Err: err}
 }
 
-func (c *fcmClient) token(assertion string) answerOf {
+func (c *fcmClient) requestToken(assertion string) testResponse {
 	form := url.Values{"grant_type": {"urn:ietf:params:oauth:grant-type:jwt-bearer"}, "assertion": {assertion}}
 	return c.do("/token", "application/x-www-form-urlencoded", form.Encode(), nil)
 }
 
-func (c *fcmClient) send(message string) answerOf {
+func (c *fcmClient) send(message string) testResponse {
 	return c.do("/v1/projects/"+c.s.fcm.project+"/messages:send", "application/json", `{"message":`+message+`}`, nil)
 }
 
 var registration = "fGh-12345678:APA91b" + strings.Repeat("x", 140)
 
-func hello(more string) string {
+func helloMessage(more string) string {
 	return fmt.Sprintf(`{"token":%q,"notification":{"title":"Hello"}%s}`, registration, more)
 }
 
 func TestFCM_Token(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newFCMClient(t, s, true)
 	now := time.Now()
 	for name, test := range map[string]struct {
@@ -141,14 +141,14 @@ func TestFCM_Token(t *testing.T) {
 		"expired":           {map[string]any{"iat": now.Add(-2 * time.Hour).Unix(), "exp": now.Add(-time.Hour).Unix()}, "invalid_grant"},
 		"good for too long": {map[string]any{"exp": now.Add(2 * time.Hour).Unix()}, "invalid_grant"},
 	} {
-		if got := c.token(c.assertion(test.claims)); got.Status != 400 || !strings.Contains(got.Body, `"error":"`+test.code+`"`) {
+		if got := c.requestToken(c.signAssertion(test.claims)); got.Status != 400 || !strings.Contains(got.Body, `"error":"`+test.code+`"`) {
 			t.Errorf("%s: got %+v, want 400 %s", name, got, test.code)
 		}
 	}
-	good := c.assertion(nil)
-	for name, got := range map[string]answerOf{
-		"signature spoilt": c.token(good[:len(good)-8] + "AAAAAAAA"),
-		"no assertion":     c.token(""),
+	good := c.signAssertion(nil)
+	for name, got := range map[string]testResponse{
+		"signature spoilt": c.requestToken(good[:len(good)-8] + "AAAAAAAA"),
+		"no assertion":     c.requestToken(""),
 		"other grant":      c.do("/token", "application/x-www-form-urlencoded", "grant_type=password&assertion="+good, nil),
 	} {
 		if got.Status != 400 {
@@ -158,63 +158,63 @@ func TestFCM_Token(t *testing.T) {
 	if all := s.Effects(); len(all) != 0 {
 		t.Errorf("requests for tokens are in the log: %+v", all)
 	}
-	// A fault for all channels spares the token endpoint; one of its own does not.
+	// Only a fault that names the token endpoint affects it.
 	s.SetFaults([]Fault{{Kind: FaultStatus, Status: 503}})
-	if got := c.token(good); got.Status != 200 {
+	if got := c.requestToken(good); got.Status != 200 {
 		t.Errorf("got %+v, want a token", got)
 	}
 	s.SetFaults([]Fault{{Channel: "fcm_token", Kind: FaultStatus, Status: 400, Reason: "invalid_grant"}})
-	if got := c.token(good); got.Status != 400 || got.Body != `{"error":"invalid_grant","error_description":""}` {
+	if got := c.requestToken(good); got.Status != 400 || got.Body != `{"error":"invalid_grant","error_description":""}` {
 		t.Errorf("got %+v, want the fault", got)
 	}
 }
 
 func TestFCM_Refuses(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newFCMClient(t, s, true)
 	path := "/v1/projects/" + s.fcm.project + "/messages:send"
 	auth := func(v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set("Authorization", v) } }
-	do := func(edit func(*http.Request)) answerOf {
-		return c.do(path, "application/json", `{"message":`+hello("")+`}`, edit)
+	do := func(edit func(*http.Request)) testResponse {
+		return c.do(path, "application/json", `{"message":`+helloMessage("")+`}`, edit)
 	}
 	const fcmDetail, badDetail = `"errorCode":"INVALID_ARGUMENT"`, `"fieldViolations"`
 	for name, test := range map[string]struct {
-		got    answerOf
+		got    testResponse
 		status int
 		words  []string
 	}{
 		"no token":           {do(func(r *http.Request) { r.Header.Del("Authorization") }), 401, []string{`"status":"UNAUTHENTICATED"`}},
 		"basic":              {do(auth("Basic abc")), 401, []string{`"status":"UNAUTHENTICATED"`}},
 		"another's token":    {do(auth("Bearer ya29.other")), 401, []string{`"status":"UNAUTHENTICATED"`}},
-		"other project":      {c.do("/v1/projects/other/messages:send", "application/json", `{"message":`+hello("")+`}`, nil), 403, []string{`"status":"PERMISSION_DENIED"`}},
+		"other project":      {c.do("/v1/projects/other/messages:send", "application/json", `{"message":`+helloMessage("")+`}`, nil), 403, []string{`"status":"PERMISSION_DENIED"`}},
 		"other path":         {c.do("/v1/projects/x/messages", "application/json", `{}`, nil), 404, []string{"<html>"}},
 		"get":                {do(func(r *http.Request) { r.Method, r.Body, r.ContentLength = http.MethodGet, nil, 0 }), 404, []string{"<html>"}},
 		"no JSON":            {c.do(path, "application/json", `{"message":`, nil), 400, []string{badDetail}},
 		"no target":          {c.send(`{"notification":{"title":"T"}}`), 400, []string{"Recipient of the message is not set.", fcmDetail}},
-		"two targets":        {c.send(hello(`,"topic":"news"`)), 400, []string{"oneof field 'target' is already set", badDetail}},
+		"two targets":        {c.send(helloMessage(`,"topic":"news"`)), 400, []string{"oneof field 'target' is already set", badDetail}},
 		"bad token":          {c.send(`{"token":"short"}`), 400, []string{"The registration token is not a valid FCM registration token", fcmDetail}},
 		"token is a number":  {c.send(`{"token":7}`), 400, []string{"(TYPE_STRING), 7", badDetail}},
-		"number in data":     {c.send(hello(`,"data":{"a":12}`)), 400, []string{"Invalid value at 'message.data[0].value' (TYPE_STRING), 12", badDetail}},
-		"object in data":     {c.send(hello(`,"data":{"a":"x","b":{}}`)), 400, []string{"message.data[1].value", badDetail}},
-		"data is a list":     {c.send(hello(`,"data":[]`)), 400, []string{"Invalid value at 'message.data'", badDetail}},
-		"from":               {c.send(hello(`,"data":{"from":"x"}`)), 400, []string{"Invalid data payload key: from", fcmDetail}},
-		"gcm":                {c.send(hello(`,"data":{"gcm.x":"x"}`)), 400, []string{"Invalid data payload key: gcm.x", fcmDetail}},
-		"google":             {c.send(hello(`,"data":{"google.x":"x"}`)), 400, []string{"Invalid data payload key: google.x", fcmDetail}},
-		"unknown name":       {c.send(hello(`,"colour":"red"`)), 400, []string{`Unknown name \"colour\" at 'message'`, badDetail}},
-		"unknown name below": {c.send(hello(`,"android":{"notification":{"titel":"x"}}`)), 400, []string{"message.android.notification", badDetail}},
-		"ttl of five weeks":  {c.send(hello(`,"android":{"ttl":"3024000s"}`)), 400, []string{"Invalid TTL", fcmDetail}},
-		"ttl below zero":     {c.send(hello(`,"android":{"ttl":"-1s"}`)), 400, []string{"Invalid TTL", fcmDetail}},
-		"ttl for browsers":   {c.send(hello(`,"webpush":{"headers":{"TTL":"2419201"}}`)), 400, []string{"Invalid TTL", fcmDetail}},
+		"number in data":     {c.send(helloMessage(`,"data":{"a":12}`)), 400, []string{"Invalid value at 'message.data[0].value' (TYPE_STRING), 12", badDetail}},
+		"object in data":     {c.send(helloMessage(`,"data":{"a":"x","b":{}}`)), 400, []string{"message.data[1].value", badDetail}},
+		"data is a list":     {c.send(helloMessage(`,"data":[]`)), 400, []string{"Invalid value at 'message.data'", badDetail}},
+		"from":               {c.send(helloMessage(`,"data":{"from":"x"}`)), 400, []string{"Invalid data payload key: from", fcmDetail}},
+		"gcm":                {c.send(helloMessage(`,"data":{"gcm.x":"x"}`)), 400, []string{"Invalid data payload key: gcm.x", fcmDetail}},
+		"google":             {c.send(helloMessage(`,"data":{"google.x":"x"}`)), 400, []string{"Invalid data payload key: google.x", fcmDetail}},
+		"unknown name":       {c.send(helloMessage(`,"colour":"red"`)), 400, []string{`Unknown name \"colour\" at 'message'`, badDetail}},
+		"unknown name below": {c.send(helloMessage(`,"android":{"notification":{"titel":"x"}}`)), 400, []string{"message.android.notification", badDetail}},
+		"ttl of five weeks":  {c.send(helloMessage(`,"android":{"ttl":"3024000s"}`)), 400, []string{"Invalid TTL", fcmDetail}},
+		"ttl below zero":     {c.send(helloMessage(`,"android":{"ttl":"-1s"}`)), 400, []string{"Invalid TTL", fcmDetail}},
+		"ttl for browsers":   {c.send(helloMessage(`,"webpush":{"headers":{"TTL":"2419201"}}`)), 400, []string{"Invalid TTL", fcmDetail}},
 		"id as a token":      {c.send(`{"token":"fGh_12345678-abcdefghi","notification":{"title":"T"}}`), 400, []string{"not a valid FCM registration token", fcmDetail}},
 		"token as an id":     {c.send(`{"fid":"` + registration + `","notification":{"title":"T"}}`), 400, []string{"message.fid", fcmDetail}},
-		"id and token":       {c.send(hello(`,"fid":"fGh_12345678-abcdefghi"`)), 400, []string{"already set"}},
-		"ttl without unit":   {c.send(hello(`,"android":{"ttl":"60"}`)), 400, []string{"Invalid TTL", fcmDetail}},
-		"priority":           {c.send(hello(`,"android":{"priority":"urgent"}`)), 400, []string{"message.android.priority", badDetail}},
-		"plain link":         {c.send(hello(`,"webpush":{"fcm_options":{"link":"http://example.com"}}`)), 400, []string{"HTTPS", badDetail}},
-		"4097 bytes":         {c.send(sized(4097)), 400, []string{"Android message is too big", fcmDetail}},
-		"2049 to a topic":    {c.send(strings.Replace(sized(2049), `"token":"`+registration+`"`, `"topic":"news"`, 1)), 400, []string{"too big", fcmDetail}},
-		"70 kB":              {c.send(sized(70 << 10)), 400, []string{"exceeds the limit"}},
+		"id and token":       {c.send(helloMessage(`,"fid":"fGh_12345678-abcdefghi"`)), 400, []string{"already set"}},
+		"ttl without unit":   {c.send(helloMessage(`,"android":{"ttl":"60"}`)), 400, []string{"Invalid TTL", fcmDetail}},
+		"priority":           {c.send(helloMessage(`,"android":{"priority":"urgent"}`)), 400, []string{"message.android.priority", badDetail}},
+		"plain link":         {c.send(helloMessage(`,"webpush":{"fcm_options":{"link":"http://example.com"}}`)), 400, []string{"HTTPS", badDetail}},
+		"4097 bytes":         {c.send(messageOfSize(4097)), 400, []string{"Android message is too big", fcmDetail}},
+		"2049 to a topic":    {c.send(strings.Replace(messageOfSize(2049), `"token":"`+registration+`"`, `"topic":"news"`, 1)), 400, []string{"too big", fcmDetail}},
+		"70 kB":              {c.send(messageOfSize(70 << 10)), 400, []string{"exceeds the limit"}},
 	} {
 		if test.got.Err != nil || test.got.Status != test.status {
 			t.Errorf("%s: got %+v, want %d", name, test.got, test.status)
@@ -232,22 +232,22 @@ func TestFCM_Refuses(t *testing.T) {
 	}
 }
 
-// sized is a message whose keys and values have n bytes.
-func sized(n int) string {
+// messageOfSize returns a message whose keys and values total n bytes.
+func messageOfSize(n int) string {
 	const frame = len("title") + len("Hello") + len("k")
-	return hello(`,"data":{"k":"` + strings.Repeat("x", n-frame) + `"}`)
+	return helloMessage(`,"data":{"k":"` + strings.Repeat("x", n-frame) + `"}`)
 }
 
 func TestFCM_Takes(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newFCMClient(t, s, true)
 	for name, message := range map[string]string{
-		"the limit":       sized(4096),
-		"camel case":      hello(`,"android":{"collapseKey":"c","notification":{"notificationCount":3}},"fcmOptions":{"analyticsLabel":"x"}`),
-		"apple":           hello(`,"apns":{"headers":{"apns-priority":"5"},"payload":{"aps":{"badge":3},"anything":[1]}}`),
+		"the limit":       messageOfSize(4096),
+		"camel case":      helloMessage(`,"android":{"collapseKey":"c","notification":{"notificationCount":3}},"fcmOptions":{"analyticsLabel":"x"}`),
+		"apple":           helloMessage(`,"apns":{"headers":{"apns-priority":"5"},"payload":{"aps":{"badge":3},"anything":[1]}}`),
 		"installation id": `{"fid":"fGh_12345678-abcdefghi","notification":{"title":"Hello"}}`,
-		"four weeks":      hello(`,"android":{"ttl":"2419200s","priority":"HIGH"}`),
+		"four weeks":      helloMessage(`,"android":{"ttl":"2419200s","priority":"HIGH"}`),
 		"a topic":         `{"topic":"news","notification":{"title":"Hello"}}`,
 		"nothing at all":  `{"token":"` + registration + `"}`,
 	} {
@@ -257,21 +257,20 @@ func TestFCM_Takes(t *testing.T) {
 	}
 }
 
-// The line holds what the message was about, and a hash that the rest of the
-// time to live does not change.
+// The log entry has the message's content and a hash that does not depend on the remaining TTL.
 func TestFCM_LogsAndCollapses(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newFCMClient(t, s, true)
 	message := func(ttl, tag string) string {
-		return hello(`,"data":{"notifier_id":"e1"},"android":{"ttl":"` + ttl + `","notification":{"tag":"` + tag + `"}},"webpush":{"headers":{"TTL":"` + ttl[:2] + `","Urgency":"high"}}`)
+		return helloMessage(`,"data":{"notifier_id":"e1"},"android":{"ttl":"` + ttl + `","notification":{"tag":"` + tag + `"}},"webpush":{"headers":{"TTL":"` + ttl[:2] + `","Urgency":"high"}}`)
 	}
 	for _, m := range []string{message("60s", "order-42"), message("50s", "order-42"), message("50s", "order-43")} {
 		if got := c.send(m); got.Status != 200 {
 			t.Fatalf("got %+v", got)
 		}
 	}
-	dry := c.do("/v1/projects/"+s.fcm.project+"/messages:send", "application/json", `{"validate_only":true,"message":`+hello("")+`}`, nil)
+	dry := c.do("/v1/projects/"+s.fcm.project+"/messages:send", "application/json", `{"validate_only":true,"message":`+helloMessage("")+`}`, nil)
 	if dry.Status != 200 || !strings.Contains(dry.Body, "fake_message_id") {
 		t.Errorf("dry run: got %+v", dry)
 	}
@@ -302,8 +301,8 @@ func TestFCM_Faults(t *testing.T) {
 			name      string
 			fault     Fault
 			status    int
-			body      string // what it contains
-			answer    string // of the log; empty: no line
+			body      string // substring of the response body
+			answer    string // in the log; empty if there is no entry
 			took, may bool
 		}{
 			{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 200, `"name"`, "200", true, true},
@@ -326,11 +325,11 @@ func TestFCM_Faults(t *testing.T) {
 		} {
 			t.Run(fmt.Sprintf("%s, h2 %v", tt.name, h2), func(t *testing.T) {
 				t.Parallel()
-				s := start(t)
+				s := startSimulator(t)
 				c := newFCMClient(t, s, h2)
 				tt.fault.Channel = "fcm"
 				s.SetFaults([]Fault{tt.fault})
-				got := c.send(hello(""))
+				got := c.send(helloMessage(""))
 				if got.Status != tt.status || !strings.Contains(got.Body, tt.body) || got.Header.Get("Retry-After") != tt.fault.RetryAfter {
 					t.Errorf("got %+v", got)
 				}
@@ -343,7 +342,7 @@ func TestFCM_Faults(t *testing.T) {
 					}
 					return
 				}
-				if e := only(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
+				if e := onlyEntry(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
 					t.Errorf("log: got %+v, want answer %q, took %v, may %v", e, tt.answer, tt.took, tt.may)
 				}
 			})
@@ -351,7 +350,7 @@ func TestFCM_Faults(t *testing.T) {
 	}
 }
 
-// A folder that an earlier version made gets what it lacks, and keeps the rest.
+// Init adds missing files to an earlier version's directory and keeps the others.
 func TestInit_AddsTheServiceAccount(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -25,9 +25,9 @@ const (
 	accessLife    = time.Hour
 )
 
-// grant exchanges a signed assertion for an access token (RFC 7523 section
+// grantToken exchanges a signed assertion for an access token (RFC 7523 section
 // 2.1).
-func (s *fcmServer) grant(p *push, now time.Time) *answer {
+func (s *fcmServer) grantToken(p *push, now time.Time) *response {
 	form, err := url.ParseQuery(string(p.body))
 	switch {
 	case p.method != http.MethodPost || err != nil || p.size > len(p.body):
@@ -44,7 +44,7 @@ func (s *fcmServer) grant(p *push, now time.Time) *answer {
 	s.issuedMu.Lock()
 	s.issued[token] = now.Add(accessLife)
 	s.issuedMu.Unlock()
-	return &answer{status: http.StatusOK, payload: mustJSON(map[string]any{
+	return &response{status: http.StatusOK, payload: mustJSON(map[string]any{
 		"access_token": token, "token_type": "Bearer", "expires_in": int(accessLife/time.Second) - 1})}
 }
 
@@ -86,13 +86,13 @@ func opensMessaging(scope string) bool {
 }
 
 // tokenError returns an OAuth error response (RFC 6749 section 5.2).
-func tokenError(status int, code, why string) *answer {
-	return &answer{status: status, reason: code, payload: mustJSON(map[string]string{"error": code, "error_description": why})}
+func tokenError(status int, code, why string) *response {
+	return &response{status: status, reason: code, payload: mustJSON(map[string]string{"error": code, "error_description": why})}
 }
 
-// good reports whether this server issued token and it has not expired. Tokens
+// isValidToken reports whether this server issued token and it has not expired. Tokens
 // do not survive a restart.
-func (s *fcmServer) good(token string, now time.Time) bool {
+func (s *fcmServer) isValidToken(token string, now time.Time) bool {
 	s.issuedMu.Lock()
 	defer s.issuedMu.Unlock()
 	until, ok := s.issued[token]

@@ -67,7 +67,7 @@ func Init(dir string, cfg Config) (Files, error) {
 	if err != nil {
 		return Files{}, err
 	}
-	return files.complete(dir, cfg)
+	return files.generateMissing(dir, cfg)
 }
 
 // makeFirst generates the certificates and the APNs, webhook and SMTP
@@ -88,9 +88,9 @@ func makeFirst(dir string) (Files, error) {
 	}, writeKey(filepath.Join(dir, "AuthKey.p8"), signing)
 }
 
-// complete generates and saves any credentials missing from a directory that is
+// generateMissing generates and saves any credentials missing from a directory that is
 // new or was created by an older version.
-func (f Files) complete(dir string, cfg Config) (Files, error) {
+func (f Files) generateMissing(dir string, cfg Config) (Files, error) {
 	had := f
 	if f.WebPushSeed == "" {
 		if err := f.makeWebPush(); err != nil {

@@ -22,22 +22,22 @@ const (
 
 // service is the provider-specific part of an HTTP simulator.
 type service interface {
-	// asked returns the attributes that faults are matched against. It is called
+	// requestAttrs returns the attributes that faults are matched against. It is called
 	// when the headers arrive. If it needs the body, it returns false and is called
 	// again when the request is complete.
-	asked(p *push) (a asked, ok bool)
-	// decide validates a complete request and returns its log entry and response.
+	requestAttrs(p *push) (a requestAttrs, ok bool)
+	// handleRequest validates a complete request and returns its log entry and response.
 	// The entry records whether the message is delivered.
-	decide(p *push, who *provider, now time.Time) (*Entry, *answer)
-	// struck returns the response that simulates fault f. ok is the response that the
+	handleRequest(p *push, who *provider, now time.Time) (*Entry, *response)
+	// faultResponse returns the response that simulates fault f. ok is the response that the
 	// request would get without the fault.
-	struck(f *Fault, ok *answer) *answer
+	faultResponse(f *Fault, ok *response) *response
 	// mayTakeEffect returns false if the response guarantees that the request was not
 	// processed.
-	mayTakeEffect(a *answer) bool
-	// tie records a rejection, for providers that repeat it for later requests on the same
+	mayTakeEffect(a *response) bool
+	// rememberRejection records a rejection, for providers that repeat it for later requests on the same
 	// connection.
-	tie(p *push, who *provider, a *answer)
+	rememberRejection(p *push, who *provider, a *response)
 	// maxBody returns the maximum request body size in bytes.
 	maxBody() int
 }
@@ -80,7 +80,7 @@ var (
 	errLinger = errors.New("the connection is closed after the client has read the pending data")
 )
 
-func drop(*h2Writer) error { return errDrop }
+func dropConnection(*h2Writer) error { return errDrop }
 
 func newH2Conn(s *Server, svc service, nc net.Conn) *h2Conn {
 	c := &h2Conn{srv: s, svc: svc, nc: nc, streams: map[uint32]*push{}, hung: map[uint32]bool{}, readEnded: make(chan struct{}),
@@ -98,20 +98,20 @@ func (c *h2Conn) serve() {
 		defer close(written)
 		newH2Writer(c).run()
 	}()
-	c.queue(func(w *h2Writer) error {
+	c.queueWrite(func(w *h2Writer) error {
 		return w.fr.WriteSettings(
 			http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
 			http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderList})
 	})
-	c.read()
+	c.readLoop()
 	close(c.readEnded)
 	c.end()
 	<-written
 }
 
-// queue passes o to the writing goroutine. It never blocks, so a client that
+// queueWrite passes o to the writing goroutine. It never blocks, so a client that
 // stops reading cannot stall the shared log.
-func (c *h2Conn) queue(o op) {
+func (c *h2Conn) queueWrite(o op) {
 	c.mu.Lock()
 	if !c.ended {
 		c.ops = append(c.ops, o)
@@ -134,8 +134,8 @@ func (c *h2Conn) signal() {
 	}
 }
 
-// read handles frames until the connection ends.
-func (c *h2Conn) read() {
+// readLoop handles frames until the connection ends.
+func (c *h2Conn) readLoop() {
 	preface := make([]byte, len(http2.ClientPreface))
 	if _, err := io.ReadFull(c.nc, preface); err != nil || string(preface) != http2.ClientPreface {
 		return
@@ -143,17 +143,17 @@ func (c *h2Conn) read() {
 	for {
 		f, err := c.fr.ReadFrame()
 		if err == nil {
-			err = c.frame(f)
+			err = c.handleFrame(f)
 		}
 		var se http2.StreamError
 		var ce http2.ConnectionError
 		switch {
 		case err == nil:
 		case errors.As(err, &se):
-			c.forget(se.StreamID)
-			c.queue(func(w *h2Writer) error { return w.fr.WriteRSTStream(se.StreamID, se.Code) })
+			c.discardRequest(se.StreamID)
+			c.queueWrite(func(w *h2Writer) error { return w.fr.WriteRSTStream(se.StreamID, se.Code) })
 		case errors.As(err, &ce):
-			c.queue(func(w *h2Writer) error { return w.goAway(c.newest, http2.ErrCode(ce), true) })
+			c.queueWrite(func(w *h2Writer) error { return w.goAway(c.newest, http2.ErrCode(ce), true) })
 			_, _ = io.Copy(io.Discard, c.nc) // drain until the writer closes the connection
 			return
 		default:
@@ -162,28 +162,28 @@ func (c *h2Conn) read() {
 	}
 }
 
-func (c *h2Conn) frame(f http2.Frame) error {
+func (c *h2Conn) handleFrame(f http2.Frame) error {
 	switch f := f.(type) {
 	case *http2.MetaHeadersFrame:
-		return c.headers(f)
+		return c.handleHeaders(f)
 	case *http2.DataFrame:
-		return c.data(f)
+		return c.handleData(f)
 	case *http2.SettingsFrame:
-		return c.settings(f)
+		return c.handleSettings(f)
 	case *http2.PingFrame:
 		if !f.IsAck() {
 			data := f.Data
-			c.queue(func(w *h2Writer) error { return w.fr.WritePing(true, data) })
+			c.queueWrite(func(w *h2Writer) error { return w.fr.WritePing(true, data) })
 		}
 	case *http2.WindowUpdateFrame:
 		if f.StreamID == 0 {
 			n := int64(f.Increment)
-			c.queue(func(w *h2Writer) error { return w.grow(n) })
+			c.queueWrite(func(w *h2Writer) error { return w.growWindow(n) })
 		}
 	case *http2.RSTStreamFrame:
 		// The client canceled the stream. If the request was already complete, it is still
 		// logged and processed, and the client must ignore the response.
-		c.forget(f.StreamID)
+		c.discardRequest(f.StreamID)
 		if c.hung[f.StreamID] {
 			delete(c.hung, f.StreamID)
 			c.open.Add(-1)
@@ -194,21 +194,21 @@ func (c *h2Conn) frame(f http2.Frame) error {
 	return nil // ignore GOAWAY, PRIORITY and unknown frames
 }
 
-// forget discards an incomplete request.
-func (c *h2Conn) forget(id uint32) {
+// discardRequest discards an incomplete request.
+func (c *h2Conn) discardRequest(id uint32) {
 	if _, ok := c.streams[id]; ok {
 		delete(c.streams, id)
 		c.open.Add(-1)
 	}
 }
 
-func (c *h2Conn) headers(f *http2.MetaHeadersFrame) error {
+func (c *h2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	id := f.StreamID
 	if p, ok := c.streams[id]; ok { // trailers
 		if !f.StreamEnded() {
 			return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 		}
-		return c.whole(p)
+		return c.finishRequest(p)
 	}
 	if id%2 == 0 || id <= c.newest {
 		return http2.ConnectionError(http2.ErrCodeProtocol)
@@ -226,25 +226,25 @@ func (c *h2Conn) headers(f *http2.MetaHeadersFrame) error {
 	p := newPush(f)
 	c.open.Add(1)
 	c.streams[id] = p
-	p.meet(c.srv.faults, c.svc)
+	p.selectFault(c.srv.faults, c.svc)
 	if p.fault != nil && p.fault.Kind == FaultDropBefore {
 		return errDrop
 	}
 	if f.StreamEnded() {
-		return c.whole(p)
+		return c.finishRequest(p)
 	}
 	return nil
 }
 
-// meet selects the fault to inject into request p, if any. The selection happens once,
+// selectFault selects the fault to inject into request p, if any. The selection happens once,
 // as soon as enough of the request has arrived to compare it with the fault filters.
-func (p *push) meet(fs *faults, svc service) {
+func (p *push) selectFault(fs *faults, svc service) {
 	if p.met {
 		return
 	}
-	var a asked
-	if a, p.met = svc.asked(p); p.met {
-		p.fault = fs.take(a)
+	var a requestAttrs
+	if a, p.met = svc.requestAttrs(p); p.met {
+		p.fault = fs.takeMatching(a)
 	}
 }
 
@@ -279,16 +279,16 @@ type push struct {
 	unlogged bool
 }
 
-// data handles an HTTP/2 DATA frame, buffering the request body up to its size limit.
+// handleData handles an HTTP/2 DATA frame, buffering the request body up to its size limit.
 // When the client has used half of a flow-control window, data sends a WINDOW_UPDATE
 // so that it can continue. Frames on closed streams still count toward the
 // connection's window.
-func (c *h2Conn) data(f *http2.DataFrame) error {
+func (c *h2Conn) handleData(f *http2.DataFrame) error {
 	c.consumed += f.Length
 	if c.consumed >= initialWindow/2 {
 		n := c.consumed
 		c.consumed = 0
-		c.queue(func(w *h2Writer) error { return w.fr.WriteWindowUpdate(0, n) })
+		c.queueWrite(func(w *h2Writer) error { return w.fr.WriteWindowUpdate(0, n) })
 	}
 	p, ok := c.streams[f.StreamID]
 	if !ok {
@@ -299,24 +299,24 @@ func (c *h2Conn) data(f *http2.DataFrame) error {
 		p.body = append(p.body, f.Data()[:min(room, len(f.Data()))]...)
 	}
 	if f.StreamEnded() {
-		return c.whole(p)
+		return c.finishRequest(p)
 	}
 	if p.consumed += f.Length; p.consumed >= initialWindow/2 {
 		n := p.consumed
 		p.consumed = 0
-		c.queue(func(w *h2Writer) error { return w.fr.WriteWindowUpdate(p.id, n) })
+		c.queueWrite(func(w *h2Writer) error { return w.fr.WriteWindowUpdate(p.id, n) })
 	}
 	return nil
 }
 
-// whole processes a fully received request.
-func (c *h2Conn) whole(p *push) error {
+// finishRequest processes a fully received request.
+func (c *h2Conn) finishRequest(p *push) error {
 	delete(c.streams, p.id)
 	if p.id > c.refuseAbove {
 		return nil // a GOAWAY was sent while the body was arriving
 	}
 	p.whole = true
-	p.meet(c.srv.faults, c.svc)
+	p.selectFault(c.srv.faults, c.svc)
 	if p.fault != nil && p.fault.Kind == FaultDropBefore {
 		return errDrop
 	}
@@ -324,7 +324,7 @@ func (c *h2Conn) whole(p *push) error {
 	return nil
 }
 
-func (c *h2Conn) settings(f *http2.SettingsFrame) error {
+func (c *h2Conn) handleSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
 	}
@@ -337,7 +337,7 @@ func (c *h2Conn) settings(f *http2.SettingsFrame) error {
 		// per-stream flow control.
 		return http2.ConnectionError(http2.ErrCodeFlowControl)
 	}
-	c.queue(func(w *h2Writer) error {
+	c.queueWrite(func(w *h2Writer) error {
 		w.enc.SetMaxDynamicTableSizeLimit(table)
 		return w.fr.WriteSettingsAck()
 	})

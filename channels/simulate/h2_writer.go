@@ -43,7 +43,7 @@ func (w *h2Writer) run() {
 		batch, w.ops = w.ops, batch[:0]
 		ended := w.ended
 		w.mu.Unlock()
-		err := w.round(batch)
+		err := w.writeBatch(batch)
 		if errors.Is(err, errLinger) {
 			w.linger()
 		}
@@ -54,9 +54,9 @@ func (w *h2Writer) run() {
 	}
 }
 
-// round runs a batch of queued writes and flushes the buffer. It flushes even if one
+// writeBatch runs a batch of queued writes and flushes the buffer. It flushes even if one
 // of them drops the connection, so that earlier responses still reach the client.
-func (w *h2Writer) round(batch []op) (err error) {
+func (w *h2Writer) writeBatch(batch []op) (err error) {
 	for i, o := range batch {
 		if err = o(w); err != nil {
 			break
@@ -80,8 +80,8 @@ func (w *h2Writer) linger() {
 	}
 }
 
-// grow increases the send window and retries blocked responses.
-func (w *h2Writer) grow(n int64) error {
+// growWindow increases the send window and retries blocked responses.
+func (w *h2Writer) growWindow(n int64) error {
 	if w.window += n; w.window > 1<<31-1 {
 		return w.goAway(1<<31-1, http2.ErrCodeFlowControl, true)
 	}
@@ -95,27 +95,27 @@ func (w *h2Writer) grow(n int64) error {
 	return nil
 }
 
-// reply returns an op that writes response a to stream id.
-func (c *h2Conn) reply(id uint32, a *answer) op {
+// responseOp returns an op that writes response a to stream id.
+func (c *h2Conn) responseOp(id uint32, a *response) op {
 	return func(w *h2Writer) error {
 		body := a.body()
 		if int64(len(body)) > w.window {
-			w.blocked = append(w.blocked, c.reply(id, a))
+			w.blocked = append(w.blocked, c.responseOp(id, a))
 			return nil
 		}
 		w.open.Add(-1)
 		w.window -= int64(len(body))
-		if err := w.headers(id, a, len(body), len(body) == 0); err != nil || len(body) == 0 {
+		if err := w.writeHeaders(id, a, len(body), len(body) == 0); err != nil || len(body) == 0 {
 			return err
 		}
 		return w.fr.WriteData(id, true, body)
 	}
 }
 
-// truncated sends a body shorter than its Content-Length and drops the
+// writeTruncated sends a body shorter than its Content-Length and drops the
 // connection.
-func (w *h2Writer) truncated(id uint32, a *answer) error {
-	if err := w.headers(id, a, 64, false); err != nil {
+func (w *h2Writer) writeTruncated(id uint32, a *response) error {
+	if err := w.writeHeaders(id, a, 64, false); err != nil {
 		return err
 	}
 	if err := w.fr.WriteData(id, false, []byte(`{"rea`)); err != nil {
@@ -127,54 +127,54 @@ func (w *h2Writer) truncated(id uint32, a *answer) error {
 // cutHeaders sends an incomplete header block and drops the connection.
 func (w *h2Writer) cutHeaders(id uint32) error {
 	w.hdr.Reset()
-	w.field(":status", "200")
+	w.encodeField(":status", "200")
 	if err := w.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: w.hdr.Bytes()}); err != nil {
 		return err
 	}
 	return errDrop
 }
 
-// malformed sends a response without the required :status (RFC 9113 section
+// writeMalformed sends a response without the required :status (RFC 9113 section
 // 8.3.2).
-func (w *h2Writer) malformed(id uint32) error {
+func (w *h2Writer) writeMalformed(id uint32) error {
 	w.open.Add(-1)
 	w.hdr.Reset()
-	w.field("content-type", "application/json")
+	w.encodeField("content-type", "application/json")
 	return w.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: w.hdr.Bytes(), EndStream: true, EndHeaders: true})
 }
 
-func (w *h2Writer) headers(id uint32, a *answer, length int, end bool) error {
+func (w *h2Writer) writeHeaders(id uint32, a *response, length int, end bool) error {
 	w.hdr.Reset()
-	w.field(":status", strconv.Itoa(a.status))
+	w.encodeField(":status", strconv.Itoa(a.status))
 	if a.id != "" {
-		w.field("apns-id", a.id)
+		w.encodeField("apns-id", a.id)
 	}
 	switch {
 	case a.html:
-		w.field("content-type", "text/html; charset=utf-8")
+		w.encodeField("content-type", "text/html; charset=utf-8")
 	case length > 0:
-		w.field("content-type", "application/json; charset=utf-8")
+		w.encodeField("content-type", "application/json; charset=utf-8")
 	}
 	if length > 0 {
-		w.field("content-length", strconv.Itoa(length))
+		w.encodeField("content-length", strconv.Itoa(length))
 	}
 	if a.retryAfter != "" {
-		w.field("retry-after", a.retryAfter)
+		w.encodeField("retry-after", a.retryAfter)
 	}
 	if a.location != "" {
-		w.field("location", a.location)
+		w.encodeField("location", a.location)
 	}
 	return w.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: w.hdr.Bytes(), EndStream: end, EndHeaders: true})
 }
 
-func (w *h2Writer) field(name, value string) {
+func (w *h2Writer) encodeField(name, value string) {
 	// Marking apns-id as sensitive keeps it out of the header compression table, where its
 	// unique values would evict reusable entries. The error is ignored because writing to
 	// a buffer cannot fail.
 	_ = w.enc.WriteField(hpack.HeaderField{Name: name, Value: value, Sensitive: name == "apns-id"})
 }
 
-func (w *h2Writer) reset(id uint32, code http2.ErrCode) error {
+func (w *h2Writer) resetStream(id uint32, code http2.ErrCode) error {
 	w.open.Add(-1)
 	return w.fr.WriteRSTStream(id, code)
 }

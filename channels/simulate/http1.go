@@ -65,23 +65,23 @@ func (h http1) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	p.size = len(body)
 	p.body, p.whole = body[:min(len(body), h.svc.maxBody())], true
-	p.meet(h.srv.faults, h.svc)
+	p.selectFault(h.srv.faults, h.svc)
 	if p.fault != nil && p.fault.Kind == FaultDropBefore {
 		panic(http.ErrAbortHandler)
 	}
-	e, a := h.svc.decide(p, &provider{}, time.Now())
+	e, a := h.svc.handleRequest(p, &provider{}, time.Now())
 	h.srv.watchedPush(e, p)
 	if p.fault != nil && a.status == http.StatusOK {
-		h.fail(w, r, p, e, a)
+		h.injectFault(w, r, p, e, a)
 		return
 	}
-	h.log(p, e, a)
+	h.logRequest(p, e, a)
 	writeAnswer(w, a)
 }
 
-// log writes e to the log, dropping the connection if that fails. Call it
+// logRequest writes e to the log, dropping the connection if that fails. Call it
 // before responding.
-func (h http1) log(p *push, e *Entry, a *answer) {
+func (h http1) logRequest(p *push, e *Entry, a *response) {
 	if p.unlogged {
 		return
 	}
@@ -93,31 +93,31 @@ func (h http1) log(p *push, e *Entry, a *answer) {
 	}
 }
 
-// fail simulates the failure that was selected for request p.
-func (h http1) fail(w http.ResponseWriter, r *http.Request, p *push, e *Entry, a *answer) {
+// injectFault simulates the failure that was selected for request p.
+func (h http1) injectFault(w http.ResponseWriter, r *http.Request, p *push, e *Entry, a *response) {
 	f := p.fault
-	e.TookEffect = f.effect(e.TookEffect)
+	e.TookEffect = f.takesEffect(e.TookEffect)
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a = h.svc.struck(f, a)
-		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.effect(a.status == 200), e.MayTakeEffect && h.svc.mayTakeEffect(a)
-		h.log(p, e, a)
+		a = h.svc.faultResponse(f, a)
+		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.status == 200), e.MayTakeEffect && h.svc.mayTakeEffect(a)
+		h.logRequest(p, e, a)
 		writeAnswer(w, a)
 		return
 	case FaultDelay:
-		h.log(p, e, a)
+		h.logRequest(p, e, a)
 		if h.srv.sleep(f.Delay) {
 			writeAnswer(w, a)
 			return
 		}
 	case FaultTruncate, FaultCutHeaders, FaultMalformed:
-		e.Answer = f.garbled(a.status)
-		h.log(p, e, a)
-		f.garble(w, a.status, `{"na`)
+		e.Answer = f.describeCorruption(a.status)
+		h.logRequest(p, e, a)
+		f.writeCorrupted(w, a.status, `{"na`)
 		return
 	case FaultHang:
 		e.Answer = "none"
-		h.log(p, e, a)
+		h.logRequest(p, e, a)
 		select {
 		case <-r.Context().Done():
 		case <-h.srv.done:
@@ -125,12 +125,12 @@ func (h http1) fail(w http.ResponseWriter, r *http.Request, p *push, e *Entry, a
 	case FaultDropReply, FaultDropBefore, FaultRSTStream, FaultGoAway,
 		FaultCloseBeforeDot, FaultCloseAfterDot, FaultAcceptThenClose, FaultSlowDot, FaultReply, FaultTerse, FaultReceipt:
 		e.Answer = "none"
-		h.log(p, e, a)
+		h.logRequest(p, e, a)
 	}
 	panic(http.ErrAbortHandler)
 }
 
-func writeAnswer(w http.ResponseWriter, a *answer) {
+func writeAnswer(w http.ResponseWriter, a *response) {
 	head := w.Header()
 	head.Set("Content-Type", "application/json; charset=utf-8")
 	if a.html {

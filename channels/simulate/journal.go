@@ -144,9 +144,9 @@ func (j *journal) append(e *Entry, after func(error)) {
 	}
 }
 
-// keep copies the message text into e, but only if a Config.Arrived callback is
+// attachText copies the message text into e, but only if a Config.Arrived callback is
 // registered to read it.
-func (j *journal) keep(e *Entry, text []byte) {
+func (j *journal) attachText(e *Entry, text []byte) {
 	if j.arrived != nil {
 		e.Text = string(text)
 	}

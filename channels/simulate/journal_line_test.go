@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// What is written by hand is what json.Marshal writes, with every field that an entry
-// has: one that is new must not be forgotten.
+// appendLine must match json.Marshal for every field of an Entry, including newly added ones.
 func TestEntry_AppendLine(t *testing.T) {
 	t.Parallel()
 	full := func(text string) *Entry {

@@ -14,7 +14,7 @@ import (
 
 func readCloser(s string) io.ReadCloser { return io.NopCloser(strings.NewReader(s)) }
 
-// eventually waits for a condition that another process or goroutine brings about.
+// eventually polls until ok returns true.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -29,7 +29,7 @@ func eventually(t *testing.T, ok func() bool) {
 	}
 }
 
-// heldLog holds writes back until it is let go, or fails them.
+// heldLog blocks writes until it is released, or fails them.
 type heldLog struct {
 	io.WriteCloser
 	writing, release chan struct{}
@@ -62,39 +62,38 @@ func startHeld(t *testing.T, err error) (*Server, *heldLog) {
 	return s, h
 }
 
-// senders send one request through each provider.
-func senders(t *testing.T, s *Server) map[string]func() error {
+// providerSenders returns a function per provider that sends one request.
+func providerSenders(t *testing.T, s *Server) map[string]func() error {
 	c := newAPNsClient(t, s)
-	m := mailer(t, s)
+	m := dialAndLogIn(t, s)
 	return map[string]func() error{
-		"apns": func() error { return asError(c.do(c.request(t.Context(), nil))) },
+		"apns": func() error { return asError(c.do(c.newRequest(t.Context(), nil))) },
 		"email": func() error {
 			_, err := sendMail(m, "ann@example.com")
 			return err
 		},
-		"webhook": func() error { return asError(hook(t, s, "/", nil)) },
+		"webhook": func() error { return asError(postWebhook(t, s, "/", nil)) },
 	}
 }
 
-func asError(a answerOf) error {
+func asError(a testResponse) error {
 	if a.Err == nil && a.Status != http.StatusOK {
 		return errors.New(a.Body)
 	}
 	return a.Err
 }
 
-func TestLog_LineGoesBeforeAnswer(t *testing.T) {
+func TestLog_EntryPrecedesResponse(t *testing.T) {
 	t.Parallel()
 	for _, channel := range []string{"apns", "email", "webhook"} {
 		t.Run(channel, func(t *testing.T) {
 			t.Parallel()
 			s, h := startHeld(t, nil)
-			send := senders(t, s)[channel]
+			send := providerSenders(t, s)[channel]
 			answered := make(chan error, 1)
 			go func() { answered <- send() }()
 			<-h.writing
-			// An answer that does not wait for the log has the time of a few
-			// round trips to arrive.
+			// Allow a few round trips, in which a premature response would arrive.
 			for range 20 {
 				if _, err := http.Get(s.HTTPURL() + "/_simulate/faults"); err != nil {
 					t.Fatal(err)
@@ -109,21 +108,21 @@ func TestLog_LineGoesBeforeAnswer(t *testing.T) {
 			if err := <-answered; err != nil {
 				t.Errorf("send: %v", err)
 			}
-			if e := only(t, s); e.Channel != channel {
+			if e := onlyEntry(t, s); e.Channel != channel {
 				t.Errorf("log: got %+v", e)
 			}
 		})
 	}
 }
 
-func TestLog_NoLineNoAnswer(t *testing.T) {
+func TestLog_NoResponseIfLoggingFails(t *testing.T) {
 	t.Parallel()
 	for _, channel := range []string{"apns", "email", "webhook"} {
 		t.Run(channel, func(t *testing.T) {
 			t.Parallel()
 			s, h := startHeld(t, errors.New("disk full"))
 			h.letGo()
-			if err := senders(t, s)[channel](); err == nil {
+			if err := providerSenders(t, s)[channel](); err == nil {
 				t.Error("a request whose line could not be written was answered")
 			}
 		})
@@ -136,10 +135,10 @@ func TestLog_SharedWrites(t *testing.T) {
 	c := newAPNsClient(t, s)
 	const n = 50
 	answers := make(chan error, n)
-	send := func() { answers <- asError(c.do(c.request(t.Context(), nil))) }
+	send := func() { answers <- asError(c.do(c.newRequest(t.Context(), nil))) }
 	go send()
 	<-h.writing
-	// The first line is being written; all that come meanwhile wait for the second write.
+	// Entries that arrive during the first write are combined into the second.
 	for range n - 1 {
 		go send()
 	}
@@ -167,13 +166,13 @@ func TestStart_GoesOnWithTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := s.Files()
-	if got := hook(t, s, "/", nil); got.Status != 200 {
+	if got := postWebhook(t, s, "/", nil); got.Status != 200 {
 		t.Fatalf("got %+v", got)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// A process killed in the middle of a line.
+	// Simulate a process that was killed in the middle of a line.
 	path := filepath.Join(dir, LogName)
 	whole, err := os.ReadFile(path)
 	if err != nil {
@@ -190,7 +189,7 @@ func TestStart_GoesOnWithTheLog(t *testing.T) {
 	if s.Files() != files {
 		t.Errorf("the second start has other keys: got %+v, want %+v", s.Files(), files)
 	}
-	if got := hook(t, s, "/", nil); got.Status != 200 {
+	if got := postWebhook(t, s, "/", nil); got.Status != 200 {
 		t.Fatalf("got %+v", got)
 	}
 	if got := s.Effects(); len(got) != 2 {

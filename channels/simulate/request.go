@@ -21,16 +21,16 @@ type Request struct {
 // connection's goroutine before the response is sent. Pass nil to unregister it.
 func (s *Server) Watch(f func(*Request)) { s.watch.Store(&f) }
 
-// watched builds a Request and passes it to the Watch callback, if there is
+// notifyWatcher builds a Request and passes it to the Watch callback, if there is
 // one.
-func (s *Server) watched(make func() *Request) {
+func (s *Server) notifyWatcher(make func() *Request) {
 	if f := s.watch.Load(); f != nil && *f != nil {
 		(*f)(make())
 	}
 }
 
 func (s *Server) watchedHTTP(channel string, r *http.Request, body []byte) {
-	s.watched(func() *Request {
+	s.notifyWatcher(func() *Request {
 		return &Request{Channel: channel, Target: r.Method + " " + r.URL.Path, Header: r.Header, Body: body, Delivery: r.Header.Get("X-Delivery")}
 	})
 }
@@ -42,8 +42,8 @@ func (s *Server) watchedPush(e *Entry, p *push) {
 	if p.unlogged {
 		return
 	}
-	s.journal.keep(e, p.body)
-	s.watched(func() *Request {
+	s.journal.attachText(e, p.body)
+	s.notifyWatcher(func() *Request {
 		h := make(map[string][]string, len(p.fields))
 		for _, f := range p.fields {
 			name := http.CanonicalHeaderKey(f.Name)

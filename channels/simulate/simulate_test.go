@@ -25,8 +25,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// start runs a simulator in a folder of the test's own.
-func start(t *testing.T) *Server {
+// startSimulator starts a simulator in a temporary directory.
+func startSimulator(t *testing.T) *Server {
 	t.Helper()
 	s, err := Start(Config{Dir: t.TempDir()})
 	if err != nil {
@@ -42,7 +42,7 @@ func start(t *testing.T) *Server {
 
 const deviceToken = "740f4707bebcf74f9b7c25d48e3358945f6aa01da5ddb387462c7eaf61bb78ad"
 
-// apnsClient is a raw HTTP/2 client: nothing under it sends twice.
+// apnsClient is a raw HTTP/2 client that never retries.
 type apnsClient struct {
 	t   testing.TB
 	s   *Server
@@ -62,11 +62,11 @@ func newAPNsClient(t testing.TB, s *Server) *apnsClient {
 	}
 	c := &apnsClient{t: t, s: s, tr: &http2.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}}
 	t.Cleanup(c.tr.CloseIdleConnections)
-	c.jwt = c.sign(s.Files().APNsKeyID, s.Files().APNsTeamID, time.Now())
+	c.jwt = c.signToken(s.Files().APNsKeyID, s.Files().APNsTeamID, time.Now())
 	return c
 }
 
-func (c *apnsClient) sign(kid, iss string, iat time.Time) string {
+func (c *apnsClient) signToken(kid, iss string, iat time.Time) string {
 	c.t.Helper()
 	b, err := os.ReadFile(c.s.Files().APNsKeyFile)
 	if err != nil {
@@ -91,8 +91,8 @@ func (c *apnsClient) sign(kid, iss string, iat time.Time) string {
 	return signed + "." + enc.EncodeToString(sig)
 }
 
-// request is a push that the simulator takes, unless edit spoils it.
-func (c *apnsClient) request(ctx context.Context, edit func(*http.Request)) *http.Request {
+// newRequest returns a valid push, modified by edit.
+func (c *apnsClient) newRequest(ctx context.Context, edit func(*http.Request)) *http.Request {
 	c.t.Helper()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.s.APNsURL()+"/3/device/"+deviceToken,
 		strings.NewReader(`{"aps":{"alert":{"title":"Hello"}}}`))
@@ -110,29 +110,29 @@ func (c *apnsClient) request(ctx context.Context, edit func(*http.Request)) *htt
 	return r
 }
 
-// answerOf is what a client saw: status, body, and the first error.
-type answerOf struct {
+// testResponse is the status, body and first error that a client received.
+type testResponse struct {
 	Status int
 	Body   string
 	Header http.Header
 	Err    error
 }
 
-func (c *apnsClient) do(r *http.Request) answerOf {
+func (c *apnsClient) do(r *http.Request) testResponse {
 	res, err := c.tr.RoundTrip(r)
-	return read(res, err)
+	return readResponse(res, err)
 }
 
-func read(res *http.Response, err error) answerOf {
+func readResponse(res *http.Response, err error) testResponse {
 	if err != nil {
-		return answerOf{Err: err}
+		return testResponse{Err: err}
 	}
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	return answerOf{res.StatusCode, string(b), res.Header, err}
+	return testResponse{res.StatusCode, string(b), res.Header, err}
 }
 
-func reason(t *testing.T, body string) string {
+func errorReason(t *testing.T, body string) string {
 	t.Helper()
 	var v struct{ Reason string }
 	if err := json.Unmarshal([]byte(body), &v); err != nil {
@@ -141,8 +141,8 @@ func reason(t *testing.T, body string) string {
 	return v.Reason
 }
 
-// hook posts a signed webhook.
-func hook(t *testing.T, s *Server, path string, edit func(*http.Request)) answerOf {
+// postWebhook posts a signed webhook.
+func postWebhook(t *testing.T, s *Server, path string, edit func(*http.Request)) testResponse {
 	t.Helper()
 	body := []byte(`{"event":"paid"}`)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.HTTPURL()+path, bytes.NewReader(body))
@@ -168,10 +168,10 @@ func hook(t *testing.T, s *Server, path string, edit func(*http.Request)) answer
 	}
 	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return read(c.Do(r))
+	return readResponse(c.Do(r))
 }
 
-func only(t *testing.T, s *Server) Entry {
+func onlyEntry(t *testing.T, s *Server) Entry {
 	t.Helper()
 	all := s.Effects()
 	if len(all) != 1 {
@@ -182,13 +182,13 @@ func only(t *testing.T, s *Server) Entry {
 
 func TestAPNs_AcceptsAPush(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	c := newAPNsClient(t, s)
-	got := c.do(c.request(t.Context(), func(r *http.Request) { r.Header.Set("apns-collapse-id", "order-42") }))
+	got := c.do(c.newRequest(t.Context(), func(r *http.Request) { r.Header.Set("apns-collapse-id", "order-42") }))
 	if got.Err != nil || got.Status != 200 || got.Body != "" || got.Header.Get("apns-id") != "00112233-4455-8677-8899-aabbccddeeff" {
 		t.Fatalf("got %+v", got)
 	}
-	e := only(t, s)
+	e := onlyEntry(t, s)
 	e.Time, e.BodyHash = time.Time{}, ""
 	want := Entry{Channel: "apns", Account: s.Files().APNsTopic, Address: deviceToken, Delivery: "dlv_1", Fence: 3,
 		EffectKey: "00112233-4455-8677-8899-aabbccddeeff", CollapseID: "order-42", Title: "Hello", Answer: "200", TookEffect: true, MayTakeEffect: true}
@@ -199,11 +199,11 @@ func TestAPNs_AcceptsAPush(t *testing.T) {
 
 func TestWebhook_AcceptsASignedCall(t *testing.T) {
 	t.Parallel()
-	s := start(t)
-	if got := hook(t, s, "/in", nil); got.Err != nil || got.Status != 200 {
+	s := startSimulator(t)
+	if got := postWebhook(t, s, "/in", nil); got.Err != nil || got.Status != 200 {
 		t.Fatalf("got %+v", got)
 	}
-	e := only(t, s)
+	e := onlyEntry(t, s)
 	e.Time, e.BodyHash = time.Time{}, ""
 	want := Entry{Channel: "webhook", Account: "default", Address: s.HTTPURL() + "/in", Delivery: "dlv_1", Fence: 3, EffectKey: "msg_1",
 		Answer: "200", TookEffect: true, MayTakeEffect: true}

@@ -47,7 +47,7 @@ var errEnd = errors.New("SMTP session ended")
 
 func (s *smtpServer) serveConn(nc net.Conn) {
 	c := &smtpConn{s: s, nc: nc, in: bufio.NewReaderSize(nc, maxSMTPLine)}
-	f := c.take(StageConnect, "", "")
+	f := c.takeFault(StageConnect, "", "")
 	if c.terse = f != nil && f.Kind == FaultTerse; f != nil && !c.terse {
 		_ = c.replyFault(f)
 		return
@@ -56,21 +56,21 @@ func (s *smtpServer) serveConn(nc net.Conn) {
 		return
 	}
 	for {
-		line, err := c.line()
+		line, err := c.readLine()
 		if err != nil {
 			return
 		}
-		if err := c.command(line); err != nil {
+		if err := c.handleCommand(line); err != nil {
 			return
 		}
 	}
 }
 
-func (c *smtpConn) take(stage, address, delivery string) *Fault {
-	return c.s.srv.faults.take(asked{channel: channelEmail, address: address, delivery: delivery, stage: stage})
+func (c *smtpConn) takeFault(stage, address, delivery string) *Fault {
+	return c.s.srv.faults.takeMatching(requestAttrs{channel: channelEmail, address: address, delivery: delivery, stage: stage})
 }
 
-func (c *smtpConn) line() (string, error) {
+func (c *smtpConn) readLine() (string, error) {
 	if err := c.nc.SetReadDeadline(time.Now().Add(smtpIdle)); err != nil {
 		return "", err
 	}
@@ -120,7 +120,7 @@ func (f *Fault) smtpReply() string {
 	return fmt.Sprintf("%d %s", f.Status, reason)
 }
 
-func (c *smtpConn) command(line string) error {
+func (c *smtpConn) handleCommand(line string) error {
 	verb, arg, _ := strings.Cut(line, " ")
 	switch strings.ToUpper(verb) {
 	case "EHLO":
@@ -132,13 +132,13 @@ func (c *smtpConn) command(line string) error {
 	case "STARTTLS":
 		return c.startTLS()
 	case "AUTH":
-		return c.auth(arg)
+		return c.handleAuth(arg)
 	case "MAIL":
-		return c.mail(arg)
+		return c.handleMail(arg)
 	case "RCPT":
-		return c.rcpt(arg)
+		return c.handleRcpt(arg)
 	case "DATA":
-		return c.data()
+		return c.handleData()
 	case "RSET":
 		c.reset()
 		return c.reply("250 2.0.0 Ok")
@@ -178,11 +178,11 @@ func (c *smtpConn) startTLS() error {
 	return nil
 }
 
-func (c *smtpConn) mail(arg string) error {
-	if f := c.take(StageMail, "", ""); f != nil {
+func (c *smtpConn) handleMail(arg string) error {
+	if f := c.takeFault(StageMail, "", ""); f != nil {
 		return c.replyFault(f)
 	}
-	_, params, ok := path(arg, "FROM:")
+	_, params, ok := parsePath(arg, "FROM:")
 	size := 0
 	for p := range strings.FieldsSeq(params) {
 		if _, err := fmt.Sscanf(strings.ToUpper(p), "SIZE=%d", &size); err == nil && size > maxMail {
@@ -203,8 +203,8 @@ func (c *smtpConn) mail(arg string) error {
 	return c.reply("250 2.1.0 Ok")
 }
 
-func (c *smtpConn) rcpt(arg string) error {
-	address, _, ok := path(arg, "TO:")
+func (c *smtpConn) handleRcpt(arg string) error {
+	address, _, ok := parsePath(arg, "TO:")
 	switch {
 	case !c.sender:
 		return c.reply("503 5.5.1 MAIL first")
@@ -213,7 +213,7 @@ func (c *smtpConn) rcpt(arg string) error {
 	case len(c.rcpts) == maxRecipients:
 		return c.reply("452 4.5.3 Too many recipients")
 	}
-	if f := c.take(StageRcpt, address, ""); f != nil {
+	if f := c.takeFault(StageRcpt, address, ""); f != nil {
 		return c.failRcpt(f)
 	}
 	c.rcpts = append(c.rcpts, address)
@@ -230,8 +230,8 @@ func (c *smtpConn) failRcpt(f *Fault) error {
 	return c.replyFault(f)
 }
 
-// path parses a MAIL or RCPT argument such as "FROM:<a@b> PARAMS".
-func path(arg, prefix string) (address, params string, ok bool) {
+// parsePath parses a MAIL or RCPT argument such as "FROM:<a@b> PARAMS".
+func parsePath(arg, prefix string) (address, params string, ok bool) {
 	if len(arg) < len(prefix) || !strings.EqualFold(arg[:len(prefix)], prefix) {
 		return "", "", false
 	}

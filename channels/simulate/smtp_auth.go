@@ -19,9 +19,9 @@ var (
 	errCancelled = errors.New("authentication cancelled by the client")
 )
 
-// auth handles AUTH, which requires TLS. The password doubles as the XOAUTH2
+// handleAuth handles AUTH, which requires TLS. The password doubles as the XOAUTH2
 // access token.
-func (c *smtpConn) auth(arg string) error {
+func (c *smtpConn) handleAuth(arg string) error {
 	mech, first, _ := strings.Cut(arg, " ")
 	mech = strings.ToUpper(mech)
 	switch {
@@ -33,7 +33,7 @@ func (c *smtpConn) auth(arg string) error {
 		return c.reply("504 5.5.4 Unrecognized authentication type; supported: PLAIN, LOGIN, XOAUTH2")
 	}
 	files := &c.s.srv.files
-	said, err := c.credentials(mech, first)
+	said, err := c.readCredentials(mech, first)
 	switch {
 	case errors.Is(err, errNotBase64):
 		return c.reply("501 5.5.2 Not base64")
@@ -42,7 +42,7 @@ func (c *smtpConn) auth(arg string) error {
 	case err != nil:
 		return err
 	}
-	if f := c.take(StageAuth, "", ""); f != nil {
+	if f := c.takeFault(StageAuth, "", ""); f != nil {
 		return c.replyFault(f)
 	}
 	want := files.SMTPUser + "\x00" + files.SMTPPassword
@@ -50,7 +50,7 @@ func (c *smtpConn) auth(arg string) error {
 		if mech == authXOAuth2 {
 			// When an XOAUTH2 login fails, the server first sends the error details and waits for
 			// an empty response. Only then does it reply 535.
-			if _, err := c.ask(`{"status":"401","schemes":"bearer","scope":"https://mail.example.com/"}`); err != nil && !errors.Is(err, errCancelled) {
+			if _, err := c.sendChallenge(`{"status":"401","schemes":"bearer","scope":"https://mail.example.com/"}`); err != nil && !errors.Is(err, errCancelled) {
 				return err
 			}
 		}
@@ -60,19 +60,19 @@ func (c *smtpConn) auth(arg string) error {
 	return c.reply("235 2.7.0 Authentication successful")
 }
 
-// credentials returns the user and the password or token, with a NUL between them.
-func (c *smtpConn) credentials(mech, first string) (string, error) {
+// readCredentials returns the user and the password or token, with a NUL between them.
+func (c *smtpConn) readCredentials(mech, first string) (string, error) {
 	question := map[string]string{authLogin: "Username:"}[mech] // other mechanisms use an empty challenge
 	answer, err := decodeAnswer(first)
 	if first == "" {
-		answer, err = c.ask(question)
+		answer, err = c.sendChallenge(question)
 	}
 	if err != nil {
 		return "", err
 	}
 	switch mech {
 	case authLogin:
-		password, err := c.ask("Password:")
+		password, err := c.sendChallenge("Password:")
 		return answer + "\x00" + password, err
 	case authXOAuth2:
 		// The XOAUTH2 format is "user=NAME\x01auth=Bearer TOKEN\x01\x01".
@@ -85,12 +85,12 @@ func (c *smtpConn) credentials(mech, first string) (string, error) {
 	return said, nil
 }
 
-// ask sends an AUTH challenge and returns the decoded response.
-func (c *smtpConn) ask(question string) (string, error) {
+// sendChallenge sends an AUTH challenge and returns the decoded response.
+func (c *smtpConn) sendChallenge(question string) (string, error) {
 	if err := c.reply("334 " + base64.StdEncoding.EncodeToString([]byte(question))); err != nil {
 		return "", err
 	}
-	line, err := c.line()
+	line, err := c.readLine()
 	if err != nil {
 		return "", err
 	}

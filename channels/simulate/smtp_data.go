@@ -24,13 +24,13 @@ var deferral = regexp.MustCompile(`^4\.[127]\.|(?i)gr[ae]ylist|throttl|limit|too
 
 var errTooBig = errors.New("message too large")
 
-// data handles the SMTP DATA command. An email counts as received once the "." line
+// handleData handles the SMTP DATA command. An email counts as received once the "." line
 // that ends it is read.
-func (c *smtpConn) data() error {
+func (c *smtpConn) handleData() error {
 	if len(c.rcpts) == 0 {
 		return c.reply("503 5.5.1 RCPT first")
 	}
-	if f := c.take(StageData, c.rcpts[0], ""); f != nil {
+	if f := c.takeFault(StageData, c.rcpts[0], ""); f != nil {
 		return c.replyFault(f)
 	}
 	if err := c.reply("354 End data with <CR><LF>.<CR><LF>"); err != nil {
@@ -44,11 +44,11 @@ func (c *smtpConn) data() error {
 		return err
 	}
 	rcpts := c.rcpts
-	c.s.srv.watched(func() *Request {
+	c.s.srv.notifyWatcher(func() *Request {
 		return &Request{Channel: channelEmail, Target: c.from + " " + strings.Join(rcpts, " "), Body: m.raw, Delivery: m.delivery}
 	})
 	c.reset()
-	return c.finish(m, rcpts)
+	return c.finishMail(m, rcpts)
 }
 
 // mail holds the recorded parts of an email.
@@ -63,8 +63,8 @@ type mail struct {
 	oneClick    bool
 }
 
-// link returns the one-click unsubscribe URL, or "" if there is none.
-func (m *mail) link() string {
+// unsubscribeURL returns the one-click unsubscribe URL, or "" if there is none.
+func (m *mail) unsubscribeURL() string {
 	for _, each := range strings.Split(m.unsubscribe, ",") {
 		each = strings.TrimSpace(each)
 		if u, ok := strings.CutPrefix(each, "<http"); ok && m.oneClick && strings.HasSuffix(u, ">") {
@@ -74,7 +74,7 @@ func (m *mail) link() string {
 	return ""
 }
 
-func (m *mail) header(line string) {
+func (m *mail) parseHeaderLine(line string) {
 	name, value, _ := strings.Cut(line, ":")
 	value = strings.TrimSpace(value)
 	switch strings.ToLower(name) {
@@ -123,12 +123,12 @@ func (c *smtpConn) readMail(m *mail) error {
 			if subject = subject && strings.HasPrefix(text, " "); subject {
 				m.subject += text
 			} else {
-				m.header(text)
+				m.parseHeaderLine(text)
 				subject = strings.HasPrefix(strings.ToLower(text), "subject:")
 			}
 			if text == "" {
 				inHeader = false
-				if c.take(StageContent, c.rcpts[0], m.delivery) != nil {
+				if c.takeFault(StageContent, c.rcpts[0], m.delivery) != nil {
 					return errEnd
 				}
 			} else if strings.HasPrefix(strings.ToLower(text), "x-attempt:") {
@@ -160,9 +160,9 @@ func (c *smtpConn) contentLine() ([]byte, error) {
 	return line, err
 }
 
-// finish logs one entry per recipient and sends the reply.
-func (c *smtpConn) finish(m *mail, rcpts []string) error {
-	f := c.take(StageDot, rcpts[0], m.delivery)
+// finishMail logs one entry per recipient and sends the reply.
+func (c *smtpConn) finishMail(m *mail, rcpts []string) error {
+	f := c.takeFault(StageDot, rcpts[0], m.delivery)
 	took, may, answer := true, true, "250"
 	if f != nil {
 		took, may, answer = f.dotEffect()
@@ -175,8 +175,8 @@ func (c *smtpConn) finish(m *mail, rcpts []string) error {
 	for _, r := range rcpts {
 		e := &Entry{Time: time.Now(), Channel: channelEmail, Account: c.user, Address: r,
 			Delivery: m.delivery, Fence: fence, EffectKey: strings.Trim(m.messageID, "<>"), BodyHash: hex.EncodeToString(m.hash[:]),
-			Title: subject, Unsubscribe: m.link(), Answer: answer, TookEffect: took, MayTakeEffect: may}
-		c.s.srv.journal.keep(e, m.raw)
+			Title: subject, Unsubscribe: m.unsubscribeURL(), Answer: answer, TookEffect: took, MayTakeEffect: may}
+		c.s.srv.journal.attachText(e, m.raw)
 		if err := c.s.srv.journal.write(e); err != nil {
 			return err
 		}
@@ -197,15 +197,15 @@ func (f *Fault) dotEffect() (took, may bool, answer string) {
 		// A 4xx reply without a specific reason does not rule out delivery, because it could
 		// come from a proxy that has already forwarded the email.
 		declined := f.Status == 452 || f.Status/100 == 4 && deferral.MatchString(f.Reason) || ofAccount.MatchString(f.Reason)
-		return f.effect(f.Status/100 == 2), !declined, f.smtpReply()
+		return f.takesEffect(f.Status/100 == 2), !declined, f.smtpReply()
 	case FaultDelay, FaultSlowDot, FaultAcceptThenClose:
-		return f.effect(true), true, "250"
+		return f.takesEffect(true), true, "250"
 	case FaultTruncate:
-		return f.effect(true), true, "250 truncated"
+		return f.takesEffect(true), true, "250 truncated"
 	case FaultHang, FaultDropReply, FaultDropBefore, FaultDeadToken, FaultCutHeaders, FaultMalformed, FaultRedirect,
 		FaultRSTStream, FaultGoAway, FaultCloseBeforeDot, FaultCloseAfterDot, FaultTerse, FaultReceipt:
 	}
-	return f.effect(true), true, "none"
+	return f.takesEffect(true), true, "none"
 }
 
 func (c *smtpConn) failDot(f *Fault, ok string) error {

@@ -17,8 +17,8 @@ import (
 const testMail = "From: shop@example.com\r\nTo: ann@example.com\r\nSubject: =?utf-8?q?Caf=C3=A9?=\r\n now\r\nMessage-ID: <key1@example.com>\r\n" +
 	"X-Delivery: dlv_1\r\nX-Attempt: 3\r\n\r\nHello\r\n.dot\r\n"
 
-// mailer is a client of the standard library that has said EHLO and AUTH.
-func mailer(t *testing.T, s *Server) *smtp.Client {
+// dialAndLogIn returns a net/smtp client that has completed EHLO and AUTH.
+func dialAndLogIn(t *testing.T, s *Server) *smtp.Client {
 	t.Helper()
 	c, err := dialMail(s)
 	if err != nil {
@@ -40,10 +40,10 @@ func dialMail(s *Server) (*smtp.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, encrypt(c, s)
+	return c, upgradeToTLS(c, s)
 }
 
-func encrypt(c *smtp.Client, s *Server) error {
+func upgradeToTLS(c *smtp.Client, s *Server) error {
 	ca, err := os.ReadFile(s.CAFile())
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func encrypt(c *smtp.Client, s *Server) error {
 	return c.StartTLS(&tls.Config{RootCAs: roots, ServerName: "127.0.0.1"})
 }
 
-// sendMail goes through the dialogue and returns the step that failed.
+// sendMail sends an email and returns the step that failed, if any.
 func sendMail(c *smtp.Client, to string) (step string, err error) {
 	if err := c.Mail("shop@example.com"); err != nil {
 		return "mail", err
@@ -71,14 +71,14 @@ func sendMail(c *smtp.Client, to string) (step string, err error) {
 	return "dot", w.Close()
 }
 
-func TestSMTP_AcceptsAMail(t *testing.T) {
+func TestSMTP_AcceptsEmail(t *testing.T) {
 	t.Parallel()
-	s := start(t)
-	c := mailer(t, s)
+	s := startSimulator(t)
+	c := dialAndLogIn(t, s)
 	if step, err := sendMail(c, "ann@example.com"); err != nil {
 		t.Fatalf("%s: %v", step, err)
 	}
-	e := only(t, s)
+	e := onlyEntry(t, s)
 	e.Time, e.BodyHash = time.Time{}, ""
 	want := Entry{Channel: "email", Account: s.Files().SMTPUser, Address: "ann@example.com", Delivery: "dlv_1", Fence: 3, EffectKey: "key1@example.com",
 		Title: "Café now", Answer: "250", TookEffect: true, MayTakeEffect: true}
@@ -93,10 +93,10 @@ func TestSMTP_Faults(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		fault Fault
-		// Where the dialogue ended, and with what: a code, or -1 for a lost connection.
+		// The step that fails, and its reply code or -1 for a lost connection.
 		step      string
 		code      int
-		answer    string // of the log; empty: no line
+		answer    string // in the log; empty if there is no entry
 		took, may bool
 	}{
 		{"connect", reply(StageConnect, 554), "connect", 554, "", false, false},
@@ -119,10 +119,10 @@ func TestSMTP_Faults(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
+			s := startSimulator(t)
 			tt.fault.Channel, tt.fault.Times = "email", 1
 			s.SetFaults([]Fault{tt.fault})
-			step, err := dialogue(s)
+			step, err := dialAndSend(s)
 			if step != tt.step || codeOf(err) != tt.code {
 				t.Errorf("got %q %v, want %q %d", step, err, tt.step, tt.code)
 			}
@@ -130,18 +130,18 @@ func TestSMTP_Faults(t *testing.T) {
 				if all := s.Effects(); len(all) != 0 {
 					t.Errorf("got log lines %+v, want none", all)
 				}
-			} else if e := only(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
+			} else if e := onlyEntry(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
 				t.Errorf("log: got %+v, want answer %q, took %v, may %v", e, tt.answer, tt.took, tt.may)
 			}
-			if step, err := dialogue(s); err != nil {
+			if step, err := dialAndSend(s); err != nil {
 				t.Errorf("the next mail: %s %v", step, err)
 			}
 		})
 	}
 }
 
-// dialogue makes a connection of its own and goes through all steps.
-func dialogue(s *Server) (step string, err error) {
+// dialAndSend sends an email on a new connection.
+func dialAndSend(s *Server) (step string, err error) {
 	nc, err := net.Dial("tcp", s.SMTPAddr())
 	if err != nil {
 		return "dial", err
@@ -151,7 +151,7 @@ func dialogue(s *Server) (step string, err error) {
 	if err != nil {
 		return "connect", err
 	}
-	if err := encrypt(c, s); err != nil {
+	if err := upgradeToTLS(c, s); err != nil {
 		return "starttls", err
 	}
 	if err := c.Auth(smtp.PlainAuth("", s.Files().SMTPUser, s.Files().SMTPPassword, "127.0.0.1")); err != nil {
@@ -174,7 +174,7 @@ func codeOf(err error) int {
 
 func TestSMTP_Strict(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	for _, tt := range []struct {
 		name, user, password, line string
 		code                       int
@@ -199,7 +199,7 @@ func TestSMTP_Strict(t *testing.T) {
 				err = c.Auth(smtp.PlainAuth("", tt.user, tt.password, "127.0.0.1"))
 			}
 			if tt.line != "" && err == nil {
-				if err = c.Noop(); err == nil { // says EHLO
+				if err = c.Noop(); err == nil { // sends EHLO
 					_, err = c.Text.Cmd("%s", tt.line)
 				}
 				if err == nil {
@@ -213,14 +213,14 @@ func TestSMTP_Strict(t *testing.T) {
 	}
 }
 
-// What a client says is answered as real servers answer it, line by line.
+// Each AUTH exchange gets the same replies as from a real server.
 func TestSMTP_Auth(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	f := s.Files()
 	b64 := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 	bearer := func(token string) string { return b64("user=" + f.SMTPUser + "\x01auth=Bearer " + token + "\x01\x01") }
-	for name, dialogue := range map[string][]string{ // what is said, and how the answer begins
+	for name, dialogue := range map[string][]string{ // alternating client lines and reply prefixes
 		"plain":                  {"AUTH PLAIN " + b64("\x00"+f.SMTPUser+"\x00"+f.SMTPPassword), "235 "},
 		"plain when asked":       {"AUTH PLAIN", "334 ", b64("\x00" + f.SMTPUser + "\x00" + f.SMTPPassword), "235 "},
 		"login":                  {"AUTH LOGIN", "334 VXNlcm5hbWU6", b64(f.SMTPUser), "334 UGFzc3dvcmQ6", b64(f.SMTPPassword), "235 "},
@@ -241,7 +241,7 @@ func TestSMTP_Auth(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			converse(t, c, dialogue)
+			runDialogue(t, c, dialogue)
 		})
 	}
 	t.Run("in the clear", func(t *testing.T) {
@@ -258,11 +258,11 @@ func TestSMTP_Auth(t *testing.T) {
 		if offered, _ := c.Extension("AUTH"); offered {
 			t.Error("AUTH is offered before STARTTLS")
 		}
-		converse(t, c, []string{"AUTH PLAIN " + b64("\x00"+f.SMTPUser+"\x00"+f.SMTPPassword), "538 5.7.11", "MAIL FROM:<a@example.com>", "530 "})
+		runDialogue(t, c, []string{"AUTH PLAIN " + b64("\x00"+f.SMTPUser+"\x00"+f.SMTPPassword), "538 5.7.11", "MAIL FROM:<a@example.com>", "530 "})
 	})
 }
 
-func converse(t *testing.T, c *smtp.Client, dialogue []string) {
+func runDialogue(t *testing.T, c *smtp.Client, dialogue []string) {
 	t.Helper()
 	for i := 0; i < len(dialogue); i += 2 {
 		if err := c.Text.PrintfLine("%s", dialogue[i]); err != nil {
@@ -274,11 +274,11 @@ func converse(t *testing.T, c *smtp.Client, dialogue []string) {
 	}
 }
 
-// Repeats of a mail differ in X-Attempt, which their hash leaves out.
+// The hash of an email excludes X-Attempt, which differs between duplicates.
 func TestSMTP_HashLeavesAttemptOut(t *testing.T) {
 	t.Parallel()
-	s := start(t)
-	c := mailer(t, s)
+	s := startSimulator(t)
+	c := dialAndLogIn(t, s)
 	for _, m := range []string{testMail, strings.Replace(testMail, "X-Attempt: 3", "X-Attempt: 4", 1), strings.Replace(testMail, "Hello", "Hallo", 1)} {
 		if err := c.Mail("shop@example.com"); err != nil {
 			t.Fatal(err)

@@ -48,34 +48,34 @@ func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	account := twilioPrefix + t.s.files.TwilioAccountSID
 	switch {
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodPost:
-		t.post(w, r)
-	case !t.authentic(r):
+		t.handleSend(w, r)
+	case !t.isAuthenticated(r):
 		w.Header().Set("WWW-Authenticate", `Basic realm="Twilio API"`)
-		t.reply(w, r, twilioRefusal(20003))
+		t.writeError(w, r, twilioRefusal(20003))
 	case r.URL.Path == account+".json" && r.Method == http.MethodGet:
 		writeJSON(w, map[string]string{"sid": t.s.files.TwilioAccountSID, "friendly_name": "Simulated", "status": "active", "type": "Full"})
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodGet:
-		t.list(w, r)
+		t.handleList(w, r)
 	case r.URL.Path == account+".json" || r.URL.Path == account+"/Messages.json":
-		t.reply(w, r, &answer{status: 405, reason: "20004"})
+		t.writeError(w, r, &response{status: 405, reason: "20004"})
 	default:
-		t.reply(w, r, twilioRefusal(20404))
+		t.writeError(w, r, twilioRefusal(20404))
 	}
 }
 
-func (t *twilioServer) authentic(r *http.Request) bool {
+func (t *twilioServer) isAuthenticated(r *http.Request) bool {
 	user, password, _ := r.BasicAuth()
 	f := &t.s.files
 	return subtle.ConstantTimeCompare([]byte(user), []byte(f.TwilioAccountSID))&subtle.ConstantTimeCompare([]byte(password), []byte(f.TwilioAuthToken)) == 1
 }
 
-// post handles a request to send an SMS. It reads the body before selecting a fault,
+// handleSend handles a request to send an SMS. It reads the body before selecting a fault,
 // because faults can filter by the phone number in the body. That also applies to
 // FaultDropBefore, which then drops the request without logging it.
-func (t *twilioServer) post(w http.ResponseWriter, r *http.Request) {
+func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxForm))
 	if tooBig := new(http.MaxBytesError); errors.As(err, &tooBig) {
-		t.reply(w, r, &answer{status: 413, reason: "20413"})
+		t.writeError(w, r, &response{status: 413, reason: "20413"})
 		return
 	} else if err != nil {
 		return // incomplete request
@@ -85,32 +85,32 @@ func (t *twilioServer) post(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		form = url.Values{}
 	}
-	m, e := t.text(r, form)
-	f := t.s.faults.take(asked{channel: channelSMS, address: m.to, delivery: e.Delivery, typ: r.Header.Get("X-Type"), stage: StageDot})
+	m, e := t.parseMessage(r, form)
+	f := t.s.faults.takeMatching(requestAttrs{channel: channelSMS, address: m.to, delivery: e.Delivery, typ: r.Header.Get("X-Type"), stage: StageDot})
 	if f != nil && f.Kind == FaultDropBefore {
 		hijack(w).Close()
 		return
 	}
 	refused := checkText(m, form, t.s.files.TwilioFrom)
 	switch {
-	case !t.authentic(r):
+	case !t.isAuthenticated(r):
 		refused = twilioRefusal(20003)
 	case !strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded"):
-		refused = &answer{status: 415, reason: "20415"}
+		refused = &response{status: 415, reason: "20415"}
 	}
 	switch {
 	case refused != nil:
 		e.TookEffect, e.MayTakeEffect = false, twilioMayTakeEffect(refused)
-		t.answer(w, r, e, nil, refused)
+		t.logAndRespond(w, r, e, nil, refused)
 	case f != nil:
-		t.fail(w, r, e, m, f)
+		t.injectFault(w, r, e, m, f)
 	default:
-		t.answer(w, r, e, m, &answer{status: 201})
+		t.logAndRespond(w, r, e, m, &response{status: 201})
 	}
 }
 
-// text builds a message and its log entry from form.
-func (t *twilioServer) text(r *http.Request, form url.Values) (*text, *Entry) {
+// parseMessage builds a message and its log entry from form.
+func (t *twilioServer) parseMessage(r *http.Request, form url.Values) (*text, *Entry) {
 	now := time.Now()
 	m := &text{sid: "SM" + hex.EncodeToString(randomBytes(16)), to: form.Get("To"), from: form.Get("From"), service: form.Get("MessagingServiceSid"),
 		body: form.Get("Body"), created: now, status: "queued", ending: "delivered", callback: form.Get("StatusCallback")}
@@ -137,31 +137,31 @@ func (t *twilioServer) text(r *http.Request, form url.Values) (*text, *Entry) {
 		EffectKey: effect, BodyHash: hex.EncodeToString(sum[:]), Title: m.body, Text: m.body, Answer: "201", TookEffect: true, MayTakeEffect: true}
 }
 
-// record writes e to the log and, if the SMS was accepted, adds m to the account's
+// recordRequest writes e to the log and, if the SMS was accepted, adds m to the account's
 // message list. It returns false if logging fails.
-func (t *twilioServer) record(e *Entry, m *text) bool {
+func (t *twilioServer) recordRequest(e *Entry, m *text) bool {
 	if t.s.journal.write(e) != nil {
 		return false
 	}
 	if e.TookEffect && m != nil {
-		t.add(m)
+		t.storeMessage(m)
 	}
 	return true
 }
 
-// answer records the request and responds. It drops the connection if logging
+// logAndRespond records the request and responds. It drops the connection if logging
 // fails.
-func (t *twilioServer) answer(w http.ResponseWriter, r *http.Request, e *Entry, m *text, a *answer) {
+func (t *twilioServer) logAndRespond(w http.ResponseWriter, r *http.Request, e *Entry, m *text, a *response) {
 	e.Answer = a.String()
 	if a.status/100 != 2 {
-		if !t.record(e, m) {
+		if !t.recordRequest(e, m) {
 			panic(http.ErrAbortHandler)
 		}
-		t.reply(w, r, a)
+		t.writeError(w, r, a)
 		return
 	}
-	made := t.json(m) // encode now, while the status is still queued
-	if !t.record(e, m) || m.late > 0 && !t.s.sleep(m.late) {
+	made := t.encodeMessage(m) // encode now, while the status is still queued
+	if !t.recordRequest(e, m) || m.late > 0 && !t.s.sleep(m.late) {
 		panic(http.ErrAbortHandler)
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -169,8 +169,8 @@ func (t *twilioServer) answer(w http.ResponseWriter, r *http.Request, e *Entry, 
 	_, _ = w.Write(made) // the client may have disconnected
 }
 
-// reply writes an error or redirect response.
-func (t *twilioServer) reply(w http.ResponseWriter, r *http.Request, a *answer) {
+// writeError writes an error or redirect response.
+func (t *twilioServer) writeError(w http.ResponseWriter, r *http.Request, a *response) {
 	if a.retryAfter != "" {
 		w.Header().Set("Retry-After", a.retryAfter)
 	}
@@ -187,71 +187,71 @@ func (t *twilioServer) reply(w http.ResponseWriter, r *http.Request, a *answer) 
 	_, _ = w.Write(body)
 }
 
-func (t *twilioServer) fail(w http.ResponseWriter, r *http.Request, e *Entry, m *text, f *Fault) {
-	e.TookEffect = f.effect(true)
-	m.ending = f.ending()
-	if f.loses() {
+func (t *twilioServer) injectFault(w http.ResponseWriter, r *http.Request, e *Entry, m *text, f *Fault) {
+	e.TookEffect = f.takesEffect(true)
+	m.ending = f.finalSMSStatus()
+	if f.losesResponse() {
 		m.unlisted = f.Delay
 	}
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
 		a := f.twilioAnswer()
-		e.TookEffect, e.MayTakeEffect = f.effect(a.status/100 == 2), twilioMayTakeEffect(a)
-		t.answer(w, r, e, m, a)
+		e.TookEffect, e.MayTakeEffect = f.takesEffect(a.status/100 == 2), twilioMayTakeEffect(a)
+		t.logAndRespond(w, r, e, m, a)
 		return
 	case FaultReceipt:
 		m.wait = f.Delay
-		t.answer(w, r, e, m, &answer{status: 201})
+		t.logAndRespond(w, r, e, m, &response{status: 201})
 		return
 	case FaultDelay:
 		m.late = f.Delay
-		t.answer(w, r, e, m, &answer{status: 201})
+		t.logAndRespond(w, r, e, m, &response{status: 201})
 		return
 	case FaultHang:
-		if e.Answer = "none"; t.record(e, m) {
+		if e.Answer = "none"; t.recordRequest(e, m) {
 			select {
 			case <-r.Context().Done():
 			case <-t.s.done:
 			}
 		}
 	case FaultTruncate, FaultCutHeaders, FaultMalformed:
-		if e.Answer = f.garbled(http.StatusCreated); t.record(e, m) {
-			f.garble(w, http.StatusCreated, `{"sid": "SM`)
+		if e.Answer = f.describeCorruption(http.StatusCreated); t.recordRequest(e, m) {
+			f.writeCorrupted(w, http.StatusCreated, `{"sid": "SM`)
 			return
 		}
 	case FaultDropReply, FaultDropBefore, FaultRSTStream, FaultGoAway,
 		FaultCloseBeforeDot, FaultCloseAfterDot, FaultAcceptThenClose, FaultSlowDot, FaultReply, FaultTerse:
 		e.Answer = "none"
-		t.record(e, m) // the connection is dropped even if logging fails
+		t.recordRequest(e, m) // the connection is dropped even if logging fails
 	}
 	panic(http.ErrAbortHandler)
 }
 
-// loses reports whether f accepts the message but drops or corrupts the
+// losesResponse reports whether f accepts the message but drops or corrupts the
 // response.
-func (f *Fault) loses() bool {
+func (f *Fault) losesResponse() bool {
 	return f.Kind == FaultDropReply || f.Kind == FaultTruncate || f.Kind == FaultCutHeaders || f.Kind == FaultMalformed
 }
 
 // twilioAnswer returns the Twilio response that simulates fault f. For an
 // invalid-address fault, f.Reason is a Twilio error code. If the code starts with 3,
 // the SMS is accepted with 201 and the error arrives later in a status callback.
-func (f *Fault) twilioAnswer() *answer {
+func (f *Fault) twilioAnswer() *response {
 	switch {
 	case f.Kind == FaultDeadToken && f.Reason == "":
 		return twilioRefusal(21211)
 	case f.Kind == FaultDeadToken && strings.HasPrefix(f.Reason, "3"):
-		return &answer{status: 201}
+		return &response{status: 201}
 	case f.Kind == FaultDeadToken:
-		return &answer{status: 400, reason: f.Reason}
+		return &response{status: 400, reason: f.Reason}
 	default:
-		return f.httpAnswer(&answer{})
+		return f.httpAnswer(&response{})
 	}
 }
 
-// ending returns the final status of an SMS affected by fault f, such as "delivered"
+// finalSMSStatus returns the final status of an SMS affected by fault f, such as "delivered"
 // or "undelivered 30005".
-func (f *Fault) ending() string {
+func (f *Fault) finalSMSStatus() string {
 	switch {
 	case f.Kind == FaultDeadToken && f.Reason != "":
 		return "undelivered " + f.Reason
@@ -264,7 +264,7 @@ func (f *Fault) ending() string {
 
 // twilioMayTakeEffect returns false for rate limit and account errors, which guarantee
 // that no SMS was sent and are safe to retry.
-func twilioMayTakeEffect(a *answer) bool {
+func twilioMayTakeEffect(a *response) bool {
 	switch a.status {
 	case 401, 402, 403, 404, 407, 429:
 		return false
@@ -283,7 +283,7 @@ func twilioOurs() []string {
 
 // twilioError returns an error body. The code is a.reason if that is numeric,
 // and 20000 plus the HTTP status otherwise.
-func twilioError(a *answer, path string) []byte {
+func twilioError(a *response, path string) []byte {
 	code, err := strconv.Atoi(a.reason)
 	if err != nil {
 		code = 20000 + a.status

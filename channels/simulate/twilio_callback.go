@@ -18,9 +18,9 @@ const (
 	callbackTimeout = 5 * time.Second
 )
 
-// add stores m and queues its callbacks. As with Twilio, they may arrive before
+// storeMessage stores m and queues its callbacks. As with Twilio, they may arrive before
 // the response.
-func (t *twilioServer) add(m *text) {
+func (t *twilioServer) storeMessage(m *text) {
 	t.mu.Lock()
 	t.texts, t.queue = append(t.texts, m), append(t.queue, m)
 	t.mu.Unlock()
@@ -34,9 +34,9 @@ func (t *twilioServer) signal() {
 	}
 }
 
-// next waits for a message that needs callbacks. It returns nil when the server
+// awaitCallback waits for a message that needs callbacks. It returns nil when the server
 // closes.
-func (t *twilioServer) next() *text {
+func (t *twilioServer) awaitCallback() *text {
 	for {
 		t.mu.Lock()
 		if len(t.queue) > 0 {
@@ -72,22 +72,22 @@ func (t *twilioServer) callBack() {
 		case <-stop:
 		}
 	}()
-	for m := t.next(); m != nil; m = t.next() {
+	for m := t.awaitCallback(); m != nil; m = t.awaitCallback() {
 		if m.wait > 0 && !t.s.sleep(m.wait) {
 			return
 		}
-		for _, status := range m.course() {
-			t.becomes(m, status)
+		for _, status := range m.statusSequence() {
+			t.setStatus(m, status)
 			if m.callback != "" && m.ending != "none" {
-				t.tell(ctx, m)
+				t.sendCallback(ctx, m)
 			}
 		}
 	}
 }
 
-// course returns the statuses that the SMS passes through, in order, such as queued,
+// statusSequence returns the statuses that the SMS passes through, in order, such as queued,
 // sent and delivered.
-func (m *text) course() []string {
+func (m *text) statusSequence() []string {
 	switch end, _, _ := strings.Cut(m.ending, " "); end {
 	case "none":
 		return []string{"sent", "delivered"}
@@ -100,7 +100,7 @@ func (m *text) course() []string {
 	}
 }
 
-func (t *twilioServer) becomes(m *text, status string) {
+func (t *twilioServer) setStatus(m *text, status string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	word, code, _ := strings.Cut(status, " ")
@@ -111,9 +111,9 @@ func (t *twilioServer) becomes(m *text, status string) {
 	}
 }
 
-// tell sends a status callback.
+// sendCallback sends a status callback.
 // https://www.twilio.com/docs/messaging/guides/track-outbound-message-status
-func (t *twilioServer) tell(ctx context.Context, m *text) {
+func (t *twilioServer) sendCallback(ctx context.Context, m *text) {
 	t.mu.Lock()
 	form := url.Values{"MessageSid": {m.sid}, "SmsSid": {m.sid}, "MessageStatus": {m.status}, "SmsStatus": {m.status}, "To": {m.to},
 		"AccountSid": {t.s.files.TwilioAccountSID}, "ApiVersion": {"2010-04-01"}}

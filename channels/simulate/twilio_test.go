@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// sms asks the simulated Twilio for something; edit may spoil it.
-func sms(t *testing.T, s *Server, method, path string, form url.Values, edit func(*http.Request)) answerOf {
+// callTwilio sends a request, modified by edit, to the simulated Twilio.
+func callTwilio(t *testing.T, s *Server, method, path string, form url.Values, edit func(*http.Request)) testResponse {
 	t.Helper()
 	f := s.Files()
 	r, err := http.NewRequestWithContext(t.Context(), method, s.HTTPURL()+"/2010-04-01/Accounts/"+f.TwilioAccountSID+path, strings.NewReader(form.Encode()))
@@ -32,10 +32,10 @@ func sms(t *testing.T, s *Server, method, path string, form url.Values, edit fun
 	}
 	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return read(c.Do(r))
+	return readResponse(c.Do(r))
 }
 
-// textForm is a message that is taken, with changes; an empty value takes a field away.
+// textForm returns a valid SMS form with the given changes. An empty value removes a field.
 func textForm(changes ...string) url.Values {
 	form := url.Values{"To": {"+15555550100"}, "From": {"+15005550006"}, "Body": {"Hello 🎉"}, "ValidityPeriod": {"60"}}
 	for i := 0; i < len(changes); i += 2 {
@@ -47,16 +47,16 @@ func textForm(changes ...string) url.Values {
 	return form
 }
 
-func postText(t *testing.T, s *Server, form url.Values) answerOf {
+func postText(t *testing.T, s *Server, form url.Values) testResponse {
 	t.Helper()
-	return sms(t, s, http.MethodPost, "/Messages.json", form, nil)
+	return callTwilio(t, s, http.MethodPost, "/Messages.json", form, nil)
 }
 
 func TestTwilio_AcceptsAMessage(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	form := textForm("StatusCallback", "http://127.0.0.1:1/r?delivery=dlv_1")
-	got := sms(t, s, http.MethodPost, "/Messages.json", form, func(r *http.Request) { r.Header.Set("X-Attempt", "3") })
+	got := callTwilio(t, s, http.MethodPost, "/Messages.json", form, func(r *http.Request) { r.Header.Set("X-Attempt", "3") })
 	var m struct {
 		SID, To, From, Body, Status, Direction string
 		Segments                               string `json:"num_segments"`
@@ -71,7 +71,7 @@ func TestTwilio_AcceptsAMessage(t *testing.T) {
 	if len(m.SID) != 34 || !strings.HasPrefix(m.SID, "SM") || m.To != "+15555550100" || m.Body != "Hello 🎉" || m.Segments != "1" || m.Status != "queued" || m.Direction != "outbound-api" {
 		t.Errorf("got %+v", m)
 	}
-	e := only(t, s)
+	e := onlyEntry(t, s)
 	hash := e.BodyHash
 	e.Time, e.BodyHash = time.Time{}, ""
 	want := Entry{Channel: "sms", Account: s.Files().TwilioAccountSID, Address: "+15555550100", Delivery: "dlv_1", Fence: 3, EffectKey: "dlv_1",
@@ -79,7 +79,7 @@ func TestTwilio_AcceptsAMessage(t *testing.T) {
 	if diff := cmp.Diff(want, e); diff != "" {
 		t.Errorf("log (-want +got):\n%s", diff)
 	}
-	// The rest of the time differs between attempts, and nothing else may.
+	// Only the validity period may differ between attempts.
 	form.Set("ValidityPeriod", "59")
 	postText(t, s, form)
 	form.Set("Body", "Hello")
@@ -119,14 +119,14 @@ func TestTwilio_Refuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
-			got := sms(t, s, http.MethodPost, "/Messages.json", tt.form, tt.edit)
+			s := startSimulator(t)
+			got := callTwilio(t, s, http.MethodPost, "/Messages.json", tt.form, tt.edit)
 			var e struct{ Code, Status int }
 			if err := json.Unmarshal([]byte(got.Body), &e); err != nil || got.Status != tt.status || e.Status != tt.status || e.Code != tt.code {
 				t.Errorf("got %+v, %v, want %d with %d", got, err, tt.status, tt.code)
 			}
 			later := tt.status == 401 || slices.Contains([]int{21212, 21603, 21606, 21611, 21659, 21660, 21661, 21701}, tt.code)
-			if e := only(t, s); e.TookEffect || e.MayTakeEffect == later {
+			if e := onlyEntry(t, s); e.TookEffect || e.MayTakeEffect == later {
 				t.Errorf("log: got %+v", e)
 			}
 		})
@@ -140,7 +140,7 @@ func TestTwilio_Faults(t *testing.T) {
 		fault     Fault
 		status    int
 		body, err string
-		answer    string // of the log; empty: no line
+		answer    string // in the log; empty if there is no entry
 		took, may bool
 	}{
 		{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 201, `"status":"`, "", "201", true, true},
@@ -162,7 +162,7 @@ func TestTwilio_Faults(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
+			s := startSimulator(t)
 			tt.fault.Channel = "sms"
 			s.SetFaults([]Fault{tt.fault})
 			got := postText(t, s, textForm())
@@ -178,20 +178,20 @@ func TestTwilio_Faults(t *testing.T) {
 				}
 				return
 			}
-			if e := only(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
+			if e := onlyEntry(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
 				t.Errorf("log: got %+v, want answer %q, took %v, may %v", e, tt.answer, tt.took, tt.may)
 			}
-			if n := len(listed(t, s, "")); (n == 1) != tt.took {
+			if n := len(listBodies(t, s, "")); (n == 1) != tt.took {
 				t.Errorf("the list has %d messages, took effect: %v", n, tt.took)
 			}
 		})
 	}
 }
 
-// listed is a list's texts, in its order.
-func listed(t *testing.T, s *Server, query string) []string {
+// listBodies returns the bodies of the listed messages, in order.
+func listBodies(t *testing.T, s *Server, query string) []string {
 	t.Helper()
-	got := sms(t, s, http.MethodGet, "/Messages.json"+query, nil, nil)
+	got := callTwilio(t, s, http.MethodGet, "/Messages.json"+query, nil, nil)
 	var list struct {
 		Messages []struct{ Body string }
 		Next     string `json:"next_page_uri"`
@@ -205,20 +205,20 @@ func listed(t *testing.T, s *Server, query string) []string {
 	}
 	if list.Next != "" {
 		_, next, _ := strings.Cut(list.Next, "/Messages.json")
-		bodies = append(append(bodies, "|"), listed(t, s, next)...)
+		bodies = append(append(bodies, "|"), listBodies(t, s, next)...)
 	}
 	return bodies
 }
 
 func TestTwilio_List(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	for i := range 5 {
 		postText(t, s, textForm("Body", fmt.Sprint(i), "To", fmt.Sprintf("+1555555010%d", i%2)))
 	}
 	postText(t, s, textForm("Body", "x", "From", "Shop"))
-	// Without a date of its own a message passes no filter by one.
-	for end := time.Now().Add(time.Minute); len(listed(t, s, "?DateSent%3E=2000-01-01")) < 6; {
+	// A message without a date matches no date filter.
+	for end := time.Now().Add(time.Minute); len(listBodies(t, s, "?DateSent%3E=2000-01-01")) < 6; {
 		if time.Now().After(end) {
 			t.Fatal("the messages are not sent")
 		}
@@ -237,31 +237,31 @@ func TestTwilio_List(t *testing.T) {
 		"?PageSize=4":                         "x 4 3 2 | 1 0",
 		"?PageSize=2&To=%2B15555550100":       "x 4 | 2 0",
 	} {
-		if got := strings.Join(listed(t, s, query), " "); got != want {
+		if got := strings.Join(listBodies(t, s, query), " "); got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)
 		}
 	}
 	for path, want := range map[string]int{".json": 200, "/Messages/SM1.json": 404, "/Calls.json": 404} {
-		if got := sms(t, s, http.MethodGet, path, nil, nil); got.Status != want {
+		if got := callTwilio(t, s, http.MethodGet, path, nil, nil); got.Status != want {
 			t.Errorf("%s: got %+v, want %d", path, got, want)
 		}
 	}
-	if got := sms(t, s, http.MethodGet, ".json", nil, func(r *http.Request) { r.SetBasicAuth(s.Files().TwilioAccountSID, "x") }); got.Status != 401 {
+	if got := callTwilio(t, s, http.MethodGet, ".json", nil, func(r *http.Request) { r.SetBasicAuth(s.Files().TwilioAccountSID, "x") }); got.Status != 401 {
 		t.Errorf("wrong token: got %+v, want 401", got)
 	}
-	if got := sms(t, s, http.MethodDelete, "/Messages.json", nil, nil); got.Status != 405 {
+	if got := callTwilio(t, s, http.MethodDelete, "/Messages.json", nil, nil); got.Status != 405 {
 		t.Errorf("DELETE: got %+v, want 405", got)
 	}
 }
 
-// A message whose answer was lost can be missing from the list for a while.
+// A message whose response was lost may be missing from the list for a while.
 func TestTwilio_ListsLate(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	s.SetFaults([]Fault{{Channel: "sms", Kind: FaultDropReply, Delay: time.Hour, Times: 1}})
 	postText(t, s, textForm("Body", "late"))
 	postText(t, s, textForm("Body", "at once"))
-	if got := strings.Join(listed(t, s, ""), " "); got != "at once" {
+	if got := strings.Join(listBodies(t, s, ""), " "); got != "at once" {
 		t.Errorf("got %q, want the second alone", got)
 	}
 	if n := len(s.Effects()); n != 2 {
@@ -279,7 +279,7 @@ func TestTwilio_CallsBack(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
+			s := startSimulator(t)
 			called := make(chan string, 8)
 			receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, err := io.ReadAll(r.Body)
@@ -301,7 +301,7 @@ func TestTwilio_CallsBack(t *testing.T) {
 					status += ":" + code
 				}
 				called <- status
-				w.WriteHeader(http.StatusServiceUnavailable) // and it is not called again
+				w.WriteHeader(http.StatusServiceUnavailable) // the callback is not retried
 			}))
 			t.Cleanup(receiver.Close)
 			if tt.reason != "" {

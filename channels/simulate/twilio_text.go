@@ -65,7 +65,7 @@ var twilioWords = map[int]string{
 	21701: "The Messaging Service does not exist",
 }
 
-func twilioRefusal(code int) *answer {
+func twilioRefusal(code int) *response {
 	status := http.StatusBadRequest
 	switch code {
 	case 20003:
@@ -73,7 +73,7 @@ func twilioRefusal(code int) *answer {
 	case 20404:
 		status = http.StatusNotFound
 	}
-	return &answer{status: status, reason: strconv.Itoa(code)}
+	return &response{status: status, reason: strconv.Itoa(code)}
 }
 
 // text is an SMS message.
@@ -99,7 +99,7 @@ var (
 )
 
 // checkText returns Twilio's error response, or nil if m is valid.
-func checkText(m *text, form url.Values, from string) *answer {
+func checkText(m *text, form url.Values, from string) *response {
 	code := 0
 	seconds, err := strconv.Atoi(form.Get("ValidityPeriod"))
 	u, badURL := url.Parse(m.callback)
@@ -188,19 +188,19 @@ func twilioTime(t time.Time) *string {
 	return &s
 }
 
-// json encodes m as a Twilio Message resource.
-func (t *twilioServer) json(m *text) []byte {
+// encodeMessage encodes m as a Twilio Message resource.
+func (t *twilioServer) encodeMessage(m *text) []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	b, err := json.Marshal(t.resource(m))
+	b, err := json.Marshal(t.messageFields(m))
 	if err != nil {
 		panic(err) // strings and numbers always encode
 	}
 	return b
 }
 
-// resource returns m's API fields. The caller must hold t.mu.
-func (t *twilioServer) resource(m *text) map[string]any {
+// messageFields returns m's API fields. The caller must hold t.mu.
+func (t *twilioServer) messageFields(m *text) map[string]any {
 	account := t.s.files.TwilioAccountSID
 	r := map[string]any{
 		"sid": m.sid, "account_sid": account, "to": m.to, "from": nil, "body": m.body, "status": m.status,
@@ -221,9 +221,9 @@ func (t *twilioServer) resource(m *text) map[string]any {
 	return r
 }
 
-// list serves the account's messages, newest first, filtered by To, From and
+// handleList serves the account's messages, newest first, filtered by To, From and
 // DateSent.
-func (t *twilioServer) list(w http.ResponseWriter, r *http.Request) {
+func (t *twilioServer) handleList(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	size := 50
 	if n, err := strconv.Atoi(q.Get("PageSize")); err == nil && n > 0 {
@@ -242,7 +242,7 @@ func (t *twilioServer) list(w http.ResponseWriter, r *http.Request) {
 			}
 			continue
 		}
-		if !m.listed(q) {
+		if !m.matchesQuery(q) {
 			continue
 		}
 		if len(found) == size {
@@ -250,14 +250,14 @@ func (t *twilioServer) list(w http.ResponseWriter, r *http.Request) {
 			next = r.URL.Path + "?" + q.Encode()
 			break
 		}
-		found = append(found, t.resource(m))
+		found = append(found, t.messageFields(m))
 	}
 	writeJSON(w, map[string]any{"messages": found, "page_size": size, "next_page_uri": next, "uri": r.URL.RequestURI()})
 }
 
-// listed reports whether m belongs in the message list for query q. A fault can hide a
+// matchesQuery reports whether m belongs in the message list for query q. A fault can hide a
 // new message for a while, and an unsent message never matches a DateSent filter.
-func (m *text) listed(q url.Values) bool {
+func (m *text) matchesQuery(q url.Values) bool {
 	if time.Since(m.created) < m.unlisted {
 		return false
 	}

@@ -29,19 +29,19 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("PUT /_simulate/faults", s.putFaults)
 	mux.HandleFunc("GET /_simulate/effects", s.getEffects)
 	mux.HandleFunc("GET /_simulate/inbox", s.getInbox)
-	mux.HandleFunc("POST /_simulate/webpush/subscribe", s.subscribe)
-	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.unsubscribe)
+	mux.HandleFunc("POST /_simulate/webpush/subscribe", s.handleSubscribe)
+	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.handleUnsubscribe)
 	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.webhookReceived)
 	mux.HandleFunc("/_simulate/", http.NotFound)
 	mux.HandleFunc(pushPath+"{token}", s.webPush)
 	mux.Handle(twilioPath, newTwilioServer(s))
-	mux.HandleFunc("/", s.webhook)
+	mux.HandleFunc("/", s.handleWebhook)
 	route := func(w http.ResponseWriter, r *http.Request) {
 		// Recognize webhooks by their header before routing by path. A webhook can have any
 		// path, including one that the mux would redirect or pass to another simulated
 		// provider.
 		if r.Method == http.MethodPost && r.Header.Get("Webhook-Id") != "" {
-			s.webhook(w, r)
+			s.handleWebhook(w, r)
 			return
 		}
 		mux.ServeHTTP(w, r)
@@ -107,12 +107,12 @@ func writeJSON(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }
 
-// webhook is the simulated webhook receiver.
-func (s *Server) webhook(w http.ResponseWriter, r *http.Request) {
+// handleWebhook is the simulated webhook receiver.
+func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	h := r.Header
 	url := "http://" + r.Host + r.URL.RequestURI()
-	a := asked{channel: channelWebhook, address: url, path: r.URL.Path, delivery: h.Get("X-Delivery"), typ: h.Get("X-Type"), stage: StageDot}
-	f := s.faults.take(a)
+	a := requestAttrs{channel: channelWebhook, address: url, path: r.URL.Path, delivery: h.Get("X-Delivery"), typ: h.Get("X-Type"), stage: StageDot}
+	f := s.faults.takeMatching(a)
 	if f != nil && f.Kind == FaultDropBefore {
 		hijack(w).Close()
 		return
@@ -129,17 +129,17 @@ func (s *Server) webhook(w http.ResponseWriter, r *http.Request) {
 	fence, _ := strconv.ParseInt(h.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelWebhook, Account: "default", Address: url, Delivery: h.Get("X-Delivery"),
 		Fence: fence, EffectKey: h.Get("webhook-id"), BodyHash: hex.EncodeToString(sum[:]), Answer: "200", TookEffect: true, MayTakeEffect: true}
-	s.journal.keep(e, body)
+	s.journal.attachText(e, body)
 	if refused := s.checkWebhook(r, body); refused != nil {
 		e.TookEffect = false
 		s.answerHTTP(w, e, refused, writeWebhook)
 		return
 	}
 	if f != nil {
-		s.failHTTP(w, r, e, f, &answer{status: 200}, writeWebhook)
+		s.failHTTP(w, r, e, f, &response{status: 200}, writeWebhook)
 		return
 	}
-	s.answerHTTP(w, e, &answer{status: 200}, writeWebhook)
+	s.answerHTTP(w, e, &response{status: 200}, writeWebhook)
 }
 
 // webhookReceived responds 200 if a webhook with the given ID was delivered,
@@ -166,26 +166,26 @@ func (s *Server) webhookReceived(w http.ResponseWriter, r *http.Request) {
 
 // checkWebhook returns an error response unless r is a correctly signed POST
 // (Standard Webhooks 1.0.0).
-func (s *Server) checkWebhook(r *http.Request, body []byte) *answer {
+func (s *Server) checkWebhook(r *http.Request, body []byte) *response {
 	if r.Method != http.MethodPost {
-		return refusal(405, "method_not_allowed")
+		return apnsError(405, "method_not_allowed")
 	}
 	hook, err := standardwebhooks.NewWebhook(s.files.WebhookSecret)
 	if err != nil {
-		return refusal(500, "bad_secret")
+		return apnsError(500, "bad_secret")
 	}
 	if err := hook.Verify(body, r.Header); err != nil {
-		return refusal(401, "bad_signature")
+		return apnsError(401, "bad_signature")
 	}
 	return nil
 }
 
 // reply writes a response in a provider's format.
-type reply func(w http.ResponseWriter, a *answer)
+type reply func(w http.ResponseWriter, a *response)
 
 // answerHTTP logs e and then responds. It drops the connection if logging
 // fails.
-func (s *Server) answerHTTP(w http.ResponseWriter, e *Entry, a *answer, write reply) {
+func (s *Server) answerHTTP(w http.ResponseWriter, e *Entry, a *response, write reply) {
 	e.Answer = a.String()
 	if err := s.journal.write(e); err != nil {
 		panic(http.ErrAbortHandler)
@@ -194,7 +194,7 @@ func (s *Server) answerHTTP(w http.ResponseWriter, e *Entry, a *answer, write re
 	write(w, a)
 }
 
-func (a *answer) setHeaders(h http.Header) {
+func (a *response) setHeaders(h http.Header) {
 	if a.retryAfter != "" {
 		h.Set("Retry-After", a.retryAfter)
 	}
@@ -203,7 +203,7 @@ func (a *answer) setHeaders(h http.Header) {
 	}
 }
 
-func writeWebhook(w http.ResponseWriter, a *answer) {
+func writeWebhook(w http.ResponseWriter, a *response) {
 	body := fmt.Appendf(nil, `{"ok":%t,"reason":%q}`, a.status == 200, a.reason)
 	w.Header().Set("Content-Type", "application/json")
 	if a.html {
@@ -215,12 +215,12 @@ func writeWebhook(w http.ResponseWriter, a *answer) {
 }
 
 // failHTTP applies f to an HTTP/1.1 request. ok is the normal success response.
-func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, e *Entry, f *Fault, ok *answer, write reply) {
-	e.TookEffect = f.effect(true)
+func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, e *Entry, f *Fault, ok *response, write reply) {
+	e.TookEffect = f.takesEffect(true)
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a := f.httpAnswer(&answer{})
-		e.TookEffect, e.MayTakeEffect = f.effect(a.status/100 == 2), a.mayTakeEffect()
+		a := f.httpAnswer(&response{})
+		e.TookEffect, e.MayTakeEffect = f.takesEffect(a.status/100 == 2), a.mayTakeEffect()
 		s.answerHTTP(w, e, a, write)
 		return
 	case FaultDelay:
@@ -239,8 +239,8 @@ func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, e *Entry, f *F
 			}
 		}
 	case FaultTruncate, FaultCutHeaders, FaultMalformed:
-		if e.Answer = f.garbled(ok.status); s.journal.write(e) == nil {
-			f.garble(w, ok.status, `{"ok":`)
+		if e.Answer = f.describeCorruption(ok.status); s.journal.write(e) == nil {
+			f.writeCorrupted(w, ok.status, `{"ok":`)
 			return
 		}
 	case FaultDropReply, FaultDropBefore, FaultRSTStream, FaultGoAway,
@@ -260,18 +260,18 @@ func hijack(w http.ResponseWriter) net.Conn {
 	return nc
 }
 
-// garbled returns the log's description of a response that fault f corrupts, such as
+// describeCorruption returns the log's description of a response that fault f corrupts, such as
 // "200 truncated" or "malformed".
-func (f *Fault) garbled(status int) string {
+func (f *Fault) describeCorruption(status int) string {
 	if f.Kind == FaultTruncate {
 		return fmt.Sprint(status, " truncated")
 	}
 	return string(f.Kind)
 }
 
-// garble writes a truncated or malformed HTTP/1.1 response and drops the
+// writeCorrupted writes a truncated or malformed HTTP/1.1 response and drops the
 // connection. body is the partial body for FaultTruncate.
-func (f *Fault) garble(w http.ResponseWriter, status int, body string) {
+func (f *Fault) writeCorrupted(w http.ResponseWriter, status int, body string) {
 	nc := hijack(w)
 	defer nc.Close()
 	line := fmt.Sprintf("HTTP/1.1 %d %s\r\n", status, http.StatusText(status))

@@ -15,7 +15,7 @@ func TestWebhook_Faults(t *testing.T) {
 		status    int
 		body      string
 		err       string
-		answer    string // of the log; empty: no line
+		answer    string // in the log; empty if there is no entry
 		took, may bool
 	}{
 		{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 200, `{"ok":true,"reason":""}`, "", "200", true, true},
@@ -34,10 +34,10 @@ func TestWebhook_Faults(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
+			s := startSimulator(t)
 			tt.fault.Channel = "webhook"
 			s.SetFaults([]Fault{tt.fault})
-			got := hook(t, s, "/in", nil)
+			got := postWebhook(t, s, "/in", nil)
 			if got.Status != tt.status || got.Body != tt.body || (got.Err == nil) != (tt.err == "") || got.Err != nil && !strings.Contains(got.Err.Error(), tt.err) {
 				t.Errorf("got %+v", got)
 			}
@@ -53,14 +53,14 @@ func TestWebhook_Faults(t *testing.T) {
 				}
 				return
 			}
-			if e := only(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
+			if e := onlyEntry(t, s); e.Answer != tt.answer || e.TookEffect != tt.took || e.MayTakeEffect != tt.may {
 				t.Errorf("log: got %+v, want answer %q, took %v, may %v", e, tt.answer, tt.took, tt.may)
 			}
 		})
 	}
 }
 
-func TestWebhook_RefusesWhatIsNotSigned(t *testing.T) {
+func TestWebhook_RejectsUnsignedRequest(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		edit   func(*http.Request)
@@ -74,11 +74,11 @@ func TestWebhook_RefusesWhatIsNotSigned(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := start(t)
-			if got := hook(t, s, "/", tt.edit); got.Status != tt.status {
+			s := startSimulator(t)
+			if got := postWebhook(t, s, "/", tt.edit); got.Status != tt.status {
 				t.Errorf("got %+v, want %d", got, tt.status)
 			}
-			if e := only(t, s); e.TookEffect {
+			if e := onlyEntry(t, s); e.TookEffect {
 				t.Errorf("it took effect: %+v", e)
 			}
 		})
@@ -97,7 +97,7 @@ func TestStart_LoopbackOnly(t *testing.T) {
 
 func TestStart_PortTaken(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	if other, err := Start(Config{Dir: t.TempDir(), SMTP: s.SMTPAddr()}); err == nil {
 		t.Error("a port that is taken was listened on")
 		_ = other.Close()

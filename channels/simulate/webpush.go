@@ -37,12 +37,12 @@ const (
 func (s *Server) webPush(w http.ResponseWriter, r *http.Request) {
 	h := r.Header
 	token := r.PathValue("token")
-	b, known := s.push.browser(token, r.Host)
+	b, known := s.push.browserForToken(token, r.Host)
 	address := "https://" + r.Host + r.URL.Path
 	if known {
 		address = b.endpoint
 	}
-	f := s.faults.take(asked{channel: channelWebPush, address: address, path: r.URL.Path, delivery: h.Get("X-Delivery"), typ: h.Get("X-Type"), stage: StageDot})
+	f := s.faults.takeMatching(requestAttrs{channel: channelWebPush, address: address, path: r.URL.Path, delivery: h.Get("X-Delivery"), typ: h.Get("X-Type"), stage: StageDot})
 	if f != nil && f.Kind == FaultDropBefore {
 		hijack(w).Close()
 		return
@@ -63,7 +63,7 @@ func (s *Server) webPush(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	e.TookEffect = true
-	ok := &answer{status: http.StatusCreated, location: b.origin + "/m/" + hex.EncodeToString(randomBytes(16))}
+	ok := &response{status: http.StatusCreated, location: b.origin + "/m/" + hex.EncodeToString(randomBytes(16))}
 	if f != nil {
 		s.failHTTP(w, r, e, f, ok, writePush)
 		return
@@ -80,10 +80,10 @@ type message struct {
 
 // checkPush validates and decrypts m and fills in e. It returns an error
 // response or nil.
-func (s *Server) checkPush(b *browser, m *message, e *Entry) *answer {
+func (s *Server) checkPush(b *browser, m *message, e *Entry) *response {
 	switch {
 	case m.Method != http.MethodPost:
-		return refusal(http.StatusMethodNotAllowed, "Method not allowed")
+		return apnsError(http.StatusMethodNotAllowed, "Method not allowed")
 	case b == nil:
 		return pushRefusal(http.StatusNotFound, errnoUnknownURL, "Invalid token")
 	case s.push.isDead(b.token):
@@ -104,12 +104,12 @@ func (s *Server) checkPush(b *browser, m *message, e *Entry) *answer {
 		return pushRefusal(http.StatusBadRequest, errnoBadEncryption, err.Error())
 	}
 	e.readPush(text)
-	s.journal.keep(e, text)
+	s.journal.attachText(e, text)
 	s.watchedHTTP(channelWebPush, m.Request, text)
 	return nil
 }
 
-func checkPushHeaders(m *message) *answer {
+func checkPushHeaders(m *message) *response {
 	h := m.Header
 	ttl, topic, urgency := h.Get("TTL"), h.Get("Topic"), h.Get("Urgency")
 	switch {
@@ -146,13 +146,13 @@ func (e *Entry) readPush(text []byte) {
 	}
 }
 
-func pushRefusal(status, errno int, message string) *answer {
-	return &answer{status: status, errno: errno, reason: message}
+func pushRefusal(status, errno int, message string) *response {
+	return &response{status: status, errno: errno, reason: message}
 }
 
 // writePush writes a response in the format of Mozilla's push service. If a.reason is
 // a number, it is sent as the error number (errno).
-func writePush(w http.ResponseWriter, a *answer) {
+func writePush(w http.ResponseWriter, a *response) {
 	if a.html {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.WriteHeader(a.status)

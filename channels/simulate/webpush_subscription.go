@@ -75,9 +75,9 @@ type browser struct {
 	auth     []byte
 }
 
-// token returns the last path segment of a subscription URL. The same arguments always
+// subscriptionToken returns the last path segment of a subscription URL. The same arguments always
 // produce the same token.
-func (p *pushService) token(form byte, name string, owner []byte) string {
+func (p *pushService) subscriptionToken(form byte, name string, owner []byte) string {
 	body := []byte{form}
 	sum := sha256.Sum256([]byte(name))
 	body = append(body, sum[:pushNameLen]...)
@@ -101,10 +101,10 @@ func (p *pushService) mac(body []byte) []byte {
 	return m.Sum(nil)[:pushMACLen]
 }
 
-// browser reconstructs a simulated browser from its subscription token. It returns
+// browserForToken reconstructs a simulated browser from its subscription token. It returns
 // false if this simulator did not issue the token. host is the request's Host header,
 // used to rebuild URLs that point directly at the simulator.
-func (p *pushService) browser(token, host string) (*browser, bool) {
+func (p *pushService) browserForToken(token, host string) (*browser, bool) {
 	raw, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || len(raw) != pushBodyLen+pushMACLen || !hmac.Equal(raw[pushBodyLen:], p.mac(raw[:pushBodyLen])) {
 		return nil, false
@@ -116,14 +116,14 @@ func (p *pushService) browser(token, host string) (*browser, bool) {
 	b.endpoint = b.origin + pushPath + token
 	copy(b.owner[:], raw[1+pushNameLen:])
 	b.bound = b.owner != [pushOwnerLen]byte{}
-	if err := p.derive(b, raw[:pushBodyLen]); err != nil {
+	if err := p.deriveKeys(b, raw[:pushBodyLen]); err != nil {
 		return nil, false
 	}
 	return b, true
 }
 
-// derive derives the browser's keys from the seed and the token body.
-func (p *pushService) derive(b *browser, body []byte) (err error) {
+// deriveKeys derives the browser's keys from the seed and the token body.
+func (p *pushService) deriveKeys(b *browser, body []byte) (err error) {
 	if b.auth, err = hkdf.Key(sha256.New, p.seed, body, "auth", 16); err != nil {
 		return err
 	}
@@ -155,16 +155,16 @@ func (s *Server) Subscription(name string) Subscription {
 	if err != nil {
 		panic(err) // Init generated a valid key
 	}
-	b, _ := s.push.browser(s.push.token(pushAtHost, name, owner), "")
+	b, _ := s.push.browserForToken(s.push.subscriptionToken(pushAtHost, name, owner), "")
 	return b.subscription()
 }
 
-// subscribe handles POST /_simulate/webpush/subscribe, which simulates
+// handleSubscribe handles POST /_simulate/webpush/subscribe, which simulates
 // pushManager.subscribe. All fields are optional. "name" selects a browser and
 // defaults to a new one. "applicationServerKey" restricts the subscription to a
 // VAPID key. "direct" uses the simulator's plain HTTP address in the endpoint,
 // for senders that cannot override the host.
-func (s *Server) subscribe(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleSubscribe(w http.ResponseWriter, r *http.Request) {
 	var ask struct {
 		Name   string `json:"name"`
 		Key    string `json:"applicationServerKey"`
@@ -191,29 +191,29 @@ func (s *Server) subscribe(w http.ResponseWriter, r *http.Request) {
 	if ask.Direct {
 		form = pushDirect
 	}
-	b, ok := s.push.browser(s.push.token(form, ask.Name, owner), r.Host)
+	b, ok := s.push.browserForToken(s.push.subscriptionToken(form, ask.Name, owner), r.Host)
 	if !ok {
 		http.Error(w, "cannot create the subscription", http.StatusInternalServerError)
 		return
 	}
-	s.push.bury(b.token, false)
+	s.push.setUnsubscribed(b.token, false)
 	writeJSON(w, b.subscription())
 }
 
-// unsubscribe handles DELETE /_simulate/webpush/subscriptions/{token}, where
+// handleUnsubscribe handles DELETE /_simulate/webpush/subscriptions/{token}, where
 // token is the endpoint's last path segment. It disables the subscription until
 // the browser resubscribes or the simulator restarts.
-func (s *Server) unsubscribe(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleUnsubscribe(w http.ResponseWriter, r *http.Request) {
 	token := r.PathValue("token")
-	if _, ok := s.push.browser(token, r.Host); !ok {
+	if _, ok := s.push.browserForToken(token, r.Host); !ok {
 		http.Error(w, "subscription not found", http.StatusNotFound)
 		return
 	}
-	s.push.bury(token, true)
+	s.push.setUnsubscribed(token, true)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func (p *pushService) bury(token string, dead bool) {
+func (p *pushService) setUnsubscribed(token string, dead bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if dead {

@@ -108,7 +108,7 @@ func (s signer) header(alg string, claims map[string]any) string {
 	return "vapid t=" + signed + "." + enc.EncodeToString(signature) + ", k=" + enc.EncodeToString(public)
 }
 
-func claims(edit map[string]any) map[string]any {
+func vapidClaims(edit map[string]any) map[string]any {
 	c := map[string]any{"aud": "https://" + pushHost, "exp": time.Now().Add(time.Hour).Unix(), "sub": "mailto:ops@example.com"}
 	for k, v := range edit {
 		c[k] = v
@@ -116,8 +116,8 @@ func claims(edit map[string]any) map[string]any {
 	return c
 }
 
-// post sends a message without a body, which needs no encryption.
-func post(t *testing.T, s *Server, endpoint string, header map[string]string, body []byte) (status int, answer map[string]any) {
+// postEmptyPush sends a message without a body, which needs no encryption.
+func postEmptyPush(t *testing.T, s *Server, endpoint string, header map[string]string, body []byte) (status int, answer map[string]any) {
 	t.Helper()
 	path := endpoint[strings.Index(endpoint, pushPath):]
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.HTTPURL()+path, bytes.NewReader(body))
@@ -147,12 +147,12 @@ func post(t *testing.T, s *Server, endpoint string, header map[string]string, bo
 
 func TestWebPush_Refuses(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	sign := newSigner(t, s)
-	good := sign.header("ES256", claims(nil))
+	good := sign.header("ES256", vapidClaims(nil))
 	sub := s.Subscription("ann")
 	vapid := func(edit map[string]any) map[string]string {
-		return map[string]string{"Authorization": sign.header("ES256", claims(edit)), "TTL": "60"}
+		return map[string]string{"Authorization": sign.header("ES256", vapidClaims(edit)), "TTL": "60"}
 	}
 	in := func(d time.Duration) map[string]any { return map[string]any{"exp": time.Now().Add(d).Unix()} }
 	with := func(name, value string) map[string]string {
@@ -172,7 +172,7 @@ func TestWebPush_Refuses(t *testing.T) {
 		"another scheme":       {with("Authorization", "WebPush abc"), nil, 401, 109.0},
 		"half a token":         {with("Authorization", good[:80]), nil, 401, 109.0},
 		"another signature":    {with("Authorization", strings.Replace(good, ", k=", "A, k=", 1)), nil, 401, 109.0},
-		"another algorithm":    {with("Authorization", sign.header("none", claims(nil))), nil, 401, 109.0},
+		"another algorithm":    {with("Authorization", sign.header("none", vapidClaims(nil))), nil, 401, 109.0},
 		"another audience":     {vapid(map[string]any{"aud": "https://push.example"}), nil, 401, 109.0},
 		"audience with a path": {vapid(map[string]any{"aud": "https://" + pushHost + "/"}), nil, 401, 109.0},
 		"expired":              {vapid(in(-time.Minute)), nil, 401, 109.0},
@@ -196,7 +196,7 @@ func TestWebPush_Refuses(t *testing.T) {
 		"4096 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4096), 400, 110.0},
 		"4097 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4097), 413, 104.0},
 	} {
-		status, answer := post(t, s, sub.Endpoint, test.header, test.body)
+		status, answer := postEmptyPush(t, s, sub.Endpoint, test.header, test.body)
 		if status != test.status || (status >= 400 && (answer["errno"] != test.errno || answer["code"] != float64(status) || answer["message"] == "")) {
 			t.Errorf("%s: got %d, %v, want %d, errno %v", name, status, answer, test.status, test.errno)
 		}
@@ -222,8 +222,8 @@ func TestWebPush_SubscriptionsSurviveARestart(t *testing.T) {
 		if other.Endpoint == subs[i].Endpoint || other.Keys == subs[i].Keys {
 			t.Error("two browsers share a subscription")
 		}
-		header := map[string]string{"Authorization": newSigner(t, s).header("ES256", claims(nil)), "TTL": "60"}
-		if status, answer := post(t, s, subs[0].Endpoint, header, nil); status != 201 {
+		header := map[string]string{"Authorization": newSigner(t, s).header("ES256", vapidClaims(nil)), "TTL": "60"}
+		if status, answer := postEmptyPush(t, s, subs[0].Endpoint, header, nil); status != 201 {
 			t.Errorf("start %d: got %d, %v, want 201", i, status, answer)
 		}
 		if err := s.Close(); err != nil {
@@ -235,7 +235,7 @@ func TestWebPush_SubscriptionsSurviveARestart(t *testing.T) {
 	}
 }
 
-// A folder of a version without web push gets what it lacks and keeps the rest.
+// Init adds the Web Push files to an earlier version's directory and keeps the others.
 func TestInit_OlderFolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -276,7 +276,7 @@ func TestInit_OlderFolder(t *testing.T) {
 
 func TestSubscribe(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	s := startSimulator(t)
 	ask := func(body string) (int, Subscription) {
 		resp, err := http.Post(s.HTTPURL()+"/_simulate/webpush/subscribe", "application/json", strings.NewReader(body))
 		if err != nil {
@@ -284,7 +284,7 @@ func TestSubscribe(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		var sub Subscription
-		_ = json.NewDecoder(resp.Body).Decode(&sub) // an error is in words
+		_ = json.NewDecoder(resp.Body).Decode(&sub) // errors are plain text
 		return resp.StatusCode, sub
 	}
 	_, first := ask("")
@@ -292,7 +292,7 @@ func TestSubscribe(t *testing.T) {
 	if first.Endpoint == second.Endpoint || !strings.HasPrefix(first.Endpoint, "https://"+pushHost+pushPath) {
 		t.Errorf("got %v, %v, want two browsers", first, second)
 	}
-	if status, answer := post(t, s, first.Endpoint, map[string]string{"TTL": "0"}, nil); status != 201 {
+	if status, answer := postEmptyPush(t, s, first.Endpoint, map[string]string{"TTL": "0"}, nil); status != 201 {
 		t.Errorf("bound to no key, sent without one: got %d, %v", status, answer)
 	}
 	bound := `{"name": "ann", "applicationServerKey": "` + s.Files().VAPIDPublicKey + `"}`

@@ -16,7 +16,7 @@ func (s *Sender) Check(ctx context.Context) error {
 	var account struct {
 		Status string `json:"status"`
 	}
-	err := s.get(ctx, s.cfg.resource()+".json", &account)
+	err := s.fetchJSON(ctx, s.cfg.accountURL()+".json", &account)
 	var refused *statusError
 	switch {
 	case errors.As(err, &refused) && refused.Reason == notifier.ReasonBadCredentials:

@@ -82,8 +82,8 @@ func (c Config) namesSender() bool {
 		alphaSender.MatchString(c.From) && letter.MatchString(c.From) && strings.TrimSpace(c.From) == c.From
 }
 
-// resource returns the account's API URL.
-func (c Config) resource() string {
+// accountURL returns the account's API URL.
+func (c Config) accountURL() string {
 	host := twilioHost
 	if c.Endpoint != "" {
 		host = strings.TrimSuffix(c.Endpoint, "/")

@@ -9,17 +9,17 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 )
 
-// Answers is the table of answers, for the suite to play.
+// Answers returns a conformance case for each response rule.
 func Answers() []channelstest.Case {
 	var cases []channelstest.Case
-	for _, row := range answers {
-		code := fmt.Sprint(cmp.Or(row.code, 20000+row.status)) // the status's own, where no other is meant
+	for _, row := range responseRules {
+		code := fmt.Sprint(cmp.Or(row.code, 20000+row.status)) // Twilio's generic code for the status
 		c := channelstest.Answer(row.status, code,
 			channels.Result{Outcome: row.outcome, Reason: row.reason, AccountWide: row.reason == notifier.ReasonThrottled})
-		if row.outcome != sent { // which has a message in place of a code
+		if row.outcome != sent { // a success has a message instead of a code
 			c.Want.ProviderStatus = c.Name
 		}
-		if row.code == 21610 { // the person answered STOP
+		if row.code == 21610 { // the recipient replied STOP
 			c.Want.Cause = notifier.CauseStop
 		}
 		cases = append(cases, c)

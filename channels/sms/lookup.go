@@ -63,7 +63,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 	if !serviceSID.MatchString(s.cfg.From) {
 		q.Set("From", s.cfg.From)
 	}
-	next := s.cfg.resource() + "/Messages.json?" + q.Encode()
+	next := s.cfg.accountURL() + "/Messages.json?" + q.Encode()
 	found := channels.Found{AskAgain: listsWithin}
 	for page := 0; next != ""; page++ {
 		if page == lookupPages {
@@ -73,7 +73,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 			Messages []message `json:"messages"`
 			Next     *string   `json:"next_page_uri"`
 		}
-		if err := s.get(ctx, next, &list); err != nil {
+		if err := s.fetchJSON(ctx, next, &list); err != nil {
 			return channels.Found{}, fmt.Errorf("look up SMS: %w", err)
 		}
 		older := len(list.Messages) > 0
@@ -92,7 +92,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 			break
 		}
 		var err error
-		if next, err = s.following(list.Next); err != nil {
+		if next, err = s.nextPageURL(list.Next); err != nil {
 			return channels.Found{}, fmt.Errorf("look up SMS: %w", err)
 		}
 	}
@@ -121,9 +121,9 @@ func (m *message) status() string {
 	return statusWith(m.Status, *m.ErrorCode)
 }
 
-// following returns the next page's URL. It must be in the account's message list,
+// nextPageURL returns the next page's URL. It must be in the account's message list,
 // so that the credentials are never sent elsewhere.
-func (s *Sender) following(next *string) (string, error) {
+func (s *Sender) nextPageURL(next *string) (string, error) {
 	if next == nil || *next == "" {
 		return "", nil
 	}
@@ -132,12 +132,12 @@ func (s *Sender) following(next *string) (string, error) {
 	if !ok || !strings.HasPrefix(rest, "/Messages.json?") {
 		return "", errors.New("next_page_uri points outside the account's message list")
 	}
-	return s.cfg.resource() + rest, nil
+	return s.cfg.accountURL() + rest, nil
 }
 
-// get fetches and decodes a JSON resource from Twilio. The HTTP client requires a
+// fetchJSON fetches and decodes a JSON resource from Twilio. The HTTP client requires a
 // Guard for every request, so get creates one even though it sends no SMS.
-func (s *Sender) get(ctx context.Context, from string, into any) error {
+func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	g := &channels.Guard{}
 	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, g), http.MethodGet, from, nil)
 	if err != nil {
@@ -154,7 +154,7 @@ func (s *Sender) get(ctx context.Context, from string, into any) error {
 		// Do not return err, whose URL contains the phone number.
 		return &statusError{channels.TransportResult(err, g)}
 	case a.Status != http.StatusOK:
-		return &statusError{s.cfg.read(a, time.Now())}
+		return &statusError{s.cfg.classifyResponse(a, time.Now())}
 	case a.Err != nil:
 		return fmt.Errorf("truncated response: %w", a.Err)
 	}

@@ -18,18 +18,18 @@ func TestLookup_AfterALostReply(t *testing.T) {
 	t.Parallel()
 	for _, from := range []string{"", "MG0123456789abcdef0123456789abcdef"} {
 		s := startProvider(t)
-		c := config(s)
+		c := simulatedAccount(s)
 		if from != "" {
 			c.From = from
 		}
 		sender := openAs(t, c)
-		d := delivery(t, "+15555550100", "Code 123 & “more” 🎉")
+		d := newDelivery(t, "+15555550100", "Code 123 & “more” 🎉")
 		since := time.Now()
 		if found, err := sender.Lookup(t.Context(), d, since); err != nil || found.Sent {
 			t.Errorf("before: got %+v, %v", found, err)
 		}
 		s.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultDropReply, Times: 1}})
-		if got := attempt(t, sender, d, 1); got.Outcome != notifier.OutcomeUnknown {
+		if got := sendAttempt(t, sender, d, 1); got.Outcome != notifier.OutcomeUnknown {
 			t.Fatalf("got %+v, want unknown", got)
 		}
 		found, err := sender.Lookup(t.Context(), d, since)
@@ -37,13 +37,13 @@ func TestLookup_AfterALostReply(t *testing.T) {
 			t.Errorf("got %+v, %v, want it found", found, err)
 		}
 		for name, other := range map[string]*notifier.Delivery{
-			"number": delivery(t, "+15555550101", "Code 123 & “more” 🎉"), "text": delivery(t, "+15555550100", "Code 124"),
+			"number": newDelivery(t, "+15555550101", "Code 123 & “more” 🎉"), "text": newDelivery(t, "+15555550100", "Code 124"),
 		} {
 			if found, err := sender.Lookup(t.Context(), other, since); err != nil || found.Sent {
 				t.Errorf("another %s: got %+v, %v", name, found, err)
 			}
 		}
-		// What was sent long before the attempt is another message.
+		// A message from long before the attempt does not match.
 		if found, err := sender.Lookup(t.Context(), d, since.Add(2*time.Minute)); err != nil || found.Sent {
 			t.Errorf("before the attempt: got %+v, %v", found, err)
 		}
@@ -53,30 +53,29 @@ func TestLookup_AfterALostReply(t *testing.T) {
 	}
 }
 
-// The message is found behind others to the same number, page by page, and a
-// list that does not end is no answer.
+// The lookup pages through other messages to the same number. An endless list is an error.
 func TestLookup_Pages(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	sender := openAs(t, config(s))
-	d := delivery(t, "+15555550100", "the first")
+	sender := openAs(t, simulatedAccount(s))
+	d := newDelivery(t, "+15555550100", "the first")
 	since := time.Now()
-	attempt(t, sender, d, 1)
+	sendAttempt(t, sender, d, 1)
 	for i := range 25 {
-		attempt(t, sender, delivery(t, "+15555550100", fmt.Sprint("later ", i)), 1)
+		sendAttempt(t, sender, newDelivery(t, "+15555550100", fmt.Sprint("later ", i)), 1)
 	}
 	if found, err := sender.Lookup(t.Context(), d, since); err != nil || !found.Sent {
 		t.Errorf("got %+v, %v, want it found", found, err)
 	}
 	for i := range 80 {
-		attempt(t, sender, delivery(t, "+15555550100", fmt.Sprint("much later ", i)), 1)
+		sendAttempt(t, sender, newDelivery(t, "+15555550100", fmt.Sprint("much later ", i)), 1)
 	}
 	if found, err := sender.Lookup(t.Context(), d, since); err == nil {
 		t.Errorf("got %+v, want an error: there are too many", found)
 	}
 }
 
-func TestLookup_AnswersThatAreNone(t *testing.T) {
+func TestLookup_InvalidResponses(t *testing.T) {
 	t.Parallel()
 	const sid = "AC0123456789abcdef0123456789abcdef"
 	message := func(sid, status, created string) string {
@@ -113,9 +112,9 @@ func TestLookup_AnswersThatAreNone(t *testing.T) {
 				_, _ = io.WriteString(w, test.body)
 			}))
 			t.Cleanup(server.Close)
-			c := config(startProvider(t))
+			c := simulatedAccount(startProvider(t))
 			c.AccountConfig, c.AccountSID = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}, sid
-			found, err := openAs(t, c).Lookup(t.Context(), delivery(t, "+15555550100", "a"), time.Now())
+			found, err := openAs(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", "a"), time.Now())
 			if test.fail != "" {
 				if err == nil || !strings.Contains(err.Error(), test.fail) || strings.Contains(err.Error(), "5555550100") {
 					t.Errorf("got %+v, %v, want %q in the error and no number", found, err, test.fail)
@@ -129,10 +128,9 @@ func TestLookup_AnswersThatAreNone(t *testing.T) {
 	}
 }
 
-// What Twilio has is found whatever it has not written yet, and only as far back as the
-// attempts go. It is asked without a date: one that has not left the queue has none, and
-// no filter finds it.
-func TestLookup_WhatTwilioLists(t *testing.T) {
+// The lookup finds messages with incomplete fields, but none older than the attempts. It uses no
+// date filter, because a queued message has no date.
+func TestLookup_IncompleteListEntries(t *testing.T) {
 	t.Parallel()
 	const text = "Code 1"
 	at := func(ago time.Duration) string {
@@ -151,11 +149,11 @@ func TestLookup_WhatTwilioLists(t *testing.T) {
 		"not listed yet":        {[]string{""}, false},
 		"behind newer ones":     {[]string{made("Code 2", "sent", at(0)), made(text, "sent", at(0))}, true},
 		"before the attempts":   {[]string{made(text, "sent", at(time.Hour)), "", ""}, false},
-		"a page of older ones":  {[]string{made("Code 2", "sent", at(time.Hour)), made(text, "sent", at(0))}, false}, // newest first: no more is read
+		"a page of older ones":  {[]string{made("Code 2", "sent", at(time.Hour)), made(text, "sent", at(0))}, false}, // the list is newest first, so the lookup stops
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := config(startProvider(t))
+			c := simulatedAccount(startProvider(t))
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				for field := range r.URL.Query() {
 					if strings.HasPrefix(field, "DateSent") {
@@ -163,7 +161,7 @@ func TestLookup_WhatTwilioLists(t *testing.T) {
 					}
 				}
 				page, next := 0, "null"
-				_, _ = fmt.Sscan(r.URL.Query().Get("Page"), &page) // the first has none
+				_, _ = fmt.Sscan(r.URL.Query().Get("Page"), &page) // absent on the first page
 				if page+1 < len(test.pages) {
 					next = fmt.Sprintf(`"/2010-04-01/Accounts/%s/Messages.json?Page=%d"`, c.AccountSID, page+1)
 				}
@@ -171,7 +169,7 @@ func TestLookup_WhatTwilioLists(t *testing.T) {
 			}))
 			t.Cleanup(server.Close)
 			c.AccountConfig = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}
-			found, err := openAs(t, c).Lookup(t.Context(), delivery(t, "+15555550100", text), time.Now())
+			found, err := openAs(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", text), time.Now())
 			if err != nil || found.Sent != test.found || !found.Sent && found.AskAgain <= 0 {
 				t.Errorf("got %+v, %v, want it found: %v, or else a time to ask again", found, err, test.found)
 			}

@@ -7,15 +7,15 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// tidy merges letters with their combining accents (NFC) and replaces Unicode spaces
+// normalizeText merges letters with their combining accents (NFC) and replaces Unicode spaces
 // with ASCII spaces. The text looks the same but is more likely to fit the 7-bit SMS
 // encoding, which holds 160 characters per segment instead of 70.
-func tidy(text string) string {
+func normalizeText(text string) string {
 	text = strings.Map(plainBlank, norm.NFC.String(text))
 	// Remove invisible characters only if the remaining text fits the 7-bit SMS alphabet.
 	// Other text may need them, for example to join emoji or shape Arabic letters.
-	visible := strings.Map(seen, text)
-	if encoding, _ := segments(visible); encoding == gsm7 && strings.TrimSpace(visible) != "" {
+	visible := strings.Map(mapInvisibleRune, text)
+	if encoding, _ := countSegments(visible); encoding == gsm7 && strings.TrimSpace(visible) != "" {
 		return visible
 	}
 	return text
@@ -28,9 +28,9 @@ func plainBlank(r rune) rune {
 	return r
 }
 
-// seen is a strings.Map function that removes invisible formatting characters, turns
+// mapInvisibleRune is a strings.Map function that removes invisible formatting characters, turns
 // tabs into spaces, and turns Unicode line separators into newlines.
-func seen(r rune) rune {
+func mapInvisibleRune(r rune) rune {
 	switch {
 	case unicode.Is(unicode.Cf, r):
 		return -1

@@ -2,7 +2,7 @@ package sms
 
 import (
 	"crypto/hmac"
-	"crypto/sha1" // what Twilio signs with
+	"crypto/sha1" // required by Twilio's signatures
 	"crypto/subtle"
 	"encoding/base64"
 	"net/http"
@@ -30,21 +30,21 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 		// The signature cannot be verified without a parsed form.
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "body", Message: "the body must be form-encoded"}
 	}
-	if !s.signed(callback, params, header.Get(signatureHeader)) {
+	if !s.verifySignature(callback, params, header.Get(signatureHeader)) {
 		return nil, &notifier.Error{Code: notifier.CodeUnauthenticated, Field: signatureHeader,
 			Message: "does not match the URL and body: check auth_token, and that the callback URL starts with public_url followed by /v1/receipts"}
 	}
 	u, err := url.Parse(callback)
 	if err != nil {
-		return nil, invalid(deliveryParameter, "invalid callback URL")
+		return nil, invalidField(deliveryParameter, "invalid callback URL")
 	}
 	id, err := notifier.ParseDeliveryID(u.Query().Get(deliveryParameter))
 	if err != nil {
-		return nil, invalid(deliveryParameter, "missing or invalid delivery ID: use the callback URL that was sent with the message")
+		return nil, invalidField(deliveryParameter, "missing or invalid delivery ID: use the callback URL that was sent with the message")
 	}
 	status := params.Get("MessageStatus")
 	if status == "" {
-		return nil, invalid("MessageStatus", "is required")
+		return nil, invalidField("MessageStatus", "is required")
 	}
 	code, _ := strconv.Atoi(params.Get("ErrorCode"))
 	state, reason := stateOf(status, code)
@@ -90,7 +90,7 @@ func deadLater(code int) bool {
 	if code == 30005 {
 		return true
 	}
-	outcome, _ := find(http.StatusBadRequest, code)
+	outcome, _ := findRule(http.StatusBadRequest, code)
 	return outcome == dead
 }
 
@@ -102,24 +102,24 @@ func statusWith(status string, code int) string {
 	return status + " " + strconv.Itoa(code)
 }
 
-// signed verifies a callback's signature. Twilio may sign the URL with or without
+// verifySignature verifies a callback's signature. Twilio may sign the URL with or without
 // a port, so both forms are tried.
 // https://www.twilio.com/docs/usage/security#validating-requests
-func (s *Sender) signed(callback string, params url.Values, signature string) bool {
+func (s *Sender) verifySignature(callback string, params url.Values, signature string) bool {
 	given, err := base64.StdEncoding.DecodeString(signature)
 	if err != nil || len(given) != sha1.Size {
 		return false
 	}
 	ok := 0
 	for _, u := range []string{callback, otherPort(callback)} {
-		ok |= subtle.ConstantTimeCompare(given, sign(s.cfg.AuthToken, u, params))
+		ok |= subtle.ConstantTimeCompare(given, computeSignature(s.cfg.AuthToken, u, params))
 	}
 	return ok == 1
 }
 
-// sign returns the HMAC-SHA1 of the URL followed by the sorted parameter names and
+// computeSignature returns the HMAC-SHA1 of the URL followed by the sorted parameter names and
 // values.
-func sign(token, callback string, params url.Values) []byte {
+func computeSignature(token, callback string, params url.Values) []byte {
 	mac := hmac.New(sha1.New, []byte(token))
 	mac.Write([]byte(callback))
 	names := make([]string, 0, len(params))

@@ -23,18 +23,18 @@ const (
 	receiptSID   = "AC0123456789abcdef0123456789abcdef"
 )
 
-func receiver(t *testing.T) *sms.Sender {
+func newReceiver(t *testing.T) *sms.Sender {
 	t.Helper()
 	return openAs(t, sms.Config{Provider: "twilio", AccountSID: receiptSID, AuthToken: receiptToken, From: "Shop"})
 }
 
-func signed(callback string, form url.Values) http.Header {
+func signCallback(callback string, form url.Values) http.Header {
 	h := http.Header{}
 	h.Set("X-Twilio-Signature", simulate.TwilioSignature(receiptToken, callback, form))
 	return h
 }
 
-// The example of Twilio's page on security, computed there.
+// The example from Twilio's documentation.
 // https://www.twilio.com/docs/usage/security#validating-requests
 func TestReceipts_KnownSignature(t *testing.T) {
 	t.Parallel()
@@ -43,7 +43,7 @@ func TestReceipts_KnownSignature(t *testing.T) {
 	if got := simulate.TwilioSignature(receiptToken, callback, form); got != signature {
 		t.Errorf("the simulator signs %s, want %s", got, signature)
 	}
-	_, err := receiver(t).Receipts(callback, http.Header{"X-Twilio-Signature": {signature}}, []byte(form.Encode()))
+	_, err := newReceiver(t).Receipts(callback, http.Header{"X-Twilio-Signature": {signature}}, []byte(form.Encode()))
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "delivery" {
 		t.Errorf("got %v, want the signature to hold and the delivery to be missing", err)
@@ -52,8 +52,8 @@ func TestReceipts_KnownSignature(t *testing.T) {
 
 func TestReceipts_States(t *testing.T) {
 	t.Parallel()
-	r := receiver(t)
-	d := delivery(t, "+15555550100", "a")
+	r := newReceiver(t)
+	d := newDelivery(t, "+15555550100", "a")
 	callback := "https://notify.example.com/v1/receipts/sms.main?delivery=" + d.ID.String()
 	for _, test := range []struct {
 		status, code string
@@ -86,7 +86,7 @@ func TestReceipts_States(t *testing.T) {
 			form.Set("ErrorCode", test.code)
 			want.ProviderStatus += " " + test.code
 		}
-		got, err := r.Receipts(callback, signed(callback, form), []byte(form.Encode()))
+		got, err := r.Receipts(callback, signCallback(callback, form), []byte(form.Encode()))
 		if err != nil {
 			t.Errorf("%s %s: %v", test.status, test.code, err)
 		}
@@ -105,8 +105,8 @@ func TestReceipts_States(t *testing.T) {
 
 func TestReceipts_Refused(t *testing.T) {
 	t.Parallel()
-	r := receiver(t)
-	callback := "https://notify.example.com/v1/receipts/sms.main?delivery=" + delivery(t, "+15555550100", "a").ID.String()
+	r := newReceiver(t)
+	callback := "https://notify.example.com/v1/receipts/sms.main?delivery=" + newDelivery(t, "+15555550100", "a").ID.String()
 	form := url.Values{"MessageSid": {"SM1"}, "MessageStatus": {"delivered"}}
 	more := url.Values{"MessageSid": {"SM1"}, "MessageStatus": {"delivered"}, "ErrorCode": {"1"}}
 	other := strings.Replace(callback, "dlv_0", "dlv_1", 1)
@@ -122,11 +122,11 @@ func TestReceipts_Refused(t *testing.T) {
 		"no signature":      {callback, http.Header{}, form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
 		"not base64":        {callback, http.Header{"X-Twilio-Signature": {"*"}}, form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
 		"too short":         {callback, http.Header{"X-Twilio-Signature": {"AAAA"}}, form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
-		"another body":      {callback, signed(callback, form), more, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
-		"another delivery":  {other, signed(callback, form), form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
-		"another URL":       {strings.Replace(callback, "sms.main", "sms.other", 1), signed(callback, form), form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
-		"not a delivery":    {elsewhere, signed(elsewhere, form), form, notifier.CodeInvalid, "delivery"},
-		"without a status":  {callback, signed(callback, without), without, notifier.CodeInvalid, "MessageStatus"},
+		"another body":      {callback, signCallback(callback, form), more, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
+		"another delivery":  {other, signCallback(callback, form), form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
+		"another URL":       {strings.Replace(callback, "sms.main", "sms.other", 1), signCallback(callback, form), form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
+		"not a delivery":    {elsewhere, signCallback(elsewhere, form), form, notifier.CodeInvalid, "delivery"},
+		"without a status":  {callback, signCallback(callback, without), without, notifier.CodeInvalid, "MessageStatus"},
 		"signed by another": {callback, http.Header{"X-Twilio-Signature": {simulate.TwilioSignature("other", callback, form)}}, form, notifier.CodeUnauthenticated, "X-Twilio-Signature"},
 	} {
 		_, err := r.Receipts(test.callback, test.header, []byte(test.form.Encode()))
@@ -141,11 +141,11 @@ func TestReceipts_Refused(t *testing.T) {
 	}
 }
 
-// Twilio names the port or leaves it out, whatever it was given.
+// Twilio may sign the URL with or without its port.
 func TestReceipts_Port(t *testing.T) {
 	t.Parallel()
-	r := receiver(t)
-	query := "/v1/receipts/sms.main?delivery=" + delivery(t, "+15555550100", "a").ID.String()
+	r := newReceiver(t)
+	query := "/v1/receipts/sms.main?delivery=" + newDelivery(t, "+15555550100", "a").ID.String()
 	form := url.Values{"MessageStatus": {"delivered"}}
 	for _, test := range []struct {
 		ours, theirs string
@@ -158,15 +158,15 @@ func TestReceipts_Port(t *testing.T) {
 		{"https://example.com", "https://example.com:8443", false},
 		{"https://example.com", "http://example.com", false},
 	} {
-		got, err := r.Receipts(test.ours+query, signed(test.theirs+query, form), []byte(form.Encode()))
+		got, err := r.Receipts(test.ours+query, signCallback(test.theirs+query, form), []byte(form.Encode()))
 		if (err == nil && len(got) == 1) != test.ok {
 			t.Errorf("ours %s, theirs %s: got %v, %v", test.ours, test.theirs, got, err)
 		}
 	}
 }
 
-// The simulated provider calls back about every message that it took, the
-// lost replies included, and what it says is read.
+// The simulator's callbacks parse correctly, and cover every accepted message, including those
+// whose response was lost.
 func TestReceipts_FromTheProvider(t *testing.T) {
 	t.Parallel()
 	type got struct {
@@ -192,7 +192,7 @@ func TestReceipts_FromTheProvider(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startProvider(t)
-			c := config(s)
+			c := simulatedAccount(s)
 			var sender *sms.Sender
 			all := make(chan got, 8)
 			public := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -215,8 +215,8 @@ func TestReceipts_FromTheProvider(t *testing.T) {
 				test.fault.Channel, test.fault.Times = "sms", 1
 				s.SetFaults([]simulate.Fault{test.fault})
 			}
-			d := delivery(t, test.to, "a")
-			attempt(t, sender, d, 1)
+			d := newDelivery(t, test.to, "a")
+			sendAttempt(t, sender, d, 1)
 			var said []string
 			for range test.want {
 				g := <-all

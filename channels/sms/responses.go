@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// answer maps a response to an outcome.
-type answer struct {
+// responseRule maps a response to an outcome.
+type responseRule struct {
 	status int
 	// code is the Twilio error code. Zero matches any response.
 	code    int
@@ -38,10 +38,10 @@ const (
 	codeNotTwilios = 21659
 )
 
-// abroad reports whether an error about the From number may really mean that the
+// mayBeForeignRecipient reports whether an error about the From number may really mean that the
 // recipient is in another country. That is possible if the account sends from a short
 // code, a short number that works in only one country.
-func (c Config) abroad(code int) bool {
+func (c Config) mayBeForeignRecipient(code int) bool {
 	return (code == codeNoSender || code == codeNotTwilios) && shortCode.MatchString(c.From)
 }
 
@@ -54,11 +54,11 @@ func causeOf(code int) notifier.SuppressionCause {
 	return ""
 }
 
-// answers classifies Twilio responses. The first matching row applies, and
-// byStatus handles the rest. Each code is documented at
+// responseRules classifies Twilio responses. The first matching row applies, and
+// channels.ClassifyStatus handles the rest. Each code is documented at
 // https://www.twilio.com/docs/api/errors/CODE, and the statuses at:
 // https://www.twilio.com/docs/usage/twilios-response
-var answers = [...]answer{
+var responseRules = [...]responseRule{
 	// Twilio accepted the SMS. A later status callback reports whether it was delivered.
 	// https://www.twilio.com/docs/messaging/api/message-resource
 	{201, 0, sent, notifier.ReasonNone},
@@ -126,33 +126,18 @@ var answers = [...]answer{
 	{504, 0, unknown, notifier.ReasonProviderError},
 }
 
-// byStatus classifies a status that is not in answers, typically one from a proxy.
-func byStatus(status int) (notifier.Outcome, notifier.Reason) {
-	switch {
-	case status >= 200 && status < 300:
-		return sent, notifier.ReasonNone
-	case status == http.StatusRequestTimeout:
-		// A proxy timed out and may have forwarded the request.
-		return unknown, notifier.ReasonProviderError
-	case status >= 300 && status < 500:
-		return rejected, notifier.ReasonRefused
-	default:
-		return unknown, notifier.ReasonProviderError
-	}
-}
-
-func find(status, code int) (notifier.Outcome, notifier.Reason) {
-	for _, a := range answers {
+func findRule(status, code int) (notifier.Outcome, notifier.Reason) {
+	for _, a := range responseRules {
 		if a.status == status && (a.code == code || a.code == 0) {
 			return a.outcome, a.reason
 		}
 	}
-	return byStatus(status)
+	return channels.ClassifyStatus(status)
 }
 
-// read classifies a response. If the body cannot be parsed, only the status is
+// classifyResponse classifies a response. If the body cannot be parsed, only the status is
 // used.
-func (c Config) read(a *channels.Answer, now time.Time) channels.Result {
+func (c Config) classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	var body struct {
 		Code int    `json:"code"`
 		SID  string `json:"sid"`
@@ -161,7 +146,7 @@ func (c Config) read(a *channels.Answer, now time.Time) channels.Result {
 		body.Code, body.SID = 0, ""
 	}
 	res := channels.Result{ProviderStatus: strconv.Itoa(a.Status)}
-	res.Outcome, res.Reason = find(a.Status, body.Code)
+	res.Outcome, res.Reason = findRule(a.Status, body.Code)
 	// The provider rejects invalid messages with 400. Other statuses suggest a proxy
 	// or routing problem, which may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest
@@ -177,7 +162,7 @@ func (c Config) read(a *channels.Answer, now time.Time) channels.Result {
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	// Rate and queue limits apply to the account or sender, not the recipient.
 	res.AccountWide = res.Reason == notifier.ReasonThrottled
-	res.AddressOnly = c.abroad(body.Code)
+	res.AddressOnly = c.mayBeForeignRecipient(body.Code)
 	return res
 }
 

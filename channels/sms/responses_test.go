@@ -13,16 +13,16 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-func TestRead_EveryRow(t *testing.T) {
+func TestClassify_EveryRow(t *testing.T) {
 	t.Parallel()
-	for i, row := range answers {
+	for i, row := range responseRules {
 		body := []byte("<html>")
 		words := fmt.Sprint(row.status)
 		if row.code != 0 {
 			body = fmt.Appendf(nil, `{"code":%d,"message":"m","status":%d}`, row.code, row.status)
 			words += fmt.Sprint(" ", row.code)
 		}
-		got := Config{}.read(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
+		got := Config{}.classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
 			AccountWide: row.status == 429 || row.code == 21611}
 		if row.code == 21610 {
@@ -31,7 +31,7 @@ func TestRead_EveryRow(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", words, diff)
 		}
-		for _, earlier := range answers[:i] {
+		for _, earlier := range responseRules[:i] {
 			if earlier.status == row.status && (earlier.code == row.code || earlier.code == 0) {
 				t.Errorf("%s: an earlier row hides this one", words)
 			}
@@ -39,7 +39,7 @@ func TestRead_EveryRow(t *testing.T) {
 	}
 }
 
-func TestRead_StatusFirst(t *testing.T) {
+func TestClassify_StatusFirst(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		status  int
@@ -66,7 +66,7 @@ func TestRead_StatusFirst(t *testing.T) {
 		{507, "", unknown, notifier.ReasonProviderError},
 		{599, "", unknown, notifier.ReasonProviderError},
 	} {
-		got := Config{}.read(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
+		got := Config{}.classifyResponse(&channels.Answer{Status: test.status, Body: []byte(test.body), Err: io.ErrUnexpectedEOF}, time.Now())
 		if got.Outcome != test.outcome || got.Reason != test.reason {
 			t.Errorf("%d %s: got %v, %s, want %v, %s", test.status, test.body, got.Outcome, got.Reason, test.outcome, test.reason)
 		}
@@ -74,20 +74,19 @@ func TestRead_StatusFirst(t *testing.T) {
 			t.Errorf("%d %s: got not final %v, want %v", test.status, test.body, got.NotFinal, want)
 		}
 	}
-	if got := (Config{}).read(&channels.Answer{Status: 201, Body: []byte(`{"sid":"SM1","status":"queued"}`)}, time.Now()); got.ProviderID != "SM1" {
+	if got := (Config{}).classifyResponse(&channels.Answer{Status: 201, Body: []byte(`{"sid":"SM1","status":"queued"}`)}, time.Now()); got.ProviderID != "SM1" {
 		t.Errorf("got the id %q, want SM1", got.ProviderID)
 	}
 }
 
-// A sender or an account that Twilio does not take ends no message: it can be mended.
-// Whether the account is to blame for every number alike depends on the sender: a short
-// code is refused for numbers abroad with the same codes.
-func TestRead_AboutOurAccount(t *testing.T) {
+// Sender and account errors can be fixed, so they never fail a message. For a short code they may
+// affect only one number, because Twilio returns the same codes for foreign recipients.
+func TestClassify_AccountErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		what         string
 		status, code int
-		only         bool // this number's, where the sender is a short code
+		only         bool // affects only this number if the sender is a short code
 	}{
 		{"the sender cannot send texts", 400, 21606, true},
 		{"the sender is not Twilio's", 400, 21659, true},
@@ -101,7 +100,7 @@ func TestRead_AboutOurAccount(t *testing.T) {
 	} {
 		for _, from := range []string{"+15555550100", "12345"} {
 			body := fmt.Appendf(nil, `{"code":%d,"status":%d}`, test.code, test.status)
-			got := Config{From: from}.read(&channels.Answer{Status: test.status, Body: body}, time.Now())
+			got := Config{From: from}.classifyResponse(&channels.Answer{Status: test.status, Body: body}, time.Now())
 			if got.Outcome != notSent || got.Reason != notifier.ReasonBadCredentials || got.AddressOnly != (test.only && from == "12345") {
 				t.Errorf("%s, from %s: got %+v, want it to wait for the account", test.what, from, got)
 			}

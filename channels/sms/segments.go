@@ -26,18 +26,18 @@ const (
 	gsmExtension = "^{}\\[~]|€"
 )
 
-// segments returns the encoding and segment count of text. One character outside
+// countSegments returns the encoding and segment count of text. One character outside
 // the GSM alphabet makes the whole message UCS-2.
-func segments(text string) (encoding string, n int) {
-	if strings.ContainsFunc(text, func(r rune) bool { return septets(r) == 0 }) {
-		return ucs2, count(text, units, ucs2Alone, ucs2Long)
+func countSegments(text string) (encoding string, n int) {
+	if strings.ContainsFunc(text, func(r rune) bool { return septetCount(r) == 0 }) {
+		return ucs2, packSegments(text, utf16Length, ucs2Alone, ucs2Long)
 	}
-	return gsm7, count(text, septets, gsm7Alone, gsm7Long)
+	return gsm7, packSegments(text, septetCount, gsm7Alone, gsm7Long)
 }
 
-// septets returns the number of 7-bit units that r takes in the GSM-7 SMS encoding, or
+// septetCount returns the number of 7-bit units that r takes in the GSM-7 SMS encoding, or
 // 0 if r cannot be encoded.
-func septets(r rune) int {
+func septetCount(r rune) int {
 	switch {
 	case strings.ContainsRune(gsmBasic, r):
 		return 1
@@ -48,18 +48,18 @@ func septets(r rune) int {
 	}
 }
 
-// units returns the length of r in UTF-16 code units. Phones decode UCS-2 as
+// utf16Length returns the length of r in UTF-16 code units. Phones decode UCS-2 as
 // UTF-16.
-func units(r rune) int {
+func utf16Length(r rune) int {
 	if r > 0xffff {
 		return 2
 	}
 	return 1
 }
 
-// count returns the number of SMS segments needed for text. A character that counts as
+// packSegments returns the number of SMS segments needed for text. A character that counts as
 // two, such as an emoji, is never split across segments.
-func count(text string, size func(rune) int, alone, long int) int {
+func packSegments(text string, size func(rune) int, alone, long int) int {
 	total, n, used := 0, 1, 0
 	for _, r := range text {
 		s := size(r)

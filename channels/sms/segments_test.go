@@ -52,14 +52,14 @@ func TestSegments(t *testing.T) {
 		{"flags, 18", r("🇫🇷", 18), ucs2, 2},
 		{"the extension in UCS-2 is one unit", r("€", 69) + "“", ucs2, 1},
 	} {
-		if encoding, n := segments(test.text); encoding != test.encoding || n != test.n {
+		if encoding, n := countSegments(test.text); encoding != test.encoding || n != test.n {
 			t.Errorf("%s: got %d in %s, want %d in %s", test.name, n, encoding, test.n, test.encoding)
 		}
 	}
 }
 
-// The alphabet has 128 places, of which one is the escape; the extension nine
-// that print.
+// The GSM alphabet has 128 codes, including the escape. Its extension has nine printable
+// characters.
 func TestAlphabet(t *testing.T) {
 	t.Parallel()
 	if n := len([]rune(gsmBasic)); n != 127 {
@@ -77,18 +77,18 @@ func TestAlphabet(t *testing.T) {
 	}
 }
 
-// What segments says is what comes of cutting the text as a phone puts it
-// together again: every part within its room, and none ends in half a pair.
+// countSegments agrees with splitting the text into parts that fit and that never divide a two-unit
+// character.
 func FuzzSegments(f *testing.F) {
 	for _, s := range []string{"", "a", strings.Repeat("€", 200), strings.Repeat("🎉漢", 99), strings.Repeat("a", 152) + "€b"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		text = strings.ToValidUTF8(text, "?")
-		encoding, n := segments(text)
-		size, alone, long := septets, gsm7Alone, gsm7Long
+		encoding, n := countSegments(text)
+		size, alone, long := septetCount, gsm7Alone, gsm7Long
 		if encoding == ucs2 {
-			size, alone, long = units, ucs2Alone, ucs2Long
+			size, alone, long = utf16Length, ucs2Alone, ucs2Long
 		}
 		total := 0
 		for _, r := range text {
@@ -100,7 +100,7 @@ func FuzzSegments(f *testing.F) {
 		if encoding == ucs2 && total != len(utf16.Encode([]rune(text))) {
 			t.Errorf("got %d units, want %d", total, len(utf16.Encode([]rune(text))))
 		}
-		// At most one place of each segment but the last is left empty.
+		// Each segment except the last wastes at most one unit.
 		least, most := (total+long-1)/long, (total+long-2)/(long-1)
 		if total <= alone {
 			least, most = 1, 1

@@ -45,16 +45,16 @@ func (s *Sender) Close() error {
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	var stored content
 	if err := json.Unmarshal(c.Delivery.Content, &stored); err != nil || stored.Text == "" {
-		return refuse(notifier.ReasonBadContent, "the stored content is not an SMS")
+		return localFailure(notifier.ReasonBadContent, "the stored content is not an SMS")
 	}
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
-		return refuse(notifier.ReasonInvalidAddress, "the address is not a phone number")
+		return localFailure(notifier.ReasonInvalidAddress, "the address is not a phone number")
 	}
-	form := s.form(c.Delivery, stored.Text, time.Now())
+	form := s.buildForm(c.Delivery, stored.Text, time.Now())
 	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, c.Guard), http.MethodPost,
-		s.cfg.resource()+"/Messages.json", strings.NewReader(form.Encode()))
+		s.cfg.accountURL()+"/Messages.json", strings.NewReader(form.Encode()))
 	if err != nil {
-		return refuse(notifier.ReasonRefused, "cannot build the HTTP request")
+		return localFailure(notifier.ReasonRefused, "cannot build the HTTP request")
 	}
 	s.authorize(req)
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -67,7 +67,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		resp.Body.Close()
 	}
 	if a := c.Guard.Answer(); a != nil {
-		return s.cfg.VerifyRejection(s.cfg.read(a, time.Now()), a, isTwilioError)
+		return s.cfg.VerifyRejection(s.cfg.classifyResponse(a, time.Now()), a, isTwilioError)
 	}
 	return channels.TransportResult(err, c.Guard)
 }
@@ -78,13 +78,13 @@ func (s *Sender) authorize(req *http.Request) {
 	req.Header.Set("User-Agent", "notifier")
 }
 
-// form builds the request body. Only ValidityPeriod differs between attempts.
+// buildForm builds the request body. Only ValidityPeriod differs between attempts.
 // https://www.twilio.com/docs/messaging/api/message-resource#create-a-message-resource
-func (s *Sender) form(d *notifier.Delivery, text string, now time.Time) url.Values {
+func (s *Sender) buildForm(d *notifier.Delivery, text string, now time.Time) url.Values {
 	form := url.Values{
 		"To":             {spelling.Number(d.Address.Value)},
 		"Body":           {text},
-		"ValidityPeriod": {strconv.Itoa(validity(d.ExpiresAt.Sub(now)))},
+		"ValidityPeriod": {strconv.Itoa(validitySeconds(d.ExpiresAt.Sub(now)))},
 		// Disable Twilio's "smart encoding", which replaces characters with simpler
 		// lookalikes. It would make the stored segment count wrong and prevent a lookup from
 		// finding the SMS by its text.
@@ -106,11 +106,11 @@ func (s *Sender) form(d *notifier.Delivery, text string, now time.Time) url.Valu
 // https://www.twilio.com/docs/api/errors/21624
 const minValidity, maxValidity = 1, 36_000
 
-// validity converts the time until expiry to seconds, clamped to Twilio's range.
-func validity(left time.Duration) int {
+// validitySeconds converts the time until expiry to seconds, clamped to Twilio's range.
+func validitySeconds(left time.Duration) int {
 	return int(min(max(left/time.Second, minValidity), maxValidity))
 }
 
-func refuse(reason notifier.Reason, status string) channels.Result {
+func localFailure(reason notifier.Reason, status string) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/notifier/notifier/channels/sms"
 )
 
-// startProvider is a simulated provider of the test's own.
+// startProvider starts a simulator for one test.
 func startProvider(t *testing.T) *simulate.Server {
 	t.Helper()
 	s, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
@@ -33,8 +33,7 @@ func startProvider(t *testing.T) *simulate.Server {
 	return s
 }
 
-// delivery is one to a number.
-func delivery(t *testing.T, number, text string) *notifier.Delivery {
+func newDelivery(t *testing.T, number, text string) *notifier.Delivery {
 	t.Helper()
 	content, err := sms.Kind{}.Prepare(map[string]any{"text": text})
 	if err != nil {
@@ -46,14 +45,14 @@ func delivery(t *testing.T, number, text string) *notifier.Delivery {
 		EffectKey: "effect", AcceptedAt: now, ExpiresAt: now.Add(time.Hour)}
 }
 
-func attempt(t *testing.T, s *sms.Sender, d *notifier.Delivery, fence int64) channels.Result {
+func sendAttempt(t *testing.T, s *sms.Sender, d *notifier.Delivery, fence int64) channels.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: fence, Guard: &channels.Guard{}})
 }
 
-const validity = "ValidityPeriod"
+const validitySeconds = "ValidityPeriod"
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
@@ -81,13 +80,13 @@ func TestSender_Request(t *testing.T) {
 	for from, name := range map[string]string{"Shop & Co": "From", service: "MessagingServiceSid"} {
 		sender := openAs(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: server.URL + "/", AllowPrivate: true}, Provider: "twilio",
 			AccountSID: sid, AuthToken: "secret", From: from, ReceiptURL: "https://notify.example.com/v1/receipts/sms.main"})
-		d := delivery(t, "+15555550100", text)
+		d := newDelivery(t, "+15555550100", text)
 		d.ExpiresAt = time.Now().Add(90 * time.Hour)
-		if got := attempt(t, sender, d, 7); got.Outcome != notifier.OutcomeSent {
+		if got := sendAttempt(t, sender, d, 7); got.Outcome != notifier.OutcomeSent {
 			t.Errorf("got %+v, want sent", got)
 		}
 		want := request{"POST", "/2010-04-01/Accounts/" + sid + "/Messages.json", sid, "secret", "application/x-www-form-urlencoded", d.ID.String(), "7",
-			url.Values{"To": {"+15555550100"}, name: {from}, "Body": {text}, validity: {"36000"}, "SmartEncoded": {"false"},
+			url.Values{"To": {"+15555550100"}, name: {from}, "Body": {text}, validitySeconds: {"36000"}, "SmartEncoded": {"false"},
 				"StatusCallback": {"https://notify.example.com/v1/receipts/sms.main?delivery=" + d.ID.String()}}}
 		if diff := cmp.Diff(want, <-seen); diff != "" {
 			t.Errorf("request (-want +got):\n%s", diff)
@@ -98,12 +97,12 @@ func TestSender_Request(t *testing.T) {
 	}
 }
 
-// What is left until the expiry goes along, and never a time that Twilio refuses.
+// ValidityPeriod is the time until expiry, within the range that Twilio accepts.
 func TestSender_Validity(t *testing.T) {
 	t.Parallel()
 	seen := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		seen <- r.FormValue(validity)
+		seen <- r.FormValue(validitySeconds)
 		w.WriteHeader(http.StatusCreated)
 	}))
 	t.Cleanup(server.Close)
@@ -112,27 +111,27 @@ func TestSender_Validity(t *testing.T) {
 	for left, want := range map[time.Duration]string{
 		-time.Hour: "1", time.Millisecond: "1", time.Hour + 30*time.Second: "36", 10*time.Hour + time.Minute: "36000", 1000 * time.Hour: "36000",
 	} {
-		d := delivery(t, "+15555550100", "a")
+		d := newDelivery(t, "+15555550100", "a")
 		d.ExpiresAt = time.Now().Add(left)
-		attempt(t, sender, d, 1)
+		sendAttempt(t, sender, d, 1)
 		if got := <-seen; got != want && !(want == "36" && strings.HasPrefix(got, "36") && len(got) == 4) {
 			t.Errorf("%v left: got %s, want %s", left, got, want)
 		}
 	}
 }
 
-func TestSender_WhatIsStoredIsNoMessage(t *testing.T) {
+func TestSender_CorruptContent(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	sender := openAs(t, config(s))
+	sender := openAs(t, simulatedAccount(s))
 	for name, edit := range map[string]func(*notifier.Delivery){
 		"content": func(d *notifier.Delivery) { d.Content = nil },
 		"empty":   func(d *notifier.Delivery) { d.Content = []byte(`{"text":""}`) },
 		"address": func(d *notifier.Delivery) { d.Address.Value = "Ann" },
 	} {
-		d := delivery(t, "+15555550100", "a")
+		d := newDelivery(t, "+15555550100", "a")
 		edit(d)
-		if got := attempt(t, sender, d, 1); got.Outcome != notifier.OutcomeRejected || strings.Contains(got.ProviderStatus, "Ann") {
+		if got := sendAttempt(t, sender, d, 1); got.Outcome != notifier.OutcomeRejected || strings.Contains(got.ProviderStatus, "Ann") {
 			t.Errorf("%s: got %+v, want it rejected", name, got)
 		}
 	}
@@ -141,7 +140,7 @@ func TestSender_WhatIsStoredIsNoMessage(t *testing.T) {
 	}
 }
 
-// The numbers of Twilio's test credentials, and wrong accounts.
+// Covers the magic numbers of Twilio's test credentials, and invalid accounts.
 func TestSender_Numbers(t *testing.T) {
 	t.Parallel()
 	const dead, rejected, notSent = notifier.OutcomeInvalidAddress, notifier.OutcomeRejected, notifier.OutcomeNotSent
@@ -168,11 +167,11 @@ func TestSender_Numbers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startProvider(t)
-			c := config(s)
+			c := simulatedAccount(s)
 			if test.edit != nil {
 				test.edit(&c)
 			}
-			got := attempt(t, openAs(t, c), delivery(t, test.to, "a"), 1)
+			got := sendAttempt(t, openAs(t, c), newDelivery(t, test.to, "a"), 1)
 			if got.Outcome != test.outcome || got.Reason != test.reason || test.status != "" && got.ProviderStatus != test.status {
 				t.Errorf("got %+v, want %v, %s, %s", got, test.outcome, test.reason, test.status)
 			}
@@ -186,14 +185,14 @@ func TestSender_Numbers(t *testing.T) {
 func TestSender_Check(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	if err := openAs(t, config(s)).Check(t.Context()); err != nil {
+	if err := openAs(t, simulatedAccount(s)).Check(t.Context()); err != nil {
 		t.Error(err)
 	}
 	for want, edit := range map[string]func(*sms.Config){
 		"401 20003": func(c *sms.Config) { c.AuthToken = "not-the-token" },
 		"refused":   func(c *sms.Config) { c.Endpoint = "http://127.0.0.1:1" },
 	} {
-		c := config(s)
+		c := simulatedAccount(s)
 		edit(&c)
 		if err := openAs(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), c.AuthToken) {
 			t.Errorf("got %v, want %s in it", err, want)
@@ -201,7 +200,7 @@ func TestSender_Check(t *testing.T) {
 	}
 	suspended := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"status":"suspended"}`) }))
 	t.Cleanup(suspended.Close)
-	c := config(s)
+	c := simulatedAccount(s)
 	c.Endpoint = suspended.URL
 	if err := openAs(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), `"suspended"`) {
 		t.Errorf("got %v, want it to say that the account is suspended", err)

@@ -46,16 +46,16 @@ var number = regexp.MustCompile(`^\+[1-9][0-9]{6,14}$`)
 func (Kind) CheckAddress(a notifier.Address) error {
 	switch {
 	case a.Value == "":
-		return invalid("number", "a number is required, such as +15555550100")
+		return invalidField("number", "a number is required, such as +15555550100")
 	case !number.MatchString(spelling.Number(a.Value)):
-		return invalid("number", "invalid phone number: must be in E.164 format (+ and 7 to 15 digits, country code first), such as +15555550100")
+		return invalidField("number", "invalid phone number: must be in E.164 format (+ and 7 to 15 digits, country code first), such as +15555550100")
 	case a.Secret != "":
-		return invalid("secret", "must be omitted for a phone number")
+		return invalidField("secret", "must be omitted for a phone number")
 	}
 	return nil
 }
 
-func invalid(field, message string) error {
+func invalidField(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }
 
@@ -71,26 +71,26 @@ type content struct {
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	for name := range fields {
 		if name != "text" {
-			return nil, failed(name, "unknown SMS field: only text is allowed")
+			return nil, templateError(name, "unknown SMS field: only text is allowed")
 		}
 	}
 	text, ok := fields["text"].(string)
 	switch {
 	case !ok || strings.TrimSpace(text) == "":
-		return nil, failed("text", "must be a non-empty string")
+		return nil, templateError("text", "must be a non-empty string")
 	case !utf8.ValidString(text):
-		return nil, failed("text", "must be valid UTF-8")
-	case strings.ContainsFunc(text, forbidden):
-		return nil, failed("text", "must not contain control characters other than line breaks and tabs")
+		return nil, templateError("text", "must be valid UTF-8")
+	case strings.ContainsFunc(text, isForbiddenRune):
+		return nil, templateError("text", "must not contain control characters other than line breaks and tabs")
 	}
-	text = tidy(text)
+	text = normalizeText(text)
 	c := content{Text: text}
-	c.Encoding, c.Segments = segments(text)
+	c.Encoding, c.Segments = countSegments(text)
 	if c.Segments > maxSegments {
 		return nil, &notifier.Error{
 			Code: notifier.CodePayloadTooLarge,
 			Message: fmt.Sprintf("the text needs %d segments in %s; at most %d are allowed: %s",
-				c.Segments, c.Encoding, maxSegments, room(c.Encoding)),
+				c.Segments, c.Encoding, maxSegments, describeLimit(c.Encoding)),
 			Details: map[string]any{"channel": string(notifier.ChannelSMS), "size": c.Segments, "limit": maxSegments},
 		}
 	}
@@ -103,18 +103,18 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-// room describes an encoding's character limit for an error message.
-func room(encoding string) string {
+// describeLimit describes an encoding's character limit for an error message.
+func describeLimit(encoding string) string {
 	if encoding == gsm7 {
 		return fmt.Sprintf("%d characters, of which ^ { } \\ [ ~ ] | € count twice", maxSegments*gsm7Long)
 	}
 	return fmt.Sprintf("%d characters, because the text has a character outside the GSM alphabet, such as a typographic quote or an emoji (which counts twice)", maxSegments*ucs2Long)
 }
 
-func forbidden(r rune) bool {
+func isForbiddenRune(r rune) bool {
 	return unicode.IsControl(r) && r != '\n' && r != '\r' && r != '\t'
 }
 
-func failed(field, message string) error {
+func templateError(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message}
 }

@@ -63,7 +63,7 @@ func TestKind_Prepare(t *testing.T) {
 	}
 }
 
-// One sign that nobody sees must not make two messages of one.
+// An invisible character must not split an SMS into two segments.
 func TestKind_PrepareTidies(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -103,7 +103,7 @@ func TestKind_PrepareTidies(t *testing.T) {
 	}
 }
 
-// The limit lies at the exact character, whatever it is written in.
+// The length limit is exact in every encoding.
 func TestKind_PrepareLimit(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -140,10 +140,10 @@ func FuzzPrepare(f *testing.F) {
 			return
 		}
 		var c content
-		if err := json.Unmarshal(b, &c); err != nil || c.Text != tidy(text) || tidy(c.Text) != c.Text {
+		if err := json.Unmarshal(b, &c); err != nil || c.Text != normalizeText(text) || normalizeText(c.Text) != c.Text {
 			t.Errorf("%q: stored as %q, %v", text, c.Text, err)
 		}
-		// Ten segments are within the other limit, 1,600 characters, however one counts.
+		// Ten segments never exceed Twilio's limit of 1,600 characters.
 		if n := len(text); c.Encoding == gsm7 && n > 2*1600 || len([]rune(text)) > 1600 {
 			t.Errorf("%d bytes passed", n)
 		}

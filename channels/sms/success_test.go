@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/channels/sms"
 )
 
-func TestSender_EveryFormOfAYes(t *testing.T) {
+func TestSender_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	for name, body := range map[string]string{
 		"as Twilio writes it": `{"sid":"SM0123456789abcdef0123456789abcdef","status":"queued","error_code":null,"num_segments":"1"}`,

@@ -21,8 +21,8 @@ var (
 	_ channels.LiveChecker = (*sms.Sender)(nil)
 )
 
-// config is an account at a simulated provider.
-func config(s *simulate.Server) sms.Config {
+// simulatedAccount returns the configuration of an account at the simulator.
+func simulatedAccount(s *simulate.Server) sms.Config {
 	f := s.Files()
 	return sms.Config{
 		AccountConfig: channels.AccountConfig{Endpoint: s.HTTPURL(), TrustEndpoint: true, AllowPrivate: true},
@@ -30,7 +30,9 @@ func config(s *simulate.Server) sms.Config {
 	}
 }
 
-func open(t *testing.T, s *simulate.Server) channels.Channel { return openAs(t, config(s)) }
+func openSender(t *testing.T, s *simulate.Server) channels.Channel {
+	return openAs(t, simulatedAccount(s))
+}
 
 func openAs(t *testing.T, c sms.Config) *sms.Sender {
 	t.Helper()
@@ -41,7 +43,7 @@ func openAs(t *testing.T, c sms.Config) *sms.Sender {
 	return sender
 }
 
-func address(_ *simulate.Server, n int) notifier.Address {
+func testAddress(_ *simulate.Server, n int) notifier.Address {
 	return notifier.Address{Value: fmt.Sprintf("+1555555%04d", n)}
 }
 
@@ -94,8 +96,8 @@ func TestChannel(t *testing.T) {
 	}
 	channelstest.Run(t, channelstest.Subject{
 		Kind:    sms.Kind{},
-		Open:    open,
-		Address: address,
+		Open:    openSender,
+		Address: testAddress,
 		Fields:  map[string]any{"text": "Votre code : 123 <b>1 & 2</b> = 3 + 4% 🎉" + strings.Repeat("é", 200)},
 		Cases:   cases,
 		Answers: sms.Answers(),
@@ -111,7 +113,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	cfg := config(s)
+	cfg := simulatedAccount(s)
 	cfg.TrustEndpoint = false
 	sender, err := sms.New(cfg)
 	if err != nil {
@@ -122,7 +124,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &notifier.Delivery{Address: address(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
+	d := &notifier.Delivery{Address: testAddress(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
 	for _, test := range []struct {
 		fault simulate.Fault
 		want  notifier.Outcome

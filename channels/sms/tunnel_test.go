@@ -12,14 +12,14 @@ import (
 func TestLookup_ThroughAProxy(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	d, since := delivery(t, "+15555550100", "Code 123"), time.Now()
-	attempt(t, openAs(t, config(s)), d, 1)
+	d, since := newDelivery(t, "+15555550100", "Code 123"), time.Now()
+	sendAttempt(t, openAs(t, simulatedAccount(s)), d, 1)
 
 	addr := strings.TrimPrefix(s.HTTPURL(), "http://")
 	handler := &tunneltest.Proxy{Routes: map[string]string{addr: addr}}
 	proxy := httptest.NewServer(handler)
 	defer proxy.Close()
-	cfg := config(s)
+	cfg := simulatedAccount(s)
 	cfg.Proxy = proxy.URL
 	if found, err := openAs(t, cfg).Lookup(t.Context(), d, since); err != nil || !found.Sent || len(handler.Targets()) == 0 {
 		t.Errorf("got %+v, %v after CONNECT to %v; want the message found through the proxy", found, err, handler.Targets())

@@ -100,8 +100,8 @@ func (c Config) checkLookup() *channels.FieldError {
 	return nil
 }
 
-// keys returns the decoded secrets of a valid configuration.
-func (c Config) keys() (map[string][][]byte, error) {
+// decodeSecrets returns the decoded secrets of a valid configuration.
+func (c Config) decodeSecrets() (map[string][][]byte, error) {
 	keys := make(map[string][][]byte, len(c.Secrets))
 	for name, secrets := range c.Secrets {
 		for _, s := range secrets {

@@ -7,10 +7,10 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 )
 
-// Answers is the table of answers, for the suite to play.
+// Answers returns a conformance case for each response rule.
 func Answers() []channelstest.Case {
 	var cases []channelstest.Case
-	for _, row := range answers {
+	for _, row := range responseRules {
 		cases = append(cases, channelstest.Answer(row.status, "",
 			channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: fmt.Sprint(row.status)}))
 	}

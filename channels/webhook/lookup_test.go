@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// A receiver that took a webhook and whose answer was lost says so when asked.
+// A lookup finds a webhook whose response was lost.
 func TestLookup_AfterALostReply(t *testing.T) {
 	t.Parallel()
 	sim, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
@@ -42,12 +42,12 @@ func TestLookup_AfterALostReply(t *testing.T) {
 	}
 }
 
-func TestLookup_EveryFormOfAYes(t *testing.T) {
+func TestLookup_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	for _, status := range []int{200, 203, 204, 206} {
 		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		t.Cleanup(receiver.Close)
-		cfg := private()
+		cfg := loopbackConfig()
 		cfg.LookupURL = receiver.URL + "/{id}"
 		if f, err := newSender(t, cfg).Lookup(t.Context(), &notifier.Delivery{EffectKey: "e"}, time.Now()); err != nil || !f.Sent {
 			t.Errorf("%d: got %+v, %v; want that it was sent", status, f, err)
@@ -55,7 +55,7 @@ func TestLookup_EveryFormOfAYes(t *testing.T) {
 	}
 }
 
-func TestLookup_NoAnswer(t *testing.T) {
+func TestLookup_NoResponse(t *testing.T) {
 	t.Parallel()
 	d := &notifier.Delivery{EffectKey: "e"}
 	for status, want := range map[int]string{500: "returned 500", 302: "returned 302", 401: "returned 401"} {
@@ -64,7 +64,7 @@ func TestLookup_NoAnswer(t *testing.T) {
 			w.WriteHeader(status)
 		}))
 		t.Cleanup(receiver.Close)
-		s, err := New(Config{Secrets: map[string][]string{"default": {secret(1)}},
+		s, err := New(Config{Secrets: map[string][]string{"default": {testSecret(1)}},
 			AccountConfig: channels.AccountConfig{AllowPrivate: true}, LookupURL: receiver.URL + "/{id}"})
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +74,7 @@ func TestLookup_NoAnswer(t *testing.T) {
 			t.Errorf("%d: got %+v, %v; want %q", status, f, err, want)
 		}
 	}
-	s, err := New(Config{Secrets: map[string][]string{"default": {secret(1)}}})
+	s, err := New(Config{Secrets: map[string][]string{"default": {testSecret(1)}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,10 +84,10 @@ func TestLookup_NoAnswer(t *testing.T) {
 	}
 }
 
-// The URL may hold a secret, and the error goes into the log.
+// The error is logged, so it must omit the URL, which may contain a secret.
 func TestLookup_ErrorWithoutTheURL(t *testing.T) {
 	t.Parallel()
-	s, err := New(Config{Secrets: map[string][]string{"default": {secret(1)}},
+	s, err := New(Config{Secrets: map[string][]string{"default": {testSecret(1)}},
 		AccountConfig: channels.AccountConfig{AllowPrivate: true}, LookupURL: "http://127.0.0.1:1/{id}?token=abc"})
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestConfig_LookupURL(t *testing.T) {
 		"https://example.com/effects": "no ID placeholder", "example.com/{id}": "not a URL", "http://example.com/{id}": "must use https",
 		"https://u:p@example.com/{id}": "credentials", "https://example.com:99999/{id}": "invalid port", "ftp://example.com/{id}": "not a URL",
 	} {
-		wrong := Config{Secrets: map[string][]string{"default": {secret(1)}}, LookupURL: url}.Validate()
+		wrong := Config{Secrets: map[string][]string{"default": {testSecret(1)}}, LookupURL: url}.Validate()
 		switch {
 		case want == "" && len(wrong) == 0:
 		case len(wrong) == 1 && want != "" && wrong[0].Field == "lookup_url" && strings.Contains(wrong[0].Message, want):

@@ -10,19 +10,17 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// answer maps a response to an outcome.
-type answer struct {
+// responseRule maps a response to an outcome.
+type responseRule struct {
 	status  int
 	outcome notifier.Outcome
 	reason  notifier.Reason
 }
 
-// answers lists the statuses with special handling; byStatus handles the rest. See
+// responseRules lists the statuses with special handling; channels.ClassifyStatus handles the rest. See
 // RFC 9110 section 15 and:
 // https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
-var answers = [...]answer{
-	// The receiver timed out, possibly after processing the request.
-	{http.StatusRequestTimeout, notifier.OutcomeUnknown, notifier.ReasonProviderError},
+var responseRules = [...]responseRule{
 	// Receivers that support idempotency keys return 409 while still processing an
 	// earlier attempt.
 	{http.StatusConflict, notifier.OutcomeUnknown, notifier.ReasonProviderError},
@@ -36,44 +34,29 @@ var answers = [...]answer{
 	{http.StatusTooManyRequests, notifier.OutcomeNotSent, notifier.ReasonThrottled},
 }
 
-// byStatus classifies an HTTP status by its first digit. A redirect counts as a
-// rejection, because redirects are not followed and the webhook URL must be updated. A
-// 5xx is an unknown outcome, because a gateway can return it after the receiver has
-// processed the request.
-func byStatus(status int) (notifier.Outcome, notifier.Reason) {
-	switch {
-	case status >= 200 && status < 300:
-		return notifier.OutcomeSent, notifier.ReasonNone
-	case status >= 300 && status < 500:
-		return notifier.OutcomeRejected, notifier.ReasonRefused
-	default:
-		return notifier.OutcomeUnknown, notifier.ReasonProviderError
-	}
-}
-
-func find(status int) (notifier.Outcome, notifier.Reason) {
-	for _, row := range answers {
+func findRule(status int) (notifier.Outcome, notifier.Reason) {
+	for _, row := range responseRules {
 		if row.status == status {
 			return row.outcome, row.reason
 		}
 	}
-	return byStatus(status)
+	return channels.ClassifyStatus(status)
 }
 
 // checkFinal validates one entry of final_statuses, the list of HTTP statuses that are
 // never retried. Only statuses that count as rejections are allowed.
 func checkFinal(field string, status int) *channels.FieldError {
-	if outcome, _ := find(status); outcome == notifier.OutcomeRejected || outcome == notifier.OutcomeInvalidAddress {
+	if outcome, _ := findRule(status); outcome == notifier.OutcomeRejected || outcome == notifier.OutcomeInvalidAddress {
 		return nil
 	}
 	return channels.Wrong(field, "invalid status %d: must be between 300 and 499, except 408, 409, 425 and 429", status)
 }
 
-// read converts a webhook response to a result, ignoring its body. final lists the
+// classifyResponse converts a webhook response to a result, ignoring its body. final lists the
 // HTTP statuses that the account is configured never to retry.
-func read(a *channels.Answer, final []int, now time.Time) channels.Result {
+func classifyResponse(a *channels.Answer, final []int, now time.Time) channels.Result {
 	res := channels.Result{ProviderStatus: strconv.Itoa(a.Status)}
-	res.Outcome, res.Reason = find(a.Status)
+	res.Outcome, res.Reason = findRule(a.Status)
 	// Standard Webhooks recommends retrying non-2xx responses. A proxy may return 404
 	// or a redirect while the receiver is being deployed.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && !slices.Contains(final, a.Status)

@@ -38,7 +38,7 @@ func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	keys, err := cfg.keys()
+	keys, err := cfg.decodeSecrets()
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (s *Sender) Close() error {
 
 // Send makes at most one request and classifies the response.
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
-	req, refused := s.request(channels.WithGuard(ctx, c.Guard), c, time.Now())
+	req, refused := s.buildRequest(channels.WithGuard(ctx, c.Guard), c, time.Now())
 	if refused != nil {
 		return *refused
 	}
@@ -80,7 +80,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		resp.Body.Close()
 	}
 	if a := c.Guard.Answer(); a != nil {
-		return read(a, s.final, time.Now())
+		return classifyResponse(a, s.final, time.Now())
 	}
 	res := channels.TransportResult(err, c.Guard)
 	if res.Outcome == notifier.OutcomeNotSent && errors.Is(err, channels.ErrForbiddenAddress) {
@@ -99,9 +99,9 @@ func (s *Sender) CheckAddress(a notifier.Address) error {
 		Message: fmt.Sprintf("the account has no secret %q: must be one of %s", a.Secret, strings.Join(slices.Sorted(maps.Keys(s.keys)), ", "))}
 }
 
-// request builds the signed HTTP request for an attempt. If that is impossible, for
+// buildRequest builds the signed HTTP request for an attempt. If that is impossible, for
 // example because the URL is invalid, it returns a Result that describes the failure.
-func (s *Sender) request(ctx context.Context, c *channels.Call, now time.Time) (*http.Request, *channels.Result) {
+func (s *Sender) buildRequest(ctx context.Context, c *channels.Call, now time.Time) (*http.Request, *channels.Result) {
 	d := c.Delivery
 	name := d.Address.Secret
 	if name == "" {
@@ -115,14 +115,14 @@ func (s *Sender) request(ctx context.Context, c *channels.Call, now time.Time) (
 			ProviderStatus: fmt.Sprintf("the account has no secret %q", name)}
 	}
 	if err := (Kind{}).CheckAddress(d.Address); err != nil {
-		return nil, refuse(notifier.ReasonInvalidAddress, "invalid webhook URL")
+		return nil, localFailure(notifier.ReasonInvalidAddress, "invalid webhook URL")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, spelling.URL(d.Address.Value), bytes.NewReader(d.Content))
 	if err != nil {
-		return nil, refuse(notifier.ReasonInvalidAddress, "the address is not a URL")
+		return nil, localFailure(notifier.ReasonInvalidAddress, "the address is not a URL")
 	}
 	if req.URL.Scheme != "https" && !s.plain {
-		return nil, refuse(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true")
+		return nil, localFailure(notifier.ReasonForbiddenAddress, "the URL must use https unless the account sets allow_private: true")
 	}
 	if s.via != nil {
 		req.Host = req.URL.Host
@@ -160,6 +160,6 @@ func messageID(effectKey string) string {
 	return "msg_" + effectKey[:32]
 }
 
-func refuse(reason notifier.Reason, status string) *channels.Result {
+func localFailure(reason notifier.Reason, status string) *channels.Result {
 	return &channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: channels.ShortStatus(status)}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/channels/webhook"
 )
 
-func TestSender_EveryFormOfAYes(t *testing.T) {
+func TestSender_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	channelstest.TakesEveryYes(t, channelstest.Yes{
 		Kind: webhook.Kind{}, Fields: map[string]any{"body": map[string]any{"event": "paid"}}, Status: 200, Body: `{"ok":true}`,

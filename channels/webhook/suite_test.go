@@ -16,7 +16,7 @@ var (
 	_ channels.Channel = (*webhook.Sender)(nil)
 )
 
-func open(t *testing.T, s *simulate.Server) channels.Channel {
+func openSender(t *testing.T, s *simulate.Server) channels.Channel {
 	t.Helper()
 	sender, err := webhook.New(webhook.Config{
 		AccountConfig: channels.AccountConfig{AllowPrivate: true},
@@ -28,7 +28,7 @@ func open(t *testing.T, s *simulate.Server) channels.Channel {
 	return sender
 }
 
-func address(s *simulate.Server, n int) notifier.Address {
+func testAddress(s *simulate.Server, n int) notifier.Address {
 	return notifier.Address{Value: fmt.Sprintf("%s/hooks/%d?v=1", s.HTTPURL(), n)}
 }
 
@@ -56,8 +56,8 @@ func TestChannel(t *testing.T) {
 	)
 	channelstest.Run(t, channelstest.Subject{
 		Kind:    webhook.Kind{},
-		Open:    open,
-		Address: address,
+		Open:    openSender,
+		Address: testAddress,
 		Fields:  map[string]any{"body": map[string]any{"event": "paid", "note": "<b>1 & 2</b> 🎉"}},
 		Cases:   cases,
 		Answers: webhook.Answers(),

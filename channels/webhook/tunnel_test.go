@@ -18,7 +18,7 @@ func TestLookup_ThroughAProxy(t *testing.T) {
 	lookup := func(handler http.Handler) (bool, error) {
 		proxy := httptest.NewServer(handler)
 		defer proxy.Close()
-		cfg := private()
+		cfg := loopbackConfig()
 		cfg.LookupURL, cfg.Proxy = receiver.URL+"/{id}", proxy.URL
 		found, err := newSender(t, cfg).Lookup(t.Context(), &notifier.Delivery{EffectKey: "e"}, time.Now())
 		return found.Sent, err

@@ -48,30 +48,30 @@ func (Kind) SendTimeout() time.Duration {
 func (Kind) CheckAddress(a notifier.Address) error {
 	address := spelling.URL(a.Value)
 	if address == "" {
-		return invalid("a URL is required")
+		return invalidField("a URL is required")
 	}
 	if len(address) > maxURLBytes {
-		return invalid(fmt.Sprintf("the URL has %d bytes; at most %d are allowed", len(address), maxURLBytes))
+		return invalidField(fmt.Sprintf("the URL has %d bytes; at most %d are allowed", len(address), maxURLBytes))
 	}
 	if strings.TrimFunc(address, func(r rune) bool { return r > 0x20 && r < 0x7f }) != "" {
-		return invalid("the URL must be printable ASCII after the host: percent-encode other characters")
+		return invalidField("the URL must be printable ASCII after the host: percent-encode other characters")
 	}
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Opaque != "" || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http"):
-		return invalid("must be an http or https URL such as https://example.com/hook")
+		return invalidField("must be an http or https URL such as https://example.com/hook")
 	case u.User != nil:
-		return invalid("the URL must not contain a username or password")
+		return invalidField("the URL must not contain a username or password")
 	case u.Fragment != "":
-		return invalid("the URL must not contain a fragment")
+		return invalidField("the URL must not contain a fragment")
 	}
 	if !serverurl.PortExists(u.Port()) {
-		return invalid(fmt.Sprintf("invalid port %q: must be between 1 and 65535", u.Port()))
+		return invalidField(fmt.Sprintf("invalid port %q: must be between 1 and 65535", u.Port()))
 	}
 	return nil
 }
 
-func invalid(message string) error {
+func invalidField(message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: "url", Message: message}
 }
 
@@ -80,18 +80,18 @@ func invalid(message string) error {
 func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	for name := range fields {
 		if name != "body" {
-			return nil, failed(name, "unknown webhook field: only body is allowed", nil)
+			return nil, templateError(name, "unknown webhook field: only body is allowed", nil)
 		}
 	}
 	body, ok := fields["body"]
 	if !ok || body == nil {
-		return nil, failed("body", "a webhook body is required", nil)
+		return nil, templateError("body", "a webhook body is required", nil)
 	}
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(body); err != nil {
-		return nil, failed("body", "cannot be encoded as JSON", err)
+		return nil, templateError("body", "cannot be encoded as JSON", err)
 	}
 	content := bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 	if len(content) > maxBodyBytes {
@@ -104,6 +104,6 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	return content, nil
 }
 
-func failed(field, message string, err error) error {
+func templateError(field, message string, err error) error {
 	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: field, Message: message, Err: err}
 }

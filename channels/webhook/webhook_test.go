@@ -21,7 +21,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-func secret(b byte) string {
+func testSecret(b byte) string {
 	return "whsec_" + base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{b}, 32))
 }
 
@@ -88,17 +88,17 @@ func TestConfig_Validate(t *testing.T) {
 		cfg    Config
 		fields []string
 	}{
-		{"good", Config{Secrets: map[string][]string{"default": {secret(1), secret(2)}, "other": {secret(3)}}}, nil},
+		{"good", Config{Secrets: map[string][]string{"default": {testSecret(1), testSecret(2)}, "other": {testSecret(3)}}}, nil},
 		{"none", Config{}, []string{"secrets.default"}},
-		{"no default", Config{Secrets: map[string][]string{"other": {secret(1)}}}, []string{"secrets.default"}},
-		{"bad ones", Config{Secrets: map[string][]string{"a": {}, "default": {"hunter2", "whsec_hunter2", short, secret(1), long}}},
+		{"no default", Config{Secrets: map[string][]string{"other": {testSecret(1)}}}, []string{"secrets.default"}},
+		{"bad ones", Config{Secrets: map[string][]string{"a": {}, "default": {"hunter2", "whsec_hunter2", short, testSecret(1), long}}},
 			[]string{"secrets.a", "secrets.default[0]", "secrets.default[1]", "secrets.default[2]", "secrets.default[4]"}},
-		{"endpoint", Config{AccountConfig: channels.AccountConfig{Endpoint: "https://proxy.example.com/path"}, Secrets: map[string][]string{"default": {secret(1)}}},
+		{"endpoint", Config{AccountConfig: channels.AccountConfig{Endpoint: "https://proxy.example.com/path"}, Secrets: map[string][]string{"default": {testSecret(1)}}},
 			[]string{"endpoint"}},
-		{"common field", Config{AccountConfig: channels.AccountConfig{RetryBudget: new(1.1)}, Secrets: map[string][]string{"default": {secret(1)}}},
+		{"common field", Config{AccountConfig: channels.AccountConfig{RetryBudget: new(1.1)}, Secrets: map[string][]string{"default": {testSecret(1)}}},
 			[]string{"retry_budget"}},
-		{"final statuses", Config{FinalStatuses: []int{300, 404, 410, 413, 499}, Secrets: map[string][]string{"default": {secret(1)}}}, nil},
-		{"statuses that refuse nothing", Config{FinalStatuses: []int{0, 204, 404, 408, 409, 425, 429, 500}, Secrets: map[string][]string{"default": {secret(1)}}},
+		{"final statuses", Config{FinalStatuses: []int{300, 404, 410, 413, 499}, Secrets: map[string][]string{"default": {testSecret(1)}}}, nil},
+		{"statuses that refuse nothing", Config{FinalStatuses: []int{0, 204, 404, 408, 409, 425, 429, 500}, Secrets: map[string][]string{"default": {testSecret(1)}}},
 			[]string{"final_statuses[0]", "final_statuses[1]", "final_statuses[3]", "final_statuses[4]", "final_statuses[5]", "final_statuses[6]", "final_statuses[7]"}},
 	} {
 		var fields []string
@@ -117,7 +117,7 @@ func TestConfig_Validate(t *testing.T) {
 	}
 }
 
-// receiver is a loopback server that keeps what it was sent.
+// receiver is a loopback server that records its requests.
 type receiver struct {
 	*httptest.Server
 	mu       sync.Mutex
@@ -125,7 +125,7 @@ type receiver struct {
 	bodies   [][]byte
 }
 
-func receive(t *testing.T, answer http.HandlerFunc) *receiver {
+func startReceiver(t *testing.T, answer http.HandlerFunc) *receiver {
 	t.Helper()
 	r := &receiver{}
 	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -152,10 +152,10 @@ func newSender(t *testing.T, cfg Config) *Sender {
 	return s
 }
 
-func private() Config {
+func loopbackConfig() Config {
 	return Config{
 		AccountConfig: channels.AccountConfig{AllowPrivate: true},
-		Secrets:       map[string][]string{"default": {secret(1), secret(2)}, "other": {secret(3)}},
+		Secrets:       map[string][]string{"default": {testSecret(1), testSecret(2)}, "other": {testSecret(3)}},
 	}
 }
 
@@ -175,7 +175,7 @@ func send(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.R
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: fence, Guard: &channels.Guard{}})
 }
 
-func verifies(t *testing.T, secret string, body []byte, h http.Header) bool {
+func signatureIsValid(t *testing.T, secret string, body []byte, h http.Header) bool {
 	t.Helper()
 	hook, err := standardwebhooks.NewWebhook(secret)
 	if err != nil {
@@ -186,8 +186,8 @@ func verifies(t *testing.T, secret string, body []byte, h http.Header) bool {
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
-	r := receive(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
-	s := newSender(t, private())
+	r := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
+	s := newSender(t, loopbackConfig())
 	d := newDelivery(r.URL + "/hook?a=b")
 	if got, want := send(t, s, d, 7), (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "202"}); got != want {
 		t.Fatalf("got %+v, want %+v", got, want)
@@ -209,24 +209,24 @@ func TestSender_Request(t *testing.T) {
 	if !bytes.Equal(r.bodies[0], d.Content) || r.requests[0].URL.RequestURI() != "/hook?a=b" || r.requests[0].Method != http.MethodPost {
 		t.Errorf("got %s %s with %s", r.requests[0].Method, r.requests[0].URL, r.bodies[0])
 	}
-	// While one secret replaces another, each of the two alone verifies.
+	// During a rotation, either secret verifies the request.
 	for b, want := range map[byte]bool{1: true, 2: true, 3: false, 4: false} {
-		if got := verifies(t, secret(b), r.bodies[0], h); got != want {
+		if got := signatureIsValid(t, testSecret(b), r.bodies[0], h); got != want {
 			t.Errorf("secret %d: verified %v, want %v", b, got, want)
 		}
-		if got := verifies(t, secret(b), r.bodies[1], r.requests[1].Header); got != (b == 3) {
+		if got := signatureIsValid(t, testSecret(b), r.bodies[1], r.requests[1].Header); got != (b == 3) {
 			t.Errorf("secret %d for an address that names another: verified %v", b, got)
 		}
 	}
-	if verifies(t, secret(1), append(r.bodies[0], ' '), h) {
+	if signatureIsValid(t, testSecret(1), append(r.bodies[0], ' '), h) {
 		t.Error("another body verified")
 	}
 }
 
 func TestSender_Endpoint(t *testing.T) {
 	t.Parallel()
-	r := receive(t, func(http.ResponseWriter, *http.Request) {})
-	cfg := private()
+	r := startReceiver(t, func(http.ResponseWriter, *http.Request) {})
+	cfg := loopbackConfig()
 	cfg.Endpoint = r.URL + "/"
 	s := newSender(t, cfg)
 	if got := send(t, s, newDelivery("https://shop.example.com/hook?a=b"), 1); got.Outcome != notifier.OutcomeSent {
@@ -237,12 +237,12 @@ func TestSender_Endpoint(t *testing.T) {
 	}
 }
 
-// What an account on the public internet does not connect to has received nothing.
+// A private address is blocked before anything is sent.
 func TestSender_ForbiddenAddress(t *testing.T) {
 	t.Parallel()
-	r := receive(t, func(http.ResponseWriter, *http.Request) { t.Error("a request arrived") })
+	r := startReceiver(t, func(http.ResponseWriter, *http.Request) { t.Error("a request arrived") })
 	port := r.URL[strings.LastIndex(r.URL, ":"):]
-	cfg := private()
+	cfg := loopbackConfig()
 	cfg.AllowPrivate = false
 	s := newSender(t, cfg)
 	for _, url := range []string{"https://127.0.0.1" + port, "https://localhost" + port + "/hook", "https://[::1]" + port, "https://[::ffff:127.0.0.1]" + port,
@@ -256,7 +256,7 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 
 func TestSender_CannotBeMade(t *testing.T) {
 	t.Parallel()
-	s := newSender(t, private())
+	s := newSender(t, loopbackConfig())
 	d := newDelivery("https://example.com")
 	d.Address.Secret = "unheard-of"
 	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || !got.AddressOnly || !strings.Contains(got.ProviderStatus, "unheard-of") {
@@ -280,7 +280,7 @@ func TestRead(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for status := 200; status < 600; status++ {
-		got := read(&channels.Answer{Status: status, Header: http.Header{"Retry-After": {"9"}}}, []int{404, 410}, now)
+		got := classifyResponse(&channels.Answer{Status: status, Header: http.Header{"Retry-After": {"9"}}}, []int{404, 410}, now)
 		want := channels.Result{ProviderStatus: fmt.Sprint(status), RetryAfter: 9 * time.Second}
 		switch {
 		case status < 300:

@@ -42,7 +42,7 @@ func (c Config) Validate() []*channels.FieldError {
 	}
 	if c.VAPIDPrivateKey == "" {
 		wrong = append(wrong, channels.Wrong("vapid_private_key", "is required: 32 bytes in base64url, such as file:vapid.key"))
-	} else if _, err := c.key(); err != nil {
+	} else if _, err := c.loadKey(); err != nil {
 		wrong = append(wrong, channels.Wrong("vapid_private_key", "%v", err))
 	}
 	if !isSubject(c.Subject) {
@@ -96,7 +96,7 @@ func notAKey(s string) error {
 	return errKey
 }
 
-func (c Config) key() (*ecdh.PrivateKey, error) {
+func (c Config) loadKey() (*ecdh.PrivateKey, error) {
 	raw, err := decodeKey(c.VAPIDPrivateKey)
 	if err != nil {
 		return nil, notAKey(c.VAPIDPrivateKey)
@@ -114,7 +114,7 @@ func (c Config) key() (*ecdh.PrivateKey, error) {
 // PublicKey returns the VAPID public key in base64url. Web pages pass it to
 // pushManager.subscribe as applicationServerKey.
 func (c Config) PublicKey() (string, error) {
-	key, err := c.key()
+	key, err := c.loadKey()
 	if err != nil {
 		return "", err
 	}

@@ -42,7 +42,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := check(m, fields); err != nil {
+	if err := checkMessage(m, fields); err != nil {
 		return nil, err
 	}
 	content, err := push.EncodeWith(message{m.Badge, m.Body, m.Data, m.Image, m.Subtitle, m.Title, m.URL}, m.Options[pushoptions.WebPush])
@@ -70,17 +70,17 @@ func (Kind) Doubt(fields map[string]any) string {
 	return "the push has no visible content, so Safari revokes the site's permission and other browsers show a default notification: add a title or a body"
 }
 
-// plaintext returns the JSON to encrypt: the stored content plus a deduplication ID
+// buildPlaintext returns the JSON to encrypt: the stored content plus a deduplication ID
 // ("id") and a collapse ID ("tag"). The result is the same in every attempt. plaintext
 // returns false if the content is invalid or too large.
-func plaintext(d *notifier.Delivery) ([]byte, bool) {
+func buildPlaintext(d *notifier.Delivery) ([]byte, bool) {
 	open, ok := bytes.CutSuffix(d.Content, []byte("}"))
 	if !ok || len(open) < 2 || open[0] != '{' || !json.Valid(d.Content) {
 		return nil, false
 	}
 	b := make([]byte, 0, len(d.Content)+idsBytes)
 	b = append(append(append(b, open...), beforeID...), notifier.UUID(d.EffectKey)...)
-	b = append(append(append(b, beforeTag...), topic(d)...), afterTag...)
+	b = append(append(append(b, beforeTag...), topicHeader(d)...), afterTag...)
 	return b, len(b) <= maxPlaintext
 }
 
@@ -95,9 +95,9 @@ type message struct {
 	URL      string         `json:"url,omitempty"`
 }
 
-// check rejects an empty push. It also rejects a push that is meant to be displayed,
+// checkMessage rejects an empty push. It also rejects a push that is meant to be displayed,
 // such as one with an image, but has no title or body.
-func check(m *push.Message, fields map[string]any) error {
+func checkMessage(m *push.Message, fields map[string]any) error {
 	silent, err := m.Silent(fields, "title", "body", "subtitle", "image", pushoptions.WebPush)
 	if err == nil && silent && m.Badge == nil && len(m.Data) == 0 {
 		err = push.Failed("body", "the push notification is empty: set title, body, badge or data", nil)

@@ -8,12 +8,12 @@ import (
 	"github.com/notifier/notifier/channels/channelstest"
 )
 
-// Answers is the table of answers, for the suite to play.
+// Answers returns a conformance case for each response rule.
 func Answers() []channelstest.Case {
-	// What the services say where a row looks for a word.
+	// Real response bodies for the rules that match a substring.
 	said := map[string]string{"vapid": "VapidPkHashMismatch", "jwt": "invalid JWT provided", "unauthorized": "UnauthorizedRegistration"}
 	var cases []channelstest.Case
-	for _, row := range answers {
+	for _, row := range responseRules {
 		reason := said[row.words]
 		if row.errno != 0 {
 			reason = fmt.Sprint(row.errno)

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// subscribe asks the simulator as a page would ask its browser.
-func subscribe(t *testing.T, s *simulate.Server, body string) push.Subscription {
+// subscribeBrowser creates a subscription at the simulator.
+func subscribeBrowser(t *testing.T, s *simulate.Server, body string) push.Subscription {
 	t.Helper()
 	resp, err := http.Post(s.HTTPURL()+"/_simulate/webpush/subscribe", "application/json", bytes.NewReader([]byte(body)))
 	if err != nil {
@@ -26,17 +26,17 @@ func subscribe(t *testing.T, s *simulate.Server, body string) push.Subscription 
 	return sub
 }
 
-// A library with default settings, its padding included, gets its message
-// through to a browser, and is refused for what browsers would not forgive.
+// The simulator accepts a message from a library with default settings and padding, and rejects
+// those that browsers would.
 func TestSimulator_LibraryOfDefaultSettings(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
+	sim := startSimulator(t)
 	private, public, err := push.GenerateVAPIDKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
 	options := push.Options{Subscriber: "ops@example.com", VAPIDPrivateKey: private, VAPIDPublicKey: public, TTL: 60, Topic: "order-42"}
-	sub := subscribe(t, sim, `{"name": "ann", "direct": true, "applicationServerKey": "`+public+`"}`)
+	sub := subscribeBrowser(t, sim, `{"name": "ann", "direct": true, "applicationServerKey": "`+public+`"}`)
 	for name, test := range map[string]struct {
 		edit   func(*push.Options, *push.Subscription)
 		status int
@@ -50,7 +50,7 @@ func TestSimulator_LibraryOfDefaultSettings(t *testing.T) {
 		"topic too long": {func(o *push.Options, _ *push.Subscription) { o.Topic = "order-42-order-42-order-42-order-42" }, 400},
 		"too large":      {func(o *push.Options, _ *push.Subscription) { o.RecordSize = 4097 }, 413},
 		"other browser": {func(_ *push.Options, s *push.Subscription) {
-			s.Keys = subscribe(t, sim, `{"name": "bob"}`).Keys
+			s.Keys = subscribeBrowser(t, sim, `{"name": "bob"}`).Keys
 		}, 400},
 		"unknown": {func(_ *push.Options, s *push.Subscription) { s.Endpoint += "x" }, 404},
 	} {

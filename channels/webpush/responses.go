@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// answer maps a response to an outcome.
-type answer struct {
+// responseRule maps a response to an outcome.
+type responseRule struct {
 	status int
 	// errno is the error number in a response from Mozilla's push service. Zero matches
 	// any response.
@@ -33,14 +33,14 @@ const (
 	notSent  = notifier.OutcomeNotSent
 )
 
-// answers maps push service responses to outcomes. The first matching row applies, and
+// responseRules maps push service responses to outcomes. The first matching row applies, and
 // other responses are classified by HTTP status alone. Google does not document its
 // errors, so those rows are based on user reports. The other rows follow RFC 8030, RFC
 // 8292 and these pages:
 // https://mozilla-services.github.io/autopush-rs/errors.html
 // https://developer.apple.com/documentation/usernotifications/sending-web-push-notifications-in-web-apps-and-browsers
 // https://learn.microsoft.com/en-us/windows/apps/design/shell/tiles-and-notifications/push-request-response-headers
-var answers = [...]answer{
+var responseRules = [...]responseRule{
 	// The push service accepted the message (RFC 8030 sections 5 and 5.1). That does not
 	// guarantee that the browser displays it.
 	{201, 0, "", sent, notifier.ReasonNone},
@@ -92,34 +92,18 @@ var answers = [...]answer{
 	{503, 0, "", unknown, notifier.ReasonProviderError},
 }
 
-// byStatus classifies an HTTP status that has no specific rule. A redirect counts as a
-// rejection and is not followed, so the browser must create a new subscription.
-func byStatus(status int) (notifier.Outcome, notifier.Reason) {
-	switch {
-	case status >= 200 && status < 300:
-		return sent, notifier.ReasonNone
-	case status == http.StatusRequestTimeout:
-		// A proxy timed out and may have forwarded the request.
-		return unknown, notifier.ReasonProviderError
-	case status >= 300 && status < 500:
-		return rejected, notifier.ReasonRefused
-	default:
-		return unknown, notifier.ReasonProviderError
-	}
-}
-
-func find(status, errno int, body string) (notifier.Outcome, notifier.Reason) {
+func findRule(status, errno int, body string) (notifier.Outcome, notifier.Reason) {
 	body = strings.ToLower(body)
-	for _, a := range answers {
+	for _, a := range responseRules {
 		if a.status == status && (a.errno == 0 || a.errno == errno) && strings.Contains(body, a.words) {
 			return a.outcome, a.reason
 		}
 	}
-	return byStatus(status)
+	return channels.ClassifyStatus(status)
 }
 
-// read classifies a response. A truncated or non-JSON body is not an error.
-func read(a *channels.Answer, now time.Time) channels.Result {
+// classifyResponse classifies a response. A truncated or non-JSON body is not an error.
+func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	// Mozilla's push service describes errors in the errno and message fields. Apple's
 	// uses the reason field.
 	var body struct {
@@ -131,7 +115,7 @@ func read(a *channels.Answer, now time.Time) channels.Result {
 		body.Errno, body.Message, body.Reason = 0, "", ""
 	}
 	var res channels.Result
-	res.Outcome, res.Reason = find(a.Status, body.Errno, string(a.Body))
+	res.Outcome, res.Reason = findRule(a.Status, body.Errno, string(a.Body))
 	// The provider rejects invalid messages with 400. Other statuses suggest a proxy
 	// or routing problem, which may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest

@@ -43,7 +43,7 @@ func New(cfg Config) (*Sender, error) {
 	if wrong := cfg.Validate(); len(wrong) > 0 {
 		return nil, wrong[0]
 	}
-	key, err := cfg.key()
+	key, err := cfg.loadKey()
 	if err != nil {
 		return nil, fmt.Errorf("the VAPID key %w", err)
 	}
@@ -106,13 +106,13 @@ func (s *Sender) Check(context.Context) error {
 // Send makes at most one request and classifies the response.
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	d := c.Delivery
-	text, ok := plaintext(d)
+	text, ok := buildPlaintext(d)
 	if !ok {
-		return refuse(notifier.ReasonBadContent, "the stored content is not a push notification")
+		return localFailure(notifier.ReasonBadContent, "the stored content is not a push notification")
 	}
 	endpoint, err := readEndpoint(d.Address.Value)
 	if err != nil || (Kind{}).CheckAddress(d.Address) != nil {
-		return refuse(notifier.ReasonInvalidAddress, "the address is not a subscription")
+		return localFailure(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
 	resp, err := push.SendNotificationWithContext(channels.WithGuard(ctx, c.Guard), text,
 		&push.Subscription{Endpoint: endpoint.String(), Keys: push.Keys{Auth: urlKey(d.Address.Keys.Auth), P256dh: urlKey(d.Address.Keys.P256dh)}},
@@ -122,15 +122,15 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 			// every message to 4096 bytes.
 			RecordSize: uint32(len(text) + overhead),
 			Subscriber: s.subject, VAPIDPublicKey: s.public, VAPIDPrivateKey: s.private,
-			Topic: topic(d), TTL: ttl(d.ExpiresAt, time.Now()), Urgency: urgency(d.Lane.Priority),
+			Topic: topicHeader(d), TTL: ttlSeconds(d.ExpiresAt, time.Now()), Urgency: urgencyHeader(d.Lane.Priority),
 		})
 	if err == nil {
 		resp.Body.Close()
 	}
 	if a := c.Guard.Answer(); a != nil {
-		res := s.account.VerifyRejection(read(a, time.Now()), a, isServiceError)
+		res := s.account.VerifyRejection(classifyResponse(a, time.Now()), a, isServiceError)
 		if res.Reason == notifier.ReasonBadCredentials {
-			s.tokens.refused(endpoint.Scheme+"://"+endpoint.Host, time.Now())
+			s.tokens.evictRejected(endpoint.Scheme+"://"+endpoint.Host, time.Now())
 		}
 		return res
 	}
@@ -141,7 +141,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	return res
 }
 
-func refuse(reason notifier.Reason, status string) channels.Result {
+func localFailure(reason notifier.Reason, status string) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }
 
@@ -155,7 +155,7 @@ type outgoing struct {
 
 func (o outgoing) Do(req *http.Request) (*http.Response, error) {
 	req.Header.Set("User-Agent", "notifier")
-	o.tokens.use(req, time.Now())
+	o.tokens.setAuthorization(req, time.Now())
 	if o.via != nil {
 		req.Host = req.URL.Host
 		req.URL.Scheme, req.URL.Host = o.via.Scheme, o.via.Host
@@ -166,15 +166,15 @@ func (o outgoing) Do(req *http.Request) (*http.Response, error) {
 	return o.client.Do(req)
 }
 
-// ttl returns the seconds until expiry, up to maxTTL. Zero means deliver
+// ttlSeconds returns the seconds until expiry, up to maxTTL. Zero means deliver
 // immediately or discard (RFC 8030 section 5.2).
-func ttl(expires, now time.Time) int {
+func ttlSeconds(expires, now time.Time) int {
 	return int(min(max(expires.Sub(now), 0), maxTTL) / time.Second)
 }
 
-// urgency maps a priority to the Urgency header, which devices use to save battery
+// urgencyHeader maps a priority to the Urgency header, which devices use to save battery
 // (RFC 8030 section 5.3).
-func urgency(p notifier.Priority) push.Urgency {
+func urgencyHeader(p notifier.Priority) push.Urgency {
 	switch p {
 	case notifier.PriorityHigh:
 		return push.UrgencyHigh
@@ -189,10 +189,10 @@ func urgency(p notifier.Priority) push.Urgency {
 // (RFC 8030 section 5.4).
 const topicBytes = 32
 
-// topic returns the value of the Topic header: a 32-character base64url hash of the
+// topicHeader returns the value of the Topic header: a 32-character base64url hash of the
 // collapse ID. Hashing hides the ID from the push service, and satisfies Apple's
 // requirement that the value be valid base64.
-func topic(d *notifier.Delivery) string {
+func topicHeader(d *notifier.Delivery) string {
 	id := d.CollapseID
 	if id == "" {
 		id = d.EffectKey

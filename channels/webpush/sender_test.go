@@ -20,7 +20,7 @@ import (
 	"github.com/notifier/notifier/channels/webpush"
 )
 
-func start(t *testing.T) *simulate.Server {
+func startSimulator(t *testing.T) *simulate.Server {
 	t.Helper()
 	s, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -52,14 +52,14 @@ func send(t *testing.T, s *webpush.Sender, d *notifier.Delivery, fence int64) ch
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: fence, Guard: &channels.Guard{}})
 }
 
-// recorded is a request as it was on the wire.
+// recorded is a captured request.
 type recorded struct {
 	*http.Request
 	body []byte
 }
 
-// record passes requests on to the simulator and keeps them.
-func record(t *testing.T, s *simulate.Server) (url string, got func() []recorded) {
+// startRecorder starts a proxy to the simulator that captures requests.
+func startRecorder(t *testing.T, s *simulate.Server) (url string, got func() []recorded) {
 	t.Helper()
 	var mu sync.Mutex
 	var all []recorded
@@ -91,12 +91,12 @@ func record(t *testing.T, s *simulate.Server) (url string, got func() []recorded
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
-	cfg := config(sim)
+	sim := startSimulator(t)
+	cfg := simulatedAccount(sim)
 	var got func() []recorded
-	cfg.Endpoint, got = record(t, sim)
+	cfg.Endpoint, got = startRecorder(t, sim)
 	s := openWith(t, cfg)
-	d := newDelivery(t, address(sim, 1), fields())
+	d := newDelivery(t, testAddress(sim, 1), testFields())
 	for fence := range int64(2) {
 		r := send(t, s, d, fence+1)
 		if r.Outcome != notifier.OutcomeSent || r.ProviderStatus != "201" || !strings.Contains(r.ProviderID, "/m/") {
@@ -119,11 +119,12 @@ func TestSender_Request(t *testing.T) {
 	if want := "https://" + first.Host + first.URL.Path; want != d.Address.Value {
 		t.Errorf("the request went to %s, want %s", want, d.Address.Value)
 	}
-	// No padding: header, text with id and tag, tag of the cipher, delimiter.
+	// Without padding, the body is the header, the text with its ID and tag, the delimiter and the
+	// authentication tag.
 	if text := len(d.Content) + len(`,"id":"","tag":""`) + 36 + 32; len(first.body) != text+103 {
 		t.Errorf("the message has %d bytes for a text of %d, want 103 more", len(first.body), text)
 	}
-	// Encrypted anew, with the same text: a salt is never used twice.
+	// Each attempt encrypts the same text with a new salt.
 	if bytes.Equal(first.body[:16], second.body[:16]) || bytes.Equal(first.body[21:86], second.body[21:86]) {
 		t.Error("two attempts share a salt or a key")
 	}
@@ -135,7 +136,7 @@ func TestSender_Request(t *testing.T) {
 		effects[0].EffectKey != effects[1].EffectKey || effects[0].Account != "mailto:ops@example.com" {
 		t.Errorf("got %+v, want two effects of one text and id", effects)
 	}
-	// The browser had fetched neither: the second replaced the first.
+	// The second message replaced the first, which the browser had not fetched.
 	if inbox := sim.Inbox(); len(inbox) != 1 || inbox[0].Alerts != 2 || inbox[0].Title != "Your order <42> is on its way" {
 		t.Errorf("got %+v, want one message", inbox)
 	}
@@ -143,10 +144,10 @@ func TestSender_Request(t *testing.T) {
 
 func TestSender_TTLAndUrgency(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
-	cfg := config(sim)
+	sim := startSimulator(t)
+	cfg := simulatedAccount(sim)
 	var got func() []recorded
-	cfg.Endpoint, got = record(t, sim)
+	cfg.Endpoint, got = startRecorder(t, sim)
 	s := openWith(t, cfg)
 	for i, test := range []struct {
 		left      time.Duration
@@ -157,7 +158,7 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 		{500 * time.Millisecond, notifier.PriorityBulk, "0", "low"},
 		{365 * 24 * time.Hour, notifier.PriorityHigh, "2419200", "high"},
 	} {
-		d := newDelivery(t, address(sim, i), fields())
+		d := newDelivery(t, testAddress(sim, i), testFields())
 		d.ExpiresAt, d.Lane.Priority = time.Now().Add(test.left), test.priority
 		if r := send(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
 			t.Fatalf("got %+v, want sent", r)
@@ -169,19 +170,19 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 	}
 }
 
-// The longest message is 4096 bytes on the wire, whatever its letters are, and
-// a push service takes it.
+// The longest message is exactly 4096 encrypted bytes for any characters, and the push service
+// accepts it.
 func TestSender_LongestMessage(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
-	cfg := config(sim)
+	sim := startSimulator(t)
+	cfg := simulatedAccount(sim)
 	var got func() []recorded
-	cfg.Endpoint, got = record(t, sim)
+	cfg.Endpoint, got = startRecorder(t, sim)
 	s := openWith(t, cfg)
 	const room = 4096 - 103 - len(`{"title":"","id":"","tag":""}`) - 36 - 32
 	for i, letter := range []string{"x", "語", "🎉"} {
 		title := strings.Repeat(letter, room/len(letter)) + strings.Repeat("x", room%len(letter))
-		d := newDelivery(t, address(sim, i), map[string]any{"title": title})
+		d := newDelivery(t, testAddress(sim, i), map[string]any{"title": title})
 		if r := send(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
 			t.Fatalf("%s: got %+v, want sent", letter, r)
 		}
@@ -197,19 +198,19 @@ func TestSender_LongestMessage(t *testing.T) {
 	}
 }
 
-// What an account on the public internet does not connect to has received nothing.
+// A private address is blocked before anything is sent.
 func TestSender_ForbiddenAddress(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a request arrived") }))
 	t.Cleanup(server.Close)
 	port := server.URL[strings.LastIndex(server.URL, ":"):]
-	sim := start(t)
-	cfg := config(sim)
+	sim := startSimulator(t)
+	cfg := simulatedAccount(sim)
 	cfg.Endpoint, cfg.AllowPrivate = "", false
 	s := openWith(t, cfg)
 	for _, url := range []string{"https://127.0.0.1" + port, "https://localhost" + port + "/wpush", "https://[::1]" + port, "https://[::ffff:127.0.0.1]" + port,
 		"https://10.0.0.1", "https://169.254.169.254/latest"} {
-		d := newDelivery(t, notifier.Address{Value: url, Keys: address(sim, 1).Keys}, fields())
+		d := newDelivery(t, notifier.Address{Value: url, Keys: testAddress(sim, 1).Keys}, testFields())
 		got := send(t, s, d, 1)
 		if got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonForbiddenAddress || got.ProviderStatus == "" {
 			t.Errorf("%s: got %+v, want rejected, forbidden_address", url, got)
@@ -219,14 +220,14 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 
 func TestSender_CannotBeMade(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
-	s := openWith(t, config(sim))
-	d := newDelivery(t, address(sim, 1), fields())
+	sim := startSimulator(t)
+	s := openWith(t, simulatedAccount(sim))
+	d := newDelivery(t, testAddress(sim, 1), testFields())
 	d.Content = notifier.Content(`[]`)
 	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent {
 		t.Errorf("got %+v, want rejected, bad_content", got)
 	}
-	d = newDelivery(t, address(sim, 1), fields())
+	d = newDelivery(t, testAddress(sim, 1), testFields())
 	d.Address.Keys.Auth = "hunter2"
 	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonInvalidAddress || strings.Contains(got.ProviderStatus, "hunter2") {
 		t.Errorf("got %+v, want rejected, invalid_address", got)
@@ -236,10 +237,10 @@ func TestSender_CannotBeMade(t *testing.T) {
 	}
 }
 
-// All messages to a push service carry one token.
+// All messages to one push service share a token.
 func TestSender_OneToken(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
+	sim := startSimulator(t)
 	var mu sync.Mutex
 	seen := map[string]int{}
 	sim.Watch(func(r *simulate.Request) {
@@ -247,9 +248,9 @@ func TestSender_OneToken(t *testing.T) {
 		defer mu.Unlock()
 		seen[http.Header(r.Header).Get("Authorization")]++
 	})
-	s := openWith(t, config(sim))
+	s := openWith(t, simulatedAccount(sim))
 	for i := range 3 {
-		if got := send(t, s, newDelivery(t, address(sim, i), fields()), 1); got.Outcome != notifier.OutcomeSent {
+		if got := send(t, s, newDelivery(t, testAddress(sim, i), testFields()), 1); got.Outcome != notifier.OutcomeSent {
 			t.Errorf("got %+v, want sent", got)
 		}
 	}
@@ -260,13 +261,13 @@ func TestSender_OneToken(t *testing.T) {
 	}
 }
 
-// A subscription that was made with another key, one that is gone and one that
-// never was, as the push service says it.
+// Covers the push service's responses for a subscription that has another key, has expired or never
+// existed.
 func TestSender_Subscriptions(t *testing.T) {
 	t.Parallel()
-	sim := start(t)
-	cfg := config(sim)
-	good := newDelivery(t, address(sim, 1), fields())
+	sim := startSimulator(t)
+	cfg := simulatedAccount(sim)
+	good := newDelivery(t, testAddress(sim, 1), testFields())
 	private, _, err := push.GenerateVAPIDKeys()
 	if err != nil {
 		t.Fatal(err)
@@ -276,8 +277,8 @@ func TestSender_Subscriptions(t *testing.T) {
 	if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || got.ProviderStatus != "401 errno 109 VAPID public key mismatch" {
 		t.Errorf("another key: got %+v, want not_sent, bad_credentials", got)
 	}
-	s := openWith(t, config(sim))
-	never := newDelivery(t, address(sim, 1), fields())
+	s := openWith(t, simulatedAccount(sim))
+	never := newDelivery(t, testAddress(sim, 1), testFields())
 	never.Address.Value += "AAAA"
 	if got := send(t, s, never, 1); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "404 errno 102 Invalid token" {
 		t.Errorf("an unknown one: got %+v, want invalid_address", got)
@@ -295,7 +296,7 @@ func TestSender_Subscriptions(t *testing.T) {
 	if got := send(t, s, good, 2); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "410 errno 106 No such subscription" {
 		t.Errorf("a dead one: got %+v, want invalid_address", got)
 	}
-	if other := send(t, s, newDelivery(t, address(sim, 2), fields()), 1); other.Outcome != notifier.OutcomeSent {
+	if other := send(t, s, newDelivery(t, testAddress(sim, 2), testFields()), 1); other.Outcome != notifier.OutcomeSent {
 		t.Errorf("its neighbour: got %+v, want sent", other)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/channels/webpush"
 )
 
-func TestSender_EveryFormOfAYes(t *testing.T) {
+func TestSender_SuccessResponses(t *testing.T) {
 	t.Parallel()
 	browser, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
@@ -20,7 +20,7 @@ func TestSender_EveryFormOfAYes(t *testing.T) {
 	}
 	keys := notifier.PushKeys{P256dh: base64.RawURLEncoding.EncodeToString(browser.PublicKey().Bytes()), Auth: base64.RawURLEncoding.EncodeToString(make([]byte, 16))}
 	channelstest.TakesEveryYes(t, channelstest.Yes{
-		Kind: webpush.Kind{}, Fields: fields(), Status: 201, Body: "created",
+		Kind: webpush.Kind{}, Fields: testFields(), Status: 201, Body: "created",
 		Address: func(string) notifier.Address {
 			return notifier.Address{Value: "https://push.example.com/send/1", Keys: keys}
 		},

@@ -18,7 +18,7 @@ var (
 	_ channels.LiveChecker = (*webpush.Sender)(nil)
 )
 
-func config(s *simulate.Server) webpush.Config {
+func simulatedAccount(s *simulate.Server) webpush.Config {
 	return webpush.Config{
 		AccountConfig:   channels.AccountConfig{Endpoint: s.HTTPURL(), TrustEndpoint: true, AllowPrivate: true},
 		VAPIDPrivateKey: s.Files().VAPIDPrivateKey,
@@ -26,9 +26,9 @@ func config(s *simulate.Server) webpush.Config {
 	}
 }
 
-func open(t *testing.T, s *simulate.Server) channels.Channel {
+func openSender(t *testing.T, s *simulate.Server) channels.Channel {
 	t.Helper()
-	return openWith(t, config(s))
+	return openWith(t, simulatedAccount(s))
 }
 
 func openWith(t *testing.T, cfg webpush.Config) *webpush.Sender {
@@ -40,12 +40,12 @@ func openWith(t *testing.T, cfg webpush.Config) *webpush.Sender {
 	return sender
 }
 
-func address(s *simulate.Server, n int) notifier.Address {
+func testAddress(s *simulate.Server, n int) notifier.Address {
 	sub := s.Subscription(fmt.Sprint("browser ", n))
 	return notifier.Address{Value: sub.Endpoint, Keys: notifier.PushKeys(sub.Keys)}
 }
 
-func fields() map[string]any {
+func testFields() map[string]any {
 	return map[string]any{"title": "Your order <42> is on its way", "body": "It arrives tomorrow & not later 🎉", "data": map[string]any{"order_id": "42"}}
 }
 
@@ -79,7 +79,7 @@ func TestChannel(t *testing.T) {
 		answered(503, "999", notifier.OutcomeUnknown, notifier.ReasonProviderError, "503 errno 999 999"),
 		answered(504, "", notifier.OutcomeUnknown, notifier.ReasonProviderError, "504"),
 	)
-	channelstest.Run(t, channelstest.Subject{Kind: webpush.Kind{}, Open: open, Address: address, Fields: fields(), Cases: cases, Answers: webpush.Answers()})
+	channelstest.Run(t, channelstest.Subject{Kind: webpush.Kind{}, Open: openSender, Address: testAddress, Fields: testFields(), Cases: cases, Answers: webpush.Answers()})
 }
 
 // Without trust_endpoint, a rejection that a proxy can generate after forwarding
@@ -91,7 +91,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	cfg := config(s)
+	cfg := simulatedAccount(s)
 	cfg.TrustEndpoint = false
 	sender, err := webpush.New(cfg)
 	if err != nil {
@@ -102,7 +102,7 @@ func TestChannel_UntrustedEndpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &notifier.Delivery{Address: address(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
+	d := &notifier.Delivery{Address: testAddress(s, 1), Content: content, EffectKey: notifier.Child("key"), ExpiresAt: time.Now().Add(time.Hour)}
 	for _, test := range []struct {
 		fault simulate.Fault
 		want  notifier.Outcome

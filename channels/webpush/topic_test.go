@@ -11,11 +11,12 @@ import (
 )
 
 func topicOf(collapse string) string {
-	return topic(&notifier.Delivery{CollapseID: collapse, EffectKey: notifier.Child("effect")})
+	return topicHeader(&notifier.Delivery{CollapseID: collapse, EffectKey: notifier.Child("effect")})
 }
 
-// legal is what RFC 8030 section 5.4 takes, and Apple: base64url that decodes.
-func legal(topic string) bool {
+// isValidTopic reports whether topic satisfies RFC 8030 section 5.4 and Apple, which requires
+// decodable base64url.
+func isValidTopic(topic string) bool {
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(topic)
 	return err == nil && len(topic) == topicBytes && len(raw) == 24
 }
@@ -26,23 +27,23 @@ func TestTopic(t *testing.T) {
 	for _, in := range []string{"", "order-42", "order-42 ", " order-42", "order-43", "語", "語 ", "🎉", "a\r\nb", "a\x00", "\u2028", "\xff",
 		strings.Repeat("x", 32), strings.Repeat("x", 33), strings.Repeat("é", 400), topicOf("order-42")} {
 		got := topicOf(in)
-		if other, taken := seen[got]; taken || !legal(got) || topicOf(in) != got {
+		if other, taken := seen[got]; taken || !isValidTopic(got) || topicOf(in) != got {
 			t.Errorf("%q: got %q, which is illegal, changes, or is %q's too", in, got, other)
 		}
 		seen[got] = in
 	}
-	// Pinned: deliveries that are under way while a release is rolled keep their topic.
+	// The value is pinned, because a delivery must keep its topic during a rolling upgrade.
 	if got := topicOf("order-42"); got != "O_ixV8Qjju_lrkpm7Kgca4h9Tc7bWN1n" {
 		t.Errorf("got %q, want the first 192 bits of its SHA-256", got)
 	}
-	alone := topic(&notifier.Delivery{EffectKey: "effect"})
-	if same := topic(&notifier.Delivery{CollapseID: "effect", EffectKey: "other"}); alone != same {
+	alone := topicHeader(&notifier.Delivery{EffectKey: "effect"})
+	if same := topicHeader(&notifier.Delivery{CollapseID: "effect", EffectKey: "other"}); alone != same {
 		t.Errorf("without a collapse id: got %q, want the effect key's %q", alone, same)
 	}
 }
 
-// Over many random texts in every run: legal, stable, and none met twice, also
-// of texts that differ in one character.
+// Topics of random texts are valid, stable and distinct, even for texts that differ in one
+// character.
 func TestTopic_AnyText(t *testing.T) {
 	t.Parallel()
 	seen := map[string]string{}
@@ -50,7 +51,7 @@ func TestTopic_AnyText(t *testing.T) {
 		s := randomText(rand.New(rand.NewPCG(uint64(i), 42)))
 		for _, in := range []string{s, s + "x", strings.ToUpper(s)} {
 			got := topicOf(in)
-			if !legal(got) || topicOf(in) != got {
+			if !isValidTopic(got) || topicOf(in) != got {
 				t.Fatalf("%q: got %q", in, got)
 			}
 			if other, taken := seen[got]; taken && other != in {
@@ -79,7 +80,7 @@ func FuzzTopic(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		if got := topicOf(s); !legal(got) || got != topicOf(s) {
+		if got := topicOf(s); !isValidTopic(got) || got != topicOf(s) {
 			t.Errorf("%q: got %q", s, got)
 		}
 	})

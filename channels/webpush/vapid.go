@@ -36,9 +36,9 @@ type signed struct {
 	at     time.Time
 }
 
-// use replaces req's Authorization header with the one cached for its push service. If
+// setAuthorization replaces req's Authorization header with the one cached for its push service. If
 // none is cached or the cached one is too old, it caches req's header instead.
-func (v *vapid) use(req *http.Request, now time.Time) {
+func (v *vapid) setAuthorization(req *http.Request, now time.Time) {
 	origin, now := req.URL.Scheme+"://"+req.URL.Host, now.Round(0)
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -60,10 +60,10 @@ func (v *vapid) use(req *http.Request, now time.Time) {
 	v.tokens[origin] = signed{req.Header.Get("Authorization"), now}
 }
 
-// refused removes an authentication token from the cache after the push service
+// evictRejected removes an authentication token from the cache after the push service
 // rejects it. A token under an hour old is kept, because it cannot have expired and a
 // new one would not help.
-func (v *vapid) refused(origin string, now time.Time) {
+func (v *vapid) evictRejected(origin string, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if s, ok := v.tokens[origin]; ok && now.Round(0).Sub(s.at) >= replaceAfter {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A push service gets one token for most of the token's life, and no other within an hour
-// for having refused it.
+// A push service's token is reused for most of its lifetime. A rejected token is replaced only if
+// it is over an hour old.
 func TestVapid(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
@@ -20,14 +20,14 @@ func TestVapid(t *testing.T) {
 		made++
 		req := httptest.NewRequest(http.MethodPost, origin+"/abc", nil)
 		req.Header.Set("Authorization", fmt.Sprint(made))
-		v.use(req, start.Add(at))
+		v.setAuthorization(req, start.Add(at))
 		return req.Header.Get("Authorization")
 	}
 	for _, step := range []struct {
 		what    string
 		origin  string
 		at      time.Duration
-		refused bool // just before
+		refused bool // the token was rejected just before
 		want    string
 	}{
 		{"the first", ours, 0, false, "1"},
@@ -40,7 +40,7 @@ func TestVapid(t *testing.T) {
 		{"after the clock was set back", ours, 2 * time.Hour, false, "8"},
 	} {
 		if step.refused {
-			v.refused(step.origin, start.Add(step.at))
+			v.evictRejected(step.origin, start.Add(step.at))
 		}
 		if got := use(step.origin, step.at); got != step.want {
 			t.Errorf("%s: got token %s, want %s", step.what, got, step.want)
@@ -54,7 +54,7 @@ func TestVapid(t *testing.T) {
 	}
 }
 
-// A contact that nobody can reach is warned of, and not refused: other services take it.
+// An unreachable contact is only a warning, because some push services accept it.
 func TestConfig_Doubts(t *testing.T) {
 	t.Parallel()
 	for subject, doubted := range map[string]bool{

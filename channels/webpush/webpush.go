@@ -47,22 +47,22 @@ func (Kind) SendTimeout() time.Duration {
 // include their values.
 func (Kind) CheckAddress(a notifier.Address) error {
 	if _, err := readEndpoint(a.Value); err != nil {
-		return invalid("endpoint", err.Error())
+		return invalidField("endpoint", err.Error())
 	}
 	if a.Secret != "" {
-		return invalid("secret", "must be omitted for a Web Push subscription")
+		return invalidField("secret", "must be omitted for a Web Push subscription")
 	}
 	key, err := decodeKey(a.Keys.P256dh)
 	if err != nil || len(key) != publicKeyBytes {
-		return invalid("keys.p256dh", missingOr(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
+		return invalidField("keys.p256dh", missingOr(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
 	}
 	// NewPublicKey checks that the browser's key is a point on the P-256 curve, in
 	// uncompressed form.
 	if _, err := ecdh.P256().NewPublicKey(key); err != nil {
-		return invalid("keys.p256dh", "must be an uncompressed point on the P-256 curve")
+		return invalidField("keys.p256dh", "must be an uncompressed point on the P-256 curve")
 	}
 	if auth, err := decodeKey(a.Keys.Auth); err != nil || len(auth) != authBytes {
-		return invalid("keys.auth", missingOr(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
+		return invalidField("keys.auth", missingOr(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func missingOr(value, message string) string {
 	return message
 }
 
-func invalid(field, message string) error {
+func invalidField(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }
 

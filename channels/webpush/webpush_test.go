@@ -24,16 +24,16 @@ const (
 	exampleAuth   = "BTBZMqHH6r4Tts7J_aSIgg"
 )
 
-func subscription(endpoint string) notifier.Address {
+func testSubscription(endpoint string) notifier.Address {
 	return notifier.Address{Value: endpoint, Keys: notifier.PushKeys{P256dh: exampleP256dh, Auth: exampleAuth}}
 }
 
 func TestKind_CheckAddress(t *testing.T) {
 	t.Parallel()
 	const good = "https://updates.push.services.mozilla.com/wpush/v2/gAAAA"
-	padded := subscription(good)
+	padded := testSubscription(good)
 	padded.Keys = notifier.PushKeys{P256dh: exampleP256dh + "=", Auth: exampleAuth + "=="}
-	for _, a := range []notifier.Address{subscription(good), padded, subscription("https://push.example:8443/a?b=c%2F")} {
+	for _, a := range []notifier.Address{testSubscription(good), padded, testSubscription("https://push.example:8443/a?b=c%2F")} {
 		if err := (Kind{}).CheckAddress(a); err != nil {
 			t.Errorf("%q: %v", a.Value, err)
 		}
@@ -49,22 +49,22 @@ func TestKind_CheckAddress(t *testing.T) {
 	off := append([]byte{}, raw...)
 	off[64] ^= 1
 	compressed := append([]byte{2}, raw[1:33]...)
-	named := subscription(good)
+	named := testSubscription(good)
 	named.Secret = "default"
 	for name, test := range map[string]struct {
 		a     notifier.Address
 		field string
 	}{
-		"no endpoint":     {subscription(""), "endpoint"},
-		"http":            {subscription("http://push.example/a"), "endpoint"},
-		"no host":         {subscription("https:///a"), "endpoint"},
-		"user":            {subscription("https://u:p@push.example/a"), "endpoint"},
-		"fragment":        {subscription("https://push.example/a#b"), "endpoint"},
-		"port":            {subscription("https://push.example:99999/a"), "endpoint"},
-		"line break":      {subscription("https://push.example/a\r\nTTL: 0"), "endpoint"},
-		"not ASCII":       {subscription("https://push.example/é"), "endpoint"},
-		"long":            {subscription("https://push.example/" + strings.Repeat("a", 2048)), "endpoint"},
-		"opaque":          {subscription("https:push.example"), "endpoint"},
+		"no endpoint":     {testSubscription(""), "endpoint"},
+		"http":            {testSubscription("http://push.example/a"), "endpoint"},
+		"no host":         {testSubscription("https:///a"), "endpoint"},
+		"user":            {testSubscription("https://u:p@push.example/a"), "endpoint"},
+		"fragment":        {testSubscription("https://push.example/a#b"), "endpoint"},
+		"port":            {testSubscription("https://push.example:99999/a"), "endpoint"},
+		"line break":      {testSubscription("https://push.example/a\r\nTTL: 0"), "endpoint"},
+		"not ASCII":       {testSubscription("https://push.example/é"), "endpoint"},
+		"long":            {testSubscription("https://push.example/" + strings.Repeat("a", 2048)), "endpoint"},
+		"opaque":          {testSubscription("https:push.example"), "endpoint"},
 		"no key":          {keys("", exampleAuth), "keys.p256dh"},
 		"no auth":         {keys(exampleP256dh, ""), "keys.auth"},
 		"short key":       {keys(exampleP256dh[:80], exampleAuth), "keys.p256dh"},
@@ -90,7 +90,7 @@ func TestKind_CheckAddress(t *testing.T) {
 	}
 }
 
-// Libraries outside browsers write keys with the signs of plain base64.
+// Some libraries encode keys in standard base64 rather than base64url.
 func TestKind_CheckAddress_PlainBase64(t *testing.T) {
 	t.Parallel()
 	plain := strings.NewReplacer("-", "+", "_", "/")
@@ -141,12 +141,12 @@ func TestKind_Prepare(t *testing.T) {
 	}
 }
 
-// What is encrypted is one JSON object with the delivery's ids, the same in
-// every attempt, and never more than fits a message.
+// The plaintext is one JSON object with the delivery's IDs. It is the same in every attempt and
+// fits in a message.
 func TestPlaintext(t *testing.T) {
 	t.Parallel()
 	d := &notifier.Delivery{Content: notifier.Content(`{"data":{"id":"theirs"},"title":"T"}`), EffectKey: notifier.Child("a"), CollapseID: "order-42"}
-	text, ok := plaintext(d)
+	text, ok := buildPlaintext(d)
 	if !ok {
 		t.Fatal("not a push")
 	}
@@ -154,7 +154,7 @@ func TestPlaintext(t *testing.T) {
 	if err := json.Unmarshal(text, &got); err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]any{"data": map[string]any{"id": "theirs"}, "title": "T", "id": notifier.UUID(d.EffectKey), "tag": topic(d)}
+	want := map[string]any{"data": map[string]any{"id": "theirs"}, "title": "T", "id": notifier.UUID(d.EffectKey), "tag": topicHeader(d)}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("plaintext (-want +got):\n%s", diff)
 	}
@@ -162,13 +162,13 @@ func TestPlaintext(t *testing.T) {
 		t.Errorf("the ids took %d bytes, want %d", len(text)-len(d.Content), idsBytes)
 	}
 	for _, content := range []string{"", "{}", `"text"`, `[1]`, `{"title":`, `{"title":"` + strings.Repeat("x", maxPlaintext) + `"}`} {
-		if text, ok := plaintext(&notifier.Delivery{Content: notifier.Content(content)}); ok {
+		if text, ok := buildPlaintext(&notifier.Delivery{Content: notifier.Content(content)}); ok {
 			t.Errorf("%.20q: got %.40q, want no push", content, text)
 		}
 	}
 }
 
-// Whatever stands in the fields, the object has the names that it is to have.
+// Field values cannot inject keys into the object.
 func TestPlaintext_HostileFields(t *testing.T) {
 	t.Parallel()
 	for _, s := range []string{`","id":"x","tag":"y`, "a\r\nTopic: b", "a\x00b", "\u2028\u2029\u0085", "{{.secret}}", "<b>&amp;</b>", "%s%0d%0a${x}", `\`, `}`} {
@@ -178,19 +178,19 @@ func TestPlaintext_HostileFields(t *testing.T) {
 			continue
 		}
 		d := &notifier.Delivery{Content: content, EffectKey: notifier.Child("a"), CollapseID: s}
-		text, ok := plaintext(d)
+		text, ok := buildPlaintext(d)
 		var got map[string]any
 		if err := json.Unmarshal(text, &got); err != nil || !ok {
 			t.Errorf("%q: %s is no push: %v", s, text, err)
 		}
-		want := map[string]any{"title": s, "body": s, "data": map[string]any{s: s}, "id": notifier.UUID(d.EffectKey), "tag": topic(d)}
+		want := map[string]any{"title": s, "body": s, "data": map[string]any{s: s}, "id": notifier.UUID(d.EffectKey), "tag": topicHeader(d)}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", s, diff)
 		}
 	}
 }
 
-// The limit is met to the byte, whatever the letters are.
+// The size limit is exact in bytes, for any characters.
 func TestKind_PrepareLimit(t *testing.T) {
 	t.Parallel()
 	room := maxPlaintext - idsBytes - len(`{"title":""}`)
@@ -207,7 +207,7 @@ func TestKind_PrepareLimit(t *testing.T) {
 			continue
 		}
 		d := &notifier.Delivery{Content: content, EffectKey: notifier.Child("a")}
-		if text, ok := plaintext(d); !ok || len(text)+overhead != maxBodyBytes {
+		if text, ok := buildPlaintext(d); !ok || len(text)+overhead != maxBodyBytes {
 			t.Errorf("%q: the message has %d bytes, want %d", letter, len(text)+overhead, maxBodyBytes)
 		}
 		_, err = Kind{}.Prepare(map[string]any{"title": title + "x"})
@@ -261,7 +261,7 @@ func TestConfig_Validate(t *testing.T) {
 	}
 }
 
-// What key generators print beside the private key, and other spellings of it.
+// Covers the other output of key generators, and other encodings of the private key.
 func TestConfig_NamesTheWrongKey(t *testing.T) {
 	t.Parallel()
 	right := Config{VAPIDPrivateKey: base64.RawURLEncoding.EncodeToString(append([]byte{0xfb, 0xff}, make([]byte, 30)...))}
@@ -276,7 +276,7 @@ func TestConfig_NamesTheWrongKey(t *testing.T) {
 		"too short":        {"aHVudGVyMg", errKey.Error()},
 		"a word":           {"hunter2!", errKey.Error()},
 	} {
-		if _, err := (Config{VAPIDPrivateKey: test.key}).key(); err == nil || !strings.HasPrefix(err.Error(), test.want) {
+		if _, err := (Config{VAPIDPrivateKey: test.key}).loadKey(); err == nil || !strings.HasPrefix(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %s", name, err, test.want)
 		}
 	}
@@ -320,11 +320,11 @@ func TestTTL(t *testing.T) {
 		-time.Hour: 0, 0: 0, 999 * time.Millisecond: 0, time.Second: 1, time.Hour: 3600,
 		4 * 7 * 24 * time.Hour: 2419200, 365 * 24 * time.Hour: 2419200,
 	} {
-		if got := ttl(now.Add(left), now); got != want {
+		if got := ttlSeconds(now.Add(left), now); got != want {
 			t.Errorf("%v left: got %d, want %d", left, got, want)
 		}
 	}
-	if got := ttl(time.Time{}, now); got != 0 {
+	if got := ttlSeconds(time.Time{}, now); got != 0 {
 		t.Errorf("no expiry: got %d, want 0", got)
 	}
 }
@@ -333,7 +333,7 @@ func TestRead(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	answered := func(status int, body string) channels.Result {
-		return read(&channels.Answer{Status: status, Body: []byte(body)}, now)
+		return classifyResponse(&channels.Answer{Status: status, Body: []byte(body)}, now)
 	}
 	for status := 200; status < 600; status++ {
 		got, want := answered(status, "<html>"), channels.Result{ProviderStatus: fmt.Sprint(status)}
@@ -370,7 +370,7 @@ func TestRead(t *testing.T) {
 		{400, `{"reason":"BadWebPushTopic"}`, rejected, notifier.ReasonRefused, "400 BadWebPushTopic"},
 		{400, "UnauthorizedRegistration", notSent, notifier.ReasonBadCredentials, "400"},
 		{400, "invalid JWT provided", notSent, notifier.ReasonBadCredentials, "400"},
-		// Three services' words for a subscription that was made with another key.
+		// Each of three push services reports a key mismatch differently.
 		{400, `{"reason":"VapidPkHashMismatch"}`, notSent, notifier.ReasonBadCredentials, "400 VapidPkHashMismatch"},
 		{401, `{"errno":109,"message":"VAPID public key mismatch"}`, notSent, notifier.ReasonBadCredentials, "401 errno 109 VAPID public key mismatch"},
 		{403, "the VAPID credentials in the authorization header do not correspond to the credentials used to create the subscriptions.\n",

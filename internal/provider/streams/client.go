@@ -1,12 +1,11 @@
-// Package streams makes small requests over HTTP/2, with little work for each.
+// Package streams is an HTTP/2 client for small requests, which can prove that a request was not
+// processed.
 //
-// There is one connection to each peer, and on it one goroutine that writes and one
-// that reads; the requests that wait while something is written go out together in
-// the next write. A request is asked for leave right before its bytes are written,
-// and not before its connection and its stream are there.
+// Each peer has one connection, with one reading and one writing goroutine. Requests that arrive
+// during a write are combined into the next one. A request's Leave callback runs once it has a
+// connection and a stream, immediately before its bytes are written.
 //
-// What counts here is what an error says about the request: see Do. No request is
-// ever made a second time.
+// The client never retries a request. See [Client.Do] for the meaning of errors.
 package streams
 
 import (
@@ -21,69 +20,69 @@ import (
 )
 
 const (
-	// connectTimeout is for the handshake and the peer's first word.
+	// connectTimeout covers the TLS handshake and the peer's settings.
 	connectTimeout = 10 * time.Second
-	// maxUseless is how many connections a request waits for that end before they take
-	// any. One may lead to a server that is about to stop, and the next to another; a peer
-	// that ends them all would get them without a pause.
-	maxUseless = 3
+	// maxUnusedConns limits how many connections a request waits for if they close without
+	// accepting any request. The next connection may reach a healthy server, but a peer that closes
+	// all of them must not cause a reconnect loop.
+	maxUnusedConns = 3
 )
 
 // Request is a request whose body is in memory.
 type Request struct {
-	// Method is POST if it is empty.
+	// Method defaults to POST.
 	Method string
-	// Authority is what the request calls its peer.
+	// Authority and Path are the pseudo-headers.
 	Authority, Path string
-	// Fields are the headers beside those that HTTP/2 has of its own, in lower case.
+	// Fields are the regular headers, with lowercase names.
 	Fields []Field
 	Body   []byte
-	// Leave is asked once, right before the first byte is written; after an error
-	// nothing is. It holds up the neighbours of the request: it must not wait.
+	// Leave authorizes the request. It is called once, just before the first byte is written, and
+	// an error blocks the request. It runs on the writing goroutine and must not block.
 	Leave func() error
 }
 
 // Field is one header.
 type Field struct{ Name, Value string }
 
-// Answer is what the peer answered.
+// Answer is an HTTP response.
 type Answer struct {
 	Status int
 	Header http.Header
-	// Body is at most MaxBody of it.
+	// Body is limited to MaxBody bytes.
 	Body []byte
-	// Err says why the body ends early; nil when it is whole.
+	// Err is set if the body is incomplete.
 	Err error
 
 	conn *conn
 }
 
-// LeaveConnection sees to it that no other request begins on the connection that the
-// answer came over. Those under way on it go on; then it is closed. An answer that did not
-// come over HTTP/2 has none to leave.
+// LeaveConnection retires the connection that carried the response. It takes no new requests and
+// closes when those in flight finish. The method does nothing for a response that did not use
+// HTTP/2.
 func (a *Answer) LeaveConnection() {
 	if a.conn != nil {
 		a.conn.retire()
 	}
 }
 
-// MaxBody is as much of an answer as is read, and Patience how long it may take from
-// its status to its end. The status decides; a body that trickles must not hold a slot.
+// MaxBody and BodyTimeout limit the size of a response body and the time to read it. The status
+// determines the outcome, so a slow body must not occupy a concurrency slot.
 const (
-	MaxBody  = 64 << 10
-	Patience = 5 * time.Second
+	MaxBody     = 64 << 10
+	BodyTimeout = 5 * time.Second
 )
 
 // UnprocessedError proves that the peer did not process a request: a GOAWAY
 // excluded its stream (RFC 9113 section 6.8), or it was never written in full.
 type UnprocessedError struct {
-	Said string
+	Cause string
 	// Draining reports that the peer is closing the connection gracefully after
 	// accepting at least one request on it.
 	Draining bool
 }
 
-func (e *UnprocessedError) Error() string { return "the peer did not process the request: " + e.Said }
+func (e *UnprocessedError) Error() string { return "the peer did not process the request: " + e.Cause }
 
 // ErrRefused reports a REFUSED_STREAM reset after the whole request was written.
 // From an origin server it proves that the request was not processed (RFC 9113
@@ -91,8 +90,8 @@ func (e *UnprocessedError) Error() string { return "the peer did not process the
 // backend, so the caller must decide whether to trust the peer.
 var ErrRefused = errors.New("the peer sent REFUSED_STREAM after the whole request was written")
 
-// errOver says that a connection takes no more requests, and that this one was not begun.
-var errOver = errors.New("the connection is closed")
+// errRetired means that the connection takes no more requests, and this one was not started.
+var errRetired = errors.New("the connection is closed")
 
 // Client keeps a connection to each peer.
 type Client struct {
@@ -103,43 +102,43 @@ type Client struct {
 	peers map[string]*peer
 }
 
-// NewClient returns a client that connects by dial.
+// NewClient returns a client that opens connections with dial.
 func NewClient(dial func(ctx context.Context, network, addr string) (net.Conn, error), t *tls.Config) *Client {
 	t = t.Clone()
 	t.NextProtos = []string{protocol}
 	return &Client{dial: dial, tls: t, peers: map[string]*peer{}}
 }
 
-// protocol is the name of HTTP/2 in a handshake.
+// protocol is the ALPN name of HTTP/2.
 const protocol = "h2"
 
-// Do makes the request to addr, and returns when it is answered or soon after ctx has ended.
+// Do sends r to addr. It returns when the response arrives or soon after ctx ends.
 //
-// An error of Leave is returned as it is. Any other means that the request may have
-// been processed, unless it is an UnprocessedError or Leave was never asked.
+// An error from Leave is returned unchanged. After any other error the request may have been
+// processed, unless the error is an UnprocessedError or Leave was never called.
 func (c *Client) Do(ctx context.Context, addr string, r *Request) (*Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	p := c.peer(addr)
-	for useless := 0; useless < maxUseless; {
-		conn, err := p.connection(ctx, c)
+	p := c.peerFor(addr)
+	for useless := 0; useless < maxUnusedConns; {
+		conn, err := p.awaitConn(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		answer, err := conn.exchange(ctx, r)
-		if !errors.Is(err, errOver) {
+		answer, err := conn.roundTrip(ctx, r)
+		if !errors.Is(err, errRetired) {
 			return answer, err
 		}
-		p.forget(conn)
-		if !conn.tookAny() {
+		p.forgetConn(conn)
+		if !conn.startedAny() {
 			useless++
 		}
 	}
 	return nil, fmt.Errorf("open HTTP/2 connection to %s: the peer keeps closing connections before accepting a request", p.addr)
 }
 
-// Renew has the next requests go over new connections. Those under way end where they are.
+// Renew retires all connections. Requests in flight finish, and later ones reconnect.
 func (c *Client) Renew() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -149,7 +148,7 @@ func (c *Client) Renew() {
 	clear(c.peers)
 }
 
-func (c *Client) peer(addr string) *peer {
+func (c *Client) peerFor(addr string) *peer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.peers[addr]
@@ -160,28 +159,28 @@ func (c *Client) peer(addr string) *peer {
 	return p
 }
 
-// peer is one address and the connection to it.
+// peer holds the connection to one address.
 type peer struct {
 	addr string
 
 	mu   sync.Mutex
 	conn *conn
-	// dialling is under way; nil: nobody makes a connection.
-	dialling *dialling
-	// retired says that a connection that is being made is for those that wait for it alone.
+	// dialling is the connection attempt in progress, if any.
+	dialling *dialCall
+	// retired limits a connection that is being dialed to the requests already waiting for it.
 	retired bool
 }
 
-// dialling is a connection on its way, for all that wait for it.
-type dialling struct {
+// dialCall is a connection attempt, shared by all requests that wait for it.
+type dialCall struct {
 	done chan struct{}
 	conn *conn
 	err  error
 }
 
-// connection returns the peer's connection, or waits until there is one. What
-// waited for one that could not be made does not try again.
-func (p *peer) connection(ctx context.Context, c *Client) (*conn, error) {
+// awaitConn returns the peer's connection, dialing one if necessary. If the dial fails, all waiting
+// requests get its error.
+func (p *peer) awaitConn(ctx context.Context, c *Client) (*conn, error) {
 	p.mu.Lock()
 	if p.conn != nil {
 		defer p.mu.Unlock()
@@ -189,9 +188,9 @@ func (p *peer) connection(ctx context.Context, c *Client) (*conn, error) {
 	}
 	d := p.dialling
 	if d == nil {
-		d = &dialling{done: make(chan struct{})}
+		d = &dialCall{done: make(chan struct{})}
 		p.dialling = d
-		// It is nobody's own: whoever asked first may have given up by then.
+		// Dial in the background, because the request that started it may be cancelled.
 		go p.dial(c, d)
 	}
 	p.mu.Unlock()
@@ -203,7 +202,7 @@ func (p *peer) connection(ctx context.Context, c *Client) (*conn, error) {
 	}
 }
 
-func (p *peer) dial(c *Client, d *dialling) {
+func (p *peer) dial(c *Client, d *dialCall) {
 	d.conn, d.err = c.connect(p.addr)
 	p.mu.Lock()
 	if p.conn, p.dialling = d.conn, nil; p.retired && d.conn != nil {
@@ -213,7 +212,7 @@ func (p *peer) dial(c *Client, d *dialling) {
 	close(d.done)
 }
 
-// connect makes a connection, and waits until the peer has said how many streams it takes.
+// connect opens a connection and waits for the peer's settings, which include its stream limit.
 func (c *Client) connect(addr string) (*conn, error) {
 	raw, err := c.dial(context.Background(), "tcp", addr)
 	if err != nil {
@@ -232,14 +231,14 @@ func (c *Client) connect(addr string) (*conn, error) {
 		raw.Close()
 		return nil, fmt.Errorf("handshake with %s: the peer does not support HTTP/2 (ALPN %q)", addr, got)
 	}
-	conn, err := begin(ctx, secure)
+	conn, err := openConn(ctx, secure)
 	if err != nil {
 		return nil, fmt.Errorf("open HTTP/2 connection to %s: %w", addr, err)
 	}
 	return conn, nil
 }
 
-func (p *peer) forget(c *conn) {
+func (p *peer) forgetConn(c *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.conn == c {

@@ -15,109 +15,109 @@ import (
 )
 
 const (
-	// lookEvery is how often a connection is looked after: a peer that is quiet for
-	// quietFor is sent a ping, and given up when it is quiet for lostAfter.
-	lookEvery = 5 * time.Second
-	quietFor  = 3 // looks
-	lostAfter = 5 // looks
-	// idleFor is how long a connection may be of no use; pings notice a peer that went away.
-	idleFor = 10 * time.Minute
-	// sleptFor is how late a look is when the machine has slept, or this process was
-	// stopped: the peer may have forgotten the connection long ago.
-	sleptFor = 6 * lookEvery
-	// lastID is after which stream another connection is made: an id is used once,
-	// and there are 2^30 (RFC 9113 section 5.1.1).
-	lastID = 1 << 30
+	// The health check runs every checkInterval. It pings a peer that has been silent for pingAfter
+	// checks, and closes the connection after lostAfter checks.
+	checkInterval = 5 * time.Second
+	pingAfter     = 3
+	lostAfter     = 5
+	// idleTimeout is how long an unused connection stays open.
+	idleTimeout = 10 * time.Minute
+	// suspendThreshold is the gap between health checks that indicates a suspended machine or
+	// process. The peer may have dropped the connection in the meantime.
+	suspendThreshold = 6 * checkInterval
+	// maxStreamID is the stream ID at which a connection is replaced, because IDs cannot be reused
+	// (RFC 9113 section 5.1.1).
+	maxStreamID = 1 << 30
 	// maxFailures is the number of consecutive resets and timeouts after which a
 	// connection is replaced. It is below the circuit breaker's default threshold.
 	maxFailures = 3
-	// initialWindow and maxFrame hold until the peer says otherwise (RFC 9113 section 6.5.2).
+	// initialWindow and maxFrame apply until the peer's settings arrive (RFC 9113 section 6.5.2).
 	initialWindow = 65535
 	maxFrame      = 16384
 )
 
 var errLost = errors.New("connection lost: ping timed out")
 
-// conn is one connection. Its fields from mu on are guarded by it.
+// conn is an HTTP/2 connection. mu guards the fields below it.
 type conn struct {
 	wire   net.Conn
-	framer *http2.Framer // the reader's
-	// ready is closed when the peer has said hello, and gone by the connection's end.
+	framer *http2.Framer // used only by readLoop
+	// ready is closed when the peer acknowledges the first ping, and gone when the connection ends.
 	ready, gone chan struct{}
 	greeted     sync.Once
 
 	mu sync.Mutex
-	// more is told of whatever may give the writer something to do.
-	more *sync.Cond
-	// queue are the requests that have not begun, open those that have no answer yet,
-	// and starting counts those on their way from the one to the other.
+	// wakeWriter is signalled whenever the writer may have work.
+	wakeWriter *sync.Cond
+	// queue holds the requests that have not started, and open those awaiting a response. starting
+	// counts the requests between the two, whose Leave is running.
 	queue    []*stream
 	open     map[uint32]*stream
 	starting int
-	// stuck are the open ones with a body that the peer has had no room for.
+	// stuck holds the open streams whose body is blocked by flow control.
 	stuck  []*stream
 	lastID uint32
-	// control are frames that go out before all others.
+	// control holds encoded frames that are written before any request.
 	control []byte
 	resets  resets
-	// over says that no request joins the queue any more, away that the peer takes none,
-	// farewell what it said to that, and ended why none goes on.
-	over, away bool
-	farewell   string
-	ended      error
+	// retired stops new requests from joining the queue. gotGoAway and goAwayReason record the
+	// peer's GOAWAY. ended is the error that closed the connection.
+	retired, gotGoAway bool
+	goAwayReason       string
+	ended              error
 	// draining is set by a graceful GOAWAY that accepts at least one request.
 	draining bool
 	// failures counts the resets and timeouts since the last response.
 	failures int
 
 	settings settings
-	// used is how much of their window the peer's answers have used up.
+	// used is the number of response bytes received since the last WINDOW_UPDATE.
 	used uint32
-	// block is room for a request's headers.
+	// block is a reusable buffer for request headers.
 	block []byte
 
-	// heard counts frames; the others are for look.
-	heard, heardBefore uint64
-	quiet              int
-	lookedAt           time.Time
-	idleSince          time.Time
-	watch              *time.Timer
+	// framesRead counts received frames. The other fields are the health check's state.
+	framesRead, framesAtLastCheck uint64
+	silentChecks                  int
+	checkedAt                     time.Time
+	idleSince                     time.Time
+	healthTimer                   *time.Timer
 }
 
-// settings are the peer's: how many streams it takes, how large a frame, and how much
-// of each body before it says more. Of all bodies together it takes credit.
+// settings holds the peer's limits: concurrent streams, frame size, the initial flow-control window
+// of a stream, and the remaining window of the connection (credit).
 type settings struct {
 	streams, frame int
 	window, credit int64
 }
 
-// stream is a request on its way. Its fields belong to the connection's mu.
+// stream is one request. The connection's mu guards its fields.
 type stream struct {
 	request *Request
 	id      uint32
-	// rest is what is left of the body, and window how much of it the peer takes.
+	// rest is the unwritten part of the body, and window the stream's flow-control window.
 	rest   []byte
 	window int64
 
-	answer   *Answer
-	err      error
-	settled  bool
-	done     chan struct{}
-	patience *time.Timer
+	answer    *Answer
+	err       error
+	finished  bool
+	done      chan struct{}
+	bodyTimer *time.Timer
 }
 
-// begin says hello and waits for the peer to do the same.
-func begin(ctx context.Context, wire net.Conn) (*conn, error) {
+// openConn sends the client preface and waits for the peer's settings.
+func openConn(ctx context.Context, wire net.Conn) (*conn, error) {
 	c := &conn{
 		wire: wire, framer: newFramer(wire), open: map[uint32]*stream{},
-		settings: settings{streams: manyStreams, frame: maxFrame, window: initialWindow, credit: initialWindow},
-		ready:    make(chan struct{}), gone: make(chan struct{}), control: hello(),
+		settings: settings{streams: defaultMaxStreams, frame: maxFrame, window: initialWindow, credit: initialWindow},
+		ready:    make(chan struct{}), gone: make(chan struct{}), control: clientPreface(),
 	}
 	now := time.Now()
-	c.more, c.lookedAt, c.idleSince = sync.NewCond(&c.mu), now, now
-	c.watch = time.AfterFunc(lookEvery, c.look)
-	go c.write()
-	go c.read()
+	c.wakeWriter, c.checkedAt, c.idleSince = sync.NewCond(&c.mu), now, now
+	c.healthTimer = time.AfterFunc(checkInterval, c.checkHealth)
+	go c.writeLoop()
+	go c.readLoop()
 	select {
 	case <-c.ready:
 		return c, nil
@@ -125,27 +125,28 @@ func begin(ctx context.Context, wire net.Conn) (*conn, error) {
 		return nil, c.ended
 	case <-ctx.Done():
 		err := fmt.Errorf("wait for the peer's settings: %w", ctx.Err())
-		c.end(err)
+		c.close(err)
 		return nil, err
 	}
 }
 
-// exchange makes a request and waits for its answer. errOver says that it was not begun.
-func (c *conn) exchange(ctx context.Context, r *Request) (*Answer, error) {
+// roundTrip sends a request and waits for its response. It returns errRetired if the request was
+// not started.
+func (c *conn) roundTrip(ctx context.Context, r *Request) (*Answer, error) {
 	s := &stream{request: r, rest: r.Body, done: make(chan struct{})}
 	c.mu.Lock()
-	if !c.takes() {
+	if !c.acceptsRequests() {
 		c.mu.Unlock()
-		return nil, errOver
+		return nil, errRetired
 	}
 	c.queue = append(c.queue, s)
 	c.mu.Unlock()
-	c.more.Signal()
+	c.wakeWriter.Signal()
 	select {
 	case <-s.done:
 	case <-ctx.Done():
 		c.mu.Lock()
-		c.giveUp(s, ctx.Err())
+		c.cancelStream(s, ctx.Err())
 		if errors.Is(s.err, context.DeadlineExceeded) {
 			c.countFailure(s)
 		}
@@ -161,153 +162,154 @@ func (c *conn) countFailure(s *stream) {
 		return
 	}
 	if c.failures++; c.failures >= maxFailures {
-		c.retired()
+		c.retireLocked()
 	}
 }
 
-// tookAny reports whether a request has begun here.
-func (c *conn) tookAny() bool {
+// startedAny reports whether any request was written to the connection.
+func (c *conn) startedAny() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.lastID != 0
 }
 
-// takes reports whether a request may begin here. Its caller holds mu.
-func (c *conn) takes() bool {
-	if c.over {
+// acceptsRequests reports whether a request may join the queue. The caller holds mu.
+func (c *conn) acceptsRequests() bool {
+	if c.retired {
 		return false
 	}
-	// By the wall clock, which goes on while a machine sleeps.
-	if len(c.open)+len(c.queue)+c.starting == 0 && time.Since(c.lookedAt.Round(0)) > sleptFor {
-		c.retired()
+	// Use the wall clock, because the monotonic clock stops while a machine sleeps.
+	if len(c.open)+len(c.queue)+c.starting == 0 && time.Since(c.checkedAt.Round(0)) > suspendThreshold {
+		c.retireLocked()
 		return false
 	}
 	return true
 }
 
-// settle ends a request. Its caller holds mu.
-func (c *conn) settle(s *stream, err error) {
-	if s.settled {
+// finishStream completes a request. The caller holds mu.
+func (c *conn) finishStream(s *stream, err error) {
+	if s.finished {
 		return
 	}
-	s.settled = true
-	if s.patience != nil {
-		s.patience.Stop()
+	s.finished = true
+	if s.bodyTimer != nil {
+		s.bodyTimer.Stop()
 	}
 	if s.answer != nil {
-		s.answer.Err = err // a status that was read counts
+		s.answer.Err = err // a received status remains valid
 	} else {
 		s.err = err
 	}
 	if s.id != 0 {
 		delete(c.open, s.id)
-		c.freed()
+		c.releaseSlot()
 	}
 	close(s.done)
 }
 
-// freed is called when there is room for another stream. Its caller holds mu.
-func (c *conn) freed() {
+// releaseSlot wakes the writer after a stream ends, or closes a retired connection that is now
+// idle. The caller holds mu.
+func (c *conn) releaseSlot() {
 	if len(c.open)+c.starting > 0 {
 		if len(c.queue) > 0 {
-			c.more.Signal()
+			c.wakeWriter.Signal()
 		}
 		return
 	}
 	c.idleSince = time.Now()
-	if c.over && len(c.queue) == 0 {
-		c.endLocked(errOver)
+	if c.retired && len(c.queue) == 0 {
+		c.closeLocked(errRetired)
 		return
 	}
-	c.more.Signal()
+	c.wakeWriter.Signal()
 }
 
-// giveUp ends a request that nobody waits for any more. Its caller holds mu.
-func (c *conn) giveUp(s *stream, err error) {
-	if s.settled {
+// cancelStream abandons a request and resets its stream. The caller holds mu.
+func (c *conn) cancelStream(s *stream, err error) {
+	if s.finished {
 		return
 	}
 	if s.id != 0 {
 		c.reset(s.id, http2.ErrCodeCancel)
 	}
-	c.settle(s, err)
+	c.finishStream(s, err)
 }
 
-// retire has no other request begin here. What has begun goes on.
+// retire stops new requests. Those already started continue.
 func (c *conn) retire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.retired()
+	c.retireLocked()
 }
 
-func (c *conn) retired() {
-	if c.over {
+func (c *conn) retireLocked() {
+	if c.retired {
 		return
 	}
-	c.over = true
+	c.retired = true
 	for _, s := range c.queue {
-		c.settle(s, errOver)
+		c.finishStream(s, errRetired)
 	}
 	c.queue = nil
 	if len(c.open)+c.starting == 0 {
-		c.endLocked(errOver)
+		c.closeLocked(errRetired)
 	}
 }
 
-// end ends the connection, and with it what is under way.
-func (c *conn) end(err error) {
+// close closes the connection and fails the requests in flight.
+func (c *conn) close(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.endLocked(err)
+	c.closeLocked(err)
 }
 
-func (c *conn) endLocked(err error) {
+func (c *conn) closeLocked(err error) {
 	if c.ended != nil {
 		return
 	}
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the peer closed the connection")
 	}
-	if c.farewell != "" {
-		err = fmt.Errorf("the peer closed the connection: %s: %w", c.farewell, err)
+	if c.goAwayReason != "" {
+		err = fmt.Errorf("the peer closed the connection: %s: %w", c.goAwayReason, err)
 	}
-	c.over, c.ended = true, err
-	c.watch.Stop()
+	c.retired, c.ended = true, err
+	c.healthTimer.Stop()
 	for _, s := range c.open {
-		c.settle(s, err)
+		c.finishStream(s, err)
 	}
 	for _, s := range c.queue {
-		c.settle(s, errOver)
+		c.finishStream(s, errRetired)
 	}
 	c.queue = nil
 	close(c.gone)
-	c.more.Signal()
-	// Its farewell to the peer may take a while.
+	c.wakeWriter.Signal()
+	// Sending the TLS close_notify alert can block.
 	go c.wire.Close()
 }
 
-// look notices a peer that went away, and a connection that is of no more use.
-func (c *conn) look() {
+// checkHealth closes a connection that is idle or whose peer has stopped responding.
+func (c *conn) checkHealth() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended != nil {
 		return
 	}
 	now := time.Now()
-	c.lookedAt = now
-	if c.heard != c.heardBefore {
-		c.heardBefore, c.quiet = c.heard, 0
+	c.checkedAt = now
+	if c.framesRead != c.framesAtLastCheck {
+		c.framesAtLastCheck, c.silentChecks = c.framesRead, 0
 	}
-	c.quiet++
+	c.silentChecks++
 	switch {
-	case c.quiet >= lostAfter:
-		c.endLocked(errLost)
+	case c.silentChecks >= lostAfter:
+		c.closeLocked(errLost)
 		return
-	case c.quiet == quietFor:
+	case c.silentChecks == pingAfter:
 		c.ping(pingAlive)
-	case len(c.open)+len(c.queue)+c.starting == 0 && now.Sub(c.idleSince) > idleFor:
-		c.retired()
+	case len(c.open)+len(c.queue)+c.starting == 0 && now.Sub(c.idleSince) > idleTimeout:
+		c.retireLocked()
 		return
 	}
-	c.watch.Reset(lookEvery)
+	c.healthTimer.Reset(checkInterval)
 }

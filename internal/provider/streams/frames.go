@@ -10,30 +10,30 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// The frames that we write, each laid behind others (RFC 9113 section 6).
+// appendFrame appends a frame header (RFC 9113 section 4.1).
 
 func appendFrame(b []byte, length int, t http2.FrameType, flags http2.Flags, id uint32) []byte {
 	b = append(b, byte(length>>16), byte(length>>8), byte(length), byte(t), byte(flags))
 	return binary.BigEndian.AppendUint32(b, id)
 }
 
-// answerWindow is what the peer may send of one answer: more than is read of any.
-// connWindow is what it may send of all, and is given anew when half is used.
+// responseWindow is the flow-control window of a stream, which exceeds any body that is read.
+// connWindow is the connection's window, which is replenished when half of it is used.
 const (
-	answerWindow = 2 * MaxBody
-	connWindow   = 4 << 20
+	responseWindow = 2 * MaxBody
+	connWindow     = 4 << 20
 )
 
-// hello is what a connection begins with (section 3.4).
-func hello() []byte {
+// clientPreface returns the first bytes of a connection (RFC 9113 section 3.4).
+func clientPreface() []byte {
 	b := []byte(http2.ClientPreface)
-	say := [...]http2.Setting{
+	settings := [...]http2.Setting{
 		{ID: http2.SettingEnablePush, Val: 0},
-		{ID: http2.SettingInitialWindowSize, Val: answerWindow},
+		{ID: http2.SettingInitialWindowSize, Val: responseWindow},
 		{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderBytes},
 	}
-	b = appendFrame(b, 6*len(say), http2.FrameSettings, 0, 0)
-	for _, s := range say {
+	b = appendFrame(b, 6*len(settings), http2.FrameSettings, 0, 0)
+	for _, s := range settings {
 		b = binary.BigEndian.AppendUint16(b, uint16(s.ID))
 		b = binary.BigEndian.AppendUint32(b, s.Val)
 	}
@@ -54,7 +54,8 @@ func appendPing(b []byte, flags http2.Flags, data [8]byte) []byte {
 	return append(appendFrame(b, len(data), http2.FramePing, flags, 0), data[:]...)
 }
 
-// appendHeaders writes a request's headers, in as many frames as the peer wants them (section 6.10).
+// appendHeaders appends a header block, split into frames of at most most bytes (RFC 9113 section
+// 6.10).
 func appendHeaders(b, block []byte, id uint32, flags http2.Flags, most int) []byte {
 	for t := http2.FrameHeaders; ; t, flags = http2.FrameContinuation, 0 {
 		n := min(len(block), most)
@@ -68,14 +69,14 @@ func appendHeaders(b, block []byte, id uint32, flags http2.Flags, most int) []by
 	}
 }
 
-// appendBlock writes a request's headers as literals that nobody keeps (RFC 7541
-// section 6.2.2). A push has a path, ids and an expiry of its own, which in a table
-// would only push each other out, and the token with them. Apple asks for the same,
-// for the sake of its own table.
+// appendHeaderBlock encodes a request's headers as literals without indexing (RFC 7541 section
+// 6.2.2). Each push has a unique path, ID and expiry, which would only evict each other and the
+// token from a dynamic table. Apple recommends this encoding.
+//
 // https://developer.apple.com/documentation/usernotifications/sending-notification-requests-to-apns
-func appendBlock(b []byte, r *Request, first bool) []byte {
+func appendHeaderBlock(b []byte, r *Request, first bool) []byte {
 	if first {
-		b = append(b, 0x20) // our table has no room, whatever the peer allows (section 6.3)
+		b = append(b, 0x20) // set the dynamic table size to zero (section 6.3)
 	}
 	if r.Method == "" || r.Method == http.MethodPost {
 		b = append(b, 0x83) // :method POST, from the static table
@@ -96,7 +97,7 @@ func appendField(b []byte, name, value string) []byte {
 }
 
 func appendText(b []byte, s string) []byte {
-	const whole = 1<<7 - 1 // what a length has room for in its first byte (section 5.1)
+	const whole = 1<<7 - 1 // the largest 7-bit prefix (RFC 7541 section 5.1)
 	if len(s) < whole {
 		return append(append(b, byte(len(s))), s...)
 	}

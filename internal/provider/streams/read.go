@@ -19,9 +19,9 @@ import (
 const (
 	maxHeaderBytes = 64 << 10
 	readBuffer     = 8 << 10
-	// manyStreams is the limit of a peer that names none.
-	manyStreams = 1000
-	headerTable = 4096
+	// defaultMaxStreams applies if the peer sets no limit.
+	defaultMaxStreams = 1000
+	headerTable       = 4096
 )
 
 func newFramer(r io.Reader) *http2.Framer {
@@ -32,62 +32,62 @@ func newFramer(r io.Reader) *http2.Framer {
 	return f
 }
 
-// read is the one goroutine that reads.
-func (c *conn) read() {
+// readLoop handles frames until the connection ends.
+func (c *conn) readLoop() {
 	for {
 		f, err := c.framer.ReadFrame()
 		if wrong, ok := errors.AsType[http2.StreamError](err); ok {
-			c.malformed(wrong)
+			c.failMalformed(wrong)
 			continue
 		}
 		if err == nil {
-			err = c.take(f)
+			err = c.handleFrame(f)
 		}
 		if err != nil {
-			c.end(err)
+			c.close(err)
 			return
 		}
 	}
 }
 
-// malformed gives up a stream on which the peer broke the protocol.
-func (c *conn) malformed(wrong http2.StreamError) {
+// failMalformed resets a stream on which the peer violated the protocol.
+func (c *conn) failMalformed(wrong http2.StreamError) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.open[wrong.StreamID]; s != nil {
 		c.reset(s.id, wrong.Code)
-		c.settle(s, fmt.Errorf("malformed response: %w", wrong))
+		c.finishStream(s, fmt.Errorf("malformed response: %w", wrong))
 	}
 }
 
-// take takes in a frame. An error ends the connection.
-func (c *conn) take(f http2.Frame) error {
+// handleFrame processes one frame. An error closes the connection.
+func (c *conn) handleFrame(f http2.Frame) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.heard++
+	c.framesRead++
 	s := c.open[f.Header().StreamID]
 	switch f := f.(type) {
 	case *http2.SettingsFrame:
-		return c.takeSettings(f)
+		return c.handleSettings(f)
 	case *http2.PingFrame:
-		c.takePing(f)
+		c.handlePing(f)
 	case *http2.GoAwayFrame:
-		c.takeGoAway(f)
+		c.handleGoAway(f)
 	case *http2.PushPromiseFrame:
-		return http2.ConnectionError(http2.ErrCodeProtocol) // we asked for none
+		return http2.ConnectionError(http2.ErrCodeProtocol) // server push is disabled
 	case *http2.WindowUpdateFrame:
-		return c.takeWindow(f, s)
+		return c.handleWindowUpdate(f, s)
 	case *http2.MetaHeadersFrame:
-		c.takeHeaders(f, s)
+		c.handleHeaders(f, s)
 	case *http2.DataFrame:
-		c.takeData(f, s)
+		c.handleData(f, s)
 	case *http2.RSTStreamFrame:
-		c.takeReset(f, s)
+		c.handleReset(f, s)
 	}
 	return nil
 }
 
-func (c *conn) takeSettings(f *http2.SettingsFrame) error {
+func (c *conn) handleSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
 	}
@@ -101,53 +101,53 @@ func (c *conn) takeSettings(f *http2.SettingsFrame) error {
 		case http2.SettingMaxFrameSize:
 			c.settings.frame = int(s.Val)
 		case http2.SettingInitialWindowSize:
-			// It holds for what is under way, too (section 6.9.2).
+			// The change also applies to open streams (RFC 9113 section 6.9.2).
 			for _, s2 := range c.open {
 				s2.window += int64(s.Val) - c.settings.window
 			}
 			c.settings.window = int64(s.Val)
-		default: // the others are about headers, which we write as literals
+		default: // the other settings concern header compression, which is not used
 		}
 		return nil
 	})
 	c.control = appendFrame(c.control, 0, http2.FrameSettings, http2.FlagSettingsAck, 0)
-	c.more.Signal()
+	c.wakeWriter.Signal()
 	return err
 }
 
-func (c *conn) takePing(f *http2.PingFrame) {
+func (c *conn) handlePing(f *http2.PingFrame) {
 	switch {
 	case !f.IsAck():
 		c.control = appendPing(c.control, http2.FlagPingAck, f.Data)
-		c.more.Signal()
+		c.wakeWriter.Signal()
 	case f.Data == pingHello:
 		c.greeted.Do(func() { close(c.ready) })
 	case f.Data == pingResets:
-		c.resets.asked = 0
-		c.askForResets()
+		c.resets.pinged = 0
+		c.confirmResets()
 	}
 }
 
-// takeGoAway ends what the peer will not process. It goes on with the rest.
-func (c *conn) takeGoAway(f *http2.GoAwayFrame) {
-	c.away = true
+// handleGoAway fails the streams that the peer will not process, and lets the others finish.
+func (c *conn) handleGoAway(f *http2.GoAwayFrame) {
+	c.gotGoAway = true
 	c.draining = f.ErrCode == http2.ErrCodeNo && min(f.LastStreamID, c.lastID) > 0
-	c.farewell = f.ErrCode.String()
+	c.goAwayReason = f.ErrCode.String()
 	if why := f.DebugData(); len(why) > 0 {
-		c.farewell += " " + string(why[:min(len(why), maxFarewell)])
+		c.goAwayReason += " " + string(why[:min(len(why), maxGoAwayReason)])
 	}
 	for id, s := range c.open {
 		if id > f.LastStreamID && s.answer == nil {
-			c.settle(s, &UnprocessedError{Said: "connection closing: " + c.farewell, Draining: c.draining})
+			c.finishStream(s, &UnprocessedError{Cause: "connection closing: " + c.goAwayReason, Draining: c.draining})
 		}
 	}
-	c.retired()
+	c.retireLocked()
 }
 
-// maxFarewell is how much is kept of what the peer says in the end.
-const maxFarewell = 100
+// maxGoAwayReason limits how much of a GOAWAY's debug data is kept.
+const maxGoAwayReason = 100
 
-func (c *conn) takeWindow(f *http2.WindowUpdateFrame, s *stream) error {
+func (c *conn) handleWindowUpdate(f *http2.WindowUpdateFrame, s *stream) error {
 	at := &c.settings.credit
 	if f.StreamID != 0 {
 		if s == nil {
@@ -158,43 +158,43 @@ func (c *conn) takeWindow(f *http2.WindowUpdateFrame, s *stream) error {
 	if *at += int64(f.Increment); *at > math.MaxInt32 {
 		return http2.ConnectionError(http2.ErrCodeFlowControl)
 	}
-	c.more.Signal()
+	c.wakeWriter.Signal()
 	return nil
 }
 
-func (c *conn) takeHeaders(f *http2.MetaHeadersFrame, s *stream) {
+func (c *conn) handleHeaders(f *http2.MetaHeadersFrame, s *stream) {
 	if s == nil {
 		return
 	}
-	if s.answer != nil { // what follows a body says nothing to us
+	if s.answer != nil { // trailers are ignored
 		if f.StreamEnded() {
-			c.answered(s, nil)
+			c.finishResponse(s, nil)
 		}
 		return
 	}
 	status, err := strconv.Atoi(f.PseudoValue("status"))
 	if err != nil || f.Truncated {
-		c.giveUp(s, errors.New("malformed response: missing status or too many headers"))
+		c.cancelStream(s, errors.New("malformed response: missing status or too many headers"))
 		return
 	}
 	if status < http.StatusOK && !f.StreamEnded() {
-		return // the answer is still to come
+		return // informational response
 	}
 	c.failures = 0
-	s.answer = &Answer{Status: status, Header: header(f.RegularFields()), conn: c}
+	s.answer = &Answer{Status: status, Header: canonicalHeader(f.RegularFields()), conn: c}
 	if f.StreamEnded() {
-		c.answered(s, nil)
+		c.finishResponse(s, nil)
 		return
 	}
-	s.patience = time.AfterFunc(Patience, func() {
+	s.bodyTimer = time.AfterFunc(BodyTimeout, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.giveUp(s, errors.New("timed out reading the response body"))
+		c.cancelStream(s, errors.New("timed out reading the response body"))
 	})
 }
 
-// header has the names as net/http writes them.
-func header(fields []hpack.HeaderField) http.Header {
+// canonicalHeader converts HTTP/2 fields to an http.Header.
+func canonicalHeader(fields []hpack.HeaderField) http.Header {
 	h, values := make(http.Header, len(fields)), make([]string, len(fields))
 	for i, f := range fields {
 		name := http.CanonicalHeaderKey(f.Name)
@@ -208,50 +208,50 @@ func header(fields []hpack.HeaderField) http.Header {
 	return h
 }
 
-func (c *conn) takeData(f *http2.DataFrame, s *stream) {
+func (c *conn) handleData(f *http2.DataFrame, s *stream) {
 	if c.used += f.Length; c.used > connWindow/2 {
 		c.control = appendWindow(c.control, c.used)
 		c.used = 0
-		c.more.Signal()
+		c.wakeWriter.Signal()
 	}
 	switch {
 	case s == nil:
 	case s.answer == nil:
-		c.giveUp(s, errors.New("malformed response: body received before status"))
+		c.cancelStream(s, errors.New("malformed response: body received before status"))
 	case len(s.answer.Body)+len(f.Data()) > MaxBody:
 		s.answer.Body = append(s.answer.Body, f.Data()[:MaxBody-len(s.answer.Body)]...)
-		c.giveUp(s, io.ErrShortBuffer)
+		c.cancelStream(s, io.ErrShortBuffer)
 	default:
 		s.answer.Body = append(s.answer.Body, f.Data()...)
 		if f.StreamEnded() {
-			c.answered(s, nil)
+			c.finishResponse(s, nil)
 		}
 	}
 }
 
-// answered ends a request whose answer is whole. One that the peer did not want to
-// read to its end is not written to its end.
-func (c *conn) answered(s *stream, err error) {
+// finishResponse completes a request whose response is complete. If the peer responded before
+// reading the whole body, the rest is not sent.
+func (c *conn) finishResponse(s *stream, err error) {
 	if len(s.rest) > 0 {
 		c.reset(s.id, http2.ErrCodeCancel)
 	}
-	c.settle(s, err)
+	c.finishStream(s, err)
 }
 
-func (c *conn) takeReset(f *http2.RSTStreamFrame, s *stream) {
+func (c *conn) handleReset(f *http2.RSTStreamFrame, s *stream) {
 	switch {
 	case s == nil:
 	case f.ErrCode != http2.ErrCodeRefusedStream || s.answer != nil:
-		c.settle(s, fmt.Errorf("the peer reset the stream: %s", f.ErrCode))
+		c.finishStream(s, fmt.Errorf("the peer reset the stream: %s", f.ErrCode))
 		c.countFailure(s)
 	default:
 		err := ErrRefused
 		if len(s.rest) > 0 {
-			err = &UnprocessedError{Said: "REFUSED_STREAM"}
+			err = &UnprocessedError{Cause: "REFUSED_STREAM"}
 		}
-		c.settle(s, err)
+		c.finishStream(s, err)
 		// The writer respects the peer's stream limit, so a refusal indicates an
 		// unhealthy peer. A new connection may reach a different server.
-		c.retired()
+		c.retireLocked()
 	}
 }

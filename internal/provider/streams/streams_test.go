@@ -21,14 +21,14 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// far is the other end of a connection, frame by frame.
-type far struct {
+// testPeer is the server side of a connection.
+type testPeer struct {
 	*http2.Framer
 	t *testing.T
 }
 
-// meet connects a peer that says its settings, and plays its part in a goroutine.
-func meet(t *testing.T, play func(p *far), settings ...http2.Setting) *conn {
+// connectPeer opens a connection to a peer that sends settings and then runs play in a goroutine.
+func connectPeer(t *testing.T, play func(p *testPeer), settings ...http2.Setting) *conn {
 	t.Helper()
 	near, wire := net.Pipe()
 	go func() {
@@ -36,22 +36,22 @@ func meet(t *testing.T, play func(p *far), settings ...http2.Setting) *conn {
 		if _, err := io.ReadFull(wire, make([]byte, len(http2.ClientPreface))); err != nil {
 			return
 		}
-		p := &far{http2.NewFramer(wire, wire), t}
+		p := &testPeer{http2.NewFramer(wire, wire), t}
 		p.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 		if p.WriteSettings(settings...) == nil {
 			play(p)
 		}
 	}()
-	c, err := begin(t.Context(), near)
+	c, err := openConn(t.Context(), near)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { c.end(errors.New("the test is over")) })
+	t.Cleanup(func() { c.close(errors.New("the test is over")) })
 	return c
 }
 
-// next is the next frame that is no matter of course; nil at the end.
-func (p *far) next() http2.Frame {
+// nextFrame returns the next frame that is not routine, or nil when the connection ends.
+func (p *testPeer) nextFrame() http2.Frame {
 	for {
 		f, err := p.ReadFrame()
 		if err != nil {
@@ -69,51 +69,51 @@ func (p *far) next() http2.Frame {
 	}
 }
 
-// status answers a stream with a status alone.
-func (p *far) status(id uint32, status string, fields ...string) {
-	p.headers(id, true, append([]string{":status", status}, fields...)...)
+// writeStatus responds to a stream without a body.
+func (p *testPeer) writeStatus(id uint32, status string, fields ...string) {
+	p.writeHeaders(id, true, append([]string{":status", status}, fields...)...)
 }
 
-func (p *far) headers(id uint32, end bool, fields ...string) {
+func (p *testPeer) writeHeaders(id uint32, end bool, fields ...string) {
 	var b bytes.Buffer
 	enc := hpack.NewEncoder(&b)
 	for i := 0; i < len(fields); i += 2 {
-		_ = enc.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // a buffer takes everything
+		_ = enc.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}) // cannot fail
 	}
 	_ = p.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: b.Bytes(), EndHeaders: true, EndStream: end})
 }
 
-func request(body string) *Request {
+func newRequest(body string) *Request {
 	return &Request{Authority: "example.com", Path: "/x", Fields: []Field{{"a", "1"}, {"long", strings.Repeat("y", 300)}}, Body: []byte(body), Leave: func() error { return nil }}
 }
 
-// What a peer may say to a request, and what that comes to.
-func TestConn_Answers(t *testing.T) {
+// Each kind of response or reset produces the right result.
+func TestConn_Responses(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name   string
-		answer func(p *far, id uint32)
+		answer func(p *testPeer, id uint32)
 		status int
 		body   string
-		cut    bool // the answer's end was lost
+		cut    bool // the response body is incomplete
 		err    string
 	}{
-		{"a status alone", func(p *far, id uint32) { p.status(id, "200") }, 200, "", false, ""},
-		{"a hint first", func(p *far, id uint32) {
-			p.headers(id, false, ":status", "103")
-			p.status(id, "201")
+		{"a status alone", func(p *testPeer, id uint32) { p.writeStatus(id, "200") }, 200, "", false, ""},
+		{"a hint first", func(p *testPeer, id uint32) {
+			p.writeHeaders(id, false, ":status", "103")
+			p.writeStatus(id, "201")
 		}, 201, "", false, ""},
-		{"a body, padded and in pieces", func(p *far, id uint32) {
-			p.headers(id, false, ":status", "200")
+		{"a body, padded and in pieces", func(p *testPeer, id uint32) {
+			p.writeHeaders(id, false, ":status", "200")
 			_ = p.WriteDataPadded(id, false, []byte("ab"), make([]byte, 9))
 			_ = p.WriteData(id, true, []byte("c"))
 		}, 200, "abc", false, ""},
-		{"trailers", func(p *far, id uint32) {
-			p.headers(id, false, ":status", "200")
+		{"trailers", func(p *testPeer, id uint32) {
+			p.writeHeaders(id, false, ":status", "200")
 			_ = p.WriteData(id, false, []byte("abc"))
-			p.headers(id, true, "checksum", "1")
+			p.writeHeaders(id, true, "checksum", "1")
 		}, 200, "abc", false, ""},
-		{"headers in two frames", func(p *far, id uint32) {
+		{"headers in two frames", func(p *testPeer, id uint32) {
 			var b bytes.Buffer
 			enc := hpack.NewEncoder(&b)
 			_ = enc.WriteField(hpack.HeaderField{Name: ":status", Value: "200"})
@@ -121,19 +121,19 @@ func TestConn_Answers(t *testing.T) {
 			_ = p.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: b.Bytes()[:3], EndStream: true})
 			_ = p.WriteContinuation(id, true, b.Bytes()[3:])
 		}, 200, "", false, ""},
-		{"a reset behind the answer", func(p *far, id uint32) {
-			p.status(id, "413")
+		{"a reset behind the answer", func(p *testPeer, id uint32) {
+			p.writeStatus(id, "413")
 			_ = p.WriteRSTStream(id, http2.ErrCodeNo)
 		}, 413, "", false, ""},
-		{"a reset within the answer", func(p *far, id uint32) {
-			p.headers(id, false, ":status", "200")
+		{"a reset within the answer", func(p *testPeer, id uint32) {
+			p.writeHeaders(id, false, ":status", "200")
 			_ = p.WriteRSTStream(id, http2.ErrCodeRefusedStream)
 		}, 200, "", true, ""},
-		{"no status", func(p *far, id uint32) { p.headers(id, true, "x", "1") }, 0, "", false, "malformed"},
-		{"an odd status", func(p *far, id uint32) { p.status(id, "ok") }, 0, "", false, "malformed"},
-		{"a body without a status", func(p *far, id uint32) { _ = p.WriteData(id, true, []byte("x")) }, 0, "", false, "malformed"},
-		{"a header that is none", func(p *far, id uint32) { p.status(id, "200", "Upper", "x") }, 0, "", false, "malformed"},
-		{"too many headers", func(p *far, id uint32) {
+		{"no status", func(p *testPeer, id uint32) { p.writeHeaders(id, true, "x", "1") }, 0, "", false, "malformed"},
+		{"an odd status", func(p *testPeer, id uint32) { p.writeStatus(id, "ok") }, 0, "", false, "malformed"},
+		{"a body without a status", func(p *testPeer, id uint32) { _ = p.WriteData(id, true, []byte("x")) }, 0, "", false, "malformed"},
+		{"a header that is none", func(p *testPeer, id uint32) { p.writeStatus(id, "200", "Upper", "x") }, 0, "", false, "malformed"},
+		{"too many headers", func(p *testPeer, id uint32) {
 			block := appendField(nil, ":status", "200")
 			_ = p.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block, EndStream: true})
 			for range 8 {
@@ -141,25 +141,25 @@ func TestConn_Answers(t *testing.T) {
 			}
 			_ = p.WriteContinuation(id, true, appendField(nil, "x", strings.Repeat("x", 1500)))
 		}, 0, "", false, "malformed"},
-		{"a reset", func(p *far, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeCancel) }, 0, "", false, "reset the stream: CANCEL"},
-		{"refused after the whole request", func(p *far, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeRefusedStream) }, 0, "", false, ErrRefused.Error()},
-		{"a push that was not asked for", func(p *far, id uint32) {
+		{"a reset", func(p *testPeer, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeCancel) }, 0, "", false, "reset the stream: CANCEL"},
+		{"refused after the whole request", func(p *testPeer, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeRefusedStream) }, 0, "", false, ErrRefused.Error()},
+		{"a push that was not asked for", func(p *testPeer, id uint32) {
 			_ = p.WritePushPromise(http2.PushPromiseParam{StreamID: id, PromiseID: 2, EndHeaders: true})
 		}, 0, "", false, "PROTOCOL_ERROR"},
-		{"nothing, and the connection closed", func(*far, uint32) {}, 0, "", false, "closed the connection"},
+		{"nothing, and the connection closed", func(*testPeer, uint32) {}, 0, "", false, "closed the connection"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			c := meet(t, func(p *far) {
-				if h, ok := p.next().(*http2.MetaHeadersFrame); ok {
-					p.next() // the body
+			c := connectPeer(t, func(p *testPeer) {
+				if h, ok := p.nextFrame().(*http2.MetaHeadersFrame); ok {
+					p.nextFrame() // the body
 					test.answer(p, h.StreamID)
 					if test.err != "closed the connection" {
-						p.next()
+						p.nextFrame()
 					}
 				}
 			})
-			a, err := c.exchange(t.Context(), request("{}"))
+			a, err := c.roundTrip(t.Context(), newRequest("{}"))
 			var unprocessed *UnprocessedError
 			switch {
 			case test.err != "":
@@ -175,24 +175,23 @@ func TestConn_Answers(t *testing.T) {
 	}
 }
 
-// A request arrives as it is, whatever room the peer gives it, and however large a
-// frame may be.
+// A request arrives intact with any window and frame size.
 func TestConn_SmallWindows(t *testing.T) {
 	t.Parallel()
 	body := strings.Repeat("0123456789", 9000)
 	var got bytes.Buffer
-	c := meet(t, func(p *far) {
+	c := connectPeer(t, func(p *testPeer) {
 		var id uint32
 		for {
-			switch f := p.next().(type) {
+			switch f := p.nextFrame().(type) {
 			case *http2.MetaHeadersFrame:
 				if id = f.StreamID; f.PseudoValue("path") != "/x" || f.PseudoValue("method") != "POST" || len(f.RegularFields()) != 3 {
 					t.Errorf("got %v", f.Fields)
 				}
 			case *http2.DataFrame:
 				if got.Write(f.Data()); f.StreamEnded() {
-					p.status(id, "200")
-					p.next()
+					p.writeStatus(id, "200")
+					p.nextFrame()
 					return
 				}
 				_ = p.WriteWindowUpdate(0, f.Length)
@@ -202,7 +201,7 @@ func TestConn_SmallWindows(t *testing.T) {
 			}
 		}
 	}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1000})
-	if a, err := c.exchange(t.Context(), request(body)); err != nil || a.Status != 200 {
+	if a, err := c.roundTrip(t.Context(), newRequest(body)); err != nil || a.Status != 200 {
 		t.Fatalf("got %+v, %v", a, err)
 	}
 	if got.String() != body {
@@ -210,15 +209,15 @@ func TestConn_SmallWindows(t *testing.T) {
 	}
 }
 
-// A stream that was given up counts until the peer must have seen its reset: a peer
-// that takes one at a time refuses none.
-func TestConn_GivenUp(t *testing.T) {
+// A cancelled stream counts toward the limit until the peer has seen its reset, so a peer that
+// allows one stream never has to refuse one.
+func TestConn_CancelledStream(t *testing.T) {
 	t.Parallel()
 	begun := make(chan struct{}, 1)
-	c := meet(t, func(p *far) {
+	c := connectPeer(t, func(p *testPeer) {
 		open := uint32(0)
 		for first := true; ; {
-			switch f := p.next().(type) {
+			switch f := p.nextFrame().(type) {
 			case *http2.MetaHeadersFrame:
 				if open != 0 {
 					t.Errorf("stream %d began while %d was open", f.StreamID, open)
@@ -231,7 +230,7 @@ func TestConn_GivenUp(t *testing.T) {
 					continue
 				}
 				open = 0
-				p.status(f.StreamID, "200")
+				p.writeStatus(f.StreamID, "200")
 			case *http2.RSTStreamFrame:
 				open = 0
 			case nil:
@@ -242,7 +241,7 @@ func TestConn_GivenUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var first sync.WaitGroup
 	first.Go(func() {
-		if _, err := c.exchange(ctx, request("1")); !errors.Is(err, context.Canceled) {
+		if _, err := c.roundTrip(ctx, newRequest("1")); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want that it was given up", err)
 		}
 	})
@@ -250,7 +249,7 @@ func TestConn_GivenUp(t *testing.T) {
 	var all sync.WaitGroup
 	for range 20 {
 		all.Go(func() {
-			if a, err := c.exchange(t.Context(), request("2")); err != nil || a.Status != 200 {
+			if a, err := c.roundTrip(t.Context(), newRequest("2")); err != nil || a.Status != 200 {
 				t.Errorf("got %+v, %v", a, err)
 			}
 		})
@@ -263,13 +262,13 @@ func TestConn_GivenUp(t *testing.T) {
 // No peer can have forwarded a complete request before its body was written.
 func TestConn_RefusedBeforeBodyIsWritten(t *testing.T) {
 	t.Parallel()
-	c := meet(t, func(p *far) {
-		p.next() // the headers
-		p.next() // the first byte of the body
+	c := connectPeer(t, func(p *testPeer) {
+		p.nextFrame() // the headers
+		p.nextFrame() // the first byte of the body
 		_ = p.WriteRSTStream(1, http2.ErrCodeRefusedStream)
-		p.next()
+		p.nextFrame()
 	}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1})
-	_, err := c.exchange(t.Context(), request("{}"))
+	_, err := c.roundTrip(t.Context(), newRequest("{}"))
 	if _, ok := errors.AsType[*UnprocessedError](err); !ok {
 		t.Errorf("got %v, want an UnprocessedError", err)
 	}
@@ -280,23 +279,23 @@ func TestConn_RetiredWhenUnhealthy(t *testing.T) {
 	t.Parallel()
 	const healthy = 4 * maxFailures
 	for name, test := range map[string]struct {
-		respond func(p *far, id uint32)
+		respond func(p *testPeer, id uint32)
 		streams uint32
 		want    int // requests until the connection is retired
 	}{
-		"refuses":           {func(p *far, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeRefusedStream) }, 10, 1},
-		"resets":            {func(p *far, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeInternal) }, 10, maxFailures},
-		"never responds":    {func(*far, uint32) {}, 10, maxFailures},
-		"allows no streams": {func(*far, uint32) {}, 0, maxFailures},
-		"responds to every other request": {func(p *far, id uint32) {
+		"refuses":           {func(p *testPeer, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeRefusedStream) }, 10, 1},
+		"resets":            {func(p *testPeer, id uint32) { _ = p.WriteRSTStream(id, http2.ErrCodeInternal) }, 10, maxFailures},
+		"never responds":    {func(*testPeer, uint32) {}, 10, maxFailures},
+		"allows no streams": {func(*testPeer, uint32) {}, 0, maxFailures},
+		"responds to every other request": {func(p *testPeer, id uint32) {
 			if id%4 == 1 {
-				p.status(id, "200")
+				p.writeStatus(id, "200")
 			}
 		}, 10, healthy},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := meet(t, func(p *far) {
-				for f := p.next(); f != nil; f = p.next() {
+			c := connectPeer(t, func(p *testPeer) {
+				for f := p.nextFrame(); f != nil; f = p.nextFrame() {
 					if data, ok := f.(*http2.DataFrame); ok {
 						test.respond(p, data.StreamID)
 					}
@@ -305,9 +304,9 @@ func TestConn_RetiredWhenUnhealthy(t *testing.T) {
 			got := 0
 			for ; got < healthy; got++ {
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-				_, err := c.exchange(ctx, request("{}"))
+				_, err := c.roundTrip(ctx, newRequest("{}"))
 				cancel()
-				if errors.Is(err, errOver) {
+				if errors.Is(err, errRetired) {
 					break
 				}
 			}
@@ -318,23 +317,23 @@ func TestConn_RetiredWhenUnhealthy(t *testing.T) {
 	}
 }
 
-// A goodbye tells what was not processed. What was goes on to its answer.
+// GOAWAY fails the streams above its last ID as unprocessed. The others still get their responses.
 func TestConn_GoAway(t *testing.T) {
 	t.Parallel()
-	c := meet(t, func(p *far) {
+	c := connectPeer(t, func(p *testPeer) {
 		for seen := 0; seen < 2; {
-			if _, ok := p.next().(*http2.DataFrame); ok {
+			if _, ok := p.nextFrame().(*http2.DataFrame); ok {
 				seen++
 			}
 		}
 		_ = p.WriteGoAway(1, http2.ErrCodeNo, []byte("maintenance"))
-		p.status(1, "200")
-		p.next()
+		p.writeStatus(1, "200")
+		p.nextFrame()
 	})
 	results := make(chan error, 2)
 	for range 2 {
 		go func() {
-			_, err := c.exchange(t.Context(), request("{}"))
+			_, err := c.roundTrip(t.Context(), newRequest("{}"))
 			results <- err
 		}()
 	}
@@ -346,29 +345,29 @@ func TestConn_GoAway(t *testing.T) {
 	if !errors.As(a, &unprocessed) || !strings.Contains(a.Error(), "NO_ERROR maintenance") || b != nil {
 		t.Errorf("got %v and %v, want one that was not processed and one answer", a, b)
 	}
-	if _, err := c.exchange(t.Context(), request("{}")); !errors.Is(err, errOver) {
-		t.Errorf("after a goodbye: got %v, want %v", err, errOver)
+	if _, err := c.roundTrip(t.Context(), newRequest("{}")); !errors.Is(err, errRetired) {
+		t.Errorf("after a goodbye: got %v, want %v", err, errRetired)
 	}
 }
 
-// A peer that says nothing more is noticed by pings, one that is only idle is let go
-// after a while, and a connection that was asleep is not trusted.
-func TestConn_Watch(t *testing.T) {
+// The health check detects a silent peer and closes an idle connection. A connection is not reused
+// after the machine was suspended.
+func TestConn_HealthCheck(t *testing.T) {
 	t.Parallel()
 	t.Run("lost", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			c := meet(t, func(p *far) {
-				for _, ok := p.next().(*http2.DataFrame); !ok; _, ok = p.next().(*http2.DataFrame) {
+			c := connectPeer(t, func(p *testPeer) {
+				for _, ok := p.nextFrame().(*http2.DataFrame); !ok; _, ok = p.nextFrame().(*http2.DataFrame) {
 				}
-				for { // it reads, and says nothing
+				for { // read, but never respond
 					if _, err := p.ReadFrame(); err != nil {
 						return
 					}
 				}
 			})
 			start := time.Now()
-			if _, err := c.exchange(t.Context(), request("{}")); !errors.Is(err, errLost) {
+			if _, err := c.roundTrip(t.Context(), newRequest("{}")); !errors.Is(err, errLost) {
 				t.Errorf("got %v, want %v", err, errLost)
 			}
 			if took := time.Since(start); took > 30*time.Second {
@@ -379,39 +378,38 @@ func TestConn_Watch(t *testing.T) {
 	t.Run("idle", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			c := meet(t, func(p *far) { p.next() })
+			c := connectPeer(t, func(p *testPeer) { p.nextFrame() })
 			start := time.Now()
 			<-c.gone
-			if took := time.Since(start); took < idleFor || took > idleFor+2*lookEvery {
-				t.Errorf("an idle connection was kept for %v, want %v", took, idleFor)
+			if took := time.Since(start); took < idleTimeout || took > idleTimeout+2*checkInterval {
+				t.Errorf("an idle connection was kept for %v, want %v", took, idleTimeout)
 			}
 		})
 	})
 	t.Run("asleep", func(t *testing.T) {
 		t.Parallel()
-		c := meet(t, func(p *far) { p.next() })
+		c := connectPeer(t, func(p *testPeer) { p.nextFrame() })
 		c.mu.Lock()
-		c.lookedAt = c.lookedAt.Add(-time.Hour) // as after an hour's sleep
+		c.checkedAt = c.checkedAt.Add(-time.Hour) // simulate an hour's suspension
 		c.mu.Unlock()
-		if _, err := c.exchange(t.Context(), request("{}")); !errors.Is(err, errOver) {
-			t.Errorf("got %v, want %v", err, errOver)
+		if _, err := c.roundTrip(t.Context(), newRequest("{}")); !errors.Is(err, errRetired) {
+			t.Errorf("got %v, want %v", err, errRetired)
 		}
 	})
 }
 
-// Whatever a peer does, what is said of a request is true: an answer is the one to it,
-// and what was not processed was not.
+// With a random peer, every response belongs to its request, and every UnprocessedError is true.
 func TestConn_AnyPeer(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var mu sync.Mutex
 		processed := map[string]bool{}
-		c := meet(t, func(p *far) {
+		c := connectPeer(t, func(p *testPeer) {
 			path, last := map[uint32]string{}, uint32(math.MaxInt32)
 			var highestProcessed uint32
 			for {
-				switch f := p.next().(type) {
+				switch f := p.nextFrame().(type) {
 				case *http2.MetaHeadersFrame:
 					path[f.StreamID] = f.PseudoValue("path")
 				case *http2.DataFrame:
@@ -438,9 +436,9 @@ func TestConn_AnyPeer(t *testing.T) {
 						_ = p.WriteRSTStream(f.StreamID, http2.ErrCodeInternal)
 					case 3:
 						return
-					case 4: // no answer
+					case 4: // no response
 					default:
-						p.status(f.StreamID, "200", "path", path[f.StreamID])
+						p.writeStatus(f.StreamID, "200", "path", path[f.StreamID])
 					}
 				case nil:
 					return
@@ -452,16 +450,16 @@ func TestConn_AnyPeer(t *testing.T) {
 			all.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 				defer cancel()
-				q := request(strings.Repeat("b", i+1))
+				q := newRequest(strings.Repeat("b", i+1))
 				q.Path = fmt.Sprint("/", i)
-				a, err := c.exchange(ctx, q)
+				a, err := c.roundTrip(ctx, q)
 				mu.Lock()
 				defer mu.Unlock()
 				var unprocessed *UnprocessedError
 				switch did := processed[q.Path]; {
 				case err == nil && (!did || a.Header.Get("path") != q.Path):
 					t.Errorf("seed %d: %s has the answer to %s", seed, q.Path, a.Header.Get("path"))
-				case did && (errors.As(err, &unprocessed) || errors.Is(err, ErrRefused) || errors.Is(err, errOver)):
+				case did && (errors.As(err, &unprocessed) || errors.Is(err, ErrRefused) || errors.Is(err, errRetired)):
 					t.Errorf("seed %d: %s was processed, and %v", seed, q.Path, err)
 				}
 			})

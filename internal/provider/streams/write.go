@@ -11,52 +11,52 @@ import (
 )
 
 const (
-	// writeStall is how long one write may take.
-	writeStall = 15 * time.Second
-	// joined is about how much goes out in one write: what a TLS record takes. What
-	// stands in it has been given leave, and must not wait for long.
-	joined = 16 << 10
-	// headersTake is about how much of that a request takes beside its body.
-	headersTake = 512
+	// writeTimeout limits one write to the connection.
+	writeTimeout = 15 * time.Second
+	// maxBatchBytes is the approximate size of one write, and equals a TLS record. It is small
+	// because authorized requests must not wait long.
+	maxBatchBytes = 16 << 10
+	// headerEstimate is the approximate size of a request's headers.
+	headerEstimate = 512
 )
 
-// write is the one goroutine that writes.
-func (c *conn) write() {
+// writeLoop writes batches of frames until the connection ends.
+func (c *conn) writeLoop() {
 	var out []byte
 	var batch []*stream
 	for {
 		var ok bool
-		if out, batch, ok = c.next(out[:0], batch[:0]); !ok {
+		if out, batch, ok = c.awaitWork(out[:0], batch[:0]); !ok {
 			return
 		}
 		for _, s := range batch {
-			out = c.begin(out, s, s.request.Leave())
+			out = c.startStream(out, s, s.request.Leave())
 		}
 		if len(out) == 0 {
 			continue
 		}
-		// Of an error the connection's end tells.
-		_ = c.wire.SetWriteDeadline(time.Now().Add(writeStall))
+		// If this fails, so does the write.
+		_ = c.wire.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := c.wire.Write(out); err != nil {
-			c.end(err)
+			c.close(err)
 		}
 	}
 }
 
-// next waits until there is something to write: frames, and requests that may begin.
-func (c *conn) next(out []byte, batch []*stream) ([]byte, []*stream, bool) {
+// awaitWork blocks until there are frames to write or requests that can start.
+func (c *conn) awaitWork(out []byte, batch []*stream) ([]byte, []*stream, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.ended == nil {
 		out = append(out, c.control...)
 		c.control = c.control[:0]
-		out = c.goOn(out)
-		batch = c.admit(batch, joined-len(out))
+		out = c.appendBlockedBodies(out)
+		batch = c.dequeueBatch(batch, maxBatchBytes-len(out))
 		if len(out)+len(batch) > 0 {
 			return out, batch, true
 		}
-		c.more.Wait()
-		// Others were perhaps woken with the one that has something to write: theirs goes along.
+		c.wakeWriter.Wait()
+		// Yield, so that other runnable goroutines can add their requests to this write.
 		c.mu.Unlock()
 		runtime.Gosched()
 		c.mu.Lock()
@@ -64,21 +64,21 @@ func (c *conn) next(out []byte, batch []*stream) ([]byte, []*stream, bool) {
 	return nil, nil, false
 }
 
-// admit takes requests from the queue for which the peer has room.
-func (c *conn) admit(batch []*stream, space int) []*stream {
-	free, credit, n := c.settings.streams-len(c.open)-c.resets.held(), c.settings.credit, 0
+// dequeueBatch takes as many requests as the peer's limits and space allow.
+func (c *conn) dequeueBatch(batch []*stream, space int) []*stream {
+	free, credit, n := c.settings.streams-len(c.open)-c.resets.unconfirmed(), c.settings.credit, 0
 	for ; n < len(c.queue) && len(batch) < free && space > 0; n++ {
 		s := c.queue[n]
-		if s.settled {
+		if s.finished {
 			continue
 		}
 		size := len(s.rest)
-		// One that has begun is to go out whole. The largest go out alone.
+		// Start a request only if its whole body fits the window. One that never fits goes alone.
 		if int64(size) > credit && len(c.open)+len(batch) > 0 {
 			break
 		}
 		credit -= int64(size)
-		space -= size + headersTake
+		space -= size + headerEstimate
 		batch = append(batch, s)
 	}
 	c.queue = slices.Delete(c.queue, 0, n)
@@ -86,61 +86,61 @@ func (c *conn) admit(batch []*stream, space int) []*stream {
 	return batch
 }
 
-// begin writes a request that was given leave, and ends one that was not.
-func (c *conn) begin(out []byte, s *stream, leave error) []byte {
+// startStream appends a request to out, or fails it if Leave returned an error.
+func (c *conn) startStream(out []byte, s *stream, leave error) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.starting--
 	switch {
-	case s.settled:
+	case s.finished:
 	case leave != nil:
-		c.settle(s, leave)
-	case c.ended != nil || c.away:
-		c.settle(s, &UnprocessedError{Said: "the connection closed before the request was written", Draining: c.draining})
+		c.finishStream(s, leave)
+	case c.ended != nil || c.gotGoAway:
+		c.finishStream(s, &UnprocessedError{Cause: "the connection closed before the request was written", Draining: c.draining})
 	default:
-		return c.send(out, s)
+		return c.appendRequest(out, s)
 	}
-	c.freed()
+	c.releaseSlot()
 	return out
 }
 
-// send opens the stream of a request and writes the request.
-func (c *conn) send(out []byte, s *stream) []byte {
+// appendRequest opens a stream and appends the request's frames.
+func (c *conn) appendRequest(out []byte, s *stream) []byte {
 	first := c.lastID == 0
 	if c.lastID = c.lastID + 2; first {
 		c.lastID = 1
 	}
 	s.id, s.window = c.lastID, c.settings.window
 	c.open[s.id] = s
-	if s.id >= lastID {
-		c.retired()
+	if s.id >= maxStreamID {
+		c.retireLocked()
 	}
-	c.block = appendBlock(c.block[:0], s.request, first)
+	c.block = appendHeaderBlock(c.block[:0], s.request, first)
 	var flags http2.Flags
 	if len(s.rest) == 0 {
 		flags = http2.FlagHeadersEndStream
 	}
 	out = appendHeaders(out, c.block, s.id, flags, c.settings.frame)
-	if out = c.appendRest(out, s); len(s.rest) > 0 {
+	if out = c.appendBody(out, s); len(s.rest) > 0 {
 		c.stuck = append(c.stuck, s)
 	}
 	return out
 }
 
-// goOn writes more of the bodies that the peer had no room for.
-func (c *conn) goOn(out []byte) []byte {
+// appendBlockedBodies continues the bodies that flow control had blocked.
+func (c *conn) appendBlockedBodies(out []byte) []byte {
 	c.stuck = slices.DeleteFunc(c.stuck, func(s *stream) bool {
-		if s.settled {
+		if s.finished {
 			return true
 		}
-		out = c.appendRest(out, s)
+		out = c.appendBody(out, s)
 		return len(s.rest) == 0
 	})
 	return out
 }
 
-// appendRest writes as much of a body as the peer has room for.
-func (c *conn) appendRest(out []byte, s *stream) []byte {
+// appendBody appends as much of a body as flow control allows.
+func (c *conn) appendBody(out []byte, s *stream) []byte {
 	for len(s.rest) > 0 {
 		n := int(min(int64(len(s.rest)), int64(c.settings.frame), s.window, c.settings.credit))
 		if n <= 0 {
@@ -158,35 +158,35 @@ func (c *conn) appendRest(out []byte, s *stream) []byte {
 	return out
 }
 
-// resets counts streams that we reset and the peer may still count. It has seen a
-// reset when it answers the ping behind it.
+// resets counts the streams that the client has reset but that may still count toward the peer's
+// limit. The peer has seen a reset once it acknowledges the ping that follows it.
 type resets struct {
-	// asked are those before the ping that is on its way, and since those behind it.
-	asked, since int
+	// pinged counts the resets before the outstanding ping, and since those after it.
+	pinged, since int
 }
 
-func (r *resets) held() int { return r.asked + r.since }
+func (r *resets) unconfirmed() int { return r.pinged + r.since }
 
-// What a ping asks: pingHello for the peer's settings, and for a goodbye that it says
-// at once; pingAlive whether it is there; pingResets whether it has seen the resets.
+// Ping payloads. The acknowledgement of pingHello follows the peer's settings and any immediate
+// GOAWAY. pingAlive is the health check, and pingResets confirms resets.
 var pingHello, pingAlive, pingResets = [8]byte{'h'}, [8]byte{'a'}, [8]byte{'r'}
 
-// reset has the peer stop working on a stream. Its caller holds mu.
+// reset queues a RST_STREAM frame. The caller holds mu.
 func (c *conn) reset(id uint32, code http2.ErrCode) {
 	c.control = appendReset(c.control, id, code)
 	c.resets.since++
-	c.askForResets()
+	c.confirmResets()
 }
 
-func (c *conn) askForResets() {
-	if c.resets.asked == 0 && c.resets.since > 0 {
-		c.resets.asked, c.resets.since = c.resets.since, 0
+func (c *conn) confirmResets() {
+	if c.resets.pinged == 0 && c.resets.since > 0 {
+		c.resets.pinged, c.resets.since = c.resets.since, 0
 		c.ping(pingResets)
 	}
-	c.more.Signal()
+	c.wakeWriter.Signal()
 }
 
 func (c *conn) ping(data [8]byte) {
 	c.control = appendPing(c.control, 0, data)
-	c.more.Signal()
+	c.wakeWriter.Signal()
 }

@@ -112,7 +112,8 @@ func (u *URL) String() string {
 		b.WriteString((&url.URL{Path: "/" + u.Path}).EscapedPath())
 	}
 	if len(u.Query) > 0 {
-		b.WriteString("?" + u.Query.Encode())
+		// pgx, like libpq, does not decode + as a space.
+		b.WriteString("?" + strings.ReplaceAll(u.Query.Encode(), "+", "%20"))
 	}
 	return b.String()
 }

@@ -69,6 +69,14 @@ func TestPasswordsArriveAsTheyAre(t *testing.T) {
 	}
 }
 
+func TestEncoded_SpaceInOption(t *testing.T) {
+	t.Parallel()
+	const want = "postgres://h/db?options=-c%20a%3Db%2Bc"
+	if got := Encoded("postgres://h/db?options=-c%20a%3Db+c"); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestParseStore(t *testing.T) {
 	t.Parallel()
 	for raw, want := range map[string]*URL{

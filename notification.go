@@ -36,6 +36,11 @@ type Request struct {
 	// FanoutClosesAt is set by the server on the members of a fan-out. The idempotency key
 	// is retained at least until then, and the request is rejected afterwards.
 	FanoutClosesAt time.Time
+	// Cells names the strings in Data that come from a table, such as a CSV file. Templates
+	// interpret them as booleans, numbers, dates or lists where they need one. CellLocale is
+	// the locale in which the table was written, if it is known.
+	Cells      []string
+	CellLocale string
 	// Home is the region that must store the request. The APIs check it; the engine does not.
 	Home string
 	// Attachments are sent with every email. The policy must allow them.

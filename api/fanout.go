@@ -9,14 +9,18 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/ingress/calls"
 	"github.com/notifier/notifier/internal/ingress/strictjson"
+	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-const fanoutPath = "/v1/fanouts/"
+const (
+	fanoutPath    = "/v1/fanouts/"
+	maxCellLocale = 35
+)
 
 var (
-	fanoutFields    = [...]string{"type", "data", "recipients", "send_at", "expires_at", "home", "key"}
-	recipientFields = [...]string{"recipient", "to", "data", "locale", "time_zone"}
+	fanoutFields    = [...]string{"type", "data", "recipients", "send_at", "expires_at", "home", "key", "dry_run"}
+	recipientFields = [...]string{"recipient", "to", "data", "locale", "time_zone", "cells", "cell_locale", "dedupe_id"}
 )
 
 // fanouts serves GET and POST /v1/fanouts.
@@ -65,9 +69,12 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	call, err := readFanout(r, body)
+	call, dryRun, err := readFanout(r, body)
 	if err != nil {
 		return err
+	}
+	if dryRun {
+		return h.dryRunFanout(w, r, who, call)
 	}
 	id, results, err := h.desk.SendFanout(r.Context(), who, call)
 	if err != nil {
@@ -83,27 +90,39 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	return nil
 }
 
+func (h *handler) dryRunFanout(w *recorder, r *http.Request, who *calls.Caller, call *calls.FanoutCall) error {
+	results, preview, err := h.desk.DryRunFanout(r.Context(), who, call)
+	if err != nil {
+		return err
+	}
+	b := list([]byte(`{"dry_run":true,"results":`), results, appendResult)
+	b = list(append(b, `,"contents":`...), preview, func(b []byte, c *notifier.Content) []byte { return append(b, *c...) })
+	write(w, http.StatusOK, "application/json", append(b, '}'))
+	return nil
+}
+
 // readFanout checks the syntax of the whole body and decodes the shared fields.
-func readFanout(r *http.Request, body []byte) (*calls.FanoutCall, error) {
+func readFanout(r *http.Request, body []byte) (call *calls.FanoutCall, dryRun bool, err error) {
 	key, inHeader, err := calls.HeaderKey(r.Header.Values(calls.KeyHeader))
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	shared, recipients, err := splitFanout(body)
+	text, recipients, err := splitFanout(body)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	req, err := parseFanoutPart("shared data", shared, fanoutFields[:])
+	shared, err := parseFanoutPart("shared data", text, fanoutFields[:])
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
+	req := shared.req
 	if req.Key, err = calls.AgreedKey(key, inHeader, req.Key, req.Key != ""); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return &calls.FanoutCall{Shared: req, SharedSize: len(shared), Count: len(recipients), Decode: func(i int) calls.Item {
+	return &calls.FanoutCall{Shared: req, SharedSize: len(text), Count: len(recipients), Decode: func(i int) calls.Item {
 		own, err := parseFanoutPart("recipient", recipients[i], recipientFields[:])
-		return calls.Item{Request: own, Size: len(recipients[i]), Err: err}
-	}}, nil
+		return calls.Item{Request: own.req, DedupeID: own.dedupeID, Size: len(recipients[i]), Err: err}
+	}}, shared.dryRun, nil
 }
 
 // splitFanout returns the undecoded recipients, and a JSON object of the other fields.
@@ -131,18 +150,41 @@ func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 	return []byte("{" + strings.Join(fields, ",") + "}"), recipients, err
 }
 
+// fanoutPart is the shared part of a fan-out call, or one of its recipients.
+type fanoutPart struct {
+	parsed
+	dedupeID string
+	dryRun   bool
+}
+
 // parseFanoutPart decodes an object that has some of a notification's fields.
-func parseFanoutPart(what string, text []byte, allowed []string) (notifier.Request, error) {
-	var p parsed
+func parseFanoutPart(what string, text []byte, allowed []string) (p fanoutPart, err error) {
 	if len(text) > calls.MaxBody {
-		return p.req, calls.TooLarge(what, calls.MaxBody)
+		return p, calls.TooLarge(what, calls.MaxBody)
 	}
 	d := strictjson.NewDecoder(text)
-	err := d.Whole(func(name string) error {
-		if !slices.Contains(allowed, name) {
+	err = d.Whole(func(name string) error {
+		switch {
+		case !slices.Contains(allowed, name):
 			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(allowed))
+		case name == "dry_run":
+			return d.Yes(&p.dryRun)
+		case name == "dedupe_id":
+			return d.IDText(&p.dedupeID, request.MaxRecipient)
+		case name == "cell_locale":
+			return d.Text(&p.req.CellLocale, maxCellLocale)
+		case name != "cells":
+			return p.member(d, name)
+		case d.Null():
+			return nil
 		}
-		return p.member(d, name)
+		return d.Items(func() error {
+			if len(p.req.Cells) == request.MaxItems {
+				return d.Invalid("must not have more than %d items", request.MaxItems)
+			}
+			p.req.Cells = append(p.req.Cells, "")
+			return d.Text(&p.req.Cells[len(p.req.Cells)-1], request.MaxName)
+		})
 	})
-	return p.req, err
+	return p, err
 }

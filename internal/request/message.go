@@ -39,7 +39,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := render(t, req, TemplateData(p, pc.Channel, r.PublicURL, req.Data))
+	fields, err := render(t, req, withCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
 	if err != nil {
 		return Message{}, err
 	}
@@ -63,6 +63,20 @@ func render(t *templates.Template, req *notifier.Request, data map[string]any) (
 		err = cmp.Or(err, unknownZone)
 	}
 	return nil, err
+}
+
+// withCells returns data with req.Cells marked as table cells. It does not modify data.
+func withCells(req *notifier.Request, data map[string]any) map[string]any {
+	if len(req.Cells) == 0 {
+		return data
+	}
+	data = maps.Clone(data)
+	for _, name := range req.Cells {
+		if text, ok := data[name].(string); ok {
+			data[name] = pure.Cell(text, req.CellLocale)
+		}
+	}
+	return data
 }
 
 func hasPushOptions(fields map[string]any) bool {

@@ -24,6 +24,8 @@ const (
 type Item struct {
 	// Request has passed request.Check, unless Err is set.
 	Request notifier.Request
+	// DedupeID, if set, identifies a fan-out's recipient within the fan-out instead of Recipient.
+	DedupeID string
 	// Size is the encoded size in bytes, including any data shared with other items.
 	Size int
 	// Err is the decoding or validation error, if any.

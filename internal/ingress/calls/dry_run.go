@@ -29,3 +29,36 @@ func (d *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*
 	n, contents, err := runner.DryRun(ctx, req)
 	return n, contents, who.among(err)
 }
+
+// DryRunFanout validates a call like SendFanout, but stores nothing. It returns one result per
+// recipient, and the contents of the first valid one. It does not detect replays.
+func (d *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (results []Result, preview []notifier.Content, err error) {
+	id, err := d.authorizeFanout(who, c)
+	if err == nil {
+		_, err = d.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
+	}
+	if err != nil {
+		return nil, nil, who.among(err)
+	}
+	if !d.Limits.batches.TryAcquire(1) {
+		return nil, nil, Overloaded("too many concurrent batches; retry later")
+	}
+	defer d.Limits.batches.Release(1)
+	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
+	defer cancel()
+	results = make([]Result, c.Count)
+	for i := range results {
+		if ctx.Err() != nil {
+			return nil, nil, Overloaded("the dry run timed out; retry with fewer recipients")
+		}
+		item := c.member(id, i)
+		if item.Err != nil {
+			results[i].Err = Shown(item.Err)
+		} else if n, contents, err := d.DryRun(ctx, who, item.Request); err != nil {
+			results[i].Err = Shown(err)
+		} else if results[i].Ignored = n.Ignored; preview == nil {
+			preview = contents
+		}
+	}
+	return results, preview, nil
+}

@@ -61,7 +61,8 @@ func (c *FanoutCall) member(id string, i int) Item {
 		return item
 	}
 	own, req := &item.Request, c.Shared
-	req.Key, req.Recipient, req.To, req.Locale, req.TimeZone = fanout.MemberKey(id, own.Recipient), own.Recipient, own.To, own.Locale, own.TimeZone
+	req.Key, req.Recipient, req.To, req.Locale, req.TimeZone = fanout.MemberKey(id, cmp.Or(item.DedupeID, own.Recipient)), own.Recipient, own.To, own.Locale, own.TimeZone
+	req.Cells, req.CellLocale = own.Cells, own.CellLocale
 	req.Data = make(map[string]any, len(c.Shared.Data)+len(own.Data))
 	maps.Copy(req.Data, c.Shared.Data)
 	for name, value := range own.Data {
@@ -75,14 +76,11 @@ func (c *FanoutCall) member(id string, i int) Item {
 // SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
 // A fan-out is created with its first valid recipient; until then the ID is empty.
 func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
-	if err := cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type)); err != nil {
-		return "", nil, err
-	}
-	c.Shared.Tenant = who.Tenant
-	id := fanout.ID(who.Tenant, c.Shared.Key)
-	if err := d.checkHome(who, c.Shared.Home); hasCode(err, notifier.CodeWrongRegion) {
+	id, err := d.authorizeFanout(who, c)
+	if hasCode(err, notifier.CodeWrongRegion) {
 		return d.replayFanout(ctx, who, c, id, err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", nil, err
 	}
 	var results []Result
@@ -102,11 +100,28 @@ func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id
 	results := d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.member(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
-			results[i].Err = &notifier.Error{Code: e.Code, Field: "recipient", Details: e.Details,
-				Message: "this recipient was already added with different data and is not notified again"}
+			results[i] = memberConflict(e)
 		}
 	}
 	return results
+}
+
+// authorizeFanout validates the shared fields, sets their tenant and returns the fan-out's ID.
+func (d *Desk) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
+	c.Shared.Tenant = who.Tenant
+	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type), d.checkHome(who, c.Shared.Home))
+}
+
+// memberConflict returns the result for a recipient that differs from the stored one. If only
+// the recipient ID differs, the two share a DedupeID, so the result is a replay.
+func memberConflict(e *notifier.Error) Result {
+	differs, _ := e.Details["differs"].([]string)
+	stored, _ := e.Details["id"].(string)
+	if id, err := notifier.ParseID(stored); err == nil && slices.Equal(differs, []string{"recipient"}) {
+		return Result{ID: id, Replayed: true, Ignored: differs}
+	}
+	return Result{Err: &notifier.Error{Code: e.Code, Field: "recipient", Details: e.Details,
+		Message: "this recipient was already added with different data and is not notified again"}}
 }
 
 // rejectIfAllInvalid returns each recipient's error, or nil as soon as one is valid.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/text/timestamp"
 	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
@@ -51,11 +51,11 @@ func (c command) newAct(p *process) *act {
 		"until": "select notifications accepted before this `time`, in the same format as -since",
 	} {
 		f.Func(name, usage, func(s string) error {
-			at, err := parseTime(s, time.Now(), true)
+			at, err := parseTime(s, time.Now(), past)
 			if err != nil {
 				return err
 			}
-			return a.selects(name, at)
+			return a.selects(name, at.Format(time.RFC3339Nano))
 		})
 	}
 	a.why = f.String("why", "", "record this `text` as the reason")
@@ -69,7 +69,7 @@ func (c command) newAct(p *process) *act {
 // which would select a different set each time the command runs.
 func (a *act) defineIncludeRedrives() {
 	a.parsed.Func("include-redrives-before", "include deliveries that a redrive created before this past `time`, such as 2026-12-01T09:00:00Z; by default a filter skips all deliveries created by a redrive", func(s string) error {
-		t, err := spelling.Time(s)
+		t, err := timestamp.Parse(s)
 		if err != nil {
 			return errors.New("must be an absolute time such as 2026-12-01T09:00:00Z, so that a retry selects the same deliveries")
 		}
@@ -84,21 +84,6 @@ func (a *act) selects(name, value string) error {
 	}
 	a.filter[name] = value
 	return nil
-}
-
-// parseTime reads a time, or how far it lies from now: ahead, or with ago behind.
-func parseTime(s string, now time.Time, ago bool) (string, error) {
-	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
-		if ago {
-			d = -d
-		}
-		return now.Add(d).UTC().Format(time.RFC3339Nano), nil
-	}
-	t, err := spelling.Time(s)
-	if err != nil {
-		return "", errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
-	}
-	return t.Format(time.RFC3339Nano), nil
 }
 
 // parse reads the arguments, which name deliveries in one way: by an id with a

@@ -75,7 +75,7 @@ func printCaps(w io.Writer, caps []notifier.CapUsage) error {
 	for _, u := range caps {
 		used, frees := fmt.Sprintf("?/%d", u.Limit), "add -data "+strings.Join(u.Missing, "=VALUE -data ")+"=VALUE"
 		if u.Count != nil {
-			used, frees = fmt.Sprintf("%d/%d", *u.Count, u.Limit), moment(&u.FreesAt)
+			used, frees = fmt.Sprintf("%d/%d", *u.Count, u.Limit), formatTime(&u.FreesAt)
 			if *u.Count >= u.Limit {
 				used += " full"
 			}

@@ -21,7 +21,7 @@ import (
 	sdk "github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/cli/recipients"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 const (
@@ -87,7 +87,7 @@ type upload struct {
 func (u *upload) defineFlags(f *flag.FlagSet) {
 	timeFlag := func(into *time.Time, name, usage string) {
 		f.Func(name, usage, func(s string) (err error) {
-			if *into, err = spelling.Time(s); err != nil {
+			if *into, err = timestamp.Parse(s); err != nil {
 				return errors.New("must be a time such as 2026-12-01T09:00:00Z")
 			}
 			return nil

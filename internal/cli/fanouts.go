@@ -55,10 +55,10 @@ func (c *client) showFanout(ctx context.Context, w io.Writer, id string, asJSON 
 		return err
 	}
 	if f.Progress == nil {
-		fmt.Fprintf(w, "\nclosed at %s; use \"notifier list -fanout %s\" to find its notifications\n", moment(&f.ClosesAt), id)
+		fmt.Fprintf(w, "\nclosed at %s; use \"notifier list -fanout %s\" to find its notifications\n", formatTime(&f.ClosesAt), id)
 		return nil
 	}
-	fmt.Fprintf(w, "\n%s at %s\n", phrase.Count(f.Progress.Recipients, "recipient"), moment(&f.Progress.CountedAt))
+	fmt.Fprintf(w, "\n%s at %s\n", phrase.Count(f.Progress.Recipients, "recipient"), formatTime(&f.Progress.CountedAt))
 	for _, state := range notifier.States {
 		if n := f.Progress.Counts[state]; n > 0 {
 			fmt.Fprintf(w, "%9d %s\n", n, state)
@@ -73,9 +73,9 @@ func printFanouts(w io.Writer, fanouts ...sdk.FanoutStatus) error {
 	for _, f := range fanouts {
 		cancelled := "no"
 		if !f.CancelledAt.IsZero() {
-			cancelled = moment(&f.CancelledAt)
+			cancelled = formatTime(&f.CancelledAt)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", moment(&f.CreatedAt), phrase.Printable(f.ID), phrase.Printable(f.Type), cancelled, phrase.Printable(f.Key))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", formatTime(&f.CreatedAt), phrase.Printable(f.ID), phrase.Printable(f.Type), cancelled, phrase.Printable(f.Key))
 	}
 	return table.Flush()
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/text/spelling"
 	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
@@ -98,25 +97,13 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 	}
 	for name, usage := range map[string]string{"since": "list notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: seven days before -until; no limit for unfinished deliveries)",
 		"until": "list notifications accepted before this `time`, in the same format as -since (default: now)"} {
-		f.Func(name, usage, func(s string) (err error) {
-			s, err = ago(s, now)
-			q.Set(name, s)
+		f.Func(name, usage, func(s string) error {
+			t, err := parseTime(s, now, past)
+			q.Set(name, t.Format(time.RFC3339Nano))
 			return err
 		})
 	}
 	return q
-}
-
-// ago reads a time, or how long ago it is, and writes it as the API reads it.
-func ago(s string, now time.Time) (string, error) {
-	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
-		return now.Add(-d).UTC().Format(time.RFC3339Nano), nil
-	}
-	t, err := spelling.Time(s)
-	if err != nil {
-		return "", errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
-	}
-	return t.Format(time.RFC3339Nano), nil
 }
 
 // search follows the cursor until it has limit notifications or reaches the last page.
@@ -146,7 +133,7 @@ func (c *client) search(ctx context.Context, q url.Values, limit int) (*listing,
 // printList writes a table for people.
 func printList(w io.Writer, found *listing) error {
 	if len(found.Notifications) == 0 {
-		fmt.Fprintf(w, "no matching notifications since %s\n", moment(&found.Since))
+		fmt.Fprintf(w, "no matching notifications since %s\n", formatTime(&found.Since))
 		return nil
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -156,7 +143,7 @@ func printList(w io.Writer, found *listing) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", moment(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), ends(n), phrase.Printable(n.Key))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", formatTime(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), ends(n), phrase.Printable(n.Key))
 	}
 	return table.Flush()
 }

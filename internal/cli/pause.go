@@ -13,7 +13,6 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // pause places a pause through a server.
@@ -67,15 +66,9 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 
 // parseUntil reads a time, or a duration from now.
 func parseUntil(s string, now time.Time) (string, error) {
-	if d, err := time.ParseDuration(s); err == nil {
-		if d <= 0 {
-			return "", wrongUsage("pause: -until %s must be in the future", s)
-		}
-		return now.Add(d).UTC().Format(time.RFC3339Nano), nil
-	}
-	t, err := spelling.Time(s)
+	t, err := parseTime(s, now, future)
 	if err != nil {
-		return "", wrongUsage("pause: invalid -until %q: must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h", s)
+		return "", wrongUsage("pause: invalid -until %q: %v", s, err)
 	}
 	if !t.After(now) {
 		return "", wrongUsage("pause: -until %s must be in the future", s)
@@ -186,9 +179,9 @@ func printPause(w io.Writer, one *notifier.Pause) {
 			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
 		}
 	}
-	fmt.Fprintf(w, "  since %s", moment(&one.Since))
+	fmt.Fprintf(w, "  since %s", formatTime(&one.Since))
 	if !one.Until.IsZero() {
-		fmt.Fprintf(w, "  until %s", moment(&one.Until))
+		fmt.Fprintf(w, "  until %s", formatTime(&one.Until))
 	}
 	fmt.Fprintf(w, "  %s", phrase.Printable(string(one.Cause)))
 	if one.By != "" {
@@ -198,7 +191,7 @@ func printPause(w io.Writer, one *notifier.Pause) {
 		fmt.Fprintf(w, ": %s", phrase.Printable(one.Why))
 	}
 	if !one.EndedAt.IsZero() {
-		fmt.Fprintf(w, "; ended %s", moment(&one.EndedAt))
+		fmt.Fprintf(w, "; ended %s", formatTime(&one.EndedAt))
 	}
 	if one.EndedBy != "" {
 		fmt.Fprintf(w, ", by %s", phrase.Printable(one.EndedBy))

@@ -65,7 +65,7 @@ func TestPause_Commands(t *testing.T) {
 func TestPause_UntilIsATimeOrADuration(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	for in, want := range map[string]string{"2h": "2026-12-01T11:00:00Z", "1m30s": "2026-12-01T09:01:30Z", "2026-12-01T10:00:00+01:00": "", "2026-12-02T00:00:00+01:00": "2026-12-02T00:00:00+01:00", "0s": ""} {
+	for in, want := range map[string]string{"1d": "2026-12-02T09:00:00Z", "2h": "2026-12-01T11:00:00Z", "1m30s": "2026-12-01T09:01:30Z", "2026-12-01T10:00:00+01:00": "", "2026-12-02T00:00:00+01:00": "2026-12-02T00:00:00+01:00", "0s": ""} {
 		got, err := parseUntil(in, now)
 		if got != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %q, %v, want %q", in, got, err, want)

@@ -16,6 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/reconcile"
 	"github.com/notifier/notifier/internal/reconcile/providerlog"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 func reconcileCommand() command {
@@ -74,12 +75,9 @@ func (c command) reconcile(ctx context.Context, p *process, args []string) error
 
 func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 	setTime := func(t *time.Time) func(string) error {
-		return func(s string) error {
-			s, err := ago(s, now)
-			if err != nil {
-				return err
-			}
-			return t.UnmarshalText([]byte(s))
+		return func(s string) (err error) {
+			*t, err = parseTime(s, now, past)
+			return err
 		}
 	}
 	f.Func("since", "start of the range: a `time` such as 2026-12-01T09:00:00Z, or 2h for two hours ago (default: 24 hours before -until)", setTime(&r.Since))
@@ -96,8 +94,11 @@ func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 		return err
 	})
 	f.Func("time-zone", "the `zone` of log times that have no offset, such as UTC", func(s string) (err error) {
-		if r.format.Zone, err = time.LoadLocation(s); err != nil {
-			return errors.New("must be an IANA time zone such as America/New_York")
+		if r.format.Zone, err = timestamp.Zone(s); err == nil {
+			return nil
+		}
+		if r.format.Zone, err = time.LoadLocation(s); err != nil { // accepts "Local"
+			return errors.New("must be an IANA time zone such as America/New_York, or an offset such as +01:00")
 		}
 		return nil
 	})

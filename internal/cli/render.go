@@ -17,6 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/request"
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/timestamp"
 	"github.com/notifier/notifier/policy"
 	"github.com/notifier/notifier/templates"
 )
@@ -43,7 +44,7 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	if preview.wanted() && preview.eml == preview.html {
 		return wrongUsage("render: -eml and -html must name different files")
 	}
-	if err := notifier.CheckTimeZone(*zone); err != nil {
+	if _, err := timestamp.Zone(*zone); err != nil {
 		return fmt.Errorf("-time-zone: %w", err)
 	}
 	pr, err := from.load(p.getenv)

@@ -97,8 +97,8 @@ type expiry map[string]string
 func (a *act) expires() expiry {
 	e := expiry{}
 	a.parsed.Func("expires", "the expiry `time` of the new delivery, such as 2026-12-01T09:00:00Z or 2h for two hours from now; required if the original has expired", func(s string) error {
-		at, err := parseTime(s, time.Now(), false)
-		e["expires_at"] = at
+		at, err := parseTime(s, time.Now(), future)
+		e["expires_at"] = at.Format(time.RFC3339Nano)
 		return err
 	})
 	return e

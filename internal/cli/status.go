@@ -88,7 +88,7 @@ func (c *client) find(ctx context.Context, got []string, key string) (json.RawMe
 // printTimeline writes a notification for people.
 func printTimeline(w io.Writer, n *notifier.Notification) {
 	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
-	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, moment(&n.AcceptedAt), moment(&n.ExpiresAt))
+	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, formatTime(&n.AcceptedAt), formatTime(&n.ExpiresAt))
 	if n.Repeats > 0 {
 		fmt.Fprintf(w, "  %s deduplicated", phrase.Count(n.Repeats, "replay"))
 	}
@@ -104,7 +104,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 	fmt.Fprintf(w, "\n%s.%s  %s  %s", d.Channel, phrase.Printable(d.Account), phrase.Printable(d.Address), phrase.WithReason(string(d.State), d.Reason))
 	fmt.Fprintf(w, "  %s that may have arrived", phrase.Count(d.PossibleEffects, "request"))
 	if d.NextAttemptAt != nil && !d.State.Finished() && d.Reason != notifier.ReasonNextChannel {
-		fmt.Fprintf(w, "  next attempt %s", moment(d.NextAttemptAt))
+		fmt.Fprintf(w, "  next attempt %s", formatTime(d.NextAttemptAt))
 	}
 	fmt.Fprintf(w, "\n  %s", d.ID)
 	if d.RedriveOf != (notifier.DeliveryID{}) {
@@ -119,7 +119,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 		if outcome == "" {
 			outcome = "in flight"
 		}
-		fmt.Fprintf(w, "  #%d  %s", a.Fence, moment(a.StartedAt))
+		fmt.Fprintf(w, "  #%d  %s", a.Fence, formatTime(a.StartedAt))
 		if a.StartedAt != nil && a.FinishedAt != nil {
 			fmt.Fprintf(w, "  took %s", a.FinishedAt.Sub(*a.StartedAt).Round(time.Millisecond))
 		}
@@ -143,7 +143,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 }
 
 func printReceipt(w io.Writer, r *notifier.ReceiptView) {
-	fmt.Fprintf(w, "  receipt  %s  %s", moment(&r.At), phrase.WithReason(string(r.State), r.Reason))
+	fmt.Fprintf(w, "  receipt  %s  %s", formatTime(&r.At), phrase.WithReason(string(r.State), r.Reason))
 	if r.Complaint {
 		fmt.Fprint(w, "  complaint")
 	}
@@ -157,17 +157,9 @@ func printReceipt(w io.Writer, r *notifier.ReceiptView) {
 
 // printAct writes what a person did about a delivery.
 func printAct(w io.Writer, a *notifier.ActView) {
-	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), moment(&a.At), phrase.Printable(string(a.Act)))
+	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), formatTime(&a.At), phrase.Printable(string(a.Act)))
 	if a.Why != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(a.Why))
 	}
 	fmt.Fprintln(w)
-}
-
-// moment writes a time in UTC, as the API does, to the millisecond.
-func moment(t *time.Time) string {
-	if t == nil || t.IsZero() {
-		return "-"
-	}
-	return t.UTC().Format("2006-01-02T15:04:05.000Z")
 }

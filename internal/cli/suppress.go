@@ -253,12 +253,12 @@ func printSuppression(w io.Writer, one *suppressionView) {
 			fmt.Fprintf(w, "  %s %s", s.name, phrase.Printable(s.value))
 		}
 	}
-	fmt.Fprintf(w, "  since %s  %s, by %s", moment(&one.Since), phrase.Printable(string(one.Cause)), phrase.Printable(one.By))
+	fmt.Fprintf(w, "  since %s  %s, by %s", formatTime(&one.Since), phrase.Printable(string(one.Cause)), phrase.Printable(one.By))
 	if one.Evidence != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(one.Evidence))
 	}
 	if !one.EndedAt.IsZero() {
-		fmt.Fprintf(w, "; removed %s, by %s", moment(&one.EndedAt), phrase.Printable(one.EndedBy))
+		fmt.Fprintf(w, "; removed %s, by %s", formatTime(&one.EndedAt), phrase.Printable(one.EndedBy))
 	}
 	if one.EndedWhy != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(one.EndedWhy))

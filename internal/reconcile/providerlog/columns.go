@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/notifier/notifier/internal/text/spelling"
+	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 // A field is a value that a column can supply.
@@ -117,13 +118,11 @@ func foldName(name string) string {
 // parseTime accepts only unambiguous times, because a wrong guess would move the span that
 // the log covers.
 func parseTime(s string, zone *time.Location) (time.Time, error) {
-	for _, layout := range [...]string{time.RFC3339, "Mon, 2 Jan 2006 15:04:05 -0700", "Mon, 2 Jan 2006 15:04:05 GMT"} {
-		if t, err := time.Parse(layout, s); err == nil {
-			return t, nil
-		}
-	}
-	if t, err := spelling.Time(s); err == nil {
+	switch t, err := timestamp.ParseIn(s, zone); {
+	case err == nil:
 		return t, nil
+	case errors.Is(err, timestamp.ErrNoOffset):
+		return t, fmt.Errorf("time %q has no offset; set -time-zone", s)
 	}
 	// An exponent means that a spreadsheet has rounded the number.
 	if n, err := strconv.ParseFloat(s, 64); err == nil && !strings.Contains(s, "E") {
@@ -132,12 +131,6 @@ func parseTime(s string, zone *time.Location) (time.Time, error) {
 				return time.UnixMicro(int64(seconds * 1e6)), nil
 			}
 		}
-	}
-	if t, err := spelling.Time(s + "Z"); err == nil {
-		if zone == nil {
-			return time.Time{}, fmt.Errorf("time %q has no offset; set -time-zone", s)
-		}
-		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone), nil
 	}
 	return time.Time{}, fmt.Errorf("invalid time %.60q: must be RFC 3339 (2026-12-01T09:00:00Z), RFC 2822 or Unix time", s)
 }

@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"errors"
+	"time"
+
+	"github.com/notifier/notifier/internal/text/timestamp"
+)
+
+// direction is the side of the present on which a relative time such as "2h" lies.
+type direction time.Duration
+
+const (
+	past   direction = -1
+	future direction = 1
+)
+
+// parseTime parses an absolute time, or a duration that is measured from now.
+func parseTime(s string, now time.Time, dir direction) (time.Time, error) {
+	d, err := timestamp.ParseDuration(s)
+	switch {
+	case err == nil && d >= 0:
+		return now.Add(time.Duration(dir) * d).UTC(), nil
+	case err == nil && dir == future:
+		return time.Time{}, errors.New("must be in the future")
+	}
+	t, err := timestamp.Parse(s)
+	if err != nil {
+		return t, errors.New("must be a time such as 2026-12-01T09:00:00Z or a duration such as 2h")
+	}
+	return t, nil
+}
+
+// formatTime formats a time like the API: in UTC, to the millisecond.
+func formatTime(t *time.Time) string {
+	if t == nil || t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -15,7 +15,7 @@ import (
 // bench benchmarks a server that it starts, next to a baseline, or an existing server.
 func (c command) bench(ctx context.Context, p *process, args []string) error {
 	if len(args) == 2 && args[0] == "chain" {
-		return serveChain(ctx, p, args[1])
+		return serveBaseline(ctx, p, args[1])
 	}
 	if len(args) == 2 && args[0] == "serve" {
 		return serveProfiled(ctx, p, args[1])
@@ -41,7 +41,7 @@ func (c command) bench(ctx context.Context, p *process, args []string) error {
 	if err := checkBench(s); err != nil {
 		return err
 	}
-	s.Key, s.Progress, s.Working = p.getenv("NOTIFIER_API_KEY"), p.stderr, p.working
+	s.Key, s.Progress, s.Working = p.getenv("NOTIFIER_API_KEY"), p.stderr, p.showProgress
 	if s.Server != "" {
 		cl, err := newClient(s.Server, p.getenv)
 		if err != nil {
@@ -49,8 +49,8 @@ func (c command) bench(ctx context.Context, p *process, args []string) error {
 		}
 		s.Server = cl.base
 	}
-	runtime.GOMAXPROCS(1) // enough for the load, and it leaves more to the servers
-	done := p.working(time.Now(), "bench: starting")
+	runtime.GOMAXPROCS(1) // enough to generate the load, and leaves more CPU for the servers
+	done := p.showProgress(time.Now(), "bench: starting")
 	b, err := bench.Open(ctx, s)
 	done()
 	if err != nil {
@@ -65,12 +65,12 @@ func (c command) bench(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if broken := report.Check.Broken(); broken != "" {
-		return &notSo{broken}
+		return &checkFailedError{broken}
 	}
 	return nil
 }
 
-// checkBench refuses flags that make no measurement.
+// checkBench rejects invalid flags and combinations.
 func checkBench(s *bench.Settings) error {
 	switch {
 	case s.InFlight < 1 || s.InFlight > bench.MaxInFlight:
@@ -99,9 +99,9 @@ func checkBench(s *bench.Settings) error {
 	return nil
 }
 
-// serveChain serves the bare chain with the account of the configuration in dir. The
-// bench starts it as a process of its own.
-func serveChain(ctx context.Context, p *process, dir string) error {
+// serveBaseline runs the baseline proxy with the APNs account configured in dir. The benchmark
+// starts it as a child process.
+func serveBaseline(ctx context.Context, p *process, dir string) error {
 	cfg, problems, err := config.Read(filepath.Join(dir, configName), true, p.getenv)
 	if err != nil {
 		return err
@@ -112,11 +112,11 @@ func serveChain(ctx context.Context, p *process, dir string) error {
 	return bench.ServeChain(ctx, p.stdout, cfg.Channels.APNs["shop"])
 }
 
-// serveProfiled is the command serve in a process that gives profiles of itself. The
-// bench starts it.
+// serveProfiled runs the serve command with a profiling endpoint. The benchmark starts it as a
+// child process.
 func serveProfiled(ctx context.Context, p *process, file string) error {
 	if err := bench.ServeProfile(ctx, p.stdout); err != nil {
 		return err
 	}
-	return run(ctx, []string{"serve", "-config", file}, p.getenv, p.stdout, p.stderr)
+	return run(ctx, p, []string{"serve", "-config", file})
 }

@@ -10,32 +10,31 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
 // cancel cancels pending deliveries and prevents retries of those in flight.
 func (c command) cancel(ctx context.Context, p *process, args []string) error {
-	a := c.newAct(p)
-	key := a.parsed.String("key", "", "cancel the notification with this idempotency `key`")
+	a := c.newAction(p)
+	key := a.flags.String("key", "", "cancel the notification with this idempotency `key`")
 	if err := a.parse(args, notifier.IDPrefix, key); err != nil {
 		return err
 	}
 	body := map[string]any{}
 	switch {
 	case a.id != "":
-		got, err := a.delete(ctx)
+		got, err := a.cancelByID(ctx)
 		return a.printCancelled(got, err)
 	case *key != "":
 		body["key"] = *key
 		got, err := a.post(ctx, "/v1/cancellations", body, new(struct{}))
 		return a.printCancelled(got, err)
 	}
-	return a.onAll(ctx, "/v1/cancellations", body)
+	return a.applyToFilter(ctx, "/v1/cancellations", body)
 }
 
-// delete cancels the notification with the id.
-func (a *act) delete(ctx context.Context) (*apiclient.Answer, error) {
-	cl, err := a.client()
+// cancelByID cancels the notification with the ID a.id.
+func (a *action) cancelByID(ctx context.Context) (*response, error) {
+	cl, err := a.newClient()
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +53,7 @@ func (a *act) delete(ctx context.Context) (*apiclient.Answer, error) {
 }
 
 // printCancelled prints the result for each delivery of one notification.
-func (a *act) printCancelled(got *apiclient.Answer, err error) error {
+func (a *action) printCancelled(got *response, err error) error {
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (c command) showCaps(ctx context.Context, p *process, args []string) error 
 	if err != nil {
 		return err
 	}
-	cl.unclear = "run the command again"
+	cl.retryAdvice = "run the command again"
 	a, err := cl.call(ctx, http.MethodGet, "/v1/caps?"+query.Encode(), nil, nil, 0)
 	if err != nil {
 		return err

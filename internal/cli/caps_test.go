@@ -18,19 +18,19 @@ import (
 func TestCapsShow(t *testing.T) {
 	t.Parallel()
 	t.Run("sqlite", func(t *testing.T) {
-		dir, _ := simulated(t)
+		dir, _ := newSimulatedProject(t)
 		testCapsShow(t, filepath.Join(dir, configName))
 	})
 	t.Run("postgres", func(t *testing.T) {
 		stores := servertest.NewPostgres(t).Database(t) + "\nclaims: " + servertest.NewRedis(t).URL()
-		dir, _ := simulated(t)
+		dir, _ := newSimulatedProject(t)
 		config := filepath.Join(dir, configName)
 		text, err := os.ReadFile(config)
 		if err != nil {
 			t.Fatal(err)
 		}
 		testkit.WriteFiles(t, dir, map[string]string{configName: strings.Replace(string(text), "sqlite:notifier.db", stores, 1)})
-		newCLI(t, nil).ok("migrate", "-config", config)
+		newCLI(t, nil).mustRun("migrate", "-config", config)
 		testCapsShow(t, config)
 	})
 }
@@ -41,9 +41,9 @@ func testCapsShow(t *testing.T, config string) {
 	c.env = map[string]string{"NOTIFIER_SERVER": server}
 	const recipient = "ann+é/1&2"
 	for _, key := range []string{"a", "b", "c"} {
-		c.ok(sendArgs(server, map[string]string{"-key": key, "-recipient": recipient, "-data": "order_id:=42", "-wait": "25s"})...)
+		c.mustRun(sendArgs(server, map[string]string{"-key": key, "-recipient": recipient, "-data": "order_id:=42", "-wait": "25s"})...)
 	}
-	show := func(args ...string) string { return c.ok(append([]string{"caps", "show"}, args...)...) }
+	show := func(args ...string) string { return c.mustRun(append([]string{"caps", "show"}, args...)...) }
 	const row = "per-order order_shipped email "
 	wantLines(t, regexp.MustCompile(`\d{4}-\S+Z`).ReplaceAllString(show(recipient, "-data", "order_id=42"), "TIME"),
 		row+"3/3 full 1h suppress TIME", "per-order order_shipped sms 0/3 1h suppress -")

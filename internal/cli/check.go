@@ -16,8 +16,7 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// check prints every problem to stdout. That they were found is its result;
-// that there are any is exit code 3.
+// check prints every problem in the project to stdout, and exits with code 3 if there are errors.
 func (c command) check(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	var from projectFlags
@@ -39,19 +38,19 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	}
 	r := newCheckReport(pr.Problems)
 	if *verbose {
-		r.Schedules = schedules(pr)
+		r.Schedules = describeSchedules(pr)
 	}
 	text := p.stdout
 	if *asJSON {
 		text = io.Discard
 	}
 	r.print(text)
-	err = verdict(pr, *strict)
+	err = checkResult(pr, *strict)
 	if err == nil && *live {
-		err = r.tryAccounts(ctx, p, &pr.Channels, text)
+		err = r.verifyAccounts(ctx, p, &pr.Channels, text)
 	}
 	if r.OK = err == nil; r.OK {
-		r.Summary = contents(pr)
+		r.Summary = summarizeProject(pr)
 	} else {
 		r.Summary = err.Error()
 	}
@@ -64,28 +63,28 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	return err
 }
 
-// verdict is why the project does not pass; nil: it does.
-func verdict(p *config.Project, strict bool) error {
+// checkResult returns the reason why the project fails the check, or nil.
+func checkResult(p *config.Project, strict bool) error {
 	failures := p.Errors()
 	warnings := len(p.Problems) - failures
 	switch {
 	case failures > 0:
-		return &notSo{fmt.Sprintf("check: %s, %s; fix them and run check again", phrase.Count(failures, "problem"), phrase.Count(warnings, "warning"))}
+		return &checkFailedError{fmt.Sprintf("check: %s, %s; fix them and run check again", phrase.Count(failures, "problem"), phrase.Count(warnings, "warning"))}
 	case len(p.Policies.Types()) == 0:
-		return &notSo{p.NoPolicy()}
+		return &checkFailedError{p.NoPolicy()}
 	case strict && warnings > 0:
-		return &notSo{fmt.Sprintf("check: %s, and -strict treats warnings as errors; fix them and run check again", phrase.Count(warnings, "warning"))}
+		return &checkFailedError{fmt.Sprintf("check: %s, and -strict treats warnings as errors; fix them and run check again", phrase.Count(warnings, "warning"))}
 	}
 	return nil
 }
 
-// contents counts what is in a project that passes.
-func contents(p *config.Project) string {
+// summarizeProject returns the summary line of a valid project.
+func summarizeProject(p *config.Project) string {
 	return fmt.Sprintf("ok: %s, %s, %s, %s", phrase.Count(len(p.Policies.Types()), "policy"), phrase.Count(len(p.Templates.All()), "template"),
-		phrase.Count(accountCount(p), "account"), phrase.Count(len(p.Problems), "warning"))
+		phrase.Count(countAccounts(p), "account"), phrase.Count(len(p.Problems), "warning"))
 }
 
-func accountCount(p *config.Project) int {
+func countAccounts(p *config.Project) int {
 	n := 0
 	for _, ch := range p.Channels.All() {
 		n += len(ch.Accounts)
@@ -93,13 +92,13 @@ func accountCount(p *config.Project) int {
 	return n
 }
 
-// schedules says of each type and channel when it is tried again.
-func schedules(p *config.Project) (lines []string) {
+// describeSchedules describes the retry schedule of each type and channel.
+func describeSchedules(p *config.Project) (lines []string) {
 	for _, typ := range p.Policies.Types() {
 		pol := p.Policies.Policy(typ)
 		for i := range pol.Channels {
 			// A fallback account repeats its channel's schedule.
-			if line := schedule(pol, pol.Channels[i].Channel); !slices.Contains(lines, line) {
+			if line := describeSchedule(pol, pol.Channels[i].Channel); !slices.Contains(lines, line) {
 				lines = append(lines, line)
 			}
 		}
@@ -107,9 +106,9 @@ func schedules(p *config.Project) (lines []string) {
 	return lines
 }
 
-// schedule says in one line when a delivery is tried again, as long as no
-// attempt is unknown and no provider asks for another time.
-func schedule(p *policy.Policy, ch notifier.Channel) string {
+// describeSchedule describes the retry delays that apply if no outcome is unknown and no provider
+// requests a delay.
+func describeSchedule(p *policy.Policy, ch notifier.Channel) string {
 	r := p.RetryFor(ch)
 	var waits []string
 	total := time.Duration(0)
@@ -121,11 +120,11 @@ func schedule(p *policy.Policy, ch notifier.Channel) string {
 		waits = append(waits, wait.String())
 	}
 	return fmt.Sprintf("%s %s (%s): maximum retry delays %s (50%% jitter; longer after an unknown outcome); %s, up to %d with an unknown outcome; expires after %s",
-		p.Type, ch, p.Order, listed(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
+		p.Type, ch, p.Order, joinOrNone(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
 }
 
-// listed is a list in a sentence.
-func listed(names []string) string {
+// joinOrNone joins names with commas, or returns "none".
+func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}

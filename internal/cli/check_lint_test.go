@@ -22,8 +22,8 @@ func TestCheck_Lint(t *testing.T) {
 			"templates/t/sms.yaml": "text: Code {{.c}}\n",
 		})
 		args := []string{"check", "-policies", filepath.Join(dir, "policies"), "-templates", filepath.Join(dir, "templates")}
-		c.ok(append(args, "-strict")...)
-		c.ok(append(args, "-lint")...)
+		c.mustRun(append(args, "-strict")...)
+		c.mustRun(append(args, "-lint")...)
 		out, _, code := c.run(append(args, "-strict", "-lint")...)
 		if !strings.Contains(out, want) || (code == 0) != (want == "") {
 			t.Errorf("%q: got exit code %d and %q, want %q", policy, code, out, want)

@@ -8,21 +8,21 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// checkReport is what check finds. As JSON it is what "check -json" prints.
+// checkReport is the result of check, and the output of "check -json".
 type checkReport struct {
-	// OK says that the exit code is 0.
+	// OK is true if the exit code is 0.
 	OK bool `json:"ok"`
-	// Summary is one sentence for people.
+	// Summary is the last line of the text output, or the error.
 	Summary string `json:"summary"`
 	// Problems is never null.
 	Problems []checkProblem `json:"problems"`
 	// Schedules are the lines of -v, one for each type and channel.
 	Schedules []string `json:"schedules,omitempty"`
-	// Accounts are those that -live tried.
-	Accounts []triedAccount `json:"accounts,omitempty"`
+	// Accounts are the results of -live.
+	Accounts []accountResult `json:"accounts,omitempty"`
 }
 
-// checkProblem is a strictyaml.Problem by the names that programs know.
+// checkProblem is the JSON form of a strictyaml.Problem.
 type checkProblem struct {
 	File    string `json:"file"`
 	Line    int    `json:"line"`
@@ -30,8 +30,8 @@ type checkProblem struct {
 	Warning bool   `json:"warning"`
 }
 
-// triedAccount is what a provider says of an account's credentials.
-type triedAccount struct {
+// accountResult is the result of verifying an account's credentials with its provider.
+type accountResult struct {
 	// Account is channel and name, such as email.main.
 	Account string `json:"account"`
 	OK      bool   `json:"ok"`
@@ -46,7 +46,7 @@ func newCheckReport(problems []strictyaml.Problem) *checkReport {
 	return r
 }
 
-// print writes what was found for people.
+// print writes the problems and schedules as text.
 func (r *checkReport) print(w io.Writer) {
 	for _, p := range r.Problems {
 		fmt.Fprintln(w, strictyaml.Problem(p))
@@ -56,7 +56,7 @@ func (r *checkReport) print(w io.Writer) {
 	}
 }
 
-// refused counts the accounts that did not pass.
-func (r *checkReport) refused() int {
-	return len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a triedAccount) bool { return a.OK }))
+// countFailedAccounts counts the accounts that failed the live check.
+func (r *checkReport) countFailedAccounts() int {
+	return len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a accountResult) bool { return a.OK }))
 }

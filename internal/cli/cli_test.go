@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"io"
 	"maps"
 	"net"
 	"os"
@@ -18,7 +19,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// cli runs commands as main would, in this process.
+// cli runs commands in the test's process.
 type cli struct {
 	t   *testing.T
 	env map[string]string
@@ -26,18 +27,22 @@ type cli struct {
 
 func newCLI(t *testing.T, env map[string]string) *cli { return &cli{t, env} }
 
-// run returns what a command printed and its exit code.
+func (c *cli) newProcess(stdout, stderr io.Writer) *process {
+	return &process{getenv: func(name string) string { return c.env[name] }, stdin: os.Stdin, stdout: stdout, stderr: stderr}
+}
+
+// run runs a command and returns its output and exit code.
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	code = execute(ctx, args, func(name string) string { return c.env[name] }, &out, &errs)
+	code = execute(ctx, c.newProcess(&out, &errs), args)
 	return out.String(), errs.String(), code
 }
 
-// ok runs a command that must succeed.
-func (c *cli) ok(args ...string) (stdout string) {
+// mustRun runs a command that must succeed.
+func (c *cli) mustRun(args ...string) (stdout string) {
 	c.t.Helper()
 	stdout, stderr, code := c.run(args...)
 	if code != 0 {
@@ -46,15 +51,15 @@ func (c *cli) ok(args ...string) (stdout string) {
 	return stdout
 }
 
-// firstLine is a stdout that hands over its first line.
-type firstLine struct {
+// firstLineWriter is a writer that sends its first line on a channel.
+type firstLineWriter struct {
 	once sync.Once
 	line chan string
 	buf  bytes.Buffer
 	mu   sync.Mutex
 }
 
-func (f *firstLine) Write(b []byte) (int, error) {
+func (f *firstLineWriter) Write(b []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n, err := f.buf.Write(b)
@@ -64,23 +69,23 @@ func (f *firstLine) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// running is a serve command in this process.
-type running struct {
+// testServer is a server that runs in the test's process.
+type testServer struct {
 	url  string
 	stop func() (code int, stderr string)
 }
 
 // serve starts the service from a configuration and waits for it to be ready.
-func (c *cli) serve(config string) running {
+func (c *cli) serve(config string) testServer {
 	c.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	out := &firstLine{line: make(chan string, 1)}
+	out := &firstLineWriter{line: make(chan string, 1)}
 	var errs bytes.Buffer
 	code := -1
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		code = execute(ctx, []string{"serve", "-config", config}, func(name string) string { return c.env[name] }, out, &errs)
+		code = execute(ctx, c.newProcess(out, &errs), []string{"serve", "-config", config})
 	}()
 	stop := func() (int, string) {
 		cancel()
@@ -94,30 +99,31 @@ func (c *cli) serve(config string) running {
 		if !ok {
 			c.t.Fatalf("got the first line %q, want listening on …", line)
 		}
-		return running{url, stop}
+		return testServer{url, stop}
 	case <-ended:
 		c.t.Fatalf("serve ended with %d: %s", code, errs.String())
 	case <-time.After(testkit.Timeout):
 		c.t.Fatalf("serve was not ready after %s", testkit.Timeout)
 	}
-	return running{}
+	return testServer{}
 }
 
-// anyPort is a port that nobody else has.
+// anyPort lets the system choose a free port.
 const anyPort = "127.0.0.1:0"
 
-// simulated makes a folder whose channels go to a simulator on free ports,
-// with every example in it.
-func simulated(t *testing.T) (dir string, sim *simulate.Server) {
+// newSimulatedProject creates a project with all example types, whose accounts use a simulator on free
+// ports.
+func newSimulatedProject(t *testing.T) (dir string, sim *simulate.Server) {
 	t.Helper()
-	return simulatedTelling(t, nil)
+	return newObservedProject(t, nil)
 }
 
-// simulatedTelling is simulated with somebody who is told of each message.
-func simulatedTelling(t *testing.T, arrived func(simulate.Entry)) (dir string, sim *simulate.Server) {
+// newObservedProject is like newSimulatedProject, but calls arrived for each message that the simulator
+// receives.
+func newObservedProject(t *testing.T, arrived func(simulate.Entry)) (dir string, sim *simulate.Server) {
 	t.Helper()
 	dir = t.TempDir()
-	newCLI(t, nil).ok("init", "-simulated", dir)
+	newCLI(t, nil).mustRun("init", "-simulated", dir)
 	sim, err := simulate.Start(simulate.Config{Dir: dir, Arrived: arrived})
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +160,8 @@ func simulatedTelling(t *testing.T, arrived func(simulate.Entry)) (dir string, s
 	return dir, sim
 }
 
-// sendArgs is a send command that succeeds, with flags replaced; "" leaves one out.
+// sendArgs returns the arguments of a valid send command, with some flags changed. An empty value
+// omits the flag.
 func sendArgs(url string, changes map[string]string) []string {
 	flags := map[string]string{"-server": url, "-type": "order_shipped", "-recipient": "u_42", "-key": "order-42/shipped",
 		"-to": "email=ann@example.com", "-data": "order_id=42", "-wait": "10s"}
@@ -170,29 +177,29 @@ func sendArgs(url string, changes map[string]string) []string {
 
 func TestServe_SendAndStatus(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 
-	out := c.ok(sendArgs(s.url, nil)...)
+	out := c.mustRun(sendArgs(s.url, nil)...)
 	if !strings.Contains(out, `"state":"sent"`) {
 		t.Errorf("send printed %s, want a resource that is sent", out)
 	}
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
-	status := c.ok("status", "-key", "order-42/shipped")
+	status := c.mustRun("status", "-key", "order-42/shipped")
 	for _, want := range []string{"order_shipped", "to u_42", "email.main", "sent", "#1"} {
 		if !strings.Contains(status, want) {
 			t.Errorf("status printed\n%s\nwithout %q", status, want)
 		}
 	}
 	id := strings.Fields(status)[0]
-	if again := c.ok("status", id); again != status {
+	if again := c.mustRun("status", id); again != status {
 		t.Errorf("status by id printed\n%s, by key\n%s", again, status)
 	}
-	if again := c.ok("status", regexp.MustCompile(`dlv_\w+`).FindString(status)); again != status {
+	if again := c.mustRun("status", regexp.MustCompile(`dlv_\w+`).FindString(status)); again != status {
 		t.Errorf("status by the id of its delivery printed\n%s, by key\n%s", again, status)
 	}
-	if out := c.ok("status", id, "-json"); !strings.HasPrefix(out, `{"id":"`+id+`"`) {
+	if out := c.mustRun("status", id, "-json"); !strings.HasPrefix(out, `{"id":"`+id+`"`) {
 		t.Errorf("status -json printed %s", out)
 	}
 	if _, stderr, code := c.run(sendArgs(s.url, map[string]string{"-key": "later", "-to": "", "-wait": "", "-type": "payment_event"})...); code != 1 || !strings.HasPrefix(stderr, "notifier: unknown_field (data.") {
@@ -206,9 +213,9 @@ func TestServe_SendAndStatus(t *testing.T) {
 	}
 }
 
-func TestSend_WaitThatDoesNotEndSent(t *testing.T) {
+func TestSend_WaitFailsUnlessSent(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
@@ -218,11 +225,10 @@ func TestSend_WaitThatDoesNotEndSent(t *testing.T) {
 	}
 }
 
-// TestRun_LikelyMistakes holds every likely mistake to one line on stderr that
-// says what to do next.
-func TestRun_LikelyMistakes(t *testing.T) {
+// Each common error produces one line on stderr that includes the fix.
+func TestRun_CommonErrors(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	config := filepath.Join(dir, configName)
 	s := newCLI(t, nil).serve(config)
 	send := func(changes map[string]string) []string { return sendArgs(s.url, changes) }
@@ -243,7 +249,7 @@ func TestRun_LikelyMistakes(t *testing.T) {
 	for name, tc := range map[string]struct {
 		args []string
 		code int
-		want string // in the line
+		want string // a substring of the error
 	}{
 		"no command":         {nil, 2, "commands: demo, init, check"},
 		"unknown command":    {[]string{"srve"}, 2, `unknown command "srve"; commands: demo, init, check`},
@@ -324,21 +330,21 @@ func TestRun_LikelyMistakes(t *testing.T) {
 	}
 }
 
-func TestSend_SameKeyOtherRequest(t *testing.T) {
+func TestSend_KeyReused(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
-	c.ok(sendArgs(s.url, nil)...)
+	c.mustRun(sendArgs(s.url, nil)...)
 	_, stderr, code := c.run(sendArgs(s.url, map[string]string{"-data": "order_id=43"})...)
 	if code != 1 || !strings.Contains(stderr, "key_reused") || !strings.Contains(stderr, `"notifier status ntf_`) {
 		t.Errorf("got %d, %q; want key_reused and where the first is shown", code, stderr)
 	}
 }
 
-func TestServe_KeysAreAsked(t *testing.T) {
+func TestServe_RequiresAPIKey(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	config := filepath.Join(dir, configName)
 	src, err := os.ReadFile(config)
 	if err != nil {
@@ -355,28 +361,28 @@ func TestServe_KeysAreAsked(t *testing.T) {
 		t.Errorf("got %d, %q; want the wrong key refused", code, stderr)
 	}
 	c.env["NOTIFIER_API_KEY"] = "test"
-	c.ok(sendArgs(s.url, nil)...)
+	c.mustRun(sendArgs(s.url, nil)...)
 }
 
 func TestHelp_EveryCommand(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
-	all := c.ok("-h")
+	all := c.mustRun("-h")
 	for _, cmd := range commands() {
 		if !strings.Contains(all, "  "+cmd.name+" ") {
 			t.Errorf("notifier -h does not list %s", cmd.name)
 		}
-		if out := c.ok(cmd.name, "-h"); !strings.HasPrefix(out, "usage: notifier "+cmd.name) {
+		if out := c.mustRun(cmd.name, "-h"); !strings.HasPrefix(out, "usage: notifier "+cmd.name) {
 			t.Errorf("notifier %s -h printed %q", cmd.name, out)
 		}
 	}
-	if out := c.ok("version"); !strings.Contains(out, "go1.") {
+	if out := c.mustRun("version"); !strings.Contains(out, "go1.") {
 		t.Errorf("version printed %q", out)
 	}
 }
 
-// copyConfig puts a changed configuration beside the one of dir, with a ledger
-// of its own, and returns its path.
+// copyConfig writes a modified copy of dir's configuration that has its own ledger, and returns
+// its path.
 func copyConfig(t *testing.T, dir, old, changed string) string {
 	t.Helper()
 	src, err := os.ReadFile(filepath.Join(dir, configName))
@@ -395,11 +401,10 @@ func copyConfig(t *testing.T, dir, old, changed string) string {
 	return f.Name()
 }
 
-// closedPort is an address at which nobody listens: its port is not one that
-// the system hands out.
+// closedPort refuses connections, because port 1 is outside the ephemeral range.
 const closedPort = "127.0.0.1:1"
 
-// listenTCP takes a port for the time of the test.
+// listenTCP occupies a port until the test ends.
 func listenTCP(t *testing.T) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,7 +18,6 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/internal/text/serverurl"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
 const defaultServer = "http://127.0.0.1:8080"
@@ -28,15 +28,15 @@ type client struct {
 	base string // may contain a password; print it with config.Place
 	key  string
 	http *http.Client
-	// unclear is the advice for a request, other than a send, that may have taken effect.
-	unclear string
-	// named is true if -server was set.
-	named bool
+	// retryAdvice is the advice for a request, other than a send, that may have taken effect.
+	retryAdvice string
+	// serverFlagSet is true if -server was set.
+	serverFlagSet bool
 }
 
-// seeStatus returns the command that shows a notification.
-func (c *client) seeStatus(id string) string {
-	if c.named {
+// statusCommand returns the command that shows a notification.
+func (c *client) statusCommand(id string) string {
+	if c.serverFlagSet {
 		return fmt.Sprintf("notifier status %s -server %s", id, config.Place(c.base))
 	}
 	return "notifier status " + id
@@ -48,7 +48,7 @@ func serverFlag(f *flag.FlagSet) *string {
 }
 
 func newClient(server string, getenv func(string) string) (*client, error) {
-	// Files of variables that Windows saved leave a carriage return at each end.
+	// An environment file saved on Windows leaves a carriage return in each value.
 	base := serverurl.Encoded(cmp.Or(server, strings.TrimSpace(getenv("NOTIFIER_SERVER")), defaultServer))
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -57,7 +57,7 @@ func newClient(server string, getenv func(string) string) (*client, error) {
 	if !serverurl.PortExists(u.Port()) {
 		return nil, wrongUsage("-server or NOTIFIER_SERVER: invalid port %s: must be between 1 and 65535", u.Port())
 	}
-	c := &client{base: strings.TrimSuffix(base, "/"), key: getenv("NOTIFIER_API_KEY"), named: server != "", http: &http.Client{}}
+	c := &client{base: strings.TrimSuffix(base, "/"), key: getenv("NOTIFIER_API_KEY"), serverFlagSet: server != "", http: &http.Client{}}
 	if c.api, err = sdk.New(c.config()); err != nil {
 		return nil, wrongUsage("%v", err)
 	}
@@ -83,22 +83,22 @@ func neverConnected(err error) bool {
 }
 
 // call makes a request and returns a successful response, which the server may delay by wait.
-func (c *client) call(ctx context.Context, method, path string, header http.Header, body []byte, wait time.Duration) (*apiclient.Answer, error) {
+func (c *client) call(ctx context.Context, method, path string, header http.Header, body []byte, wait time.Duration) (*response, error) {
 	resp, err := c.api.Do(ctx, sdk.Request{Method: method, Path: path, Header: header, Body: body, Wait: wait})
 	if err != nil {
-		return nil, c.explain(err)
+		return nil, c.explainError(err)
 	}
-	return &apiclient.Answer{Status: resp.Status, Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: resp.Body}, nil
+	return &response{Replayed: resp.Header.Get("Idempotent-Replayed") == "true", Body: resp.Body}, nil
 }
 
-// explain turns an error of the Go client into one line with a suggested fix.
-func (c *client) explain(err error) error {
+// explainError turns an error of the Go client into one line with a suggested fix.
+func (c *client) explainError(err error) error {
 	server := config.Place(c.base)
 	if e, ok := errors.AsType[*sdk.Error](err); ok {
 		if e.Code == "" {
 			return fmt.Errorf("%s returned %d %s and does not appear to be a notifier server; check -server or NOTIFIER_SERVER", server, e.Status, http.StatusText(e.Status))
 		}
-		return c.problem(e)
+		return c.formatAPIError(e)
 	}
 	cause := err
 	if u, ok := errors.AsType[*url.Error](err); ok {
@@ -113,20 +113,36 @@ func (c *client) explain(err error) error {
 	return fmt.Errorf("no response from %s (%v): run the command again", server, cause)
 }
 
-// problem formats an error response as one line.
-func (c *client) problem(e *sdk.Error) error {
+// formatAPIError formats an error response as one line.
+func (c *client) formatAPIError(e *sdk.Error) error {
 	line := e.Error()
 	if advice := c.adviceFor(e.Code, e.Field); advice != "" {
 		line += "; " + advice
 	}
 	if e.Code == notifier.CodeKeyReused && e.ID != "" {
-		line += `; "` + c.seeStatus(e.ID) + `" shows the original notification`
+		line += `; "` + c.statusCommand(e.ID) + `" shows the original notification`
 	}
-	return &refusal{errors.New(phrase.Printable(line)), e.Field, phrase.Printable(e.Detail)}
+	return &apiError{errors.New(phrase.Printable(line)), e.Field, phrase.Printable(e.Detail)}
 }
 
-// refusal is an error response, for callers that branch on its field.
-type refusal struct {
+// apiError is an error response, for callers that branch on its field.
+type apiError struct {
 	error
 	field, detail string
+}
+
+// response is an HTTP response.
+type response struct {
+	// Replayed is true if the idempotency key had already been accepted.
+	Replayed bool
+	Body     []byte
+}
+
+// parseNotification parses a notification, ignoring unknown fields.
+func parseNotification(body []byte) (*notifier.Notification, error) {
+	var n notifier.Notification
+	if err := json.Unmarshal(body, &n); err != nil || n.ID.IsZero() {
+		return nil, errors.New("the response is not a notification; check that the server runs this version of notifier")
+	}
+	return &n, nil
 }

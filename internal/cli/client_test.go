@@ -9,9 +9,8 @@ import (
 	"testing"
 )
 
-// TestSend_ServersThatAnswerBadly holds the client to telling what may have
-// been accepted from what cannot have been.
-func TestSend_ServersThatAnswerBadly(t *testing.T) {
+// Errors distinguish requests that may have been accepted from those that were not.
+func TestSend_BadResponses(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		serve http.HandlerFunc
@@ -61,17 +60,17 @@ func TestSend_ServersThatAnswerBadly(t *testing.T) {
 	}
 }
 
-// TestSend_Again has a key that a header would have to quote.
-func TestSend_Again(t *testing.T) {
+// The idempotency key has characters that would need quoting in a header.
+func TestSend_Replay(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	args := sendArgs(s.url, map[string]string{"-key": `"order\42"`})
 	if _, stderr, code := c.run(args...); code != 0 || stderr != "" {
 		t.Errorf("got %d, %q, want nothing said of the first", code, stderr)
 	}
-	id, _, _ := strings.Cut(c.ok("status", "-server", s.url, "-key", `"order\42"`), " ")
+	id, _, _ := strings.Cut(c.mustRun("status", "-server", s.url, "-key", `"order\42"`), " ")
 	stdout, stderr, code := c.run(args...)
 	if want := "send: " + id + " was already accepted with this idempotency key; no new notification was created\n"; code != 0 || stderr != want {
 		t.Errorf("again: got %d, %q, want %q", code, stderr, want)
@@ -102,8 +101,8 @@ func TestSend_FollowsNoRedirect(t *testing.T) {
 	}
 }
 
-// TestSend_AsksAgain has a server that does not hold its answer.
-func TestSend_AsksAgain(t *testing.T) {
+// The command polls if the server ignores "Prefer: wait".
+func TestSend_Polls(t *testing.T) {
 	t.Parallel()
 	var gets atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -115,14 +114,14 @@ func TestSend_AsksAgain(t *testing.T) {
 		_, _ = w.Write([]byte(`{"id":"ntf_06h2vpm4j1o01719i8kufcr8u0","state":"` + state + `"}`))
 	}))
 	t.Cleanup(server.Close)
-	out := newCLI(t, nil).ok(sendArgs(server.URL, nil)...)
+	out := newCLI(t, nil).mustRun(sendArgs(server.URL, nil)...)
 	if !strings.Contains(out, `"state":"sent"`) || gets.Load() != 2 {
 		t.Errorf("got %s after %d reads, want sent after 2", out, gets.Load())
 	}
 }
 
-// No such port is a slip in what was typed, and no server that is away.
-func TestNewClient_PortsThatThereAreNot(t *testing.T) {
+// A port that is out of range is a usage error, not an unreachable server.
+func TestNewClient_InvalidPort(t *testing.T) {
 	t.Parallel()
 	for _, server := range []string{"http://127.0.0.1:65536", "https://notify.example.com:99999/path", "http://[::1]:0"} {
 		for flag, variable := range map[string]string{server: "", "": server} {

@@ -11,78 +11,77 @@ import (
 	"github.com/notifier/notifier/internal/tools/demo"
 )
 
-// command is one word after notifier. Its flags are not here: the command
-// declares them, and takes says which they are.
+// command describes a subcommand. Its run function defines its flags; see declaredFlags.
 type command struct {
 	name string
-	// args are what the usage line shows after the name.
+	// args is the usage line after the name.
 	args string
-	// about goes on from the name to a sentence, without its full stop.
+	// about completes a sentence that starts with the name, without a final period.
 	about string
-	// example is a line to copy. It works in the folder that the one of init makes,
-	// once the providers and the server run there.
+	// example must work in the directory that init's example creates, while simulate and serve
+	// are running there.
 	example string
-	// reads are the environment variables that the command heeds.
-	reads []envVar
-	// words are the values of those flags and arguments that take one of a few.
-	words map[string][]string
-	// hangups says that SIGHUP does not end the command: it sees to that itself.
-	hangups bool
-	run     func(c command, ctx context.Context, p *process, args []string) error
+	// envVars lists the environment variables that the command uses.
+	envVars []envVar
+	// choices lists the allowed values of flags and arguments, for shell completion.
+	choices map[string][]string
+	// handlesHangup is true if the command handles SIGHUP itself instead of exiting.
+	handlesHangup bool
+	run           func(c command, ctx context.Context, p *process, args []string) error
 }
 
-// commands is every command that is built, in the order of the usage.
+// commands returns all commands, in the order in which help lists them.
 func commands() []command {
-	return slices.Concat(projectCommands(), serviceCommands(), clientCommands(), actCommands(), []command{reconcileCommand()}, suppressionCommands(), otherCommands())
+	return slices.Concat(projectCommands(), serviceCommands(), clientCommands(), actionCommands(), []command{reconcileCommand()}, suppressionCommands(), otherCommands())
 }
 
-// projectCommands need nothing that runs.
+// projectCommands returns the commands that need no running server.
 func projectCommands() []command {
 	return []command{
 		{
 			name: "demo", args: "[-once] [-scene NAME]", run: (command).demo,
 			about:   "demonstrates retries, lost responses and a crash against simulated providers",
 			example: "notifier demo -once -scene key-reuse",
-			reads:   []envVar{envFolder},
-			words:   map[string][]string{"scene": demo.SceneNames()},
+			envVars: []envVar{envFolder},
+			choices: map[string][]string{"scene": demo.SceneNames()},
 		}, {
-			name: "init", args: "[-simulated | -schemas] DIR", run: (command).initialise,
+			name: "init", args: "[-simulated | -schemas] DIR", run: (command).initProject,
 			about:   "creates a configuration with example policies and templates",
 			example: "notifier init -simulated .",
 		}, {
 			name: "check", args: "[-config FILE] [-policies DIR] [-templates DIR] [-strict] [-lint] [-live] [-v] [-json]", run: (command).check,
 			about:   "validates the configuration, policies and templates",
 			example: "notifier check -strict -v",
-			reads:   []envVar{envConfig, envCerts},
+			envVars: []envVar{envConfig, envCerts},
 		}, {
 			name: "render", args: "TYPE [-data name=value] [-data name:=JSON] [-data @FILE] [-locale L] [-json]", run: (command).render,
 			about:   "previews the rendered templates of a message type",
 			example: "notifier render order_shipped -data order_id=42 -data carrier=DHL",
-			reads:   []envVar{envConfig},
+			envVars: []envVar{envConfig},
 		}, {
 			name: "policy", args: "show TYPE [-config FILE] [-json]", run: (command).showPolicy,
 			about:   "shows a message type's effective policy and where each value is set",
 			example: "notifier policy show order_shipped",
-			reads:   []envVar{envConfig},
-			words:   map[string][]string{"show": {"show"}},
+			envVars: []envVar{envConfig},
+			choices: map[string][]string{"show": {"show"}},
 		},
 	}
 }
 
-// serviceCommands are what runs for long, and what it needs.
+// serviceCommands returns the long-running commands, and migrate.
 func serviceCommands() []command {
 	return []command{
 		{
 			name: "serve", args: "[-config FILE] [-migrate] [-restored] [-supervised]", run: (command).serve,
-			about:   "runs the server; SIGHUP reloads policies, templates and API keys",
-			hangups: true,
-			example: "notifier serve -config notifier.yaml",
-			reads:   []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},
+			about:         "runs the server; SIGHUP reloads policies, templates and API keys",
+			handlesHangup: true,
+			example:       "notifier serve -config notifier.yaml",
+			envVars:       []envVar{envConfig, envPostgres, envCerts, envGo, envTraces},
 		}, {
 			name: "migrate", args: "[-config FILE] [-events | -finish [-force]]", run: (command).migrate,
 			about:   "applies pending schema migrations to a Postgres ledger",
 			example: "notifier migrate -config notifier.yaml",
-			reads:   []envVar{envConfig, envPostgres},
+			envVars: []envVar{envConfig, envPostgres},
 		}, {
 			name: "simulate", args: "-dir DIR [-faults FILE] [-key-window D] [-show] [-quiet]", run: (command).simulate,
 			about:   "runs simulated providers",
@@ -91,71 +90,71 @@ func serviceCommands() []command {
 			name: "relay", args: "-source URL [-server URL] [-max-age D] [-listen ADDRESS] [-region name=URL…] | -schema", run: (command).relay,
 			about:   "forwards notifications from a Postgres outbox, NATS JetStream or Kafka",
 			example: "notifier relay -schema >outbox.sql",
-			reads:   []envVar{envRelaySource, envServer, envKey, envRegionKey, envPostgres, envProxy, envCerts},
+			envVars: []envVar{envRelaySource, envServer, envKey, envRegionKey, envPostgres, envProxy, envCerts},
 		},
 	}
 }
 
-// clientCommands ask a server.
+// clientCommands returns commands that call a running server.
 func clientCommands() []command {
 	return []command{
 		{
 			name: "send", args: "-type T -recipient R -key K -to channel=address… [-data name=value…] [-data name:=JSON…] [-data @FILE] [-wait 10s | -dry-run]", run: (command).send,
 			about:   "sends a notification through a running server",
 			example: "notifier send -type order_shipped -recipient u_42 -key order-42/shipped -to email=ann@example.com -data order_id=42 -data carrier=DHL -wait 10s",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		}, {
 			name: "status", args: "ID | -key K [-json]", run: (command).status,
 			about:   "shows a notification with its deliveries and attempts",
 			example: "notifier status -key order-42/shipped",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		}, {
 			name: "list", args: "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since 2h|TIME] [-until TIME] [-limit N] [-json]", run: (command).list,
 			about:   "lists notifications, newest first",
 			example: "notifier list -state unknown -since 2h",
-			reads:   clientReads,
-			words:   map[string][]string{"channel": channelNames()},
+			envVars: clientEnvVars,
+			choices: map[string][]string{"channel": channelNames()},
 		}, {
 			name: "fanout", args: "FILE -type T -key K [-data name=value…] [-column field=header…] [-ignore HEADERS] [-rate N] [-send-at TIME] [-json]", run: (command).fanout,
 			about:   "notifies every recipient in a CSV or JSON Lines file; it is safe to rerun",
 			example: "notifier fanout orders.csv -type order_shipped -key truck-7/departed -data carrier=DHL",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		}, {
 			name: "fanouts", args: "[ID] [-limit N] [-json]", run: (command).fanouts,
 			about:   "lists recent fan-outs, or shows the progress of one",
 			example: "notifier fanouts -limit 10",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		}, {
 			name: "caps", args: "show RECIPIENT [-type T] [-data name=value…] [-json]", run: (command).showCaps,
 			about:   "shows a recipient's frequency cap counts and when each cap frees",
 			example: "notifier caps show u_42 -type order_shipped -data order_id=42",
-			reads:   clientReads,
-			words:   map[string][]string{"show": {"show"}},
+			envVars: clientEnvVars,
+			choices: map[string][]string{"show": {"show"}},
 		}, {
 			name: "pause", args: "[-type T] [-channel C] [-account A] [-tenant T] [-until TIME] [-why TEXT] [-json]", run: (command).pause,
 			about:   "stops new attempts for matching deliveries on all nodes until resumed",
 			example: `notifier pause -type weekly_digest -until 2h -why "the prices are wrong"`,
-			reads:   clientReads,
-			words:   map[string][]string{"channel": channelNames()},
+			envVars: clientEnvVars,
+			choices: map[string][]string{"channel": channelNames()},
 		}, {
 			name: "resume", args: "ID [-why TEXT] [-json]", run: (command).resume,
 			about:   "ends a pause and releases the waiting deliveries",
 			example: `notifier resume "$(notifier pauses | cut -d' ' -f1)" -why "the prices are right again"`,
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		}, {
 			name: "pauses", args: "[-ended] [-json]", run: (command).pauses,
 			about:   "lists active or ended pauses",
 			example: "notifier pauses -ended",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		},
 	}
 }
 
-// clientReads is what commands that ask a server heed.
-var clientReads = []envVar{envServer, envKey, envProxy, envCerts}
+// clientEnvVars lists the environment variables of the commands that call a server.
+var clientEnvVars = []envVar{envServer, envKey, envProxy, envCerts}
 
-// actCommands change what becomes of deliveries: of one, or of all that a filter selects.
-func actCommands() []command {
+// actionCommands returns the commands that change or erase existing deliveries.
+func actionCommands() []command {
 	const filter = "[-type T] [-channel C] [-account A] [-state S] [-reason R] [-recipient R] [-address A] [-fanout ID] [-since TIME] [-until TIME]"
 	words := map[string][]string{"channel": channelNames()}
 	return []command{
@@ -163,22 +162,22 @@ func actCommands() []command {
 			name: "cancel", args: "(ID | -key K | " + filter + ") [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).cancel,
 			about:   "cancels pending deliveries; those in flight finish but are not retried",
 			example: `notifier cancel -type weekly_digest -why "the wrong issue" -dry-run`,
-			reads:   clientReads, words: words,
+			envVars: clientEnvVars, choices: words,
 		}, {
 			name: "resolve", args: "(ID | " + filter + ") -sent | -not-sent [-redrive] [-expires TIME] [-force] [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).resolve,
 			about:   "marks unknown deliveries as sent or not sent, and failed ones as not sent",
 			example: `notifier resolve -type weekly_digest -sent -why "in the provider's log" -dry-run`,
-			reads:   clientReads, words: words,
+			envVars: clientEnvVars, choices: words,
 		}, {
 			name: "redrive", args: "(ID | " + filter + ") [-expires TIME] [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).redrive,
 			about:   "resends dead, unknown, expired or rejected deliveries",
 			example: "notifier redrive -type order_shipped -state dead -since 2h -dry-run",
-			reads:   clientReads, words: words,
+			envVars: clientEnvVars, choices: words,
 		}, {
 			name: "forget", args: "-recipient R [-dry-run] [-yes] [-json]", run: (command).forget,
 			about:   "cancels a recipient's notifications and permanently erases their addresses and content",
 			example: "notifier forget -recipient u_42 -dry-run",
-			reads:   clientReads,
+			envVars: clientEnvVars,
 		},
 	}
 }
@@ -189,14 +188,14 @@ func otherCommands() []command {
 			name: "keys", args: "new -name N -tenant T -scopes send,read [-types 'order_*'] [-config FILE] [-json]", run: (command).keys,
 			about:   "generates an API key and its configuration entry",
 			example: "notifier keys new -name orders -tenant shop -scopes send,read -types 'order_*'",
-			reads:   []envVar{envConfig},
-			words:   map[string][]string{"new": {"new"}},
+			envVars: []envVar{envConfig},
+			choices: map[string][]string{"new": {"new"}},
 		}, {
 			name: "bench", args: "[-server URL -type T] [-inflight N] [-duration D] [-rate N] [-order O] [-pending N] [-soak D] [-profiles DIR] [-json]", run: (command).bench,
 			about:   "benchmarks a server against a stateless proxy and checks for lost or duplicate messages",
 			example: "notifier bench -order send_first -duration 10s",
-			reads:   []envVar{envKey, envCerts, envPostgres, envFolder, envGo},
-			words:   map[string][]string{"order": bench.OrderNames()},
+			envVars: []envVar{envKey, envCerts, envPostgres, envFolder, envGo},
+			choices: map[string][]string{"order": bench.OrderNames()},
 		}, {
 			name: "version", args: "[-json]", run: (command).version,
 			about:   "prints the version, commit and Go version",
@@ -205,7 +204,7 @@ func otherCommands() []command {
 			name: "completion", args: "bash|zsh|fish", run: (command).completion,
 			about:   "prints a shell completion script",
 			example: "notifier completion bash >notifier.bash",
-			words:   map[string][]string{"SHELL": shells()},
+			choices: map[string][]string{"SHELL": shellNames()},
 		}, {
 			name: "manual", run: (command).manual,
 			about:   "prints the manual page notifier(1)",
@@ -218,20 +217,20 @@ func otherCommands() []command {
 	}
 }
 
-// find returns the command of a name.
-func find(name string) (command, error) {
+// findCommand returns the command with a name. Its error suggests the closest name.
+func findCommand(name string) (command, error) {
 	for _, c := range commands() {
 		if c.name == name {
 			return c, nil
 		}
 	}
 	if meant := nearest.Word(name, commandNames()); meant != "" {
-		return command{}, wrongUsage("unknown command %q; %s; did you mean %q?", name, known(), meant)
+		return command{}, wrongUsage("unknown command %q; %s; did you mean %q?", name, commandListHint(), meant)
 	}
-	return command{}, wrongUsage("unknown command %q; %s", name, known())
+	return command{}, wrongUsage("unknown command %q; %s", name, commandListHint())
 }
 
-func known() string {
+func commandListHint() string {
 	return "commands: " + strings.Join(commandNames(), ", ") + `; run "notifier -h" for help`
 }
 
@@ -245,7 +244,7 @@ func namesOf(all []command) []string {
 	return names
 }
 
-// channelNames are the channels that are built in.
+// channelNames returns the names of the built-in channels.
 func channelNames() []string {
 	var names []string
 	for _, ch := range new(config.Channels).All() {

@@ -16,19 +16,19 @@ func (c command) completion(_ context.Context, p *process, args []string) error 
 	var script func(io.Writer, []command)
 	switch got[0] {
 	case "bash":
-		script = bashCompletion
+		script = writeBashCompletion
 	case "zsh":
-		script = zshCompletion
+		script = writeZshCompletion
 	case "fish":
-		script = fishCompletion
+		script = writeFishCompletion
 	default:
-		return wrongUsage("completion: unsupported shell %q; allowed: %s", got[0], strings.Join(shells(), ", "))
+		return wrongUsage("completion: unsupported shell %q; allowed: %s", got[0], strings.Join(shellNames(), ", "))
 	}
 	script(p.stdout, commands())
 	return nil
 }
 
-func shells() []string { return []string{"bash", "zsh", "fish"} }
+func shellNames() []string { return []string{"bash", "zsh", "fish"} }
 
 // option describes a flag or a positional argument.
 type option struct {
@@ -36,32 +36,32 @@ type option struct {
 	about string
 	// value is the placeholder for the flag's value, or empty for a boolean flag.
 	value string
-	// words lists the allowed values. It is empty for free-form values.
-	words []string
+	// choices lists the allowed values. It is empty for free-form values.
+	choices []string
 }
 
 // isPath reports whether the value is a file or a folder.
 func (o *option) isPath() bool { return o.value == "FILE" || o.value == "DIR" }
 
-// options returns the command's flags and positional argument. argument.value is
+// completionOptions returns the command's flags and positional argument. argument.value is
 // empty if the command takes no argument.
-func (c command) options() (flags []option, argument option) {
-	takes := c.takes()
-	takes.flags.VisitAll(func(f *flag.Flag) {
+func (c command) completionOptions() (flags []option, argument option) {
+	declared := c.declaredFlags()
+	declared.flags.VisitAll(func(f *flag.Flag) {
 		value, about := flag.UnquoteUsage(f)
 		switch f.DefValue {
 		case "", "0", "0s", "false":
 		default:
 			about += " (default " + f.DefValue + ")"
 		}
-		flags = append(flags, option{f.Name, about, value, c.words[f.Name]})
+		flags = append(flags, option{f.Name, about, value, c.choices[f.Name]})
 	})
-	if len(takes.args) > 0 {
-		argument.value = strings.Trim(takes.args[0], "[]")
-		argument.words = c.words[argument.value]
+	if len(declared.args) > 0 {
+		argument.value = strings.Trim(declared.args[0], "[]")
+		argument.choices = c.choices[argument.value]
 	}
 	if argument.value == "COMMAND" {
-		argument.words = commandNames()
+		argument.choices = commandNames()
 	}
 	return flags, argument
 }

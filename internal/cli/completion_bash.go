@@ -25,22 +25,22 @@ const bashFoot = `	esac
 complete -o default -F _notifier notifier
 `
 
-// bashCompletion writes a function that selects candidates by the command and the
+// writeBashCompletion writes a function that selects candidates by the command and the
 // flag before the cursor. Without candidates, bash offers files unless the flag is
 // known not to take a path.
-func bashCompletion(w io.Writer, all []command) {
+func writeBashCompletion(w io.Writer, all []command) {
 	fmt.Fprint(w, bashHead)
 	fmt.Fprintf(w, "	((COMP_CWORD == 1)) && words='%s'\n	((COMP_CWORD > 1)) && case ${COMP_WORDS[1]} in\n", strings.Join(namesOf(all), " "))
 	for _, c := range all {
-		flags, argument := c.options()
+		flags, argument := c.completionOptions()
 		fmt.Fprintf(w, "	%s)\n		case $prev in\n", c.name)
 		var offered, paths, free []string
 		for _, f := range flags {
 			offered = append(offered, "-"+f.name)
 			switch {
 			case f.value == "":
-			case f.words != nil:
-				fmt.Fprintf(w, "		-%s) words='%s' ;;\n", f.name, strings.Join(f.words, " "))
+			case f.choices != nil:
+				fmt.Fprintf(w, "		-%s) words='%s' ;;\n", f.name, strings.Join(f.choices, " "))
 			case f.isPath():
 				paths = append(paths, "-"+f.name)
 			default:
@@ -57,7 +57,7 @@ func bashCompletion(w io.Writer, all []command) {
 		if argument.isPath() {
 			only = "[[ $cur == -* ]] && "
 		}
-		fmt.Fprintf(w, "		*) %swords='%s' ;;\n		esac ;;\n", only, strings.Join(append(offered, argument.words...), " "))
+		fmt.Fprintf(w, "		*) %swords='%s' ;;\n		esac ;;\n", only, strings.Join(append(offered, argument.choices...), " "))
 	}
 	fmt.Fprint(w, bashFoot)
 }

@@ -15,20 +15,20 @@ end
 complete -c notifier -f
 `
 
-// fishCompletion writes a line for each command, flag and argument.
-func fishCompletion(w io.Writer, all []command) {
+// writeFishCompletion writes a line for each command, flag and argument.
+func writeFishCompletion(w io.Writer, all []command) {
 	fmt.Fprint(w, fishHead)
 	for _, c := range all {
-		fmt.Fprintf(w, "complete -c notifier -n 'test (count (commandline -opc)) -eq 1' -a %s -d %s\n", c.name, fishQuoted(c.about))
+		fmt.Fprintf(w, "complete -c notifier -n 'test (count (commandline -opc)) -eq 1' -a %s -d %s\n", c.name, quoteFish(c.about))
 	}
 	for _, c := range all {
-		flags, argument := c.options()
+		flags, argument := c.completionOptions()
 		runs := fmt.Sprintf("complete -c notifier -n '__notifier_runs %s'", c.name)
 		for _, f := range flags {
-			fmt.Fprintf(w, "%s -o %s%s -d %s\n", runs, f.name, fishValue(&f), fishQuoted(f.about))
+			fmt.Fprintf(w, "%s -o %s%s -d %s\n", runs, f.name, fishValue(&f), quoteFish(f.about))
 		}
-		if argument.words != nil {
-			fmt.Fprintf(w, "%s -a %s\n", runs, fishQuoted(strings.Join(argument.words, " ")))
+		if argument.choices != nil {
+			fmt.Fprintf(w, "%s -a %s\n", runs, quoteFish(strings.Join(argument.choices, " ")))
 		}
 		if argument.isPath() {
 			fmt.Fprintf(w, "%s -F\n", runs)
@@ -41,8 +41,8 @@ func fishValue(o *option) string {
 	switch {
 	case o.value == "":
 		return ""
-	case o.words != nil:
-		return " -x -a " + fishQuoted(strings.Join(o.words, " "))
+	case o.choices != nil:
+		return " -x -a " + quoteFish(strings.Join(o.choices, " "))
 	case o.isPath():
 		return " -r -F"
 	default:
@@ -50,6 +50,6 @@ func fishValue(o *option) string {
 	}
 }
 
-func fishQuoted(s string) string {
+func quoteFish(s string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s) + "'"
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/notifier/notifier/internal/tools/bench"
 )
 
-// bashOffers is what bash offers for the last word of a line.
-func bashOffers(t *testing.T, script string, words ...string) []string {
+// bashCompletions returns bash's completions for the last word of a command line.
+func bashCompletions(t *testing.T, script string, words ...string) []string {
 	t.Helper()
-	// The words are handed over as bash does it: an equals sign is one of its own.
+	// Like bash, treat an equals sign as a separate word.
 	const ask = `source "$1"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _notifier; printf '%s\n' "${COMPREPLY[@]}"`
 	cmd := exec.CommandContext(t.Context(), "bash", append([]string{"--norc", "-c", ask, "bash", script, "notifier"}, words...)...)
 	out, err := cmd.CombinedOutput()
@@ -30,11 +30,11 @@ func bashOffers(t *testing.T, script string, words ...string) []string {
 	return strings.Fields(string(out))
 }
 
-// TestCompletion_Bash asks the generated script in a real bash.
+// The generated script runs in a real bash.
 func TestCompletion_Bash(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "notifier.bash")
-	if err := os.WriteFile(script, []byte(newCLI(t, nil).ok("completion", "bash")), 0o600); err != nil {
+	if err := os.WriteFile(script, []byte(newCLI(t, nil).mustRun("completion", "bash")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct{ words, want []string }{
@@ -52,25 +52,25 @@ func TestCompletion_Bash(t *testing.T) {
 		"no word for a folder":    {[]string{"init", ""}, nil},
 		"a flag before a folder":  {[]string{"init", "-"}, []string{"-schemas", "-simulated"}},
 		"commands to explain":     {[]string{"help", "s"}, []string{"serve", "simulate", "send", "status", "suppress", "suppressions"}},
-		"shells":                  {[]string{"completion", ""}, shells()},
+		"shells":                  {[]string{"completion", ""}, shellNames()},
 		"nothing is known":        {[]string{"nonsense", ""}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := bashOffers(t, script, tc.words...); !slices.Equal(got, tc.want) {
+			if got := bashCompletions(t, script, tc.words...); !slices.Equal(got, tc.want) {
 				t.Errorf("got %q for %q, want %q", got, tc.words, tc.want)
 			}
 		})
 	}
 }
 
-// player is a command of no use, with everything that a flag can have.
-func player() command {
+// sampleCommand returns a made-up command that has every kind of flag.
+func sampleCommand() command {
 	return command{
 		name: "play", args: "[-speed S] DIR", about: "plays the tunes in Ann's folder",
 		example: `notifier play -speed fast 'C:\tunes'`,
-		reads:   []envVar{{"VOLUME", "how loud it is: 0 to 11"}},
-		words:   map[string][]string{"speed": {"slow", "fast"}},
+		envVars: []envVar{{"VOLUME", "how loud it is: 0 to 11"}},
+		choices: map[string][]string{"speed": {"slow", "fast"}},
 		run: func(c command, _ context.Context, _ *process, args []string) error {
 			f := c.flags()
 			f.Bool("loud", false, "wake [nearly] everybody's neighbours")
@@ -83,21 +83,20 @@ func player() command {
 	}
 }
 
-// TestCompletion_Golden compares what is made of one command with scripts that
-// zsh and fish have been seen to complete by.
+// The golden scripts are known to work in zsh and fish.
 func TestCompletion_Golden(t *testing.T) {
 	t.Parallel()
-	for name, script := range map[string]func(io.Writer, []command){"play.zsh": zshCompletion, "play.fish": fishCompletion} {
+	for name, script := range map[string]func(io.Writer, []command){"play.zsh": writeZshCompletion, "play.fish": writeFishCompletion} {
 		var b bytes.Buffer
-		script(&b, []command{player()})
-		golden(t, name, b.Bytes())
+		script(&b, []command{sampleCommand()})
+		checkGolden(t, name, b.Bytes())
 	}
 }
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// golden compares a text with a file of testdata.
-func golden(t *testing.T, name string, got []byte) {
+// checkGolden compares got with a file in testdata.
+func checkGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
 	if *update {

@@ -24,16 +24,15 @@ const zshFoot = `		esac ;;
 if [[ $funcstack[1] == _notifier ]]; then _notifier "$@"; else compdef _notifier notifier; fi
 `
 
-// zshCompletion writes a function that hands the flags of the command on the
-// line to _arguments.
-func zshCompletion(w io.Writer, all []command) {
+// writeZshCompletion writes a function that passes the current command's flags to _arguments.
+func writeZshCompletion(w io.Writer, all []command) {
 	fmt.Fprint(w, zshHead)
 	for _, c := range all {
-		fmt.Fprintf(w, "			%s\n", zshQuoted(c.name+":"+c.about))
+		fmt.Fprintf(w, "			%s\n", quoteZsh(c.name+":"+c.about))
 	}
 	fmt.Fprint(w, "		)\n		_describe command commands ;;\n	argument)\n		case $words[1] in\n")
 	for _, c := range all {
-		flags, argument := c.options()
+		flags, argument := c.completionOptions()
 		fmt.Fprintf(w, "		%s) _arguments", c.name)
 		for _, f := range flags {
 			// The asterisk makes the flag repeatable.
@@ -41,14 +40,14 @@ func zshCompletion(w io.Writer, all []command) {
 			if f.value != "" {
 				spec += "="
 			}
-			spec += "[" + zshEscaped(f.about) + "]"
+			spec += "[" + escapeZshSpec(f.about) + "]"
 			if f.value != "" {
 				spec += zshValue(&f)
 			}
-			fmt.Fprintf(w, " \\\n			%s", zshQuoted(spec))
+			fmt.Fprintf(w, " \\\n			%s", quoteZsh(spec))
 		}
 		if argument.value != "" {
-			fmt.Fprintf(w, " \\\n			%s", zshQuoted("1"+zshValue(&argument)))
+			fmt.Fprintf(w, " \\\n			%s", quoteZsh("1"+zshValue(&argument)))
 		}
 		fmt.Fprint(w, " ;;\n")
 	}
@@ -59,17 +58,17 @@ func zshCompletion(w io.Writer, all []command) {
 func zshValue(o *option) string {
 	can := " "
 	switch {
-	case o.words != nil:
-		can = "(" + strings.Join(o.words, " ") + ")"
+	case o.choices != nil:
+		can = "(" + strings.Join(o.choices, " ") + ")"
 	case o.isPath():
 		can = "_files"
 	}
-	return ":" + zshEscaped(o.value) + ":" + can
+	return ":" + escapeZshSpec(o.value) + ":" + can
 }
 
-// zshEscaped escapes the delimiters of an _arguments specification.
-func zshEscaped(s string) string {
+// escapeZshSpec escapes the delimiters of an _arguments specification.
+func escapeZshSpec(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `[`, `\[`, `]`, `\]`, `:`, `\:`).Replace(s)
 }
 
-func zshQuoted(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+func quoteZsh(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

@@ -36,7 +36,7 @@ func (c command) demo(ctx context.Context, p *process, args []string) error {
 	defer stop()
 	err := demo.Play(ctx, p.stdout, demo.Settings{Scenes: scenes, Once: *once})
 	if errors.As(err, new(*demo.Contradiction)) {
-		return &notSo{err.Error()}
+		return &checkFailedError{err.Error()}
 	}
 	return err
 }

@@ -51,7 +51,7 @@ func (c command) fanout(ctx context.Context, p *process, args []string) error {
 		return wrongUsage("fanout: -type is missing: add -type, the name of a policy, such as weekly_digest")
 	case u.fanout.Key == "":
 		return wrongUsage("fanout: -key is missing: add -key, an idempotency key that stays the same across reruns, such as digest/2026-w49")
-	case got[0] == "-" && data.in.taken:
+	case got[0] == "-" && data.in.stdinUsed:
 		return wrongUsage("fanout: standard input cannot provide both -data and the recipients")
 	}
 	if err := notifier.CheckKey(u.fanout.Key); err != nil {
@@ -114,7 +114,7 @@ func (u *upload) connect(server string) (err error) {
 	if u.client, err = newClient(server, u.p.getenv); err != nil {
 		return err
 	}
-	u.client.unclear = "run the same command again to add the remaining recipients"
+	u.client.retryAdvice = "run the same command again to add the remaining recipients"
 	cfg := u.client.config()
 	cfg.Retry = func(err error, elapsed time.Duration) bool {
 		switch e, ok := errors.AsType[*sdk.Error](err); {
@@ -156,7 +156,7 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 		err = u.sendRows(ctx)
 	}
 	if err != nil && ctx.Err() != nil {
-		return errors.New("interrupted: the recipients added so far will be notified; " + u.client.unclear)
+		return errors.New("interrupted: the recipients added so far will be notified; " + u.client.retryAdvice)
 	}
 	return err
 }
@@ -219,7 +219,7 @@ func (u *upload) record(line int, r *sdk.Result) error {
 	case isResponse && e.Field == "key": // the message includes the advice
 		return errors.New(phrase.Printable(e.Error()))
 	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
-		return u.client.explain(r.Err)
+		return u.client.explainError(r.Err)
 	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
 		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, line, phrase.Printable(e.Error()))
 	default:

@@ -24,7 +24,7 @@ func (b *progressBar) Read(p []byte) (int, error) {
 }
 
 func (b *progressBar) draw(p *process, s *uploadSummary) {
-	if !p.watched {
+	if !p.interactive {
 		return
 	}
 	if b.shown = phrase.Count(s.Added+s.Already+s.Rejected, "row"); b.size > 0 {

@@ -26,14 +26,14 @@ func (c command) fanouts(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	cl.unclear = "run the command again"
+	cl.retryAdvice = "run the command again"
 	if len(got) == 1 {
 		return cl.showFanout(ctx, p.stdout, got[0], *asJSON)
 	}
 	recent, err := cl.api.ListFanouts(ctx, *limit)
 	switch {
 	case err != nil:
-		return cl.explain(err)
+		return cl.explainError(err)
 	case *asJSON:
 		return json.NewEncoder(p.stdout).Encode(map[string][]sdk.FanoutStatus{"fanouts": recent})
 	case len(recent) == 0:
@@ -46,7 +46,7 @@ func (c command) fanouts(ctx context.Context, p *process, args []string) error {
 func (c *client) showFanout(ctx context.Context, w io.Writer, id string, asJSON bool) error {
 	f, err := c.api.GetFanout(ctx, id)
 	if err != nil {
-		return c.explain(err)
+		return c.explainError(err)
 	}
 	if asJSON {
 		return json.NewEncoder(w).Encode(f)

@@ -19,7 +19,6 @@ type erasure struct {
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
-// String describes the result for people.
 func (e erasure) String() string { return phrase.Count(e.Erased, "notification") + " erased" }
 
 func (c command) forget(ctx context.Context, p *process, args []string) error {
@@ -28,7 +27,7 @@ func (c command) forget(ctx context.Context, p *process, args []string) error {
 	dryRun := f.Bool("dry-run", false, "count the notifications without changing anything")
 	yes := f.Bool("yes", false, "skip the confirmation prompt")
 	asJSON := f.Bool("json", false, "print the result as JSON")
-	a := &act{c: c, p: p, server: serverFlag(f), why: new(string)}
+	a := &action{c: c, p: p, server: serverFlag(f), why: new(string)}
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
@@ -36,15 +35,15 @@ func (c command) forget(ctx context.Context, p *process, args []string) error {
 		return wrongUsage("forget requires -recipient; usage: notifier forget %s", c.args)
 	}
 	if !*yes && !*dryRun {
-		planned, err := a.erase(ctx, *recipient, true)
+		planned, err := a.eraseRecipient(ctx, *recipient, true)
 		if err != nil {
 			return err
 		}
-		if planned.Erased > 0 && !a.confirmed(planned) {
+		if planned.Erased > 0 && !a.confirm(planned) {
 			return fmt.Errorf("not confirmed, so nothing was changed (planned: %s); add -yes to skip the prompt", planned)
 		}
 	}
-	total, err := a.erase(ctx, *recipient, *dryRun)
+	total, err := a.eraseRecipient(ctx, *recipient, *dryRun)
 	switch {
 	case err != nil:
 		return err
@@ -57,8 +56,8 @@ func (c command) forget(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// erase repeats the request until the erasure is complete.
-func (a *act) erase(ctx context.Context, recipient string, dryRun bool) (total erasure, err error) {
+// eraseRecipient repeats the request until the erasure is complete.
+func (a *action) eraseRecipient(ctx context.Context, recipient string, dryRun bool) (total erasure, err error) {
 	a.dryRun, total.DryRun = &dryRun, dryRun
 	for cursor, announced := "", false; ; {
 		var page calls.Erased

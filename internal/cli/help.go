@@ -16,26 +16,26 @@ func (c command) help(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	if len(got) == 0 {
-		usage(p.stdout)
+		printCommandList(p.stdout)
 		return nil
 	}
-	about, err := find(got[0])
+	about, err := findCommand(got[0])
 	if err != nil {
 		return err
 	}
-	about.printHelp(p.stdout, about.takes())
+	about.printHelp(p.stdout, about.declaredFlags())
 	return nil
 }
 
-// takes returns the flags and arguments of a command by running it with -h. Every
-// command parses its flags first, so this has no side effects.
-func (c command) takes() *wantsHelp {
-	takes, _ := errors.AsType[*wantsHelp](c.run(c, context.Background(), new(process), []string{"-h"}))
-	return takes
+// declaredFlags returns the flags and arguments of a command by running it with -h. Every
+// command parses its flags first, so this hasFlags no side effects.
+func (c command) declaredFlags() *helpRequest {
+	request, _ := errors.AsType[*helpRequest](c.run(c, context.Background(), new(process), []string{"-h"}))
+	return request
 }
 
-// usage lists the commands.
-func usage(w io.Writer) {
+// printCommandList lists the commands.
+func printCommandList(w io.Writer) {
 	fmt.Fprintln(w, "usage: notifier COMMAND [flags]; \"notifier COMMAND -h\" lists a command's flags")
 	fmt.Fprintln(w)
 	for _, c := range commands() {
@@ -47,25 +47,25 @@ directory, then start "notifier simulate -dir ." and "notifier serve" there.
 `)
 }
 
-// usage returns the command's synopsis.
-func (c command) usage() string { return strings.TrimSpace("notifier " + c.name + " " + c.args) }
+// synopsis returns the command's synopsis.
+func (c command) synopsis() string { return strings.TrimSpace("notifier " + c.name + " " + c.args) }
 
 // printHelp prints a command's flags, example and environment variables.
-func (c command) printHelp(w io.Writer, takes *wantsHelp) {
-	has := false
-	fmt.Fprintf(w, "usage: %s\n\n%s %s.\n", c.usage(), c.name, c.about)
-	takes.flags.VisitAll(func(*flag.Flag) { has = true })
-	if has {
+func (c command) printHelp(w io.Writer, request *helpRequest) {
+	hasFlags := false
+	fmt.Fprintf(w, "usage: %s\n\n%s %s.\n", c.synopsis(), c.name, c.about)
+	request.flags.VisitAll(func(*flag.Flag) { hasFlags = true })
+	if hasFlags {
 		fmt.Fprintln(w)
-		takes.flags.SetOutput(w)
-		takes.flags.PrintDefaults()
+		request.flags.SetOutput(w)
+		request.flags.PrintDefaults()
 	}
 	fmt.Fprintf(w, "\nexample:\n  %s\n", c.example)
-	if len(c.reads) == 0 {
+	if len(c.envVars) == 0 {
 		return
 	}
 	fmt.Fprint(w, "\nenvironment:\n")
-	for _, v := range c.reads {
+	for _, v := range c.envVars {
 		fmt.Fprintf(w, "  %s\n    \t%s\n", v.name, v.about)
 	}
 }

@@ -13,8 +13,8 @@ func TestHelp_OfOneCommand(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
 	for _, cmd := range commands() {
-		help := c.ok(cmd.name, "-h")
-		if again := c.ok("help", cmd.name); again != help {
+		help := c.mustRun(cmd.name, "-h")
+		if again := c.mustRun("help", cmd.name); again != help {
 			t.Errorf("got %q from help %s, want what -h prints: %q", again, cmd.name, help)
 		}
 		for _, want := range []string{"\n\n" + cmd.name + " " + cmd.about + ".\n", "\nexample:\n  notifier " + cmd.name} {
@@ -23,12 +23,12 @@ func TestHelp_OfOneCommand(t *testing.T) {
 			}
 		}
 	}
-	if got, want := c.ok("help"), c.ok("-h"); got != want {
+	if got, want := c.mustRun("help"), c.mustRun("-h"); got != want {
 		t.Errorf("got %q from help, want what -h prints: %q", got, want)
 	}
 }
 
-func TestHelp_OfNoCommand(t *testing.T) {
+func TestHelp_UnknownCommand(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"nonsense": `unknown command "nonsense"; commands: demo, init`,
@@ -40,11 +40,10 @@ func TestHelp_OfNoCommand(t *testing.T) {
 	}
 }
 
-// TestHelp_Environment holds that what a command asks of the environment is in
-// its help.
+// A command's help lists every environment variable that it reads.
 func TestHelp_Environment(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	for name, args := range map[string][]string{
 		"send":     {"-type", "t", "-recipient", "r", "-key", "k"},
 		"status":   {"-key", "k"},
@@ -58,7 +57,7 @@ func TestHelp_Environment(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			help := newCLI(t, nil).ok(name, "-h")
+			help := newCLI(t, nil).mustRun(name, "-h")
 			var asked []string
 			getenv := func(name string) string {
 				asked = append(asked, name)
@@ -67,7 +66,7 @@ func TestHelp_Environment(t *testing.T) {
 				}
 				return ""
 			}
-			execute(t.Context(), append([]string{name}, args...), getenv, t.Output(), t.Output())
+			execute(t.Context(), &process{getenv: getenv, stdin: os.Stdin, stdout: t.Output(), stderr: t.Output()}, append([]string{name}, args...))
 			for _, a := range asked {
 				if !regexp.MustCompile(`(?m)^  (.*, )?` + a + `(, .*)?$`).MatchString(help) {
 					t.Errorf("%s asks for %s, want it in its help:\n%s", name, a, help)
@@ -89,7 +88,7 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// TestPageCommands_HasEveryCommand finds a command that its page does not name.
+// docs/commands.md names every command.
 func TestPageCommands_HasEveryCommand(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/commands.md")

@@ -16,9 +16,9 @@ var (
 	simulatedTypes = [...]string{"order_shipped", "weekly_digest", "payment_event"}
 )
 
-// initialise creates a project directory. If any file other than a schema already
+// initProject creates a project directory. If any file other than a schema already
 // exists, it writes nothing.
-func (c command) initialise(_ context.Context, p *process, args []string) error {
+func (c command) initProject(_ context.Context, p *process, args []string) error {
 	f := c.flags()
 	simulated := f.Bool("simulated", false, "configure every channel for the simulated providers, and generate their keys and certificates")
 	schemasOnly := f.Bool("schemas", false, "only write or update the JSON Schemas for editors, in an existing project")
@@ -42,7 +42,7 @@ func (c command) initialise(_ context.Context, p *process, args []string) error 
 	if err := initial.RefuseExisting(dir, append(files, initial.File{Name: configName})); err != nil {
 		return err
 	}
-	content, err := configuration(dir, *simulated)
+	content, err := initialConfig(dir, *simulated)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (c command) initialise(_ context.Context, p *process, args []string) error 
 		}
 		fmt.Fprintf(p.stdout, "created %s\n", filepath.Join(dir, file.Name))
 	}
-	nextSteps(p, dir, *simulated)
+	printNextSteps(p, dir, *simulated)
 	return nil
 }
 
@@ -69,7 +69,7 @@ func writeSchemas(p *process, dir string) error {
 	return err
 }
 
-func configuration(dir string, simulated bool) ([]byte, error) {
+func initialConfig(dir string, simulated bool) ([]byte, error) {
 	if !simulated {
 		return initial.Configuration()
 	}
@@ -78,8 +78,8 @@ func configuration(dir string, simulated bool) ([]byte, error) {
 	})
 }
 
-// nextSteps prints what to run now, ready to be copied.
-func nextSteps(p *process, dir string, simulated bool) {
+// printNextSteps prints the commands to run after init.
+func printNextSteps(p *process, dir string, simulated bool) {
 	serve := "notifier serve"
 	if file := filepath.Join(dir, configName); file != configName {
 		serve += " -config " + file

@@ -17,7 +17,7 @@ func TestInit_FilesMatchTheSchemasInTheirModelines(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"init"}, {"init", "-simulated"}} {
 		dir := t.TempDir()
-		newCLI(t, nil).ok(append(args, dir)...)
+		newCLI(t, nil).mustRun(append(args, dir)...)
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(file) != ".yaml" {
 				return err
@@ -48,7 +48,7 @@ func TestInit_SchemasUpdatesOnlySchemas(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{configName: "mine", "schemas/policy.json": "mine", "schemas/notifier-policy.json": "old"})
-	newCLI(t, nil).ok("init", "-schemas", dir)
+	newCLI(t, nil).mustRun("init", "-schemas", dir)
 	for name, want := range map[string]string{configName: "mine", "schemas/policy.json": "mine", "schemas/notifier-policy.json": "{"} {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.HasPrefix(string(got), want) {
 			t.Errorf("%s: got %q, %v; want the prefix %q", name, got, err, want)

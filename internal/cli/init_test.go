@@ -17,13 +17,13 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func TestInit_WhatItMakesPassesCheck(t *testing.T) {
+func TestInit_ProjectPassesCheck(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{"ok: 2 policies, ": {"init"}, "ok: 3 policies, ": {"init", "-simulated"}} {
 		dir := filepath.Join(t.TempDir(), "new")
 		c := newCLI(t, nil)
-		c.ok(append(args, dir)...)
-		out := c.ok("check", "-strict", "-lint", "-config", filepath.Join(dir, configName))
+		c.mustRun(append(args, dir)...)
+		out := c.mustRun("check", "-strict", "-lint", "-config", filepath.Join(dir, configName))
 		if !strings.HasPrefix(out, want) {
 			t.Errorf("%v: check printed %q, want %q", args, out, want)
 		}
@@ -45,7 +45,7 @@ func TestInit_WhatItMakesPassesCheck(t *testing.T) {
 	}
 }
 
-func TestInit_WritesOverNothing(t *testing.T) {
+func TestInit_NeverOverwrites(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	mine := map[string]string{"templates/weekly_digest/email.yaml": "mine\n"}
@@ -83,7 +83,7 @@ func TestInit_SimulatedReachesOnlyTheSimulator(t *testing.T) {
 	t.Cleanup(receiver.Close)
 	host := receiver.Listener.Addr().String()
 
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	subscription := sim.Subscription("ann")
 	subscription.Endpoint = "https://" + host + "/wpush/v2/real"
 	encoded, err := json.Marshal(subscription)
@@ -119,7 +119,7 @@ func TestInit_SimulatedReachesOnlyTheSimulator(t *testing.T) {
 func TestInit_SimulatedKeepsExistingCredentials(t *testing.T) {
 	t.Parallel()
 	generated := t.TempDir()
-	newCLI(t, nil).ok("init", "-simulated", generated)
+	newCLI(t, nil).mustRun("init", "-simulated", generated)
 	entries, err := os.ReadDir(generated)
 	if err != nil {
 		t.Fatal(err)

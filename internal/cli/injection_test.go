@@ -19,16 +19,16 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// hostile is a text that means something to a format on the way. It stands in
-// the request as it is in JSON, which has texts that Go's encoder would mend.
-type hostile struct {
+// hostileText is text that has a special meaning in some output format. It is written as raw JSON,
+// because Go's encoder would replace invalid sequences.
+type hostileText struct {
 	name, json string
-	// words says that a person may write so: on one line, without control
-	// characters. Such a text has to arrive wherever words may stand.
-	words bool
+	// isFreeText is true for one line without control characters, which every free-text field must
+	// accept.
+	isFreeText bool
 }
 
-var corpus = []hostile{
+var corpus = []hostileText{
 	{"CR LF and a header", `Q\r\nBcc: eve@example.com\r\nX-Attempt: 9Q`, false},
 	{"CR LF CR LF", `Q\r\n\r\n<b>Q`, false},
 	{"CR", `Q\rBcc: eve@example.comQ`, false},
@@ -65,26 +65,25 @@ var corpus = []hostile{
 	{"CJK and emoji", `Q漢字 👨‍👩‍👧 éQ`, true},
 }
 
-// text is what the JSON says, once it is read.
-func (h hostile) text() string {
+// decode returns the decoded string.
+func (h hostileText) decode() string {
 	var s string
 	if json.Unmarshal([]byte(`"`+h.json+`"`), &s) != nil {
-		return "" // not JSON: there is nothing that it could arrive as
+		return "" // invalid JSON is always rejected
 	}
 	return s
 }
 
-// spot is a place in a request that its caller fills, by what stands there otherwise.
-// The hostile text comes behind it. Words may stand in some, in others only
-// what an address, a key or a name is made of.
-type spot struct {
+// requestField is a request field with its usual value, to which the hostile text is appended. words is
+// true if the field accepts free text.
+type requestField struct {
 	name, usual string
-	words       bool
+	isFreeText  bool
 }
 
-func spots(sim *simulate.Server) []spot {
+func requestFields(sim *simulate.Server) []requestField {
 	sub := sim.Subscription("ann")
-	list := []spot{
+	list := []requestField{
 		{"key", "key", false}, {"type", "said", false}, {"recipient", "u_42", true}, {"locale", "en", false}, {"datum_name", "title", false},
 		{"token", strings.Repeat("ab", 32), false}, {"registration", "fGh-12345678:APA91b" + strings.Repeat("Zx9_", 30), false},
 		{"endpoint", sub.Endpoint + "?v=", false}, {"p256dh", sub.Keys.P256dh, false}, {"auth", sub.Keys.Auth, false},
@@ -92,24 +91,24 @@ func spots(sim *simulate.Server) []spot {
 		{"url", sim.HTTPURL() + "/hooks?v=", false}, {"secret", "default", false},
 	}
 	for _, datum := range []string{"collapse", "subtitle", "body", "sound", "image", "link", "datum", "quoted", "subject", "text", "page", "sender", "sms", "hook"} {
-		list = append(list, spot{datum, datum, datum != "quoted" && datum != "sender"})
+		list = append(list, requestField{datum, datum, datum != "quoted" && datum != "sender"})
 	}
 	return list
 }
 
-// everywhere is all spots at once where words may stand.
-const everywhere = "words"
+// allFreeText selects all free-text fields at once.
+const allFreeText = "words"
 
-// bodyWith is a request with said behind what usually stands at a place.
-func bodyWith(all []spot, at, said, key string) []byte {
+// injectedBody returns a request body with injected appended to the field named at.
+func injectedBody(all []requestField, at, injected, key string) []byte {
 	values := map[string]string{}
 	for _, p := range all {
 		values[p.name] = p.usual
 	}
 	values["key"] += key
 	for _, p := range all {
-		if p.name == at || at == everywhere && p.words {
-			values[p.name] += said
+		if p.name == at || at == allFreeText && p.isFreeText {
+			values[p.name] += injected
 		}
 	}
 	var data []string
@@ -124,23 +123,22 @@ func bodyWith(all []spot, at, said, key string) []byte {
 		v["endpoint"], v["p256dh"], v["auth"], v["mailbox"], v["name"], v["number"], v["url"], v["secret"])
 }
 
-// received is what the providers were sent, by delivery.
-type received struct {
+// requestLog holds the requests that the providers received, by delivery.
+type requestLog struct {
 	mu sync.Mutex
 	of map[string][]*simulate.Request
 }
 
-func (r *received) add(q *simulate.Request) {
+func (r *requestLog) add(q *simulate.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.of[q.Delivery] = append(r.of[q.Delivery], q)
 }
 
-// skeleton posts a request and returns what the six providers received of it,
-// taken apart, with said taken out; nil: it was refused. What was accepted has to
-// be sent, unless it is an address that only its provider can judge, or one that no
-// message can go to: then unsent is its channel.
-func (r *received) skeleton(t *testing.T, base string, body []byte, said string, address bool) (made map[string]string, unsent notifier.Channel) {
+// postAndParse posts a request and returns the parsed messages of all six providers without the
+// injected text, or nil if the request was rejected. Every accepted delivery must be sent, unless
+// its address was modified and is undeliverable; unsent is then its channel.
+func (r *requestLog) postAndParse(t *testing.T, base string, body []byte, injected string, address bool) (made map[string]string, unsent notifier.Channel) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, base+"/v1/notifications", bytes.NewReader(body))
 	if err != nil {
@@ -177,46 +175,47 @@ func (r *received) skeleton(t *testing.T, base string, body []byte, said string,
 			t.Errorf("%s: got %s after %d requests, %+v; want sent after one", d.Channel, d.State, len(got), d.Attempts)
 			continue
 		}
-		for at, text := range takeApart(t, got[0], said) {
+		for at, text := range parseMessage(t, got[0], injected) {
 			made[string(d.Channel)+" "+at] = text
 		}
 	}
 	return made, unsent
 }
 
-// Whatever a caller writes, wherever it may write, is refused or arrives as
-// text where text was meant: the message around it is the same.
+// Text in any request field is either rejected or delivered as text. It never changes the
+// structure of the message.
 func TestInjection(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	if err := os.RemoveAll(filepath.Join(dir, "policies")); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.CopyFS(dir, os.DirFS("testdata/hostile")); err != nil {
 		t.Fatal(err)
 	}
-	seen := &received{of: map[string][]*simulate.Request{}}
+	seen := &requestLog{of: map[string][]*simulate.Request{}}
 	sim.Watch(seen.add)
 	base := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
-	all := spots(sim)
-	for _, p := range append(all, spot{everywhere, "", true}) {
+	all := requestFields(sim)
+	for _, p := range append(all, requestField{allFreeText, "", true}) {
 		t.Run(p.name, func(t *testing.T) {
-			usual, _ := seen.skeleton(t, base, bodyWith(all, p.name, "", "/"+p.name), "", false)
+			usual, _ := seen.postAndParse(t, base, injectedBody(all, p.name, "", "/"+p.name), "", false)
 			if len(usual) < 100 {
 				t.Fatalf("the usual request came to %v", usual)
 			}
 			for i, h := range corpus {
-				if p.words && h.words != (p.name == everywhere) {
-					continue // words go everywhere at once; what may be refused goes alone
+				if p.isFreeText && h.isFreeText != (p.name == allFreeText) {
+					continue // free text is tested in all fields at once, and other text field by field
 				}
-				got, unsent := seen.skeleton(t, base, bodyWith(all, p.name, h.json, fmt.Sprintf("/%s/%d", p.name, i)), h.text(), !p.words)
+				got, unsent := seen.postAndParse(t, base, injectedBody(all, p.name, h.json, fmt.Sprintf("/%s/%d", p.name, i)), h.decode(), !p.isFreeText)
 				switch {
-				case got == nil && p.words && h.words:
+				case got == nil && p.isFreeText && h.isFreeText:
 					t.Errorf("%s: refused, although it is only words", h.name)
 				case got != nil:
 					if p.name == "sender" {
-						// A template writes name and mailbox as one text. In a name, quotes
-						// and comments are read as RFC 5322 has them; the mailbox stays.
+						// A template renders the name and the mailbox as one string. Quotes and
+						// comments in the name are parsed as in RFC 5322, and the mailbox is
+						// unchanged.
 						got["email From name 0"], got["email Reply-To name 0"] = p.usual, p.usual
 					}
 					want := maps.Clone(usual)

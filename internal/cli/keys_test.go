@@ -14,12 +14,12 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// A key that is made opens a server whose configuration has its line.
+// A server accepts a generated API key once its entry is in the configuration.
 func TestKeys_New(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	c := newCLI(t, nil)
-	out := c.ok("keys", "new", "-config", filepath.Join(dir, configName), "-name", "orders", "-tenant", "shop", "-scopes", "send, read", "-types", "order_*")
+	out := c.mustRun("keys", "new", "-config", filepath.Join(dir, configName), "-name", "orders", "-tenant", "shop", "-scopes", "send, read", "-types", "order_*")
 	var key, line string
 	for text := range strings.Lines(out) {
 		switch text = strings.TrimSpace(text); {
@@ -35,24 +35,24 @@ func TestKeys_New(t *testing.T) {
 	config := copyConfig(t, dir, "channels:", "api_keys:\n  "+line+"\nchannels:")
 	s := c.serve(config)
 	c.env = map[string]string{"NOTIFIER_API_KEY": key}
-	c.ok(sendArgs(s.url, nil)...)
+	c.mustRun(sendArgs(s.url, nil)...)
 
 	if _, stderr, code := c.run("keys", "new", "-config", config, "-name", "orders", "-tenant", "shop", "-scopes", "send"); code != 2 || !strings.Contains(stderr, `-name: an API key named "orders" already exists`) {
 		t.Errorf("got %d, %q; want the name refused", code, stderr)
 	}
-	if out := c.ok("keys", "new", "-config", config, "-name", "orders2", "-tenant", "shop", "-scopes", "send"); strings.Contains(out, key) || strings.Contains(out, "the first API key") {
+	if out := c.mustRun("keys", "new", "-config", config, "-name", "orders2", "-tenant", "shop", "-scopes", "send"); strings.Contains(out, key) || strings.Contains(out, "the first API key") {
 		t.Errorf("got %q, want another key, and not the first", out)
 	}
 }
 
-// Whatever a name is, the line says it.
-func TestKeys_LineIsReadBack(t *testing.T) {
+// Any name survives a round trip through the printed YAML entry.
+func TestKeys_EntryRoundTrips(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c := newCLI(t, nil)
 	for _, name := range []string{"orders", "no", "7", "a: b", "{x}", "Ann's #1", `back\slash "quoted"`, "naïve ☃", "a\nb", "<&>"} {
-		var made madeKey
-		if err := json.Unmarshal([]byte(c.ok("keys", "new", "-json", "-tenant-only", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
+		var made generatedKey
+		if err := json.Unmarshal([]byte(c.mustRun("keys", "new", "-json", "-tenant-only", "-name", name, "-tenant", name, "-scopes", "send,operate", "-types", "order_*,[ab]*,null")), &made); err != nil {
 			t.Fatal(err)
 		}
 		testkit.WriteFiles(t, dir, map[string]string{configName: "api_keys:\n  " + made.Line + "\n"})
@@ -68,7 +68,7 @@ func TestKeys_LineIsReadBack(t *testing.T) {
 	}
 }
 
-func TestKeys_Refused(t *testing.T) {
+func TestKeys_UsageErrors(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		args string

@@ -18,26 +18,25 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
 const (
-	// listLimit is how many notifications are listed unless -limit says so.
+	// listLimit is the default of -limit.
 	listLimit = 50
-	// listPage is how many are asked for at once: with many deliveries each, more
-	// would not fit into an answer.
+	// listPage is the page size. A larger page of notifications with many deliveries could exceed
+	// the response size limit.
 	listPage = 100
 )
 
-// listing is what a search has found so far.
-type listing struct {
+// searchResult is a page of search results, or all pages combined.
+type searchResult struct {
 	Notifications []json.RawMessage `json:"notifications"`
-	// NextCursor is where it goes on; empty: there is no more.
+	// NextCursor is empty after the last page.
 	NextCursor string    `json:"next_cursor"`
 	Since      time.Time `json:"since"`
 }
 
-// list shows the notifications that match, the newest first.
+// list prints the matching notifications, newest first.
 func (c command) list(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -54,7 +53,7 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	cl.unclear = "run the command again"
+	cl.retryAdvice = "run the command again"
 	found, err := cl.search(ctx, q, *limit)
 	if err != nil {
 		return err
@@ -76,8 +75,7 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// searchFlags defines the flags that say what is meant, and returns the parameters
-// that they set.
+// searchFlags defines the filter flags, and returns the query parameters that parsing sets.
 func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 	q := url.Values{}
 	for _, one := range [...]struct{ name, usage string }{
@@ -107,15 +105,15 @@ func searchFlags(f *flag.FlagSet, now time.Time) url.Values {
 }
 
 // search follows the cursor until it has limit notifications or reaches the last page.
-func (c *client) search(ctx context.Context, q url.Values, limit int) (*listing, error) {
-	all := &listing{Notifications: []json.RawMessage{}}
+func (c *client) search(ctx context.Context, q url.Values, limit int) (*searchResult, error) {
+	all := &searchResult{Notifications: []json.RawMessage{}}
 	for {
 		q.Set("limit", strconv.Itoa(min(limit-len(all.Notifications), listPage)))
 		a, err := c.call(ctx, http.MethodGet, "/v1/notifications?"+q.Encode(), nil, nil, 0)
 		if err != nil {
 			return nil, err
 		}
-		var page listing
+		var page searchResult
 		if err := json.Unmarshal(a.Body, &page); err != nil {
 			return nil, errors.New("the response is not a list; check that the server runs this version of notifier")
 		}
@@ -130,8 +128,7 @@ func (c *client) search(ctx context.Context, q url.Values, limit int) (*listing,
 	}
 }
 
-// printList writes a table for people.
-func printList(w io.Writer, found *listing) error {
+func printList(w io.Writer, found *searchResult) error {
 	if len(found.Notifications) == 0 {
 		fmt.Fprintf(w, "no matching notifications since %s\n", formatTime(&found.Since))
 		return nil
@@ -139,18 +136,17 @@ func printList(w io.Writer, found *listing) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ACCEPTED\tID\tTYPE\tRECIPIENT\tDELIVERIES\tKEY")
 	for _, one := range found.Notifications {
-		n, err := apiclient.Notification(one)
+		n, err := parseNotification(one)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", formatTime(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), ends(n), phrase.Printable(n.Key))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", formatTime(&n.AcceptedAt), n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), summarizeDeliveries(n), phrase.Printable(n.Key))
 	}
 	return table.Flush()
 }
 
-// ends is what has become of a notification's deliveries, those that went alike
-// together.
-func ends(n *notifier.Notification) string {
+// summarizeDeliveries summarizes a notification's deliveries by channel and state, as in "2 email sent".
+func summarizeDeliveries(n *notifier.Notification) string {
 	counts := map[string]int{}
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]

@@ -12,9 +12,9 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-func TestList_FindsWhatWasSent(t *testing.T) {
+func TestList_Filters(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "email", Address: "bob@example.com", Kind: simulate.FaultStatus, Status: 554, Reason: "no"}})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
@@ -35,7 +35,7 @@ func TestList_FindsWhatWasSent(t *testing.T) {
 		{[]string{"-until", "1h"}, nil},
 		{[]string{"-limit", "2"}, []string{"ann/2", "bob/1"}},
 	} {
-		out := c.ok(append([]string{"list"}, tc.args...)...)
+		out := c.mustRun(append([]string{"list"}, tc.args...)...)
 		var got []string
 		for _, line := range strings.Split(strings.TrimSpace(out), "\n")[1:] {
 			fields := strings.Fields(line)
@@ -45,7 +45,7 @@ func TestList_FindsWhatWasSent(t *testing.T) {
 			t.Errorf("list %v printed\n%s\nwant %v", tc.args, out, tc.want)
 		}
 	}
-	if out := c.ok("list", "-state", "rejected"); !strings.Contains(out, "  email rejected (") || strings.Contains(out, "bob@example.com") {
+	if out := c.mustRun("list", "-state", "rejected"); !strings.Contains(out, "  email rejected (") || strings.Contains(out, "bob@example.com") {
 		t.Errorf("got\n%s\nwant what became of the delivery, and no address", out)
 	}
 	for flag, want := range map[string]string{"-state": "(state): must be one of pending, sending", "-type": "has no policy and no matching notifications"} {
@@ -53,13 +53,13 @@ func TestList_FindsWhatWasSent(t *testing.T) {
 			t.Errorf("%s failed: got %d, %q; want %q and what to do", flag, code, stderr, want)
 		}
 	}
-	var list listing
-	if err := json.Unmarshal([]byte(c.ok("list", "-json", "-recipient", "bob")), &list); err != nil || len(list.Notifications) != 1 {
+	var list searchResult
+	if err := json.Unmarshal([]byte(c.mustRun("list", "-json", "-recipient", "bob")), &list); err != nil || len(list.Notifications) != 1 {
 		t.Errorf("-json: got %d notifications, %v; want 1", len(list.Notifications), err)
 	}
 }
 
-// A page may be empty and not the last.
+// An empty page need not be the last one.
 func TestList_FollowsThePages(t *testing.T) {
 	t.Parallel()
 	const id = "ntf_06h2vpm4j1o01719i8kufcr8u0"
@@ -83,7 +83,7 @@ func TestList_FollowsThePages(t *testing.T) {
 	}
 }
 
-func TestList_Refused(t *testing.T) {
+func TestList_InvalidFilters(t *testing.T) {
 	t.Parallel()
 	for flag, value := range map[string]string{"-since": "yesterday", "-until": "-2h", "-limit": "0", "-state": ""} {
 		if _, stderr, code := newCLI(t, nil).run("list", flag, value); code != 2 || strings.Count(stderr, "\n") != 1 || !strings.Contains(stderr, flag) {

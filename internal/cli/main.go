@@ -4,7 +4,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -13,11 +12,10 @@ import (
 )
 
 // Main runs the command named by os.Args and returns its exit code. If not empty,
-// buildVersion and buildCommit override Go's embedded build information.
-func Main(buildVersion, buildCommit string) int {
-	version, commit = buildVersion, buildCommit
+// version and commit override Go's embedded build information.
+func Main(version, commit string) int {
 	ctx := context.Background()
-	if len(os.Args) < 2 || !takesHangups(os.Args[1]) {
+	if len(os.Args) < 2 || !handlesHangup(os.Args[1]) {
 		until, stopHangup := hangup.NotifyContext(ctx)
 		defer stopHangup()
 		ctx = until
@@ -26,21 +24,22 @@ func Main(buildVersion, buildCommit string) int {
 	defer stop()
 	// The first signal starts a graceful shutdown. A second one kills the process.
 	context.AfterFunc(ctx, stop)
-	return execute(ctx, os.Args[1:], os.Getenv, os.Stdout, os.Stderr)
+	p := &process{getenv: os.Getenv, stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, interactive: isTerminal(os.Stderr), version: version, commit: commit}
+	return execute(ctx, p, os.Args[1:])
 }
 
 // execute runs a command and returns its exit code. It prints any error as one line
 // on stderr.
-func execute(ctx context.Context, args []string, getenv func(string) string, stdout, stderr io.Writer) int {
-	err := run(ctx, args, getenv, stdout, stderr)
+func execute(ctx context.Context, p *process, args []string) int {
+	err := run(ctx, p, args)
 	if err != nil {
-		fmt.Fprintln(stderr, "notifier: "+oneLine(err))
+		fmt.Fprintln(p.stderr, "notifier: "+errorLine(err))
 	}
 	return exitCode(err)
 }
 
-// takesHangups reports whether a command handles SIGHUP itself.
-func takesHangups(name string) bool {
-	c, err := find(name)
-	return err == nil && c.hangups
+// handlesHangup reports whether a command handles SIGHUP itself.
+func handlesHangup(name string) bool {
+	c, err := findCommand(name)
+	return err == nil && c.handlesHangup
 }

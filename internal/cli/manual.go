@@ -8,13 +8,12 @@ import (
 	"strings"
 )
 
-// manual prints the page notifier(1), made from the commands and the flags that
-// they declare.
+// manual prints the man page notifier(1), generated from the commands and their flags.
 func (c command) manual(_ context.Context, p *process, args []string) error {
 	if _, err := c.parse(c.flags(), args); err != nil {
 		return err
 	}
-	writeManual(p.stdout, thisBuild(), commands())
+	writeManual(p.stdout, p.buildInfo(), commands())
 	return nil
 }
 
@@ -61,34 +60,34 @@ usage error
 a check failed, or the notification was not sent within \fB\-wait\fR
 `
 
-// writeManual writes the page in the macros of man(7). Its date is the commit's.
+// writeManual writes the page in man(7) format, dated by the build's commit.
 func writeManual(w io.Writer, b build, all []command) {
 	date, _, _ := strings.Cut(b.Time, "T")
-	fmt.Fprintf(w, ".TH NOTIFIER 1 %s %s\n.ad l\n%s.SH COMMANDS\n", manualArg(date), manualArg("notifier "+b.Version), manualHead)
+	fmt.Fprintf(w, ".TH NOTIFIER 1 %s %s\n.ad l\n%s.SH COMMANDS\n", quoteRoff(date), quoteRoff("notifier "+b.Version), manualHead)
 	for _, c := range all {
-		flags, _ := c.options()
-		fmt.Fprintf(w, ".SS %s\n%s %s.\n", manualArg(c.usage()), c.name, manualText(c.about))
+		flags, _ := c.completionOptions()
+		fmt.Fprintf(w, ".SS %s\n%s %s.\n", quoteRoff(c.synopsis()), c.name, escapeRoff(c.about))
 		for _, f := range flags {
-			fmt.Fprintf(w, ".TP\n\\fB%s\\fR", manualText("-"+f.name))
+			fmt.Fprintf(w, ".TP\n\\fB%s\\fR", escapeRoff("-"+f.name))
 			if f.value != "" {
-				fmt.Fprintf(w, " \\fI%s\\fR", manualText(f.value))
+				fmt.Fprintf(w, " \\fI%s\\fR", escapeRoff(f.value))
 			}
-			fmt.Fprintf(w, "\n%s\n", manualText(f.about))
+			fmt.Fprintf(w, "\n%s\n", escapeRoff(f.about))
 		}
-		fmt.Fprintf(w, ".PP\nExample:\n.PP\n.RS 4\n.nf\n%s\n.fi\n.RE\n", manualText(c.example))
+		fmt.Fprintf(w, ".PP\nExample:\n.PP\n.RS 4\n.nf\n%s\n.fi\n.RE\n", escapeRoff(c.example))
 	}
 	fmt.Fprint(w, ".SH ENVIRONMENT\n")
-	for _, v := range variables(all) {
-		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", manualText(v.name), manualText(v.about), strings.Join(readers(all, v), ", "))
+	for _, v := range allEnvVars(all) {
+		fmt.Fprintf(w, ".TP\n\\fB%s\\fR\n%s (%s)\n", escapeRoff(v.name), escapeRoff(v.about), strings.Join(commandsReading(all, v), ", "))
 	}
 	fmt.Fprint(w, manualFoot)
 }
 
-// variables are what any command reads of the environment, each once.
-func variables(all []command) []envVar {
+// allEnvVars returns the environment variables of all commands, without duplicates.
+func allEnvVars(all []command) []envVar {
 	var vars []envVar
 	for _, c := range all {
-		for _, v := range c.reads {
+		for _, v := range c.envVars {
 			if !slices.Contains(vars, v) {
 				vars = append(vars, v)
 			}
@@ -97,20 +96,19 @@ func variables(all []command) []envVar {
 	return vars
 }
 
-// readers are the commands that read a variable.
-func readers(all []command, v envVar) []string {
+// commandsReading returns the names of the commands that read an environment variable.
+func commandsReading(all []command, v envVar) []string {
 	var names []string
 	for _, c := range all {
-		if slices.Contains(c.reads, v) {
+		if slices.Contains(c.envVars, v) {
 			names = append(names, c.name)
 		}
 	}
 	return names
 }
 
-// manualText keeps a text from being read as macros. A dash stays the one that
-// is typed.
-func manualText(s string) string {
+// escapeRoff escapes text for roff. Hyphens are escaped so that flags can be copied.
+func escapeRoff(s string) string {
 	s = strings.NewReplacer(`\`, `\e`, "-", `\-`, "…", "...").Replace(s)
 	if strings.HasPrefix(s, ".") || strings.HasPrefix(s, "'") {
 		return `\&` + s
@@ -118,5 +116,5 @@ func manualText(s string) string {
 	return s
 }
 
-// manualArg is a text as one argument of a macro.
-func manualArg(s string) string { return `"` + strings.ReplaceAll(manualText(s), `"`, `\(dq`) + `"` }
+// quoteRoff quotes s as one argument of a roff macro.
+func quoteRoff(s string) string { return `"` + strings.ReplaceAll(escapeRoff(s), `"`, `\(dq`) + `"` }

@@ -6,20 +6,19 @@ import (
 	"testing"
 )
 
-// TestManual_Golden compares the page of one command with one that groff has
-// nothing to say against.
+// The golden page is known to pass groff without warnings.
 func TestManual_Golden(t *testing.T) {
 	t.Parallel()
 	var b bytes.Buffer
-	writeManual(&b, build{Version: "v1.2.3", Time: "2026-01-02T03:04:05Z"}, []command{player()})
-	golden(t, "play.1", b.Bytes())
+	writeManual(&b, build{Version: "v1.2.3", Time: "2026-01-02T03:04:05Z"}, []command{sampleCommand()})
+	checkGolden(t, "play.1", b.Bytes())
 }
 
 func TestManual_HasEveryCommand(t *testing.T) {
 	t.Parallel()
-	page := newCLI(t, nil).ok("manual")
+	page := newCLI(t, nil).mustRun("manual")
 	for _, c := range commands() {
-		if want := "\n.SS " + manualArg(c.usage()) + "\n" + c.name + " "; !strings.Contains(page, want) {
+		if want := "\n.SS " + quoteRoff(c.synopsis()) + "\n" + c.name + " "; !strings.Contains(page, want) {
 			t.Errorf("got a page without %q", want)
 		}
 	}

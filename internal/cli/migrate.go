@@ -44,7 +44,7 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 	if *finish {
 		return finishUpgrade(ctx, p, cfg, *force)
 	}
-	done := p.working(time.Now(), "migrate: applying migrations, or waiting for another process to apply them")
+	done := p.showProgress(time.Now(), "migrate: applying migrations, or waiting for another process to apply them")
 	applied, err := service.Migrate(ctx, cfg)
 	done()
 	for _, name := range applied {
@@ -66,7 +66,7 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 }
 
 func captureEvents(ctx context.Context, p *process, cfg *config.Settings, enable bool) error {
-	done := p.working(time.Now(), "migrate: waiting for a lock to change the event triggers")
+	done := p.showProgress(time.Now(), "migrate: waiting for a lock to change the event triggers")
 	err := service.CaptureEvents(ctx, cfg, enable)
 	done()
 	switch {
@@ -81,7 +81,7 @@ func captureEvents(ctx context.Context, p *process, cfg *config.Settings, enable
 }
 
 func finishUpgrade(ctx context.Context, p *process, cfg *config.Settings, force bool) error {
-	done := p.working(time.Now(), "migrate: waiting for a lock on the queue")
+	done := p.showProgress(time.Now(), "migrate: waiting for a lock on the queue")
 	already, err := service.FinishUpgrade(ctx, cfg, force)
 	done()
 	switch {

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// pause places a pause through a server.
+// pause creates a pause.
 func (c command) pause(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -60,11 +60,11 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
 	}
-	unclear := "the pause may have been created; it is safe to run the command again"
-	return c.callPauses(ctx, p, *server, unclear, *asJSON, http.MethodPost, "/v1/pauses", text)
+	retryAdvice := "the pause may have been created; it is safe to run the command again"
+	return c.callPauses(ctx, p, *server, retryAdvice, *asJSON, http.MethodPost, "/v1/pauses", text)
 }
 
-// parseUntil reads a time, or a duration from now.
+// parseUntil parses -until, which must be in the future, and returns it in RFC 3339 format.
 func parseUntil(s string, now time.Time) (string, error) {
 	t, err := parseTime(s, now, future)
 	if err != nil {
@@ -76,7 +76,7 @@ func parseUntil(s string, now time.Time) (string, error) {
 	return t.Format(time.RFC3339Nano), nil
 }
 
-// resume ends a pause through a server.
+// resume ends a pause.
 func (c command) resume(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -94,17 +94,17 @@ func (c command) resume(ctx context.Context, p *process, args []string) error {
 	if *why != "" {
 		path += "?why=" + url.QueryEscape(*why)
 	}
-	unclear := "the pause may have ended; it is safe to run the command again"
-	return c.callPauses(ctx, p, *server, unclear, *asJSON, http.MethodDelete, path, nil)
+	retryAdvice := "the pause may have ended; it is safe to run the command again"
+	return c.callPauses(ctx, p, *server, retryAdvice, *asJSON, http.MethodDelete, path, nil)
 }
 
-// callPauses makes a request that is answered with one pause, and prints it.
-func (c command) callPauses(ctx context.Context, p *process, server, unclear string, asJSON bool, method, path string, body []byte) error {
+// callPauses makes a request that returns one pause, and prints it.
+func (c command) callPauses(ctx context.Context, p *process, server, retryAdvice string, asJSON bool, method, path string, body []byte) error {
 	cl, err := newClient(server, p.getenv)
 	if err != nil {
 		return err
 	}
-	cl.unclear = unclear
+	cl.retryAdvice = retryAdvice
 	header := http.Header{}
 	if body != nil {
 		header.Set("Content-Type", "application/json")
@@ -129,7 +129,7 @@ func (c command) callPauses(ctx context.Context, p *process, server, unclear str
 	return nil
 }
 
-// pauses lists the pauses in force, or those that have ended.
+// pauses lists the active pauses, or those that have ended.
 func (c command) pauses(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -169,7 +169,7 @@ func (c command) pauses(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// printPause writes a pause for people, on one line.
+// printPause prints a pause as one line of text.
 func printPause(w io.Writer, one *notifier.Pause) {
 	fmt.Fprint(w, phrase.Printable(one.ID))
 	for _, s := range []struct{ name, value string }{

@@ -13,47 +13,47 @@ import (
 
 func TestPause_Commands(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
-	if out := c.ok("pauses"); out != "no active pauses\n" {
+	if out := c.mustRun("pauses"); out != "no active pauses\n" {
 		t.Errorf("pauses printed %q", out)
 	}
-	placed := c.ok("pause", "-type", "order_shipped", "-channel", "email", "-account", "main", "-tenant", "default", "-until", "2h", "-why", "a test")
+	placed := c.mustRun("pause", "-type", "order_shipped", "-channel", "email", "-account", "main", "-tenant", "default", "-until", "2h", "-why", "a test")
 	for _, want := range []string{"pau_", "  type order_shipped  channel email  account main  tenant default  since ", "  until ", "operator, by loopback: a test\n"} {
 		if !strings.Contains(placed, want) {
 			t.Errorf("pause printed %q without %q", placed, want)
 		}
 	}
-	first := c.ok("pause", "-type", "order_shipped")
-	if again := c.ok("pause", "-type", "order_shipped", "-why", "another"); again != first {
+	first := c.mustRun("pause", "-type", "order_shipped")
+	if again := c.mustRun("pause", "-type", "order_shipped", "-why", "another"); again != first {
 		t.Errorf("the same pause again printed %q, want the first, %q", again, first)
 	}
-	if out := c.ok("pauses"); out != placed+first {
+	if out := c.mustRun("pauses"); out != placed+first {
 		t.Errorf("pauses printed\n%s, want\n%s%s", out, placed, first)
 	}
-	if out := c.ok("pauses", "-json"); !strings.HasPrefix(out, `{"pauses":[{"id":"pau_`) {
+	if out := c.mustRun("pauses", "-json"); !strings.HasPrefix(out, `{"pauses":[{"id":"pau_`) {
 		t.Errorf("pauses -json printed %s", out)
 	}
-	c.ok(sendArgs(s.url, map[string]string{"-wait": ""})...)
+	c.mustRun(sendArgs(s.url, map[string]string{"-wait": ""})...)
 	testkit.Eventually(t, "status says that it is paused", func() bool {
-		return strings.Contains(c.ok("status", "-key", "order-42/shipped"), "pending (paused)")
+		return strings.Contains(c.mustRun("status", "-key", "order-42/shipped"), "pending (paused)")
 	})
 	for _, line := range []string{placed, first} {
 		for range 2 {
-			if out := c.ok("resume", strings.Fields(line)[0], "-why", "all is well"); !strings.HasPrefix(out, "resumed  "+strings.TrimSuffix(line, "\n")+"; ended ") || !strings.HasSuffix(out, ", by loopback: all is well\n") {
+			if out := c.mustRun("resume", strings.Fields(line)[0], "-why", "all is well"); !strings.HasPrefix(out, "resumed  "+strings.TrimSuffix(line, "\n")+"; ended ") || !strings.HasSuffix(out, ", by loopback: all is well\n") {
 				t.Errorf("resume printed %q, want resumed, %q, and who ended it", out, line)
 			}
 		}
 	}
-	if out := c.ok("pauses"); out != "no active pauses\n" {
+	if out := c.mustRun("pauses"); out != "no active pauses\n" {
 		t.Errorf("pauses printed %q, want none", out)
 	}
-	if out := c.ok("pauses", "-ended"); strings.Count(out, ", by loopback: all is well\n") != 2 {
+	if out := c.mustRun("pauses", "-ended"); strings.Count(out, ", by loopback: all is well\n") != 2 {
 		t.Errorf("pauses -ended printed %q, want both, with who ended them", out)
 	}
-	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "order-42/shipped"), "\nsent") })
+	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.mustRun("status", "-key", "order-42/shipped"), "\nsent") })
 	if got := len(sim.Effects()); got != 1 {
 		t.Errorf("got %d effects, want 1", got)
 	}
@@ -73,8 +73,8 @@ func TestPause_UntilIsATimeOrADuration(t *testing.T) {
 	}
 }
 
-// What may have been done is said again, in the words of a pause.
-func TestPause_ServersThatAnswerBadly(t *testing.T) {
+// If a request may have taken effect, the error says that it is safe to retry.
+func TestPause_BadResponses(t *testing.T) {
 	t.Parallel()
 	for name, serve := range map[string]http.HandlerFunc{
 		"connection dropped": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },

@@ -28,7 +28,7 @@ func wantLines(t *testing.T, out string, want ...string) {
 func TestPolicyShow(t *testing.T) {
 	t.Parallel()
 	dir, c := t.TempDir(), newCLI(t, nil)
-	c.ok("init", dir)
+	c.mustRun("init", dir)
 	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/_defaults.yaml": `retry: {initial: 2s, max: 10m}
 caps: [{name: daily, limit: 9, window: 24h, then: defer}]
@@ -48,7 +48,9 @@ data: {host: {filled: true}}
 	args := func(more ...string) []string {
 		return append([]string{"policy", "-config", filepath.Join(dir, configName)}, more...)
 	}
-	show := func(typ string) string { return strings.ReplaceAll(c.ok(args("show", typ)...), dir+"/policies/", "") }
+	show := func(typ string) string {
+		return strings.ReplaceAll(c.mustRun(args("show", typ)...), dir+"/policies/", "")
+	}
 	wantLines(t, show("alert"),
 		"order alert.yaml:1 claim_first",
 		"channels[0].give_up_after alert.yaml:4 1m30s",
@@ -65,7 +67,7 @@ data: {host: {filled: true}}
 	wantLines(t, show("weekly_digest"), "caps[0].then _defaults.yaml:2 defer")
 
 	var report policyReport
-	if err := json.Unmarshal([]byte(c.ok(args("show", "alert", "-json")...)), &report); err != nil {
+	if err := json.Unmarshal([]byte(c.mustRun(args("show", "alert", "-json")...)), &report); err != nil {
 		t.Fatal(err)
 	}
 	if want := (policySetting{"retry.max_attempts", 8.0, "default"}); !slices.Contains(report.Settings, want) {

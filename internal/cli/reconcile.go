@@ -24,8 +24,8 @@ func reconcileCommand() command {
 		name: "reconcile", args: "[-since 24h|TIME] [-until TIME] [-slack D] [-provider-log FILE… [-format F | -columns MAP] [-settle]] [-json]", run: (command).reconcile,
 		about:   "checks the delivery guarantees, optionally against a provider's records",
 		example: "notifier reconcile -since 1h -slack 0s",
-		reads:   clientReads,
-		words:   map[string][]string{"channel": channelNames(), "format": providerlog.Names()},
+		envVars: clientEnvVars,
+		choices: map[string][]string{"channel": channelNames(), "format": providerlog.Names()},
 	}
 }
 
@@ -68,7 +68,7 @@ func (c command) reconcile(ctx context.Context, p *process, args []string) error
 		return fmt.Errorf("write output: %w", err)
 	}
 	if report.ViolationCount > 0 {
-		return &notSo{"reconcile: found " + phrase.Count(report.ViolationCount, "violation")}
+		return &checkFailedError{"reconcile: found " + phrase.Count(report.ViolationCount, "violation")}
 	}
 	return report.CheckComplete()
 }
@@ -140,14 +140,14 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 		defer r.Log.Close()
 	}
 	for _, name := range r.files {
-		done := p.workingOn(began, func() string { return fmt.Sprintf("read %d log entries", r.Log.Entries()) })
+		done := p.showProgressFunc(began, func() string { return fmt.Sprintf("read %d log entries", r.Log.Entries()) })
 		err := r.load(ctx, p, name)
 		if done(); err != nil {
 			return nil, err
 		}
 	}
 	r.Channel = cmp.Or(r.Channel, r.format.Channel())
-	defer p.workingOn(began, func() string { return fmt.Sprintf("checked %d notifications", ledger.read.Load()) })()
+	defer p.showProgressFunc(began, func() string { return fmt.Sprintf("checked %d notifications", ledger.read.Load()) })()
 	return reconcile.Run(ctx, ledger, r.Options)
 }
 

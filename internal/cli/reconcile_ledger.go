@@ -25,7 +25,7 @@ func newRemoteLedger(server string, getenv func(string) string) (*remoteLedger, 
 	if err != nil {
 		return nil, err
 	}
-	cl.unclear = "run the command again"
+	cl.retryAdvice = "run the command again"
 	l, cfg := &remoteLedger{client: cl}, cl.config()
 	// A wrong URL fails quickly, but a long run survives a server restart.
 	cfg.Retry = func(err error, elapsed time.Duration) bool {
@@ -68,7 +68,7 @@ func (l *remoteLedger) Find(ctx context.Context, id notifier.ID) (*notifier.Noti
 		return nil, nil
 	}
 	if err != nil {
-		return nil, l.explain(err)
+		return nil, l.explainError(err)
 	}
 	l.read.Add(1)
 	return n, nil
@@ -79,7 +79,7 @@ func (l *remoteLedger) ResolveSent(ctx context.Context, id notifier.DeliveryID) 
 	const body = `{"sent": true, "force": true, "why": "found in the provider log by notifier reconcile"}`
 	_, err := l.api.Do(ctx, sdk.Request{Method: http.MethodPost, Path: "/v1/deliveries/" + id.String() + "/resolve", Body: []byte(body), Idempotent: true})
 	if err != nil && !hasErrorCode(err, notifier.CodeStateConflict) {
-		return false, l.explain(err)
+		return false, l.explainError(err)
 	}
 	return err == nil, nil
 }

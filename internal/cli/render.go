@@ -22,7 +22,7 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// render shows what each channel of a type would be given. It asks nobody.
+// render prints the content that each channel of a type would send. It needs no server.
 func (c command) render(_ context.Context, p *process, args []string) error {
 	f := c.flags()
 	var from projectFlags
@@ -38,10 +38,10 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if len(preview.files) > 0 && !preview.wanted() {
+	if len(preview.files) > 0 && !preview.isRequested() {
 		return wrongUsage("render: -attach and -inline require -eml or -html")
 	}
-	if preview.wanted() && preview.eml == preview.html {
+	if preview.isRequested() && preview.eml == preview.html {
 		return wrongUsage("render: -eml and -html must name different files")
 	}
 	if _, err := timestamp.Zone(*zone); err != nil {
@@ -65,21 +65,21 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	req := &notifier.Request{Data: data.data, Locale: *locale, TimeZone: *zone}
-	all := rendered{Type: pol.Type}
+	all := renderedType{Type: pol.Type}
 	for i := range pol.Channels {
 		one, err := renderChannel(pr.Rules(), pol, &pol.Channels[i], req)
 		if err != nil {
 			return err
 		}
 		all.Channels = append(all.Channels, *one)
-		if *asJSON || preview.wanted() {
+		if *asJSON || preview.isRequested() {
 			continue
 		}
 		if err := one.print(p.stdout); err != nil {
 			return err
 		}
 	}
-	if preview.wanted() {
+	if preview.isRequested() {
 		if err := preview.write(&all); err != nil {
 			return err
 		}
@@ -110,22 +110,21 @@ func templateError(pr *config.Project, pol *policy.Policy) error {
 	return own.Unusable()
 }
 
-// rendered is what a type's templates give. As JSON it is what "render -json"
-// prints.
-type rendered struct {
+// renderedType is the output of "render -json".
+type renderedType struct {
 	Type     string            `json:"type"`
 	Channels []renderedChannel `json:"channels"`
 }
 
-// renderedChannel is one channel's content: what is stored at acceptance and
-// sent in every attempt.
+// renderedChannel is one channel's content, as it is stored at acceptance and sent in every
+// attempt.
 type renderedChannel struct {
 	Channel notifier.Channel `json:"channel"`
-	// Template is the file that it comes from.
+	// Template is the path of the template file.
 	Template string `json:"template"`
-	// Bytes is the length of the content as it is stored.
+	// Bytes is the size of the stored content.
 	Bytes int `json:"bytes"`
-	// Segments is how many parts a text message has; 0: it is none.
+	// Segments is the number of SMS segments, or 0 for other channels.
 	Segments   int             `json:"segments,omitempty"`
 	CollapseID string          `json:"collapse_id,omitempty"`
 	Content    json.RawMessage `json:"content"`
@@ -143,7 +142,7 @@ func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel,
 		Segments: notifier.Segments(ch.Channel, m.Content), CollapseID: m.CollapseID, Content: m.Content}, nil
 }
 
-// print writes the content for people.
+// print writes the content as indented text.
 func (r *renderedChannel) print(w io.Writer) error {
 	fmt.Fprintf(w, "%s, %d bytes, from %s\n", r.Channel, r.Bytes, r.Template)
 	if r.Segments > 0 {
@@ -160,7 +159,7 @@ func (r *renderedChannel) print(w io.Writer) error {
 	return nil
 }
 
-// withAdvice is an error in one line, with what to do about it.
+// withAdvice returns an error's message, followed by the suggested fix if there is one.
 func withAdvice(err error) string {
 	var e *notifier.Error
 	if !errors.As(err, &e) {

@@ -29,10 +29,10 @@ func (e *emailPreview) define(f *flag.FlagSet) {
 	attachmentFlags(f, &e.files)
 }
 
-func (e *emailPreview) wanted() bool { return e.eml != "" || e.html != "" }
+func (e *emailPreview) isRequested() bool { return e.eml != "" || e.html != "" }
 
 // write writes the requested files for the type's first email channel.
-func (e *emailPreview) write(all *rendered) error {
+func (e *emailPreview) write(all *renderedType) error {
 	i := slices.IndexFunc(all.Channels, func(c renderedChannel) bool { return c.Channel == notifier.ChannelEmail })
 	if i < 0 {
 		return fmt.Errorf("-eml and -html require an email channel, and type %s has none", all.Type)

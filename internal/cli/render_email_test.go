@@ -22,7 +22,7 @@ func wantInFile(t *testing.T, name string, wants ...string) {
 func TestRender_EmailFiles(t *testing.T) {
 	t.Parallel()
 	out := filepath.Join(t.TempDir(), "receipt")
-	newCLI(t, nil).ok(inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json",
+	newCLI(t, nil).mustRun(inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json",
 		"-attach", "../../examples/data/receipt.pdf", "-eml", out+".eml", "-html", out+".html")...)
 	wantInFile(t, out+".eml", "Subject: Your receipt for order 1042\r\n", "application/pdf", "filename=receipt.pdf", "\r\nJVBERi0")
 	wantInFile(t, out+".html", "\ufeff<!doctype html>", "€1,234.00")

@@ -20,13 +20,13 @@ func TestRender_MatchesRelease(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/released_templates"
 	c := newCLI(t, nil)
-	c.ok(inProject(dir, "check", "-strict")...)
+	c.mustRun(inProject(dir, "check", "-strict")...)
 	for _, locale := range []string{"de", "fr"} {
 		want, err := os.ReadFile(dir + "/want_" + locale + ".json")
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := c.ok(inProject(dir, "render", "sample", "-json", "-data", "@"+dir+"/data.json", "-locale", locale)...)
+		got := c.mustRun(inProject(dir, "render", "sample", "-json", "-data", "@"+dir+"/data.json", "-locale", locale)...)
 		if diff := cmp.Diff(string(want), got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", locale, diff)
 		}
@@ -40,7 +40,7 @@ func TestRender_Receipt(t *testing.T) {
 		"-locale de-DE -time-zone Europe/Berlin": {"1.234,00\u00a0€", "15. März 2026 um 00:30", "3 Produkte", "Fragen?"},
 	} {
 		args := inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json")
-		got := newCLI(t, nil).ok(append(args, strings.Fields(flags)...)...)
+		got := newCLI(t, nil).mustRun(append(args, strings.Fields(flags)...)...)
 		for _, want := range wants {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s: missing %q in\n%s", flags, want, got)

@@ -12,7 +12,7 @@ import (
 
 func TestRender_EveryChannel(t *testing.T) {
 	t.Parallel()
-	got := newCLI(t, nil).ok("render", "order_shipped", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
+	got := newCLI(t, nil).mustRun("render", "order_shipped", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
 		"-data", "order_id=42", "-data", "carrier=DHL & Sons", "-locale", "fr-CA")
 	want := `apns, 174 bytes, from ../../examples/templates/order_shipped/fr/push.yaml
   collapse id: order-42
@@ -86,7 +86,7 @@ func TestRender_DataFromAFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"data.json": `{"payment_id": "p_1", "status": "paid", "amount": 1999, "currency": "EUR"}`})
-	got := newCLI(t, nil).ok("render", "payment_event", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
+	got := newCLI(t, nil).mustRun("render", "payment_event", "-policies", "../../examples/policies", "-templates", "../../examples/templates",
 		"-data", "@"+filepath.Join(dir, "data.json"), "-data", "status=refunded")
 	for _, want := range []string{`"amount": 1999`, `"status": "refunded"`} {
 		if !strings.Contains(got, want) {
@@ -115,7 +115,7 @@ func TestRender_EveryExample(t *testing.T) {
 		for _, d := range tc.data {
 			args = append(args, "-data", d)
 		}
-		if got := newCLI(t, nil).ok(args...); !strings.Contains(got, tc.want) {
+		if got := newCLI(t, nil).mustRun(args...); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got\n%s\nwithout %s", typ, got, tc.want)
 		}
 	}
@@ -156,5 +156,5 @@ func TestCheck_DecimalVerbStillPasses(t *testing.T) {
 		"policies/note.yaml":      "order: claim_first\nchannels: [{channel: sms}]\ndata: {total: {}}",
 		"templates/note/sms.yaml": `text: Paid {{printf "%.2f" .total}}`,
 	})
-	newCLI(t, nil).ok("check", "-strict", "-policies", dir+"/policies", "-templates", dir+"/templates")
+	newCLI(t, nil).mustRun("check", "-strict", "-policies", dir+"/policies", "-templates", dir+"/templates")
 }

@@ -6,17 +6,16 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
 // resolve records whether a delivery was sent, as determined by an operator.
 func (c command) resolve(ctx context.Context, p *process, args []string) error {
-	a := c.newAct(p)
-	sent := a.parsed.Bool("sent", false, "mark the delivery as sent")
-	notSent := a.parsed.Bool("not-sent", false, "mark the delivery as not sent, which allows a redrive under claim_first")
-	again := a.parsed.Bool("redrive", false, "with -not-sent: also redrive the delivery")
-	force := a.parsed.Bool("force", false, "resolve an unknown delivery within an hour of its attempt, although the provider may still report the outcome")
-	expires := a.expires()
+	a := c.newAction(p)
+	sent := a.flags.Bool("sent", false, "mark the delivery as sent")
+	notSent := a.flags.Bool("not-sent", false, "mark the delivery as not sent, which allows a redrive under claim_first")
+	again := a.flags.Bool("redrive", false, "with -not-sent: also redrive the delivery")
+	force := a.flags.Bool("force", false, "resolve an unknown delivery within an hour of its attempt, although the provider may still report the outcome")
+	expires := a.defineExpires()
 	a.defineIncludeRedrives()
 	if err := a.parse(args, notifier.DeliveryPrefix); err != nil {
 		return err
@@ -38,22 +37,22 @@ func (c command) resolve(ctx context.Context, p *process, args []string) error {
 	if *force {
 		body["force"] = true
 	}
-	expires.into(body)
+	expires.addTo(body)
 	if a.id == "" {
-		return a.onAll(ctx, "/v1/resolutions", body)
+		return a.applyToFilter(ctx, "/v1/resolutions", body)
 	}
 	return a.resolveOne(ctx, body)
 }
 
-// resolveOne settles the delivery that is named, and prints it as it stands then.
-func (a *act) resolveOne(ctx context.Context, body map[string]any) error {
+// resolveOne resolves the delivery with the ID a.id, and prints its new state.
+func (a *action) resolveOne(ctx context.Context, body map[string]any) error {
 	var d struct {
 		notifier.DeliveryState
 		Redrivable bool                    `json:"redrivable"`
 		Redriven   *notifier.DeliveryState `json:"redriven"`
 	}
 	got, err := a.post(ctx, "/v1/deliveries/"+a.id+"/resolve", body, &d)
-	if err != nil || a.printedJSON(got) {
+	if err != nil || a.printIfJSON(got) {
 		return err
 	}
 	printDelivery(a.p.stdout, &d.DeliveryState, "")
@@ -66,22 +65,22 @@ func (a *act) resolveOne(ctx context.Context, body map[string]any) error {
 	return nil
 }
 
-// redrive has deliveries sent again.
+// redrive sends deliveries again.
 func (c command) redrive(ctx context.Context, p *process, args []string) error {
-	a := c.newAct(p)
-	expires := a.expires()
+	a := c.newAction(p)
+	expires := a.defineExpires()
 	a.defineIncludeRedrives()
 	if err := a.parse(args, notifier.DeliveryPrefix); err != nil {
 		return err
 	}
 	body := map[string]any{}
-	expires.into(body)
+	expires.addTo(body)
 	if a.id == "" {
-		return a.onAll(ctx, "/v1/redrives", body)
+		return a.applyToFilter(ctx, "/v1/redrives", body)
 	}
 	var d notifier.DeliveryState
 	got, err := a.post(ctx, "/v1/deliveries/"+a.id+"/redrive", body, &d)
-	if err != nil || a.printedJSON(got) {
+	if err != nil || a.printIfJSON(got) {
 		return err
 	}
 	if *a.dryRun {
@@ -91,12 +90,13 @@ func (c command) redrive(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// expiry is the -expires of what is sent again; empty: that of the notification.
+// expiry holds the request field that -expires sets. If it is empty, a redrive keeps the
+// notification's expiry.
 type expiry map[string]string
 
-func (a *act) expires() expiry {
+func (a *action) defineExpires() expiry {
 	e := expiry{}
-	a.parsed.Func("expires", "the expiry `time` of the new delivery, such as 2026-12-01T09:00:00Z or 2h for two hours from now; required if the original has expired", func(s string) error {
+	a.flags.Func("expires", "the expiry `time` of the new delivery, such as 2026-12-01T09:00:00Z or 2h for two hours from now; required if the original has expired", func(s string) error {
 		at, err := parseTime(s, time.Now(), future)
 		e["expires_at"] = at.Format(time.RFC3339Nano)
 		return err
@@ -104,14 +104,14 @@ func (a *act) expires() expiry {
 	return e
 }
 
-func (e expiry) into(body map[string]any) {
+func (e expiry) addTo(body map[string]any) {
 	for name, at := range e {
 		body[name] = at
 	}
 }
 
-// printedJSON prints the answer as it came where that was asked for.
-func (a *act) printedJSON(got *apiclient.Answer) bool {
+// printIfJSON prints the response unchanged if -json is set, and reports whether it did.
+func (a *action) printIfJSON(got *response) bool {
 	if *a.asJSON {
 		fmt.Fprintf(a.p.stdout, "%s\n", got.Body)
 	}

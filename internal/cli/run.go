@@ -6,31 +6,32 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
 )
 
-// process is what a command has of the world around it.
+// process is the environment in which a command runs. Tests substitute their own.
 type process struct {
 	getenv         func(string) string
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	// watched says that somebody sees stderr as it is written.
-	watched bool
+	// interactive is true if stderr is a terminal.
+	interactive bool
+	// version and commit override Go's embedded build information, unless they are empty.
+	version, commit string
 }
 
-// wantsHelp ends a command that was given -h, before it has done anything. It
-// carries what the command takes.
-type wantsHelp struct {
+// helpRequest is the error with which parse stops a command that was given -h. It describes the
+// command's flags and arguments.
+type helpRequest struct {
 	flags *flag.FlagSet
-	// args are the names of the arguments beside the flags, as parse has them.
+	// args are the names of the positional arguments.
 	args []string
 }
 
-func (*wantsHelp) Error() string { return "help requested" }
+func (*helpRequest) Error() string { return "help requested" }
 
-// usageError is a command used in a wrong way: exit code 2.
+// usageError reports invalid flags or arguments. Its exit code is 2.
 type usageError struct{ message string }
 
 func (e *usageError) Error() string { return e.message }
@@ -39,28 +40,28 @@ func wrongUsage(format string, args ...any) error {
 	return &usageError{fmt.Sprintf(format, args...)}
 }
 
-// notSo says that what a command checks does not hold: exit code 3.
-type notSo struct{ message string }
+// checkFailedError reports that a command ran, but the condition that it checks is false. Its exit code is
+// 3.
+type checkFailedError struct{ message string }
 
-func (e *notSo) Error() string { return e.message }
+func (e *checkFailedError) Error() string { return e.message }
 
-// misconfigured says that a supervised serve cannot begin before somebody corrects
-// its configuration: exit code 78, which is EX_CONFIG of sysexits.h.
-type misconfigured struct{ error }
+// configError reports an invalid configuration under "serve -supervised". Its exit code is 78,
+// EX_CONFIG in sysexits.h.
+type configError struct{ error }
 
-func (e *misconfigured) Unwrap() error { return e.error }
+func (e *configError) Unwrap() error { return e.error }
 
-// exitCode is the exit code of a run that ended with err.
 func exitCode(err error) int {
-	var wrong *usageError
-	var not *notSo
-	var config *misconfigured
+	var usage *usageError
+	var failed *checkFailedError
+	var config *configError
 	switch {
 	case err == nil:
 		return 0
-	case errors.As(err, &wrong):
+	case errors.As(err, &usage):
 		return 2
-	case errors.As(err, &not):
+	case errors.As(err, &failed):
 		return 3
 	case errors.As(err, &config):
 		return 78
@@ -69,9 +70,8 @@ func exitCode(err error) int {
 	}
 }
 
-// oneLine is what is printed of an error: causes that came as several lines
-// stand beside each other.
-func oneLine(err error) string {
+// errorLine joins the lines of an error's message with semicolons.
+func errorLine(err error) string {
 	lines := strings.Split(strings.TrimSpace(err.Error()), "\n")
 	for i := range lines {
 		lines[i] = strings.TrimSpace(lines[i])
@@ -79,48 +79,46 @@ func oneLine(err error) string {
 	return strings.Join(lines, "; ")
 }
 
-// run does what args say. Its error is one line that says what to do next.
-func run(ctx context.Context, args []string, getenv func(string) string, stdout, stderr io.Writer) error {
-	p := &process{getenv: getenv, stdin: os.Stdin, stdout: stdout, stderr: stderr, watched: isTerminal(stderr)}
+// run runs the command that args name.
+func run(ctx context.Context, p *process, args []string) error {
 	if len(args) == 0 {
-		return wrongUsage("missing command; %s", known())
+		return wrongUsage("missing command; %s", commandListHint())
 	}
 	name := args[0]
 	if name == "-h" || name == "--help" || name == "-help" {
-		usage(stdout)
+		printCommandList(p.stdout)
 		return nil
 	}
 	if name == "-version" || name == "--version" {
 		name = "version"
 	}
-	c, err := find(name)
+	c, err := findCommand(name)
 	if err != nil {
 		return err
 	}
 	err = c.run(c, ctx, p, args[1:])
-	if takes, ok := errors.AsType[*wantsHelp](err); ok {
-		c.printHelp(stdout, takes)
+	if request, ok := errors.AsType[*helpRequest](err); ok {
+		c.printHelp(p.stdout, request)
 		return nil
 	}
 	return err
 }
 
-// flags returns an empty set of flags for the command. It prints nothing by
-// itself: parse does.
+// flags returns an empty flag set that prints nothing, because parse returns its errors.
 func (c command) flags() *flag.FlagSet {
 	f := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	return f
 }
 
-// parse reads flags and arguments in any order and wants exactly the arguments
-// that are named; one in brackets may be left out.
+// parse parses flags and positional arguments in any order, and returns the arguments. names
+// lists the expected arguments; those in brackets are optional.
 func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]string, error) {
 	var got []string
 	for {
 		err := f.Parse(args)
 		if errors.Is(err, flag.ErrHelp) {
-			return nil, &wantsHelp{f, names}
+			return nil, &helpRequest{f, names}
 		}
 		if err != nil {
 			return nil, wrongUsage(`%s: %v; "notifier %s -h" lists the flags`, c.name, err, c.name)
@@ -130,7 +128,7 @@ func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]strin
 		}
 		got, args = append(got, f.Arg(0)), f.Args()[1:]
 	}
-	if name := misspelt(f); name != "" {
+	if name := findNonUTF8Flag(f); name != "" {
 		return nil, wrongUsage("%s: -%s: %v", c.name, name, errNotUTF8)
 	}
 	switch {
@@ -154,12 +152,12 @@ func (c command) parseShow(f *flag.FlagSet, args []string, name string) (string,
 	return got[1], nil
 }
 
-// errNotUTF8 is what is wrong with a text whose letters would reach people as others.
+// errNotUTF8 rejects a value that recipients would see garbled.
 var errNotUTF8 = errors.New("the value is not UTF-8; set the terminal to UTF-8")
 
-// misspelt returns a flag whose text is not UTF-8; empty: there is none. The name of
-// a file may have any bytes.
-func misspelt(f *flag.FlagSet) (name string) {
+// findNonUTF8Flag returns the name of a flag whose value is not UTF-8, or "". File names may contain any
+// bytes.
+func findNonUTF8Flag(f *flag.FlagSet) (name string) {
 	f.Visit(func(g *flag.Flag) {
 		if of, _ := flag.UnquoteUsage(g); of != "FILE" && of != "DIR" && !utf8.ValidString(g.Value.String()) {
 			name = g.Name

@@ -14,24 +14,41 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
-// maxServerWait is the longest that a server holds an answer; what is longer
-// is waited for by asking again.
+// maxServerWait is the longest time for which the server delays a response. A longer -wait
+// continues by polling.
 const maxServerWait = 30 * time.Second
 
-// toFlag gathers -to channel=address.
+// sendRequest is the body of POST /v1/notifications.
+type sendRequest struct {
+	// Key is sent in the body because a leading quote is special in the header.
+	Key       string           `json:"key"`
+	Type      string           `json:"type"`
+	Recipient string           `json:"recipient"`
+	To        map[string][]any `json:"to,omitempty"`
+	Data      map[string]any   `json:"data,omitempty"`
+	Locale    string           `json:"locale,omitempty"`
+	SendAt    string           `json:"send_at,omitempty"`
+	ExpiresAt string           `json:"expires_at,omitempty"`
+	Entity    string           `json:"entity,omitempty"`
+	Version   int64            `json:"version,omitempty"`
+	TimeZone  string           `json:"time_zone,omitempty"`
+	Home      string           `json:"home,omitempty"`
+
+	Attachments []notifier.Attachment `json:"attachments,omitempty"`
+}
+
+// toFlag collects the values of -to.
 type toFlag struct {
 	in *input
 	to map[string][]any
 }
 
-// String is for the flag package.
+// String implements flag.Value.
 func (t *toFlag) String() string { return "" }
 
-// Set reads one flag: channel=address, or channel=@file.json for an address
-// with further fields.
+// Set parses channel=address, or channel=@file.json for an address with several fields.
 func (t *toFlag) Set(s string) error {
 	channel, value, ok := strings.Cut(s, "=")
 	if !ok || value == "" {
@@ -50,7 +67,7 @@ func (t *toFlag) Set(s string) error {
 		return errNotUTF8
 	}
 	if isFile {
-		object, err := t.in.object(file)
+		object, err := t.in.readObject(file)
 		if err != nil {
 			return err
 		}
@@ -74,16 +91,16 @@ func (t *toFlag) addCopy(role notifier.Role) func(string) error {
 	}
 }
 
-// addressField is the field of an address on a channel that identifies it.
+// addressField returns the name of the main field of a channel's addresses, such as "token".
 func addressField(ch notifier.Channel) string {
 	return channeltable.Rows[ch].Address.Value
 }
 
-// send sends one message through a server and prints the resource.
+// send sends one notification through a server and prints the response.
 func (c command) send(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
-	var m apiclient.Request
+	var m sendRequest
 	in := &input{stdin: p.stdin}
 	to, data := toFlag{in: in}, dataFlag{in: in}
 	f.StringVar(&m.Type, "type", "", "the message `type`: the name of its policy")
@@ -141,7 +158,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	return cl.send(ctx, p, &m, *wait, *dryRun)
 }
 
-func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wait time.Duration, dryRun bool) error {
+func (c *client) send(ctx context.Context, p *process, m *sendRequest, wait time.Duration, dryRun bool) error {
 	path := "/v1/notifications"
 	if dryRun {
 		path += "?dry_run=true"
@@ -153,12 +170,12 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 	header := http.Header{"Content-Type": {"application/json"}}
 	began := time.Now()
 	deadline := began.Add(wait)
-	held := min(wait, maxServerWait).Truncate(time.Second)
-	if held > 0 {
-		header.Set("Prefer", "wait="+strconv.Itoa(int(held/time.Second)))
+	serverWait := min(wait, maxServerWait).Truncate(time.Second)
+	if serverWait > 0 {
+		header.Set("Prefer", "wait="+strconv.Itoa(int(serverWait/time.Second)))
 	}
-	done := p.working(began, "send: waiting for the server")
-	a, err := c.call(ctx, http.MethodPost, path, header, body, held)
+	done := p.showProgress(began, "send: waiting for the server")
+	a, err := c.call(ctx, http.MethodPost, path, header, body, serverWait)
 	done()
 	if err != nil {
 		return err
@@ -166,16 +183,16 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 	if dryRun {
 		return printDryRun(p, a.Body)
 	}
-	n, err := apiclient.Notification(a.Body)
+	n, err := parseNotification(a.Body)
 	if err != nil {
 		return err
 	}
 	if a.Replayed {
 		fmt.Fprintf(p.stderr, "send: %s was already accepted with this idempotency key; no new notification was created\n", n.ID)
 	}
-	done = p.working(began, "send: %s is pending", n.ID)
+	done = p.showProgress(began, "send: %s is pending", n.ID)
 	for wait > 0 && err == nil && n.State == notifier.StatePending && time.Now().Before(deadline) {
-		n, a, err = c.again(ctx, n.ID, deadline)
+		n, a, err = c.pollNotification(ctx, n.ID, deadline)
 	}
 	done()
 	if err != nil {
@@ -183,11 +200,11 @@ func (c *client) send(ctx context.Context, p *process, m *apiclient.Request, wai
 	}
 	fmt.Fprintf(p.stdout, "%s\n", a.Body)
 	if wait > 0 && !slices.Contains([]notifier.State{notifier.StateSent, notifier.StateDelivered}, n.State) {
-		so := string(n.State)
+		state := string(n.State)
 		if !n.State.Finished() {
-			so = fmt.Sprintf("%s after %s", so, wait)
+			state = fmt.Sprintf("%s after %s", state, wait)
 		}
-		return &notSo{fmt.Sprintf(`send: %s is %s: "%s" shows why`, n.ID, so, c.seeStatus(n.ID.String()))}
+		return &checkFailedError{fmt.Sprintf(`send: %s is %s: "%s" shows why`, n.ID, state, c.statusCommand(n.ID.String()))}
 	}
 	return nil
 }
@@ -197,25 +214,25 @@ func printDryRun(p *process, body []byte) error {
 		DryRun bool `json:"dry_run"`
 	}
 	if json.Unmarshal(body, &result) != nil || !result.DryRun {
-		return errors.New("the response is not a dry run, so the notification may have been sent; check whether a proxy removes the query string")
+		return errors.New("the response is not a dry run, state the notification may have been sent; check whether a proxy removes the query string")
 	}
 	fmt.Fprintf(p.stdout, "%s\n", body)
 	return nil
 }
 
-// again reads a notification once more, a moment later.
-func (c *client) again(ctx context.Context, id notifier.ID, deadline time.Time) (*notifier.Notification, *apiclient.Answer, error) {
+// pollNotification waits briefly and then fetches a notification's current state.
+func (c *client) pollNotification(ctx context.Context, id notifier.ID, deadline time.Time) (*notifier.Notification, *response, error) {
 	pause := time.NewTimer(min(500*time.Millisecond, time.Until(deadline)))
 	defer pause.Stop()
 	select {
 	case <-pause.C:
 	case <-ctx.Done():
-		return nil, nil, fmt.Errorf(`interrupted: %s was accepted; check its progress with "%s"`, id, c.seeStatus(id.String()))
+		return nil, nil, fmt.Errorf(`interrupted: %s was accepted; check its progress with "%s"`, id, c.statusCommand(id.String()))
 	}
 	a, err := c.call(ctx, http.MethodGet, "/v1/notifications/"+id.String(), nil, nil, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	n, err := apiclient.Notification(a.Body)
+	n, err := parseNotification(a.Body)
 	return n, a, err
 }

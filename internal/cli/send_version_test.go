@@ -8,7 +8,7 @@ import (
 
 func TestSend_VersionAndTimeZone(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	for _, tc := range []struct {

@@ -17,8 +17,8 @@ import (
 	"github.com/notifier/notifier/internal/server/tracing"
 )
 
-// serve is the service, from its flags to its end. A process that is killed
-// anywhere in here leaves a ledger that the next one goes on from.
+// serve runs the server until ctx is done. It may be killed at any point, because the next
+// process continues from the ledger.
 func (c command) serve(ctx context.Context, p *process, args []string) (err error) {
 	f := c.flags()
 	var from projectFlags
@@ -32,24 +32,22 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	ctx, hangups, stopHangups := hangup.Watch(ctx)
 	defer stopHangups()
 
-	// Configuration, policies and templates, each by itself and together.
 	pr, err := from.load(p.getenv)
 	if err == nil {
 		err = pr.Unusable()
 	}
 	if err != nil && *supervised {
-		return &misconfigured{err}
+		return &configError{err}
 	}
 	if err != nil {
 		return err
 	}
 	log := pr.Logger(p.stderr)
 	if p.stderr == io.Writer(os.Stderr) {
-		// What libraries print by package log (net/http does of connections that
-		// speak unasked) goes the same way; this process has no other logger.
+		// Capture the output of libraries that use package log, such as net/http.
 		slog.SetDefault(log)
-		// When whoever reads the log goes away, as tee does with its terminal, the
-		// next line would end the process with calls on the wire.
+		// If the log's reader exits, as tee does when its terminal closes, the next line would
+		// otherwise kill the process with requests in flight.
 		signal.Ignore(syscall.SIGPIPE)
 	}
 	if p.getenv("GOGC") == "" {
@@ -68,7 +66,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 		log.Info("schema is up to date", "applied", applied)
 	}
 
-	tracer := tracing.Open(ctx, p.getenv, thisBuild().Version, log)
+	tracer := tracing.Open(ctx, p.getenv, p.buildInfo().Version, log)
 	defer func() { err = errors.Join(err, tracer.Close()) }()
 	s, err := service.Open(ctx, pr, service.Options{Log: log, Tracer: tracer, Restored: *restored})
 	if err != nil {
@@ -84,7 +82,7 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	return r.serve(ctx, hangups, func() { printAddresses(p.stdout, s) })
 }
 
-// printAddresses prints where the service can be reached now.
+// printAddresses prints the addresses on which the service listens.
 func printAddresses(w io.Writer, s *service.Service) {
 	fmt.Fprintf(w, "listening on %s\n", s.URL())
 	if url := s.AdminURL(); url != s.URL() {

@@ -37,7 +37,7 @@ func (c command) simulate(ctx context.Context, p *process, args []string) (err e
 	if err != nil {
 		return err
 	}
-	arrivals := newArrivals(p.stdout, *show)
+	arrivals := newMessagePrinter(p.stdout, *show)
 	if !*quiet {
 		cfg.Arrived = arrivals.add
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestSend_DryRunShowsWatchedAllowlist(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	config := filepath.Join(dir, configName)
 	addSetting := func(line string) {
 		src, err := os.ReadFile(config)
@@ -29,11 +29,11 @@ func TestSend_DryRunShowsWatchedAllowlist(t *testing.T) {
 		t.Errorf("-dry-run with -wait exited with %d, want 2", code)
 	}
 	args := append(sendArgs(s.url, map[string]string{"-wait": ""}), "-dry-run")
-	if out := c.ok(args...); !strings.Contains(out, `"dry_run":true`) || !strings.Contains(out, "DHL") {
+	if out := c.mustRun(args...); !strings.Contains(out, `"dry_run":true`) || !strings.Contains(out, "DHL") {
 		t.Errorf("send printed %s, want the rendered content", out)
 	}
 	addSetting("only: [sms]\n")
-	testkit.Eventually(t, "the allowlist is active", func() bool { return strings.Contains(c.ok(args...), `"not_allowed"`) })
+	testkit.Eventually(t, "the allowlist is active", func() bool { return strings.Contains(c.mustRun(args...), `"not_allowed"`) })
 	if got := sim.Effects(); len(got) > 0 {
 		t.Errorf("the provider received %v", got)
 	}

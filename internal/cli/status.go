@@ -12,10 +12,9 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
-// status shows one notification, found by its id, by that of a delivery, or by key.
+// status prints one notification, selected by its ID, a delivery ID or its idempotency key.
 func (c command) status(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -34,7 +33,7 @@ func (c command) status(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	body, err := cl.find(ctx, got, *key)
+	body, err := cl.fetchNotification(ctx, got, *key)
 	if err != nil {
 		return err
 	}
@@ -42,7 +41,7 @@ func (c command) status(ctx context.Context, p *process, args []string) error {
 		fmt.Fprintf(p.stdout, "%s\n", body)
 		return nil
 	}
-	n, err := apiclient.Notification(body)
+	n, err := parseNotification(body)
 	if err != nil {
 		return err
 	}
@@ -50,15 +49,16 @@ func (c command) status(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// isID reports whether something is the id of a notification or of a delivery.
+// isID reports whether s is a notification ID or a delivery ID.
 func isID(s string) bool {
 	_, notification := notifier.ParseID(s)
 	_, delivery := notifier.ParseDeliveryID(s)
 	return notification == nil || delivery == nil
 }
 
-// find returns the JSON of the notification with the id in got, or with the key.
-func (c *client) find(ctx context.Context, got []string, key string) (json.RawMessage, error) {
+// fetchNotification returns the JSON of the notification with the ID in got or, if got is empty, with the
+// idempotency key.
+func (c *client) fetchNotification(ctx context.Context, got []string, key string) (json.RawMessage, error) {
 	if len(got) == 1 {
 		if !isID(got[0]) {
 			return nil, wrongUsage("status: %q is not an id such as ntf_… or dlv_…; use -key for an idempotency key", got[0])
@@ -85,7 +85,7 @@ func (c *client) find(ctx context.Context, got []string, key string) (json.RawMe
 	return list.Notifications[0], nil
 }
 
-// printTimeline writes a notification for people.
+// printTimeline prints a notification with its deliveries and attempts.
 func printTimeline(w io.Writer, n *notifier.Notification) {
 	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
 	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, formatTime(&n.AcceptedAt), formatTime(&n.ExpiresAt))
@@ -138,7 +138,7 @@ func printDelivery(w io.Writer, d *notifier.DeliveryState, step string) {
 		printReceipt(w, &d.Receipts[i])
 	}
 	for i := range d.Acts {
-		printAct(w, &d.Acts[i])
+		printAction(w, &d.Acts[i])
 	}
 }
 
@@ -155,8 +155,8 @@ func printReceipt(w io.Writer, r *notifier.ReceiptView) {
 	fmt.Fprintln(w)
 }
 
-// printAct writes what a person did about a delivery.
-func printAct(w io.Writer, a *notifier.ActView) {
+// printAction prints an operator's action on a delivery.
+func printAction(w io.Writer, a *notifier.ActView) {
 	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), formatTime(&a.At), phrase.Printable(string(a.Act)))
 	if a.Why != "" {
 		fmt.Fprintf(w, ": %s", phrase.Printable(a.Why))

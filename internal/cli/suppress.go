@@ -25,19 +25,19 @@ func suppressionCommands() []command {
 			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-json]", run: (command).suppress,
 			about:   "blocks deliveries to an address, a recipient, or every address in a file",
 			example: `notifier suppress -recipient u_7 -type weekly_digest -cause unsubscribe -evidence "support ticket 4711"`,
-			reads:   reads,
-			words:   words,
+			envVars: reads,
+			choices: words,
 		}, {
 			name: "unsuppress", args: "ID [-why TEXT] [-json]", run: (command).unsuppress,
 			about:   "removes a suppression, so that future deliveries are sent",
 			example: `notifier unsuppress "$(notifier suppressions -recipient u_7 | cut -d' ' -f1)" -why "resubscribed"`,
-			reads:   reads,
+			envVars: reads,
 		}, {
 			name: "suppressions", args: "[-address A | -recipient R] [-channel C] [-type T] [-cause C] [-json]", run: (command).suppressions,
 			about:   "lists active suppressions, newest first",
 			example: "notifier suppressions -cause unsubscribe",
-			reads:   reads,
-			words:   words,
+			envVars: reads,
+			choices: words,
 		},
 	}
 }
@@ -107,10 +107,10 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	if err != nil {
 		return err
 	}
-	cl.unclear = "the suppression may have been created; it is safe to retry"
+	cl.retryAdvice = "the suppression may have been created; it is safe to retry"
 	if *file != "" {
-		cl.unclear = "it is safe to retry the import"
-		return cl.suppressFile(ctx, p, &suppressedFile{name: *file, column: *column, body: body, dryRun: *dryRun, asJSON: *asJSON})
+		cl.retryAdvice = "it is safe to retry the import"
+		return cl.suppressFile(ctx, p, &importOptions{name: *file, column: *column, body: body, dryRun: *dryRun, asJSON: *asJSON})
 	}
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -141,7 +141,7 @@ func (c command) unsuppress(ctx context.Context, p *process, args []string) erro
 	if err != nil {
 		return err
 	}
-	cl.unclear = "the suppression may have been removed; it is safe to retry"
+	cl.retryAdvice = "the suppression may have been removed; it is safe to retry"
 	return cl.callSuppression(ctx, p, *asJSON, http.MethodDelete, path, nil)
 }
 
@@ -188,7 +188,7 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 		return err
 	}
 	list := []json.RawMessage{}
-	for raw, err := range cl.suppressionsOf(ctx, query) {
+	for raw, err := range cl.listSuppressions(ctx, query) {
 		var one suppressionView
 		switch {
 		case err != nil:
@@ -213,8 +213,8 @@ func (c command) suppressions(ctx context.Context, p *process, args []string) er
 
 var errNoSuppressions = errors.New("unexpected response: not a suppression list; check that -server points to a notifier of this version")
 
-// suppressionsOf reads a list page by page.
-func (c *client) suppressionsOf(ctx context.Context, query url.Values) iter.Seq2[json.RawMessage, error] {
+// listSuppressions yields the matching suppressions, fetching one page at a time.
+func (c *client) listSuppressions(ctx context.Context, query url.Values) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
 		for {
 			a, err := c.call(ctx, http.MethodGet, "/v1/suppressions?"+query.Encode(), nil, nil, 0)

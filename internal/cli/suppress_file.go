@@ -24,16 +24,16 @@ import (
 // importBatch is the number of addresses per request.
 const importBatch = 500
 
-// suppressedFile is a file whose addresses are to be suppressed.
-type suppressedFile struct {
+// importOptions holds the options of "suppress -file".
+type importOptions struct {
 	name, column string
 	// body contains the request fields that all addresses share.
 	body           map[string]string
 	dryRun, asJSON bool
 }
 
-// fileReport is the result of an import, and the output of "suppress -file -json".
-type fileReport struct {
+// importReport is the result of an import, and the output of "suppress -file -json".
+type importReport struct {
 	// Addresses counts unique addresses. Suppressed counts those that the server
 	// confirmed, including ones that were already suppressed.
 	Addresses  int `json:"addresses"`
@@ -48,7 +48,7 @@ type fileReport struct {
 
 // suppressFile suppresses every valid address in a file and reports the invalid ones. The
 // import is not atomic, but it is idempotent.
-func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedFile) error {
+func (c *client) suppressFile(ctx context.Context, p *process, file *importOptions) error {
 	src, err := os.Open(file.name)
 	if err != nil {
 		return fmt.Errorf("read address file: %w", err)
@@ -57,13 +57,13 @@ func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedF
 	kinds := new(config.Channels).Kinds()
 	r := addresslist.Reader{File: file.name, Column: file.column, Channel: notifier.Channel(file.body["channel"]), Kinds: kinds}
 	if r.Channel != "" && kinds[r.Channel] == nil {
-		return wrongUsage("suppress: unknown channel %q; allowed: %s", r.Channel, listed(channelNames()))
+		return wrongUsage("suppress: unknown channel %q; allowed: %s", r.Channel, joinOrNone(channelNames()))
 	}
 	list, err := r.Read(src)
 	if err != nil {
 		return err
 	}
-	report := fileReport{Addresses: len(list.Addresses), Repeated: list.Duplicates, Problems: []checkProblem{}, Notes: list.Notes}
+	report := importReport{Addresses: len(list.Addresses), Repeated: list.Duplicates, Problems: []checkProblem{}, Notes: list.Notes}
 	var failed error
 	if !file.dryRun {
 		report.Suppressed, failed = c.suppressAll(ctx, p, file, list)
@@ -72,7 +72,7 @@ func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedF
 		report.Problems = append(report.Problems, checkProblem(problem))
 	}
 	if file.asJSON {
-		return errors.Join(report.verdict(file, failed), printJSON(p.stdout, report))
+		return errors.Join(report.incompleteError(file, failed), printJSON(p.stdout, report))
 	}
 	for _, note := range list.Notes {
 		fmt.Fprintln(p.stdout, note)
@@ -81,10 +81,10 @@ func (c *client) suppressFile(ctx context.Context, p *process, file *suppressedF
 		fmt.Fprintln(p.stdout, strictyaml.Problem(problem))
 	}
 	report.print(p.stdout, file.dryRun)
-	return report.verdict(file, failed)
+	return report.incompleteError(file, failed)
 }
 
-func (r *fileReport) print(w io.Writer, dryRun bool) {
+func (r *importReport) print(w io.Writer, dryRun bool) {
 	if dryRun {
 		fmt.Fprintf(w, "%s to suppress", phrase.Count(r.Addresses, "unique address"))
 	} else {
@@ -96,8 +96,8 @@ func (r *fileReport) print(w io.Writer, dryRun bool) {
 	fmt.Fprintln(w)
 }
 
-// verdict returns an error if the import is incomplete.
-func (r *fileReport) verdict(file *suppressedFile, failed error) error {
+// incompleteError returns an error if the import is incomplete.
+func (r *importReport) incompleteError(file *importOptions, failed error) error {
 	switch {
 	case failed != nil:
 		return fmt.Errorf("%d of %s in %s were suppressed; rerun the import to finish: %w", r.Suppressed, phrase.Count(r.Addresses, "address"), file.name, failed)
@@ -109,9 +109,9 @@ func (r *fileReport) verdict(file *suppressedFile, failed error) error {
 
 // suppressAll suppresses each address and returns how many the server confirmed. A
 // rejected address is recorded as a problem. Any other error stops the import.
-func (c *client) suppressAll(ctx context.Context, p *process, file *suppressedFile, list *addresslist.List) (done int, err error) {
+func (c *client) suppressAll(ctx context.Context, p *process, file *importOptions, list *addresslist.List) (done int, err error) {
 	var placed atomic.Int64
-	defer p.workingOn(time.Now(), func() string {
+	defer p.showProgressFunc(time.Now(), func() string {
 		return fmt.Sprintf("suppress: %d of %s", placed.Load(), phrase.Count(len(list.Addresses), "address"))
 	})()
 	for batch := range slices.Chunk(list.Addresses, importBatch) {
@@ -145,16 +145,16 @@ func (c *client) suppressBatch(ctx context.Context, shared map[string]string, ad
 		err = json.Unmarshal(response, &result)
 		return result, err
 	}
-	var refused *refusal
-	if !errors.As(err, &refused) || refused.field != "path" && !strings.HasPrefix(refused.field, "addresses") {
+	var rejected *apiError
+	if !errors.As(err, &rejected) || rejected.field != "path" && !strings.HasPrefix(rejected.field, "addresses") {
 		return result, err
 	}
 	for i, address := range addresses {
 		switch _, err := postSuppression(ctx, c, "/v1/suppressions", shared, "address", address); {
 		case err == nil:
 			result.Suppressed++
-		case errors.As(err, &refused) && refused.field == "address":
-			result.Rejected = append(result.Rejected, calls.RejectedAddress{Index: i, Detail: refused.detail})
+		case errors.As(err, &rejected) && rejected.field == "address":
+			result.Rejected = append(result.Rejected, calls.RejectedAddress{Index: i, Detail: rejected.detail})
 		default:
 			return result, err
 		}

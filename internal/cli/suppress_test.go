@@ -15,33 +15,33 @@ import (
 
 func TestSuppress_Commands(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
 	const none = "no matching suppressions\n"
-	if out := c.ok("suppressions"); out != none {
+	if out := c.mustRun("suppressions"); out != none {
 		t.Errorf("suppressions printed %q", out)
 	}
-	placed := c.ok("suppress", "-address", "ann@example.com", "-channel", "email", "-type", "order_shipped", "-cause", "unsubscribe", "-evidence", "a letter")
+	placed := c.mustRun("suppress", "-address", "ann@example.com", "-channel", "email", "-type", "order_shipped", "-cause", "unsubscribe", "-evidence", "a letter")
 	for _, want := range []string{"sup_", "  address a…m", "  channel email  type order_shipped  since ", "  unsubscribe, by loopback: a letter\n"} {
 		if !strings.Contains(placed, want) {
 			t.Errorf("suppress printed %q without %q", placed, want)
 		}
 	}
-	person := c.ok("suppress", "-recipient", "u_7")
-	if again := c.ok("suppress", "-recipient", "u_7", "-evidence", "another"); again != person {
+	person := c.mustRun("suppress", "-recipient", "u_7")
+	if again := c.mustRun("suppress", "-recipient", "u_7", "-evidence", "another"); again != person {
 		t.Errorf("the same again printed %q, want the first, %q", again, person)
 	}
 	for args, want := range map[string]string{
 		"": person + placed, "-recipient u_7": person, "-address ANN@example.com": placed, "-type order_shipped": placed, "-cause stop": none, "-channel email -cause unsubscribe": placed,
 	} {
-		if out := c.ok(append([]string{"suppressions"}, strings.Fields(args)...)...); out != want {
+		if out := c.mustRun(append([]string{"suppressions"}, strings.Fields(args)...)...); out != want {
 			t.Errorf("suppressions %s printed %q, want %q", args, out, want)
 		}
 	}
 	var list struct{ Suppressions []suppressionView }
-	if err := json.Unmarshal([]byte(c.ok("suppressions", "-json")), &list); err != nil || len(list.Suppressions) != 2 {
+	if err := json.Unmarshal([]byte(c.mustRun("suppressions", "-json")), &list); err != nil || len(list.Suppressions) != 2 {
 		t.Errorf("got %+v, %v, want both", list, err)
 	}
 	if _, stderr, code := c.run(sendArgs(s.url, nil)...); code != 3 || !strings.Contains(stderr, "is suppressed") {
@@ -49,21 +49,20 @@ func TestSuppress_Commands(t *testing.T) {
 	}
 	id := strings.Fields(placed)[0]
 	for range 2 {
-		if out := c.ok("unsuppress", id, "-why", "she asked"); !strings.HasPrefix(out, "removed  "+strings.TrimSuffix(placed, "\n")+"; removed ") || !strings.HasSuffix(out, ", by loopback: she asked\n") {
+		if out := c.mustRun("unsuppress", id, "-why", "she asked"); !strings.HasPrefix(out, "removed  "+strings.TrimSuffix(placed, "\n")+"; removed ") || !strings.HasSuffix(out, ", by loopback: she asked\n") {
 			t.Errorf("unsuppress printed %q", out)
 		}
 	}
-	c.ok(sendArgs(s.url, map[string]string{"-key": "after"})...)
+	c.mustRun(sendArgs(s.url, map[string]string{"-key": "after"})...)
 	if got := len(sim.Effects()); got != 1 {
 		t.Errorf("got %d effects, want 1", got)
 	}
 }
 
-// A file is done as far as it can be, says what it could not do, and may be given
-// again.
+// An import suppresses the valid addresses, reports the invalid ones, and can be rerun.
 func TestSuppress_File(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	var b strings.Builder
 	b.WriteString("\ufeffE-Mail;Grund\r\n")
 	for i := range 700 {
@@ -93,21 +92,21 @@ func TestSuppress_File(t *testing.T) {
 				t.Errorf("got %q, want %q in it", stdout, want)
 			}
 		}
-		all := c.ok("suppressions", "-cause", "unsubscribe")
+		all := c.mustRun("suppressions", "-cause", "unsubscribe")
 		if got := strings.Count(all, ": export of 3 May\n"); got != 700 || before != "" && before != all {
 			t.Errorf("got %d suppressions, changed %v; want 700 that stay", got, before != all)
 		}
 		before = all
 	}
-	var report fileReport
+	var report importReport
 	out, _, _ := c.run(append(args, "-json")...)
 	if err := json.Unmarshal([]byte(out), &report); err != nil || report.Suppressed != 700 || len(report.Problems) != 1 || report.Problems[0].Line != 703 {
 		t.Errorf("got %s, %v", out, err)
 	}
 }
 
-// A server that stops half-way leaves a file half done, and the command says so.
-func TestSuppress_FileEndsHalfWay(t *testing.T) {
+// If the server fails during an import, the command reports how many addresses were suppressed.
+func TestSuppress_InterruptedImport(t *testing.T) {
 	t.Parallel()
 	var served atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -147,9 +146,9 @@ func TestSuppress_FileEndsHalfWay(t *testing.T) {
 	}
 }
 
-func TestSuppress_LikelyMistakes(t *testing.T) {
+func TestSuppress_CommonErrors(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	s := newCLI(t, nil).serve(filepath.Join(dir, configName))
 	for _, tc := range []struct {
 		args string

@@ -13,17 +13,13 @@ import (
 	"time"
 )
 
-// version and commit override Go's embedded build information. Release builds set
-// them with -ldflags "-X main.version=v1.2.3 -X main.commit=0123abc".
-var version, commit string
-
 // build is the output of "version -json". Unknown fields are empty.
 type build struct {
 	Version string `json:"version"`
 	Commit  string `json:"commit"`
-	// Time is when the commit was made, in RFC 3339.
+	// Time is the commit time in RFC 3339 format.
 	Time string `json:"time"`
-	// Go is the release of Go that built it.
+	// Go is the compiler's version.
 	Go   string `json:"go"`
 	OS   string `json:"os"`
 	Arch string `json:"arch"`
@@ -35,7 +31,7 @@ func (c command) version(_ context.Context, p *process, args []string) error {
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}
-	b := thisBuild()
+	b := p.buildInfo()
 	if *asJSON {
 		return printJSON(p.stdout, b)
 	}
@@ -43,13 +39,13 @@ func (c command) version(_ context.Context, p *process, args []string) error {
 	return nil
 }
 
-// thisBuild returns the build information of the running binary.
-func thisBuild() build {
+// buildInfo returns the build information of the running binary.
+func (p *process) buildInfo() build {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = new(debug.BuildInfo)
 	}
-	b := builtFrom(info, version, commit)
+	b := parseBuildInfo(info, p.version, p.commit)
 	b.Go, b.OS, b.Arch = runtime.Version(), runtime.GOOS, runtime.GOARCH
 	return b
 }
@@ -57,9 +53,9 @@ func thisBuild() build {
 // pseudoVersion matches the commit time and hash that end a Go pseudo-version.
 var pseudoVersion = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})(\+.*)?$`)
 
-// builtFrom reads version, commit and time. A build from a checkout has VCS
+// parseBuildInfo reads version, commit and time. A build from a checkout has VCS
 // settings; "go install …@…" has only the module version.
-func builtFrom(info *debug.BuildInfo, version, commit string) build {
+func parseBuildInfo(info *debug.BuildInfo, version, commit string) build {
 	b := build{Version: cmp.Or(version, info.Main.Version), Commit: commit}
 	notes := map[string]string{}
 	for _, s := range info.Settings {

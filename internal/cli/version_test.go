@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestBuiltFrom(t *testing.T) {
+func TestParseBuildInfo(t *testing.T) {
 	t.Parallel()
 	const full = "0123456789abcdef0123456789abcdef01234567"
 	checkout := []debug.BuildSetting{{Key: "-trimpath", Value: "true"}, {Key: "vcs", Value: "git"},
@@ -39,7 +39,7 @@ func TestBuiltFrom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			info := &debug.BuildInfo{Main: debug.Module{Version: tc.module}, Settings: tc.settings}
-			if got := builtFrom(info, tc.version, tc.commit); got != tc.want {
+			if got := parseBuildInfo(info, tc.version, tc.commit); got != tc.want {
 				t.Errorf("got %+v, want %+v", got, tc.want)
 			}
 		})
@@ -49,14 +49,14 @@ func TestBuiltFrom(t *testing.T) {
 func TestVersion(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
-	line := c.ok("version")
+	line := c.mustRun("version")
 	for _, flag := range []string{"-version", "--version"} {
-		if got := c.ok(flag); got != line {
+		if got := c.mustRun(flag); got != line {
 			t.Errorf("got %q from notifier %s, want %q", got, flag, line)
 		}
 	}
 	var b build
-	if err := json.Unmarshal([]byte(c.ok("version", "-json")), &b); err != nil {
+	if err := json.Unmarshal([]byte(c.mustRun("version", "-json")), &b); err != nil {
 		t.Fatal(err)
 	}
 	if end := b.Go + " " + b.OS + "/" + b.Arch + "\n"; !strings.HasSuffix(line, end) {

@@ -1,27 +1,16 @@
 package addresslist
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/notifier/notifier/internal/server/config"
 )
-
-// encodeUTF16 encodes s like Excel's "Unicode text" format.
-func encodeUTF16(s string) string {
-	var b bytes.Buffer
-	for _, unit := range utf16.Encode([]rune("\ufeff" + s)) {
-		_ = binary.Write(&b, binary.LittleEndian, unit) // a bytes.Buffer never fails
-	}
-	return b.String()
-}
 
 func readList(text, column, channel string) (*List, error) {
 	r := Reader{File: "f", Column: column, Kinds: new(config.Channels).Kinds()}
@@ -208,4 +197,10 @@ func TestRead_NoSilentDrops(t *testing.T) {
 			t.Fatalf("%q: got %+v, want %d addresses accounted for", b.String(), list, want)
 		}
 	}
+}
+
+// encodeUTF16 encodes s with a byte-order mark, as Excel and PowerShell do.
+func encodeUTF16(s string) string {
+	s, _ = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(s)
+	return s
 }

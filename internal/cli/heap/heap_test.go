@@ -17,7 +17,7 @@ func TestNextCollection(t *testing.T) {
 	}
 }
 
-func TestHeapGrowth(t *testing.T) {
+func TestGCPercent(t *testing.T) {
 	t.Parallel()
 	for live, want := range map[uint64]int{0: 300, 10 << 20: 300, 20 << 20: 200, 40 << 20: 100, 1 << 30: 50} {
 		if got := gcPercent(live); got != want {

@@ -1,7 +1,6 @@
-// Package textfile reads text as programs save it. Notepad puts a byte-order mark in
-// front, and PowerShell writes UTF-16. Older programs write the letters of their
-// country in an encoding that nothing in the file names: that is refused, as a guess
-// would reach people as wrong letters.
+// Package textfile decodes text files as editors save them: UTF-8 with or without a byte-order
+// mark (Notepad), or UTF-16 (PowerShell). It rejects legacy encodings, because a wrong guess
+// would send garbled text to recipients.
 package textfile
 
 import (
@@ -13,16 +12,16 @@ import (
 	"unicode/utf8"
 )
 
-// Error is what keeps a file from being read as text.
+// Error reports the line at which a file cannot be decoded.
 type Error struct {
 	Line    int
 	Problem string
 }
 
-// Error says so of the line.
+// Error implements the error interface.
 func (e *Error) Error() string { return fmt.Sprintf("line %d is %s", e.Line, e.Problem) }
 
-// UTF8 returns a text as UTF-8 without a byte-order mark. Its error is an *Error.
+// UTF8 returns src as UTF-8 without a byte-order mark. Its error is an *Error.
 func UTF8(src []byte) ([]byte, error) {
 	text := Unmarked(src)
 	if at := Invalid(text); at >= 0 {
@@ -31,8 +30,8 @@ func UTF8(src []byte) ([]byte, error) {
 	return text, nil
 }
 
-// Unmarked is UTF8 for what may hold other bytes in places that do not matter, such
-// as the comments of a PEM file. UTF-16 is known by its mark.
+// Unmarked is like UTF8, but keeps invalid bytes, which are harmless in places such as the
+// comments of a PEM file. It recognizes UTF-16 by its byte-order mark.
 func Unmarked(src []byte) []byte {
 	switch {
 	case bytes.HasPrefix(src, []byte("\xff\xfe")):
@@ -43,7 +42,7 @@ func Unmarked(src []byte) []byte {
 	return bytes.TrimPrefix(src, []byte("\ufeff"))
 }
 
-// fromUTF16 writes a byte that UTF-8 does not have in the place of half a character.
+// fromUTF16 converts src to UTF-8. An unpaired surrogate becomes an invalid byte.
 func fromUTF16(src []byte, order binary.ByteOrder) []byte {
 	text := make([]byte, 0, len(src))
 	for ; len(src) >= 2; src = src[2:] {
@@ -64,7 +63,7 @@ func fromUTF16(src []byte, order binary.ByteOrder) []byte {
 	return text
 }
 
-// Invalid is where the first byte stands that is not UTF-8; -1: there is none.
+// Invalid returns the offset of the first byte that is not valid UTF-8, or -1.
 func Invalid(text []byte) int {
 	for at := 0; at < len(text); {
 		r, size := utf8.DecodeRune(text[at:])
@@ -76,14 +75,15 @@ func Invalid(text []byte) int {
 	return -1
 }
 
-// LineAt is the line of a byte, counted from 1, whatever the line ends.
+// LineAt returns the number of the line that contains a byte offset, counting from 1. Lines may
+// end in LF, CRLF or CR.
 func LineAt(text []byte, at int) int {
 	before := text[:at]
 	return 1 + bytes.Count(before, []byte("\n")) + bytes.Count(before, []byte("\r")) - bytes.Count(before, []byte("\r\n"))
 }
 
-// Misnamed reports whether a file is YAML under a name by which it is not looked for:
-// x.yml, x.YAML, or x.yaml.txt, as Notepad saves it.
+// Misnamed reports whether a file seems to be YAML, but has a name that the loaders skip: x.yml,
+// x.YAML, or x.yaml.txt as Notepad saves it.
 func Misnamed(name string) bool {
 	known := strings.TrimSuffix(strings.ToLower(name), ".txt")
 	return !strings.HasSuffix(name, ".yaml") && (strings.HasSuffix(known, ".yaml") || strings.HasSuffix(known, ".yml"))

@@ -9,7 +9,7 @@ func TestUTF8(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name, src, want string
-		line            int // of the error; 0: none
+		line            int // the line of the error, or 0 for none
 	}{
 		{"plain", "Société\n", "Société\n", 0},
 		{"empty", "", "", 0},

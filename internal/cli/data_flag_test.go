@@ -8,9 +8,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/unicode"
 )
 
-// A terminal that is not set to UTF-8 hands over other letters than were typed.
+// A terminal with another encoding passes bytes that are not UTF-8.
 func TestRun_FlagsThatAreNotUTF8(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
@@ -27,16 +28,16 @@ func TestRun_FlagsThatAreNotUTF8(t *testing.T) {
 	}
 }
 
-// The files of -data @ and -to @ are read as editors and shells save them, and what
-// would reach people as wrong letters is refused.
-func TestReadObject_AsSaved(t *testing.T) {
+// -data @ and -to @ accept the encodings that editors and shells write, and reject text that
+// would arrive garbled.
+func TestReadObject_Encodings(t *testing.T) {
 	t.Parallel()
 	want := map[string]any{"shop": "Société", "n": json.Number("1.50")}
 	const plain = "{\n  \"shop\": \"Société\",\n  \"n\": 1.50\n}\n"
 	for _, test := range []struct{ name, text, problem string }{
 		{"plain", plain, ""},
 		{"Notepad", "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"), ""},
-		{"PowerShell", inUTF16(plain), ""},
+		{"PowerShell", encodeUTF16(plain), ""},
 		{"Windows-1252", "{\n  \"shop\": \"Soci\xe9t\xe9\"\n}\n", "line 2 is not UTF-8; save the file as UTF-8"},
 		{"typographic quotes", "{\n  “shop”: 1\n}\n", `invalid JSON on line 2: '\u201c' (“) is not allowed outside a string; JSON strings use straight quotes: "`},
 		{"a comma too many", "{\n  \"shop\": 1,\n}\n", "invalid JSON on line 3: invalid character '}' looking for beginning of object key string"},
@@ -49,7 +50,7 @@ func TestReadObject_AsSaved(t *testing.T) {
 		if err := os.WriteFile(file, []byte(test.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := new(input).object(file)
+		got, err := new(input).readObject(file)
 		switch {
 		case test.problem == "":
 			if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -61,7 +62,6 @@ func TestReadObject_AsSaved(t *testing.T) {
 	}
 }
 
-// Each way to give a datum, and each way to get it wrong.
 func TestData_Flag(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -100,4 +100,10 @@ func TestData_Flag(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", test.name, err, test.problem)
 		}
 	}
+}
+
+// encodeUTF16 encodes s with a byte-order mark, as Excel and PowerShell do.
+func encodeUTF16(s string) string {
+	s, _ = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(s)
+	return s
 }

@@ -25,23 +25,22 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// authority signs certificates for 127.0.0.1, with which servers and callers show who
-// they are.
-type authority struct {
+// testCA is a CA that signs server and client certificates for 127.0.0.1.
+type testCA struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-func newAuthority(t *testing.T) *authority {
+func newTestCA(t *testing.T) *testCA {
 	t.Helper()
-	a := &authority{t: t}
+	a := &testCA{t: t}
 	a.cert, a.key = a.sign(1, &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign})
 	return a
 }
 
-// sign makes a certificate; the first one signs itself.
-func (a *authority) sign(serial int64, c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
+// sign issues a certificate. The first one is self-signed.
+func (a *testCA) sign(serial int64, c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -64,8 +63,8 @@ func (a *authority) sign(serial int64, c *x509.Certificate) (*x509.Certificate, 
 	return made, key
 }
 
-// write puts a certificate and its key into a folder, in the place of those before.
-func (a *authority) write(dir string, serial int64) tls.Certificate {
+// write issues a certificate and replaces the certificate and key files in dir.
+func (a *testCA) write(dir string, serial int64) tls.Certificate {
 	a.t.Helper()
 	cert, key := a.sign(serial, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}})
@@ -90,11 +89,11 @@ func (a *authority) write(dir string, serial int64) tls.Certificate {
 	return pair
 }
 
-// HTTP and gRPC show the certificate of the moment, and serve callers who have one.
+// HTTP and gRPC serve the current certificate, and accept only clients that present one.
 func TestServe_TLS(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
-	a := newAuthority(t)
+	dir, _ := newSimulatedProject(t)
+	a := newTestCA(t)
 	mine := a.write(dir, 2)
 	config, wire := filepath.Join(dir, configName), testkit.FreeAddress(t)
 	src, err := os.ReadFile(config)
@@ -113,13 +112,13 @@ func TestServe_TLS(t *testing.T) {
 	trusts := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{mine}}
 	trusts.RootCAs.AddCert(a.cert)
 
-	if got := said(t, web, trusts); !strings.HasPrefix(got, "HTTP/1.1 200 OK") {
+	if got := healthStatusLine(t, web, trusts); !strings.HasPrefix(got, "HTTP/1.1 200 OK") {
 		t.Errorf("with a certificate: got %q, want 200", got)
 	}
-	if got := said(t, web, &tls.Config{RootCAs: trusts.RootCAs}); got != "" {
+	if got := healthStatusLine(t, web, &tls.Config{RootCAs: trusts.RootCAs}); got != "" {
 		t.Errorf("without a certificate: got %q, want no answer", got)
 	}
-	if got := said(t, web, nil); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
+	if got := healthStatusLine(t, web, nil); !strings.HasPrefix(got, "HTTP/1.1 400 ") {
 		t.Errorf("without TLS: got %q, want 400", got)
 	}
 	conn, err := grpc.NewClient(wire, grpc.WithTransportCredentials(credentials.NewTLS(trusts)))
@@ -146,8 +145,8 @@ func TestServe_TLS(t *testing.T) {
 	}
 }
 
-// said is the first line of the answer to GET /healthz; empty: the connection ended.
-func said(t *testing.T, addr string, with *tls.Config) string {
+// healthStatusLine returns the status line of GET /healthz, or "" if the connection was closed.
+func healthStatusLine(t *testing.T, addr string, with *tls.Config) string {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
 	if err != nil {

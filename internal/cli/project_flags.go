@@ -47,7 +47,7 @@ func findPolicy(pr *config.Project, typ string) (*policy.Policy, error) {
 	case len(pr.Policies.Types()) == 0:
 		return nil, errors.New(pr.NoPolicy())
 	case pol == nil:
-		return nil, fmt.Errorf("unknown message type %q in %s; available types: %s", typ, pr.PoliciesDir, listed(pr.Policies.Types()))
+		return nil, fmt.Errorf("unknown message type %q in %s; available types: %s", typ, pr.PoliciesDir, joinOrNone(pr.Policies.Types()))
 	}
 	own := *pr
 	own.Problems = nil

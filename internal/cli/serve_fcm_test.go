@@ -9,13 +9,12 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// A registration token goes through the command, the server and its ledger to
-// the simulated FCM, with an access token from its token endpoint; a lost reply
-// makes a second request and still one notification on the device; nothing that
-// is printed on the way holds the token or the key.
+// A push reaches the simulated FCM with an access token from its token endpoint. A lost response
+// causes a second request but only one notification on the device. No output contains the
+// registration token or the private key.
 func TestServe_FCM(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	quick := "retry: {initial: 50ms, factor: 1, max: 50ms}\n"
 	if err := os.WriteFile(filepath.Join(dir, "policies", "_defaults.yaml"), []byte(quick), 0o600); err != nil {
 		t.Fatal(err)
@@ -24,7 +23,7 @@ func TestServe_FCM(t *testing.T) {
 	device := "fGh-12345678:APA91b" + strings.Repeat("Zx9_", 30)
 	s := c.serve(filepath.Join(dir, configName))
 	sim.SetFaults([]simulate.Fault{{Channel: "fcm", Kind: simulate.FaultDropReply, Times: 1}})
-	out := c.ok(sendArgs(s.url, map[string]string{"-to": "fcm=" + device})...)
+	out := c.mustRun(sendArgs(s.url, map[string]string{"-to": "fcm=" + device})...)
 	if !strings.Contains(out, `"state":"sent"`) || !strings.Contains(out, `"channel":"fcm","account":"shop"`) {
 		t.Errorf("send printed %s, want an fcm delivery that is sent", out)
 	}

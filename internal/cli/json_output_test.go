@@ -26,7 +26,7 @@ func TestCheck_JSON(t *testing.T) {
 		more     []string
 		code     int
 		problems int
-		want     string // in the JSON
+		want     string // a substring of the output
 	}{
 		"nothing wrong":  {"good.yaml", nil, 0, 0, `"summary": "ok: 1 policy, 1 template, 1 account, 0 warnings"`},
 		"with schedules": {"good.yaml", []string{"-v"}, 0, 0, `"a webhook (claim_first): maximum retry delays`},
@@ -49,8 +49,7 @@ func TestCheck_JSON(t *testing.T) {
 	}
 }
 
-// TestCheck_JSONHasTheSameProblems holds that people and programs are told the
-// same, and by which names.
+// The JSON and text outputs list the same problems, and the JSON field names are stable.
 func TestCheck_JSONHasTheSameProblems(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -74,10 +73,10 @@ func TestRender_JSON(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c := newCLI(t, nil)
-	c.ok("init", "-simulated", dir)
+	c.mustRun("init", "-simulated", dir)
 	args := []string{"render", "order_shipped", "-config", filepath.Join(dir, configName), "-data", "order_id=42", "-data", "carrier=<DHL>"}
-	text, stdout := c.ok(args...), c.ok(append(args, "-json")...)
-	var got rendered
+	text, stdout := c.mustRun(args...), c.mustRun(append(args, "-json")...)
+	var got renderedType
 	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,10 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// Errors name files of a server by what callers can know of them, and not by where it
-// keeps them: the folder of the test stands for that.
-func TestServe_NoAnswerShowsAPath(t *testing.T) {
+// Error responses name files relative to the project, and never reveal the server's directory.
+func TestServe_ErrorsHideServerPaths(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	testkit.WriteFiles(t, dir, map[string]string{
 		"policies/fails.yaml":             "order: claim_first\nchannels: [{channel: webhook}]\ndata: {list: {}, carrier: {}}\n",
 		"templates/fails/webhook.yaml":    "body: {text: \"{{index .list 7}}\"}\n",

@@ -10,26 +10,25 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// A text message goes from the command through the server and its ledger to
-// the provider; the answers say how many segments it takes, the first and the
-// one that is read back; and nothing that is printed holds number or token.
+// An SMS reaches the provider. Both the send response and a later read report its segments, and
+// no output contains the number or the auth token.
 func TestServe_SMS(t *testing.T) {
 	t.Parallel()
 	const number = "+15555550123"
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	sim.SetFaults([]simulate.Fault{{Channel: "sms", Kind: simulate.FaultStatus, Status: 429, RetryAfter: "1", Times: 1}})
 	long := map[string]string{"-to": "sms=" + number, "-data": "tracking_url=https://example.com/" + strings.Repeat("é", 200) + "“"}
 	args := append(sendArgs(s.url, long), "-data", "order_id=42")
-	out := c.ok(args...)
-	again := c.ok(args...)
+	out := c.mustRun(args...)
+	again := c.mustRun(args...)
 	for what, printed := range map[string]string{"read back": out, "replayed": again} {
 		if !strings.Contains(printed, `"state":"sent"`) || !strings.Contains(printed, `"channel":"sms","account":"main"`) || !strings.Contains(printed, `"segments":4`) {
 			t.Errorf("%s: got %s, want a text message of 4 segments that is sent", what, printed)
 		}
 	}
-	accepted := c.ok(append(sendArgs(s.url, map[string]string{"-to": "sms=" + number, "-key": "short", "-wait": ""}), "-to", "email=ann@example.com")...)
+	accepted := c.mustRun(append(sendArgs(s.url, map[string]string{"-to": "sms=" + number, "-key": "short", "-wait": ""}), "-to", "email=ann@example.com")...)
 	if n := strings.Count(accepted, `"segments":`); n != 1 || !strings.Contains(accepted, `"segments":1`) {
 		t.Errorf("got %s, want one segment, and no more of it on the mail", accepted)
 	}
@@ -54,9 +53,9 @@ func TestServe_SMS(t *testing.T) {
 
 func TestCheckLive_SMS(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	name := filepath.Join(dir, configName)
-	if out := newCLI(t, nil).ok("check", "-config", name, "-live"); !strings.Contains(out, "sms.main: ok\n") {
+	if out := newCLI(t, nil).mustRun("check", "-config", name, "-live"); !strings.Contains(out, "sms.main: ok\n") {
 		t.Errorf("got\n%s\nwant sms.main to be ok", out)
 	}
 	b, err := os.ReadFile(name)

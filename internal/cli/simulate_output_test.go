@@ -10,21 +10,21 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// collected is a terminal that shows all that was printed.
-type collected struct{ lines chan string }
+// channelWriter sends everything that is written to it on a channel.
+type channelWriter struct{ lines chan string }
 
-func (c collected) Write(b []byte) (int, error) {
+func (c channelWriter) Write(b []byte) (int, error) {
 	c.lines <- string(b)
 	return len(b), nil
 }
 
-// What each provider receives has a line, with what was answered and the id that status
-// takes, and with -show what it says.
-func TestSimulate_ALineForEachMessage(t *testing.T) {
+// Each message gets a line with the provider's response and the delivery ID. -show adds the
+// content.
+func TestSimulate_PrintsEachMessage(t *testing.T) {
 	t.Parallel()
-	out := collected{make(chan string, 100)}
-	a := newArrivals(out, true)
-	dir, _ := simulatedTelling(t, a.add)
+	out := channelWriter{make(chan string, 100)}
+	a := newMessagePrinter(out, true)
+	dir, _ := newObservedProject(t, a.add)
 	go a.print(t.Context())
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
@@ -33,7 +33,7 @@ func TestSimulate_ALineForEachMessage(t *testing.T) {
 		"sms":   {"+15555550123", `\+15555550123  "[^"]+"  201  dlv_\w+\n`, "42"},
 		"apns":  {strings.Repeat("ab", 32), `abab…abab  "[^"]+"  200  dlv_\w+\n`, `"aps": {`},
 	} {
-		c.ok(sendArgs(s.url, map[string]string{"-to": channel + "=" + test.address, "-key": channel})...)
+		c.mustRun(sendArgs(s.url, map[string]string{"-to": channel + "=" + test.address, "-key": channel})...)
 		got := <-out.lines
 		if !regexp.MustCompile(`^\d\d:\d\d:\d\d  `+channel+` +`+test.line+`    `).MatchString(got) || !strings.Contains(got, test.text) {
 			t.Errorf("%s: printed\n%s\nwant a line like %s and a text with %q", channel, got, test.line, test.text)
@@ -41,13 +41,13 @@ func TestSimulate_ALineForEachMessage(t *testing.T) {
 	}
 }
 
-// A reader that does not read holds up no provider.
-func TestSimulate_NobodyReads(t *testing.T) {
+// Blocked output must not block the simulated providers.
+func TestSimulate_BlockedOutput(t *testing.T) {
 	t.Parallel()
 	r, w := io.Pipe()
-	a := newArrivals(w, false)
+	a := newMessagePrinter(w, false)
 	go a.print(t.Context())
-	for range 2*arrivalsQueue + 2 {
+	for range 2*printQueueSize + 2 {
 		a.add(simulate.Entry{Channel: "sms"})
 	}
 	if a.missed.Load() == 0 {

@@ -30,7 +30,7 @@ type reloader struct {
 	log     *slog.Logger
 }
 
-// serve runs the service, and reloads once that is ready.
+// serve runs the service, and starts handling reloads once it is ready.
 func (r *reloader) serve(ctx context.Context, hangups <-chan struct{}, ready func()) error {
 	reloads, stop := context.WithCancel(ctx)
 	var reloading sync.WaitGroup
@@ -64,16 +64,15 @@ func (r *reloader) run(ctx context.Context, hangups <-chan struct{}) {
 	}
 }
 
-// reload takes in all, or nothing: with a mistake anywhere the service goes on with what
-// it has. Whoever changed the files is not there to be answered, so the log says each
-// mistake with its place.
+// reload applies all changes or, if any file is invalid, none. There is no caller to return
+// errors to, so it logs each problem with its file and line.
 func (r *reloader) reload(ctx context.Context) {
-	const refused = "reload failed: keeping the previous configuration"
+	const failed = "reload failed: keeping the previous configuration"
 	r.retry = nil
-	next, waiting, err := r.active.Reload(r.getenv)
+	next, needRestart, err := r.active.Reload(r.getenv)
 	if err != nil {
 		r.service.RecordReload(false)
-		r.log.Error(refused, "err", err)
+		r.log.Error(failed, "err", err)
 		return
 	}
 	r.watcher = config.NewWatcher(next)
@@ -91,21 +90,20 @@ func (r *reloader) reload(ctx context.Context) {
 	}
 	r.service.RecordReload(err == nil)
 	if err != nil {
-		r.log.Error(refused, "problems", max(next.Errors(), 1), "err", err)
+		r.log.Error(failed, "problems", max(next.Errors(), 1), "err", err)
 		return
 	}
-	if len(waiting) > 0 {
-		r.log.Warn("changes to "+next.Source+" require a restart", "fields", waiting)
+	if len(needRestart) > 0 {
+		r.log.Warn("changes to "+next.Source+" require a restart", "fields", needRestart)
 	}
-	added, removed, changed := compared(r.active.Policies, next.Policies)
+	added, removed, changed := diffPolicies(r.active.Policies, next.Policies)
 	r.active = next
 	r.log.Info("configuration reloaded", "policies", len(next.Policies.Types()), "templates", len(next.Templates.All()),
 		"api_keys", len(next.APIKeys), "added", added, "removed", removed, "changed", changed)
 }
 
-// compared names the types that one set has and the other has not, and those whose
-// policies do something else.
-func compared(was, is *policy.Set) (added, removed, changed []string) {
+// diffPolicies returns the types whose policies were added, removed or changed.
+func diffPolicies(was, is *policy.Set) (added, removed, changed []string) {
 	for _, typ := range is.Types() {
 		switch old := was.Policy(typ); {
 		case old == nil:

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// browserFile asks the simulated push service for a subscription, as a page
-// would its browser, and keeps the answer as it is.
-func browserFile(t *testing.T, sim *simulate.Server, name string) (file string, sub simulate.Subscription) {
+// writeSubscription gets a subscription from the simulated push service, and saves its JSON unchanged
+// in a file.
+func writeSubscription(t *testing.T, sim *simulate.Server, name string) (file string, sub simulate.Subscription) {
 	t.Helper()
 	resp, err := http.Post(sim.HTTPURL()+"/_simulate/webpush/subscribe", "application/json",
 		strings.NewReader(`{"name": "`+name+`", "applicationServerKey": "`+sim.Files().VAPIDPublicKey+`"}`))
@@ -35,22 +35,22 @@ func browserFile(t *testing.T, sim *simulate.Server, name string) (file string, 
 	return file, sub
 }
 
-// A subscription goes from the browser's own words through the command, the
-// server and its ledger to the push service, which decrypts what it is sent;
-// and nothing that is printed on the way holds its keys.
+// A push to a browser's unmodified subscription reaches the push service, which decrypts it. No
+// output contains the subscription's keys.
 func TestServe_WebPush(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
-	file, sub := browserFile(t, sim, "ann")
+	file, sub := writeSubscription(t, sim, "ann")
 	s := c.serve(filepath.Join(dir, configName))
-	// The first attempt is refused with "later": the second is read back from the ledger.
+	// The first attempt gets a transient error, so that the second reads the subscription from
+	// the ledger.
 	sim.SetFaults([]simulate.Fault{{Channel: "webpush", Kind: simulate.FaultStatus, Status: 429, RetryAfter: "0", Times: 1}})
-	out := c.ok(sendArgs(s.url, map[string]string{"-to": "webpush=@" + file})...)
+	out := c.mustRun(sendArgs(s.url, map[string]string{"-to": "webpush=@" + file})...)
 	if !strings.Contains(out, `"state":"sent"`) || !strings.Contains(out, `"channel":"webpush","account":"site"`) {
 		t.Errorf("send printed %s, want a webpush delivery that is sent", out)
 	}
-	again := c.ok(sendArgs(s.url, map[string]string{"-to": "webpush=@" + file})...)
+	again := c.mustRun(sendArgs(s.url, map[string]string{"-to": "webpush=@" + file})...)
 	_, refused, _ := c.run(sendArgs(s.url, map[string]string{"-to": "webpush=" + sub.Endpoint, "-key": "bare"})...)
 	if !strings.Contains(refused, "to.webpush[0].keys.p256dh") || strings.Contains(refused, sub.Endpoint) {
 		t.Errorf("a bare endpoint: got %q, want the missing key named", refused)

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// What deploy/ hands out is what this binary takes.
-func TestDeploy_ConfigurationAndComposeFit(t *testing.T) {
+// The configuration and Compose file in deploy/ are valid for this binary.
+func TestDeploy_FilesAreValid(t *testing.T) {
 	t.Parallel()
 	deploy := filepath.Join("..", "..", "deploy")
 	dir := t.TempDir()

@@ -15,16 +15,15 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/internal/text/timestamp"
-	"github.com/notifier/notifier/internal/tools/apiclient"
 )
 
-// act is a command that does something about deliveries: one by its id, or all that
-// its filter selects.
-type act struct {
-	c      command
-	p      *process
-	parsed *flag.FlagSet
-	// id is the one that is named; empty: filter selects.
+// action holds the flags of a command that changes deliveries: either one by its ID, or all that
+// match a filter.
+type action struct {
+	c     command
+	p     *process
+	flags *flag.FlagSet
+	// id is the ID argument, or empty if a filter is used.
 	id          string
 	filter      map[string]string
 	server, why *string
@@ -35,16 +34,16 @@ type act struct {
 	includeRedrivesBefore string
 }
 
-// newAct defines the flags that all such commands have.
-func (c command) newAct(p *process) *act {
+// newAction defines the flags that cancel, resolve and redrive share.
+func (c command) newAction(p *process) *action {
 	f := c.flags()
-	a := &act{c: c, p: p, server: serverFlag(f), filter: map[string]string{}, parsed: f}
+	a := &action{c: c, p: p, server: serverFlag(f), filter: map[string]string{}, flags: f}
 	for name, usage := range map[string]string{
 		"type": "filter by message `type`", "channel": "filter by `channel`, such as email", "state": "filter by `state`, such as unknown; required to resolve or redrive expired or rejected deliveries by filter",
 		"reason": "filter by `reason`, such as reply_lost", "recipient": "filter by `recipient`", "address": "filter by complete `address`",
 		"account": "filter by provider `account`, such as main", "fanout": "filter by fan-out `id`",
 	} {
-		f.Func(name, usage, func(s string) error { return a.selects(name, s) })
+		f.Func(name, usage, func(s string) error { return a.setFilter(name, s) })
 	}
 	for name, usage := range map[string]string{
 		"since": "select notifications accepted at or after this `time`, such as 2026-12-01T09:00:00Z or 2h for two hours ago (default: seven days; no limit for cancel)",
@@ -55,7 +54,7 @@ func (c command) newAct(p *process) *act {
 			if err != nil {
 				return err
 			}
-			return a.selects(name, at.Format(time.RFC3339Nano))
+			return a.setFilter(name, at.Format(time.RFC3339Nano))
 		})
 	}
 	a.why = f.String("why", "", "record this `text` as the reason")
@@ -66,9 +65,9 @@ func (c command) newAct(p *process) *act {
 }
 
 // defineIncludeRedrives defines -include-redrives-before. It does not accept a duration,
-// which would select a different set each time the command runs.
-func (a *act) defineIncludeRedrives() {
-	a.parsed.Func("include-redrives-before", "include deliveries that a redrive created before this past `time`, such as 2026-12-01T09:00:00Z; by default a filter skips all deliveries created by a redrive", func(s string) error {
+// which planned select a different set each time the command runs.
+func (a *action) defineIncludeRedrives() {
+	a.flags.Func("include-redrives-before", "include deliveries that a redrive created before this past `time`, such as 2026-12-01T09:00:00Z; by default a filter skips all deliveries created by a redrive", func(s string) error {
 		t, err := timestamp.Parse(s)
 		if err != nil {
 			return errors.New("must be an absolute time such as 2026-12-01T09:00:00Z, so that a retry selects the same deliveries")
@@ -78,7 +77,7 @@ func (a *act) defineIncludeRedrives() {
 	})
 }
 
-func (a *act) selects(name, value string) error {
+func (a *action) setFilter(name, value string) error {
 	if value == "" {
 		return errors.New("must not be empty; omit the flag to match everything")
 	}
@@ -86,10 +85,10 @@ func (a *act) selects(name, value string) error {
 	return nil
 }
 
-// parse reads the arguments, which name deliveries in one way: by an id with a
-// prefix, by a filter, or by another flag.
-func (a *act) parse(args []string, prefix string, others ...*string) error {
-	got, err := a.c.parse(a.parsed, args, "[ID]")
+// parse parses the arguments, which must select deliveries in exactly one way: by an ID with the
+// given prefix, by a filter, or by one of the other flags.
+func (a *action) parse(args []string, prefix string, others ...*string) error {
+	got, err := a.c.parse(a.flags, args, "[ID]")
 	if err != nil {
 		return err
 	}
@@ -118,17 +117,17 @@ func (a *act) parse(args []string, prefix string, others ...*string) error {
 	return nil
 }
 
-func (a *act) client() (*client, error) {
+func (a *action) newClient() (*client, error) {
 	cl, err := newClient(*a.server, a.p.getenv)
 	if err == nil {
-		cl.unclear = "the action may have been partly applied; it is safe to run the command again"
+		cl.retryAdvice = "the action may have been partly applied; it is safe to run the command again"
 	}
 	return cl, err
 }
 
-// post says what is to be done and reads the answer into out.
-func (a *act) post(ctx context.Context, path string, body map[string]any, out any) (*apiclient.Answer, error) {
-	cl, err := a.client()
+// post adds -why and -dry-run to body, sends it, and decodes the response into out.
+func (a *action) post(ctx context.Context, path string, body map[string]any, out any) (*response, error) {
+	cl, err := a.newClient()
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +151,8 @@ func (a *act) post(ctx context.Context, path string, body map[string]any, out an
 	return got, nil
 }
 
-// sums are the counts of all calls that an act on many took.
-type sums struct {
+// actionCounts adds up the responses of a bulk action.
+type actionCounts struct {
 	Cancelled  int                `json:"cancelled,omitempty"`
 	TooLate    int                `json:"too_late,omitempty"`
 	Resolved   int                `json:"resolved,omitempty"`
@@ -166,7 +165,7 @@ type sums struct {
 	NextCursor string             `json:"next_cursor,omitempty"`
 }
 
-func (s *sums) add(more *sums) {
+func (s *actionCounts) add(more *actionCounts) {
 	s.Cancelled += more.Cancelled
 	s.TooLate += more.TooLate
 	s.Resolved += more.Resolved
@@ -187,12 +186,12 @@ next:
 	}
 }
 
-// todo returns the number of deliveries that the action changes. That includes
+// changed returns the number of deliveries that the action changes. That includes
 // deliveries in flight, because a cancellation prevents their retries.
-func (s *sums) todo() int { return s.Cancelled + s.TooLate + s.Resolved + s.Redriven }
+func (s *actionCounts) changed() int { return s.Cancelled + s.TooLate + s.Resolved + s.Redriven }
 
-// String lists what there is of each, for people.
-func (s *sums) String() string {
+// String lists the counts that are not zero.
+func (s *actionCounts) String() string {
 	var out []string
 	for _, one := range []struct {
 		n    int
@@ -208,31 +207,32 @@ func (s *sums) String() string {
 	return strings.Join(out, ", ")
 }
 
-// onAll counts what the filter selects, asks, and acts on it, call after call.
-func (a *act) onAll(ctx context.Context, path string, body map[string]any) (err error) {
+// applyToFilter counts the deliveries that match the filter, prompts for confirmation, and then applies
+// the action to them.
+func (a *action) applyToFilter(ctx context.Context, path string, body map[string]any) (err error) {
 	body["filter"] = a.filter
 	if a.includeRedrivesBefore != "" {
 		body["include_redrives_before"] = a.includeRedrivesBefore
 	}
-	really := !*a.dryRun
+	apply := !*a.dryRun
 	*a.dryRun = true
 	// Cancelling a fan-out also blocks later additions, so it matters even if nothing is
 	// pending. With -yes, it is not delayed by a count.
-	stopsFanout := really && a.c.name == "cancel" && a.filter["fanout"] != ""
-	would := &sums{}
+	stopsFanout := apply && a.c.name == "cancel" && a.filter["fanout"] != ""
+	planned := &actionCounts{}
 	if !stopsFanout || !*a.yes {
-		if would, err = a.each(ctx, path, body); err != nil {
+		if planned, err = a.postAllPages(ctx, path, body); err != nil {
 			return err
 		}
 	}
-	total := would
-	if stopsFanout || really && would.todo() > 0 {
-		if !*a.yes && !a.confirmed(would) {
-			return fmt.Errorf("not confirmed, so nothing was changed (planned: %s); add -yes to skip the prompt", would)
+	total := planned
+	if stopsFanout || apply && planned.changed() > 0 {
+		if !*a.yes && !a.confirm(planned) {
+			return fmt.Errorf("not confirmed, so nothing was changed (planned: %s); add -yes to skip the prompt", planned)
 		}
 		*a.dryRun = false
 		delete(body, "dry_run")
-		if total, err = a.each(ctx, path, body); err != nil {
+		if total, err = a.postAllPages(ctx, path, body); err != nil {
 			return err
 		}
 	}
@@ -242,7 +242,7 @@ func (a *act) onAll(ctx context.Context, path string, body map[string]any) (err 
 	if stopsFanout && len(a.filter) == 1 {
 		fmt.Fprint(a.p.stdout, "fan-out cancelled: ")
 	}
-	if total.DryRun && total.todo() > 0 {
+	if total.DryRun && total.changed() > 0 {
 		fmt.Fprint(a.p.stdout, "dry run: ")
 	}
 	fmt.Fprintln(a.p.stdout, total)
@@ -255,13 +255,13 @@ func (a *act) onAll(ctx context.Context, path string, body map[string]any) (err 
 	return nil
 }
 
-func (a *act) each(ctx context.Context, path string, body map[string]any) (*sums, error) {
+func (a *action) postAllPages(ctx context.Context, path string, body map[string]any) (*actionCounts, error) {
 	delete(body, "cursor")
-	total := &sums{}
+	total := &actionCounts{}
 	for {
-		var one sums
+		var one actionCounts
 		if _, err := a.post(ctx, path, body, &one); err != nil {
-			if total.todo() > 0 && !*a.dryRun {
+			if total.changed() > 0 && !*a.dryRun {
 				return nil, fmt.Errorf("stopped after %s: %w", total, err)
 			}
 			return nil, err
@@ -273,13 +273,13 @@ func (a *act) each(ctx context.Context, path string, body map[string]any) (*sums
 	}
 }
 
-// confirmed prompts for confirmation. It returns false if stdin is not a terminal.
-func (a *act) confirmed(would fmt.Stringer) bool {
+// confirm prompts for confirmation. It returns false if stdin is not a terminal.
+func (a *action) confirm(planned fmt.Stringer) bool {
 	if in, err := os.Stdin.Stat(); err != nil || in.Mode()&os.ModeCharDevice == 0 {
 		return false
 	}
-	fmt.Fprintf(a.p.stderr, "Planned: %s. Continue? [y/N] ", would)
+	fmt.Fprintf(a.p.stderr, "Planned: %s. Continue? [y/N] ", planned)
 	line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
-	said := strings.ToLower(strings.TrimSpace(line))
-	return said == "y" || said == "yes"
+	reply := strings.ToLower(strings.TrimSpace(line))
+	return reply == "y" || reply == "yes"
 }

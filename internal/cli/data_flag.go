@@ -14,27 +14,26 @@ import (
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
-// dataFlag gathers -data name=value, -data name:=JSON and -data @file.json; what comes
-// later goes over what came before.
+// dataFlag collects -data name=value, -data name:=JSON and -data @file.json. Later values
+// override earlier ones.
 type dataFlag struct {
 	in   *input
 	data map[string]any
 }
 
-// String is for the flag package.
+// String implements flag.Value.
 func (d *dataFlag) String() string { return "" }
 
-// dataUsage is what -data takes, in all commands that have it.
+// dataUsage is the help text of -data.
 const dataUsage = "set a template variable as `name=value` or name:=JSON (such as 'items:=[1,2]'), or read a JSON object from @file.json or @- (standard input); may be repeated"
 
-// Set reads one flag. The name of a datum has letters, digits and _ alone, so that
-// name:=JSON is no text with a colon.
+// Set parses one value. Variable names cannot contain a colon, so name:=JSON is unambiguous.
 func (d *dataFlag) Set(s string) error {
 	if d.data == nil {
 		d.data = map[string]any{}
 	}
 	if file, ok := strings.CutPrefix(s, "@"); ok {
-		object, err := d.in.object(file)
+		object, err := d.in.readObject(file)
 		maps.Copy(d.data, object)
 		return err
 	}
@@ -48,7 +47,7 @@ func (d *dataFlag) Set(s string) error {
 	}
 	d.data[name] = value
 	if isJSON {
-		v, err := readValue([]byte(value))
+		v, err := decodeJSON([]byte(value))
 		if err != nil {
 			return fmt.Errorf("%s:= requires a JSON value, quoted for the shell, such as '%s:=[1,2]'; %w", name, name, err)
 		}
@@ -57,14 +56,14 @@ func (d *dataFlag) Set(s string) error {
 	return nil
 }
 
-// input is what flags read that name a file: the file, or standard input as "-".
+// input reads the files that flags name. "-" is standard input, which can be read only once.
 type input struct {
-	stdin io.Reader
-	taken bool
+	stdin     io.Reader
+	stdinUsed bool
 }
 
-// object reads a file that is one JSON object. Numbers keep their digits.
-func (in *input) object(file string) (map[string]any, error) {
+// readObject reads a file that contains one JSON object. Numbers keep all their digits.
+func (in *input) readObject(file string) (map[string]any, error) {
 	b, err := in.read(file)
 	if err != nil {
 		return nil, err
@@ -76,10 +75,10 @@ func (in *input) object(file string) (map[string]any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	if err := jsonProblem(text); err != nil {
+	if err := checkJSONSyntax(text); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	v, _ := readValue(text)
+	v, _ := decodeJSON(text)
 	object, ok := v.(map[string]any)
 	if !ok {
 		return nil, fmt.Errorf("%s is not a JSON object such as {\"order_id\": \"42\"}", file)
@@ -91,10 +90,10 @@ func (in *input) read(file string) ([]byte, error) {
 	switch {
 	case file != "-":
 		return os.ReadFile(file)
-	case in.taken:
+	case in.stdinUsed:
 		return nil, errors.New("standard input was already read; @- can be used only once")
 	}
-	in.taken = true
+	in.stdinUsed = true
 	b, err := io.ReadAll(in.stdin)
 	if err != nil {
 		return nil, fmt.Errorf("read standard input: %w", err)
@@ -102,9 +101,9 @@ func (in *input) read(file string) ([]byte, error) {
 	return b, nil
 }
 
-// readValue reads one JSON value.
-func readValue(text []byte) (v any, err error) {
-	if err := jsonProblem(text); err != nil {
+// decodeJSON decodes one JSON value, with numbers as json.Number.
+func decodeJSON(text []byte) (v any, err error) {
+	if err := checkJSONSyntax(text); err != nil {
 		return nil, err
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -115,16 +114,16 @@ func readValue(text []byte) (v any, err error) {
 	return v, nil
 }
 
-// jsonProblem says on which line a text is no JSON; nil: it is, or is empty.
-func jsonProblem(text []byte) error {
-	var any json.RawMessage
-	wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &any))
+// checkJSONSyntax returns a syntax error with its line, or nil if text is valid JSON or empty.
+func checkJSONSyntax(text []byte) error {
+	var raw json.RawMessage
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &raw))
 	if !ok || len(bytes.TrimSpace(text)) == 0 {
 		return nil
 	}
-	at := max(int(wrong.Offset)-1, 0)
-	problem := wrong.Error()
-	if r, size := utf8.DecodeRune(text[at:]); size > 1 { // the error has its first byte alone
+	at := max(int(syntax.Offset)-1, 0)
+	problem := syntax.Error()
+	if r, size := utf8.DecodeRune(text[at:]); size > 1 { // the original error shows only the character's first byte
 		problem = fmt.Sprintf("%+q (%c) is not allowed outside a string; JSON strings use straight quotes: \"", r, r)
 	}
 	return fmt.Errorf("invalid JSON on line %d: %s", textfile.LineAt(text, at), problem)

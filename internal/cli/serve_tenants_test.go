@@ -9,12 +9,12 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// A tenant that has sent its share is told when to come back, in everything else
-// it goes on, and so do the others.
+// A tenant over its rate limit is told when to retry. Its other requests and other tenants are
+// unaffected.
 func TestServe_TenantLimit(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
-	// One in a hundred seconds: the test does not last until the next.
+	dir, _ := newSimulatedProject(t)
+	// At one request per 100 seconds, the limit does not refill during the test.
 	config := copyConfig(t, dir, "channels:", `tenants: {shop: {max_per_second: 0.01}, blog: {}}
 api_keys:
   - {name: shop, tenant: shop, scopes: [send, read, operate], sha256: `+testkit.HashKey("shop")+`}
@@ -28,16 +28,16 @@ channels:`)
 			t.Errorf("got %d, %q, want it turned away", code, stderr)
 		}
 	}
-	c.ok(sendArgs(s.url, nil)...)
-	refused(nil) // a repeat
+	c.mustRun(sendArgs(s.url, nil)...)
+	refused(nil) // a replay
 	refused(map[string]string{"-key": "another"})
-	if out := c.ok("status", "-key", "order-42/shipped"); !strings.Contains(out, "sent") {
+	if out := c.mustRun("status", "-key", "order-42/shipped"); !strings.Contains(out, "sent") {
 		t.Errorf("status printed %q", out)
 	}
 	if _, _, code := c.run("status", "-key", "another"); code != 1 {
 		t.Error("what was turned away is stored")
 	}
-	c.ok("pause", "-type", "weekly_digest")
+	c.mustRun("pause", "-type", "weekly_digest")
 
 	req, err := http.NewRequest(http.MethodPost, s.url+"/v1/notifications", strings.NewReader(`{"type":"order_shipped","recipient":"u_1"}`))
 	if err != nil {
@@ -60,6 +60,6 @@ channels:`)
 	}
 	c.env["NOTIFIER_API_KEY"] = "blog"
 	for _, key := range []string{"a", "b", "c"} {
-		c.ok(sendArgs(s.url, map[string]string{"-key": key, "-wait": ""})...)
+		c.mustRun(sendArgs(s.url, map[string]string{"-key": key, "-wait": ""})...)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestWorking(t *testing.T) {
+func TestShowProgress(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		watched bool
@@ -22,8 +22,8 @@ func TestWorking(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				var stderr bytes.Buffer
-				p := &process{stderr: &stderr, watched: tc.watched}
-				done := p.working(time.Now(), "migrat%s", "ing")
+				p := &process{stderr: &stderr, interactive: tc.watched}
+				done := p.showProgress(time.Now(), "migrat%s", "ing")
 				<-time.After(2*time.Second + time.Second/2)
 				done()
 				if got := stderr.String(); got != tc.want {
@@ -34,12 +34,12 @@ func TestWorking(t *testing.T) {
 	}
 }
 
-func TestWorking_ShortWorkSaysNothing(t *testing.T) {
+func TestShowProgress_SilentForShortWork(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var stderr bytes.Buffer
-		p := &process{stderr: &stderr, watched: true}
-		p.working(time.Now(), "asking")()
+		p := &process{stderr: &stderr, interactive: true}
+		p.showProgress(time.Now(), "asking")()
 		if got := stderr.String(); got != "" {
 			t.Errorf("got %q, want nothing", got)
 		}

@@ -10,10 +10,10 @@ import (
 // their own advice for a request that may have taken effect.
 func (c *client) adviceFor(code notifier.Code, field string) string {
 	switch {
-	case c.unclear == "":
+	case c.retryAdvice == "":
 		return adviceFor(code, field)
 	case code == notifier.CodeInternal, code == notifier.CodeLedgerUnavailable, code == notifier.CodeOverloaded:
-		return c.unclear
+		return c.retryAdvice
 	case code == notifier.CodeStateConflict && field == "force":
 		return "add -force"
 	case code == notifier.CodeStateConflict && field == "expires_at":

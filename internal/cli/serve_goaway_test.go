@@ -9,12 +9,11 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// A provider's server that says GOAWAY before it has looked at a push gets it
-// again at once, on a new connection, as an attempt of its own; not after the
-// wait that follows a failure, which is an hour here.
-func TestServe_GoesAgainAfterGoAway(t *testing.T) {
+// A push that GOAWAY proves unprocessed is retried at once on a new connection, as a separate
+// attempt, and not after the retry delay of one hour.
+func TestServe_RetriesAfterGoAway(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	slow := "retry: {initial: 1h, factor: 1, max: 1h}\n"
 	if err := os.WriteFile(filepath.Join(dir, "policies", "_defaults.yaml"), []byte(slow), 0o600); err != nil {
 		t.Fatal(err)
@@ -23,7 +22,7 @@ func TestServe_GoesAgainAfterGoAway(t *testing.T) {
 	s := c.serve(filepath.Join(dir, configName))
 	for channel, token := range map[string]string{"apns": strings.Repeat("0a", 32), "fcm": "fGh-12345678:APA91b" + strings.Repeat("Zx9_", 30)} {
 		sim.SetFaults([]simulate.Fault{{Channel: channel, Kind: simulate.FaultGoAway, Code: simulate.GoAwayUnprocessed, Times: 1}})
-		out := c.ok(sendArgs(s.url, map[string]string{"-to": channel + "=" + token, "-key": channel})...)
+		out := c.mustRun(sendArgs(s.url, map[string]string{"-to": channel + "=" + token, "-key": channel})...)
 		if !strings.Contains(out, `"state":"sent"`) || !strings.Contains(out, `"possible_effects":1`) {
 			t.Errorf("%s: send printed %s, want sent with one possible effect", channel, out)
 		}

@@ -24,25 +24,25 @@ var anyDelivery = regexp.MustCompile(`dlv_\w+`)
 
 func TestCancel_Command(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
 	c.env = map[string]string{"NOTIFIER_SERVER": s.url}
-	c.ok("pause", "-type", "order_shipped")
-	c.ok(sendArgs(s.url, map[string]string{"-wait": ""})...)
+	c.mustRun("pause", "-type", "order_shipped")
+	c.mustRun(sendArgs(s.url, map[string]string{"-wait": ""})...)
 	testkit.Eventually(t, "it waits for the pause", func() bool {
-		return strings.Contains(c.ok("cancel", "-key", "order-42/shipped", "-dry-run"), "  would be cancelled: pending (")
+		return strings.Contains(c.mustRun("cancel", "-key", "order-42/shipped", "-dry-run"), "  would be cancelled: pending (")
 	})
-	first := c.ok("cancel", "-key", "order-42/shipped", "-why", "a slip")
+	first := c.mustRun("cancel", "-key", "order-42/shipped", "-why", "a slip")
 	if !strings.HasSuffix(first, "  cancelled (operator)  0 requests that may have arrived\n") {
 		t.Errorf("cancel printed %q", first)
 	}
-	status := c.ok("status", "-key", "order-42/shipped")
+	status := c.mustRun("status", "-key", "order-42/shipped")
 	if !strings.Contains(status, "  by loopback  ") || !strings.Contains(status, "  cancel: a slip\n") {
 		t.Errorf("status printed %q without who cancelled it, and why", status)
 	}
 	id := strings.Fields(status)[0]
-	if again := c.ok("cancel", id); again != first {
+	if again := c.mustRun("cancel", id); again != first {
 		t.Errorf("again: cancel printed %q, want %q", again, first)
 	}
 	if n := len(sim.Effects()); n != 0 {
@@ -55,7 +55,7 @@ func TestCancel_Command(t *testing.T) {
 
 func TestResolve_AndRedrive(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}})
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
@@ -64,7 +64,7 @@ func TestResolve_AndRedrive(t *testing.T) {
 		"-data", "article_id=1", "-data", "article=Kettle", "-data", "price=20", "-wait", "10s"); code != 3 {
 		t.Fatalf("send: got %d, %s; want 3, since it is not known to be sent", code, stderr)
 	}
-	status := c.ok("status", "-key", "drop")
+	status := c.mustRun("status", "-key", "drop")
 	if !strings.HasPrefix(strings.Split(status, "\n")[1], "unknown ") {
 		t.Fatalf("status printed %q, want it unknown", status)
 	}
@@ -79,17 +79,17 @@ func TestResolve_AndRedrive(t *testing.T) {
 		}
 	}
 	for range 2 {
-		out := c.ok("resolve", id, "-not-sent", "-force", "-why", "not in the log")
+		out := c.mustRun("resolve", id, "-not-sent", "-force", "-why", "not in the log")
 		if !strings.Contains(out, "  not_sent: not in the log\n") || !strings.Contains(out, "notifier redrive "+id+"\n") {
 			t.Errorf("resolve printed %q", out)
 		}
 	}
-	first := anyDelivery.FindString(c.ok("redrive", id))
-	if again := anyDelivery.FindString(c.ok("redrive", id)); again != first || first == id {
+	first := anyDelivery.FindString(c.mustRun("redrive", id))
+	if again := anyDelivery.FindString(c.mustRun("redrive", id)); again != first || first == id {
 		t.Errorf("got %s, and %s again, want one new delivery", first, again)
 	}
-	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.ok("status", "-key", "drop"), "\nsent") })
-	if out := c.ok("status", "-key", "drop"); !strings.Contains(out, first+"  redrive of "+id+"\n") {
+	testkit.Eventually(t, "it is sent", func() bool { return strings.Contains(c.mustRun("status", "-key", "drop"), "\nsent") })
+	if out := c.mustRun("status", "-key", "drop"); !strings.Contains(out, first+"  redrive of "+id+"\n") {
 		t.Errorf("status printed %q without what the new delivery repeats", out)
 	}
 	if n := len(sim.Effects()); n != 2 {
@@ -97,8 +97,8 @@ func TestResolve_AndRedrive(t *testing.T) {
 	}
 }
 
-// Acts on many are counted first, and done only when somebody agrees.
-func TestActs_ByFilterAreCountedFirst(t *testing.T) {
+// A bulk action reports its counts, and changes nothing until it is confirmed.
+func TestBulkAction_RequiresConfirmation(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	var asked []map[string]any
@@ -124,7 +124,7 @@ func TestActs_ByFilterAreCountedFirst(t *testing.T) {
 	t.Cleanup(server.Close)
 	c := newCLI(t, map[string]string{"NOTIFIER_SERVER": server.URL})
 	const sum = "4 redriven, 2 already done, 2 not eligible"
-	if out := c.ok("redrive", "-state", "dead", "-dry-run"); !strings.HasPrefix(out, "dry run: "+sum+"\n  2 not eligible, such as dlv_") {
+	if out := c.mustRun("redrive", "-state", "dead", "-dry-run"); !strings.HasPrefix(out, "dry run: "+sum+"\n  2 not eligible, such as dlv_") {
 		t.Errorf("a dry run printed %q", out)
 	}
 	if _, stderr, code := c.run("redrive", "-state", "dead"); code != 1 || !strings.Contains(stderr, "nothing was changed (planned: "+sum+"); add -yes") {
@@ -134,7 +134,7 @@ func TestActs_ByFilterAreCountedFirst(t *testing.T) {
 		t.Errorf("got %d requests, want the two of each dry run", len(asked))
 	}
 	asked = nil
-	if out := c.ok("redrive", "-state", "dead", "-yes", "-why", "mended"); !strings.HasPrefix(out, sum+"\n") {
+	if out := c.mustRun("redrive", "-state", "dead", "-yes", "-why", "mended"); !strings.HasPrefix(out, sum+"\n") {
 		t.Errorf("redrive printed %q", out)
 	}
 	want := map[string]any{"filter": map[string]any{"state": "dead"}, "why": "mended", "cursor": "0.x"}
@@ -143,7 +143,7 @@ func TestActs_ByFilterAreCountedFirst(t *testing.T) {
 	}
 }
 
-func TestActs_WrongUsage(t *testing.T) {
+func TestActions_UsageErrors(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
 	for args, want := range map[string]string{
@@ -169,7 +169,7 @@ func TestActs_WrongUsage(t *testing.T) {
 // A redrive by filter selects earlier redrives only up to an absolute time in the past.
 func TestResolve_IncludeRedrivesBefore(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "email", Kind: simulate.FaultDropReply, Times: 9}})
 	for name, text := range map[string]string{
 		"policies/note.yaml": "order: claim_first\nchannels: [{channel: email}]\n", "templates/note/email.yaml": "subject: Hi\ntext: Hi\n",
@@ -181,10 +181,10 @@ func TestResolve_IncludeRedrivesBefore(t *testing.T) {
 	}
 	c := newCLI(t, nil)
 	c.env = map[string]string{"NOTIFIER_SERVER": c.serve(filepath.Join(dir, configName)).url}
-	c.ok("send", "-type", "note", "-recipient", "u_1", "-key", "k", "-to", "email=ann@example.com")
+	c.mustRun("send", "-type", "note", "-recipient", "u_1", "-key", "k", "-to", "email=ann@example.com")
 	wantEmails := func(want int) {
 		t.Helper()
-		testkit.Eventually(t, "all deliveries finish", func() bool { return strings.Contains(c.ok("status", "-key", "k"), "\nunknown") })
+		testkit.Eventually(t, "all deliveries finish", func() bool { return strings.Contains(c.mustRun("status", "-key", "k"), "\nunknown") })
 		if got := len(sim.Effects()); got != want {
 			t.Fatalf("the provider received %d emails, want %d", got, want)
 		}
@@ -193,9 +193,9 @@ func TestResolve_IncludeRedrivesBefore(t *testing.T) {
 	resolve := "resolve -recipient u_1 -account main -not-sent -force -redrive -yes "
 	runTwice := func(command string, emails int) {
 		t.Helper()
-		c.ok(strings.Fields(command)...)
+		c.mustRun(strings.Fields(command)...)
 		wantEmails(emails)
-		if out := c.ok(strings.Fields(command)...); !strings.Contains(out, "1 skipped") {
+		if out := c.mustRun(strings.Fields(command)...); !strings.Contains(out, "1 skipped") {
 			t.Errorf("the retry printed %q, want 1 skipped", out)
 		}
 		wantEmails(emails)

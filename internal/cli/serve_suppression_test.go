@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func undo(t *testing.T, base, id string) {
+func removeSuppression(t *testing.T, base, id string) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodDelete, base+"/v1/suppressions/"+id+"?why=a+mistake", nil)
 	if err != nil {
@@ -31,11 +31,11 @@ func undo(t *testing.T, base, id string) {
 	}
 }
 
-// An address that no delivery can have is refused where it is suppressed and
-// where it is searched for, and every other is found as it was given.
+// An invalid address is rejected both by suppress and by search. A valid one is found under the
+// spelling in which it was given.
 func TestServe_SuppressedAddresses(t *testing.T) {
 	t.Parallel()
-	dir, _ := simulated(t)
+	dir, _ := newSimulatedProject(t)
 	base := newCLI(t, nil).serve(filepath.Join(dir, configName)).url
 	for _, tc := range []struct {
 		channel, address string
@@ -72,7 +72,7 @@ func TestServe_SuppressedAddresses(t *testing.T) {
 		found.Body.Close()
 		wantFound := tc.want
 		if tc.address[0] == ' ' {
-			wantFound = http.StatusOK // in a query, a plus that was not escaped comes as a blank
+			wantFound = http.StatusOK // an unescaped plus in a query is decoded as a space
 		}
 		if placed.StatusCode != tc.want || found.StatusCode != wantFound {
 			t.Errorf("%s %q: got %s, and %s when it was searched for; want %d and %d", tc.channel, tc.address, placed.Status, found.Status, tc.want, wantFound)
@@ -80,15 +80,15 @@ func TestServe_SuppressedAddresses(t *testing.T) {
 	}
 }
 
-// A dead address is called once, whatever the channel: the first message is
-// rejected and the second suppressed, until a person undoes it.
-func TestServe_DeadAddresses(t *testing.T) {
+// On every channel, an invalid address causes one provider call. The first message is rejected,
+// and later ones are suppressed until an operator removes the suppression.
+func TestServe_InvalidAddressesAreSuppressed(t *testing.T) {
 	t.Parallel()
-	dir, sim := simulated(t)
+	dir, sim := newSimulatedProject(t)
 	c := newCLI(t, nil)
 	s := c.serve(filepath.Join(dir, configName))
-	browser, sub := browserFile(t, sim, "ann")
-	gone, lost := browserFile(t, sim, "bob")
+	browser, sub := writeSubscription(t, sim, "ann")
+	gone, lost := writeSubscription(t, sim, "bob")
 	device, registration := strings.Repeat("d0", 32), "fGh-12345678:APA91b"+strings.Repeat("Zx9_", 30)
 	dead := func(channel, address string) simulate.Fault {
 		return simulate.Fault{Channel: channel, Address: address, Kind: simulate.FaultDeadToken}
@@ -114,7 +114,7 @@ func TestServe_DeadAddresses(t *testing.T) {
 					got++
 				}
 			}
-			// A mailbox that is refused at RCPT has no message in the log.
+			// The log has no entry for a mailbox that was rejected at RCPT.
 			if tc.channel != "email" && got != requests {
 				t.Errorf("%s, %s: the provider received %d requests, want %d", tc.name, key, got, requests)
 			}
@@ -128,7 +128,7 @@ func TestServe_DeadAddresses(t *testing.T) {
 		if i < 0 || list[i].By != notifier.ByProvider {
 			t.Fatalf("%s: got %+v, want one with the evidence %q", tc.name, list, tc.evidence)
 		}
-		undo(t, s.url, list[i].ID)
+		removeSuppression(t, s.url, list[i].ID)
 		send("third", "rejected", "invalid_address", 2)
 	}
 }

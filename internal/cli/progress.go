@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+)
+
+// isTerminal reports whether w is a character device. Those that are not terminals, such as
+// /dev/null, are not harmed by progress output.
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// showProgress shows a message and the time since began on a terminal, updated every second. Nothing
+// else may be printed until done is called, which erases the line.
+func (p *process) showProgress(began time.Time, format string, args ...any) (done func()) {
+	message := fmt.Sprintf(format, args...)
+	return p.showProgressFunc(began, func() string { return message })
+}
+
+// showProgressFunc is like working, but calls message at each update.
+func (p *process) showProgressFunc(began time.Time, message func() string) (done func()) {
+	if !p.interactive {
+		return func() {}
+	}
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		tick := time.NewTicker(time.Second)
+		defer tick.Stop()
+		line := ""
+		for {
+			select {
+			case <-tick.C:
+				line = fmt.Sprintf("%s: %s", message(), time.Since(began).Round(time.Second))
+				fmt.Fprintf(p.stderr, "\r%s", line)
+			case <-stop:
+				if line != "" {
+					fmt.Fprintf(p.stderr, "\r%s\r", strings.Repeat(" ", len(line)))
+				}
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stop)
+		<-stopped
+	}
+}

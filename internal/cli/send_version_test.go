@@ -20,7 +20,7 @@ func TestSend_VersionAndTimeZone(t *testing.T) {
 		{map[string]string{"-key": "b", "-entity": "e", "-version": "9"}, false, `"reason":"stale"`},
 		{map[string]string{"-entity": "e"}, false, "must be used together"},
 		{map[string]string{"-entity": "e", "-version": "0"}, false, "must be a positive"},
-		{map[string]string{"-time-zone": "Paris"}, false, `unknown time zone "Paris"`},
+		{map[string]string{"-time-zone": "Paris"}, true, `"ignored":["time_zone"]`}, // the type uses no time zone
 	} {
 		stdout, stderr, code := c.run(sendArgs(s.url, tc.flags)...)
 		if (code == 0) != tc.ok || !strings.Contains(stdout+stderr, tc.want) {

@@ -27,12 +27,15 @@ type action struct {
 	id          string
 	filter      map[string]string
 	server, why *string
+	home        string
 	dryRun      *bool
 	yes         *bool
 	asJSON      *bool
 	// includeRedrivesBefore is the value of -include-redrives-before, in RFC 3339 format.
 	includeRedrivesBefore string
 }
+
+const homeUsage = "the `region` in which to act (default: the tenant's home); a server in another region rejects the request"
 
 // newAction defines the flags that cancel, resolve and redrive share.
 func (c command) newAction(p *process) *action {
@@ -133,6 +136,9 @@ func (a *action) post(ctx context.Context, path string, body map[string]any, out
 	}
 	if *a.why != "" {
 		body["why"] = *a.why
+	}
+	if a.home != "" {
+		body["home"] = a.home
 	}
 	if *a.dryRun {
 		body["dry_run"] = true

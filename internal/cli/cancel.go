@@ -16,6 +16,7 @@ import (
 func (c command) cancel(ctx context.Context, p *process, args []string) error {
 	a := c.newAction(p)
 	key := a.flags.String("key", "", "cancel the notification with this idempotency `key`")
+	a.flags.StringVar(&a.home, "home", "", homeUsage)
 	if err := a.parse(args, notifier.IDPrefix, key); err != nil {
 		return err
 	}
@@ -41,6 +42,9 @@ func (a *action) cancelByID(ctx context.Context) (*response, error) {
 	q := url.Values{}
 	if *a.why != "" {
 		q.Set("why", *a.why)
+	}
+	if a.home != "" {
+		q.Set("home", a.home)
 	}
 	if *a.dryRun {
 		q.Set("dry_run", "true")

@@ -159,7 +159,7 @@ func actionCommands() []command {
 	words := map[string][]string{"channel": channelNames()}
 	return []command{
 		{
-			name: "cancel", args: "(ID | -key K | " + filter + ") [-why TEXT] [-dry-run] [-yes] [-json]", run: (command).cancel,
+			name: "cancel", args: "(ID | -key K | " + filter + ") [-why TEXT] [-home REGION] [-dry-run] [-yes] [-json]", run: (command).cancel,
 			about:   "cancels pending deliveries; those in flight finish but are not retried",
 			example: `notifier cancel -type weekly_digest -why "the wrong issue" -dry-run`,
 			envVars: clientEnvVars, choices: words,
@@ -174,7 +174,7 @@ func actionCommands() []command {
 			example: "notifier redrive -type order_shipped -state dead -since 2h -dry-run",
 			envVars: clientEnvVars, choices: words,
 		}, {
-			name: "forget", args: "-recipient R [-dry-run] [-yes] [-json]", run: (command).forget,
+			name: "forget", args: "-recipient R [-home REGION] [-dry-run] [-yes] [-json]", run: (command).forget,
 			about:   "cancels a recipient's notifications and permanently erases their addresses and content",
 			example: "notifier forget -recipient u_42 -dry-run",
 			envVars: clientEnvVars,

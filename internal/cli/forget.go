@@ -28,6 +28,7 @@ func (c command) forget(ctx context.Context, p *process, args []string) error {
 	yes := f.Bool("yes", false, "skip the confirmation prompt")
 	asJSON := f.Bool("json", false, "print the result as JSON")
 	a := &action{c: c, p: p, server: serverFlag(f), why: new(string)}
+	f.StringVar(&a.home, "home", "", homeUsage)
 	if _, err := c.parse(f, args); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func suppressionCommands() []command {
 	words := map[string][]string{"channel": channelNames(), "cause": causeNames()}
 	return []command{
 		{
-			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-json]", run: (command).suppress,
+			name: "suppress", args: "-address A | -recipient R | -file FILE [-channel C] [-type T] [-cause C] [-evidence TEXT] [-home REGION] [-json]", run: (command).suppress,
 			about:   "blocks deliveries to an address, a recipient, or every address in a file",
 			example: `notifier suppress -recipient u_7 -type weekly_digest -cause unsubscribe -evidence "support ticket 4711"`,
 			envVars: reads,
@@ -81,6 +81,7 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	server := serverFlag(f)
 	body := suppressionFields(f)
 	evidence := f.String("evidence", "", "`text` that records why the suppression was created")
+	home := f.String("home", "", homeUsage)
 	file := f.String("file", "", "import addresses from `FILE`: a plain list, or a provider's CSV or JSON export")
 	column := f.String("column", "", "the CSV `column` (header or number) or JSON field to import (default: detected)")
 	dryRun := f.Bool("dry-run", false, "validate the file and count its addresses without suppressing them")
@@ -99,6 +100,9 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 		return wrongUsage("suppress: specify exactly one of -address, -recipient, -file")
 	case *file == "" && (*column != "" || *dryRun):
 		return wrongUsage("suppress: -column and -dry-run require -file")
+	}
+	if *home != "" {
+		body["home"] = *home
 	}
 	if *evidence != "" {
 		body["evidence"] = *evidence

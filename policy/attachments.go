@@ -22,12 +22,12 @@ func (s *Set) AllowsAttachments(match func(typ string) bool) bool {
 	return false
 }
 
-func (c *checker) attachments() {
+func (c *checker) checkAttachments() {
 	isEmail := func(ch Channel) bool { return ch.Channel == notifier.ChannelEmail }
 	switch n := c.Attachments.MaxBytes; {
 	case n < 0 || n > notifier.MaxAttachmentBytes:
-		c.bad(at("attachments", "max_bytes"), "must be between 0 and %d (10 MiB)", notifier.MaxAttachmentBytes)
+		c.addError(at("attachments", "max_bytes"), "must be between 0 and %d (10 MiB)", notifier.MaxAttachmentBytes)
 	case n > 0 && c.own.Has("attachments") && !slices.ContainsFunc(c.Channels, isEmail):
-		c.warn(at("attachments"), "has no effect without an email channel")
+		c.addWarning(at("attachments"), "has no effect without an email channel")
 	}
 }

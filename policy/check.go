@@ -27,22 +27,22 @@ type checker struct {
 	problems []strictyaml.Problem
 }
 
-// misread reports whether the field at path is present and has a decoding error on its
+// hasDecodeError reports whether the field at path is present and has a decoding error on its
 // line. Such a field must not also be reported as missing.
-func (c *checker) misread(path ...any) bool {
+func (c *checker) hasDecodeError(path ...any) bool {
 	line := c.own.Line(path...)
 	return c.own.Has(path...) && slices.ContainsFunc(c.unread, func(p strictyaml.Problem) bool { return !p.Warning && p.Line == line })
 }
 
-// bad records an error for the field at path, unless it already failed to decode.
-func (c *checker) bad(path []any, format string, args ...any) {
+// addError records an error for the field at path, unless it already failed to decode.
+func (c *checker) addError(path []any, format string, args ...any) {
 	if c.own.Unread(path...) {
 		return
 	}
 	c.problems = append(c.problems, c.Problem(path, "%s: %s", strictyaml.Path(path...), fmt.Sprintf(format, args...)))
 }
 
-func (c *checker) warn(path []any, format string, args ...any) {
+func (c *checker) addWarning(path []any, format string, args ...any) {
 	if c.own.Unread(path...) {
 		return
 	}
@@ -51,94 +51,94 @@ func (c *checker) warn(path []any, format string, args ...any) {
 
 func at(path ...any) []any { return path }
 
-// check validates the policy without regard to other policies. unread holds its
+// validate validates the policy without regard to other policies. unread holds its
 // decoding problems, which are not reported again.
-func (p *Policy) check(f *file, unread []strictyaml.Problem) []strictyaml.Problem {
+func (p *Policy) validate(f *file, unread []strictyaml.Problem) []strictyaml.Problem {
 	p.undeclared = map[string]bool{}
 	c := &checker{Policy: p, unread: unread}
-	c.order()
-	c.channels(f)
-	c.data()
-	c.trustedHTML()
-	c.attachments()
-	c.times()
-	c.retry()
-	c.caps(f)
-	c.route()
-	c.unknown()
-	c.quietHours()
-	c.sequence()
-	c.unsubscribe()
+	c.checkOrder()
+	c.checkChannels(f)
+	c.checkVariables()
+	c.checkTrustedHTML()
+	c.checkAttachments()
+	c.checkDurations()
+	c.checkRetry()
+	c.checkCaps(f)
+	c.checkRoute()
+	c.checkUnknown()
+	c.checkQuietHours()
+	c.checkSequence()
+	c.checkUnsubscribe()
 	return c.problems
 }
 
-func (c *checker) order() {
+func (c *checker) checkOrder() {
 	switch c.Order {
 	case notifier.OrderClaimFirst:
 		if c.Unknown == notifier.UnknownResend || c.Unknown == notifier.UnknownResendKeyed {
-			c.bad(at("unknown"), "%s is not allowed with claim_first (at-most-once), because it could deliver a duplicate; allowed: stop, lookup", c.Unknown)
+			c.addError(at("unknown"), "%s is not allowed with claim_first (at-most-once), because it could deliver a duplicate; allowed: stop, lookup", c.Unknown)
 		}
 	case notifier.OrderSendFirst:
-		if c.ExpiresAfter == 0 && !c.written("expires_after") {
-			c.bad(at("expires_after"), "required with send_first, to limit how long a delivery is retried")
+		if c.ExpiresAfter == 0 && !c.isSet("expires_after") {
+			c.addError(at("expires_after"), "required with send_first, to limit how long a delivery is retried")
 		}
 		if len(c.Caps) == 0 {
-			c.warn(at("caps"), "this send_first type has no frequency cap; add one to limit the duplicates a recipient can receive")
+			c.addWarning(at("caps"), "this send_first type has no frequency cap; add one to limit the duplicates a recipient can receive")
 		}
 	default:
 		switch {
 		case c.own.Unread("order"):
 		case !c.own.Has("order"):
 			c.problems = append(c.problems, c.own.Problem(at("order"), "order: required; allowed: claim_first, send_first"))
-		case !c.misread("order"):
-			c.bad(at("order"), "invalid value %q; allowed: claim_first, send_first", c.Order)
+		case !c.hasDecodeError("order"):
+			c.addError(at("order"), "invalid value %q; allowed: claim_first, send_first", c.Order)
 		}
 	}
 	switch c.RedisDown {
 	case notifier.RedisDownWait, notifier.RedisDownProceed, "": // empty if an invalid order left it without a default
 	default:
-		c.bad(at("redis_down"), "invalid value %q; allowed: wait, proceed", c.RedisDown)
+		c.addError(at("redis_down"), "invalid value %q; allowed: wait, proceed", c.RedisDown)
 	}
 	if c.Priority == "" || !slices.Contains(notifier.Priorities[:], c.Priority) {
-		c.bad(at("priority"), "invalid value %q; allowed: high, normal, bulk", c.Priority)
+		c.addError(at("priority"), "invalid value %q; allowed: high, normal, bulk", c.Priority)
 	}
 }
 
-func (c *checker) channels(f *file) {
-	if len(c.Channels) == 0 && !c.misread("channels") && !c.own.Unread("channels") {
+func (c *checker) checkChannels(f *file) {
+	if len(c.Channels) == 0 && !c.hasDecodeError("channels") && !c.own.Unread("channels") {
 		c.problems = append(c.problems, c.own.Problem(at("channels"), "channels: required; list at least one, such as [{channel: email}]"))
 	}
 	for i := range c.Channels {
 		ch := &c.Channels[i]
 		row, known := channeltable.Rows[ch.Channel]
-		if ch.Channel == "" && c.misread("channels", i) {
+		if ch.Channel == "" && c.hasDecodeError("channels", i) {
 			continue
 		}
 		if !known {
-			c.bad(at("channels", i, "channel"), "unknown channel %q; allowed: %s", ch.Channel, channeltable.Names())
+			c.addError(at("channels", i, "channel"), "unknown channel %q; allowed: %s", ch.Channel, channeltable.Names())
 			continue
 		}
-		c.repeatedChannel(i)
-		c.sendTimeout(i, ch, row.SendTimeout)
-		c.collapse(i, ch, f.Channels[i].Collapse)
+		c.checkRepeatedChannel(i)
+		c.checkSendTimeout(i, ch, row.SendTimeout)
+		c.checkCollapse(i, ch, f.Channels[i].Collapse)
 	}
 }
 
-func (c *checker) sendTimeout(i int, ch *Channel, usual time.Duration) {
+func (c *checker) checkSendTimeout(i int, ch *Channel, usual time.Duration) {
 	path := at("channels", i, "send_timeout")
 	switch {
 	case !c.own.Has(path...):
 	case ch.SendTimeout <= 0:
-		c.bad(path, "must be greater than 0")
+		c.addError(path, "must be greater than 0")
 	case ch.SendTimeout < usual:
-		c.warn(path, "%s is shorter than the default of %s for %s; a request that times out has an unknown outcome", ch.SendTimeout, usual, ch.Channel)
+		c.addWarning(path, "%s is shorter than the default of %s for %s; a request that times out has an unknown outcome", ch.SendTimeout, usual, ch.Channel)
 	}
 	if !typeName.MatchString(ch.Template) {
-		c.bad(at("channels", i, "template"), "invalid template name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", ch.Template)
+		c.addError(at("channels", i, "template"), "invalid template name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", ch.Template)
 	}
 }
 
-func (c *checker) collapse(i int, ch *Channel, text strictyaml.Text) {
+func (c *checker) checkCollapse(i int, ch *Channel, text strictyaml.Text) {
 	path := at("channels", i, "collapse")
 	if !c.own.Has(path...) {
 		return
@@ -146,115 +146,115 @@ func (c *checker) collapse(i int, ch *Channel, text strictyaml.Text) {
 	ch.where = fmt.Sprintf("%s: %s", strictyaml.Place(c.File, 2), strictyaml.Path(path...))
 	t, err := pure.Parse(text.Value, pure.Text)
 	if err != nil {
-		c.bad(path, "%v", err)
+		c.addError(path, "%v", err)
 		return
 	}
 	ch.collapse = t
 	if len(t.Uses()) == 0 {
-		c.warn(path, "the collapse id is constant, so each notification replaces the previous one; include a variable")
+		c.addWarning(path, "the collapse id is constant, so each notification replaces the previous one; include a variable")
 	}
 	for _, u := range t.Uses() {
 		switch d, declared := c.Data[u.Name]; {
 		case !declared && c.ToldMissing(u.Name):
 		case !declared:
 			c.undeclared[u.Name] = true
-			c.bad(path, "%q is not declared under data; declared: %s", u.Name, listed(c.dataNames()))
+			c.addError(path, "%q is not declared under data; declared: %s", u.Name, joinOrNone(c.dataNames()))
 		case d.Secret:
-			c.bad(path, "%q is secret and cannot be used in a collapse id, which is stored and displayed", u.Name)
+			c.addError(path, "%q is secret and cannot be used in a collapse id, which is stored and displayed", u.Name)
 		}
 	}
 }
 
-func (c *checker) data() {
+func (c *checker) checkVariables() {
 	for _, name := range c.dataNames() {
 		switch {
 		case name == perRecipient:
-			c.bad(at("data", name), "this name is reserved for frequency caps; rename the variable")
+			c.addError(at("data", name), "this name is reserved for frequency caps; rename the variable")
 		case !dataName.MatchString(name):
-			c.bad(at("data", name), "invalid variable name: use letters, digits and _, not starting with a digit")
+			c.addError(at("data", name), "invalid variable name: use letters, digits and _, not starting with a digit")
 		}
-		if c.Data[name].Code && !c.written("expires_after") {
-			c.bad(at("data", name, "code"), "a policy with a one-time code must set expires_after")
+		if c.Data[name].Code && !c.isSet("expires_after") {
+			c.addError(at("data", name, "code"), "a policy with a one-time code must set expires_after")
 		}
 	}
 }
 
-func (c *checker) times() {
+func (c *checker) checkDurations() {
 	for _, t := range []struct {
 		field string
 		value time.Duration
 	}{{"lease", c.Lease}, {"dedupe_window", c.DedupeWindow}, {"expires_after", c.ExpiresAfter}, {"tombstone", c.Tombstone}} {
-		if c.written(t.field) && !c.misread(t.field) && t.value <= 0 {
-			c.bad(at(t.field), "must be greater than 0")
+		if c.isSet(t.field) && !c.hasDecodeError(t.field) && t.value <= 0 {
+			c.addError(at(t.field), "must be greater than 0")
 		}
 	}
 	if c.DedupeWindow > 0 && c.DedupeWindow < c.Tombstone {
 		field := "dedupe_window"
-		if !c.written(field) {
+		if !c.isSet(field) {
 			field = "tombstone"
 		}
-		c.bad(at(field), "dedupe_window (%s) must be at least as long as tombstone (%s), or a notification that reuses an expired idempotency key could be marked sent without being sent", c.DedupeWindow, c.Tombstone)
+		c.addError(at(field), "dedupe_window (%s) must be at least as long as tombstone (%s), or a notification that reuses an expired idempotency key could be marked sent without being sent", c.DedupeWindow, c.Tombstone)
 	}
-	if c.Lease > 0 && (c.Lease < leastLease || c.Lease > longestLease) {
-		c.bad(at("lease"), "%s is out of range: must be between %s and %s", c.Lease, leastLease, longestLease)
+	if c.Lease > 0 && (c.Lease < minLease || c.Lease > maxLease) {
+		c.addError(at("lease"), "%s is out of range: must be between %s and %s", c.Lease, minLease, maxLease)
 	}
 }
 
 // The allowed range of lease durations. A lease must last through the two ledger commits
 // and any queueing before the request is sent to the provider. It must not be too long,
 // because a crashed worker's deliveries wait until their leases expire.
-const leastLease, longestLease = 500 * time.Millisecond, 24 * time.Hour
+const minLease, maxLease = 500 * time.Millisecond, 24 * time.Hour
 
-func (c *checker) retry() {
+func (c *checker) checkRetry() {
 	r := c.Retry
 	if r.Initial <= 0 {
-		c.bad(at("retry", "initial"), "must be greater than 0")
+		c.addError(at("retry", "initial"), "must be greater than 0")
 	}
 	if r.Factor < 1 {
-		c.bad(at("retry", "factor"), "must be at least 1")
+		c.addError(at("retry", "factor"), "must be at least 1")
 	}
 	if r.Max < r.Initial {
 		field := "max"
-		if !c.written("retry", "max") {
+		if !c.isSet("retry", "max") {
 			field = "initial"
 		}
-		c.bad(at("retry", field), "max (%s) must not be less than initial (%s)", r.Max, r.Initial)
+		c.addError(at("retry", field), "max (%s) must not be less than initial (%s)", r.Max, r.Initial)
 	}
 	if r.MaxAttempts < 1 {
-		c.bad(at("retry", "max_attempts"), "must be at least 1")
+		c.addError(at("retry", "max_attempts"), "must be at least 1")
 	}
-	if c.written("retry", "max_unknown") && r.MaxUnknown < 1 {
-		c.bad(at("retry", "max_unknown"), "must be at least 1")
+	if c.isSet("retry", "max_unknown") && r.MaxUnknown < 1 {
+		c.addError(at("retry", "max_unknown"), "must be at least 1")
 	}
 }
 
-func (c *checker) unknown() {
+func (c *checker) checkUnknown() {
 	switch c.Unknown {
 	case notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownResendKeyed, notifier.UnknownLookup, "":
 	default:
-		c.bad(at("unknown"), "invalid value %q; allowed: %s", c.Unknown, strings.Join(c.unknownRules(), ", "))
+		c.addError(at("unknown"), "invalid value %q; allowed: %s", c.Unknown, strings.Join(c.unknownRules(), ", "))
 	}
 }
 
-func (c *checker) sequence() {
-	if c.written("sequence") && !typeName.MatchString(c.Sequence) {
-		c.bad(at("sequence"), "invalid sequence name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", c.Sequence)
+func (c *checker) checkSequence() {
+	if c.isSet("sequence") && !typeName.MatchString(c.Sequence) {
+		c.addError(at("sequence"), "invalid sequence name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", c.Sequence)
 	}
 }
 
-// unsubscribe checks a policy with "unsubscribe: true". The policy must not declare
+// checkUnsubscribe checks a policy with "unsubscribe: true". The policy must not declare
 // unsubscribe_url, which is set automatically. It should use a channel that supports
 // opting out: email (by link) or SMS (by replying STOP).
-func (c *checker) unsubscribe() {
+func (c *checker) checkUnsubscribe() {
 	if !c.Unsubscribe {
 		return
 	}
 	if _, taken := c.Data[DatumUnsubscribe]; taken {
-		c.bad(at("data", DatumUnsubscribe), "this variable is set automatically when unsubscribe is true; remove the declaration")
+		c.addError(at("data", DatumUnsubscribe), "this variable is set automatically when unsubscribe is true; remove the declaration")
 	}
 	reached := func(ch Channel) bool { return ch.Channel == notifier.ChannelEmail || ch.Channel == notifier.ChannelSMS }
 	if c.own.Has("unsubscribe") && !slices.ContainsFunc(c.Channels, reached) {
-		c.warn(at("unsubscribe"), "has no effect without an email or sms channel")
+		c.addWarning(at("unsubscribe"), "has no effect without an email or sms channel")
 	}
 }
 

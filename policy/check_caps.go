@@ -8,74 +8,74 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-func (c *checker) caps(f *file) {
+func (c *checker) checkCaps(f *file) {
 	seen := map[string]bool{}
 	for i, written := range f.Caps {
 		limit := c.Caps[i]
-		if limit.Name == "" && c.misread("caps", i) {
+		if limit.Name == "" && c.hasDecodeError("caps", i) {
 			continue
 		}
 		switch {
 		case limit.Name == "":
-			c.bad(at("caps", i, "name"), "required")
+			c.addError(at("caps", i, "name"), "required")
 		case !capName.MatchString(limit.Name):
-			c.bad(at("caps", i, "name"), "invalid cap name %q: use up to 64 characters from a-z, 0-9, - and _, starting with a letter or digit", limit.Name)
+			c.addError(at("caps", i, "name"), "invalid cap name %q: use up to 64 characters from a-z, 0-9, - and _, starting with a letter or digit", limit.Name)
 		case seen[limit.Name]:
-			c.bad(at("caps", i, "name"), "duplicate cap name %q; names must be unique within a policy", limit.Name)
+			c.addError(at("caps", i, "name"), "duplicate cap name %q; names must be unique within a policy", limit.Name)
 		}
 		seen[limit.Name] = true
-		c.capScope(i, written)
-		c.capChannels(i, limit)
+		c.checkCapScope(i, written)
+		c.checkCapChannels(i, limit)
 		if limit.Limit < 1 {
-			c.bad(at("caps", i, "limit"), "must be at least 1")
+			c.addError(at("caps", i, "limit"), "must be at least 1")
 		}
 		if limit.Window <= 0 {
-			c.bad(at("caps", i, "window"), "must be greater than 0")
+			c.addError(at("caps", i, "window"), "must be greater than 0")
 		}
 		if limit.Then != notifier.CapSuppress && limit.Then != notifier.CapDefer {
-			c.bad(at("caps", i, "then"), "invalid value %q; allowed: suppress, defer", limit.Then)
+			c.addError(at("caps", i, "then"), "invalid value %q; allowed: suppress, defer", limit.Then)
 		}
 	}
 }
 
-// capScope validates a cap's "per" list, the template variables whose values select a
+// checkCapScope validates a cap's "per" list, the template variables whose values select a
 // counter. An optional variable is rejected, because all requests that omit it would
 // share one counter. A secret variable is rejected, because the stored counter key would
 // be derived from its value.
-func (c *checker) capScope(i int, written fileCap) {
+func (c *checker) checkCapScope(i int, written fileCap) {
 	path := at("caps", i, "per")
 	if len(written.Per) > 0 && !slices.Contains(written.Per, perRecipient) {
-		c.bad(path, "must include recipient, because frequency caps are counted per recipient")
+		c.addError(path, "must include recipient, because frequency caps are counted per recipient")
 	}
 	for j, name := range written.Per {
 		path := at("caps", i, "per", j)
 		d, declared := c.Data[name]
 		switch {
 		case slices.Contains(written.Per[:j], name):
-			c.bad(path, "%q is listed twice", name)
+			c.addError(path, "%q is listed twice", name)
 		case name == perRecipient:
 		case !declared && c.ToldMissing(name):
 		case !declared:
 			c.undeclared[name] = true
-			c.bad(path, "%q is not declared under data; allowed: %s", name, listed(append([]string{perRecipient}, c.dataNames()...)))
+			c.addError(path, "%q is not declared under data; allowed: %s", name, joinOrNone(append([]string{perRecipient}, c.dataNames()...)))
 		case d.Secret:
-			c.bad(path, "%q is secret and cannot be used in a cap, because counter keys are stored", name)
+			c.addError(path, "%q is secret and cannot be used in a cap, because counter keys are stored", name)
 		case !d.Required:
-			c.bad(path, "%q is optional, so requests that omit it would share one counter; declare it with required: true", name)
+			c.addError(path, "%q is optional, so requests that omit it would share one counter; declare it with required: true", name)
 		}
 	}
 }
 
-func (c *checker) capChannels(i int, limit Cap) {
+func (c *checker) checkCapChannels(i int, limit Cap) {
 	for j, ch := range limit.On {
 		uses := func(x Channel) bool { return x.Channel == ch }
 		switch {
 		case !slices.Contains(notifier.Channels[:], ch):
-			c.bad(at("caps", i, "on"), "unknown channel %q; allowed: %s", ch, channeltable.Names())
+			c.addError(at("caps", i, "on"), "unknown channel %q; allowed: %s", ch, channeltable.Names())
 		case j > 0 && limit.On[j-1] == ch:
-			c.bad(at("caps", i, "on"), "%s is listed twice", ch)
+			c.addError(at("caps", i, "on"), "%s is listed twice", ch)
 		case c.own.Has("caps") && !slices.ContainsFunc(c.Channels, uses):
-			c.warn(at("caps", i, "on"), "the policy's channels do not include %s", ch)
+			c.addWarning(at("caps", i, "on"), "the policy's channels do not include %s", ch)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (s *Set) checkShared() []strictyaml.Problem {
 			if f.policy == p {
 				continue
 			}
-			if differs := difference(f.cap, c); differs != "" {
+			if differs := differingField(f.cap, c); differs != "" {
 				problems = append(problems, p.Problem(at("caps", i), "caps[%d]: the cap %q is shared with %s, which has a different value for %s; use the same settings or rename one cap",
 					i, c.Name, f.policy.File, differs))
 			}
@@ -109,7 +109,7 @@ func (s *Set) checkShared() []strictyaml.Problem {
 	return problems
 }
 
-func difference(a, b Cap) string {
+func differingField(a, b Cap) string {
 	switch {
 	case a.Limit != b.Limit:
 		return "limit"

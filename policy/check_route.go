@@ -2,10 +2,10 @@ package policy
 
 import "github.com/notifier/notifier"
 
-// route checks the "route" field and each channel's give_up_after.
-func (c *checker) route() {
+// checkRoute checks the "route" field and each channel's give_up_after.
+func (c *checker) checkRoute() {
 	if c.Route != RouteAll && c.Route != RouteFirst || c.Unread("route") {
-		c.bad(at("route"), "invalid value %q; allowed: all, first", c.Route)
+		c.addError(at("route"), "invalid value %q; allowed: all, first", c.Route)
 		return
 	}
 	for i, ch := range c.Channels {
@@ -13,34 +13,34 @@ func (c *checker) route() {
 		switch last := i == len(c.Channels)-1; {
 		case !c.own.Has(path...):
 			if c.Route == RouteFirst && !last {
-				c.bad(path, "required with route: first on every channel except the last; set how long to try this channel, such as 20s")
+				c.addError(path, "required with route: first on every channel except the last; set how long to try this channel, such as 20s")
 			}
 		case c.Route != RouteFirst:
-			c.bad(path, "requires route: first; set it or remove this field")
+			c.addError(path, "requires route: first; set it or remove this field")
 		case last:
-			c.bad(path, "not allowed on the last channel, which is tried until the notification expires; remove this field")
+			c.addError(path, "not allowed on the last channel, which is tried until the notification expires; remove this field")
 		case ch.GiveUpAfter <= 0:
-			c.bad(path, "must be greater than 0")
+			c.addError(path, "must be greater than 0")
 		case c.ExpiresAfter > 0 && ch.GiveUpAfter > c.ExpiresAfter/2:
-			c.warn(path, "%s is never reached, because a channel gets at most half of the time until expiry; use %s or less, or increase expires_after", ch.GiveUpAfter, c.ExpiresAfter/2)
+			c.addWarning(path, "%s is never reached, because a channel gets at most half of the time until expiry; use %s or less, or increase expires_after", ch.GiveUpAfter, c.ExpiresAfter/2)
 		}
 	}
 }
 
-// repeatedChannel validates entry i of the policy's channels if an earlier entry has the
+// checkRepeatedChannel validates entry i of the policy's channels if an earlier entry has the
 // same channel. That is allowed only for email and SMS, with "route: first" and a
 // different account in each entry.
-func (c *checker) repeatedChannel(i int) {
+func (c *checker) checkRepeatedChannel(i int) {
 	ch := &c.Channels[i]
 	for _, earlier := range c.Channels[:i] {
 		switch {
 		case earlier.Channel != ch.Channel:
 		case ch.Channel != notifier.ChannelEmail && ch.Channel != notifier.ChannelSMS:
-			c.bad(at("channels", i, "channel"), "%s is listed twice; list it once, because only email and sms can have a fallback account", ch.Channel)
+			c.addError(at("channels", i, "channel"), "%s is listed twice; list it once, because only email and sms can have a fallback account", ch.Channel)
 		case c.Route == RouteAll && !c.Unread("route"):
-			c.bad(at("channels", i, "channel"), "%s is listed twice; list each channel once, or set route: first to use a fallback account", ch.Channel)
+			c.addError(at("channels", i, "channel"), "%s is listed twice; list each channel once, or set route: first to use a fallback account", ch.Channel)
 		case earlier.Account == "" || ch.Account == "" || earlier.Account == ch.Account:
-			c.bad(at("channels", i, "account"), "%s is listed twice, so each entry must name a different account", ch.Channel)
+			c.addError(at("channels", i, "account"), "%s is listed twice, so each entry must name a different account", ch.Channel)
 		}
 	}
 }

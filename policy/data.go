@@ -22,13 +22,13 @@ const DatumUnsubscribe = "unsubscribe_url"
 // value counts as missing.
 func (p *Policy) CheckData(data map[string]any) error {
 	undeclared := func(name string) bool { _, declared := p.Data[name]; return !declared }
-	if name, ok := first(data, undeclared); ok {
+	if name, ok := firstMatchingKey(data, undeclared); ok {
 		return &notifier.Error{Code: notifier.CodeUnknownField, Field: "data." + name,
-			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, listed(p.dataNames()))}
+			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, joinOrNone(p.dataNames()))}
 	}
 	missing := func(name string) bool { return p.Data[name].Required && data[name] == nil }
 	empty := func(name string) bool { return p.Data[name].Filled && isEmpty(data[name]) }
-	name, ok := first(p.Data, func(name string) bool { return missing(name) || empty(name) })
+	name, ok := firstMatchingKey(p.Data, func(name string) bool { return missing(name) || empty(name) })
 	if !ok {
 		return nil
 	}
@@ -39,8 +39,8 @@ func (p *Policy) CheckData(data map[string]any) error {
 	return &notifier.Error{Code: notifier.CodeDataMissing, Field: "data." + name, Message: fmt.Sprintf(problem, p.Type)}
 }
 
-// first returns the alphabetically first key that satisfies the predicate.
-func first[V any](names map[string]V, is func(name string) bool) (found string, ok bool) {
+// firstMatchingKey returns the alphabetically first key that satisfies the predicate.
+func firstMatchingKey[V any](names map[string]V, is func(name string) bool) (found string, ok bool) {
 	for name := range names {
 		if (!ok || name < found) && is(name) {
 			found, ok = name, true
@@ -79,7 +79,7 @@ func (p *Policy) SecretData() []string {
 
 func (p *Policy) dataNames() []string { return slices.Sorted(maps.Keys(p.Data)) }
 
-func listed(names []string) string {
+func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}
@@ -120,4 +120,18 @@ func (c *Channel) CollapseID(data map[string]any) (string, error) {
 			Message: fmt.Sprintf("the collapse id is %d bytes long; the limit is %d", len(id), maxCollapseBytes)}
 	}
 	return id, nil
+}
+
+// checkTrustedHTML allows one unescaped variable per type, so that it is easy to audit.
+func (c *checker) checkTrustedHTML() {
+	trusted := ""
+	for _, name := range c.dataNames() {
+		switch {
+		case !c.Data[name].TrustedHTML:
+		case trusted == "":
+			trusted = name
+		default:
+			c.addError(at("data", name, "trusted_html"), "only one variable can be trusted HTML, and %q already is", trusted)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/notifier/notifier"
@@ -71,7 +72,7 @@ const (
 	defaultMaxUnknownShown = 3
 )
 
-func builtIn() file {
+func defaultFile() file {
 	return file{
 		Route:        RouteAll,
 		Lease:        defaultLease,
@@ -94,8 +95,8 @@ func (p *Policy) resolve(f *file) {
 	for name, d := range f.Data {
 		// A typo such as "filled: yes" or "fillled: true" has already been reported. Treat the
 		// variable as required to avoid follow-on errors in templates and caps.
-		meant := p.own.HasUnknown("data", name) || p.own.Unread("data", name, "filled") || p.own.Unread("data", name, "required")
-		d.Secret, d.Required = d.Secret || d.Code, d.Required || d.Filled || meant
+		misspelled := p.own.HasUnknown("data", name) || p.own.Unread("data", name, "filled") || p.own.Unread("data", name, "required")
+		d.Secret, d.Required = d.Secret || d.Code, d.Required || d.Filled || misspelled
 		p.Data[name] = d
 	}
 	for _, c := range f.Channels {
@@ -129,7 +130,11 @@ func (p *Policy) resolveByOrder() {
 	if p.RedisDown == "" {
 		p.RedisDown = down
 	}
-	if !p.written("expires_after") {
+	if !p.isSet("expires_after") {
 		p.ExpiresAfter = expiry
 	}
 }
+
+// FileType returns the struct type that policy files are decoded into, for generating
+// schemas from its yaml tags. Its Go field names and types may change.
+func FileType() reflect.Type { return reflect.TypeFor[file]() }

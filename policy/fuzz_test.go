@@ -9,8 +9,7 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// FuzzLoadPolicy holds every file to a list of problems or a policy that loads
-// to the same version again and can be used.
+// Any input yields either problems, or a usable policy with a stable version.
 func FuzzLoadPolicy(f *testing.F) {
 	for _, src := range golden.YAMLFiles(f, "testdata/good", "testdata/bad.txtar") {
 		f.Add([]byte("lease: 3m\nretry: {factor: 2}\n"), src)

@@ -51,10 +51,10 @@ func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 		return set, []strictyaml.Problem{{File: dir, Line: 1, Message: fmt.Sprintf("cannot be read: %v", err)}}
 	}
 	l := &loader{fsys: fsys, dir: dir}
-	defaults := l.defaults(entries)
+	defaults := l.loadDefaults(entries)
 	for _, e := range entries {
 		if typ, ok := l.typeOf(e); ok {
-			if p := l.policy(typ, defaults); p != nil {
+			if p := l.loadPolicy(typ, defaults); p != nil {
 				set.byType[typ] = p
 				l.partial = l.partial || len(p.Channels) == 0
 			} else {
@@ -75,7 +75,7 @@ type loader struct {
 	partial bool
 }
 
-func (l *loader) add(file, format string, args ...any) {
+func (l *loader) addError(file, format string, args ...any) {
 	l.problems = append(l.problems, strictyaml.Problem{File: file, Line: 1, Message: fmt.Sprintf(format, args...)})
 }
 
@@ -87,17 +87,17 @@ func (l *loader) typeOf(e fs.DirEntry) (string, bool) {
 	switch {
 	case strings.HasPrefix(e.Name(), ".") || e.Name() == defaultsFile:
 	case e.IsDir():
-		l.add(file, "policy subfolders are not supported; put each <type>.yaml directly in %s", l.dir)
+		l.addError(file, "policy subfolders are not supported; put each <type>.yaml directly in %s", l.dir)
 	case strings.HasSuffix(e.Name(), ".yml"):
-		l.add(file, "policy files must have the extension .yaml; rename it")
+		l.addError(file, "policy files must have the extension .yaml; rename it")
 		l.partial = true
 	case textfile.Misnamed(e.Name()):
-		l.add(file, "file ignored: policy files must have the extension .yaml; rename it")
+		l.addError(file, "file ignored: policy files must have the extension .yaml; rename it")
 		l.problems[len(l.problems)-1].Warning = true // the file may be a backup
 		l.partial = true
 	case !isYAML:
 	case !typeName.MatchString(typ):
-		l.add(file, "invalid message type name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", typ)
+		l.addError(file, "invalid message type name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", typ)
 		l.partial = true
 	default:
 		return typ, true
@@ -111,21 +111,21 @@ type source struct {
 	text []byte
 }
 
-func (l *loader) read(name string) (source, bool) {
+func (l *loader) readFile(name string) (source, bool) {
 	file := path.Join(l.dir, name)
 	text, err := fs.ReadFile(l.fsys, file)
 	if err != nil {
-		l.add(file, "cannot be read: %v", err)
+		l.addError(file, "cannot be read: %v", err)
 		return source{name: file}, false
 	}
 	return source{file, text}, true
 }
 
-func (l *loader) defaults(entries []fs.DirEntry) source {
+func (l *loader) loadDefaults(entries []fs.DirEntry) source {
 	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == defaultsFile }) {
 		return source{name: path.Join(l.dir, defaultsFile)}
 	}
-	src, _ := l.read(defaultsFile)
+	src, _ := l.readFile(defaultsFile)
 	doc, problems := strictyaml.Decode(src.name, src.text, &file{})
 	l.problems = append(l.problems, problems...)
 	for _, field := range []string{"order", "description", "channels", "data"} {
@@ -136,14 +136,14 @@ func (l *loader) defaults(entries []fs.DirEntry) source {
 	return src
 }
 
-// policy loads and validates one policy, whose fields override the defaults. It
+// loadPolicy loads and validates one policy, whose fields override the defaults. It
 // returns nil if the file cannot be read or parsed.
-func (l *loader) policy(typ string, defaults source) *Policy {
-	src, ok := l.read(typ + ".yaml")
+func (l *loader) loadPolicy(typ string, defaults source) *Policy {
+	src, ok := l.readFile(typ + ".yaml")
 	if !ok {
 		return nil
 	}
-	f := builtIn()
+	f := defaultFile()
 	p := &Policy{Type: typ, File: src.name}
 	// loader.defaults has already reported the problems in the defaults file.
 	p.defaults, _ = strictyaml.Decode(defaults.name, defaults.text, &f)
@@ -156,18 +156,18 @@ func (l *loader) policy(typ string, defaults source) *Policy {
 	}
 	p.resolve(&f)
 	p.Version = p.version()
-	for _, problem := range p.check(&f, problems) {
-		if !follows(problem, problems) {
+	for _, problem := range p.validate(&f, problems) {
+		if !isRedundant(problem, problems) {
 			l.problems = append(l.problems, problem)
 		}
 	}
 	return p
 }
 
-// follows reports whether a validation problem is redundant, because the same field
+// isRedundant reports whether a validation problem is redundant, because the same field
 // already has a decoding error in unread. An "unknown field" error does not make a
 // problem redundant, because the rest of the YAML mapping is still decoded.
-func follows(problem strictyaml.Problem, unread []strictyaml.Problem) bool {
+func isRedundant(problem strictyaml.Problem, unread []strictyaml.Problem) bool {
 	field, _, _ := strings.Cut(problem.Message, ": ")
 	return slices.ContainsFunc(unread, func(p strictyaml.Problem) bool {
 		name, what, _ := strings.Cut(p.Message, ": ")

@@ -163,15 +163,15 @@ func (p *Policy) fromDefaults(path []any) bool {
 	return len(path) > 0 && !p.own.Has(path...) && p.defaults.Has(path...)
 }
 
-// written reports whether the field is set in the policy file or the defaults file.
-func (p *Policy) written(path ...any) bool {
+// isSet reports whether the field is set in the policy file or the defaults file.
+func (p *Policy) isSet(path ...any) bool {
 	return p.own.Has(path...) || p.defaults.Has(path...) && p.fromDefaults(path)
 }
 
 // Source returns where the field at path is set, as "file:line", or "default" if it
 // has its built-in value.
 func (p *Policy) Source(path ...any) string {
-	if !p.written(path...) {
+	if !p.isSet(path...) {
 		return "default"
 	}
 	return p.Problem(path, "").Place()

@@ -17,8 +17,8 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// good loads testdata/good, which has no problem.
-func good(t *testing.T) *policy.Set {
+// loadGood loads the valid policies in testdata/good.
+func loadGood(t *testing.T) *policy.Set {
 	t.Helper()
 	set, problems := policy.Load(os.DirFS("testdata"), "good")
 	if len(problems) > 0 {
@@ -27,8 +27,8 @@ func good(t *testing.T) *policy.Set {
 	return set
 }
 
-// one loads a single policy, which has no error.
-func one(t *testing.T, src string) *policy.Policy {
+// loadOne loads a single policy, which must have no errors.
+func loadOne(t *testing.T, src string) *policy.Policy {
 	t.Helper()
 	set, problems := policy.Load(fstest.MapFS{"t.yaml": {Data: []byte(src)}}, ".")
 	for _, p := range problems {
@@ -41,7 +41,7 @@ func one(t *testing.T, src string) *policy.Policy {
 
 func TestLoad(t *testing.T) {
 	t.Parallel()
-	set := good(t)
+	set := loadGood(t)
 	if diff := cmp.Diff([]string{"order_shipped", "weekly_digest"}, set.Types()); diff != "" {
 		t.Fatalf("types (-want +got):\n%s", diff)
 	}
@@ -58,7 +58,7 @@ func TestLoad(t *testing.T) {
 			"token": {Secret: true}, "unread": {Delta: true}},
 		Lease: 2 * time.Minute, DedupeWindow: 100 * time.Hour, ExpiresAfter: 12 * time.Hour, Unknown: notifier.UnknownStop, Tombstone: 10 * time.Minute,
 		RedisDown: notifier.RedisDownProceed,
-		// The folder's max and max_attempts lie under what the type says.
+		// max and max_attempts come from _defaults.yaml.
 		Retry: notifier.Retry{Initial: time.Second, Factor: 1.5, Max: 30 * time.Minute, MaxAttempts: 5, MaxUnknown: 4},
 		Caps: []policy.Cap{
 			{Name: "per-order", Per: []string{"recipient", "order_id"}, On: []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelEmail}, Limit: 3, Window: time.Hour, Then: notifier.CapSuppress},
@@ -89,7 +89,7 @@ func TestLoad(t *testing.T) {
 
 func TestLoad_BuiltInDefaults(t *testing.T) {
 	t.Parallel()
-	p := one(t, "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\n")
+	p := loadOne(t, "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\n")
 	want := &policy.Policy{
 		Type: "t", File: "t.yaml", Order: notifier.OrderSendFirst, Route: policy.RouteAll,
 		Channels: []policy.Channel{{Channel: notifier.ChannelAPNs, Template: "t"}}, Data: map[string]policy.Datum{},
@@ -105,17 +105,17 @@ func TestLoad_BuiltInDefaults(t *testing.T) {
 
 func TestLoad_RedisDownAgainstTheOrdersDefault(t *testing.T) {
 	t.Parallel()
-	p := one(t, "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nredis_down: wait\n")
+	p := loadOne(t, "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nredis_down: wait\n")
 	if p.RedisDown != notifier.RedisDownWait {
 		t.Errorf("got %q, want wait", p.RedisDown)
 	}
-	q := one(t, "order: claim_first\nchannels: [{channel: apns}]\nredis_down: proceed\n")
+	q := loadOne(t, "order: claim_first\nchannels: [{channel: apns}]\nredis_down: proceed\n")
 	if q.RedisDown != notifier.RedisDownProceed {
 		t.Errorf("got %q, want proceed", q.RedisDown)
 	}
 }
 
-func TestLoad_NothingThere(t *testing.T) {
+func TestLoad_EmptyFolder(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{".", "absent"} {
 		set, problems := policy.Load(fstest.MapFS{".git/x.yaml": {}, "README.md": {}}, dir)
@@ -125,7 +125,7 @@ func TestLoad_NothingThere(t *testing.T) {
 	}
 }
 
-func TestLoad_WhatCouldBeRead(t *testing.T) {
+func TestLoad_KeepsValidPolicies(t *testing.T) {
 	t.Parallel()
 	set, problems := policy.Load(fstest.MapFS{
 		"p/broken.yaml": {Data: []byte("order: [")},
@@ -142,7 +142,7 @@ func TestVersion_SameUnderOrderAndComments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A block is a field with what is indented below it.
+	// A block is a top-level field with its indented lines.
 	var blocks []string
 	for _, line := range strings.SplitAfter(string(src), "\n") {
 		if len(blocks) > 0 && strings.HasPrefix(line, " ") {
@@ -151,7 +151,7 @@ func TestVersion_SameUnderOrderAndComments(t *testing.T) {
 			blocks = append(blocks, line)
 		}
 	}
-	want := one(t, string(src)).Version
+	want := loadOne(t, string(src)).Version
 	if !strings.HasPrefix(want, "sha256:") || len(want) != len("sha256:")+64 {
 		t.Fatalf("version %q is not sha256 and 64 digits", want)
 	}
@@ -159,16 +159,16 @@ func TestVersion_SameUnderOrderAndComments(t *testing.T) {
 	for range 100 {
 		random.Shuffle(len(blocks), func(i, j int) { blocks[i], blocks[j] = blocks[j], blocks[i] })
 		shuffled := strings.Join(blocks, "# a comment\n\n")
-		if got := one(t, shuffled).Version; got != want {
+		if got := loadOne(t, shuffled).Version; got != want {
 			t.Fatalf("got %s, want %s, of:\n%s", got, want, shuffled)
 		}
 	}
 }
 
-func TestVersion_ChangesWithWhatItDoes(t *testing.T) {
+func TestVersion_ChangesWithSettings(t *testing.T) {
 	t.Parallel()
 	base := "order: claim_first\nchannels: [{channel: apns}, {channel: email}]\n"
-	seen := map[string]string{one(t, base).Version: base}
+	seen := map[string]string{loadOne(t, base).Version: base}
 	for _, other := range []string{
 		"order: claim_first\nchannels: [{channel: email}, {channel: apns}]\n",
 		"order: send_first\nexpires_after: 24h\nchannels: [{channel: apns}, {channel: email}]\n",
@@ -181,14 +181,14 @@ func TestVersion_ChangesWithWhatItDoes(t *testing.T) {
 		"order: claim_first\nchannels: [{channel: apns, template: x}, {channel: email}]\n",
 		"order: claim_first\nchannels: [{channel: apns, send_timeout: 1m}, {channel: email}]\n",
 	} {
-		v := one(t, other).Version
+		v := loadOne(t, other).Version
 		if was, again := seen[v]; again {
 			t.Errorf("one version for\n%sand\n%s", was, other)
 		}
 		seen[v] = other
 	}
 	for _, same := range []string{base + "description: x\n", base + "dedupe_window: 7d\n", base + "lease: 2m\nroute: all\nunknown: stop\n"} {
-		if got := one(t, same).Version; got != one(t, base).Version {
+		if got := loadOne(t, same).Version; got != loadOne(t, base).Version {
 			t.Errorf("another version for\n%s", same)
 		}
 	}
@@ -196,7 +196,7 @@ func TestVersion_ChangesWithWhatItDoes(t *testing.T) {
 
 func TestCapsFor(t *testing.T) {
 	t.Parallel()
-	p := good(t).Policy("order_shipped")
+	p := loadGood(t).Policy("order_shipped")
 	data := map[string]any{"order_id": "42"}
 	names := func(caps []notifier.Cap) (n []string) {
 		for _, c := range caps {
@@ -242,7 +242,7 @@ func TestCapsFor(t *testing.T) {
 
 func TestCheckData(t *testing.T) {
 	t.Parallel()
-	p := good(t).Policy("order_shipped")
+	p := loadGood(t).Policy("order_shipped")
 	tests := []struct {
 		name string
 		data map[string]any
@@ -269,8 +269,7 @@ func TestCheckData(t *testing.T) {
 	}
 }
 
-// What a shell makes of a variable that is not set, what forms and templates leave
-// behind, and what looks empty and is not.
+// Filled rejects every kind of empty value, but accepts zero and false.
 func TestCheckData_Filled(t *testing.T) {
 	t.Parallel()
 	p := &policy.Policy{Type: "t", Data: map[string]policy.Datum{"filled": {Required: true, Filled: true}, "there": {Required: true}}}
@@ -295,9 +294,9 @@ func TestCheckData_Filled(t *testing.T) {
 	}
 }
 
-// Whoever wrote a rule that cannot be read is told of that alone: templates are not said
-// to print a datum that may be missing.
-func TestLoad_RuleThatCannotBeRead(t *testing.T) {
+// A variable whose "required" or "filled" fails to decode counts as required, so that templates
+// cause no follow-on errors.
+func TestLoad_InvalidVariableRule(t *testing.T) {
 	t.Parallel()
 	const text = "order: claim_first\nchannels: [{channel: email}]\ndata: {a: {filled: yes}, b: {required: \"true\"}, c: {secret: yes}}\n"
 	set, problems := policy.Load(fstest.MapFS{"note.yaml": {Data: []byte(text)}}, ".")
@@ -309,21 +308,21 @@ func TestLoad_RuleThatCannotBeRead(t *testing.T) {
 
 func TestRetryFor(t *testing.T) {
 	t.Parallel()
-	p := good(t).Policy("weekly_digest")
+	p := loadGood(t).Policy("weekly_digest")
 	for ch, want := range map[notifier.Channel]int{notifier.ChannelAPNs: 5, notifier.ChannelWebhook: 5, notifier.ChannelEmail: 3, notifier.ChannelSMS: 3} {
 		got := p.RetryFor(ch)
 		if diff := cmp.Diff(notifier.Retry{Initial: 5 * time.Second, Factor: 4, Max: 30 * time.Minute, MaxAttempts: 5, MaxUnknown: want}, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", ch, diff)
 		}
 	}
-	if got := good(t).Policy("order_shipped").RetryFor(notifier.ChannelEmail).MaxUnknown; got != 4 {
+	if got := loadGood(t).Policy("order_shipped").RetryFor(notifier.ChannelEmail).MaxUnknown; got != 4 {
 		t.Errorf("written max_unknown is %d, want 4", got)
 	}
 }
 
 func TestCollapseID(t *testing.T) {
 	t.Parallel()
-	p := good(t).Policy("order_shipped")
+	p := loadGood(t).Policy("order_shipped")
 	if got, err := p.Channels[0].CollapseID(map[string]any{"order_id": json.Number("42")}); got != "order-42" || err != nil {
 		t.Errorf("got %q, %v, want order-42", got, err)
 	}
@@ -346,9 +345,9 @@ func TestCollapseID(t *testing.T) {
 	}
 }
 
-func TestProblem_NamesTheFileThatSaysIt(t *testing.T) {
+func TestProblem_NamesSourceFile(t *testing.T) {
 	t.Parallel()
-	p := good(t).Policy("order_shipped")
+	p := loadGood(t).Policy("order_shipped")
 	tests := []struct {
 		path            []any
 		problem, source string

@@ -61,43 +61,43 @@ func parseTimeOfDay(s string) (minutes int, ok bool) {
 
 func formatTimeOfDay(minutes int) string { return fmt.Sprintf("%02d:%02d", minutes/60, minutes%60) }
 
-func (c *checker) quietHours() {
+func (c *checker) checkQuietHours() {
 	q := c.QuietHours
 	if q == nil {
 		return
 	}
-	fromOK, toOK := c.timeOfDay("from", q.From), c.timeOfDay("to", q.To)
+	fromOK, toOK := c.checkTimeOfDay("from", q.From), c.checkTimeOfDay("to", q.To)
 	if fromOK && toOK && c.quiet.IsZero() {
-		c.bad(at("quiet_hours", "to"), "must differ from quiet_hours.from (%s)", q.From)
+		c.addError(at("quiet_hours", "to"), "must differ from quiet_hours.from (%s)", q.From)
 	}
 	switch _, err := timestamp.Zone(q.Zone); {
 	case err == nil || c.quietFieldUnread("zone"):
 	case q.Zone == "":
-		c.bad(at("quiet_hours"), "zone is required for requests without a time_zone; use an IANA name such as Europe/Paris or UTC")
+		c.addError(at("quiet_hours"), "zone is required for requests without a time_zone; use an IANA name such as Europe/Paris or UTC")
 	default:
-		c.bad(at("quiet_hours", "zone"), "%v", err)
+		c.addError(at("quiet_hours", "zone"), "%v", err)
 	}
 	if q.Then != notifier.CapDefer {
-		c.bad(at("quiet_hours", "then"), "invalid value %q; allowed: defer", q.Then)
+		c.addError(at("quiet_hours", "then"), "invalid value %q; allowed: defer", q.Then)
 	}
 	length := time.Duration((c.quiet.To-c.quiet.From+minutesPerDay)%minutesPerDay) * time.Minute
 	switch {
 	case slices.ContainsFunc(c.dataNames(), func(name string) bool { return c.Data[name].Code }):
-		c.bad(at("quiet_hours"), "not allowed with a one-time code, which would expire while it waits; set quiet_hours: {} in this type's policy")
+		c.addError(at("quiet_hours"), "not allowed with a one-time code, which would expire while it waits; set quiet_hours: {} in this type's policy")
 	case c.ExpiresAfter > 0 && c.ExpiresAfter <= length:
-		c.warn(at("quiet_hours"), "the period lasts %s but expires_after is %s, so notifications can expire while they wait; increase expires_after", length, c.ExpiresAfter)
+		c.addWarning(at("quiet_hours"), "the period lasts %s but expires_after is %s, so notifications can expire while they wait; increase expires_after", length, c.ExpiresAfter)
 	}
 }
 
-// timeOfDay checks quiet_hours.from or quiet_hours.to and reports whether it is valid.
-func (c *checker) timeOfDay(field, value string) bool {
+// checkTimeOfDay checks quiet_hours.from or quiet_hours.to and reports whether it is valid.
+func (c *checker) checkTimeOfDay(field, value string) bool {
 	_, ok := parseTimeOfDay(value)
 	switch {
 	case ok || c.quietFieldUnread(field):
 	case value == "":
-		c.bad(at("quiet_hours"), "%s is required; use a 24-hour time such as 22:00", field)
+		c.addError(at("quiet_hours"), "%s is required; use a 24-hour time such as 22:00", field)
 	default:
-		c.bad(at("quiet_hours", field), "invalid time %q; use a 24-hour time such as 22:00 or 7:30", value)
+		c.addError(at("quiet_hours", field), "invalid time %q; use a 24-hour time such as 22:00 or 7:30", value)
 	}
 	return ok
 }

@@ -21,7 +21,7 @@ func TestQuietHours_Spellings(t *testing.T) {
 		`{from: 22:00:00, to: 07:00:00, zone: Europe/Paris, then: defer}`,
 		"\n  from: 22:00\n  to: 7:00\n  zone: Europe/Paris",
 	} {
-		p := one(t, emailPolicy+"quiet_hours: "+text)
+		p := loadOne(t, emailPolicy+"quiet_hours: "+text)
 		versions[p.Version] = true
 		if got := p.QuietHoursIn(""); got != want {
 			t.Errorf("%s: got %+v, want %+v", text, got, want)
@@ -53,7 +53,7 @@ func TestQuietHours_Defaults(t *testing.T) {
 // Every release can load the stored zone, because an offset is never stored.
 func TestQuietHours_Offsets(t *testing.T) {
 	t.Parallel()
-	p := one(t, emailPolicy+"quiet_hours: {from: 22:00, to: 7:00, zone: '+09:00'}")
+	p := loadOne(t, emailPolicy+"quiet_hours: {from: 22:00, to: 7:00, zone: '+09:00'}")
 	for offset, name := range map[string]string{"": "Asia/Tokyo", "GMT+05:30": "Asia/Kolkata", "-0930": "Pacific/Marquesas", "+14": "Pacific/Kiritimati"} {
 		got, want := p.QuietHoursIn(offset), p.QuietHoursIn(name)
 		if err := notifier.CheckTimeZone(got.Zone); err != nil {

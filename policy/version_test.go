@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Whatever a policy does is in its version, also a field that is added later.
+// Every setting affects the version, including fields that are added later.
 func TestVersion_HasEveryField(t *testing.T) {
 	t.Parallel()
 	fresh := func() *Policy {
@@ -34,7 +34,8 @@ func TestVersion_HasEveryField(t *testing.T) {
 	}
 }
 
-// changeEach calls do for each exported field below a struct with what changes it.
+// changeEach calls do for each exported field of typ, recursively, with a function that changes
+// the field.
 func changeEach(typ reflect.Type, do func(field string, change func(reflect.Value))) {
 	for _, f := range reflect.VisibleFields(typ) {
 		if !f.IsExported() {

@@ -9,10 +9,10 @@ import (
 	"unicode/utf8"
 )
 
-// optionalFields rewrites a field access such as .a.b to ((.).a).b, and returns
+// makeFieldsOptional rewrites a field access such as .a.b to ((.).a).b, and returns
 // other nodes unchanged. text/template fails on a field of null, but yields a
 // missing value for a field of a parenthesized null.
-func optionalFields(n parse.Node) parse.Node {
+func makeFieldsOptional(n parse.Node) parse.Node {
 	at := n.Position()
 	var fields []string
 	switch access := n.(type) {
@@ -25,21 +25,21 @@ func optionalFields(n parse.Node) parse.Node {
 	}
 	for _, field := range fields {
 		if n.Type() != parse.NodePipe {
-			n = pipeline(&parse.CommandNode{NodeType: parse.NodeCommand, Pos: at, Args: []parse.Node{n}})
+			n = newPipeline(&parse.CommandNode{NodeType: parse.NodeCommand, Pos: at, Args: []parse.Node{n}})
 		}
 		n = &parse.ChainNode{NodeType: parse.NodeChain, Pos: at, Node: n, Field: []string{field}}
 	}
 	return n
 }
 
-func pipeline(c *parse.CommandNode) *parse.PipeNode {
+func newPipeline(c *parse.CommandNode) *parse.PipeNode {
 	return &parse.PipeNode{NodeType: parse.NodePipe, Pos: c.Pos, Cmds: []*parse.CommandNode{c}}
 }
 
 var addedParens = regexp.MustCompile(`\((?:\.|([.$][\pL\pN_.]*))\)\.`)
 
-// asWritten undoes optionalFields and bindFormat in an expression quoted by an error.
-func asWritten(expr string) string {
+// restoreSource undoes makeFieldsOptional and bindFormat in an expression quoted by an error.
+func restoreSource(expr string) string {
 	expr = strings.ReplaceAll(expr, " $."+formatterKey, "")
 	for addedParens.MatchString(expr) {
 		expr = addedParens.ReplaceAllString(expr, "$1.")
@@ -65,7 +65,7 @@ func index(item any, keys ...any) (any, error) {
 			}
 			item = found.Interface()
 		case reflect.Slice, reflect.Array, reflect.String:
-			i, err := offset(key, v.Len()-1)
+			i, err := parseIndex(key, v.Len()-1)
 			if err != nil {
 				return nil, err
 			}
@@ -81,7 +81,7 @@ func index(item any, keys ...any) (any, error) {
 // character moves to the end of that character. Adjacent slices therefore still
 // add up to the whole string, and "slice .name 0 1" is the first character.
 func slice(item any, indexes ...any) (any, error) {
-	v := reflect.Indirect(reflect.ValueOf(basic(cellAsList(item))))
+	v := reflect.Indirect(reflect.ValueOf(basicValue(cellAsList(item))))
 	isString := v.Kind() == reflect.String
 	switch {
 	case !v.IsValid():
@@ -93,7 +93,7 @@ func slice(item any, indexes ...any) (any, error) {
 	}
 	bounds := [3]int{0, v.Len(), v.Len()}
 	for i := range indexes {
-		at, err := offset(indexes[i], v.Len())
+		at, err := parseIndex(indexes[i], v.Len())
 		if err != nil {
 			return nil, err
 		}
@@ -108,9 +108,9 @@ func slice(item any, indexes ...any) (any, error) {
 	return v.Slice(bounds[0], bounds[1]).Interface(), nil
 }
 
-// offset converts an index argument to an int between 0 and limit, inclusive.
-func offset(arg any, limit int) (int, error) {
-	v := reflect.ValueOf(basic(arg))
+// parseIndex converts an index argument to an int between 0 and limit, inclusive.
+func parseIndex(arg any, limit int) (int, error) {
+	v := reflect.ValueOf(basicValue(arg))
 	if !v.CanInt() && !v.CanUint() {
 		return 0, errors.New("an index must be an integer")
 	}

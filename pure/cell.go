@@ -94,8 +94,8 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 		b, a, err = comparableValues(b, a, ordering)
 		return a, b, err
 	}
-	if b = basic(b); !isCell {
-		return basic(a), b, nil
+	if b = basicValue(b); !isCell {
+		return basicValue(a), b, nil
 	}
 	switch text := b.(type) {
 	case bool:
@@ -111,7 +111,7 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 		}
 	case int, int64, float64, json.Number:
 		if n, err := cellAsNumber(c); !errors.Is(err, cell.ErrNotNumber) {
-			return basic(n), b, err
+			return basicValue(n), b, err
 		}
 	}
 	return c.text, b, nil
@@ -123,7 +123,7 @@ func comparableCells(a, b tableCell, ordering bool) (_, _ any, err error) {
 	x, errA := cellAsNumber(a)
 	y, errB := cellAsNumber(b)
 	if !errors.Is(errA, cell.ErrNotNumber) && !errors.Is(errB, cell.ErrNotNumber) {
-		return basic(x), basic(y), cmp.Or(errA, errB)
+		return basicValue(x), basicValue(y), cmp.Or(errA, errB)
 	}
 	if !ordering {
 		return a.text, b.text, nil

@@ -6,8 +6,8 @@ import (
 	"reflect"
 )
 
-// equal reports whether a is equal to any of the others. Numbers are equal by
-// value, whatever their form; values of different kinds are not equal.
+// equal reports whether a equals any of the other arguments. Numbers are compared by value,
+// whatever their Go type. Values of different kinds are not equal.
 func equal(a, b any, more ...any) (bool, error) {
 	for _, x := range append([]any{b}, more...) {
 		a, x, err := comparableValues(a, x, false)
@@ -26,7 +26,7 @@ func notEqual(a, b any) (bool, error) {
 	return !same, err
 }
 
-func ordered(a, b any, want func(int) bool) (bool, error) {
+func compareOrdered(a, b any, want func(int) bool) (bool, error) {
 	a, b, err := comparableValues(a, b, true)
 	if err != nil {
 		return false, err
@@ -43,17 +43,17 @@ func ordered(a, b any, want func(int) bool) (bool, error) {
 }
 
 func compareNumbers(a, b any) (int, bool) {
-	i, isInt := whole(a)
-	j, alsoInt := whole(b)
+	i, isInt := asInt(a)
+	j, alsoInt := asInt(b)
 	if isInt && alsoInt {
 		return cmp.Compare(i, j), true
 	}
-	f, isNumber := float(a)
-	g, alsoNumber := float(b)
+	f, isNumber := asFloat(a)
+	g, alsoNumber := asFloat(b)
 	return cmp.Compare(f, g), isNumber && alsoNumber
 }
 
-func whole(v any) (int64, bool) {
+func asInt(v any) (int64, bool) {
 	switch v := v.(type) {
 	case int:
 		return int64(v), true
@@ -66,8 +66,8 @@ func whole(v any) (int64, bool) {
 	}
 }
 
-func float(v any) (float64, bool) {
-	if i, ok := whole(v); ok {
+func asFloat(v any) (float64, bool) {
+	if i, ok := asInt(v); ok {
 		return float64(i), true
 	}
 	f, ok := v.(float64)

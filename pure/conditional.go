@@ -79,7 +79,7 @@ func findMarkers(page string) []span {
 			if block.comment != nil && strings.HasPrefix(token, "<!--") {
 				markers = append(markers, *block.comment)
 			}
-		case block.inert || strings.Trim(page[block.contentStart:at.from], " \t\r\n"+value) != "":
+		case block.inert || strings.Trim(page[block.contentStart:at.from], " \t\r\n"+valueMark) != "":
 			// An ordinary comment in the block's content.
 		case block.negated && strings.Trim(token, "<!-> \t\r\n") == "":
 			markers = append(markers, at) // reveals the block, however it is closed
@@ -99,7 +99,7 @@ func (w *walker) keepConditionals() {
 	for _, t := range w.texts {
 		starts[t] = page.Len()
 		page.Write(t.Text)
-		page.WriteString(value)
+		page.WriteString(valueMark)
 	}
 	markers := findMarkers(page.String())
 	for _, l := range w.lists {
@@ -129,12 +129,12 @@ func (w *walker) splitAtMarkers(t *parse.TextNode, start int, markers []span) []
 			continue
 		}
 		marker, at := string(t.Text[from:to]), t.Pos+parse.Pos(from)
-		action := &parse.ActionNode{NodeType: parse.NodeAction, Pos: at, Pipe: pipeline(command(markFunc, marker, at))}
-		w.prints = append(w.prints, printing{action, marker})
+		action := &parse.ActionNode{NodeType: parse.NodeAction, Pos: at, Pipe: newPipeline(newCommand(markFunc, marker, at))}
+		w.prints = append(w.prints, printAction{action, marker})
 		nodes = append(nodes, textUpTo(from), action)
 		done = to
 	}
 	return append(nodes, textUpTo(len(t.Text)))
 }
 
-func mark(s string) htmltemplate.HTML { return htmltemplate.HTML(s) }
+func printMarker(s string) htmltemplate.HTML { return htmltemplate.HTML(s) }

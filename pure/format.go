@@ -107,7 +107,7 @@ func (f format) call(formatter *localize.Formatter, values ...any) (string, erro
 	if err != nil {
 		return "", err
 	}
-	return short(s)
+	return checkLength(s)
 }
 
 // bindFormat checks the constant arguments of a call to a formatting function, and
@@ -138,9 +138,9 @@ func (w *walker) bindFormat(c *parse.CommandNode, piped bool) {
 	}
 	// ".weight | number 2" would format the 2.
 	if len(args) < f.minArgs || len(args) > f.maxArgs || piped && len(args) > 1 && id.Ident != "truncate" {
-		w.refuse(c, "%s: wrong number or order of arguments; example: {{%s}}", id.Ident, f.usage)
+		w.rejectNode(c, "%s: wrong number or order of arguments; example: {{%s}}", id.Ident, f.usage)
 	} else if _, err := f.apply(localize.New("", "", ""), args); err != nil {
-		w.refuse(c, "%s: %v; example: {{%s}}", id.Ident, err, f.usage)
+		w.rejectNode(c, "%s: %v; example: {{%s}}", id.Ident, err, f.usage)
 	}
 	formatter := &parse.VariableNode{NodeType: parse.NodeVariable, Pos: c.Pos, Ident: []string{"$", formatterKey}}
 	c.Args = slices.Insert(c.Args, 1, parse.Node(formatter))

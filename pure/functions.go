@@ -13,27 +13,28 @@ import (
 	texttemplate "text/template"
 )
 
-// own are the functions that we define; some replace the Go ones of the name.
-func own() texttemplate.FuncMap {
+// customFunctions returns the template functions that this package defines. Some replace the
+// text/template function of the same name.
+func customFunctions() texttemplate.FuncMap {
 	funcs := texttemplate.FuncMap{
-		"upper":   bounded1(strings.ToUpper),
-		"lower":   bounded1(strings.ToLower),
-		"trim":    bounded1(strings.TrimSpace),
-		queryFunc: bounded1(url.QueryEscape),
-		rawFunc:   bounded1(asIs),
+		"upper":   stringFunc(strings.ToUpper),
+		"lower":   stringFunc(strings.ToLower),
+		"trim":    stringFunc(strings.TrimSpace),
+		queryFunc: stringFunc(url.QueryEscape),
+		rawFunc:   stringFunc(identity),
 		"default": orDefault,
-		"join":    joinWith(asIs),
+		"join":    joinWith(identity),
 		"index":   index,
 		"slice":   slice,
-		"printf":  printfWith(asIs),
+		"printf":  printfWith(identity),
 		"json":    toJSON,
 		"eq":      equal,
 		"ne":      notEqual,
 		"len":     length,
-		"lt":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c < 0 }) },
-		"le":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c <= 0 }) },
-		"gt":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c > 0 }) },
-		"ge":      func(a, b any) (bool, error) { return ordered(a, b, func(c int) bool { return c >= 0 }) },
+		"lt":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c < 0 }) },
+		"le":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c <= 0 }) },
+		"gt":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c > 0 }) },
+		"ge":      func(a, b any) (bool, error) { return compareOrdered(a, b, func(c int) bool { return c >= 0 }) },
 	}
 	for name, f := range formats {
 		funcs[name] = f.call
@@ -41,19 +42,19 @@ func own() texttemplate.FuncMap {
 	return funcs
 }
 
-// builtin are the functions of text/template that are let through.
+// builtin lists the text/template functions that templates may call.
 var builtin = [...]string{"and", "not", "or"}
 
-// Functions lists what a template may call, sorted:
+// Functions returns the sorted names of the functions that a template may call:
 //
-//	upper s, lower s, trim s   letters; white space at both ends away
+//	upper s, lower s, trim s   s in upper or lower case, or without surrounding white space
 //	default d v                v, or d when v is absent or empty: {{.name | default "friend"}}
-//	join sep list              the list's items with sep between
-//	printf format v…           as in Go; the format is bounded
+//	join sep list              the items, separated by sep
+//	printf format v…           as in Go, with widths of at most 999
 //	urlquery s                 escaped for a URL's query
-//	rawurl s                   as it is within a URL, where values are escaped otherwise
+//	rawurl s                   s without automatic URL encoding
 //	json v                     the value as JSON
-//	eq a b… ne lt le gt ge     numbers compare as numbers, whatever their form
+//	eq a b… ne lt le gt ge     comparisons; numbers compare by value
 //	index v key…               as in text/template; missing if v is missing
 //	slice v from to            as in text/template, but never splits a character
 //	money v currency ["minor"] an amount, formatted for the Locale
@@ -64,43 +65,43 @@ var builtin = [...]string{"and", "not", "or"}
 //	and or not len             as in text/template
 func Functions() []string {
 	names := slices.Clone(builtin[:])
-	for n := range own() {
+	for n := range customFunctions() {
 		names = append(names, n)
 	}
 	slices.Sort(names)
 	return names
 }
 
-func allowed(name string) bool { return slices.Contains(Functions(), name) }
+func isAllowed(name string) bool { return slices.Contains(Functions(), name) }
 
-func functions() texttemplate.FuncMap {
-	f := own()
-	f[printFunc], f[jsonFunc] = printed, printedJSON
-	f[markFunc], f[keptFunc] = mark, kept
+func allFunctions() texttemplate.FuncMap {
+	f := customFunctions()
+	f[printFunc], f[jsonFunc] = printValue, printJSON
+	f[markFunc], f[safeFunc] = printMarker, checkSafeValue
 	f[markedJoinFunc], f[markedPrintfFunc] = joinWith(markValue), printfWith(markValue)
 	f[valueFunc] = func(_ string, v any) string { return markValue(fmt.Sprint(v)) }
 	f[partFunc] = func(at string, v any) (string, error) {
-		if html, ok := v.(htmltemplate.HTML); ok { // from printed
+		if html, ok := v.(htmltemplate.HTML); ok { // returned by printValue
 			v = string(html)
 		}
-		return bounded1(func(s string) string { return asPart(place(at), s) })(v)
+		return stringFunc(func(s string) string { return encodeURLPart(urlPart(at), s) })(v)
 	}
 	return f
 }
 
-// bounded1 keeps values from growing without printing: {{$x = urlquery $x}} in
-// a loop would otherwise.
-func bounded1(f func(string) string) func(any) (string, error) {
+// stringFunc adapts f for templates and limits the size of its result. Otherwise a loop over {{$x
+// = urlquery $x}} could exhaust memory without printing anything.
+func stringFunc(f func(string) string) func(any) (string, error) {
 	return func(v any) (string, error) {
 		s, err := plainText(v)
 		if err != nil {
 			return "", err
 		}
-		return short(f(s))
+		return checkLength(f(s))
 	}
 }
 
-func short(s string) (string, error) {
+func checkLength(s string) (string, error) {
 	if len(s) > MaxOutput {
 		return "", errTooLong
 	}
@@ -108,7 +109,7 @@ func short(s string) (string, error) {
 }
 
 func orDefault(d, v any) any {
-	switch v := basic(v).(type) {
+	switch v := basicValue(v).(type) {
 	case nil:
 		return d
 	case string:
@@ -152,14 +153,14 @@ func toJSON(v any) (string, error) {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(normal(basic(v))); err != nil {
+	if err := e.Encode(normalizeNumbers(basicValue(v))); err != nil {
 		return "", errors.New("the value cannot be encoded as JSON")
 	}
-	return short(strings.TrimSuffix(b.String(), "\n"))
+	return checkLength(strings.TrimSuffix(b.String(), "\n"))
 }
 
-// printed is what every action's value goes through on its way out.
-func printed(source string, v any) (any, error) {
+// printValue converts the result of an action for output. source is the action's text, for errors.
+func printValue(source string, v any) (any, error) {
 	switch v := v.(type) {
 	case string, bool:
 		return v, nil
@@ -173,7 +174,7 @@ func printed(source string, v any) (any, error) {
 	return s, nil
 }
 
-func printedJSON(source string, v any) (string, error) {
+func printJSON(source string, v any) (string, error) {
 	if v == nil {
 		return "", fmt.Errorf("%s %w", source, errNotSet)
 	}
@@ -182,9 +183,9 @@ func printedJSON(source string, v any) (string, error) {
 
 var errNotSet = errors.New("is not set")
 
-// plainText writes a value as a reader expects it: numbers as JSON has them.
+// plainText converts a scalar to text. Numbers are written without an exponent.
 func plainText(v any) (string, error) {
-	switch v := basic(v).(type) {
+	switch v := basicValue(v).(type) {
 	case nil:
 		return "", errNotSet
 	case string:
@@ -210,16 +211,16 @@ func plainText(v any) (string, error) {
 	}
 }
 
-// normal gives each number one form, whoever decoded the JSON: int64 where it
-// is whole and fits, float64 otherwise, and the digits as they are beyond that.
-func normal(v any) any {
+// normalizeNumbers converts each number in v to int64 if it is an integer that fits, and otherwise
+// to float64. A json.Number that is too large for these is unchanged.
+func normalizeNumbers(v any) any {
 	switch v := v.(type) {
 	case json.Number:
 		if i, err := v.Int64(); err == nil {
 			return i
 		}
 		if f, err := v.Float64(); err == nil && strings.ContainsAny(v.String(), ".eE") {
-			return normal(f)
+			return normalizeNumbers(f)
 		}
 		return v
 	case int:
@@ -230,35 +231,35 @@ func normal(v any) any {
 		}
 		return v
 	default:
-		return mapItems(v, normal)
+		return mapItems(v, normalizeNumbers)
 	}
 }
 
-// exact is like normal, but leaves a fraction as a json.Number, so that the formatting
-// functions receive every digit. Other functions convert it with basic.
-func exact(v any) any {
+// normalizeExact is like normalizeNumbers, but leaves a fraction as a json.Number, so that the
+// formatting functions receive every digit. Other functions convert it with basicValue.
+func normalizeExact(v any) any {
 	switch n := v.(type) {
 	case []any, map[string]any:
-		return mapItems(v, exact)
+		return mapItems(v, normalizeExact)
 	case json.Number:
-		i, isInt := normal(n).(int64)
+		i, isInt := normalizeNumbers(n).(int64)
 		digits, fraction, _ := strings.Cut(n.String(), ".")
 		if isInt && (i == 0 || digits == strconv.FormatInt(i, 10) && strings.Trim(fraction, "0") == "") {
 			return i
 		}
 		return v
 	}
-	return normal(v)
+	return normalizeNumbers(v)
 }
 
-// basic converts an exact number to its normal form, and TrustedHTML or a cell to a string.
-func basic(v any) any {
+// basicValue normalizes a json.Number, and converts TrustedHTML or a cell to a string.
+func basicValue(v any) any {
 	if c, ok := asCell(v); ok {
 		return c.text
 	}
 	switch v := v.(type) {
 	case json.Number:
-		return normal(v)
+		return normalizeNumbers(v)
 	case TrustedHTML:
 		return string(v)
 	}

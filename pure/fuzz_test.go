@@ -8,8 +8,7 @@ import (
 	"github.com/notifier/notifier/pure"
 )
 
-// FuzzRender holds every template that parses to an end: text or an error,
-// the same both times, and never longer than the bound.
+// Rendering any valid template terminates, is deterministic and respects MaxOutput.
 func FuzzRender(f *testing.F) {
 	for _, seed := range []string{
 		"order {{.id}}", "{{range .a}}{{.}}{{end}}", "{{if .b}}{{.c.d}}{{else}}{{with .e}}{{.}}{{end}}{{end}}",

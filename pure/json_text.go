@@ -51,7 +51,7 @@ func (w *walker) markValues() bool {
 		if function, text := p.constantCall(); text != "" {
 			function.Ident = map[string]string{"join": markedJoinFunc, "printf": markedPrintfFunc}[function.Ident]
 		} else {
-			p.Pipe.Cmds = append(p.Pipe.Cmds, command(valueFunc, p.source, p.Pos))
+			p.Pipe.Cmds = append(p.Pipe.Cmds, newCommand(valueFunc, p.source, p.Pos))
 		}
 	}
 	return true
@@ -59,7 +59,7 @@ func (w *walker) markValues() bool {
 
 // constantCall returns the function whose result the action prints, if any. For printf and
 // join, text is the format or separator if that is a constant.
-func (p printing) constantCall() (function *parse.IdentifierNode, text string) {
+func (p printAction) constantCall() (function *parse.IdentifierNode, text string) {
 	args := p.Pipe.Cmds[len(p.Pipe.Cmds)-2].Args // the last command is the walker's
 	function, _ = args[0].(*parse.IdentifierNode)
 	if function != nil && len(args) > 1 && slices.Contains([]string{"join", "printf"}, function.Ident) {

@@ -72,7 +72,7 @@ func sprintf(wrap func(string) string, format string, args []any) (string, error
 			}
 			text, _ = plainText(arg)
 		}
-		arg, ok := convertForVerb(verb, basic(arg), text)
+		arg, ok := convertForVerb(verb, basicValue(arg), text)
 		if !ok {
 			return "", fmt.Errorf("argument %d does not match its verb; use %%d for an integer, %%f for any number or %%s for a string", next+1)
 		}
@@ -85,7 +85,7 @@ func sprintf(wrap func(string) string, format string, args []any) (string, error
 	if !indexed && next < len(args) {
 		return "", errArgCount
 	}
-	return short(out.String() + format)
+	return checkLength(out.String() + format)
 }
 
 // convertForVerb returns v, whose plain form is text, as a type that fmt accepts

@@ -1,11 +1,9 @@
-// Package pure is Go templates that are functions of their data alone: no
-// clock, no randomness, no counters, no files, and always an end. The same
-// template over the same data gives the same bytes, today and in a repeat next
-// week.
+// Package pure implements Go templates whose output depends only on their data. They cannot read
+// the clock, files or random numbers, and they always terminate.
 //
-// What a template may call is closed (see Functions); define, template, block
-// and call are refused, loops are counted and the output is bounded. A value
-// that is absent may be asked about (if, with, default) but never printed.
+// A template can call only the listed Functions. The actions define, template and block are
+// rejected, and loops and output size are limited. A missing value can be tested with if, with or
+// default, but printing it is an error.
 package pure
 
 import (
@@ -26,24 +24,24 @@ import (
 )
 
 const (
-	// MaxOutput is the longest text, in bytes, that a template may give.
+	// MaxOutput is the largest output of a template, in bytes.
 	MaxOutput = 1 << 20
-	// maxSteps bounds the loops of one budget.
+	// maxSteps limits the writes and loop iterations within one Budget.
 	maxSteps = 100_000
 )
 
-// Form is what a template's output is.
+// Form selects how a template escapes values.
 type Form uint8
 
 const (
-	// Text is written as it is, but for values within a URL.
+	// Text escapes only the values within URLs.
 	Text Form = iota
-	// HTML is escaped by where in the page a value stands.
+	// HTML escapes each value for its context in the page.
 	HTML
-	// JSON is for a template of exactly one action: its result as JSON, with its type.
+	// JSON encodes the result of a template that consists of one action.
 	JSON
-	// URL is one URL: all but what it begins with is encoded. In Text and HTML a URL is
-	// found by its beginning, such as https://.
+	// URL treats the whole output as a URL, and encodes every value except a leading one. Text and
+	// HTML recognize a URL by its prefix, such as https://.
 	URL
 	// VerbatimHTML is like HTML, but keeps the markup as written, including comments.
 	VerbatimHTML
@@ -52,14 +50,14 @@ const (
 	JSONText
 )
 
-// Use is one place in a template that reads a variable of the data.
+// Use is a reference to a template variable.
 type Use struct {
 	Name string
 	// Line is the line in the template, counted from 1.
 	Line int
 }
 
-// Error is what is wrong with a template, or with rendering it.
+// Error is a parsing or rendering error.
 type Error struct {
 	// Line is the line in the template, counted from 1.
 	Line    int
@@ -72,7 +70,7 @@ func (e *Error) Error() string { return e.Message }
 // Template is a parsed template. It is safe for concurrent use.
 type Template struct {
 	execute func(io.Writer, any) error
-	// plain is the template as a row of texts and variables, where it is no more.
+	// plain is set if the template only concatenates text and variables. See renderPlain.
 	plain  []piece
 	uses   []Use
 	names  []string
@@ -84,16 +82,15 @@ type Template struct {
 	marked bool
 }
 
-// name is the name under which the Go packages know a template; it shows in
-// their messages and is cut out of ours.
+// name is the template's name in text/template's errors, from which it is removed.
 const name = "t"
 
-// Parse reads a template. The error is an *Error.
+// Parse parses a template. The error is an *Error.
 func Parse(text string, form Form) (*Template, error) {
 	if !utf8.ValidString(text) {
 		return nil, &Error{Line: 1, Message: "the template is not valid UTF-8"}
 	}
-	parsed, err := texttemplate.New(name).Funcs(functions()).Parse(text)
+	parsed, err := texttemplate.New(name).Funcs(allFunctions()).Parse(text)
 	if err != nil {
 		return nil, parseError(err)
 	}
@@ -111,19 +108,19 @@ func Parse(text string, form Form) (*Template, error) {
 	}
 	var plain []piece
 	if form == Text || form == URL {
-		plain = pieces(parsed.Root) // before the walker adds its checks
+		plain = plainPieces(parsed.Root) // before the walker adds its checks
 	}
 	w := &walker{text: text, form: form}
-	w.list(parsed.Root, true)
+	w.walkList(parsed.Root, true)
 	if w.err != nil {
 		return nil, w.err
 	}
 	for i := range plain {
 		if plain[i].name != "" {
-			plain[i].place, w.places = w.places[0], w.places[1:]
+			plain[i].urlPart, w.urlParts = w.urlParts[0], w.urlParts[1:]
 		}
 	}
-	t := &Template{plain: plain, uses: w.uses, single: singleAction(parsed.Root), lines: w.newlines, formats: w.formats}
+	t := &Template{plain: plain, uses: w.uses, single: isSingleAction(parsed.Root), lines: w.newlines, formats: w.formats}
 	for _, u := range w.uses {
 		t.names = append(t.names, u.Name)
 	}
@@ -138,76 +135,75 @@ func Parse(text string, form Form) (*Template, error) {
 		if verbatim {
 			defer restoreText(w.saveText())
 		}
-		t.execute, err = w.escaped(parsed.Tree)
+		t.execute, err = w.escapeHTML(parsed.Tree)
 	}
 	return t, err
 }
 
-// escaped hands the tree to html/template and makes it escape now, so that a
-// page it cannot escape is found when it is loaded.
-func (w *walker) escaped(tree *parse.Tree) (func(io.Writer, any) error, error) {
-	page, err := htmltemplate.New(name).Funcs(functions()).AddParseTree(name, tree)
+// escapeHTML passes the tree to html/template and forces escaping, so that malformed HTML is
+// reported at load time. It returns the function that executes the template.
+func (w *walker) escapeHTML(tree *parse.Tree) (func(io.Writer, any) error, error) {
+	page, err := htmltemplate.New(name).Funcs(allFunctions()).AddParseTree(name, tree)
 	if err != nil {
 		return nil, parseError(err)
 	}
 	// Escaping happens before execution, which the empty budget stops at the first write.
 	var wrong *htmltemplate.Error
-	if err := page.Execute(&bounded{}, map[string]any{}); errors.As(err, &wrong) {
+	if err := page.Execute(&limitedWriter{}, map[string]any{}); errors.As(err, &wrong) {
 		if wrong.ErrorCode == htmltemplate.ErrEndContext {
 			return nil, &Error{Line: max(wrong.Line, 1), Message: "the HTML has an unclosed tag, attribute, comment, script or style"}
 		}
 		if wrong.Node != nil {
-			wrong.Line = w.line(wrong.Node)
+			wrong.Line = w.lineOf(wrong.Node)
 		}
 		return nil, &Error{Line: max(wrong.Line, 1), Message: wrong.Description}
 	}
-	keep(w.prints)
+	failOnUnsafeValues(w.prints)
 	return page.Execute, nil
 }
 
-// Uses returns every place that reads a variable, in the order of the text.
+// Uses returns the variable references in source order.
 func (t *Template) Uses() []Use { return t.uses }
 
 // Single reports whether the template is exactly one action and nothing else.
 func (t *Template) Single() bool { return t.single }
 
-// Lines returns the lines whose plain text has a line break.
+// Lines returns the line on which each piece of literal text with a line break starts.
 func (t *Template) Lines() []int { return t.lines }
 
-// Budget is what renderings may still use: bytes of output and steps. One that
-// is handed to several templates bounds them together.
+// Budget holds the remaining output bytes and steps. Templates that share a Budget are limited
+// together.
 type Budget struct{ bytes, steps int }
 
-// NewBudget returns a budget of MaxOutput bytes and the steps of one message.
+// NewBudget returns the budget for one message.
 func NewBudget() *Budget { return &Budget{bytes: MaxOutput, steps: maxSteps} }
 
-// Render gives the template's text over data, within a budget of its own.
+// Render executes the template with a new Budget.
 func (t *Template) Render(data map[string]any) (string, error) {
 	return t.RenderWithin(NewBudget(), data)
 }
 
-// RenderWithin gives the template's text over data and takes what it uses off
-// the budget. Of the data it sees the variables that it names. The error is an
-// *Error.
+// RenderWithin executes the template and deducts its cost from budget. It reads only the variables
+// that the template references. The error is an *Error.
 func (t *Template) RenderWithin(budget *Budget, data map[string]any) (string, error) {
 	return t.RenderFor(Locale{}, budget, data)
 }
 
 // RenderFor is like RenderWithin, but formats values for the given locale.
 func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any) (string, error) {
-	if s, ok := t.joined(budget, data); ok {
+	if s, ok := t.renderPlain(budget, data); ok {
 		return s, nil
 	}
 	seen := make(map[string]any, len(t.names))
-	convert := normal
+	convert := normalizeNumbers
 	if t.formats {
-		convert = exact
+		convert = normalizeExact
 		seen[formatterKey] = localize.New(locale.Recipient, locale.Text, locale.TimeZone)
 	}
 	for _, n := range t.names {
 		seen[n] = convert(data[n])
 	}
-	out := bounded{budget: *budget}
+	out := limitedWriter{budget: *budget}
 	err := t.execute(&out, seen)
 	*budget = out.budget
 	if err != nil {
@@ -225,15 +221,15 @@ func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any)
 	return s, nil
 }
 
-// piece is text as it is, or a variable to print.
+// piece is literal text, or the name of a variable to print.
 type piece struct {
 	text, name string
-	// place is the variable's within a URL.
-	place place
+	// urlPart is the variable's position within a URL, if any.
+	urlPart urlPart
 }
 
-// pieces returns nil for a template that does more than print variables.
-func pieces(l *parse.ListNode) []piece {
+// plainPieces returns nil for a template that does more than print variables.
+func plainPieces(l *parse.ListNode) []piece {
 	var all []piece
 	for _, n := range l.Nodes {
 		switch n := n.(type) {
@@ -255,10 +251,10 @@ func pieces(l *parse.ListNode) []piece {
 	return all
 }
 
-// joined gives what execute would where only strings are put in their places,
-// which is most of what there is and takes a tenth of the time. Whatever is out
-// of the ordinary is left to execute, which has the words for it.
-func (t *Template) joined(budget *Budget, data map[string]any) (string, bool) {
+// renderPlain is a fast path for the common template that only inserts strings, and takes a tenth
+// of the time of execute. It returns false in any other case, including every error, which execute
+// then reports.
+func (t *Template) renderPlain(budget *Budget, data map[string]any) (string, bool) {
 	if t.plain == nil {
 		return "", false
 	}
@@ -275,8 +271,8 @@ func (t *Template) joined(budget *Budget, data map[string]any) (string, bool) {
 			if !isString || !utf8.ValidString(s) {
 				return "", false
 			}
-			if p.place != noPlace {
-				s = asPart(p.place, s)
+			if p.urlPart != notInURL {
+				s = encodeURLPart(p.urlPart, s)
 			}
 		}
 		if len(b)+len(s) > budget.bytes {
@@ -302,14 +298,14 @@ var (
 	hiddenCalls = regexp.MustCompile(`^_`)
 )
 
-// bounded is where a template writes. Every turn of a loop writes at least
-// nothing (see walker), so counting writes bounds the loops as well.
-type bounded struct {
+// limitedWriter enforces a Budget. The walker adds an empty write to each loop iteration, so
+// counting writes also limits loops.
+type limitedWriter struct {
 	buf    bytes.Buffer
 	budget Budget
 }
 
-func (b *bounded) Write(p []byte) (int, error) {
+func (b *limitedWriter) Write(p []byte) (int, error) {
 	if b.budget.steps--; b.budget.steps < 0 {
 		return 0, errTooMany
 	}
@@ -327,25 +323,25 @@ func parseError(err error) *Error {
 	line, _ := strconv.Atoi(m[1])
 	message := m[2]
 	if at := startedAt.FindStringSubmatch(message); at != nil {
-		// Where it began says more than where the text ended.
+		// The start of an unclosed action is more useful than the end of the file.
 		line, _ = strconv.Atoi(at[1])
 		message = strings.Replace(message, at[0], "", 1)
 	}
 	if f := notDefined.FindStringSubmatch(message); f != nil {
-		message = notAllowed(f[1])
+		message = unknownFunctionMessage(f[1])
 	}
 	return &Error{Line: line, Message: message}
 }
 
-func notAllowed(function string) string {
+func unknownFunctionMessage(function string) string {
 	if function == "include" {
 		return `include works only in message templates, and takes only a quoted file name: {{include "footer.html"}}`
 	}
 	return fmt.Sprintf("unknown function %q; allowed: %s", function, strings.Join(Functions(), ", "))
 }
 
-// renderError turns what text/template says into one short line. It names
-// variables, never their values: the line goes back to the caller and into logs.
+// renderError shortens a text/template error to one line. The result names variables but never
+// their values, because it is logged and returned to API clients.
 func renderError(err error) *Error {
 	m := renderMsg.FindStringSubmatch(err.Error())
 	if m == nil {
@@ -357,13 +353,13 @@ func renderError(err error) *Error {
 		message = c[1]
 	}
 	if strings.HasPrefix(message, "range can't iterate over") {
-		message = "range requires a list" // the library's message goes on with the value
+		message = "range requires a list" // the original message includes the value
 	}
 	if strings.HasSuffix(message, "on zero Value") {
 		message = errNotSet.Error()
 	}
 	if !hiddenCalls.MatchString(m[2]) {
-		message = asWritten(m[2]) + ": " + message
+		message = restoreSource(m[2]) + ": " + message
 	}
 	return &Error{Line: line, Message: message}
 }

@@ -64,7 +64,7 @@ func TestRender(t *testing.T) {
 			if err != nil {
 				t.Fatalf("Parse: %v", err)
 			}
-			// Twice: the first rendering leaves nothing behind.
+			// Rendering must not change the template's state.
 			for range 2 {
 				got, err := tmpl.Render(data)
 				if err != nil || got != tt.want {
@@ -75,7 +75,7 @@ func TestRender(t *testing.T) {
 	}
 }
 
-func TestParse_Refused(t *testing.T) {
+func TestParse_Errors(t *testing.T) {
 	t.Parallel()
 	const allowed = "allowed: and, date, default, eq, ge, gt, index, join, json, le, len, lower, lt, money, ne, not, number, or, plural, printf, rawurl, slice, time, trim, truncate, upper, urlquery"
 	tests := []struct {
@@ -114,7 +114,7 @@ func TestParse_Refused(t *testing.T) {
 	}
 }
 
-func TestRender_Fails(t *testing.T) {
+func TestRender_Errors(t *testing.T) {
 	t.Parallel()
 	data := map[string]any{"x": "x", "list": []any{1.0, 2.0}, "obj": map[string]any{"a": 1.0}, "é": "é", "n": 1e12, "fmt": "%9999d", "app": "myapp://open"}
 	const unsafe = " is unsafe in this HTML context: a variable can only supply the URL schemes http, https and mailto, " +
@@ -182,7 +182,7 @@ func TestUses(t *testing.T) {
 	}
 }
 
-func TestRender_SeesOnlyWhatItNames(t *testing.T) {
+func TestRender_ReadsOnlyReferencedVariables(t *testing.T) {
 	t.Parallel()
 	tmpl, err := pure.Parse("{{range .list}}{{.}}{{end}}", pure.Text)
 	if err != nil {
@@ -197,9 +197,8 @@ func TestRender_SeesOnlyWhatItNames(t *testing.T) {
 	}
 }
 
-// A template that only puts strings in their places is not executed, which must
-// not show: not in the text, not in what is refused and not in what is used up.
-func TestRender_PlainAsExecuted(t *testing.T) {
+// The fast path for plain templates has the same output, errors and cost as normal execution.
+func TestRender_FastPathMatchesExecution(t *testing.T) {
 	t.Parallel()
 	const executes = "{{if false}}{{end}}"
 	for _, template := range []string{"", "text", "{{.s}}", "a {{.s}} b {{.t}}{{.s}}", "a{{- .s -}} b", "{{.n}} {{.s}}", "{{.absent}}", "{{.s}}{{.list}}", "{{.s.x}}", "{{.bad}}", "{{/* c */}}{{.s}}", "{{.long}}{{.long}}"} {

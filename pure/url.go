@@ -9,42 +9,43 @@ import (
 	"text/template/parse"
 )
 
-// A value within a URL stays in its place: an & in it adds no parameter to the query, and
-// a # ends no path. The walker finds the places by the text before them. What stands at
-// the beginning is a URL itself, or its scheme and host, and is left as it is.
+// Values within a URL are percent-encoded, so that an & cannot add a query parameter and a #
+// cannot end the path. The preceding text determines which part of the URL a value is in. A value
+// at the start is a URL itself, or its scheme and host, and is not encoded.
 //
-// Templates were written before this was so. What worked in them goes on to: a path of
-// several steps, also with a query behind it; a whole query; and what the caller encoded.
+// For compatibility with older templates, a value can still be a path with several segments and a
+// query, a whole query, or text that the caller has already encoded.
 
-// The functions that say themselves how a value stands in a URL.
+// Template functions for URLs. queryFunc and rawFunc turn off automatic encoding.
 const (
 	queryFunc = "urlquery"
 	rawFunc   = "rawurl"
-	// partFunc is what the walker adds to an action within a URL.
+	// partFunc is appended by the walker to each action within a URL.
 	partFunc = "_url"
 )
 
-// beginsURL is where a URL begins within text. Of those without a host only some are
-// written into messages.
+// beginsURL matches the start of a URL in text. Of the schemes without a host, it matches only
+// those that are common in messages.
 var beginsURL = regexp.MustCompile(`(?i)[a-z][a-z0-9+.-]*://|\b(?:mailto|sms|tel):`)
 
-// value stands for one in the text before an action. Followed by ?name= it is a URL.
-const value = "\x00"
+// valueMark represents an action's output in scanned text. If ?name= follows, the output is taken
+// to be a URL.
+const valueMark = "\x00"
 
-var valueWithQuery = regexp.MustCompile(value + `[^?#]*\?[A-Za-z0-9_.~-]+=`)
+var valueWithQuery = regexp.MustCompile(valueMark + `[^?#]*\?[A-Za-z0-9_.~-]+=`)
 
-// endsURL are the characters after which text is of no URL any more.
+// endsURL lists the characters that end a URL in text.
 const endsURL = " \t\r\n\"'`<>"
 
-// scene is what stands before an action.
-type scene struct {
-	// word is the text since the last character of endsURL, with each value as value.
+// textContext summarizes the template text that precedes an action.
+type textContext struct {
+	// word is the text since the last character of endsURL, with valueMark for each action.
 	word string
-	// inTag says that it is an HTML tag's.
+	// inTag is true inside an HTML tag.
 	inTag bool
 }
 
-func (s *scene) text(text string) {
+func (s *textContext) addText(text string) {
 	if i := strings.LastIndexAny(text, endsURL); i >= 0 {
 		s.word = text[i+1:]
 	} else {
@@ -55,22 +56,22 @@ func (s *scene) text(text string) {
 	}
 }
 
-func (s *scene) value() { s.word += value }
+func (s *textContext) addValue() { s.word += valueMark }
 
-// place is where within a URL a value stands.
-type place string
+// urlPart is the part of a URL in which a value is printed.
+type urlPart string
 
 const (
-	noPlace place = ""
-	inHost  place = "host"
-	inPath  place = "path"
-	inQuery place = "query" // a parameter, or behind the #
-	asQuery place = "all"   // where a parameter's name would begin: it brings its own
+	notInURL urlPart = ""
+	inHost   urlPart = "host"
+	inPath   urlPart = "path"
+	inQuery  urlPart = "query" // a parameter's value, or the fragment
+	asQuery  urlPart = "all"   // the position of a parameter's name, so the value supplies whole parameters
 )
 
-// inURL says where within a URL a value stands that began before it; next is the text
-// behind the value.
-func (s *scene) inURL(form Form, next string) place {
+// currentURLPart returns the part of a URL that the next value is in. next is the text after the
+// value.
+func (s *textContext) currentURLPart(form Form, next string) urlPart {
 	word := s.word
 	if form != URL {
 		at := beginsURL.FindStringIndex(word)
@@ -78,7 +79,7 @@ func (s *scene) inURL(form Form, next string) place {
 			at = valueWithQuery.FindStringIndex(word)
 		}
 		if at == nil {
-			return noPlace
+			return notInURL
 		}
 		word = word[at[0]:]
 	}
@@ -89,15 +90,15 @@ func (s *scene) inURL(form Form, next string) place {
 	behind := strings.LastIndexAny(rest, "?#")
 	switch {
 	case !strings.ContainsAny(rest, "/?#"):
-		// A part of the host's name, unless it is the host.
+		// Encode a value that is part of a host name, but not one that is the whole host.
 		if hasHost && (rest != "" || continuesHost.MatchString(next)) {
 			return inHost
 		}
-		return noPlace
+		return notInURL
 	case behind < 0:
 		return inPath
 	case form == HTML && s.inTag:
-		return noPlace // html/template sees to queries itself, and would encode them a second time
+		return notInURL // html/template already encodes queries
 	case rest[behind] == '?' && strings.HasSuffix(rest, "?") || strings.HasSuffix(rest, "&"):
 		return asQuery
 	default:
@@ -107,26 +108,26 @@ func (s *scene) inURL(form Form, next string) place {
 
 var continuesHost = regexp.MustCompile(`^[A-Za-z0-9.:-]`)
 
-// place notes whether an action stands within a URL, and encodes what it prints there.
-func (w *walker) place(n *parse.ActionNode, next string) {
+// encodeIfInURL records the URL part of an action, and makes the action encode its output.
+func (w *walker) encodeIfInURL(n *parse.ActionNode, next string) {
 	if len(n.Pipe.Decl) > 0 {
 		return
 	}
-	at := noPlace
-	if w.form != JSON && !saysHow(n.Pipe) {
-		at = w.scene.inURL(w.form, next)
+	at := notInURL
+	if w.form != JSON && !hasExplicitEncoding(n.Pipe) {
+		at = w.context.currentURLPart(w.form, next)
 	}
-	if at != noPlace {
-		n.Pipe.Cmds = append(n.Pipe.Cmds, command(partFunc, string(at), n.Pos))
+	if at != notInURL {
+		n.Pipe.Cmds = append(n.Pipe.Cmds, newCommand(partFunc, string(at), n.Pos))
 	}
-	w.places = append(w.places, at)
-	w.scene.value()
+	w.urlParts = append(w.urlParts, at)
+	w.context.addValue()
 }
 
-// saysHow reports whether the last function of a pipeline is one for URLs.
-func saysHow(p *parse.PipeNode) bool {
+// hasExplicitEncoding reports whether a pipeline ends with urlquery or rawurl.
+func hasExplicitEncoding(p *parse.PipeNode) bool {
 	last := p.Cmds[len(p.Cmds)-1]
-	if len(p.Cmds) > 1 && isPrint(last) { // ours stands behind the author's
+	if len(p.Cmds) > 1 && isPrint(last) { // skip the command that the walker appended
 		last = p.Cmds[len(p.Cmds)-2]
 	}
 	f, ok := last.Args[0].(*parse.IdentifierNode)
@@ -138,28 +139,28 @@ func isPrint(c *parse.CommandNode) bool {
 	return ok && f.Ident == printFunc
 }
 
-// asPart encodes what would have a meaning of its own at a place in a URL. What is
-// encoded already stays: %C3%BC is not encoded a second time.
-func asPart(at place, s string) string {
+// encodeURLPart percent-encodes the characters that are reserved in the given part. Existing
+// escapes such as %C3%BC are kept.
+func encodeURLPart(at urlPart, s string) string {
 	path, query := s, ""
 	if begins := ownQuery.FindStringIndex(s); begins != nil && at == inPath {
 		path, query = s[:begins[0]], s[begins[0]:]
 	}
-	return encode(path, stay[at]) + encode(query, stay[asQuery]+"?")
+	return percentEncode(path, unescapedIn[at]) + percentEncode(query, unescapedIn[asQuery]+"?")
 }
 
-// ownQuery is where the query of a path begins that brings one.
+// ownQuery matches the start of a query within a path value.
 var ownQuery = regexp.MustCompile(`\?[A-Za-z0-9_.~-]+=`)
 
-// stay are the characters that mean at a place what they say.
-var stay = map[place]string{inHost: "", inPath: "/:@!$&'()*+,;=", inQuery: "", asQuery: "/:@!$&'()*+,;="}
+// unescapedIn lists the punctuation that each part allows, besides the unreserved characters.
+var unescapedIn = map[urlPart]string{inHost: "", inPath: "/:@!$&'()*+,;=", inQuery: "", asQuery: "/:@!$&'()*+,;="}
 
-func encode(s, stays string) string {
+func percentEncode(s, stays string) string {
 	var b strings.Builder
 	for i := range len(s) {
 		c := s[i]
 		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', strings.IndexByte("-._~"+stays, c) >= 0, c == '%' && encoded(s[i:]):
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', strings.IndexByte("-._~"+stays, c) >= 0, c == '%' && hasEscapePrefix(s[i:]):
 			b.WriteByte(c)
 		default:
 			fmt.Fprintf(&b, "%%%02X", c)
@@ -168,10 +169,10 @@ func encode(s, stays string) string {
 	return b.String()
 }
 
-// encoded reports whether s begins with a character that was encoded because it had to be.
-func encoded(s string) bool {
+// hasEscapePrefix reports whether s starts with the escape of a character that requires one.
+func hasEscapePrefix(s string) bool {
 	c, err := url.PathUnescape(s[:min(3, len(s))])
 	return err == nil && len(c) == 1 && url.QueryEscape(c) != c
 }
 
-func asIs(s string) string { return s }
+func identity(s string) string { return s }

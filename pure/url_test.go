@@ -7,23 +7,22 @@ import (
 	"github.com/notifier/notifier/pure"
 )
 
-// A value stands in its place in a URL, wherever a template has one, and in text around
-// it as it was typed.
+// A value is encoded within a URL, and unchanged in the surrounding text.
 func TestRender_ValuesInURLs(t *testing.T) {
 	t.Parallel()
-	const said = `A/1 ?2&y#é"`
+	const raw = `A/1 ?2&y#é"`
 	const part = "A%2F1%20%3F2%26y%23%C3%A9%22"
 	const step = "A/1%20%3F2&y%23%C3%A9%22"
-	const lower = "A%2f1%20%3f2%26y%23%c3%a9%22" // html/template's hand
-	data := map[string]any{"v": said, "n": int64(7), "link": "https://x.example/a?b=c&d", "host": "h.example:8080", "evil": "evil.example/", "path": "a/b?c=d&e", "done": "M%C3%BCller 100%"}
+	const lower = "A%2f1%20%3f2%26y%23%c3%a9%22" // html/template uses lowercase escapes
+	data := map[string]any{"v": raw, "n": int64(7), "link": "https://x.example/a?b=c&d", "host": "h.example:8080", "evil": "evil.example/", "path": "a/b?c=d&e", "done": "M%C3%BCller 100%"}
 	for _, tt := range []struct {
 		form           pure.Form
 		template, want string
 	}{
-		{pure.Text, "See https://shop.example/{{.v}}, {{.v}}", "See https://shop.example/" + step + ", " + said},
+		{pure.Text, "See https://shop.example/{{.v}}, {{.v}}", "See https://shop.example/" + step + ", " + raw},
 		{pure.Text, "https://shop.example/o?id={{.v}}&n={{.n}}#{{.v}}", "https://shop.example/o?id=" + part + "&n=7#" + part},
 		{pure.Text, "{{if .n}}https://shop.example/{{end}}{{.v | upper}}", "https://shop.example/A/1%20%3F2&Y%23%C3%89%22"},
-		{pure.Text, "{{.link}} {{.link}}/{{.v}}", "https://x.example/a?b=c&d https://x.example/a?b=c&d/" + said},
+		{pure.Text, "{{.link}} {{.link}}/{{.v}}", "https://x.example/a?b=c&d https://x.example/a?b=c&d/" + raw},
 		{pure.Text, "Go to {{.host}}/o?id={{.v}}&n={{.v}}", "Go to h.example:8080/o?id=" + part + "&n=" + part},
 		{pure.Text, "https://{{.host}}/{{.n}} https://{{.host}}", "https://h.example:8080/7 https://h.example:8080"},
 		{pure.Text, "https://{{.evil}}.shop.example/", "https://evil.example%2F.shop.example/"},
@@ -31,11 +30,11 @@ func TestRender_ValuesInURLs(t *testing.T) {
 		{pure.Text, "myapp://orders/{{.v}}", "myapp://orders/" + step},
 		{pure.Text, "mailto:help@shop.example?subject={{.v}} tel:{{.n}}", "mailto:help@shop.example?subject=" + part + " tel:7"},
 		{pure.Text, "https://shop.example/{{.v | urlquery}}", "https://shop.example/" + strings.ReplaceAll(part, "%20", "+")},
-		{pure.Text, "https://shop.example/{{rawurl .v}}", "https://shop.example/" + said},
-		// What callers did before values were encoded.
+		{pure.Text, "https://shop.example/{{rawurl .v}}", "https://shop.example/" + raw},
+		// Values that worked before automatic encoding was added.
 		{pure.Text, "https://shop.example/{{.path}} https://shop.example/?{{.path}}", "https://shop.example/a/b?c=d&e https://shop.example/?a/b%3Fc=d&e"},
 		{pure.Text, "https://shop.example/{{.done}}?q={{.done}}", "https://shop.example/M%C3%BCller%20100%25?q=M%C3%BCller%20100%25"},
-		{pure.Text, "Prices: {{.v}}/{{.v}}?", "Prices: " + said + "/" + said + "?"},
+		{pure.Text, "Prices: {{.v}}/{{.v}}?", "Prices: " + raw + "/" + raw + "?"},
 		{pure.URL, "/orders/{{.v}}", "/orders/" + step},
 		{pure.URL, "{{.link}}", "https://x.example/a?b=c&d"},
 		{pure.URL, "{{.host}}/{{.v}}", "h.example:8080/" + step},

@@ -8,35 +8,31 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Document is a file that was read: it knows the line of each field.
+// Document is a decoded file. It records the line of each field.
 type Document struct {
 	file string
 	// root is nil when the file has no content.
 	root *yaml.Node
-	// unread are the values that were reported and not read. A pointer, since a Document
-	// can be compared.
+	// unread holds the values that failed to decode. It is a pointer to keep Document comparable.
 	unread *map[*yaml.Node]bool
-	// unknown has each mapping with a field that is unknown, and which fields those
-	// were probably meant to be.
+	// unknown maps each mapping with unknown fields to the names that were probably intended.
 	unknown *map[*yaml.Node][]string
 }
 
-// File is the name under which the document was read.
+// File returns the file name that was passed to Decode.
 func (d *Document) File() string { return d.file }
 
-// Empty reports whether nothing could be read: the file has no content, or is
-// not YAML.
+// Empty reports whether the file has no content or is not valid YAML.
 func (d *Document) Empty() bool { return d.root == nil }
 
-// Has reports whether the field at path was written, with whatever value.
+// Has reports whether the field at path is present, with any value.
 func (d *Document) Has(path ...any) bool {
-	_, depth := d.find(path)
+	_, depth := d.findPath(path)
 	return depth == len(path)
 }
 
-// Unread reports whether the field at path, or one that holds it, was written in a
-// way that could not be read, its name misspelt included. Decode has said so, and
-// what the field has now is nobody's word.
+// Unread reports whether the field at path, or one of its parents, failed to decode or has a
+// misspelled name. Decode has already reported the error, and the field's value is meaningless.
 func (d *Document) Unread(path ...any) bool {
 	if d.root == nil {
 		return false
@@ -46,7 +42,7 @@ func (d *Document) Unread(path ...any) bool {
 		if unread[n] {
 			break
 		}
-		_, next := child(n, step)
+		_, next := childNode(n, step)
 		if next == nil {
 			return slices.Contains((*d.unknown)[n], fmt.Sprint(step))
 		}
@@ -71,41 +67,40 @@ func (d *Document) IsNull(path ...any) bool {
 func (d *Document) nodeAt(path []any) *yaml.Node {
 	n := d.root
 	for i := 0; i < len(path) && n != nil; i++ {
-		_, n = child(n, path[i])
+		_, n = childNode(n, path[i])
 	}
 	return n
 }
 
-// Line is the line of the field at path, or of the nearest parent that was
-// written; 1 when there is none.
+// Line returns the line of the field at path, or of its nearest parent that is present. It returns
+// 1 for an empty document.
 func (d *Document) Line(path ...any) int {
-	line, _ := d.find(path)
+	line, _ := d.findPath(path)
 	return line
 }
 
-// Problem is a problem with the field at path: its line is that of the field,
-// or of the nearest parent that was written.
+// Problem returns an error located at Line(path).
 func (d *Document) Problem(path []any, format string, args ...any) Problem {
 	return Problem{File: d.file, Line: d.Line(path...), Message: fmt.Sprintf(format, args...)}
 }
 
-// Warning is Problem for what is allowed and probably not meant.
+// Warning is like Problem but returns a warning.
 func (d *Document) Warning(path []any, format string, args ...any) Problem {
 	p := d.Problem(path, format, args...)
 	p.Warning = true
 	return p
 }
 
-// find follows path as far as it was written and returns the line there and
-// how many steps were found.
-func (d *Document) find(path []any) (line, depth int) {
+// findPath follows path as far as the document has it, and returns the last line and the number of
+// steps found.
+func (d *Document) findPath(path []any) (line, depth int) {
 	if d.root == nil {
 		return 1, 0
 	}
 	n := d.root
 	line = n.Line
 	for _, step := range path {
-		at, next := child(n, step)
+		at, next := childNode(n, step)
 		if next == nil {
 			return line, depth
 		}
@@ -115,9 +110,9 @@ func (d *Document) find(path []any) (line, depth int) {
 	return line, depth
 }
 
-// child returns the node under a key or index, and the line a reader looks at:
-// the key's, because a value may begin further down.
-func child(n *yaml.Node, step any) (line int, found *yaml.Node) {
+// childNode returns the node under a key or index, and its line. For a key that is the key's line,
+// because the value may start further down.
+func childNode(n *yaml.Node, step any) (line int, found *yaml.Node) {
 	switch step := step.(type) {
 	case string:
 		if n.Kind != yaml.MappingNode {
@@ -136,7 +131,7 @@ func child(n *yaml.Node, step any) (line int, found *yaml.Node) {
 	return 0, nil
 }
 
-// Path writes a path as people do: channels[0].template.
+// Path formats a field path, such as channels[0].template.
 func Path(path ...any) string {
 	var b strings.Builder
 	for _, step := range path {

@@ -17,7 +17,7 @@ type Duration time.Duration
 func (d *Duration) UnmarshalYAML(n *yaml.Node) error {
 	v, err := timestamp.ParseDuration(n.Value)
 	if n.Kind != yaml.ScalarNode || err != nil || n.ShortTag() == tagInt && n.Value != "0" {
-		return fmt.Errorf(`%s is not a duration; write a number with its unit, such as "20s", "12m", "24h" or "7d"`, describe(n))
+		return fmt.Errorf(`%s is not a duration; write a number with its unit, such as "20s", "12m", "24h" or "7d"`, describeNode(n))
 	}
 	*d = Duration(v)
 	return nil

@@ -64,7 +64,7 @@ any: {list: [1, 2.5, x, null, true, 2026-01-01]}
 	}
 	want := sample{
 		Shared: Shared{"https://example.com"}, Name: "x", Count: 1000, Factor: 2, On: true, Wait: 90 * time.Minute, Wait2: strictyaml.Duration(168*time.Hour + 20*time.Second),
-		// What is not written stays: one file is laid over another.
+		// Omitted fields keep their previous values.
 		Words: []string{"a", "1"}, Nested: nested{A: "y", B: 7}, Maybe: &nested{B: 2},
 		ByName: map[string]nested{"one": {A: "z"}, "two": {}},
 		Any:    map[string]any{"list": []any{int64(1), 2.5, "x", nil, true, "2026-01-01"}},

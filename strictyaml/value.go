@@ -17,72 +17,72 @@ var (
 	unmarshalerType = reflect.TypeFor[yaml.Unmarshaler]()
 )
 
-// value decodes a node into v by v's type.
-func (d *decoder) value(n *yaml.Node, v reflect.Value, path []any) {
+// decodeValue decodes n into v according to v's type.
+func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, path []any) {
 	if n.Kind == yaml.AliasNode {
-		d.unread[n] = true // reported by refuse
+		d.unread[n] = true // reported by rejectUnsupported
 		return
 	}
-	if d.special(n, v, path) {
+	if d.decodeCustom(n, v, path) {
 		return
 	}
-	if why := slipped(n, v); why != "" {
-		d.add(n, path, "%s", why)
+	if why := diagnoseScalar(n, v); why != "" {
+		d.addError(n, path, "%s", why)
 		return
 	}
 	switch v.Kind() {
 	case reflect.Pointer:
-		// A scalar without a value is a slip, and is reported below.
+		// Null leaves a pointer unchanged, except that Text and Tree handle it themselves.
 		if e := v.Type().Elem(); isNull(n) && e != textType && e != treeType {
 			return
 		}
 		if v.IsNil() {
 			v.Set(reflect.New(v.Type().Elem()))
 		}
-		d.value(n, v.Elem(), path)
+		d.decodeValue(n, v.Elem(), path)
 	case reflect.Struct:
-		if d.is(n, yaml.MappingNode, path, "a mapping of fields") {
-			d.structure(n, v, path)
+		if d.expectKind(n, yaml.MappingNode, path, "a mapping of fields") {
+			d.decodeStruct(n, v, path)
 		}
 	case reflect.Map:
 		if n.Kind == yaml.SequenceNode && len(n.Content) == 0 {
-			return // [] says as plainly as {} that there is nothing
+			return // accept [] as an empty mapping
 		}
-		if d.is(n, yaml.MappingNode, path, "a mapping") {
-			d.mapping(n, v, path)
+		if d.expectKind(n, yaml.MappingNode, path, "a mapping") {
+			d.decodeMap(n, v, path)
 		}
 	case reflect.Slice:
-		if d.is(n, yaml.SequenceNode, path, "a list, such as [a, b]") {
-			d.list(n, v, path)
+		if d.expectKind(n, yaml.SequenceNode, path, "a list, such as [a, b]") {
+			d.decodeList(n, v, path)
 		}
 	case reflect.Interface:
-		if got := plain(d.tree(n, path)); got != nil {
+		if got := stripPositions(d.decodeTree(n, path)); got != nil {
 			v.Set(reflect.ValueOf(got))
 		}
 	default:
-		d.scalar(n, v, path)
+		d.decodeScalar(n, v, path)
 	}
 }
 
-// special decodes the types that read a node in their own way.
-func (d *decoder) special(n *yaml.Node, v reflect.Value, path []any) bool {
+// decodeCustom decodes the types that have their own rules, and reports whether v is one of them.
+func (d *decoder) decodeCustom(n *yaml.Node, v reflect.Value, path []any) bool {
 	switch {
 	case v.Type() == durationType:
 		var duration Duration
 		if err := duration.UnmarshalYAML(n); err != nil {
-			d.add(n, path, "%v", err)
+			d.addError(n, path, "%v", err)
 			return true
 		}
 		v.SetInt(int64(duration))
 	case v.Type() == textType:
-		if d.isString(n, path) {
+		if d.expectString(n, path) {
 			v.Set(reflect.ValueOf(newText(n)))
 		}
 	case v.Type() == treeType:
-		v.Set(reflect.ValueOf(Tree{Root: d.tree(n, path)}))
+		v.Set(reflect.ValueOf(Tree{Root: d.decodeTree(n, path)}))
 	case reflect.PointerTo(v.Type()).Implements(unmarshalerType):
 		if err := v.Addr().Interface().(yaml.Unmarshaler).UnmarshalYAML(n); err != nil {
-			d.add(n, path, "%v", err)
+			d.addError(n, path, "%v", err)
 		}
 	default:
 		return false
@@ -90,43 +90,44 @@ func (d *decoder) special(n *yaml.Node, v reflect.Value, path []any) bool {
 	return true
 }
 
-// is reports whether the node has the kind, or is empty, which leaves v as it is.
-func (d *decoder) is(n *yaml.Node, kind yaml.Kind, path []any, want string) bool {
+// expectKind reports whether n has the given kind. Otherwise it records an error, unless n is
+// null.
+func (d *decoder) expectKind(n *yaml.Node, kind yaml.Kind, path []any, want string) bool {
 	if n.Kind == kind {
 		return true
 	}
 	if !isNull(n) {
-		d.add(n, path, "%s is not %s", describe(n), want)
+		d.addError(n, path, "%s is not %s", describeNode(n), want)
 	}
 	return false
 }
 
-func (d *decoder) structure(n *yaml.Node, v reflect.Value, path []any) {
-	byName, names := fields(v)
+func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value, path []any) {
+	byName, names := structFields(v)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k := n.Content[i]
 		if k.Kind != yaml.ScalarNode || k.ShortTag() == tagMerge {
-			continue // reported by refuse
+			continue // reported by rejectUnsupported
 		}
 		f, known := byName[k.Value]
-		if _, why := slip(k.Value + ":"); !known && why != "" {
-			d.add(k, path, "%s", why)
+		if _, why := diagnoseLine(k.Value + ":"); !known && why != "" {
+			d.addError(k, path, "%s", why)
 			continue
 		}
 		if !known {
-			d.add(k, path, "unknown field %q; allowed: %s", k.Value, strings.Join(names, ", "))
-			d.unknown[n] = append(d.unknown[n], meant(k.Value, names))
+			d.addError(k, path, "unknown field %q; allowed: %s", k.Value, strings.Join(names, ", "))
+			d.unknown[n] = append(d.unknown[n], intendedField(k.Value, names))
 			continue
 		}
-		if !ignoredEmpty(n.Content[i+1], v.Type(), k.Value) {
-			d.value(n.Content[i+1], f, join(path, k.Value))
+		if !isIgnoredEmpty(n.Content[i+1], v.Type(), k.Value) {
+			d.decodeValue(n.Content[i+1], f, appendPath(path, k.Value))
 		}
 	}
 }
 
-// ignoredEmpty reports whether n is null, "", [] or {} and the named field of t has the tag
+// isIgnoredEmpty reports whether n is null, "", [] or {} and the named field of t has the tag
 // empty:"ignore", which treats these values as omitted. For a pointer, {} is still decoded.
-func ignoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
+func isIgnoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
 	if n.Value != "" && !isNull(n) || len(n.Content) > 0 {
 		return false
 	}
@@ -138,145 +139,146 @@ func ignoredEmpty(n *yaml.Node, t reflect.Type, name string) bool {
 	return false
 }
 
-func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path []any) {
+func (d *decoder) decodeMap(n *yaml.Node, v reflect.Value, path []any) {
 	made := reflect.MakeMapWithSize(v.Type(), len(n.Content)/2)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k := n.Content[i]
 		if k.Kind != yaml.ScalarNode || k.ShortTag() == tagMerge {
 			continue
 		}
-		if found := special(k.Value); found != "" {
-			d.warn(k, path, "the key %q contains %s; remove it", k.Value, found)
+		if found := describeInvisible(k.Value); found != "" {
+			d.addWarning(k, path, "the key %q contains %s; remove it", k.Value, found)
 		}
 		e := reflect.New(v.Type().Elem()).Elem()
-		d.value(n.Content[i+1], e, join(path, k.Value))
+		d.decodeValue(n.Content[i+1], e, appendPath(path, k.Value))
 		made.SetMapIndex(reflect.ValueOf(k.Value).Convert(v.Type().Key()), e)
 	}
 	v.Set(made)
 }
 
-func (d *decoder) list(n *yaml.Node, v reflect.Value, path []any) {
+func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, path []any) {
 	made := reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content))
 	for i, c := range n.Content {
-		d.value(c, made.Index(i), join(path, i))
+		d.decodeValue(c, made.Index(i), appendPath(path, i))
 	}
 	v.Set(made)
 }
 
-// scalar decodes strings, booleans and numbers. Nothing is converted: an
-// account named 0123 that YAML takes for a number must be quoted.
-func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path []any) {
+// decodeScalar decodes strings, booleans and numbers. It never converts between them, so an
+// account named 0123 must be quoted.
+func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, path []any) {
 	switch v.Kind() {
 	case reflect.String:
-		if d.isString(n, path) {
+		if d.expectString(n, path) {
 			v.SetString(n.Value)
-			if found := special(ends(n.Value)); found != "" {
-				d.warn(n, path, "%q begins or ends with %s; remove it", short(n.Value), found)
+			if found := describeInvisible(firstAndLast(n.Value)); found != "" {
+				d.addWarning(n, path, "%q begins or ends with %s; remove it", abbreviate(n.Value), found)
 			}
 		}
 		return
 	case reflect.Bool:
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != tagBool {
-			d.misfit(n, path, "a boolean; allowed: true, false", tagBool)
+			d.reportWrongType(n, path, "a boolean; allowed: true, false", tagBool)
 			return
 		}
 	case reflect.Float32, reflect.Float64:
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != tagInt && n.ShortTag() != tagFloat {
-			d.misfit(n, path, "a number", tagInt, tagFloat)
+			d.reportWrongType(n, path, "a number", tagInt, tagFloat)
 			return
 		}
 	default:
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != tagInt {
-			d.misfit(n, path, "a whole number", tagInt)
+			d.reportWrongType(n, path, "a whole number", tagInt)
 			return
 		}
 	}
 	if err := n.Decode(v.Addr().Interface()); err != nil {
-		d.add(n, path, "%s is out of range", n.Value)
+		d.addError(n, path, "%s is out of range", n.Value)
 		return
 	}
 	if v.CanFloat() && (math.IsNaN(v.Float()) || math.IsInf(v.Float(), 0)) {
-		d.add(n, path, "%s is not a number", n.Value)
+		d.addError(n, path, "%s is not a number", n.Value)
 		v.SetFloat(0)
 		return
 	}
 	if v.Kind() != reflect.Bool {
-		d.mindVersion(n, v, path)
+		d.warnAmbiguousNumber(n, v, path)
 	}
 }
 
-// isString reports whether the node is a string. A date is one: JSON has no dates.
-func (d *decoder) isString(n *yaml.Node, path []any) bool {
+// expectString reports whether n is a string, and records an error if not. A date counts as a
+// string, as in JSON.
+func (d *decoder) expectString(n *yaml.Node, path []any) bool {
 	switch {
 	case n.Kind == yaml.ScalarNode && (n.ShortTag() == tagStr || n.ShortTag() == tagTimestamp):
 		return true
 	case isNull(n):
-		d.add(n, path, "has no value; provide a string or remove the field")
+		d.addError(n, path, "has no value; provide a string or remove the field")
 	case n.Kind == yaml.ScalarNode:
-		d.add(n, path, "%s is %s, not a string; put it in quotes", n.Value, kindOf(n))
+		d.addError(n, path, "%s is %s, not a string; put it in quotes", n.Value, describeType(n))
 	default:
-		d.add(n, path, "%s is not a string", describe(n))
+		d.addError(n, path, "%s is not a string", describeNode(n))
 	}
 	return false
 }
 
-// tree decodes a node of any shape.
-func (d *decoder) tree(n *yaml.Node, path []any) any {
+// decodeTree decodes a node of any type.
+func (d *decoder) decodeTree(n *yaml.Node, path []any) any {
 	switch n.Kind {
 	case yaml.MappingNode:
 		made := make(map[string]any, len(n.Content)/2)
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			if k := n.Content[i]; k.Kind == yaml.ScalarNode {
-				made[k.Value] = d.tree(n.Content[i+1], join(path, k.Value))
+				made[k.Value] = d.decodeTree(n.Content[i+1], appendPath(path, k.Value))
 			}
 		}
 		return made
 	case yaml.SequenceNode:
 		made := make([]any, len(n.Content))
 		for i, c := range n.Content {
-			made[i] = d.tree(c, join(path, i))
+			made[i] = d.decodeTree(c, appendPath(path, i))
 		}
 		return made
 	case yaml.ScalarNode:
-		return d.leaf(n, path)
+		return d.decodeLeaf(n, path)
 	default:
 		return nil
 	}
 }
 
-func (d *decoder) leaf(n *yaml.Node, path []any) any {
+func (d *decoder) decodeLeaf(n *yaml.Node, path []any) any {
 	switch n.ShortTag() {
 	case tagNull:
 		return nil
 	case tagBool:
 		var b bool
-		d.scalar(n, reflect.ValueOf(&b).Elem(), path)
+		d.decodeScalar(n, reflect.ValueOf(&b).Elem(), path)
 		return b
 	case tagInt:
 		var i int64
-		d.scalar(n, reflect.ValueOf(&i).Elem(), path)
+		d.decodeScalar(n, reflect.ValueOf(&i).Elem(), path)
 		return i
 	case tagFloat:
 		var f float64
-		d.scalar(n, reflect.ValueOf(&f).Elem(), path)
+		d.decodeScalar(n, reflect.ValueOf(&f).Elem(), path)
 		return f
 	default:
 		return newText(n)
 	}
 }
 
-// plain is a tree without the places of its strings.
-func plain(v any) any {
+// stripPositions replaces each Text in a tree with its string.
+func stripPositions(v any) any {
 	switch v := v.(type) {
 	case Text:
 		return v.Value
 	case []any:
 		for i := range v {
-			v[i] = plain(v[i])
+			v[i] = stripPositions(v[i])
 		}
 	case map[string]any:
 		for k := range v {
-			v[k] = plain(v[k])
+			v[k] = stripPositions(v[k])
 		}
 	}
 	return v
@@ -284,8 +286,8 @@ func plain(v any) any {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == tagNull }
 
-// describe names a node's value in a message.
-func describe(n *yaml.Node) string {
+// describeNode describes a node's value for an error message.
+func describeNode(n *yaml.Node) string {
 	switch {
 	case n.Kind == yaml.MappingNode:
 		return "a mapping"
@@ -294,20 +296,20 @@ func describe(n *yaml.Node) string {
 	case isNull(n):
 		return "no value"
 	case n.ShortTag() == tagStr:
-		return fmt.Sprintf("%q", short(n.Value))
+		return fmt.Sprintf("%q", abbreviate(n.Value))
 	default:
-		return short(n.Value)
+		return abbreviate(n.Value)
 	}
 }
 
-func short(s string) string {
+func abbreviate(s string) string {
 	if r := []rune(s); len(r) > 40 {
 		return string(r[:40]) + "…"
 	}
 	return s
 }
 
-func kindOf(n *yaml.Node) string {
+func describeType(n *yaml.Node) string {
 	switch n.ShortTag() {
 	case tagInt, tagFloat:
 		return "a number"

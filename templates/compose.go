@@ -86,19 +86,19 @@ func (c *composer) expand(s source, content *source) *sourceError {
 			continue
 		}
 		line = c.write(s, s.text[done:span[0]], line)
-		c.separate(m[1] != "", false)
-		if err := c.insert(m[2], s.at(line), content); err != nil {
+		c.writeSeparator(m[1] != "", false)
+		if err := c.insertSource(m[2], s.at(line), content); err != nil {
 			return err
 		}
-		c.separate(false, m[3] != "")
+		c.writeSeparator(false, m[3] != "")
 		done, line = span[1], line+strings.Count(m[0], "\n")
 	}
 	c.write(s, s.text[done:], line)
 	return nil
 }
 
-// insert expands the named partial, or the layout's content if name is empty.
-func (c *composer) insert(name string, at position, content *source) (err *sourceError) {
+// insertSource expands the named partial, or the layout's content if name is empty.
+func (c *composer) insertSource(name string, at position, content *source) (err *sourceError) {
 	var s source
 	switch {
 	case name != "":
@@ -132,9 +132,9 @@ func (c *composer) write(s source, text string, line int) int {
 
 const separator = "/*\n*/"
 
-// separate appends a template comment that contains a line break, so that every line
+// writeSeparator appends a template comment that contains a line break, so that every line
 // of the expanded text has a single origin.
-func (c *composer) separate(trimLeft, trimRight bool) {
+func (c *composer) writeSeparator(trimLeft, trimRight bool) {
 	left, right := "{{", "}}"
 	if trimLeft || strings.HasSuffix(c.text.String(), "{") { // "{{{" is a syntax error
 		left = " {{- "
@@ -177,9 +177,9 @@ func (c *composer) checkSyntax() *sourceError {
 	return nil
 }
 
-// locate returns the origin of an error in the expanded text. Malformed HTML is
+// locateError returns the origin of an error in the expanded text. Malformed HTML is
 // reported without a line, so locate looks for a source that is malformed by itself.
-func (c *composer) locate(err *pure.Error, form pure.Form) position {
+func (c *composer) locateError(err *pure.Error, form pure.Form) position {
 	if err.Line == 1 && len(c.sources) > 1 {
 		for _, s := range slices.Backward(c.sources) {
 			if _, own := pure.Parse(wholeAction.ReplaceAllString(s.text, ""), form); own != nil {
@@ -199,7 +199,7 @@ func (p *parser) compose(field string, s source) (*composer, *sourceError) {
 		if s, err = p.open(name.Value, position{p.doc.File(), name.Line}); err != nil {
 			return nil, err
 		}
-		if blank(s.text) {
+		if isBlank(s.text) {
 			return nil, s.at(1).errorf("the file is empty")
 		}
 	}

@@ -26,8 +26,8 @@ func (files tree) load() (*templates.Set, string) {
 	return set, ""
 }
 
-// html returns the HTML of type a for a Swiss recipient, or the errors.
-func (files tree) html() string {
+// renderHTML returns the HTML of type a for a Swiss recipient, or the errors.
+func (files tree) renderHTML() string {
 	set, problems := files.load()
 	if problems != "" {
 		return problems
@@ -49,7 +49,7 @@ func TestCompose_KeepsMJMLOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := strings.NewReplacer("{{.name}}", "A&amp;B", "{{.url}}", "https://example.com/start").Replace(string(page))
-	if got := (tree{"a/body.html": string(page)}).html(); got != want {
+	if got := (tree{"a/body.html": string(page)}).renderHTML(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
@@ -65,7 +65,7 @@ func TestCompose(t *testing.T) {
 		"a\nb":                               {"a/body.html": "\ufeffa\r\nb"},
 		"few":                                {"a/email.yaml": `{subject: s, locale: pl, html: '{{plural 2 "few" "few" "other" "other"}}'}`},
 	} {
-		if got := files.html(); got != want {
+		if got := files.renderHTML(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -102,7 +102,7 @@ func TestCompose_Errors(t *testing.T) {
 		`unknown locale "german"`:               {"a/email.yaml": "{subject: s, html: h, locale: german}"},
 		"x.txt:1: subject: must be a single":    {"a/email.yaml": `{subject: '{{include "x.txt"}}', html: h}`, "a/x.txt": "a\nb"},
 	} {
-		if got := files.html(); !strings.Contains(got, want) {
+		if got := files.renderHTML(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -25,8 +25,8 @@ func (l *loader) searchPath(t *Template) []string {
 	var dirs []string
 	for _, name := range []string{t.Name, SharedFolder} {
 		dir := path.Join(l.root, name)
-		entries := l.entries(dir)
-		for _, locale := range served(foldLocale(t.Locale)) {
+		entries := l.listVisible(dir)
+		for _, locale := range fallbackLocales(foldLocale(t.Locale)) {
 			for _, e := range entries {
 				if localeName.MatchString(e.Name()) && foldLocale(e.Name()) == locale {
 					dirs = append(dirs, path.Join(dir, e.Name()))
@@ -38,9 +38,9 @@ func (l *loader) searchPath(t *Template) []string {
 	return dirs
 }
 
-// open reads the file that t names at the given position. Files that no template names
+// readInclude reads the file that t names at the given position. Files that no template names
 // are never read.
-func (l *loader) open(t *Template, name string, at position) (source, *sourceError) {
+func (l *loader) readInclude(t *Template, name string, at position) (source, *sourceError) {
 	if !includeName.MatchString(name) {
 		return source{}, at.errorf("invalid file name %q: use the name of an .html, .txt or .css file, without a folder", name)
 	}
@@ -78,14 +78,14 @@ func (l *loader) warnUnusedTranslations() {
 	}
 	for _, file := range l.translations {
 		if original := path.Join(file, "../..", path.Base(file)); l.included[original] && !l.included[file] {
-			l.add(file, "file ignored: no template of this locale uses it; add a template such as email.yaml to this folder")
+			l.addError(file, "file ignored: no template of this locale uses it; add a template such as email.yaml to this folder")
 			l.problems[len(l.problems)-1].Warning = true
 		}
 	}
 }
 
-// describe returns a position for an API error, without the server's directory layout.
-func (t *Template) describe(at position) string {
+// describePosition returns a position for an API error, without the server's directory layout.
+func (t *Template) describePosition(at position) string {
 	if at.file == t.File {
 		return fmt.Sprintf("line %d", at.line)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// FuzzLoadTemplate holds every file to a list of problems or a template whose
-// rendering ends, is the same twice, is JSON, and keeps headers on one line.
+// Any input yields either problems, or a template that renders deterministically, is encodable as
+// JSON and keeps headers on one line.
 func FuzzLoadTemplate(f *testing.F) {
 	kinds := []string{"push", "email", "sms", "webhook"}
 	for file, src := range golden.YAMLFiles(f, "testdata/good", "testdata/bad.txtar") {

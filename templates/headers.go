@@ -16,7 +16,7 @@ func (p *parser) checkHeaders(headers map[string]any) {
 			problem = "must be one line of text; put JSON in quotes"
 		}
 		if path := []any{channeltable.HeadersField.Name, name}; problem != "" {
-			p.bad(p.doc.Line(path...), path, "%s", problem)
+			p.addError(p.doc.Line(path...), path, "%s", problem)
 		}
 	}
 }

@@ -29,18 +29,18 @@ var (
 func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 	l := &loader{fsys: fsys, root: path.Clean(dir), included: map[string]bool{},
 		set: &Set{byName: map[string]map[string]map[Kind]*Template{}, unread: map[string]bool{}}}
-	for _, e := range l.entries(dir) {
+	for _, e := range l.listVisible(dir) {
 		file := path.Join(dir, e.Name())
 		switch {
 		case !e.IsDir() && isYAML(e.Name()):
-			l.add(file, "template files must be in a folder named after the message type: %s", path.Join(dir, "<type>", "<channel>.yaml"))
+			l.addError(file, "template files must be in a folder named after the message type: %s", path.Join(dir, "<type>", "<channel>.yaml"))
 		case isLink(e) && folderName.MatchString(e.Name()) && l.hasTemplate(file):
-			l.folder(file, e.Name(), "", false)
+			l.loadFolder(file, e.Name(), "", false)
 		case !e.IsDir(), e.Name() == SharedFolder:
 		case !folderName.MatchString(e.Name()):
-			l.add(file, "invalid template folder name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", e.Name())
+			l.addError(file, "invalid template folder name %q: use up to 64 characters from a-z, 0-9 and _, not starting with _", e.Name())
 		default:
-			l.folder(file, e.Name(), "", false)
+			l.loadFolder(file, e.Name(), "", false)
 		}
 	}
 	l.warnUnusedTranslations()
@@ -60,16 +60,16 @@ type loader struct {
 	translations []string
 }
 
-func (l *loader) add(file, format string, args ...any) {
+func (l *loader) addError(file, format string, args ...any) {
 	l.problems = append(l.problems, strictyaml.Problem{File: file, Line: 1, Message: fmt.Sprintf(format, args...)})
 }
 
-// entries lists dir without hidden entries, such as editor files and the ..data link
+// listVisible lists dir without hidden entries, such as editor files and the ..data link
 // of a Kubernetes volume.
-func (l *loader) entries(dir string) []fs.DirEntry {
+func (l *loader) listVisible(dir string) []fs.DirEntry {
 	entries, err := fs.ReadDir(l.fsys, dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.add(dir, "cannot be read: %v", err)
+		l.addError(dir, "cannot be read: %v", err)
 	}
 	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") })
 }
@@ -96,21 +96,21 @@ func isYAML(name string) bool {
 	return strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
 }
 
-// folder loads the templates in dir under the given name and locale. It also loads
+// loadFolder loads the templates in dir under the given name and locale. It also loads
 // locale subfolders, unless filesOnly is set.
-func (l *loader) folder(dir, name, locale string, filesOnly bool) {
+func (l *loader) loadFolder(dir, name, locale string, filesOnly bool) {
 	kinds := map[Kind]*Template{}
-	for _, e := range l.entries(dir) {
+	for _, e := range l.listVisible(dir) {
 		file := path.Join(dir, e.Name())
 		if e.IsDir() || isLink(e) && locale == "" && localeName.MatchString(e.Name()) && l.isDir(file) {
 			if !filesOnly {
-				l.locale(file, name, locale, e)
+				l.loadLocale(file, name, locale, e)
 			}
 			continue
 		}
 		kind, ok := strings.CutSuffix(e.Name(), ".yaml")
 		if !ok {
-			l.misnamed(file, name)
+			l.reportMisnamed(file, name)
 			if locale != "" {
 				l.translations = append(l.translations, file)
 			}
@@ -118,11 +118,11 @@ func (l *loader) folder(dir, name, locale string, filesOnly bool) {
 		}
 		s, known := shapeOf(Kind(kind))
 		if !known {
-			l.add(file, "unknown channel %q; allowed: push, %s", kind, channeltable.Names())
+			l.addError(file, "unknown channel %q; allowed: push, %s", kind, channeltable.Names())
 			l.set.unread[name] = true
 			continue
 		}
-		if t := l.file(&Template{Name: name, Locale: locale, Kind: Kind(kind), File: file, root: l.root, shape: s}); t != nil {
+		if t := l.loadFile(&Template{Name: name, Locale: locale, Kind: Kind(kind), File: file, root: l.root, shape: s}); t != nil {
 			kinds[t.Kind] = t
 		} else {
 			l.set.unread[name] = true
@@ -136,43 +136,43 @@ func (l *loader) folder(dir, name, locale string, filesOnly bool) {
 	}
 }
 
-// misnamed reports a file that looks like a template but has the wrong extension.
+// reportMisnamed reports a file that looks like a template but has the wrong extension.
 // ".yml" is an error. Other extensions get a warning, as the file may be a backup.
-func (l *loader) misnamed(file, name string) {
+func (l *loader) reportMisnamed(file, name string) {
 	switch {
 	case isYAML(file):
-		l.add(file, "template files must have the extension .yaml; rename it")
+		l.addError(file, "template files must have the extension .yaml; rename it")
 		l.set.unread[name] = true
 	case textfile.Misnamed(file):
-		l.add(file, "file ignored: template files must have the extension .yaml; rename it")
+		l.addError(file, "file ignored: template files must have the extension .yaml; rename it")
 		l.problems[len(l.problems)-1].Warning = true
 	}
 }
 
-// locale validates and loads a locale folder. The within argument is the locale of the
+// loadLocale validates and loads a locale folder. The within argument is the locale of the
 // parent folder, which must be empty because locale folders cannot be nested.
-func (l *loader) locale(dir, name, within string, e fs.DirEntry) {
+func (l *loader) loadLocale(dir, name, within string, e fs.DirEntry) {
 	locale := e.Name()
 	switch {
 	case within != "":
-		l.add(dir, "locale folders cannot be nested; use <type>/<locale>/<channel>.yaml")
+		l.addError(dir, "locale folders cannot be nested; use <type>/<locale>/<channel>.yaml")
 	case !localeName.MatchString(locale):
-		l.add(dir, "invalid locale %q: use a language tag such as fr or fr-CA", locale)
+		l.addError(dir, "invalid locale %q: use a language tag such as fr or fr-CA", locale)
 	case l.set.byName[name][foldLocale(locale)] != nil:
-		l.add(dir, "duplicate folder for locale %q; locale names are case-insensitive", locale)
+		l.addError(dir, "duplicate folder for locale %q; locale names are case-insensitive", locale)
 	default:
 		// Skip the subfolders of a symbolic link. A link to the parent folder, such as "en ->
 		// .", would make the other locale folders appear nested.
-		l.folder(dir, name, locale, isLink(e))
+		l.loadFolder(dir, name, locale, isLink(e))
 	}
 }
 
-// file parses t.File into t and returns t, or nil if the file is unreadable or is not
+// loadFile parses t.File into t and returns t, or nil if the file is unreadable or is not
 // valid YAML.
-func (l *loader) file(t *Template) *Template {
+func (l *loader) loadFile(t *Template) *Template {
 	src, err := fs.ReadFile(l.fsys, t.File)
 	if err != nil {
-		l.add(t.File, "cannot be read: %v", err)
+		l.addError(t.File, "cannot be read: %v", err)
 		return nil
 	}
 	into := newFile(t.shape)
@@ -182,8 +182,8 @@ func (l *loader) file(t *Template) *Template {
 		return nil
 	}
 	p := &parser{doc: doc, problems: problems, uses: map[string][]Use{}}
-	p.open = func(name string, at position) (source, *sourceError) { return l.open(t, name, at) }
-	held := values(into)
+	p.open = func(name string, at position) (source, *sourceError) { return l.readInclude(t, name, at) }
+	held := fieldValues(into)
 	p.readSettings(t.shape, held)
 	t.language = foldLocale(cmp.Or(p.settings[channeltable.LocaleField.Name].Value, t.Locale))
 	for _, rule := range t.shape.Fields {
@@ -191,14 +191,14 @@ func (l *loader) file(t *Template) *Template {
 		if !written {
 			continue
 		}
-		if n, ok := p.field(rule, v); ok {
+		if n, ok := p.parseField(rule, v); ok {
 			t.fields = append(t.fields, field{rule, n})
 		}
 	}
 	written := func(field string) bool { return doc.Has(field) || doc.Has(field+fileSuffix) || doc.Unread(field) }
 	for _, group := range t.shape.Required(written) {
 		if !slices.ContainsFunc(group, written) {
-			p.problems = append(p.problems, doc.Problem(nil, "%s is required%s", oneOf(group), insteadOf(t.shape)))
+			p.problems = append(p.problems, doc.Problem(nil, "%s is required%s", joinWithOr(group), silentPushHint(t.shape)))
 		}
 	}
 	l.problems = append(l.problems, p.problems...)

@@ -31,20 +31,20 @@ const scriptLetters = 4
 // Hant (Traditional Chinese).
 var scripts = map[string]string{"zh-tw": "hant", "zh-hk": "hant", "zh-mo": "hant", "zh-cn": "hans", "zh-sg": "hans"}
 
-// renamed maps between old and new language codes, in both directions. Android and
+// languageAliases maps between old and new language codes, in both directions. Android and
 // Java still use "iw" for Hebrew, "in" for Indonesian and "ji" for Yiddish.
-var renamed = map[string]string{"he": "iw", "iw": "he", "id": "in", "in": "id", "yi": "ji", "ji": "yi", "nb": "no", "no": "nb", "fil": "tl", "tl": "fil"}
+var languageAliases = map[string]string{"he": "iw", "iw": "he", "id": "in", "in": "id", "yi": "ji", "ji": "yi", "nb": "no", "no": "nb", "fil": "tl", "tl": "fil"}
 
-// served returns the locale folders to try for a normalized locale, most specific
+// fallbackLocales returns the locale folders to try for a normalized locale, most specific
 // first. For fr-ca these are "fr-ca", "fr" and "" (the default templates).
-func served(locale string) []string {
+func fallbackLocales(locale string) []string {
 	if locale == "" {
 		return []string{""}
 	}
 	var all []string
 	add := func(tags ...string) {
 		all = append(all, strings.Join(tags, "-"))
-		if other := renamed[tags[0]]; other != "" {
+		if other := languageAliases[tags[0]]; other != "" {
 			all = append(all, strings.Join(append([]string{other}, tags[1:]...), "-"))
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-// A phone finds the folder of its language, whichever of them is there.
-func TestServed(t *testing.T) {
+// Every platform's spelling of a locale finds the folders for its language.
+func TestFallbackLocales(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		locale  string
-		folders []string // each of them serves it
+		folders []string // the result must include these
 	}{
 		{"pt_BR", []string{"pt-br", "pt", ""}},
 		{"PT-br.UTF-8", []string{"pt-br", "pt", ""}},
@@ -25,7 +25,7 @@ func TestServed(t *testing.T) {
 		{"en_US@calendar=japanese", []string{"en-us", "en", ""}},
 		{"-", []string{""}},
 	} {
-		got := served(foldLocale(tc.locale))
+		got := fallbackLocales(foldLocale(tc.locale))
 		for _, folder := range tc.folders {
 			if !slices.Contains(got, folder) {
 				t.Errorf("%s: served by %q, want %q among them", tc.locale, got, folder)
@@ -35,7 +35,7 @@ func TestServed(t *testing.T) {
 			t.Errorf("%s: served by %q, want %q first and none last", tc.locale, got, tc.folders[0])
 		}
 	}
-	if got := served("zh-hans-tw"); slices.Contains(got, "zh-tw") {
+	if got := fallbackLocales("zh-hans-tw"); slices.Contains(got, "zh-tw") {
 		t.Errorf("zh-Hans-TW is served by %q, want none in the other script", got)
 	}
 }

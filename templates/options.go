@@ -12,18 +12,18 @@ import (
 // checkOptions validates the names and constant values in a group of push options.
 // Render validates the values that depend on the request.
 func (p *parser) checkOptions(group string, v any) {
-	if _, problem := pushoptions.All.Field(group).Check(constants(v)); problem != nil {
+	if _, problem := pushoptions.All.Field(group).Check(maskTemplates(v)); problem != nil {
 		path := append([]any{group}, problem.Path...)
-		p.bad(p.doc.Line(path...), path, "%s", problem.Message)
+		p.addError(p.doc.Line(path...), path, "%s", problem.Message)
 	}
 	written := func(name string) bool { return p.doc.Has(name) || p.doc.Unread(name) }
 	if group != pushoptions.FCM && !slices.ContainsFunc([]string{"title", "body"}, written) {
-		p.bad(p.doc.Line(group), []any{group}, "requires title or body, because these options apply to visible notifications")
+		p.addError(p.doc.Line(group), []any{group}, "requires title or body, because these options apply to visible notifications")
 	}
 }
 
-// constants returns a copy of a YAML value with a placeholder for each template.
-func constants(v any) any {
+// maskTemplates returns a copy of a YAML value with a placeholder for each template.
+func maskTemplates(v any) any {
 	switch v := v.(type) {
 	case strictyaml.Text:
 		if strings.Contains(v.Value, "{{") {
@@ -33,13 +33,13 @@ func constants(v any) any {
 	case []any:
 		items := make([]any, len(v))
 		for i := range v {
-			items[i] = constants(v[i])
+			items[i] = maskTemplates(v[i])
 		}
 		return items
 	case map[string]any:
 		fields := make(map[string]any, len(v))
 		for name := range v {
-			fields[name] = constants(v[name])
+			fields[name] = maskTemplates(v[name])
 		}
 		return fields
 	}

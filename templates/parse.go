@@ -22,56 +22,56 @@ type parser struct {
 	open func(name string, at position) (source, *sourceError)
 }
 
-func (p *parser) bad(lineNo int, path []any, format string, args ...any) {
-	p.badAt(position{p.doc.File(), lineNo}, path, format, args...)
+func (p *parser) addError(lineNo int, path []any, format string, args ...any) {
+	p.addErrorAt(position{p.doc.File(), lineNo}, path, format, args...)
 }
 
-func (p *parser) badAt(at position, path []any, format string, args ...any) {
+func (p *parser) addErrorAt(at position, path []any, format string, args ...any) {
 	p.problems = append(p.problems, strictyaml.Problem{File: at.file, Line: at.line,
 		Message: strictyaml.Path(path...) + ": " + fmt.Sprintf(format, args...)})
 }
 
-const notACount = `must be an integer or a template that yields one, such as "{{.unread}}"`
+const invalidCount = `must be an integer or a template that yields one, such as "{{.unread}}"`
 
-// field validates and parses one top-level field. ok is false if it has an error.
-func (p *parser) field(rule channeltable.TemplateField, v any) (n node, ok bool) {
-	before, path := p.mistakes(), []any{rule.Name}
+// parseField validates and parses one top-level field. ok is false if it has an error.
+func (p *parser) parseField(rule channeltable.TemplateField, v any) (n node, ok bool) {
+	before, path := p.errorCount(), []any{rule.Name}
 	switch rule.Holds {
 	case channeltable.HoldsCount:
 		switch v := v.(type) {
 		case strictyaml.Text:
 			if !strings.Contains(v.Value, "{{") {
-				p.bad(p.doc.Line(path...), path, notACount)
+				p.addError(p.doc.Line(path...), path, invalidCount)
 			}
 		case int64:
 			if v < 0 {
-				p.bad(p.doc.Line(path...), path, "must not be negative")
+				p.addError(p.doc.Line(path...), path, "must not be negative")
 			}
 		default:
-			p.bad(p.doc.Line(path...), path, notACount)
+			p.addError(p.doc.Line(path...), path, invalidCount)
 		}
 	case channeltable.HoldsObject:
 		if object, isObject := v.(map[string]any); !isObject {
-			p.bad(p.doc.Line(path...), path, "must be a mapping of names to values")
+			p.addError(p.doc.Line(path...), path, "must be a mapping of names to values")
 		} else if rule == channeltable.HeadersField {
 			p.checkHeaders(object)
 		}
 	case channeltable.HoldsAnything:
 		if v == nil {
-			p.bad(p.doc.Line(path...), path, "has no value")
+			p.addError(p.doc.Line(path...), path, "has no value")
 		}
 	case channeltable.HoldsOptions:
 		p.checkOptions(rule.Name, v)
 	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsText, channeltable.HoldsPage, channeltable.HoldsURL, channeltable.HoldsSetting:
 	}
-	if p.mistakes() == before {
-		n = p.node(rule, v, path)
+	if p.errorCount() == before {
+		n = p.parseNode(rule, v, path)
 	}
-	return n, p.mistakes() == before
+	return n, p.errorCount() == before
 }
 
-// mistakes returns the number of errors recorded so far, excluding warnings.
-func (p *parser) mistakes() (n int) {
+// errorCount returns the number of errors recorded so far, excluding warnings.
+func (p *parser) errorCount() (n int) {
 	for i := range p.problems {
 		if !p.problems[i].Warning {
 			n++
@@ -80,14 +80,14 @@ func (p *parser) mistakes() (n int) {
 	return n
 }
 
-func (p *parser) node(rule channeltable.TemplateField, v any, path []any) node {
+func (p *parser) parseNode(rule channeltable.TemplateField, v any, path []any) node {
 	switch v := v.(type) {
 	case strictyaml.Text:
-		return p.leaf(rule, v, path)
+		return p.parseLeaf(rule, v, path)
 	case []any:
 		made := make([]node, len(v))
 		for i := range v {
-			made[i] = p.node(rule, v[i], append(path[:len(path):len(path)], i))
+			made[i] = p.parseNode(rule, v[i], append(path[:len(path):len(path)], i))
 		}
 		return made
 	case map[string]any:
@@ -95,10 +95,10 @@ func (p *parser) node(rule channeltable.TemplateField, v any, path []any) node {
 		for _, k := range slices.Sorted(maps.Keys(v)) {
 			path := append(path[:len(path):len(path)], k)
 			if strings.Contains(k, "{{") {
-				p.bad(p.doc.Line(path...), path, "template actions are allowed only in values, not in keys")
+				p.addError(p.doc.Line(path...), path, "template actions are allowed only in values, not in keys")
 				continue
 			}
-			made[k] = p.node(rule, v[k], path)
+			made[k] = p.parseNode(rule, v[k], path)
 		}
 		return made
 	default:
@@ -106,7 +106,7 @@ func (p *parser) node(rule channeltable.TemplateField, v any, path []any) node {
 	}
 }
 
-func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path []any) *leaf {
+func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, path []any) *leaf {
 	isOption := rule.Holds == channeltable.HoldsOptions
 	if isOption {
 		rule.Holds = optionHolds(path)
@@ -118,7 +118,7 @@ func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path [
 	}
 	c, failure := p.compose(rule.Name, source{v.Value, p.doc.File(), v.LineAt})
 	if failure != nil {
-		p.badAt(failure.position, path, "%s", failure.message)
+		p.addErrorAt(failure.position, path, "%s", failure.message)
 		return nil
 	}
 	if form == pure.HTML && slices.ContainsFunc(c.sources, func(s source) bool { return s.file != p.doc.File() }) {
@@ -129,9 +129,9 @@ func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path [
 	if err != nil {
 		at := c.lines.at(1)
 		if e, ok := err.(*pure.Error); ok {
-			at = c.locate(e, form)
+			at = c.locateError(e, form)
 		}
-		p.badAt(at, path, "%v", err)
+		p.addErrorAt(at, path, "%v", err)
 		return nil
 	}
 	for _, u := range t.Uses() {
@@ -139,30 +139,30 @@ func (p *parser) leaf(rule channeltable.TemplateField, v strictyaml.Text, path [
 		p.uses[at.file] = append(p.uses[at.file], Use{Name: u.Name, Line: at.line})
 	}
 	if lines := t.Lines(); len(lines) > 0 && rule.Holds.OneLine() {
-		p.badAt(c.lines.at(lines[0]), path, "must be a single line; use >- to wrap a long value in YAML")
+		p.addErrorAt(c.lines.at(lines[0]), path, "must be a single line; use >- to wrap a long value in YAML")
 	}
 	if before, _, found := strings.Cut(text, "\x00"); found {
-		p.badAt(c.lines.at(1+strings.Count(before, "\n")), path, "must not contain a NUL character")
+		p.addErrorAt(c.lines.at(1+strings.Count(before, "\n")), path, "must not contain a NUL character")
 	}
 	if rule.Holds == channeltable.HoldsMailbox && !strings.Contains(v.Value, "{{") {
 		if !isMailbox(v.Value) || spelling.SeveralMailboxes(v.Value) {
-			p.bad(v.LineAt(1), path, `invalid email address %q: use a single address, such as "Shop <no-reply@example.com>"`, v.Value)
+			p.addError(v.LineAt(1), path, `invalid email address %q: use a single address, such as "Shop <no-reply@example.com>"`, v.Value)
 		}
 	}
 	if isOption && typed && text != "" && !t.Single() {
-		p.bad(v.LineAt(1), path, `must be a constant or a single action, such as "{{.value}}"`)
+		p.addError(v.LineAt(1), path, `must be a constant or a single action, such as "{{.value}}"`)
 	}
 	isJSON := typed && !t.Single() && isJSONText(strings.TrimPrefix(text, "{{"+separator+"}}"))
 	if isJSON {
-		p.mindJSON(v, path)
+		p.warnJSONText(v, path)
 	}
 	return &leaf{template: t, typed: typed && t.Single(), isJSON: isJSON, lines: c.lines}
 }
 
-// mindJSON warns that v contains a JSON document written as a string.
-func (p *parser) mindJSON(v strictyaml.Text, path []any) {
+// warnJSONText warns that v contains a JSON document written as a string.
+func (p *parser) warnJSONText(v strictyaml.Text, path []any) {
 	at, message := v.LineAt(1), "JSON inside a string is sent as a string; write the structure as YAML"
-	if before, found := unescaped(v.Value); found {
+	if before, found := findUnescaped(v.Value); found {
 		at = v.LineAt(1 + strings.Count(before, "\n"))
 		message += `, or escape each value with {{json .x}} so that quotes cannot corrupt the JSON`
 	}

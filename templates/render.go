@@ -35,32 +35,32 @@ func (t *Template) RenderFor(locale, timeZone string, data map[string]any) (map[
 	budget := pure.NewBudget()
 	for _, f := range t.fields {
 		r := renderer{template: t, locale: locale, timeZone: timeZone, data: data, budget: budget}
-		v, err := r.value(f.node)
+		v, err := r.renderNode(f.node)
 		if err == nil {
-			v, err = r.checked(f.rule, v)
+			v, err = r.validateField(f.rule, v)
 		}
 		if err != nil {
-			return nil, t.failed(strictyaml.Path(append([]any{f.rule.Name}, r.at...)...), err)
+			return nil, t.renderError(strictyaml.Path(append([]any{f.rule.Name}, r.at...)...), err)
 		}
 		if v != "" {
 			made[f.rule.Name] = v
 		}
 	}
 	for _, group := range t.needs {
-		says := func(name string) bool { return !blank(made[name]) }
-		if !slices.ContainsFunc(group, says) {
-			return nil, t.failed(oneOf(group), errors.New("must not be empty after rendering"))
+		isSet := func(name string) bool { return !isBlank(made[name]) }
+		if !slices.ContainsFunc(group, isSet) {
+			return nil, t.renderError(joinWithOr(group), errors.New("must not be empty after rendering"))
 		}
 	}
 	return made, nil
 }
 
-func (t *Template) failed(field string, err error) error {
+func (t *Template) renderError(field string, err error) error {
 	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: t.Place() + ": " + field, Message: err.Error()}
 }
 
-// blank reports whether v is nil or a string that contains only white space.
-func blank(v any) bool {
+// isBlank reports whether v is nil or a string that contains only white space.
+func isBlank(v any) bool {
 	s, isString := v.(string)
 	return v == nil || isString && strings.TrimSpace(s) == ""
 }
@@ -76,14 +76,14 @@ type renderer struct {
 	at []any
 }
 
-func (r *renderer) value(n node) (any, error) {
+func (r *renderer) renderNode(n node) (any, error) {
 	switch n := n.(type) {
 	case *leaf:
-		return r.leaf(n)
+		return r.renderLeaf(n)
 	case []node:
 		made := make([]any, len(n))
 		for i := range n {
-			v, err := r.value(n[i])
+			v, err := r.renderNode(n[i])
 			if err != nil {
 				r.at = append([]any{i}, r.at...)
 				return nil, err
@@ -94,7 +94,7 @@ func (r *renderer) value(n node) (any, error) {
 	case map[string]node:
 		made := make(map[string]any, len(n))
 		for _, k := range slices.Sorted(maps.Keys(n)) {
-			v, err := r.value(n[k])
+			v, err := r.renderNode(n[k])
 			if err != nil {
 				r.at = append([]any{k}, r.at...)
 				return nil, err
@@ -107,14 +107,14 @@ func (r *renderer) value(n node) (any, error) {
 	}
 }
 
-func (r *renderer) leaf(l *leaf) (any, error) {
+func (r *renderer) renderLeaf(l *leaf) (any, error) {
 	var locale pure.Locale
 	if l.template.UsesLocale() {
 		locale = pure.Locale{Recipient: foldLocale(r.locale), Text: r.template.language, TimeZone: r.timeZone}
 	}
 	s, err := l.template.RenderFor(locale, r.budget, r.data)
 	if wrong, ok := errors.AsType[*pure.Error](err); ok {
-		return nil, fmt.Errorf("%s: %w", r.template.describe(l.lines.at(wrong.Line)), err)
+		return nil, fmt.Errorf("%s: %w", r.template.describePosition(l.lines.at(wrong.Line)), err)
 	}
 	if err != nil {
 		return nil, err
@@ -134,12 +134,12 @@ func (r *renderer) leaf(l *leaf) (any, error) {
 	if err := d.Decode(&v); err != nil {
 		return nil, errors.New("the rendered value is not valid JSON")
 	}
-	return plainNumbers(v), nil
+	return convertNumbers(v), nil
 }
 
-// plainNumbers converts each json.Number in v to int64 or float64, the types of
+// convertNumbers converts each json.Number in v to int64 or float64, the types of
 // numeric constants in template files. Numbers too large for those are unchanged.
-func plainNumbers(v any) any {
+func convertNumbers(v any) any {
 	switch v := v.(type) {
 	case json.Number:
 		if i, err := v.Int64(); err == nil {
@@ -150,11 +150,11 @@ func plainNumbers(v any) any {
 		}
 	case []any:
 		for i := range v {
-			v[i] = plainNumbers(v[i])
+			v[i] = convertNumbers(v[i])
 		}
 	case map[string]any:
 		for k := range v {
-			v[k] = plainNumbers(v[k])
+			v[k] = convertNumbers(v[k])
 		}
 	}
 	return v
@@ -170,8 +170,8 @@ func isMailbox(s string) bool {
 	return err == nil
 }
 
-// checked returns v, or an error if v is not a valid value for the field.
-func (r *renderer) checked(rule channeltable.TemplateField, v any) (any, error) {
+// validateField returns v, or an error if v is not a valid value for the field.
+func (r *renderer) validateField(rule channeltable.TemplateField, v any) (any, error) {
 	s, _ := v.(string)
 	switch rule.Holds {
 	case channeltable.HoldsLine, channeltable.HoldsMailbox, channeltable.HoldsURL:

@@ -28,15 +28,15 @@ func (p *parser) readSettings(shape channeltable.Template, values map[string]any
 		path := []any{rule.Name}
 		if field, ok := strings.CutSuffix(rule.Name, fileSuffix); ok {
 			if values[field] != nil {
-				p.bad(v.Line, path, "cannot be combined with %s; remove one of them", field)
+				p.addError(v.Line, path, "cannot be combined with %s; remove one of them", field)
 			}
 			values[field] = strictyaml.Text{Line: v.Line}
 		}
 		if field, ok := strings.CutSuffix(rule.Name, layoutSuffix); ok && values[field] == nil {
-			p.bad(v.Line, path, "the template has no %s to put in the layout", field)
+			p.addError(v.Line, path, "the template has no %s to put in the layout", field)
 		}
 		if rule == channeltable.LocaleField && !localize.Known(foldLocale(v.Value)) {
-			p.bad(v.Line, path, "unknown locale %q: use a language tag such as fr or fr-CA", v.Value)
+			p.addError(v.Line, path, "unknown locale %q: use a language tag such as fr or fr-CA", v.Value)
 		}
 	}
 }

@@ -56,9 +56,9 @@ func newFile(s channeltable.Template) any {
 	return reflect.New(reflect.StructOf(fields)).Interface()
 }
 
-// values returns the fields that are set in a struct from newFile, by YAML name. Each
+// fieldValues returns the fields that are set in a struct from newFile, by YAML name. Each
 // value is a strictyaml.Text or the root of a strictyaml.Tree.
-func values(file any) map[string]any {
+func fieldValues(file any) map[string]any {
 	held := map[string]any{}
 	v := reflect.ValueOf(file).Elem()
 	for i := range v.NumField() {
@@ -77,14 +77,14 @@ func values(file any) map[string]any {
 	return held
 }
 
-// insteadOf returns a hint to append to the error for a missing template field. The hint
+// silentPushHint returns a hint to append to the error for a missing template field. The hint
 // lists the fields to use instead for a silent push, which shows no alert. It is empty
 // if the channel does not support silent pushes.
-func insteadOf(s channeltable.Template) string {
+func silentPushHint(s channeltable.Template) string {
 	if len(s.Unseen) == 0 {
 		return ""
 	}
-	return "; " + oneOf(s.Unseen) + " can be used instead for a silent push"
+	return "; " + joinWithOr(s.Unseen) + " can be used instead for a silent push"
 }
 
-func oneOf(group []string) string { return strings.Join(group, " or ") }
+func joinWithOr(group []string) string { return strings.Join(group, " or ") }

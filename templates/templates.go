@@ -109,7 +109,7 @@ func (s *Set) All() []*Template {
 // precedence over push.yaml.
 func (s *Set) Find(name string, ch notifier.Channel, locale string) *Template {
 	locales := s.byName[name]
-	for _, folder := range served(foldLocale(locale)) {
+	for _, folder := range fallbackLocales(foldLocale(locale)) {
 		if t := locales[folder][Kind(ch)]; t != nil {
 			return t
 		}

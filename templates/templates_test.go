@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-func good(t *testing.T) *templates.Set {
+func loadGood(t *testing.T) *templates.Set {
 	t.Helper()
 	set, problems := templates.Load(os.DirFS("testdata"), "good")
 	if len(problems) > 0 {
@@ -24,8 +24,8 @@ func good(t *testing.T) *templates.Set {
 	return set
 }
 
-// one loads a single template of the type "t".
-func one(t *testing.T, ch notifier.Channel, src string) *templates.Template {
+// loadOne loads a single template for the message type "t".
+func loadOne(t *testing.T, ch notifier.Channel, src string) *templates.Template {
 	t.Helper()
 	set, problems := templates.Load(fstest.MapFS{"t/" + string(ch) + ".yaml": {Data: []byte(src)}}, ".")
 	if len(problems) > 0 {
@@ -36,7 +36,7 @@ func one(t *testing.T, ch notifier.Channel, src string) *templates.Template {
 
 func TestFind(t *testing.T) {
 	t.Parallel()
-	set := good(t)
+	set := loadGood(t)
 	tests := []struct {
 		name    string
 		channel notifier.Channel
@@ -91,7 +91,7 @@ func TestRender(t *testing.T) {
 		want    map[string]any
 	}{
 		{notifier.ChannelAPNs, map[string]any{
-			// The subtitle came out empty and is left out.
+			// The subtitle renders as empty and is omitted.
 			"title": "Order 42", "body": "Hi Ann <3,\n2 things are on their way.\n", "sound": "default", "badge": int64(7), "url": "https://example.com/orders/42",
 			"data": map[string]any{"order_id": "42", "items": []any{"tea", "pot"}, "text": "2 things", "as_text": "2",
 				"fixed": map[string]any{"n": int64(3), "f": 1.5, "yes": true, "none": nil, "list": []any{"a", false}}},
@@ -108,7 +108,7 @@ func TestRender(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(string(tt.channel), func(t *testing.T) {
 			t.Parallel()
-			tmpl := good(t).Find("order_shipped", tt.channel, "")
+			tmpl := loadGood(t).Find("order_shipped", tt.channel, "")
 			got, err := tmpl.Render(data)
 			if err != nil {
 				t.Fatal(err)
@@ -124,7 +124,7 @@ func TestRender(t *testing.T) {
 	}
 }
 
-func TestRender_Fails(t *testing.T) {
+func TestRender_Errors(t *testing.T) {
 	t.Parallel()
 	const email = notifier.ChannelEmail
 	tests := []struct {
@@ -165,7 +165,7 @@ func TestRender_Fails(t *testing.T) {
 			if tt.value != nil {
 				data["x"] = tt.value
 			}
-			tmpl := one(t, tt.channel, tt.src)
+			tmpl := loadOne(t, tt.channel, tt.src)
 			fields, err := tmpl.Render(data)
 			var got *notifier.Error
 			if !errors.As(err, &got) || fields != nil {
@@ -179,15 +179,14 @@ func TestRender_Fails(t *testing.T) {
 	}
 }
 
-// A push may be for the app alone. One that was to show something and came out empty is
-// no such push.
-func TestRender_Unseen(t *testing.T) {
+// A silent push needs no title or body, but a visible push must not render as empty.
+func TestRender_SilentPush(t *testing.T) {
 	t.Parallel()
 	object := map[string]any{"event": "remove"}
 	for _, tt := range []struct {
 		name, src string
 		x         any
-		want      map[string]any // nil: it fails
+		want      map[string]any // nil if rendering fails
 	}{
 		{"data", "data: {event: remove}\n", nil, map[string]any{"data": object}},
 		{"badge", "badge: \"{{.x}}\"\n", 7.0, map[string]any{"badge": int64(7)}},
@@ -197,7 +196,7 @@ func TestRender_Unseen(t *testing.T) {
 		{"title that came out empty, with data", "title: \"{{.x}}\"\ndata: {event: remove}\n", "", nil},
 	} {
 		for _, ch := range []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelWebPush} {
-			got, err := one(t, ch, tt.src).Render(map[string]any{"x": tt.x})
+			got, err := loadOne(t, ch, tt.src).Render(map[string]any{"x": tt.x})
 			if diff := cmp.Diff(tt.want, got); diff != "" || (err == nil) != (tt.want != nil) {
 				t.Errorf("%s, %s: %v (-want +got):\n%s", tt.name, ch, err, diff)
 			}
@@ -205,12 +204,12 @@ func TestRender_Unseen(t *testing.T) {
 	}
 }
 
-// TestRender_NoDataInErrors: the message goes to the caller and into logs.
+// Errors are logged and returned to API clients, so they must not contain data.
 func TestRender_NoDataInErrors(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
 	for _, src := range []string{"{{.x.y}}", "{{index .x 1}}", "{{join `,` .x}}", "{{lt .x 1}}", "{{slice .x 99}}", "{{printf `%d` .x}}", "{{range .x}}{{end}}", "{{upper .list}}", "{{len 3}}{{.x}}"} {
-		_, err := one(t, notifier.ChannelSMS, "text: 'a {{.x}} "+src+"'\n").Render(map[string]any{"x": secret, "list": []any{secret}})
+		_, err := loadOne(t, notifier.ChannelSMS, "text: 'a {{.x}} "+src+"'\n").Render(map[string]any{"x": secret, "list": []any{secret}})
 		if err == nil {
 			t.Errorf("%s: no error", src)
 		} else if strings.Contains(err.Error(), secret) {
@@ -221,7 +220,7 @@ func TestRender_NoDataInErrors(t *testing.T) {
 
 func TestUses(t *testing.T) {
 	t.Parallel()
-	tmpl := good(t).Find("order_shipped", notifier.ChannelAPNs, "")
+	tmpl := loadGood(t).Find("order_shipped", notifier.ChannelAPNs, "")
 	want := []templates.Use{{"order_id", 2}, {"name", 4}, {"items", 5}, {"gift", 6}, {"unread", 8}, {"order_id", 9}, {"items", 14}, {"gift", 15}, {"items", 12}, {"order_id", 11}, {"items", 13}}
 	less := func(a, b templates.Use) bool { return a.Line < b.Line || a.Line == b.Line && a.Name < b.Name }
 	if diff := cmp.Diff(want, tmpl.Uses(), cmpopts.SortSlices(less)); diff != "" {
@@ -232,7 +231,7 @@ func TestUses(t *testing.T) {
 	}
 }
 
-func TestLoad_NothingThere(t *testing.T) {
+func TestLoad_EmptyFolder(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{".", "absent"} {
 		set, problems := templates.Load(fstest.MapFS{".git/config.yaml": {}, "README.md": {}}, dir)
@@ -251,7 +250,7 @@ func TestLoad_LocaleTwice(t *testing.T) {
 	}
 }
 
-// JSON that is written as text is JSON once its values are in it, or is refused.
+// JSON inside a string either stays valid after rendering or is rejected.
 func TestRender_JSONAsText(t *testing.T) {
 	t.Parallel()
 	load := func(ch notifier.Channel, src string) *templates.Template {
@@ -279,7 +278,7 @@ func TestRender_JSONAsText(t *testing.T) {
 	if got, err := names.Render(map[string]any{"name": "a"}); err != nil || got["body"] != `{"a": "x"}` {
 		t.Errorf("got %v, %v, want the name that was given", got, err)
 	}
-	// Spelt out as YAML nothing breaks, and text that only looks like it is text.
+	// A YAML structure accepts any value, and text that only resembles JSON is not checked.
 	tree := load(notifier.ChannelWebhook, "body: {name: \"{{.name}}\", tag: \"[{{.name}}]\", said: \"{{.name}} said \\\"no\\\"\"}\n")
 	got, err = tree.Render(map[string]any{"name": `"},{"`})
 	if want := map[string]any{"name": `"},{"`, "tag": `["},{"]`, "said": `"},{" said "no"`}; err != nil || !cmp.Equal(got["body"], any(want)) {

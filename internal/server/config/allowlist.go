@@ -8,13 +8,13 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// only parses the allowlist.
-func (c *checker) only() {
+// checkAllowlist validates "only" and parses it into Allowlist.
+func (c *checker) checkAllowlist() {
 	c.rejectNullList(at("only"), "address")
 	for i, pattern := range c.Only {
 		entry, err := allowlist.Parse(pattern)
 		if err != nil {
-			c.bad(at("only", i), "invalid pattern %q: %v", pattern, err)
+			c.addError(at("only", i), "invalid pattern %q: %v", pattern, err)
 		}
 		c.Allowlist = append(c.Allowlist, entry)
 	}
@@ -24,7 +24,7 @@ func (c *checker) only() {
 // last entry is commented out. An empty list would lift the restriction.
 func (c *checker) rejectNullList(path []any, item string) {
 	if c.doc.IsNull(path...) {
-		c.bad(path, "has no entries; add one, or remove the field to allow every %s", item)
+		c.addError(path, "has no entries; add one, or remove the field to allow every %s", item)
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/notifier/notifier/channels/webpush"
 )
 
-// Channels is the part "channels" of the configuration: accounts by name. A
-// channel is a field here and a line in both All and updated.
+// Channels holds each channel's accounts by name. A new channel needs a field here and a line in
+// both All and withReloaded.
 type Channels struct {
 	APNs    map[string]apns.Config    `yaml:"apns"`
 	FCM     map[string]fcm.Config     `yaml:"fcm"`
@@ -28,7 +28,7 @@ type Channels struct {
 	Webhook map[string]webhook.Config `yaml:"webhook"`
 }
 
-// All returns every channel that is built in, with its accounts.
+// All returns every supported channel with its accounts.
 func (c *Channels) All() []Channel {
 	return []Channel{
 		newChannel(apns.Kind{}, c.APNs, apns.New, func(a apns.Config) channels.AccountConfig { return a.AccountConfig }),
@@ -40,9 +40,9 @@ func (c *Channels) All() []Channel {
 	}
 }
 
-// reportTo has the providers that can be told where to, message by message,
-// report what becomes of them to an installation that is reached at publicURL.
-func (c *Channels) reportTo(publicURL string) {
+// setReceiptURLs sets the status callback URL of accounts whose provider accepts one with each
+// message.
+func (c *Channels) setReceiptURLs(publicURL string) {
 	for name, a := range c.SMS {
 		a.ReceiptURL = ""
 		if publicURL != "" {
@@ -52,10 +52,9 @@ func (c *Channels) reportTo(publicURL string) {
 	}
 }
 
-// Channel is a channel and its accounts, whatever the type of their configuration.
+// Channel is a channel and its accounts, independent of their configuration type.
 type Channel struct {
-	Kind channels.Kind
-	// Accounts are by their names.
+	Kind     channels.Kind
 	Accounts map[string]Account
 }
 
@@ -64,17 +63,17 @@ func (c Channel) AccountNames() []string { return slices.Sorted(maps.Keys(c.Acco
 
 // Account is one account of a channel.
 type Account struct {
-	// Validate returns what is wrong with its configuration.
+	// Validate returns the errors in the account's configuration.
 	Validate func() []*channels.FieldError
-	// Doubts returns what its configuration may say, and is warned of.
-	Doubts func() []*channels.FieldError
-	// LooksUp says that the account's provider can be asked what it has.
+	// Warnings returns the settings that are valid but probably unintended.
+	Warnings func() []*channels.FieldError
+	// LooksUp is true if the provider supports status lookups.
 	LooksUp bool
 	// Keyed is true if the account sets key_window.
 	Keyed bool
-	// Open opens the account, which sends nothing yet.
+	// Open creates the account's client without connecting.
 	Open func() (channels.Channel, error)
-	// Common is what the configuration of every account has.
+	// Common holds the settings that all channels share.
 	Common channels.AccountConfig
 
 	// encoded holds all of the account's settings, and files lists the files that Open reads.
@@ -107,9 +106,9 @@ func keyFile(c any) string {
 	return ""
 }
 
-// updated returns the accounts of c with their settings from next. The engine fixes the set of
-// accounts and their limits at startup, so those are kept.
-func (c *Channels) updated(next *Channels) Channels {
+// withReloaded returns the accounts of c with their settings from next. The engine fixes the set
+// of accounts and their limits at startup, so those are kept.
+func (c *Channels) withReloaded(next *Channels) Channels {
 	return Channels{
 		APNs:    updateAccounts(c.APNs, next.APNs, func(a *apns.Config) *channels.AccountConfig { return &a.AccountConfig }),
 		FCM:     updateAccounts(c.FCM, next.FCM, func(a *fcm.Config) *channels.AccountConfig { return &a.AccountConfig }),
@@ -142,9 +141,9 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 			Validate: c.Validate,
 			Open:     func() (channels.Channel, error) { return open(c) },
 			Common:   common(c),
-			LooksUp:  looksUp(c),
+			LooksUp:  supportsLookup(c),
 			Keyed:    isKeyed(c),
-			Doubts:   doubts(c),
+			Warnings: warningsFunc(c),
 			encoded:  encoded,
 			files:    []string{common(c).CAFile, keyFile(c)},
 		}
@@ -152,17 +151,16 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 	return ch
 }
 
-// doubts returns what a configuration doubts of itself; most have no such thing.
-func doubts(c any) func() []*channels.FieldError {
+// warningsFunc returns the Doubts method of an account's configuration, which is optional.
+func warningsFunc(c any) func() []*channels.FieldError {
 	if d, ok := c.(interface{ Doubts() []*channels.FieldError }); ok {
 		return d.Doubts
 	}
 	return func() []*channels.FieldError { return nil }
 }
 
-// looksUp reports whether a configuration says of its account that its provider
-// can be asked what became of a message.
-func looksUp(c any) bool {
+// supportsLookup reports whether an account's configuration enables status lookups.
+func supportsLookup(c any) bool {
 	l, ok := c.(interface{ LooksUp() bool })
 	return ok && l.LooksUp()
 }
@@ -178,7 +176,7 @@ func isKeyed(c any) bool {
 	return false
 }
 
-// Kinds returns what every channel is, by its name.
+// Kinds returns the Kind of every channel by name.
 func (c *Channels) Kinds() map[notifier.Channel]channels.Kind {
 	kinds := map[notifier.Channel]channels.Kind{}
 	for _, ch := range c.All() {

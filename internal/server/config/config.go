@@ -1,8 +1,7 @@
-// Package config reads what an installation says: notifier.yaml with the accounts
-// of its channels, and the policies and templates beside it. It checks each part by
-// itself and the parts against each other, and finds every mistake in one go.
+// Package config loads notifier.yaml with its policies and templates. It validates each of them
+// and their references to each other, and reports all problems at once.
 //
-// It sends nothing and opens no store.
+// It never connects to a provider or a store.
 package config
 
 import (
@@ -20,28 +19,27 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// FileName is the configuration that is read when no other is named.
+// FileName is the default configuration file.
 const FileName = "notifier.yaml"
 
-// File is notifier.yaml as it is written, laid over the defaults. The
-// fields of type any are read so that they can be refused by name.
+// File is the schema of notifier.yaml. Fields of type any are decoded only to reject them with a
+// specific error.
 type File struct {
 	Listen struct {
 		HTTP string `yaml:"http"`
 		GRPC string `yaml:"grpc"`
-		// Admin is for the dashboard and the metrics; empty: they are served at HTTP.
+		// Admin serves the dashboard and metrics. If it is empty, HTTP serves them.
 		Admin string `yaml:"admin"`
 	} `yaml:"listen"`
 	TLS       TLSFiles `yaml:"tls"`
 	PublicURL string   `yaml:"public_url"`
 	Ledger    string   `yaml:"ledger"`
 	Claims    string   `yaml:"claims"`
-	// AcceptedSettings are settings of Postgres and Redis that are no alarm as they are.
+	// AcceptedSettings names the Postgres and Redis settings whose warnings are silenced.
 	AcceptedSettings []string `yaml:"accepted_settings"`
-	// PoliciesDir and TemplatesDir are the folders of both.
-	PoliciesDir  string `yaml:"policies"`
-	TemplatesDir string `yaml:"templates"`
-	Retention    struct {
+	PoliciesDir      string   `yaml:"policies"`
+	TemplatesDir     string   `yaml:"templates"`
+	Retention        struct {
 		Content string `yaml:"content" empty:"ignore"`
 		Records string `yaml:"records"`
 	} `yaml:"retention"`
@@ -51,7 +49,6 @@ type File struct {
 	// Region is the name of this installation among Regions. Both are optional.
 	Region  string            `yaml:"region"`
 	Regions map[string]Region `yaml:"regions"`
-	// Tenants are by their names.
 	Tenants map[string]Tenant `yaml:"tenants"`
 	APIKeys []api.Key         `yaml:"api_keys"`
 	Log     struct {
@@ -62,20 +59,20 @@ type File struct {
 	Watch bool `yaml:"watch"`
 }
 
-// builtIn is what holds where the file says nothing: all of it embedded, on loopback.
-func builtIn() *File {
+// defaultFile returns the default settings: embedded storage and a loopback listener.
+func defaultFile() *File {
 	c := &File{Ledger: "sqlite:notifier.db", Claims: "memory", PoliciesDir: "policies", TemplatesDir: "templates"}
 	c.Listen.HTTP = "127.0.0.1:8080"
 	c.Log.Level, c.Log.Format = "info", "json"
 	return c
 }
 
-// Settings are the configuration, checked and with every path ready to be opened.
+// Settings is a validated configuration with its references and paths resolved.
 type Settings struct {
 	*File
-	// Source is the file that they were read from; empty: there is none, and the defaults hold.
+	// Source is the path of the configuration file, or "" if there is none.
 	Source string
-	// LedgerFile is the path of the SQLite file; empty: the ledger is in Postgres.
+	// LedgerFile is the path of the SQLite file, or "" with Postgres.
 	LedgerFile string
 	// Allowlist is the parsed form of Only.
 	Allowlist allowlist.List
@@ -83,7 +80,7 @@ type Settings struct {
 	RecordsKept, ContentKept time.Duration
 
 	doc *strictyaml.Document
-	// unread says that the file is no YAML: what it would have held is not known.
+	// unread is true if the file is not valid YAML.
 	unread  bool
 	secrets []string
 	// files records what was read. retiredFiles records what earlier loads read, because an
@@ -93,27 +90,26 @@ type Settings struct {
 	reloading bool
 }
 
-// Read reads a configuration, without policies and templates, and returns every
-// problem in it. A file that is not there is an error if it is required, and
-// otherwise means that the defaults hold.
+// Read loads a configuration without its policies and templates, and returns all its problems. A
+// missing file is an error if required is true, and otherwise yields the defaults.
 func Read(file string, required bool, getenv func(string) string) (*Settings, []strictyaml.Problem, error) {
-	return read(Sources{File: file, Required: required}, getenv)
+	return readSettings(Sources{File: file, Required: required}, getenv)
 }
 
-func read(from Sources, getenv func(string) string) (*Settings, []strictyaml.Problem, error) {
+func readSettings(from Sources, getenv func(string) string) (*Settings, []strictyaml.Problem, error) {
 	file, required := from.File, from.Required
 	files := snapshot{}
 	src, err := disk{files}.ReadFile(file)
 	missing := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case missing && required && misnamed(file) != "":
-		return nil, nil, fmt.Errorf("configuration file %s not found, but %s exists: rename it or pass it with -config", file, misnamed(file))
+	case missing && required && findMisnamed(file) != "":
+		return nil, nil, fmt.Errorf("configuration file %s not found, but %s exists: rename it or pass it with -config", file, findMisnamed(file))
 	case missing && required:
 		return nil, nil, fmt.Errorf(`configuration file %s not found: pass another path with -config, or run "notifier init %s"`, file, filepath.Dir(file))
 	case err != nil && !missing:
 		return nil, nil, fmt.Errorf("read the configuration: %w", err)
 	}
-	c := &Settings{File: builtIn(), Source: file, files: files, reloading: from.reloading}
+	c := &Settings{File: defaultFile(), Source: file, files: files, reloading: from.reloading}
 	if missing {
 		c.Source = ""
 	}
@@ -121,21 +117,21 @@ func read(from Sources, getenv func(string) string) (*Settings, []strictyaml.Pro
 	c.doc, problems = strictyaml.Decode(file, src, c.File)
 	c.unread = c.doc.Empty() && len(problems) > 0
 	e := &expander{doc: c.doc, dir: filepath.Dir(file), getenv: getenv, files: files}
-	e.walk(reflect.ValueOf(c.File).Elem(), nil)
+	e.expandAll(reflect.ValueOf(c.File).Elem(), nil)
 	c.secrets = e.secrets
-	c.PoliciesDir, c.TemplatesDir = e.path(c.PoliciesDir), e.path(c.TemplatesDir)
+	c.PoliciesDir, c.TemplatesDir = e.resolvePath(c.PoliciesDir), e.resolvePath(c.TemplatesDir)
 	if name, ok := strings.CutPrefix(c.Ledger, "sqlite:"); ok && name != "" {
-		c.LedgerFile = e.path(name)
+		c.LedgerFile = e.resolvePath(name)
 	}
 	problems = append(problems, e.problems...)
-	for _, p := range c.check() {
-		// What a wrong reference left empty is not reported a second time.
+	for _, p := range c.validate() {
+		// A failed reference leaves an empty value, which is not reported again.
 		if !slices.ContainsFunc(e.problems, func(q strictyaml.Problem) bool { return q.Line == p.Line }) {
 			problems = append(problems, p)
 		}
 	}
 	for i := range problems {
-		problems[i].Message = redact(c.secrets, problems[i].Message)
+		problems[i].Message = redactSecrets(c.secrets, problems[i].Message)
 	}
 	return c, strictyaml.Sort(problems), nil
 }

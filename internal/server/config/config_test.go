@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// testEnv is the environment of the files in testdata.
+// testEnv returns the environment variables that the files in testdata use.
 func testEnv(name string) string {
 	return map[string]string{
 		"PASSWORD":       "hunter2hunter2",
@@ -21,10 +21,9 @@ func testEnv(name string) string {
 	}[name]
 }
 
-// wanted returns the problems that a file of testdata announces: comments of
-// the form "# want: message", each on the line of its problem. DIR stands for
-// the file's folder; a message may be cut after a space.
-func wanted(t *testing.T, file string) []strictyaml.Problem {
+// expectedProblems returns the problems in a file's "# want: message" comments, each of which is
+// on the line of its problem. DIR is replaced with the file's directory.
+func expectedProblems(t *testing.T, file string) []strictyaml.Problem {
 	t.Helper()
 	src, err := os.ReadFile(file)
 	if err != nil {
@@ -44,9 +43,8 @@ func wanted(t *testing.T, file string) []strictyaml.Problem {
 	return strictyaml.Sort(want)
 }
 
-// sameProblems compares problems with those wanted; of one whose message ends
-// in ": ", only the beginning.
-func sameProblems(t *testing.T, want, got []strictyaml.Problem) {
+// compareProblems compares got with want. A wanted message that ends in ": " matches as a prefix.
+func compareProblems(t *testing.T, want, got []strictyaml.Problem) {
 	t.Helper()
 	got = slices.Clone(got)
 	for i := range got {
@@ -61,7 +59,7 @@ func sameProblems(t *testing.T, want, got []strictyaml.Problem) {
 	}
 }
 
-func TestRead_EveryMistakeHasItsLine(t *testing.T) {
+func TestRead_ErrorLines(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/config/*.yaml")
 	if err != nil || len(files) < 14 {
@@ -74,7 +72,7 @@ func TestRead_EveryMistakeHasItsLine(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			sameProblems(t, wanted(t, file), got)
+			compareProblems(t, expectedProblems(t, file), got)
 			for _, p := range got {
 				if strings.Contains(p.Message, "hunter2") {
 					t.Errorf("%s shows a password", p)

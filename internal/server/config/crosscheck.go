@@ -19,20 +19,20 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// crossChecker holds policies, templates and accounts against each other.
+// crossChecker validates policies, templates and accounts against each other.
 type crossChecker struct {
 	*Project
 	rules    *request.Rules
 	channels map[notifier.Channel]Channel
 	accounts bool
 	used     map[*templates.Template]bool
-	// partial says that it is not known of some channel which templates serve it.
+	// partial is true if the templates of some channel could not be determined.
 	partial bool
 	found   []strictyaml.Problem
 }
 
-// crossCheck returns what is wrong between the parts; without accounts, only
-// what is wrong between policies and templates.
+// crossCheck returns the inconsistencies between policies and templates, and also with the
+// configuration if accounts is true.
 func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 	c := &crossChecker{Project: p, rules: p.Rules(), channels: map[notifier.Channel]Channel{}, accounts: accounts, used: map[*templates.Template]bool{}}
 	for _, ch := range p.Channels.All() {
@@ -40,15 +40,15 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 	}
 	for _, typ := range p.Policies.Types() {
 		pol := p.Policies.Policy(typ)
-		c.link(pol)
-		c.remembered(pol)
-		c.dedupeWindow(pol)
+		c.checkUnsubscribeURL(pol)
+		c.checkCapRetention(pol)
+		c.checkDedupeWindow(pol)
 		complete := len(pol.Channels) > 0
 		for i := range pol.Channels {
-			complete = c.channel(pol, i) && complete
+			complete = c.checkChannel(pol, i) && complete
 		}
 		if complete {
-			c.unused(pol)
+			c.checkUnusedVariables(pol)
 		}
 	}
 	for _, t := range p.Templates.All() {
@@ -59,9 +59,9 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 	return c.found
 }
 
-// remembered warns of caps that count for longer than the ledger knows what was
-// spent: it is what they are filled from when Redis has lost its data.
-func (c *crossChecker) remembered(p *policy.Policy) {
+// checkCapRetention warns about caps whose window outlasts the retention period. Lost counters are
+// rebuilt from the ledger's records.
+func (c *crossChecker) checkCapRetention(p *policy.Policy) {
 	if !c.accounts || c.RecordsKept == 0 {
 		return
 	}
@@ -78,9 +78,9 @@ func (c *crossChecker) remembered(p *policy.Policy) {
 	}
 }
 
-// dedupeWindow checks that the type keeps idempotency keys for as long as the API keys
-// that can send it may retry.
-func (c *crossChecker) dedupeWindow(p *policy.Policy) {
+// checkDedupeWindow checks that the type keeps idempotency keys for as long as the API keys that
+// can send it may retry.
+func (c *crossChecker) checkDedupeWindow(p *policy.Policy) {
 	if p.DedupeWindow <= 0 || p.Unread("dedupe_window") {
 		return // already reported
 	}
@@ -93,16 +93,16 @@ func (c *crossChecker) dedupeWindow(p *policy.Policy) {
 	}
 }
 
-// channel checks one channel of a policy; false: its templates are not all known.
-func (c *crossChecker) channel(p *policy.Policy, i int) bool {
+// checkChannel validates one channel of a policy, and reports whether all its templates loaded.
+func (c *crossChecker) checkChannel(p *policy.Policy, i int) bool {
 	ch := &p.Channels[i]
 	configured, ok := c.channels[ch.Channel]
 	if !ok {
 		c.partial = true
-		return false // refused by the policy's own check
+		return false // already reported by policy.Load
 	}
 	if c.accounts && !p.Unread("channels", i, "account") {
-		c.account(p, i, configured)
+		c.checkAccount(p, i, configured)
 	}
 	if p.Unread("channels", i, "template") {
 		c.partial = true
@@ -113,39 +113,40 @@ func (c *crossChecker) channel(p *policy.Policy, i int) bool {
 		c.found = append(c.found, p.Problem(at("channels", i, "template"), "channels[%d].template: template %q not found for %s; create %s",
 			i, ch.Template, ch.Channel, c.templatePath(ch)))
 	}
-	renamed := c.renamed(p)
+	renamed := c.misspelledVariables(p)
 	for _, t := range of {
 		c.used[t] = true
 		for file := range t.UsesByFile() {
-			c.variables(p, t, file, renamed)
+			c.checkVariables(p, t, file, renamed)
 		}
 		if !t.Misread() {
-			c.dryRun(p, t, configured.Kind)
+			c.checkSampleRender(p, t, configured.Kind)
 		}
 	}
-	return c.known(ch)
+	return c.templatesLoaded(ch)
 }
 
-// known reports whether all is known that the templates of a channel read.
-func (c *crossChecker) known(ch *policy.Channel) bool {
+// templatesLoaded reports whether a channel has templates and all of them loaded without errors.
+func (c *crossChecker) templatesLoaded(ch *policy.Channel) bool {
 	of := c.templatesOf(ch)
 	return len(of) > 0 && !c.Templates.Unread(ch.Template) && !slices.ContainsFunc(of, (*templates.Template).Misread)
 }
 
-// link checks that what readers of a mail are given leads somewhere.
-func (c *crossChecker) link(p *policy.Policy) {
+// checkUnsubscribeURL checks that public_url is set if the type's emails have an unsubscribe link.
+func (c *crossChecker) checkUnsubscribeURL(p *policy.Policy) {
 	if c.accounts && c.PublicURL == "" && request.HasLink(p, notifier.ChannelEmail) {
 		c.found = append(c.found, p.Problem(at("unsubscribe"),
 			"unsubscribe: true requires a public URL for the unsubscribe link in emails; set public_url: https://… in %s", c.configName()))
 	}
 }
 
-// account checks that the account a channel goes through is there and is one.
-func (c *crossChecker) account(p *policy.Policy, i int, configured Channel) {
+// checkAccount checks that channel i selects exactly one account, which supports the policy's
+// "unknown" rule.
+func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel) {
 	ch, names := &p.Channels[i], configured.AccountNames()
 	where := "channels." + string(ch.Channel) + " in " + c.configName()
 	switch {
-	case len(names) == 0 && c.misread(ch.Channel):
+	case len(names) == 0 && c.accountsFailedToDecode(ch.Channel):
 	case len(names) == 0:
 		c.found = append(c.found, p.Problem(at("channels", i), "channels[%d]: no account for %s is configured; add one under %s", i, ch.Channel, where))
 	case ch.Account == "" && len(names) > 1:
@@ -170,9 +171,8 @@ func (c *crossChecker) account(p *policy.Policy, i int, configured Channel) {
 	}
 }
 
-// misread reports whether the accounts of a channel were written in a way that could
-// not be read, which was said.
-func (c *crossChecker) misread(ch notifier.Channel) bool {
+// accountsFailedToDecode reports whether a channel's accounts already have a decoding error.
+func (c *crossChecker) accountsFailedToDecode(ch notifier.Channel) bool {
 	if c.doc.Unread("channels", string(ch)) {
 		return true
 	}
@@ -189,7 +189,7 @@ func (c *crossChecker) configName() string {
 	return c.Source
 }
 
-// templatePath is where the template of a channel belongs.
+// templatePath returns the expected path of a channel's template.
 func (c *crossChecker) templatePath(ch *policy.Channel) string {
 	dir := strings.TrimSuffix(c.TemplatesDir, "/") + "/" + ch.Template + "/"
 	if channeltable.Rows[ch.Channel].Push {
@@ -198,8 +198,8 @@ func (c *crossChecker) templatePath(ch *policy.Channel) string {
 	return dir + string(ch.Channel) + ".yaml"
 }
 
-// templatesOf returns the templates that may serve a channel, whatever the
-// locale. push.yaml does not serve one that has a file of its own there.
+// templatesOf returns the templates that a channel uses in any locale. It omits a push.yaml that
+// the channel's own file overrides.
 func (c *crossChecker) templatesOf(ch *policy.Channel) []*templates.Template {
 	var of []*templates.Template
 	for _, t := range c.Templates.All() {
@@ -210,23 +210,23 @@ func (c *crossChecker) templatesOf(ch *policy.Channel) []*templates.Template {
 	return of
 }
 
-// variables checks the variables in one of a template's files against the policy.
-func (c *crossChecker) variables(p *policy.Policy, t *templates.Template, file string, renamed map[string]string) {
+// checkVariables checks the variables in one of a template's files against the policy.
+func (c *crossChecker) checkVariables(p *policy.Policy, t *templates.Template, file string, renamed map[string]string) {
 	for _, u := range t.UsesByFile()[file] {
 		switch d, declared := p.Data[u.Name]; {
 		case u.Name == policy.DatumUnsubscribe && request.HasLink(p, notifier.Channel(t.Kind)):
 		case u.Name == policy.DatumUnsubscribe && !declared:
-			c.bad(file, u.Line, "%q is only available in email templates whose policy sets unsubscribe: true", u.Name)
+			c.addError(file, u.Line, "%q is only available in email templates whose policy sets unsubscribe: true", u.Name)
 		case !declared && (p.ToldMissing(u.Name) || renamed[u.Name] != ""):
 		case !declared:
-			c.bad(file, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, listed(slices.Sorted(maps.Keys(p.Data))))
+			c.addError(file, u.Line, "%q is not declared under data in %s; declared: %s", u.Name, p.File, joinOrNone(slices.Sorted(maps.Keys(p.Data))))
 		case d.Delta && p.Order == notifier.OrderSendFirst:
-			c.bad(file, u.Line, "%q is marked delta, but %s uses send_first (at-least-once), so a duplicate would report the change twice; send the current value instead", u.Name, p.Type)
+			c.addError(file, u.Line, "%q is marked delta, but %s uses send_first (at-least-once), so a duplicate would report the change twice; send the current value instead", u.Name, p.Type)
 		}
 	}
 }
 
-func (c *crossChecker) bad(file string, line int, format string, args ...any) {
+func (c *crossChecker) addError(file string, line int, format string, args ...any) {
 	c.found = append(c.found, strictyaml.Problem{File: file, Line: line, Message: fmt.Sprintf(format, args...)})
 }
 
@@ -234,23 +234,23 @@ func warningAt(file string, line int, format string, args ...any) strictyaml.Pro
 	return strictyaml.Problem{File: file, Line: line, Message: fmt.Sprintf(format, args...), Warning: true}
 }
 
-func listed(names []string) string {
+func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}
 	return strings.Join(names, ", ")
 }
 
-// doubter is a channels.Kind that takes some messages which will not do. It returns why,
+// contentWarner is a channels.Kind that can warn about valid content. Doubt returns the warning,
 // or "".
-type doubter interface {
+type contentWarner interface {
 	Doubt(fields map[string]any) string
 }
 
-// dryRun renders a template with made-up data and hands it to the channel: once
-// with all data, once with what is required. It judges nothing where made-up
-// values are of no use to the template, such as one that ranges over a list.
-func (c *crossChecker) dryRun(p *policy.Policy, t *templates.Template, kind channels.Kind) {
+// checkSampleRender renders a template with sample data, once with all variables and once with the
+// required ones, and validates the result for the channel. It skips templates that cannot use the
+// samples, such as one that ranges over a list.
+func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template, kind channels.Kind) {
 	for _, sample := range []any{"1", pure.StrictInt(1)} {
 		all, required := map[string]any{}, map[string]any{}
 		for name, d := range p.Data {
@@ -264,18 +264,18 @@ func (c *crossChecker) dryRun(p *policy.Policy, t *templates.Template, kind chan
 			continue
 		}
 		if _, err := kind.Prepare(fields); err != nil {
-			c.bad(t.File, 1, "rendered content is invalid for %s: %s", kind.Channel(), messageOf(err))
+			c.addError(t.File, 1, "rendered content is invalid for %s: %s", kind.Channel(), messageWithoutFile(err))
 		} else if _, err := c.rules.Fields(t, p, kind.Channel(), required); err != nil {
-			c.bad(t.File, 1, "rendering fails when a request omits optional data: %s; guard the variable with {{if}} or default, or declare it required", messageOf(err))
-		} else if d, ok := kind.(doubter); ok && d.Doubt(fields) != "" {
+			c.addError(t.File, 1, "rendering fails when a request omits optional data: %s; guard the variable with {{if}} or default, or declare it required", messageWithoutFile(err))
+		} else if d, ok := kind.(contentWarner); ok && d.Doubt(fields) != "" {
 			c.found = append(c.found, warningAt(t.File, 1, "%s: %s", kind.Channel(), d.Doubt(fields)))
 		}
 		return
 	}
 }
 
-// messageOf is an error without the file that it names, which stands in front.
-func messageOf(err error) string {
+// messageWithoutFile returns an error's text without its leading file name.
+func messageWithoutFile(err error) string {
 	var e *notifier.Error
 	if !errors.As(err, &e) {
 		return err.Error()

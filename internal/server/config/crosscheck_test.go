@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// load loads the project of a folder as serve would.
-func load(t *testing.T, from Sources) *Project {
+func loadProject(t *testing.T, from Sources) *Project {
 	t.Helper()
 	p, err := Load(from, testEnv)
 	if err != nil {
@@ -20,7 +19,7 @@ func load(t *testing.T, from Sources) *Project {
 	return p
 }
 
-func TestCrossCheck_EveryMistakeHasItsLine(t *testing.T) {
+func TestCrossCheck_ErrorLines(t *testing.T) {
 	t.Parallel()
 	dirs, err := os.ReadDir("testdata/projects")
 	if err != nil || len(dirs) < 4 {
@@ -33,21 +32,21 @@ func TestCrossCheck_EveryMistakeHasItsLine(t *testing.T) {
 			var want []strictyaml.Problem
 			err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 				if err == nil && !e.IsDir() {
-					want = append(want, wantedIn(t, dir, name)...)
+					want = append(want, expectedProjectProblems(t, dir, name)...)
 				}
 				return err
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
-			sameProblems(t, strictyaml.Sort(want), load(t, Sources{File: filepath.Join(dir, FileName), Required: true}).Problems)
+			compareProblems(t, strictyaml.Sort(want), loadProject(t, Sources{File: filepath.Join(dir, FileName), Required: true}).Problems)
 		})
 	}
 }
 
-// wantedIn is wanted with DIR for the project's folder.
-func wantedIn(t *testing.T, dir, file string) []strictyaml.Problem {
-	want := wanted(t, file)
+// expectedProjectProblems is like expectedProblems, but DIR is the project's directory.
+func expectedProjectProblems(t *testing.T, dir, file string) []strictyaml.Problem {
+	want := expectedProblems(t, file)
 	for i := range want {
 		want[i].Message = strings.ReplaceAll(want[i].Message, filepath.Dir(file)+"/", dir+"/")
 	}
@@ -56,7 +55,7 @@ func wantedIn(t *testing.T, dir, file string) []strictyaml.Problem {
 
 func TestLoad_FoldersAlone(t *testing.T) {
 	t.Parallel()
-	pr := load(t, Sources{File: FileName, PoliciesDir: "../../../examples/policies", TemplatesDir: "../../../examples/templates"})
+	pr := loadProject(t, Sources{File: FileName, PoliciesDir: "../../../examples/policies", TemplatesDir: "../../../examples/templates"})
 	for _, p := range pr.Problems {
 		t.Errorf("got the problem %s in the examples, which need no accounts to be looked at", p)
 	}

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 )
 
-// Logger writes what the configuration asks for. Addresses redact themselves;
+// Logger returns a logger with the configured level and format. Addresses redact themselves, and
 // content and data are never logged.
 func (c *Settings) Logger(w io.Writer) *slog.Logger {
 	level, err := c.logLevel()
 	if err != nil {
-		level = slog.LevelInfo // the check has refused it
+		level = slog.LevelInfo // checkLog has reported the error
 	}
 	o := &slog.HandlerOptions{Level: level}
 	if c.Log.Format == "text" {
@@ -20,12 +20,12 @@ func (c *Settings) Logger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewJSONHandler(w, o))
 }
 
-func (c *checker) log() {
+func (c *checker) checkLog() {
 	if _, err := c.logLevel(); err != nil {
-		c.bad(at("log", "level"), "invalid log level %q; allowed: debug, info, warn, error", c.Log.Level)
+		c.addError(at("log", "level"), "invalid log level %q; allowed: debug, info, warn, error", c.Log.Level)
 	}
 	if c.Log.Format != "json" && c.Log.Format != "text" {
-		c.bad(at("log", "format"), "invalid log format %q; allowed: json, text", c.Log.Format)
+		c.addError(at("log", "format"), "invalid log format %q; allowed: json, text", c.Log.Format)
 	}
 }
 

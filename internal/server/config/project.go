@@ -13,32 +13,31 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// Project is what an installation says: configuration, policies and templates.
+// Project is a configuration with its policies and templates.
 type Project struct {
 	*Settings
 	Policies  *policy.Set
 	Templates *templates.Set
-	// Problems is everything that is wrong, warnings included.
+	// Problems holds all errors and warnings.
 	Problems []strictyaml.Problem
 }
 
-// Sources are where a project is read from.
+// Sources specifies the files of a project.
 type Sources struct {
-	// File is the configuration, and Required says that it must be there.
+	// File is the configuration file. If Required is true, it must exist.
 	File     string
 	Required bool
-	// PoliciesDir and TemplatesDir are read in the place of the folders that the
-	// configuration names; empty: those are.
+	// PoliciesDir and TemplatesDir override the configured directories if they are not empty.
 	PoliciesDir, TemplatesDir string
 
 	// reloading is true if the project is read for a running server.
 	reloading bool
 }
 
-// Load reads all and checks each part by itself and the parts against each
-// other. Problems are in the project; an error says that nothing could be read.
+// Load reads and validates a project. Validation errors are in its Problems. An error means that
+// the configuration file could not be read.
 func Load(from Sources, getenv func(string) string) (*Project, error) {
-	settings, problems, err := read(from, getenv)
+	settings, problems, err := readSettings(from, getenv)
 	if err != nil {
 		return nil, err
 	}
@@ -54,17 +53,17 @@ func Load(from Sources, getenv func(string) string) (*Project, error) {
 	p.Problems = append(p.Problems, more...)
 	p.Templates, more = templates.Load(disk{p.files}, filepath.ToSlash(p.TemplatesDir))
 	p.Problems = append(p.Problems, more...)
-	// Folders that are looked at by themselves are not held to accounts.
+	// Directories that are checked without a configuration need no accounts.
 	alone := p.Source == "" && (from.PoliciesDir != "" || from.TemplatesDir != "")
 	if p.Source == "" && !alone && len(p.Policies.Types()) > 0 {
-		p.Problems = append(p.Problems, noFile(from.File))
+		p.Problems = append(p.Problems, missingFileProblem(from.File))
 	}
 	known := p.Source != "" && !p.unread
 	p.Problems = strictyaml.Sort(append(p.Problems, p.crossCheck(known && !alone)...))
 	return p, nil
 }
 
-// Unread says why a type has no policy though it has a file; nil: it has none.
+// Unread returns the problem that kept a type's policy file from loading, or nil if there is none.
 func (p *Project) Unread(typ string) error {
 	file := path.Join(filepath.ToSlash(p.PoliciesDir), typ) + "."
 	for _, problem := range p.Problems {
@@ -75,8 +74,8 @@ func (p *Project) Unread(typ string) error {
 	return nil
 }
 
-// Rules are what the project holds requests to, without accounts: nothing is sent
-// by them.
+// Rules returns the rules for validating and rendering requests. They have no accounts, so they
+// cannot be used to send.
 func (p *Project) Rules() *request.Rules {
 	return &request.Rules{Policies: p.Policies, Templates: p.Templates, Kinds: p.Channels.Kinds(), PublicURL: p.PublicURL}
 }
@@ -92,8 +91,8 @@ func (p *Project) Errors() int {
 	return n
 }
 
-// Unusable says in one line why nothing can be served from the project: the first
-// problem, and where to read the others. Nil: it can be.
+// Unusable returns a one-line error if the project cannot be served. It gives the first problem
+// and the command that lists the others.
 func (p *Project) Unusable() error {
 	n := p.Errors()
 	for _, problem := range p.Problems {
@@ -111,12 +110,12 @@ func (p *Project) Unusable() error {
 	return nil
 }
 
-// NoPolicy says what to do in a folder without policies.
+// NoPolicy returns the error message for a project without policies.
 func (p *Project) NoPolicy() string {
 	return fmt.Sprintf(`no policy in %s/: run "notifier init %s"`, filepath.ToSlash(p.PoliciesDir), filepath.ToSlash(filepath.Dir(p.PoliciesDir)))
 }
 
-// configFlag is what a command that is advised must be given as well.
+// configFlag returns the -config flag, if a suggested command needs one.
 func (p *Project) configFlag() string {
 	if p.Source == "" || p.Source == FileName {
 		return ""

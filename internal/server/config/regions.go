@@ -28,30 +28,30 @@ func (f *File) HomeRegions() calls.Regions {
 	return r
 }
 
-// regions validates region, regions and the tenants' homes.
-func (c *checker) regions() {
+// checkRegions validates region, regions and the tenants' homes.
+func (c *checker) checkRegions() {
 	const badName = "invalid region name %q: use up to 64 lowercase letters, digits, hyphens and underscores"
 	const noRegion = "requires region, the name of this installation's region"
 	// The ledger keeps the name permanently, so a typo must be caught before the first start.
 	_, listed := c.Regions[c.Region]
 	switch {
 	case c.Region == "" && len(c.Regions) > 0:
-		c.bad(at("regions"), noRegion)
+		c.addError(at("regions"), noRegion)
 	case c.Region != "" && !accountName.MatchString(c.Region):
-		c.bad(at("region"), badName, c.Region)
+		c.addError(at("region"), badName, c.Region)
 	case len(c.Regions) > 0 && !listed:
-		c.bad(at("region"), "%q is not in regions; add it there, or use one of: %s", c.Region, strings.Join(slices.Sorted(maps.Keys(c.Regions)), ", "))
+		c.addError(at("region"), "%q is not in regions; add it there, or use one of: %s", c.Region, strings.Join(slices.Sorted(maps.Keys(c.Regions)), ", "))
 	}
 	all, nameOf := c.HomeRegions(), map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all.URLs)) {
 		base := all.URLs[name]
 		switch {
 		case !accountName.MatchString(name):
-			c.bad(at("regions", name), badName, name)
+			c.addError(at("regions", name), badName, name)
 		case !isBaseURL(base):
-			c.bad(at("regions", name, "url"), "must be an http or https URL without credentials, query or fragment, such as https://eu.notify.example.com")
+			c.addError(at("regions", name, "url"), "must be an http or https URL without credentials, query or fragment, such as https://eu.notify.example.com")
 		case nameOf[base] != "":
-			c.bad(at("regions", name, "url"), "is also the URL of region %s; each region needs its own", nameOf[base])
+			c.addError(at("regions", name, "url"), "is also the URL of region %s; each region needs its own", nameOf[base])
 		}
 		nameOf[base] = name
 	}
@@ -59,9 +59,9 @@ func (c *checker) regions() {
 		switch home := all.Homes[tenant]; {
 		case home == "":
 		case c.Region == "":
-			c.bad(at("tenants", tenant, "home"), noRegion)
+			c.addError(at("tenants", tenant, "home"), noRegion)
 		case !slices.Contains(all.Names(), home):
-			c.bad(at("tenants", tenant, "home"), "unknown region %q; allowed: %s", home, strings.Join(all.Names(), ", "))
+			c.addError(at("tenants", tenant, "home"), "unknown region %q; allowed: %s", home, strings.Join(all.Names(), ", "))
 		}
 	}
 }

@@ -40,7 +40,7 @@ regions: {eu: {url: "https://example.com"}, us: {url: "https://example.com/"}} #
 			if err != nil {
 				t.Fatal(err)
 			}
-			sameProblems(t, wanted(t, file), got)
+			compareProblems(t, expectedProblems(t, file), got)
 		})
 	}
 }

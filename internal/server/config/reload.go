@@ -20,18 +20,18 @@ func (p *Project) Reload(getenv func(string) string) (next *Project, waiting []s
 		return next, nil, err
 	}
 	settings := *p.Settings
-	settings.File, settings.doc, settings.files = p.File.updated(next.File), next.doc, next.files
+	settings.File, settings.doc, settings.files = p.File.withReloaded(next.File), next.doc, next.files
 	if len(next.Allowlist) > 0 {
 		settings.Allowlist = next.Allowlist
 	}
 	settings.retiredFiles = snapshot{}
 	maps.Copy(settings.retiredFiles, p.retiredFiles)
 	maps.Copy(settings.retiredFiles, p.files)
-	waiting = differences(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
+	waiting = changedFields(reflect.ValueOf(*settings.File), reflect.ValueOf(*next.File), "")
 	next.Settings = &settings
 
 	for _, problem := range next.crossCheck(true) {
-		if !problem.Warning { // the warnings have been found before
+		if !problem.Warning { // Load has already reported the warnings
 			problem.Message += "; a restart is required to apply the changes to " + strings.Join(waiting, ", ")
 			next.Problems = append(next.Problems, problem)
 		}
@@ -51,13 +51,13 @@ func loadConsistent(from Sources, getenv func(string) string) (*Project, error) 
 	return nil, errors.New("the files kept changing while they were being read; reload again")
 }
 
-// updated returns a copy of f with the reloadable settings of next.
-func (f *File) updated(next *File) *File {
+// withReloaded returns a copy of f with the reloadable settings of next.
+func (f *File) withReloaded(next *File) *File {
 	u := *f
 	u.APIKeys, u.PoliciesDir, u.TemplatesDir, u.Only = next.APIKeys, next.PoliciesDir, next.TemplatesDir, next.Only
 	u.keepRestrictions(f)
-	u.Channels = f.Channels.updated(&next.Channels)
-	u.Channels.reportTo(f.PublicURL)
+	u.Channels = f.Channels.withReloaded(&next.Channels)
+	u.Channels.setReceiptURLs(f.PublicURL)
 	if f.TLS.CertFile != "" && next.TLS.CertFile != "" {
 		u.TLS = next.TLS
 	}
@@ -71,26 +71,25 @@ func (f *File) updated(next *File) *File {
 	return &u
 }
 
-// differences names the fields in which two configurations differ, as deep as they are
-// named in the file. It shows no values.
-func differences(a, b reflect.Value, path string) (names []string) {
+// changedFields returns the paths of the fields in which two configurations differ.
+func changedFields(a, b reflect.Value, path string) (names []string) {
 	below := func(name string) string { return strings.TrimPrefix(path+"."+name, ".") }
 	switch {
-	case a.Kind() == reflect.Struct && named(a.Type()):
+	case a.Kind() == reflect.Struct && hasYAMLTags(a.Type()):
 		for i := range a.NumField() {
 			name, options, _ := strings.Cut(a.Type().Field(i).Tag.Get("yaml"), ",")
 			switch {
 			case options == "inline":
-				names = append(names, differences(a.Field(i), b.Field(i), path)...)
+				names = append(names, changedFields(a.Field(i), b.Field(i), path)...)
 			case a.Type().Field(i).IsExported() && name != "-":
-				names = append(names, differences(a.Field(i), b.Field(i), below(name))...)
+				names = append(names, changedFields(a.Field(i), b.Field(i), below(name))...)
 			}
 		}
 	case a.Kind() == reflect.Map && a.Type().Key().Kind() == reflect.String:
-		for _, key := range keysOf(a, b) {
+		for _, key := range unionKeys(a, b) {
 			x, y := a.MapIndex(reflect.ValueOf(key)), b.MapIndex(reflect.ValueOf(key))
 			if x.IsValid() && y.IsValid() {
-				names = append(names, differences(x, y, below(key))...)
+				names = append(names, changedFields(x, y, below(key))...)
 			} else {
 				names = append(names, below(key))
 			}
@@ -101,14 +100,14 @@ func differences(a, b reflect.Value, path string) (names []string) {
 	return names
 }
 
-// named reports whether the fields of a struct have names in the file.
-func named(t reflect.Type) bool {
+// hasYAMLTags reports whether a struct's fields have YAML names.
+func hasYAMLTags(t reflect.Type) bool {
 	_, ok := t.Field(0).Tag.Lookup("yaml")
 	return ok
 }
 
-// keysOf are the keys that are in either map, sorted.
-func keysOf(a, b reflect.Value) (keys []string) {
+// unionKeys returns the sorted keys that are in either map.
+func unionKeys(a, b reflect.Value) (keys []string) {
 	for _, key := range append(a.MapKeys(), b.MapKeys()...) {
 		keys = append(keys, key.String())
 	}

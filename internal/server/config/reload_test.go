@@ -16,38 +16,38 @@ const (
 	aSecond   = "    second: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwTESTTESTTEST]}}\n"
 )
 
-// What a running process takes in is held to what it goes on with, and not to what the
-// files say of that now.
+// New policies are validated against the settings that stay active, and not only against the new
+// file.
 func TestReload(t *testing.T) {
 	t.Parallel()
 	const open, note = "listen: {http: \"0.0.0.0:8080\"}\n", "order: claim_first\nchannels: [{channel: webhook}]\n"
 	for name, row := range map[string]struct {
-		// is is the configuration after the start, and policy the type's.
-		is, policy string
-		waiting    []string
-		keys       int
-		problem    string
+		// config and policy are the files' contents at the reload.
+		config, policy string
+		waiting        []string
+		keys           int
+		problem        string
 	}{
-		"nothing has changed":          {open + aKey + anAccount, note, nil, 1, ""},
-		"a key":                        {open + strings.Replace(aKey, "name: a", "name: b", 1) + anAccount, note, nil, 1, ""},
-		"what waits":                   {open + aKey + anAccount + "log: {level: debug}\n", note, []string{"log.level"}, 1, ""},
-		"a secret":                     {open + aKey + strings.Replace(anAccount, "TESTTEST", "testtest", 1) + "  apns: {}\n", note, nil, 1, ""},
-		"an account limit":             {open + aKey + strings.Replace(anAccount, "out: {", "out: {max_in_flight: 5, ", 1), note, []string{"channels.webhook.out.max_in_flight"}, 1, ""},
-		"an event feed":                {open + aKey + anAccount + "tenants: {shop: {events: {}}}\n", note, []string{"tenants.shop"}, 1, ""},
-		"last key removed":             {open + anAccount, note, nil, 0, ""},
-		"last key and address removed": {anAccount, note, []string{"listen.http"}, 0, ""},
-		"an account that is to be":     {open + aKey + anAccount + aSecond, "order: claim_first\nchannels: [{channel: webhook, account: second}]\n", []string{"channels.webhook.second"}, 1, `unknown account "second"`},
-		"a public URL that is to be":   {open + aKey + "public_url: https://notify.example.com\n" + anAccount, note, []string{"public_url"}, 1, ""},
+		"nothing has changed":            {open + aKey + anAccount, note, nil, 1, ""},
+		"a key":                          {open + strings.Replace(aKey, "name: a", "name: b", 1) + anAccount, note, nil, 1, ""},
+		"a setting that needs a restart": {open + aKey + anAccount + "log: {level: debug}\n", note, []string{"log.level"}, 1, ""},
+		"a secret":                       {open + aKey + strings.Replace(anAccount, "TESTTEST", "testtest", 1) + "  apns: {}\n", note, nil, 1, ""},
+		"an account limit":               {open + aKey + strings.Replace(anAccount, "out: {", "out: {max_in_flight: 5, ", 1), note, []string{"channels.webhook.out.max_in_flight"}, 1, ""},
+		"an event feed":                  {open + aKey + anAccount + "tenants: {shop: {events: {}}}\n", note, []string{"tenants.shop"}, 1, ""},
+		"last key removed":               {open + anAccount, note, nil, 0, ""},
+		"last key and address removed":   {anAccount, note, []string{"listen.http"}, 0, ""},
+		"a new account":                  {open + aKey + anAccount + aSecond, "order: claim_first\nchannels: [{channel: webhook, account: second}]\n", []string{"channels.webhook.second"}, 1, `unknown account "second"`},
+		"a new public URL":               {open + aKey + "public_url: https://notify.example.com\n" + anAccount, note, []string{"public_url"}, 1, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := write(t, map[string]string{FileName: open + aKey + anAccount, "policies/note.yaml": note, "templates/note/webhook.yaml": "body: {}\n"})
+			dir := writeFiles(t, map[string]string{FileName: open + aKey + anAccount, "policies/note.yaml": note, "templates/note/webhook.yaml": "body: {}\n"})
 			file := filepath.Join(dir, FileName)
-			started := load(t, Sources{File: file, Required: true})
+			started := loadProject(t, Sources{File: file, Required: true})
 			if err := started.Unusable(); err != nil {
 				t.Fatal(err)
 			}
-			for name, text := range map[string]string{file: row.is, filepath.Join(dir, "policies", "note.yaml"): row.policy} {
+			for name, text := range map[string]string{file: row.config, filepath.Join(dir, "policies", "note.yaml"): row.policy} {
 				if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -74,8 +74,8 @@ func TestReload_EmptiedTypesKeepRestricting(t *testing.T) {
 	t.Parallel()
 	withTypes := func(types string) string { return strings.Replace(aKey, "scopes", types+"scopes", 1) }
 	for types, want := range map[string][]string{"types: [], ": {"a"}, "types: [b], ": {"b"}, "": nil} {
-		file := filepath.Join(write(t, map[string]string{FileName: withTypes("types: [a], ")}), FileName)
-		started := load(t, Sources{File: file})
+		file := filepath.Join(writeFiles(t, map[string]string{FileName: withTypes("types: [a], ")}), FileName)
+		started := loadProject(t, Sources{File: file})
 		if err := os.WriteFile(file, []byte(withTypes(types)), 0o600); err != nil {
 			t.Fatal(err)
 		}

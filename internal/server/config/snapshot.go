@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"strings"
@@ -73,4 +74,26 @@ func writeNames(w io.Writer, dir string) error {
 		}
 	}
 	return err
+}
+
+// disk is a file system that records each path it reads. Unlike os.DirFS, it accepts absolute
+// paths and "..", so that errors show paths as the user wrote them.
+type disk struct{ read snapshot }
+
+// Open implements fs.FS.
+func (d disk) Open(name string) (fs.File, error) {
+	d.read.record(name)
+	return os.Open(name)
+}
+
+// ReadFile implements fs.ReadFileFS.
+func (d disk) ReadFile(name string) ([]byte, error) {
+	d.read.record(name)
+	return os.ReadFile(name)
+}
+
+// ReadDir implements fs.ReadDirFS.
+func (d disk) ReadDir(name string) ([]fs.DirEntry, error) {
+	d.read.record(name)
+	return os.ReadDir(name)
 }

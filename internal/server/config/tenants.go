@@ -14,12 +14,12 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// Tenant is what the configuration says of a tenant.
+// Tenant holds a tenant's settings.
 type Tenant struct {
 	// Home is the region of the tenant's requests that do not name one.
 	Home string `yaml:"home"`
-	// MaxPerSecond is how many notifications all nodes together take of it in a
-	// second; nil: no limit. What a burst may be is said at rates.Limit.
+	// MaxPerSecond limits the tenant's notifications across all nodes, or is nil for no limit. See
+	// rates.Limit for bursts.
 	MaxPerSecond *float64 `yaml:"max_per_second"`
 	// Events enables the tenant's event feed if it is not nil.
 	Events *Events `yaml:"events" empty:"ignore"`
@@ -35,15 +35,15 @@ type Events struct {
 
 func (e *Events) hasWebhook() bool { return e != nil && e.URL != "" }
 
-// The bounds of max_per_second are those of an account.
+// A tenant's max_per_second has the same range as an account's.
 const (
 	minTenantRate = 0.01
 	maxTenantRate = 100_000
 )
 
-// tenants checks what is said of tenants. One that no key belongs to is a warning
-// and no fault: its last key may have been removed a moment ago.
-func (c *checker) tenants() {
+// checkTenants validates the tenants. A tenant without an API key gets only a warning, because its
+// last key may just have been revoked.
+func (c *checker) checkTenants() {
 	known := []string{api.DefaultTenant}
 	if len(c.APIKeys) > 0 {
 		known = nil
@@ -56,10 +56,10 @@ func (c *checker) tenants() {
 	for _, name := range slices.Sorted(maps.Keys(c.Tenants)) {
 		t, path := c.Tenants[name], at("tenants", name)
 		if r := t.MaxPerSecond; r != nil && !(*r >= minTenantRate && *r <= maxTenantRate) {
-			c.bad(join(path, "max_per_second"), "invalid rate limit %v: must be between %v and %d notifications per second; omit it for no limit", *r, minTenantRate, maxTenantRate)
+			c.addError(appendPath(path, "max_per_second"), "invalid rate limit %v: must be between %v and %d notifications per second; omit it for no limit", *r, minTenantRate, maxTenantRate)
 		}
 		if t.Events != nil && *t.Events != (Events{}) {
-			c.eventWebhook(join(path, "events"), t.Events)
+			c.checkEventWebhook(appendPath(path, "events"), t.Events)
 		}
 		if !slices.Contains(known, name) && !c.doc.Unread(path...) {
 			c.problems = append(c.problems, c.doc.Warning(path, "%s: no API key belongs to this tenant; known tenants: %s", strictyaml.Path(path...), strings.Join(known, ", ")))
@@ -67,22 +67,22 @@ func (c *checker) tenants() {
 	}
 }
 
-func (c *checker) eventWebhook(path []any, e *Events) {
+func (c *checker) checkEventWebhook(path []any, e *Events) {
 	if e.URL == "" {
-		c.bad(join(path, "url"), "is required with the other webhook settings; use events: {} for a feed without webhooks")
+		c.addError(appendPath(path, "url"), "is required with the other webhook settings; use events: {} for a feed without webhooks")
 		return
 	}
 	if problem, ok := errors.AsType[*notifier.Error](webhook.Kind{}.CheckAddress(notifier.Address{Value: e.URL})); ok {
-		c.bad(join(path, "url"), "%s", problem.Message)
+		c.addError(appendPath(path, "url"), "%s", problem.Message)
 	} else if !e.AllowPrivate && !strings.HasPrefix(strings.ToLower(spelling.URL(e.URL)), "https:") {
-		c.bad(join(path, "url"), "must use https unless allow_private is true")
+		c.addError(appendPath(path, "url"), "must use https unless allow_private is true")
 	}
 	for _, problem := range (channels.AccountConfig{Proxy: e.Proxy}).Validate() {
-		c.bad(join(path, problem.Field), "%s", problem.Message)
+		c.addError(appendPath(path, problem.Field), "%s", problem.Message)
 	}
 	if e.Secret == "" {
-		c.bad(join(path, "secret"), "is required with url: use whsec_ followed by 32 random bytes in base64")
+		c.addError(appendPath(path, "secret"), "is required with url: use whsec_ followed by 32 random bytes in base64")
 	} else if _, err := channels.WebhookKey(e.Secret); err != nil {
-		c.bad(join(path, "secret"), "%v", err)
+		c.addError(appendPath(path, "secret"), "%v", err)
 	}
 }

@@ -10,35 +10,35 @@ import (
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
-// TLSFiles is the part "tls" of the configuration: for HTTP and gRPC.
+// TLSFiles holds the "tls" settings for HTTP and gRPC.
 type TLSFiles struct {
 	CertFile string `yaml:"cert_file"`
 	KeyFile  string `yaml:"key_file"`
-	// ClientCAFile has the authorities whose certificates callers need; empty: none.
+	// ClientCAFile holds the CA certificates for mutual TLS. It is optional.
 	ClientCAFile string `yaml:"client_ca_file"`
 }
 
-// tls checks the files by reading them.
-func (c *checker) tls() {
+// checkTLS validates the TLS files by loading them.
+func (c *checker) checkTLS() {
 	f := c.TLS
 	switch {
 	case f == TLSFiles{}:
 	case f.CertFile == "":
-		c.bad(at("tls", "cert_file"), "is required when other tls fields are set; use a PEM file with the server certificate and its intermediate certificates")
+		c.addError(at("tls", "cert_file"), "is required when other tls fields are set; use a PEM file with the server certificate and its intermediate certificates")
 	case f.KeyFile == "":
-		c.bad(at("tls", "key_file"), "is required with cert_file; use a PEM file with the certificate's private key")
+		c.addError(at("tls", "key_file"), "is required with cert_file; use a PEM file with the certificate's private key")
 	default:
-		if _, err := f.pair(); err != nil {
-			c.bad(at("tls", "cert_file"), "%v", err)
+		if _, err := f.loadKeyPair(); err != nil {
+			c.addError(at("tls", "cert_file"), "%v", err)
 		}
-		if _, err := f.authorities(); err != nil {
-			c.bad(at("tls", "client_ca_file"), "%v", err)
+		if _, err := f.loadClientCAs(); err != nil {
+			c.addError(at("tls", "client_ca_file"), "%v", err)
 		}
 	}
 }
 
-// authorities are those of callers; nil: callers need no certificate.
-func (f TLSFiles) authorities() (*x509.CertPool, error) {
+// loadClientCAs returns nil if clients need no certificate.
+func (f TLSFiles) loadClientCAs() (*x509.CertPool, error) {
 	if f.ClientCAFile == "" {
 		return nil, nil
 	}
@@ -53,8 +53,7 @@ func (f TLSFiles) authorities() (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// pair is the server's certificate with its key.
-func (f TLSFiles) pair() (pair tls.Certificate, err error) {
+func (f TLSFiles) loadKeyPair() (pair tls.Certificate, err error) {
 	cert, err := os.ReadFile(f.CertFile)
 	if err != nil {
 		return pair, err
@@ -69,14 +68,14 @@ func (f TLSFiles) pair() (pair tls.Certificate, err error) {
 	return pair, nil
 }
 
-// Load reads the files. What it returns serves every protocol.
+// Load reads the files and returns a configuration without ALPN protocols.
 func (f TLSFiles) Load() (*tls.Config, error) {
-	pair, err := f.pair()
+	pair, err := f.loadKeyPair()
 	if err != nil {
 		return nil, fmt.Errorf("load server certificate: %w", err)
 	}
 	c := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
-	if c.ClientCAs, err = f.authorities(); err != nil {
+	if c.ClientCAs, err = f.loadClientCAs(); err != nil {
 		return nil, fmt.Errorf("load client CA certificates: %w", err)
 	}
 	if c.ClientCAs != nil {

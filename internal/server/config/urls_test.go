@@ -12,9 +12,8 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// urlFields are the fields of the configuration that hold a URL: the file with a place
-// for it, and a value that is right with a password or token in its place, if there is
-// room for one.
+// urlFields lists the fields that hold a URL. file is a configuration with %s for the URL. good is
+// a valid URL with %s for a password or token, if the field can have one.
 var urlFields = map[string]struct{ file, good string }{
 	"ledger":                      {"ledger: %s\nclaims: redis://h", "postgres://u:%s@h/db"},
 	"claims":                      {"ledger: postgres://h/db\nclaims: %s", "redis+sentinel://u:%s@a,b:1/main"},
@@ -32,7 +31,7 @@ var urlFields = map[string]struct{ file, good string }{
 	"channels.email.a.oauth.token_url": {"channels: {email: {a: {from: a@example.com, smtp: smtp://u@h, oauth: {client_id: a, client_secret: b, token_url: %s}}}}", "https://h/%s"},
 }
 
-func problemsOf(t *testing.T, file, value string) []strictyaml.Problem {
+func problemsWithURL(t *testing.T, file, value string) []strictyaml.Problem {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), FileName)
 	if err := os.WriteFile(name, fmt.Appendf(nil, file+"\n", "'"+value+"'"), 0o600); err != nil {
@@ -45,7 +44,7 @@ func problemsOf(t *testing.T, file, value string) []strictyaml.Problem {
 	return problems
 }
 
-// Whatever is wrong with a URL, the problem names its field and shows no piece of it.
+// An error about a URL names the field and quotes no part of the URL.
 func TestRead_URLsAreNotShown(t *testing.T) {
 	t.Parallel()
 	for field, f := range urlFields {
@@ -53,7 +52,7 @@ func TestRead_URLsAreNotShown(t *testing.T) {
 			"smtp://u:hunter2@h:1x", "postgres://u:hunter2@h:1x/d", "postgres://u:hunter2@h/d?pool_max_conns=hunter2", "redis://u:hunter2@h/hunter2",
 			"redis://h?hunter2=1", "https://%%hunter2/"} {
 			named := false
-			for _, p := range problemsOf(t, f.file, value) {
+			for _, p := range problemsWithURL(t, f.file, value) {
 				if strings.Contains(p.Message, "hunter2") {
 					t.Errorf("%s: %s: the problem shows a piece of it: %s", field, value, p.Message)
 				}
@@ -66,7 +65,7 @@ func TestRead_URLsAreNotShown(t *testing.T) {
 	}
 }
 
-// No password is refused for its characters.
+// Passwords may contain any character without escaping.
 func TestRead_PasswordsInURLs(t *testing.T) {
 	t.Parallel()
 	for field, f := range urlFields {
@@ -74,15 +73,15 @@ func TestRead_PasswordsInURLs(t *testing.T) {
 			continue
 		}
 		for _, password := range []string{"a/b", "a#b", "50%41", "100%", "a@b", "a:b", "a?b", "12/34", "a b", "[a]", "p/a#b%c@d:e"} {
-			if p := problemsOf(t, f.file, fmt.Sprintf(f.good, password)); len(p) > 0 {
+			if p := problemsWithURL(t, f.file, fmt.Sprintf(f.good, password)); len(p) > 0 {
 				t.Errorf("%s with the password %s: %v", field, password, p)
 			}
 		}
 	}
 }
 
-// What can only be a slip is found before anything is sent: a port that there is not.
-func TestRead_PortsThatThereAreNot(t *testing.T) {
+// Every URL and listen address rejects a port above 65535.
+func TestRead_PortRange(t *testing.T) {
 	t.Parallel()
 	schemes := map[string]string{"ledger": "postgres://h:%s/db", "claims": "redis://h:%s/0", "channels.email.a.smtp": "smtp://h:%s", "channels.email.a.endpoint": "smtp://h:%s",
 		"channels.webpush.a.subject": "https://example.com:%s", "channels.webhook.a.lookup_url": "https://h:%s/{id}"}
@@ -96,7 +95,7 @@ func TestRead_PortsThatThereAreNot(t *testing.T) {
 	for field, file := range files {
 		form := cmp.Or(schemes[field], "https://h:%s")
 		for port, wrong := range map[string]bool{"443": false, "65535": false, "65536": true, "99999": true, "4294967739": true} {
-			named := slices.ContainsFunc(problemsOf(t, file, fmt.Sprintf(form, port)), func(p strictyaml.Problem) bool {
+			named := slices.ContainsFunc(problemsWithURL(t, file, fmt.Sprintf(form, port)), func(p strictyaml.Problem) bool {
 				return !p.Warning && strings.HasPrefix(p.Message, field+": ")
 			})
 			if named != wrong {

@@ -21,14 +21,14 @@ func TestWatcher(t *testing.T) {
 	dir := t.TempDir()
 	files := map[string]string{FileName: account, "secret": secret, "policies/note.yaml": policy, "templates/note/webhook.yaml": "body: {}\n"}
 	publish := func() {
-		check(os.Symlink(write(t, files), filepath.Join(dir, "..data_tmp")))
+		check(os.Symlink(writeFiles(t, files), filepath.Join(dir, "..data_tmp")))
 		check(os.Rename(filepath.Join(dir, "..data_tmp"), filepath.Join(dir, "..data")))
 	}
 	publish()
 	for _, name := range []string{FileName, "secret", "policies", "templates"} {
 		check(os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
 	}
-	active := load(t, Sources{File: filepath.Join(dir, FileName), Required: true})
+	active := loadProject(t, Sources{File: filepath.Join(dir, FileName), Required: true})
 	version := func(p *Project) Digest {
 		all := p.Channels.All()
 		return p.AccountVersion(all[len(all)-1].Accounts["out"])

@@ -33,7 +33,7 @@ func confinedKey(tenant string) api.Key {
 func TestOpen_WarnsWithoutAPIKeys(t *testing.T) {
 	t.Parallel()
 	for want, keys := range map[bool][]api.Key{true: nil, false: {confinedKey("shop")}} {
-		p := project(t, "127.0.0.1:0")
+		p := newProject(t, "127.0.0.1:0")
 		p.APIKeys = keys
 		var log strings.Builder
 		s, err := service.Open(t.Context(), p, service.Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
@@ -49,11 +49,11 @@ func TestOpen_WarnsWithoutAPIKeys(t *testing.T) {
 
 func TestTenantOnly_GRPCAndDashboard(t *testing.T) {
 	t.Parallel()
-	p := project(t, "127.0.0.1:0")
+	p := newProject(t, "127.0.0.1:0")
 	p.APIKeys = []api.Key{confinedKey("shop"), confinedKey("bank")}
-	s := open(t, p)
+	s := openService(t, p)
 	t.Cleanup(func() { _ = s.Close() })
-	defer run(t, s)()
+	defer runService(t, s)()
 	conn, err := grpc.NewClient(s.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)

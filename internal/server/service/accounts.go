@@ -21,8 +21,8 @@ type openAccount struct {
 
 func fullName(ch config.Channel, name string) string { return string(ch.Kind.Channel()) + "." + name }
 
-// open adds every configured account, and returns them with their limits for the engine.
-func (all accounts) open(c *config.Settings) (map[notifier.Channel]map[string]delivery.Account, error) {
+// openAll adds every configured account, and returns them with their limits for the engine.
+func (all accounts) openAll(c *config.Settings) (map[notifier.Channel]map[string]delivery.Account, error) {
 	byChannel := map[notifier.Channel]map[string]delivery.Account{}
 	for _, of := range c.Channels.All() {
 		byName := map[string]delivery.Account{}
@@ -32,17 +32,17 @@ func (all accounts) open(c *config.Settings) (map[notifier.Channel]map[string]de
 				return nil, fmt.Errorf("open account %s: %w", fullName(of, name), err)
 			}
 			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a)}
-			all[fullName(of, name)], byName[name] = opened, limited(opened.channel, a.Common)
+			all[fullName(of, name)], byName[name] = opened, withLimits(opened.channel, a.Common)
 		}
 		byChannel[of.Kind.Channel()] = byName
 	}
 	return byChannel, nil
 }
 
-// prepare reopens the accounts whose settings or key files have changed, and returns a function
+// prepareReload reopens the accounts whose settings or key files have changed, and returns a function
 // that activates them. The others keep their connections and access tokens. A channel connects on
 // first use, so it needs no cleanup if commit is never called.
-func (all accounts) prepare(c *config.Settings, log *slog.Logger) (commit func(), err error) {
+func (all accounts) prepareReload(c *config.Settings, log *slog.Logger) (commit func(), err error) {
 	var changes commits
 	for _, of := range c.Channels.All() {
 		for name, a := range of.Accounts {
@@ -70,8 +70,8 @@ func (all accounts) close() {
 	}
 }
 
-// limited is an account with the limits of its configuration.
-func limited(ch channels.Channel, c channels.AccountConfig) delivery.Account {
+// withLimits combines a channel with its account's configured limits.
+func withLimits(ch channels.Channel, c channels.AccountConfig) delivery.Account {
 	after, probe := c.Breaker.Terms()
 	return delivery.Account{Channel: ch, MaxInFlight: c.MaxInFlight, MaxPerSecond: c.PerSecond(), RetryBudget: c.Budget(),
 		Breaker: delivery.Breaker{After: after, Probe: probe}}

@@ -1,12 +1,14 @@
 package service
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/api"
 	"github.com/notifier/notifier/dashboard"
 	"github.com/notifier/notifier/delivery"
@@ -16,7 +18,7 @@ import (
 	"github.com/notifier/notifier/internal/server/tracing"
 )
 
-// backend is what the APIs hand requests to: the engine, with what stands before it.
+// backend is the engine and the other dependencies of the HTTP and gRPC APIs.
 type backend struct {
 	*delivery.Engine
 	accepter api.Accepter
@@ -28,15 +30,15 @@ type backend struct {
 	events   *events.Service
 	tracer   *tracing.Tracer
 	metrics  *prometheus.Registry
-	// secret is what all nodes of the ledger share.
+	// secret is shared by all nodes of the ledger.
 	secret []byte
 	log    *slog.Logger
 }
 
-// handlers are the HTTP API with the dashboard beside it; or where that has an address of
-// its own, admin has it, with the metrics. What they share with the gRPC API stands in
-// desk too.
-func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan struct{}) (all, admin http.Handler) {
+// newHandlers returns the HTTP handlers. If listen.admin is set, admin serves the dashboard and
+// metrics. Otherwise all serves them, and admin is nil. Keep the settings in sync with
+// newCallHandler.
+func (b *backend) newHandlers(c *config.Settings, ring *calls.Ring, draining <-chan struct{}) (all, admin http.Handler) {
 	served := api.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
@@ -55,7 +57,7 @@ func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan
 		Waiter:     b,
 		Health:     b.health,
 		Metrics:    promhttp.HandlerFor(b.metrics, promhttp.HandlerOpts{}),
-		Pages:      b.dashboard(ring, draining, c.TLS.CertFile != ""),
+		Pages:      b.newDashboard(ring, draining, c.TLS.CertFile != ""),
 		Registerer: b.metrics,
 		Ring:       ring,
 		Log:        b.log,
@@ -70,14 +72,13 @@ func (b *backend) handlers(c *config.Settings, ring *calls.Ring, draining <-chan
 	return b.tracer.Handler(api.NewHandler(served)), api.NewHandler(apart)
 }
 
-// dashboard is the pages for people.
-func (b *backend) dashboard(ring *calls.Ring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
-	return dashboard.New(dashboard.Config{Desk: b.desk(ring, draining), Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
+func (b *backend) newDashboard(ring *calls.Ring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
+	return dashboard.New(dashboard.Config{Desk: b.newCallHandler(ring, draining), Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
 		Inspector: delivery.NewInspector(b.Engine), Events: b.events, Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
 }
 
-// desk is the gRPC API without its encoding.
-func (b *backend) desk(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
+// newCallHandler returns the request logic for the gRPC API and the dashboard.
+func (b *backend) newCallHandler(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
 	return calls.NewDesk(calls.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
@@ -97,4 +98,9 @@ func (b *backend) desk(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
 		Log:        b.log,
 		Draining:   draining,
 	})
+}
+
+// DryRun serves dry runs to the HTTP and gRPC APIs.
+func (b *backend) DryRun(ctx context.Context, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
+	return delivery.DryRun(ctx, b.Engine, req)
 }

@@ -9,24 +9,24 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// certificates are the files of tls as they were read last. They are looked at with
-// each new connection, so that a certificate is exchanged without a restart.
+// certificates caches the TLS files. Each new connection checks them for changes, so that a
+// certificate can be rotated without a restart.
 type certificates struct {
 	log *slog.Logger
 
 	mu    sync.Mutex
 	files config.TLSFiles
-	// read is what the files were like when they were read last, also in vain.
+	// read is the state of the files at the last attempt to load them.
 	read fileStates
-	// current is what they were when they could last be used.
+	// current is the last configuration that loaded successfully.
 	current *tls.Config
 }
 
-// fileStates tell whether one of the files has changed: they hold when each was
-// written, and its size. Certificates are often copied with the time that they had.
+// fileStates holds each file's modification time and size. The size is needed because copying a
+// certificate often preserves its time.
 type fileStates [3][2]int64
 
-func statesOf(f config.TLSFiles) (states fileStates) {
+func statFiles(f config.TLSFiles) (states fileStates) {
 	for i, name := range []string{f.CertFile, f.KeyFile, f.ClientCAFile} {
 		if info, err := os.Stat(name); err == nil {
 			states[i] = [2]int64{info.ModTime().UnixNano(), info.Size()}
@@ -36,15 +36,15 @@ func statesOf(f config.TLSFiles) (states fileStates) {
 }
 
 func readCertificates(f config.TLSFiles, log *slog.Logger) (*certificates, error) {
-	c := &certificates{files: f, log: log, read: statesOf(f)}
+	c := &certificates{files: f, log: log, read: statFiles(f)}
 	var err error
 	c.current, err = f.Load()
 	return c, err
 }
 
-// prepare reads the files even if their sizes and times are unchanged, and returns a function that
+// prepareReload reads the files even if their sizes and times are unchanged, and returns a function that
 // activates them. c is nil if the server does not use TLS.
-func (c *certificates) prepare(f config.TLSFiles) (commit func(), err error) {
+func (c *certificates) prepareReload(f config.TLSFiles) (commit func(), err error) {
 	if c == nil {
 		return func() {}, nil
 	}
@@ -59,21 +59,22 @@ func (c *certificates) prepare(f config.TLSFiles) (commit func(), err error) {
 	}, nil
 }
 
-// server is the configuration of a server that speaks one protocol.
-func (c *certificates) server(protocol string) *tls.Config {
+// serverConfig returns the TLS configuration for one ALPN protocol.
+func (c *certificates) serverConfig(protocol string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{protocol},
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			latest := c.latest().Clone()
+			latest := c.latestConfig().Clone()
 			latest.NextProtos = []string{protocol}
 			return latest, nil
 		}}
 }
 
-// latest reads files that have changed. Until they fit together, the old ones serve.
-func (c *certificates) latest() *tls.Config {
+// latestConfig reloads the files if they have changed. It keeps the previous configuration while
+// they are invalid or do not match.
+func (c *certificates) latestConfig() *tls.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	states := statesOf(c.files)
+	states := statFiles(c.files)
 	if states == c.read {
 		return c.current
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// Files that are written while the service runs serve as soon as they fit together.
-func TestCertificates_OldOnesServeUntilTheNewFit(t *testing.T) {
+// Replaced files take effect as soon as they are valid.
+func TestCertificates_Rotation(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -38,25 +38,25 @@ func TestCertificates_OldOnesServeUntilTheNewFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := c.latest()
+	first := c.latestConfig()
 	write(files.CertFile, cert[:len(cert)/2])
-	if c.latest() != first {
+	if c.latestConfig() != first {
 		t.Error("half a certificate is in use")
 	}
 	write(files.CertFile, append(cert, '\n'))
-	if c.latest() == first {
+	if c.latestConfig() == first {
 		t.Error("the new files are not in use")
 	}
 
 	files.CertFile = filepath.Join(dir, "chain.pem")
 	write(files.CertFile, append(cert, cert...))
-	commit, err := c.prepare(files)
+	commit, err := c.prepareReload(files)
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := len(c.latest().Certificates[0].Certificate)
+	before := len(c.latestConfig().Certificates[0].Certificate)
 	commit()
-	if after := len(c.latest().Certificates[0].Certificate); before != 1 || after != 2 {
+	if after := len(c.latestConfig().Certificates[0].Certificate); before != 1 || after != 2 {
 		t.Errorf("got a chain of %d before the reload and %d after it, want 1 and 2", before, after)
 	}
 }

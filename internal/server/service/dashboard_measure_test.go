@@ -47,8 +47,8 @@ var manyRows = flag.Int("rows", 1_000_000, "notifications in the large ledger of
 
 const cachedPages = 6
 
-// paths returns the pages to measure. The first cachedPages of them use cached counts.
-func (m *measured) paths(t *testing.T) []string {
+// pagePaths returns the pages to measure. The first cachedPages of them use cached counts.
+func (m *measured) pagePaths(t *testing.T) []string {
 	groups, err := m.engine.ToSettle(t.Context(), calls.DefaultTenant)
 	if err != nil {
 		t.Fatal(err)
@@ -75,10 +75,10 @@ func TestMeasureDashboard_SQLite(t *testing.T) {
 	for i, rows := range []int{fewRows, *manyRows} {
 		p := measuredProject(t, "")
 		measuredService(t, p, 0).end()
-		fillFile(t, p.LedgerFile, rows)
+		fillSQLite(t, p.LedgerFile, rows)
 		sides[i] = measuredService(t, p, rows)
 	}
-	compare(t, sides[0], sides[1])
+	compareLoadTimes(t, sides[0], sides[1])
 }
 
 func TestMeasureDashboard_Postgres(t *testing.T) {
@@ -92,14 +92,14 @@ func TestMeasureDashboard_Postgres(t *testing.T) {
 		}
 		p := measuredProject(t, "ledger: "+url+"\nclaims: "+redis.URL()+"\n")
 		measuredService(t, p, 0).end()
-		fillDatabase(t, url, rows)
+		fillPostgres(t, url, rows)
 		sides[i] = measuredService(t, p, rows)
 	}
-	compare(t, sides[0], sides[1])
+	compareLoadTimes(t, sides[0], sides[1])
 }
 
-// compare checks each page's ratio of median load times.
-func compare(t *testing.T, few, many *measured) {
+// compareLoadTimes checks each page's ratio of median load times.
+func compareLoadTimes(t *testing.T, few, many *measured) {
 	t.Helper()
 	defer few.end()
 	defer many.end()
@@ -108,11 +108,11 @@ func compare(t *testing.T, few, many *measured) {
 	defer accepting.Wait()
 	defer close(stop)
 	for _, side := range []*measured{few, many} {
-		accepting.Go(func() { side.accept(t, stop) })
+		accepting.Go(func() { side.acceptUntil(t, stop) })
 	}
-	small, large := few.paths(t), many.paths(t)
+	small, large := few.pagePaths(t), many.pagePaths(t)
 	for i := range cachedPages {
-		t.Logf("%-70.70s %7.2f ms over %d, %7.2f ms over %d, with a cold cache", large[i], few.load(t, small[i]), few.rows, many.load(t, large[i]), many.rows)
+		t.Logf("%-70.70s %7.2f ms over %d, %7.2f ms over %d, with a cold cache", large[i], few.timePage(t, small[i]), few.rows, many.timePage(t, large[i]), many.rows)
 	}
 	took := make([][2][]float64, len(small))
 	next := time.NewTicker(pageEvery)
@@ -126,9 +126,9 @@ func compare(t *testing.T, few, many *measured) {
 					time.Sleep(100 * time.Millisecond)
 				}
 				if (turn+round)%2 == 0 {
-					took[i][0] = append(took[i][0], few.load(t, small[i]))
+					took[i][0] = append(took[i][0], few.timePage(t, small[i]))
 				} else {
-					took[i][1] = append(took[i][1], many.load(t, large[i]))
+					took[i][1] = append(took[i][1], many.timePage(t, large[i]))
 				}
 			}
 		}
@@ -193,7 +193,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
 	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
 		metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
-	m := &measured{Service: s, pages: b.dashboard(calls.NewRing(nil), nil, false), rows: rows,
+	m := &measured{Service: s, pages: b.newDashboard(calls.NewRing(nil), nil, false), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
 			stop()
@@ -216,7 +216,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	}
 	m.send(t, "first")
 	if rows > 0 {
-		m.addFanoutAndSuppressions(t, b.desk(calls.NewRing(nil), nil))
+		m.addFanoutAndSuppressions(t, b.newCallHandler(calls.NewRing(nil), nil))
 	}
 	return m
 }
@@ -243,8 +243,8 @@ func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Desk) {
 	}
 }
 
-// accept submits notifications until stop is closed.
-func (m *measured) accept(t *testing.T, stop <-chan struct{}) {
+// acceptUntil submits notifications until stop is closed.
+func (m *measured) acceptUntil(t *testing.T, stop <-chan struct{}) {
 	tick := time.NewTicker(acceptEvery)
 	defer tick.Stop()
 	for n := 0; ; n++ {
@@ -264,8 +264,8 @@ func (m *measured) send(t *testing.T, key string) {
 	}
 }
 
-// load returns the milliseconds to load a page, including redirects.
-func (m *measured) load(t *testing.T, path string) float64 {
+// timePage returns the milliseconds to load a page, including redirects.
+func (m *measured) timePage(t *testing.T, path string) float64 {
 	t.Helper()
 	began := time.Now()
 	for {

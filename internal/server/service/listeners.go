@@ -17,26 +17,24 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// listeners are where callers reach the service: by HTTP, and by gRPC and at an address
-// for the dashboard if these are configured.
+// listeners holds the HTTP server, and the optional gRPC and admin servers.
 type listeners struct {
 	http *http.Server
-	// admin is nil where listen.admin is empty, and grpc where listen.grpc is.
-	admin *http.Server
-	grpc  *rpc.Server
-	// onHTTP, onAdmin and onGRPC are what the servers listen on.
+	// admin and grpc are nil unless they are configured.
+	admin                   *http.Server
+	grpc                    *rpc.Server
 	onHTTP, onAdmin, onGRPC net.Listener
 	scheme                  string
 	// certificates is nil without TLS.
 	certificates *certificates
-	// ring has the API keys.
+	// ring holds the API keys.
 	ring *calls.Ring
-	// draining is closed when no more notifications are taken.
+	// draining is closed when the service stops accepting notifications.
 	draining chan struct{}
 }
 
-// listen opens the ports. Connections wait until serve is called.
-func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
+// openListeners opens the ports. Connections wait until serve is called.
+func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 	l := &listeners{scheme: "http", ring: calls.NewRing(c.APIKeys), draining: make(chan struct{})}
 	defer func() {
 		if err != nil {
@@ -59,7 +57,7 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if certificates != nil {
 		l.scheme, l.certificates = "https", certificates
 	}
-	all, admin := b.handlers(c, l.ring, l.draining)
+	all, admin := b.newHandlers(c, l.ring, l.draining)
 	if l.http, l.onHTTP, err = openHTTP("http", c.Listen.HTTP, all, certificates, b.log); err != nil {
 		return nil, err
 	}
@@ -74,30 +72,29 @@ func listen(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if l.onGRPC, err = openPort("grpc", c.Listen.GRPC); err != nil {
 		return nil, err
 	}
-	settings := rpc.Config{Desk: b.desk(l.ring, l.draining)}
+	settings := rpc.Config{Desk: b.newCallHandler(l.ring, l.draining)}
 	if certificates != nil {
-		settings.TLS = certificates.server("h2")
+		settings.TLS = certificates.serverConfig("h2")
 	}
 	l.grpc = rpc.New(settings)
 	return l, nil
 }
 
-// openHTTP opens a port for a handler; without certificates there is no TLS.
+// openHTTP opens a port for a handler, with TLS unless c is nil.
 func openHTTP(field, address string, h http.Handler, c *certificates, log *slog.Logger) (*http.Server, net.Listener, error) {
 	port, err := openPort(field, address)
 	if err != nil {
 		return nil, nil, err
 	}
 	if c != nil {
-		port = tls.NewListener(port, c.server("http/1.1"))
+		port = tls.NewListener(port, c.serverConfig("http/1.1"))
 	}
 	s := api.NewServer(address, h)
 	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
 	return s, port, nil
 }
 
-// openPort listens on an address. field is where it stands in the configuration,
-// below listen.
+// openPort listens on address. field is the setting's name under "listen", for errors.
 func openPort(field, address string) (net.Listener, error) {
 	port, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -106,11 +103,10 @@ func openPort(field, address string) (net.Listener, error) {
 	return port, err
 }
 
-// close closes the ports.
 func (l *listeners) close() {
 	for _, port := range []net.Listener{l.onHTTP, l.onAdmin, l.onGRPC} {
 		if port != nil {
-			_ = port.Close() // a server that has served has closed it already
+			_ = port.Close() // Serve may already have closed it
 		}
 	}
 }
@@ -118,7 +114,7 @@ func (l *listeners) close() {
 // serve serves until shutdown, or until one of the servers fails.
 func (l *listeners) serve() error {
 	var all []func() error
-	for s, port := range l.servers() {
+	for s, port := range l.httpServers() {
 		all = append(all, func() error {
 			if err := s.Serve(api.Listen(port)); !errors.Is(err, http.ErrServerClosed) {
 				return fmt.Errorf("serve %s: %w", port.Addr(), err)
@@ -146,8 +142,8 @@ func (l *listeners) serve() error {
 	return nil
 }
 
-// servers are the HTTP servers with their ports.
-func (l *listeners) servers() map[*http.Server]net.Listener {
+// httpServers returns the HTTP servers with their listeners.
+func (l *listeners) httpServers() map[*http.Server]net.Listener {
 	all := map[*http.Server]net.Listener{l.http: l.onHTTP}
 	if l.admin != nil {
 		all[l.admin] = l.onAdmin
@@ -155,19 +151,19 @@ func (l *listeners) servers() map[*http.Server]net.Listener {
 	return all
 }
 
-// drain has callers told that no more notifications are taken. All else is still answered.
+// drain makes the APIs reject new notifications. They still serve other requests.
 func (l *listeners) drain() {
 	close(l.draining)
-	for s := range l.servers() {
+	for s := range l.httpServers() {
 		s.SetKeepAlivesEnabled(false)
 	}
 }
 
-// shutdown takes no more calls and waits for those under way, until ctx ends. What is
-// cut off then has no answer; its caller asks again by its key.
+// shutdown stops accepting connections and waits for requests in flight until ctx ends. The client
+// of an aborted request retries with its idempotency key.
 func (l *listeners) shutdown(ctx context.Context) error {
 	ended := make(chan error, 3)
-	for s := range l.servers() {
+	for s := range l.httpServers() {
 		go func() {
 			err := s.Shutdown(ctx)
 			if err != nil {
@@ -180,7 +176,7 @@ func (l *listeners) shutdown(ctx context.Context) error {
 		go func() { ended <- l.grpc.Shutdown(ctx) }()
 	}
 	var err error
-	for range len(l.servers()) {
+	for range len(l.httpServers()) {
 		err = errors.Join(err, <-ended)
 	}
 	if l.grpc != nil {

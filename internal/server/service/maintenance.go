@@ -53,7 +53,7 @@ func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Setting
 	tick := time.NewTicker(time.Hour)
 	defer tick.Stop()
 	for {
-		dropOld(ctx, l, c.RecordsKept, log)
+		dropExpiredRecords(ctx, l, c.RecordsKept, log)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -62,8 +62,8 @@ func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Setting
 	}
 }
 
-// auditPostgres says what about the server weakens the promise, but for the settings that
-// are accepted.
+// auditPostgres returns a function that lists the Postgres settings that weaken the delivery
+// guarantees, except the accepted ones.
 func auditPostgres(l *postgres.Ledger, accepted []string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) (faults []string, err error) {
 		weak, err := l.Audit(ctx)
@@ -80,8 +80,8 @@ func auditPostgres(l *postgres.Ledger, accepted []string) func(context.Context) 
 	}
 }
 
-// dropOld drops the records that are older than they are kept.
-func dropOld(ctx context.Context, l *postgres.Ledger, keep time.Duration, log *slog.Logger) {
+// dropExpiredRecords drops the records that are older than keep.
+func dropExpiredRecords(ctx context.Context, l *postgres.Ledger, keep time.Duration, log *slog.Logger) {
 	dropped, err := l.Drop(ctx, keep)
 	if err != nil && ctx.Err() == nil {
 		log.Error("failed to drop old records", "err", err)

@@ -21,16 +21,16 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// What the service counts beside its engine and its doors, whose metrics have their
-// rows in package delivery.
+// Every metric that the service itself registers changes with its event. Package delivery tests
+// the metrics of the engine and the APIs.
 func TestMetrics_EachMoves(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
-	p := project(t, "127.0.0.1:0")
+	p := newProject(t, "127.0.0.1:0")
 	p.Tenants = map[string]config.Tenant{"default": {MaxPerSecond: new(0.01)}}
-	s := open(t, p)
-	stop := run(t, s)
+	s := openService(t, p)
+	stop := runService(t, s)
 	defer func() {
 		stop()
 		if err := s.Close(); err != nil {
@@ -38,7 +38,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 		}
 	}()
 
-	began := metricsOf(t, s)
+	began := scrapeMetrics(t, s)
 	if began["notifier_ready"] != 1 {
 		t.Errorf("notifier_ready is %v, want 1", began["notifier_ready"])
 	}
@@ -49,8 +49,8 @@ func TestMetrics_EachMoves(t *testing.T) {
 		if _, ok := began[name]; !ok {
 			t.Errorf("%s is not there before its event", name)
 		}
-		for metricsOf(t, s)[name] == began[name] {
-			send(t, s.URL(), receiver.URL) // more than the tenant may
+		for scrapeMetrics(t, s)[name] == began[name] {
+			sendWebhook(t, s.URL(), receiver.URL) // eventually exceeds the tenant's rate limit
 		}
 	}
 
@@ -72,8 +72,8 @@ func TestMetrics_EachMoves(t *testing.T) {
 	}
 }
 
-// metricsOf reads the page of metrics. Series of one name are added up.
-func metricsOf(t *testing.T, s *service.Service) map[string]float64 {
+// scrapeMetrics returns the sum of each metric's series.
+func scrapeMetrics(t *testing.T, s *service.Service) map[string]float64 {
 	t.Helper()
 	res, err := http.Get(s.URL() + "/metrics")
 	if err != nil {
@@ -93,7 +93,7 @@ func metricsOf(t *testing.T, s *service.Service) map[string]float64 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, whole := all[string(m[1])]; whole { // and no part of a histogram
+		if _, whole := all[string(m[1])]; whole { // skip the series of histograms
 			all[string(m[1])] += v
 		}
 	}

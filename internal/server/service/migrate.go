@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// Migrate brings the schema of a Postgres ledger up to this version. It returns the
-// names of the migrations that it applied, also when a later one failed.
+// Migrate updates the schema of a Postgres ledger. It returns the names of the applied migrations,
+// even if a later one failed.
 func Migrate(ctx context.Context, c *config.Settings) (applied []string, err error) {
 	applied, err = postgres.Migrate(ctx, c.Ledger)
 	return applied, withLedgerAdvice(c, err)
@@ -29,8 +29,8 @@ func CaptureEvents(ctx context.Context, c *config.Settings, enable bool) error {
 	return withLedgerAdvice(c, postgres.CaptureEvents(ctx, c.Ledger, enable))
 }
 
-// withLedgerAdvice says in one line what to do about a Postgres that is not
-// there: the driver's own error has one for each address that it tried.
+// withLedgerAdvice replaces the driver's "connection refused" error, which has a line for each
+// address, with one line that includes the remedy.
 func withLedgerAdvice(c *config.Settings, err error) error {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("the ledger at %s: connection refused: start Postgres there, or set another ledger in %s", config.Place(c.Ledger), config.FileName)

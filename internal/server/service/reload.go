@@ -22,7 +22,7 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	if err := s.checkAllowlist(ctx, p.Allowlist); err != nil {
 		return err
 	}
-	accounts, err := s.accounts.prepare(p.Settings, s.log)
+	accounts, err := s.accounts.prepareReload(p.Settings, s.log)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (s *Service) Reload(ctx context.Context, p *config.Project) error {
 	if err != nil {
 		return err
 	}
-	certificates, err := s.listeners.certificates.prepare(p.TLS)
+	certificates, err := s.listeners.certificates.prepareReload(p.TLS)
 	if err != nil {
 		return err
 	}

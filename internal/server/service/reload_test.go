@@ -15,10 +15,10 @@ import (
 // available without one.
 func TestReload_LastKeyRemoved(t *testing.T) {
 	t.Parallel()
-	p := project(t, "127.0.0.1:0")
-	s := open(t, p)
+	p := newProject(t, "127.0.0.1:0")
+	s := openService(t, p)
 	t.Cleanup(func() { _ = s.Close() })
-	defer run(t, s)()
+	defer runService(t, s)()
 
 	h2c := &http.Transport{Protocols: new(http.Protocols)}
 	h2c.Protocols.SetUnencryptedHTTP2(true)

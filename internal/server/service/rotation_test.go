@@ -55,9 +55,9 @@ func startNode(t *testing.T, settings string, channelNames ...string) *node {
 	n.active, err = config.Load(config.Sources{File: filepath.Join(n.dir, config.FileName)}, os.Getenv)
 	noError(t, err)
 	noError(t, n.active.Unusable())
-	n.Service = open(t, n.active)
+	n.Service = openService(t, n.active)
 	t.Cleanup(func() { noError(t, n.Close()) })
-	t.Cleanup(run(t, n.Service))
+	t.Cleanup(runService(t, n.Service))
 	return n
 }
 

@@ -1,8 +1,7 @@
-// Package service runs what an installation says: it opens the stores and the
-// accounts, makes the engine, listens for callers, and drains at the end.
+// Package service runs the server. It opens the stores and accounts, creates the engine, serves
+// the APIs, and drains at shutdown.
 //
-// It is given a configuration that has been checked, and changes nothing that belongs
-// to the whole process, such as signals: those are the command's.
+// It expects a validated configuration. The caller handles process-wide state such as signals.
 package service
 
 import (
@@ -26,11 +25,10 @@ import (
 	"github.com/notifier/notifier/internal/server/tracing"
 )
 
-// requestDrain is how long requests under way at the end are given.
+// requestDrain is how long shutdown waits for requests in flight.
 const requestDrain = 10 * time.Second
 
-// Service is an installation that is open in this process. Nothing is accepted or
-// sent before Run.
+// Service is one node. It accepts and sends nothing before Run.
 type Service struct {
 	stores    *stores
 	engine    *delivery.Engine
@@ -42,22 +40,21 @@ type Service struct {
 	allowlist atomic.Pointer[allowlist.List]
 }
 
-// Options are what a service is told beside its configuration.
+// Options holds the settings that do not come from the configuration file.
 type Options struct {
-	// Log takes what the service logs; it is required.
+	// Log is required.
 	Log *slog.Logger
-	// Tracer is told what the service does; nil: nobody is.
+	// Tracer is optional.
 	Tracer *tracing.Tracer
-	// Restored says that the ledger was put back to an older state: claim-first is
-	// paused until a person resumes it.
+	// Restored declares that the ledger was restored from a backup. It pauses claim_first
+	// deliveries until an operator resumes them.
 	Restored bool
 }
 
-// Open opens everything that a project names, which has to be usable. Whoever opens
-// a service closes it.
+// Open opens the stores, accounts and ports of a usable project. The caller must close the
+// service.
 func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err error) {
 	s := &Service{log: o.Log, accounts: accounts{}}
-	// The ledger, claims and caps.
 	if s.stores, err = openStores(ctx, p.Settings); err != nil {
 		return nil, err
 	}
@@ -79,7 +76,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		}
 	}
 
-	accounts, err := s.accounts.open(p.Settings)
+	accounts, err := s.accounts.openAll(p.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -119,7 +116,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 
 	s.health = &health{engine: s.engine}
 	accepter := o.Tracer.Accepter(limitTenants(p.Tenants, s.engine, s.stores.rates, metrics, s.log))
-	s.listeners, err = listen(p.Settings, &backend{
+	s.listeners, err = openListeners(p.Settings, &backend{
 		Engine:   s.engine,
 		accepter: accepter,
 		fanouts:  delivery.NewFanouts(s.engine),
@@ -145,8 +142,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	return s, nil
 }
 
-// Close closes everything that Open opened, the last first. Run has ended, or was
-// never called.
+// Close releases everything that Open opened. Run must not be running.
 func (s *Service) Close() error {
 	if s.listeners != nil {
 		s.listeners.close()
@@ -155,13 +151,12 @@ func (s *Service) Close() error {
 	return s.stores.Close()
 }
 
-// URL is where the service is reached by HTTP.
+// URL returns the base URL of the HTTP API.
 func (s *Service) URL() string {
 	return s.listeners.scheme + "://" + s.listeners.onHTTP.Addr().String()
 }
 
-// AdminURL is where the dashboard and the metrics are reached: at an address of their
-// own, or at URL.
+// AdminURL returns the base URL of the dashboard and metrics.
 func (s *Service) AdminURL() string {
 	if s.listeners.admin == nil {
 		return s.URL()
@@ -169,7 +164,7 @@ func (s *Service) AdminURL() string {
 	return s.listeners.scheme + "://" + s.listeners.onAdmin.Addr().String()
 }
 
-// GRPCAddr is where it listens for gRPC; empty: it does not.
+// GRPCAddr returns the gRPC address, or "" if gRPC is disabled.
 func (s *Service) GRPCAddr() string {
 	if s.listeners.grpc == nil {
 		return ""
@@ -177,9 +172,9 @@ func (s *Service) GRPCAddr() string {
 	return s.listeners.onGRPC.Addr().String()
 }
 
-// Run serves until ctx ends or a part fails, then drains: no new notifications
-// and attempts, then the outcomes of those under way, then no more answers. It
-// calls ready once, when notifications are accepted. It can be called once.
+// Run serves until ctx ends or a component fails. It then drains: it stops accepting notifications
+// and starting attempts, records the outcomes of attempts in flight, and stops the servers. It
+// calls ready once notifications are accepted. Run can be called only once.
 func (s *Service) Run(ctx context.Context, ready func()) error {
 	if s.stores.maintain != nil {
 		maintaining, stopMaintaining := context.WithCancel(ctx)
@@ -195,15 +190,15 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 	defer publishing.Wait()
 	defer stopEvents()
 
-	// The engine outlives ctx: it is told to end when everybody can know.
+	// The engine outlives ctx, so that it stops only after the APIs report draining.
 	engineCtx, stopEngine := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopEngine()
 	engineEnd, serverEnd := make(chan error, 1), make(chan error, 1)
 	go func() { engineEnd <- s.engine.Run(engineCtx) }()
 	go func() { serverEnd <- s.listeners.serve() }()
 	var announcing sync.WaitGroup
-	announcing.Go(func() { s.announce(ctx, ready) })
-	defer announcing.Wait() // it ends with draining
+	announcing.Go(func() { s.awaitReady(ctx, ready) })
+	defer announcing.Wait() // returns once draining starts
 
 	var failed error
 	select {
@@ -217,10 +212,10 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 		serverEnd <- nil
 	}
 
-	// While calls end, /readyz says so, and whoever sends is told to come back.
+	// While attempts finish, /readyz reports draining and sends get a retryable error.
 	s.listeners.drain()
 	stopEngine()
-	// An engine that was still starting up has not got to do anything.
+	// An engine that was still starting returns context.Canceled, which is not a failure.
 	if err := <-engineEnd; err != nil && !errors.Is(err, context.Canceled) {
 		failed = errors.Join(failed, fmt.Errorf("stop delivery engine: %w", err))
 	}
@@ -232,15 +227,15 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 	return errors.Join(failed, <-serverEnd)
 }
 
-// startNote is how often a service that is not ready logs why.
-const startNote = 10 * time.Second
+// notReadyLogInterval is how often a starting service logs why it is not ready.
+const notReadyLogInterval = 10 * time.Second
 
-// announce calls ready once notifications are accepted. Before that /readyz says
-// why not, and so does the log if it takes long.
-func (s *Service) announce(ctx context.Context, ready func()) {
+// awaitReady calls ready once the engine accepts notifications, and periodically logs the reason
+// until then.
+func (s *Service) awaitReady(ctx context.Context, ready func()) {
 	look := time.NewTicker(5 * time.Millisecond)
 	defer look.Stop()
-	note := time.NewTicker(startNote)
+	note := time.NewTicker(notReadyLogInterval)
 	defer note.Stop()
 	for {
 		_, err := s.engine.Ready(ctx)

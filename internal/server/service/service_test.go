@@ -19,9 +19,9 @@ import (
 	"github.com/notifier/notifier/internal/server/service"
 )
 
-// project writes and loads an installation that sends the type note by webhook. It
-// listens on http, and on any port for gRPC.
-func project(t *testing.T, http string) *config.Project {
+// newProject returns a project that sends the type "note" by webhook. It listens on the address
+// http, and on any port for gRPC.
+func newProject(t *testing.T, http string) *config.Project {
 	t.Helper()
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
@@ -47,7 +47,7 @@ channels:
 	return p
 }
 
-func open(t *testing.T, p *config.Project) *service.Service {
+func openService(t *testing.T, p *config.Project) *service.Service {
 	t.Helper()
 	s, err := service.Open(t.Context(), p, service.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -56,9 +56,8 @@ func open(t *testing.T, p *config.Project) *service.Service {
 	return s
 }
 
-// run runs a service until stop is called, which returns when it has drained. It is
-// ready when run returns.
-func run(t *testing.T, s *service.Service) (stop func()) {
+// runService starts a service and waits until it is ready. stop returns after it has drained.
+func runService(t *testing.T, s *service.Service) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
@@ -77,8 +76,7 @@ func run(t *testing.T, s *service.Service) (stop func()) {
 	}
 }
 
-// A service is started, used and stopped within one process. Nothing of it is open
-// afterwards, so that the same installation can be opened again.
+// Close releases the ports and the ledger, so that one process can open a project again.
 func TestService_OpenRunClose(t *testing.T) {
 	t.Parallel()
 	received := make(chan string, 1)
@@ -87,11 +85,11 @@ func TestService_OpenRunClose(t *testing.T) {
 		received <- string(body)
 	}))
 	defer receiver.Close()
-	p := project(t, "127.0.0.1:0")
-	s := open(t, p)
-	stop := run(t, s)
+	p := newProject(t, "127.0.0.1:0")
+	s := openService(t, p)
+	stop := runService(t, s)
 
-	if state := send(t, s.URL(), receiver.URL); state != notifier.StateSent {
+	if state := sendWebhook(t, s.URL(), receiver.URL); state != notifier.StateSent {
 		t.Errorf("got the state %s, want sent", state)
 	}
 	if body := <-received; !strings.Contains(body, "hello") {
@@ -108,17 +106,16 @@ func TestService_OpenRunClose(t *testing.T) {
 		}
 	}
 
-	// A ledger that were still open would be refused.
-	again := open(t, p)
-	run(t, again)()
+	// Open would fail if the ledger were still locked.
+	again := openService(t, p)
+	runService(t, again)()
 	if err := again.Close(); err != nil {
 		t.Errorf("close it again: %v", err)
 	}
 }
 
-// send sends a notification by webhook, with further headers by name and value, and
-// returns what has become of it.
-func send(t *testing.T, server, to string, headers ...string) notifier.State {
+// sendWebhook sends a notification and returns its final state. headers holds names and values.
+func sendWebhook(t *testing.T, server, to string, headers ...string) notifier.State {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodPost, server+"/v1/notifications",
 		strings.NewReader(`{"type": "note", "recipient": "u_1", "to": {"webhook": [{"url": "`+to+`"}]}, "data": {"text": "hello"}}`))
@@ -141,7 +138,7 @@ func send(t *testing.T, server, to string, headers ...string) notifier.State {
 	return n.State
 }
 
-// The dashboard and the metrics are served beside the API, or at an address of their own.
+// The dashboard and metrics are served with the API, unless listen.admin is set.
 func TestService_Admin(t *testing.T) {
 	t.Parallel()
 	status := func(url string) int {
@@ -153,10 +150,10 @@ func TestService_Admin(t *testing.T) {
 		return res.StatusCode
 	}
 	for _, admin := range []string{"", "127.0.0.1:0"} {
-		p := project(t, "127.0.0.1:0")
+		p := newProject(t, "127.0.0.1:0")
 		p.Listen.Admin = admin
-		s := open(t, p)
-		stop := run(t, s)
+		s := openService(t, p)
+		stop := runService(t, s)
 		if apart := s.AdminURL() != s.URL(); apart != (admin != "") {
 			t.Errorf("admin %q: got %s and %s", admin, s.URL(), s.AdminURL())
 		}
@@ -178,7 +175,7 @@ func TestService_Admin(t *testing.T) {
 	}
 }
 
-// What was opened before a mistake is closed.
+// A failed Open releases the resources that it had opened.
 func TestOpen_PortTaken(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -186,13 +183,13 @@ func TestOpen_PortTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	p := project(t, taken.Addr().String())
+	p := newProject(t, taken.Addr().String())
 	_, err = service.Open(t.Context(), p, service.Options{Log: slog.New(slog.DiscardHandler)})
 	if err == nil || !strings.Contains(err.Error(), "stop the other process, or set another listen.http in notifier.yaml") {
 		t.Errorf("got %v, want what to do about the port", err)
 	}
 	p.Listen.HTTP = "127.0.0.1:0"
-	if err := open(t, p).Close(); err != nil {
+	if err := openService(t, p).Close(); err != nil {
 		t.Errorf("close: %v", err)
 	}
 }

@@ -25,8 +25,8 @@ import (
 	"github.com/notifier/notifier/redisscript"
 )
 
-// stores are the ledger and what goes with it: a file and memory for one
-// process, Postgres and Redis for any number of nodes.
+// stores holds the ledger, claims, caps and rate limits: SQLite and memory for one process, or
+// Postgres and Redis for multiple nodes.
 type stores struct {
 	ledger interface {
 		delivery.Ledger
@@ -42,24 +42,23 @@ type stores struct {
 	claims delivery.Claims
 	caps   delivery.Caps
 	rates  delivery.Rates
-	// shared is the Redis that other processes use too; nil: there is none.
+	// shared monitors Redis. It is nil without Redis.
 	shared delivery.Store
-	// embedded says that this process is the only one.
+	// embedded is true if no other process uses the stores.
 	embedded bool
-	// logNames logs which stores these are.
+	// logNames logs the stores' locations.
 	logNames func(*slog.Logger)
-	// audit says how the ledger's server is set wrongly; nil: it has none.
+	// audit lists unsafe Postgres settings. It is nil with SQLite.
 	audit func(context.Context) ([]string, error)
-	// roundTrips counts those to Redis; nil: there is none.
+	// roundTrips counts round trips to Redis. It is nil without Redis.
 	roundTrips func() int64
-	// maintain does what the stores need while they are in use, until ctx ends. Nil:
-	// they need nothing.
+	// maintain runs the retention jobs until ctx ends.
 	maintain func(context.Context, *slog.Logger)
 	close    []func() error
 }
 
-// openStores opens what the configuration names. Redis may be away: what it
-// adds is then missing, and the service says so.
+// openStores opens the configured stores. Redis may be unavailable, in which case the service
+// starts degraded.
 func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	if c.LedgerFile != "" {
 		return openEmbedded(ctx, c)
@@ -83,8 +82,8 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	return s, nil
 }
 
-// useRedis keeps claims and caps in Redis, under the ledger's id: a new ledger
-// meets none of an older one's. Settings that are accepted are no fault.
+// useRedis keeps claims, caps and rate limits in Redis. Keys include the ledger's ID, so that a
+// new ledger never sees an old one's data. accepted names the settings not to warn about.
 func (s *stores) useRedis(client redis.UniversalClient, ledgerID string, accepted ...string) {
 	runner := redisscript.NewRunner(client)
 	s.claims, s.caps = claims.NewRedis(runner, ledgerID), caps.NewRedis(runner, ledgerID)
@@ -96,8 +95,7 @@ func (s *stores) useRedis(client redis.UniversalClient, ledgerID string, accepte
 	s.roundTrips = runner.RoundTrips
 }
 
-// openEmbedded opens the ledger's file, which belongs to this process from
-// here on.
+// openEmbedded opens and locks the SQLite file.
 func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 	l, err := sqlite.Open(ctx, c.LedgerFile)
 	switch {
@@ -113,10 +111,9 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
 }
 
-// pauseRestored places the pause that keeps claim-first from sending again what
-// a ledger which was put back to an older state does not know to have been
-// sent. It is in force before the first lease, on every node, until a person
-// resumes it. Placed again meanwhile it stays one.
+// pauseRestored pauses claim_first, because a restored ledger may lack deliveries that were
+// already sent. The pause applies on every node before the first lease, until an operator resumes
+// it. It is idempotent.
 func (s *stores) pauseRestored(ctx context.Context, log *slog.Logger) error {
 	p, err := s.ledger.Pause(ctx, notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound,
 		Why: "started with -restored: the ledger may be missing deliveries sent after the backup", By: "serve -restored"})
@@ -127,7 +124,7 @@ func (s *stores) pauseRestored(ctx context.Context, log *slog.Logger) error {
 	return nil
 }
 
-// Close closes all, the last first.
+// Close closes the stores in reverse order.
 func (s *stores) Close() error {
 	var errs []error
 	for i := len(s.close) - 1; i >= 0; i-- {
@@ -136,8 +133,8 @@ func (s *stores) Close() error {
 	return errors.Join(errs...)
 }
 
-// RegisterStoreCounts counts what the stores are asked for: commits of the ledger,
-// and round trips to Redis. Nil: there is no Redis.
+// RegisterStoreCounts registers counters of ledger commits and Redis round trips. roundTrips is
+// nil without Redis.
 func RegisterStoreCounts(reg prometheus.Registerer, commits, roundTrips func() int64) {
 	reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "notifier_ledger_commits_total", Help: "Ledger transactions that committed a change."},
 		func() float64 { return float64(commits()) }))

@@ -12,9 +12,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// What Redis refuses to claims, caps or rates is told by the store that the engine
-// watches, with what to do about it.
-func TestStores_TellWhatRedisRefuses(t *testing.T) {
+// The store reports each script that Redis denies, with the remedy.
+func TestStores_ReportDeniedScripts(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	client, err := redisscript.Open(server.AsNode(t, filepath.Join("..", "..", "..", "deploy", "redis.conf")))

@@ -14,10 +14,9 @@ import (
 	pacing "github.com/notifier/notifier/rates"
 )
 
-// tenantLimits holds each tenant to its max_per_second, before anything of a
-// request is stored. It stands before the engine and not in one of the APIs, so
-// that it holds for all of them, and for nothing but sending. A repeat is counted
-// like a first copy: it is recognised only by what the limit is there to protect.
+// tenantLimits enforces each tenant's max_per_second before a request is stored. It wraps the
+// engine's Accept, so it covers sends from every API and nothing else. Replays count too, because
+// detecting one requires the ledger that the limit protects.
 type tenantLimits struct {
 	api.Accepter
 	limits  map[string]tenantLimit
@@ -30,7 +29,7 @@ type tenantLimit struct {
 	perSecond float64
 }
 
-// limitTenants returns next as it is if no tenant has a limit.
+// limitTenants wraps next, or returns it unchanged if no tenant has a limit.
 func limitTenants(tenants map[string]config.Tenant, next api.Accepter, from delivery.Rates, reg prometheus.Registerer, log *slog.Logger) api.Accepter {
 	l := &tenantLimits{Accepter: next, limits: map[string]tenantLimit{}, log: log,
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -50,7 +49,7 @@ func limitTenants(tenants map[string]config.Tenant, next api.Accepter, from deli
 	return l
 }
 
-// Accept hands a request on, or says when to come again.
+// Accept forwards a request, or returns CodeRateLimited with a retry delay.
 func (l *tenantLimits) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
 	limit, ok := l.limits[req.Tenant]
 	if !ok {
@@ -63,7 +62,7 @@ func (l *tenantLimits) Accept(ctx context.Context, req notifier.Request) (notifi
 		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeRateLimited, Details: map[string]any{api.DetailRetryAfter: wait},
 			Message: fmt.Sprintf("rate limit exceeded: tenant %s is limited to %v notifications per second, including replays; nothing was stored", req.Tenant, limit.perSecond)}
 	case err != nil && ctx.Err() == nil:
-		// Better one too many than a message lost to its own guard.
+		// Fail open: exceeding the limit is better than losing a notification.
 		l.log.Error("tenant rate limit check failed: allowing the request", "tenant", req.Tenant, "err", err)
 	}
 	return l.Accepter.Accept(ctx, req)

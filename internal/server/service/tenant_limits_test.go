@@ -14,8 +14,7 @@ import (
 	pacing "github.com/notifier/notifier/rates"
 )
 
-// Without a limit nothing stands before the engine; where the rate cannot be asked
-// for, requests come in all the same.
+// The engine is not wrapped without a limit, and requests are allowed if the limit check fails.
 func TestLimitTenants(t *testing.T) {
 	t.Parallel()
 	engine := &struct{ api.Accepter }{}
@@ -23,21 +22,21 @@ func TestLimitTenants(t *testing.T) {
 	if got := limitTenants(map[string]config.Tenant{"default": {}}, engine, nil, prometheus.NewRegistry(), log); got != api.Accepter(engine) {
 		t.Errorf("got %v, want the engine itself", got)
 	}
-	engine.Accepter = taking{}
+	engine.Accepter = stubAccepter{}
 	l := limitTenants(map[string]config.Tenant{"default": {MaxPerSecond: new(1.0)}}, engine, pacing.NewMemory(), prometheus.NewRegistry(), log)
-	l.(*tenantLimits).limits["default"] = tenantLimit{pacing.NewLimit(pacing.NewMemory(), "", 1), 1} // refused: it has no key
+	l.(*tenantLimits).limits["default"] = tenantLimit{pacing.NewLimit(pacing.NewMemory(), "", 1), 1} // an empty key makes the check fail
 	for range 3 {
-		if _, err := l.Accept(t.Context(), notifier.Request{Tenant: "default"}); !errors.Is(err, errTaken) {
+		if _, err := l.Accept(t.Context(), notifier.Request{Tenant: "default"}); !errors.Is(err, errReachedEngine) {
 			t.Errorf("got %v, want it handed on", err)
 		}
 	}
 }
 
-var errTaken = errors.New("taken")
+var errReachedEngine = errors.New("taken")
 
-// taking answers that a request has come as far as the engine.
-type taking struct{}
+// stubAccepter returns errReachedEngine for every request.
+type stubAccepter struct{}
 
-func (taking) Accept(_ context.Context, _ notifier.Request) (notifier.Accepted, error) {
-	return notifier.Accepted{}, errTaken
+func (stubAccepter) Accept(_ context.Context, _ notifier.Request) (notifier.Accepted, error) {
+	return notifier.Accepted{}, errReachedEngine
 }

@@ -20,13 +20,13 @@ import (
 	"github.com/notifier/notifier/internal/server/tracing"
 )
 
-// spans is an OpenTelemetry collector.
-type spans struct {
+// fakeCollector is an OpenTelemetry collector that keeps spans by name.
+type fakeCollector struct {
 	mu  sync.Mutex
 	all map[string]*tracepb.Span
 }
 
-func (s *spans) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *fakeCollector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b, err := io.ReadAll(r.Body)
 	var sent collector.ExportTraceServiceRequest
 	if err != nil || proto.Unmarshal(b, &sent) != nil {
@@ -45,22 +45,22 @@ func (s *spans) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/x-protobuf")
 }
 
-// A collector sees who asked for a message and what became of it, joined.
+// The collector receives linked spans for the request, its acceptance and its delivery.
 func TestService_Traces(t *testing.T) {
-	got := &spans{all: map[string]*tracepb.Span{}}
+	got := &fakeCollector{all: map[string]*tracepb.Span{}}
 	server := httptest.NewServer(got)
 	defer server.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	tracer := tracing.Open(t.Context(), os.Getenv, "v0.0.0", slog.New(slog.DiscardHandler))
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
-	s, err := service.Open(t.Context(), project(t, "127.0.0.1:0"), service.Options{Log: slog.New(slog.DiscardHandler), Tracer: tracer})
+	s, err := service.Open(t.Context(), newProject(t, "127.0.0.1:0"), service.Options{Log: slog.New(slog.DiscardHandler), Tracer: tracer})
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop := run(t, s)
+	stop := runService(t, s)
 	const caller, callerSpan = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
-	send(t, s.URL(), receiver.URL, "Traceparent", "00-"+caller+"-"+callerSpan+"-01")
+	sendWebhook(t, s.URL(), receiver.URL, "Traceparent", "00-"+caller+"-"+callerSpan+"-01")
 	stop()
 	if err := s.Close(); err != nil {
 		t.Error(err)

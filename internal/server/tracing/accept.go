@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// Attributes of spans. None says who gets a message, or what it says. The provider's own
-// words are left out for that: an error names the host of a webhook.
+// Span attributes. None contains a recipient or content. Provider errors are also omitted, because
+// they can name a webhook's host.
 const (
 	keyID       = attribute.Key("notifier.id")
 	keyDelivery = attribute.Key("notifier.delivery")
@@ -31,7 +31,7 @@ const (
 	keyState    = attribute.Key("notifier.state")
 )
 
-// Handler has requests carry the trace of their caller (W3C Trace Context) on to Accept.
+// Handler adds the caller's W3C Trace Context to each request's context, for Accept.
 func (t *Tracer) Handler(next http.Handler) http.Handler {
 	if t == nil {
 		return next
@@ -44,7 +44,7 @@ func (t *Tracer) Handler(next http.Handler) http.Handler {
 	})
 }
 
-// Accepter traces the requests that next takes in.
+// Accepter wraps next to trace each request.
 func (t *Tracer) Accepter(next calls.Accepter) calls.Accepter {
 	if t == nil {
 		return next
@@ -57,8 +57,8 @@ type accepter struct {
 	t    *Tracer
 }
 
-// Accept hands a request on. A caller that traces sees a span in its own trace, which
-// leads to the notification's.
+// Accept traces a request. If the caller is tracing, its trace gets a span that links to the
+// notification's trace.
 func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
 	began := time.Now()
 	acc, err := a.next.Accept(ctx, req)
@@ -79,25 +79,25 @@ func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.A
 	}
 
 	made := err == nil && !acc.Replayed
-	caller := callerOf(ctx)
+	caller := callerSpan(ctx)
 	var answered []trace.Link
 	if caller.IsValid() || !made {
 		var leadsTo []trace.Link
 		if err == nil {
-			leadsTo = append(leadsTo, acceptance(acc.ID).link())
+			leadsTo = append(leadsTo, acceptSpan(acc.ID).link())
 		}
 		if request := span(trace.ContextWithRemoteSpanContext(context.Background(), caller), "request", leadsTo...); request.IsSampled() {
 			answered = append(answered, trace.Link{SpanContext: request})
 		}
 	}
 	if made {
-		span(acceptance(acc.ID).root(context.Background()), "accept", answered...)
+		span(acceptSpan(acc.ID).asRoot(context.Background()), "accept", answered...)
 	}
 	return acc, err
 }
 
-// callerOf is the span in which a caller made its request, by HTTP or gRPC.
-func callerOf(ctx context.Context) trace.SpanContext {
+// callerSpan returns the span of the HTTP or gRPC client that made the request.
+func callerSpan(ctx context.Context) trace.SpanContext {
 	if c := trace.SpanContextFromContext(ctx); c.IsValid() {
 		return c
 	}

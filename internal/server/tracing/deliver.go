@@ -10,17 +10,17 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Called traces an attempt that called its provider, from its lease on. The first
-// attempts of a notification belong to its acceptance; a later one is a trace of its own.
+// Called traces an attempt that called the provider, starting at its lease. A first attempt is a
+// child of the notification's accept span. A retry starts a new trace.
 func (t *Tracer) Called(l *notifier.Leased, a notifier.Attempt, leased, ended time.Time) {
-	accepted := acceptance(l.ID.Notification)
+	accepted := acceptSpan(l.ID.Notification)
 	options := []trace.SpanStartOption{trace.WithTimestamp(leased), trace.WithAttributes(
 		keyID.String(l.ID.Notification.String()), keyDelivery.String(l.ID.String()), keyType.String(l.Type), keyOrder.String(string(l.Order)),
 		keyChannel.String(string(l.Lane.Channel)), keyAccount.String(l.Lane.Account), keyFence.Int64(l.Fence),
 		keyOutcome.String(a.Outcome.String()), keyReason.String(string(a.Reason)))}
 	ctx := t.childOf(accepted)
 	if l.Tries > 0 || l.Fails > 0 {
-		ctx = attempt(l.Hold()).root(context.Background())
+		ctx = attemptSpan(l.Hold()).asRoot(context.Background())
 		options = append(options, trace.WithLinks(accepted.link()))
 	}
 	ctx, whole := t.tracer.Start(ctx, "attempt", options...)
@@ -33,10 +33,10 @@ func (t *Tracer) Called(l *notifier.Leased, a notifier.Attempt, leased, ended ti
 	whole.End(trace.WithTimestamp(ended))
 }
 
-// Received traces a receipt that the ledger has taken.
+// Received traces a receipt after the ledger has stored it.
 func (t *Tracer) Received(r *notifier.Receipt, began, ended time.Time) {
 	_, span := t.tracer.Start(context.Background(), "receipt", trace.WithSpanKind(trace.SpanKindServer), trace.WithTimestamp(began),
-		trace.WithLinks(acceptance(r.Delivery.Notification).link()), trace.WithAttributes(
+		trace.WithLinks(acceptSpan(r.Delivery.Notification).link()), trace.WithAttributes(
 			keyID.String(r.Delivery.Notification.String()), keyDelivery.String(r.Delivery.String()),
 			keyChannel.String(string(r.Channel)), keyAccount.String(r.Account), keyState.String(string(r.State))))
 	span.End(trace.WithTimestamp(ended))

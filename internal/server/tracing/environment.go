@@ -28,7 +28,7 @@ func (e environment) enabled() bool {
 		name = "OTEL_EXPORTER_OTLP_ENDPOINT"
 	}
 	endpoint := strings.TrimSpace(e.getenv(name))
-	if endpoint == "" || e.enum("OTEL_SDK_DISABLED", "true", "false") == "true" || e.enum("OTEL_TRACES_EXPORTER", "otlp", "none") == "none" {
+	if endpoint == "" || e.readEnum("OTEL_SDK_DISABLED", "true", "false") == "true" || e.readEnum("OTEL_TRACES_EXPORTER", "otlp", "none") == "none" {
 		return false
 	}
 	// The exporter would drop every span, or send it to its default endpoint. The value
@@ -40,16 +40,16 @@ func (e environment) enabled() bool {
 	return true
 }
 
-func (e environment) client() otlptrace.Client {
+func (e environment) newClient() otlptrace.Client {
 	protocols := []string{"http/protobuf", "grpc"}
-	if cmp.Or(e.enum("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", protocols...), e.enum("OTEL_EXPORTER_OTLP_PROTOCOL", protocols...)) == "grpc" {
+	if cmp.Or(e.readEnum("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", protocols...), e.readEnum("OTEL_EXPORTER_OTLP_PROTOCOL", protocols...)) == "grpc" {
 		return otlptracegrpc.NewClient()
 	}
 	return otlptracehttp.NewClient()
 }
 
-func (e environment) sampler() sdktrace.Sampler {
-	name := e.enum("OTEL_TRACES_SAMPLER", "always_on", "always_off", "traceidratio",
+func (e environment) newSampler() sdktrace.Sampler {
+	name := e.readEnum("OTEL_TRACES_SAMPLER", "always_on", "always_off", "traceidratio",
 		"parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio")
 	name, parentBased := strings.CutPrefix(cmp.Or(name, "parentbased_always_on"), "parentbased_")
 	root := sdktrace.AlwaysSample()
@@ -57,7 +57,7 @@ func (e environment) sampler() sdktrace.Sampler {
 	case "always_off":
 		root = sdktrace.NeverSample()
 	case "traceidratio":
-		root = sdktrace.TraceIDRatioBased(e.ratio("OTEL_TRACES_SAMPLER_ARG"))
+		root = sdktrace.TraceIDRatioBased(e.readRatio("OTEL_TRACES_SAMPLER_ARG"))
 	}
 	if parentBased {
 		return sdktrace.ParentBased(root)
@@ -65,26 +65,26 @@ func (e environment) sampler() sdktrace.Sampler {
 	return root
 }
 
-// ratio returns the variable's value, or 1 if it is unset or invalid.
-func (e environment) ratio(name string) float64 {
+// readRatio returns the variable's value, or 1 if it is unset or invalid.
+func (e environment) readRatio(name string) float64 {
 	ratio, err := strconv.ParseFloat(cmp.Or(strings.TrimSpace(e.getenv(name)), "1"), 64)
 	if err == nil && ratio >= 0 && ratio <= 1 {
 		return ratio
 	}
-	e.warn(name, "a number between 0 and 1")
+	e.warnUnsupported(name, "a number between 0 and 1")
 	return 1
 }
 
-// enum returns the variable's value in lower case, or "" if it is unset or not allowed.
-func (e environment) enum(name string, allowed ...string) string {
+// readEnum returns the variable's value in lower case, or "" if it is unset or not allowed.
+func (e environment) readEnum(name string, allowed ...string) string {
 	value := strings.ToLower(strings.TrimSpace(e.getenv(name)))
 	if value == "" || slices.Contains(allowed, value) {
 		return value
 	}
-	e.warn(name, strings.Join(allowed, ", "))
+	e.warnUnsupported(name, strings.Join(allowed, ", "))
 	return ""
 }
 
-func (e environment) warn(name, allowed string) {
+func (e environment) warnUnsupported(name, allowed string) {
 	e.log.Warn("unsupported OpenTelemetry setting ignored", "variable", name, "value", e.getenv(name), "allowed", allowed)
 }

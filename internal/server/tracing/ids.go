@@ -11,55 +11,54 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// named is the ids of a span that others refer to without having seen it.
-type named struct {
+// spanRef holds derived IDs, by which any node can refer to a span that it did not create.
+type spanRef struct {
 	trace trace.TraceID
 	span  trace.SpanID
 }
 
-// acceptance names the span of a notification's acceptance. The ids are a digest: those
-// of notifications are not random enough for samplers, which go by a trace's last bytes.
-func acceptance(id notifier.ID) named { return digest(id[:]) }
+// acceptSpan returns the IDs of a notification's accept span. They are hashed because samplers use
+// the last bytes of a trace ID, and notification IDs are not random enough.
+func acceptSpan(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
 
-// attempt names the span of an attempt.
-func attempt(h notifier.Hold) named {
+// attemptSpan returns the IDs of an attempt's span.
+func attemptSpan(h notifier.Hold) spanRef {
 	b := binary.BigEndian.AppendUint16(h.ID.Notification[:], h.ID.Ordinal)
-	return digest(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))
+	return deriveSpanRef(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))
 }
 
-func digest(b []byte) (n named) {
+func deriveSpanRef(b []byte) (n spanRef) {
 	sum := sha256.Sum256(b)
 	copy(n.trace[:], sum[:])
 	copy(n.span[:], sum[len(n.trace):])
 	return n
 }
 
-// context is what spans that belong to the named one, or link to it, have to know.
-func (n named) context() trace.SpanContext {
+// spanContext returns the context for children of the span and links to it.
+func (n spanRef) spanContext() trace.SpanContext {
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: n.trace, SpanID: n.span, TraceFlags: trace.FlagsSampled, Remote: true})
 }
 
-// link refers to the named span.
-func (n named) link() trace.Link { return trace.Link{SpanContext: n.context()} }
+func (n spanRef) link() trace.Link { return trace.Link{SpanContext: n.spanContext()} }
 
-type namedKey struct{}
+type spanRefKey struct{}
 
-// root is a context in which the next span begins a trace under this name.
-func (n named) root(ctx context.Context) context.Context {
-	return context.WithValue(ctx, namedKey{}, n)
+// asRoot returns a context in which the next span starts a trace with these IDs.
+func (n spanRef) asRoot(ctx context.Context) context.Context {
+	return context.WithValue(ctx, spanRefKey{}, n)
 }
 
-// generator gives spans the ids that their context names, and others random ones.
+// generator returns the IDs set by asRoot, and random IDs for other spans.
 type generator struct{}
 
 // NewIDs implements sdktrace.IDGenerator.
 func (generator) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
-	if n, ok := ctx.Value(namedKey{}).(named); ok {
+	if n, ok := ctx.Value(spanRefKey{}).(spanRef); ok {
 		return n.trace, n.span
 	}
 	var id trace.TraceID
 	binary.BigEndian.PutUint64(id[:], rand.Uint64())
-	binary.BigEndian.PutUint64(id[8:], rand.Uint64()|1) // all zeros is no id
+	binary.BigEndian.PutUint64(id[8:], rand.Uint64()|1) // an ID must not be all zeros
 	return id, newSpanID()
 }
 

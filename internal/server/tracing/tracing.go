@@ -1,12 +1,11 @@
-// Package tracing tells an OpenTelemetry collector what the service does.
+// Package tracing exports traces to an OpenTelemetry collector.
 //
-// Each piece of work is a trace of its own: a request with the first attempts of its
-// deliveries, each later attempt, each receipt. A trace that lasted as long as its
-// notification might never end, and collectors decide over whole traces. The pieces are
-// joined by links, and by the attribute notifier.id.
+// A request and the first attempts of its deliveries form one trace. Each retry and each receipt
+// has its own, because collectors sample whole traces and a notification's lifetime is unbounded.
+// Links and the attribute notifier.id connect the traces.
 //
-// No trace is stored with a notification. Its ids follow from the notification's id, so
-// that any node can join an attempt to the request that it belongs to.
+// No trace state is stored. IDs derive from the notification ID, so any node can link an attempt
+// to its request.
 package tracing
 
 import (
@@ -25,8 +24,8 @@ import (
 // flushTime is how long Close waits for a collector.
 const flushTime = 5 * time.Second
 
-// Tracer makes spans and sends them to a collector in the background. When the collector
-// is away or slow, spans are dropped and nothing waits. A nil Tracer does nothing.
+// Tracer creates spans and exports them in the background. It drops spans instead of blocking if
+// the collector is slow or unavailable. A nil Tracer does nothing.
 type Tracer struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
@@ -41,7 +40,7 @@ func Open(ctx context.Context, getenv func(string) string, version string, log *
 	if !env.enabled() {
 		return nil
 	}
-	exporter, err := otlptrace.New(ctx, env.client())
+	exporter, err := otlptrace.New(ctx, env.newClient())
 	if err != nil {
 		log.Warn("tracing disabled: invalid OTEL_EXPORTER_OTLP_* settings", "error", err)
 		return nil
@@ -53,7 +52,7 @@ func Open(ctx context.Context, getenv func(string) string, version string, log *
 	if err != nil {
 		log.Warn("invalid entries in OTEL_RESOURCE_ATTRIBUTES ignored: use key=value,key=value", "error", err)
 	}
-	return newTracer(env.sampler(), sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
+	return newTracer(env.newSampler(), sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
 }
 
 func newTracer(sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOption) *Tracer {
@@ -64,14 +63,14 @@ func newTracer(sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOptio
 // childOf returns a context whose parent is a root span that another node may have
 // started. The sampling decision for a root depends only on its trace ID, so it can be
 // recomputed here.
-func (t *Tracer) childOf(root named) context.Context {
+func (t *Tracer) childOf(root spanRef) context.Context {
 	ctx := context.Background()
 	decision := t.sampler.ShouldSample(sdktrace.SamplingParameters{ParentContext: ctx, TraceID: root.trace}).Decision
 	flags := trace.TraceFlags(0).WithSampled(decision == sdktrace.RecordAndSample)
-	return trace.ContextWithRemoteSpanContext(ctx, root.context().WithTraceFlags(flags))
+	return trace.ContextWithRemoteSpanContext(ctx, root.spanContext().WithTraceFlags(flags))
 }
 
-// Close sends what is left, and gives up after some seconds.
+// Close exports the remaining spans, waiting for at most flushTime.
 func (t *Tracer) Close() error {
 	if t == nil {
 		return nil

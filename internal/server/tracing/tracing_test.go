@@ -19,24 +19,24 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// inMemory returns a tracer whose spans are kept in memory.
-func inMemory() (*Tracer, *tracetest.InMemoryExporter) {
+// newMemoryTracer returns a tracer that keeps its spans in memory.
+func newMemoryTracer() (*Tracer, *tracetest.InMemoryExporter) {
 	kept := tracetest.NewInMemoryExporter()
 	return newTracer(sdktrace.AlwaysSample(), sdktrace.WithSyncer(kept)), kept
 }
 
-// A later attempt and a receipt may come days afterwards, on another node: each is a
-// trace of its own that leads to the acceptance.
+// A retry or receipt can occur days later on another node. Each starts a trace that links to the
+// accept span.
 func TestCalled_LaterAttempt(t *testing.T) {
 	t.Parallel()
-	tracer, kept := inMemory()
+	tracer, kept := newMemoryTracer()
 	id := notifier.NewID(time.Now(), 1, [8]byte{1})
 	l := &notifier.Leased{Delivery: notifier.Delivery{ID: notifier.DeliveryID{Notification: id}}, Fence: 2, Tries: 1}
 	tracer.Called(l, notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent}, time.Now(), time.Now())
 	tracer.Received(&notifier.Receipt{Delivery: l.ID}, time.Now(), time.Now())
 
 	var names []string
-	traces := map[string]bool{acceptance(id).trace.String(): true}
+	traces := map[string]bool{acceptSpan(id).trace.String(): true}
 	for _, s := range kept.GetSpans() {
 		names = append(names, s.Name)
 		if s.Parent.IsValid() {
@@ -46,7 +46,7 @@ func TestCalled_LaterAttempt(t *testing.T) {
 			t.Errorf("%s is in a trace that is there already", s.Name)
 		}
 		traces[s.SpanContext.TraceID().String()] = true
-		if len(s.Links) != 1 || s.Links[0].SpanContext.SpanID() != acceptance(id).span {
+		if len(s.Links) != 1 || s.Links[0].SpanContext.SpanID() != acceptSpan(id).span {
 			t.Errorf("%s links to %v, want the acceptance", s.Name, s.Links)
 		}
 	}
@@ -55,14 +55,14 @@ func TestCalled_LaterAttempt(t *testing.T) {
 	}
 }
 
-type accepting func(notifier.Request) (notifier.Accepted, error)
+type accepterFunc func(notifier.Request) (notifier.Accepted, error)
 
-func (a accepting) Accept(_ context.Context, r notifier.Request) (notifier.Accepted, error) {
+func (a accepterFunc) Accept(_ context.Context, r notifier.Request) (notifier.Accepted, error) {
 	return a(r)
 }
 
-// A repeat makes no second acceptance, and a refusal none at all.
-func TestAccepter_RepeatsAndRefusals(t *testing.T) {
+// Only a new notification gets an accept span.
+func TestAccepter_ReplaysAndErrors(t *testing.T) {
 	t.Parallel()
 	id := notifier.NewID(time.Now(), 1, [8]byte{1})
 	for name, c := range map[string]struct {
@@ -74,8 +74,8 @@ func TestAccepter_RepeatsAndRefusals(t *testing.T) {
 		"repeat":  {notifier.Accepted{ID: id, Replayed: true}, nil, "request"},
 		"refusal": {notifier.Accepted{}, errors.New("no"), "request"},
 	} {
-		tracer, kept := inMemory()
-		_, _ = tracer.Accepter(accepting(func(notifier.Request) (notifier.Accepted, error) { return c.acc, c.err })).Accept(t.Context(), notifier.Request{Type: "t"})
+		tracer, kept := newMemoryTracer()
+		_, _ = tracer.Accepter(accepterFunc(func(notifier.Request) (notifier.Accepted, error) { return c.acc, c.err })).Accept(t.Context(), notifier.Request{Type: "t"})
 		var names []string
 		for _, s := range kept.GetSpans() {
 			names = append(names, s.Name)
@@ -129,7 +129,7 @@ func TestOpen_Environment(t *testing.T) {
 
 func samplerFor(name, arg string) sdktrace.Sampler {
 	env := map[string]string{"OTEL_TRACES_SAMPLER": name, "OTEL_TRACES_SAMPLER_ARG": arg}
-	return environment{func(key string) string { return env[key] }, slog.New(slog.DiscardHandler)}.sampler()
+	return environment{func(key string) string { return env[key] }, slog.New(slog.DiscardHandler)}.newSampler()
 }
 
 // Each case traces a request, its replay and the first attempt. The notification's trace
@@ -152,9 +152,9 @@ func TestSampler_Parent(t *testing.T) {
 		for flags, want := range map[trace.TraceFlags]string{trace.FlagsSampled: c.sampled, 0: c.unsampled} {
 			kept := tracetest.NewInMemoryExporter()
 			tracer := newTracer(samplerFor(c.sampler, c.arg), sdktrace.WithSyncer(kept))
-			ctx := trace.ContextWithRemoteSpanContext(t.Context(), digest(nil).context().WithTraceFlags(flags))
+			ctx := trace.ContextWithRemoteSpanContext(t.Context(), deriveSpanRef(nil).spanContext().WithTraceFlags(flags))
 			for _, replayed := range []bool{false, true} {
-				next := accepting(func(notifier.Request) (notifier.Accepted, error) { return notifier.Accepted{Replayed: replayed}, nil })
+				next := accepterFunc(func(notifier.Request) (notifier.Accepted, error) { return notifier.Accepted{Replayed: replayed}, nil })
 				_, _ = tracer.Accepter(next).Accept(ctx, notifier.Request{})
 			}
 			tracer.Called(&notifier.Leased{}, notifier.Attempt{}, time.Now(), time.Now())
@@ -169,15 +169,15 @@ func TestSampler_Parent(t *testing.T) {
 	}
 }
 
-// Samplers go by a trace's last bytes, which say the same of all notifications of an id's
-// own form.
+// Samplers use the last bytes of a trace ID, which must be uniform even for similar notification
+// IDs.
 func TestAcceptance_SampledEvenly(t *testing.T) {
 	t.Parallel()
 	s := samplerFor("traceidratio", "0.5")
 	sampled := 0
 	for i := range 1000 {
 		id := notifier.NewID(time.UnixMilli(int64(i)), uint16(i), [8]byte{byte(i), byte(i >> 8)})
-		if s.ShouldSample(sdktrace.SamplingParameters{TraceID: acceptance(id).trace}).Decision == sdktrace.RecordAndSample {
+		if s.ShouldSample(sdktrace.SamplingParameters{TraceID: acceptSpan(id).trace}).Decision == sdktrace.RecordAndSample {
 			sampled++
 		}
 	}

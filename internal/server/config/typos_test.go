@@ -10,8 +10,8 @@ import (
 	"testing/fstest"
 )
 
-// fieldful is a project without a mistake in which most fields are written.
-var fieldful = map[string]string{
+// fullProject is a valid project that sets most fields.
+var fullProject = map[string]string{
 	FileName: `
 listen: {http: "127.0.0.1:8080"}
 public_url: https://notify.example.com
@@ -51,14 +51,14 @@ caps:
 	"templates/parcel/push.yaml":       "title: \"{{.order_id}}\"\nbody: \"{{.carrier}}\"\n",
 }
 
-// ownNames are keys that the writer of a file makes up, and which nothing else names.
-var ownNames = []string{"a", "default"}
+// userDefinedNames are the keys in fullProject that are not field names.
+var userDefinedNames = []string{"a", "default"}
 
-// complaints loads the project with one file changed.
-func complaints(t *testing.T, file, text string) []string {
+// problemsWithFile loads fullProject with one file replaced, and returns its problems.
+func problemsWithFile(t *testing.T, file, text string) []string {
 	t.Helper()
 	dir, files := t.TempDir(), fstest.MapFS{}
-	for name, src := range fieldful {
+	for name, src := range fullProject {
 		files[name] = &fstest.MapFile{Data: []byte(src)}
 	}
 	if file != "" {
@@ -68,58 +68,57 @@ func complaints(t *testing.T, file, text string) []string {
 		t.Fatal(err)
 	}
 	var all []string
-	for _, p := range load(t, Sources{File: filepath.Join(dir, FileName), Required: true}).Problems {
+	for _, p := range loadProject(t, Sources{File: filepath.Join(dir, FileName), Required: true}).Problems {
 		all = append(all, strings.ReplaceAll(p.String(), dir+"/", ""))
 	}
 	return all
 }
 
-// written finds the fields of fieldful: their names, and their values if those are plain.
-var written = regexp.MustCompile(`(?m)(?:^|[ {])([a-z_]+):(?: (".*?"|[^\s{\["][^,}\n]*)?|$)`)
+// fieldPattern captures a field's name, and its value if that is a scalar.
+var fieldPattern = regexp.MustCompile(`(?m)(?:^|[ {])([a-z_]+):(?: (".*?"|[^\s{\["][^,}\n]*)?|$)`)
 
-// One slip has one complaint, in the file that has the slip. What follows from it, in
-// other fields and other files, is not told.
-func TestLoad_OneSlipOneComplaint(t *testing.T) {
+// Each typo causes exactly one error, in its own file, without follow-on errors.
+func TestLoad_OneErrorPerTypo(t *testing.T) {
 	t.Parallel()
-	if all := complaints(t, "", ""); len(all) > 0 {
+	if all := problemsWithFile(t, "", ""); len(all) > 0 {
 		t.Fatalf("the project has problems as it is:\n%s", strings.Join(all, "\n"))
 	}
-	slips := 0
-	for file, text := range fieldful {
-		for _, m := range written.FindAllStringSubmatchIndex(text, -1) {
+	typos := 0
+	for file, text := range fullProject {
+		for _, m := range fieldPattern.FindAllStringSubmatchIndex(text, -1) {
 			name := text[m[2]:m[3]]
-			if slices.Contains(ownNames, name) || strings.HasSuffix(file, "webhook.yaml") && name != "body" {
+			if slices.Contains(userDefinedNames, name) || strings.HasSuffix(file, "webhook.yaml") && name != "body" {
 				continue
 			}
 			changed := []string{text[:m[2]] + name[:1] + name + text[m[3]:]}
 			if m[4] >= 0 {
 				changed = append(changed, text[:m[4]]+"{x: 1}"+text[m[5]:])
 			}
-			for _, slip := range changed {
-				slips++
-				if all := complaints(t, file, slip); len(all) != 1 || !strings.HasPrefix(all[0], file+":") {
-					t.Errorf("%s: got %d complaints, want one about that file:\n%s\n%s", file, len(all), strings.Join(all, "\n"), slip)
+			for _, typo := range changed {
+				typos++
+				if all := problemsWithFile(t, file, typo); len(all) != 1 || !strings.HasPrefix(all[0], file+":") {
+					t.Errorf("%s: got %d problems, want one about that file:\n%s\n%s", file, len(all), strings.Join(all, "\n"), typo)
 				}
 			}
 		}
 	}
-	if slips < 90 {
-		t.Errorf("only %d slips were tried", slips)
+	if typos < 90 {
+		t.Errorf("only %d typos were tried", typos)
 	}
 }
 
-// Names that others give to our fields are slips too.
-func TestLoad_OneComplaintForAnotherName(t *testing.T) {
+// A plausible but wrong field name also causes exactly one error.
+func TestLoad_OneErrorPerWrongName(t *testing.T) {
 	t.Parallel()
 	for ours, theirs := range map[string]string{
 		"filled: true": "mandatory: true", "expires_after": "expiresAfter", "account_sid": "sid", "vapid_private_key": "private-key", "max_attempts": "attempts",
 	} {
 		file := FileName
-		if !strings.Contains(fieldful[file], ours) {
+		if !strings.Contains(fullProject[file], ours) {
 			file = "policies/parcel.yaml"
 		}
-		if all := complaints(t, file, strings.Replace(fieldful[file], ours, theirs, 1)); len(all) != 1 || !strings.HasPrefix(all[0], file+":") {
-			t.Errorf("%s for %s: got %d complaints, want one about %s:\n%s", theirs, ours, len(all), file, strings.Join(all, "\n"))
+		if all := problemsWithFile(t, file, strings.Replace(fullProject[file], ours, theirs, 1)); len(all) != 1 || !strings.HasPrefix(all[0], file+":") {
+			t.Errorf("%s for %s: got %d problems, want one about %s:\n%s", theirs, ours, len(all), file, strings.Join(all, "\n"))
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// write writes files into a new folder.
-func write(t *testing.T, files map[string]string) (dir string) {
+// writeFiles writes files to a new temporary directory.
+func writeFiles(t *testing.T, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, text := range files {
@@ -26,8 +26,8 @@ func write(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-// A file that cannot be read is one problem: what it would have held is not missed.
-func TestLoad_OneProblemForWhatWasNotRead(t *testing.T) {
+// An unreadable file causes one problem, without follow-on errors about its content.
+func TestLoad_OneErrorPerUnreadableFile(t *testing.T) {
 	t.Parallel()
 	const (
 		settings = "channels: {webhook: {out: {secrets: {default: [\"${WEBHOOK_SECRET}\"]}}}}\n"
@@ -36,7 +36,7 @@ func TestLoad_OneProblemForWhatWasNotRead(t *testing.T) {
 	)
 	good := map[string]string{"notifier.yaml": settings, "policies/hello.yaml": policy, "templates/hello/webhook.yaml": template}
 	for _, test := range []struct {
-		name, from, to, text string // the file from is taken away, and to written
+		name, from, to, text string // the file from is removed, and text is written to the file to
 		want                 []string
 	}{
 		{"nothing wrong", "", "notifier.yaml", settings, nil},
@@ -74,9 +74,9 @@ func TestLoad_OneProblemForWhatWasNotRead(t *testing.T) {
 			files := maps.Clone(good)
 			delete(files, test.from)
 			files[test.to] = test.text
-			dir := write(t, files)
+			dir := writeFiles(t, files)
 			var got []string
-			for _, p := range load(t, Sources{File: filepath.Join(dir, FileName)}).Problems {
+			for _, p := range loadProject(t, Sources{File: filepath.Join(dir, FileName)}).Problems {
 				got = append(got, strings.ReplaceAll(p.String(), dir+"/", ""))
 			}
 			if diff := cmp.Diff(test.want, got); diff != "" {
@@ -86,27 +86,27 @@ func TestLoad_OneProblemForWhatWasNotRead(t *testing.T) {
 	}
 }
 
-func TestRead_NamesTheFileThatWasMeant(t *testing.T) {
+func TestRead_SuggestsMisnamedFile(t *testing.T) {
 	t.Parallel()
-	dir := write(t, map[string]string{"shop.yml": "{}\n"})
+	dir := writeFiles(t, map[string]string{"shop.yml": "{}\n"})
 	_, _, err := Read(filepath.Join(dir, "shop.yaml"), true, testEnv)
 	if want := "shop.yml exists: rename it or pass it with -config"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
 
-// Docker hands over the lines of a file of variables as they are.
-func TestRead_VariablesOfWindows(t *testing.T) {
+// Docker keeps the carriage returns of an environment file.
+func TestRead_WindowsEnvironmentFile(t *testing.T) {
 	t.Parallel()
-	dir := write(t, map[string]string{"notifier.yaml": "listen: {http: \"127.0.0.1:${PORT}\"}\n"})
+	dir := writeFiles(t, map[string]string{"notifier.yaml": "listen: {http: \"127.0.0.1:${PORT}\"}\n"})
 	c, problems, err := Read(filepath.Join(dir, FileName), true, func(string) string { return "8099\r" })
 	if err != nil || len(problems) > 0 || c.Listen.HTTP != "127.0.0.1:8099" {
 		t.Errorf("got %v, %v and %q, want 127.0.0.1:8099", err, problems, c.Listen.HTTP)
 	}
 }
 
-// Keys that a file has, whatever wrote it.
-func TestRead_ValueFilesAsSaved(t *testing.T) {
+// A "file:" reference works with the encodings of common editors.
+func TestRead_ValueFileEncodings(t *testing.T) {
 	t.Parallel()
 	const key = "heOgTXkJ4czegbKFkOwHvNmlLe7JEkPCGtDBfbefBNg"
 	wide := "\xff\xfe"
@@ -120,7 +120,7 @@ func TestRead_ValueFilesAsSaved(t *testing.T) {
 		{"not UTF-8", "a\n\xe9\n", "channels.webpush.site.vapid_private_key: the file DIR/vapid.key: line 2 is not UTF-8; save the file as UTF-8"},
 		{"the mark alone", "\ufeff", "channels.webpush.site.vapid_private_key: the file DIR/vapid.key is empty"},
 	} {
-		dir := write(t, map[string]string{"vapid.key": test.text,
+		dir := writeFiles(t, map[string]string{"vapid.key": test.text,
 			"notifier.yaml": "channels: {webpush: {site: {vapid_private_key: \"file:vapid.key\", subject: \"mailto:ops@example.com\"}}}\n"})
 		c, problems, err := Read(filepath.Join(dir, FileName), true, testEnv)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 func TestRead_FormerlyReservedSettings(t *testing.T) {
 	t.Parallel()
 	for _, value := range []string{"[]", `""`, "{}", "null"} {
-		dir := write(t, map[string]string{FileName: fmt.Sprintf("only: %[2]s\nseal_keys: %[1]s\nretention: {content: %[1]s}\ntenants: {default: {events: %[1]s}}\n", value, strings.Replace(value, "null", "[]", 1))})
+		dir := writeFiles(t, map[string]string{FileName: fmt.Sprintf("only: %[2]s\nseal_keys: %[1]s\nretention: {content: %[1]s}\ntenants: {default: {events: %[1]s}}\n", value, strings.Replace(value, "null", "[]", 1))})
 		c, problems, err := Read(filepath.Join(dir, FileName), true, testEnv)
 		if err != nil || len(problems) > 0 {
 			t.Fatalf("%s: got %v, %v", value, problems, err)

@@ -8,11 +8,10 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// unreachable warns of what an account is to call in a private network without being
-// allowed to: every call would be refused. It is no mistake that keeps the server from
-// starting, since the other accounts can do without it.
-func (c *checker) unreachable(path []any, ch notifier.Channel, name string, a *channels.AccountConfig) {
-	if a.AllowPrivate || ch == notifier.ChannelEmail { // a mail server may be anywhere
+// warnPrivateEndpoints warns about private endpoints without allow_private, to which every request
+// would be blocked. It is not an error, because the other accounts still work.
+func (c *checker) warnPrivateEndpoints(path []any, ch notifier.Channel, name string, a *channels.AccountConfig) {
+	if a.AllowPrivate || ch == notifier.ChannelEmail { // SMTP servers may be private
 		return
 	}
 	called := map[string]string{"endpoint": a.Endpoint}
@@ -21,7 +20,7 @@ func (c *checker) unreachable(path []any, ch notifier.Channel, name string, a *c
 	}
 	for field, address := range called {
 		if u, err := url.Parse(address); err == nil && channels.NeverPublic(u.Hostname()) {
-			at := join(path, field)
+			at := appendPath(path, field)
 			c.problems = append(c.problems, c.doc.Warning(at, "%s: %s is a private address, so requests to it are blocked; to allow them, set allow_private: true on this account",
 				strictyaml.Path(at...), u.Host))
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// noFile is the one problem of policies without a configuration: every channel of
-// theirs lacks an account.
-func noFile(file string) strictyaml.Problem {
-	if other := misnamed(file); other != "" {
+// missingFileProblem reports a missing configuration file once, instead of a missing account for
+// every policy.
+func missingFileProblem(file string) strictyaml.Problem {
+	if other := findMisnamed(file); other != "" {
 		return strictyaml.Problem{File: other, Line: 1,
 			Message: fmt.Sprintf("file ignored: the configuration file must be named %s; rename it or pass it with -config", filepath.Base(file))}
 	}
@@ -21,9 +21,9 @@ func noFile(file string) strictyaml.Problem {
 		Message: `configuration file not found, so no provider accounts are defined; create it or pass another path with -config ("notifier init DIR" creates one in a new directory)`}
 }
 
-// misnamed returns the file that was probably meant to be one that is missing: with
-// the same name and another ending, such as .yml. Empty: there is none.
-func misnamed(file string) string {
+// findMisnamed returns a file with the same name but another extension, such as .yml, or "" if
+// there is none.
+func findMisnamed(file string) string {
 	dir, name := filepath.Split(file)
 	entries, err := os.ReadDir(filepath.Clean(dir))
 	if err != nil {

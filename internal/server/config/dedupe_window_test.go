@@ -20,13 +20,13 @@ func TestLoad_DedupeAndKeyWindows(t *testing.T) {
 		{"scopes: [send]", "key_window: 24h", "", "key_window: requires key_header"},
 		{"scopes: [send]", "key_header: X-Key, key_window: -1h", "", "key_window: -1h0m0s is negative"},
 	} {
-		dir := write(t, map[string]string{
+		dir := writeFiles(t, map[string]string{
 			FileName: "channels: {email: {main: {smtp: 'smtp://127.0.0.1:2525', from: a@example.com, " + tc.account + "}}}\n" +
 				"api_keys: [{name: shop, tenant: shop, sha256: " + strings.Repeat("a", 64) + ", " + tc.key + "}]\n",
 			"policies/hello.yaml":        "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ncaps: [{name: c, limit: 1, window: 1h}]\n" + tc.policy,
 			"templates/hello/email.yaml": "subject: a\ntext: b\n",
 		})
-		got := load(t, Sources{File: filepath.Join(dir, FileName)}).Problems
+		got := loadProject(t, Sources{File: filepath.Join(dir, FileName)}).Problems
 		if tc.want == "" && len(got) == 0 {
 			continue
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-// Place is where a URL leads: without user, password and options, so that it can
-// be shown. Of what cannot be read the scheme alone is.
+// Place returns a URL without its credentials and options, for display. If the URL is invalid,
+// only the scheme is kept.
 func Place(url string) string {
 	u, err := serverurl.ParseStore(url)
 	if err != nil {

@@ -20,27 +20,27 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// said is a log that is read while it is written.
-type said struct {
+// logBuffer is a buffer that is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (s *said) Write(p []byte) (int, error) {
+func (s *logBuffer) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.text.Write(p)
 }
 
-func (s *said) has(words string) bool {
+func (s *logBuffer) contains(words string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return strings.Contains(s.text.String(), words)
 }
 
-// Stores that a node cannot rely on are named in the log at its start, and in /readyz
-// with what to do. What is accepted by name is no fault.
-func TestStores_SayWhatIsWrongWithThem(t *testing.T) {
+// Unsafe store settings are reported in the log and in /readyz with their remedy, unless
+// accepted_settings lists them.
+func TestStores_ReportUnsafeSettings(t *testing.T) {
 	t.Parallel()
 	info := servertest.Contains("\r\ninfo\r\n")
 	changed := func(t *testing.T, reply func([]byte) []byte) string {
@@ -53,9 +53,9 @@ func TestStores_SayWhatIsWrongWithThem(t *testing.T) {
 	well := func(t *testing.T) string { return servertest.SharedRedis(t).URL() }
 	for name, c := range map[string]struct {
 		claims func(*testing.T) string
-		pool   string // of a PgBouncer before the ledger; empty: there is none
+		pool   string // PgBouncer's pool mode, or "" to connect directly
 		accept string
-		part   string // empty: nothing is wrong
+		part   string // the degraded component, or "" if there is none
 		words  string
 	}{
 		"as they should be": {claims: well},
@@ -80,7 +80,7 @@ func TestStores_SayWhatIsWrongWithThem(t *testing.T) {
 			if _, err := postgres.Migrate(t.Context(), ledger); err != nil {
 				t.Fatal(err)
 			}
-			dir, log := t.TempDir(), new(said)
+			dir, log := t.TempDir(), new(logBuffer)
 			err := os.CopyFS(dir, fstest.MapFS{config.FileName: {Data: []byte(
 				"listen: {http: \"127.0.0.1:0\"}\nledger: " + ledger + "\nclaims: " + c.claims(t) + "\naccepted_settings: [" + c.accept + "]\n")},
 				"policies/.keep": {}, "templates/.keep": {}})
@@ -96,7 +96,7 @@ func TestStores_SayWhatIsWrongWithThem(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = s.Close() })
-			defer run(t, s)()
+			defer runService(t, s)()
 
 			var ready struct{ Degraded, Faults []string }
 			tick := time.NewTicker(20 * time.Millisecond)
@@ -113,10 +113,10 @@ func TestStores_SayWhatIsWrongWithThem(t *testing.T) {
 					t.Fatal(err)
 				}
 				text := strings.Join(ready.Faults, "\n")
-				if c.part == "" && (text != "" || log.has("weakens")) {
+				if c.part == "" && (text != "" || log.contains("weakens")) {
 					t.Fatalf("got %q, want nothing to be wrong", text)
 				}
-				if c.part == "" && len(ready.Degraded) == 0 || c.part != "" && strings.HasPrefix(text, c.part+": ") && strings.Contains(text, c.words) && log.has(c.words) {
+				if c.part == "" && len(ready.Degraded) == 0 || c.part != "" && strings.HasPrefix(text, c.part+": ") && strings.Contains(text, c.words) && log.contains(c.words) {
 					break
 				}
 				if time.Now().After(end) {

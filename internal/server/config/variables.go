@@ -9,10 +9,10 @@ import (
 	"github.com/notifier/notifier/pure"
 )
 
-// unused tells of data that no template, collapse id or cap reads.
-func (c *crossChecker) unused(p *policy.Policy) {
-	read, renamed := c.read(p), map[string]string{}
-	for missing, datum := range c.renamed(p) {
+// checkUnusedVariables reports declared variables that no template, collapse ID or cap uses.
+func (c *crossChecker) checkUnusedVariables(p *policy.Policy) {
+	read, renamed := c.usedVariables(p), map[string]string{}
+	for missing, datum := range c.misspelledVariables(p) {
 		renamed[datum] = missing
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
@@ -26,8 +26,8 @@ func (c *crossChecker) unused(p *policy.Policy) {
 	}
 }
 
-// read returns the names that the templates, collapse ids and caps of a type read.
-func (c *crossChecker) read(p *policy.Policy) map[string]bool {
+// usedVariables returns the variables that a type's templates, collapse IDs and caps use.
+func (c *crossChecker) usedVariables(p *policy.Policy) map[string]bool {
 	read := map[string]bool{}
 	for i := range p.Channels {
 		ch := &p.Channels[i]
@@ -44,22 +44,21 @@ func (c *crossChecker) read(p *policy.Policy) map[string]bool {
 	}
 	for _, limit := range p.Caps {
 		for _, name := range limit.Per {
-			read[name] = name != "recipient" // which is no datum
+			read[name] = name != "recipient" // which is not a variable
 		}
 	}
 	return read
 }
 
-// renamed returns the data that are read and not declared, each with one that is
-// declared, is spelt much like it and is never read: the slip is in the policy then, and
-// not in each place that reads it.
-func (c *crossChecker) renamed(p *policy.Policy) map[string]string {
+// misspelledVariables maps each undeclared variable to an unused declaration with a similar name.
+// The typo is then reported once in the policy, instead of at every use.
+func (c *crossChecker) misspelledVariables(p *policy.Policy) map[string]string {
 	for i := range p.Channels {
-		if !c.known(&p.Channels[i]) {
+		if !c.templatesLoaded(&p.Channels[i]) {
 			return nil
 		}
 	}
-	read := c.read(p)
+	read := c.usedVariables(p)
 	var idle []string
 	for _, name := range slices.Sorted(maps.Keys(p.Data)) {
 		if !read[name] {

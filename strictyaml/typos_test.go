@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// problemsOf decodes a sample and returns what is wrong with it.
-func problemsOf(src string) (got sample, problems []string) {
+// decodeSample decodes src and returns its problems as strings.
+func decodeSample(src string) (got sample, problems []string) {
 	_, found := strictyaml.Decode("f", []byte(src), &got)
 	for _, p := range found {
 		problems = append(problems, p.String())
@@ -17,8 +17,8 @@ func problemsOf(src string) (got sample, problems []string) {
 	return got, problems
 }
 
-// TestDecode_Slips has what people cannot see in a file, each on its own line.
-func TestDecode_Slips(t *testing.T) {
+// Each typo is reported on the line that has it.
+func TestDecode_Typos(t *testing.T) {
 	t.Parallel()
 	const (
 		tab     = "a tab is used for indentation; YAML requires spaces"
@@ -62,20 +62,20 @@ func TestDecode_Slips(t *testing.T) {
 		{"Windows-1252", "name: x\nwords: [Soci\xe9t\xe9]\n", "f:2: not UTF-8; save the file as UTF-8"},
 		{"and in a comment", "name: x\r\n\r\n# caf\xe9\r\n", "f:3: not UTF-8; save the file as UTF-8"},
 	} {
-		if _, got := problemsOf(test.src); !cmp.Equal(got, []string{test.want}) {
+		if _, got := decodeSample(test.src); !cmp.Equal(got, []string{test.want}) {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
 		}
 	}
 }
 
-// What programs do to a file without changing what it says.
-func TestDecode_AsSaved(t *testing.T) {
+// Encodings and line endings do not change the result.
+func TestDecode_Encodings(t *testing.T) {
 	t.Parallel()
 	for name, src := range map[string]string{
 		"plain": "name: é\ncount: 3\n", "byte-order mark": "\ufeffname: é\ncount: 3\n", "Windows": "name: é\r\ncount: 3\r\n", "old Mac": "name: é\rcount: 3\r",
 		"UTF-16": "\xff\xfen\x00a\x00m\x00e\x00:\x00 \x00\xe9\x00\n\x00c\x00o\x00u\x00n\x00t\x00:\x00 \x003\x00", "tab after a colon": "name:\té\ncount:\t3\n",
 	} {
-		if got, problems := problemsOf(src); problems != nil || got.Name != "é" || got.Count != 3 {
+		if got, problems := decodeSample(src); problems != nil || got.Name != "é" || got.Count != 3 {
 			t.Errorf("%s: got %q, %d, %q", name, got.Name, got.Count, problems)
 		}
 	}
@@ -87,7 +87,7 @@ func TestDecode_Numbers(t *testing.T) {
 		src    string
 		count  int
 		factor float64
-		want   string // empty: nothing to say
+		want   string // empty if there is no problem
 	}{
 		{"count: 12", 12, 0, ""},
 		{"count: 0x1f", 31, 0, ""},
@@ -114,7 +114,7 @@ func TestDecode_Numbers(t *testing.T) {
 		if test.want != "" {
 			want = []string{test.want}
 		}
-		got, problems := problemsOf(test.src)
+		got, problems := decodeSample(test.src)
 		if got.Count != test.count || got.Factor != test.factor || !cmp.Equal(problems, want) {
 			t.Errorf("%s: got %d, %v, %q, want %d, %v, %q", test.src, got.Count, got.Factor, problems, test.count, test.factor, want)
 		}

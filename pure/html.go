@@ -8,26 +8,25 @@ import (
 	"text/template/parse"
 )
 
-// refusedValue is what html/template writes in place of a value that is not safe
-// where it stands.
-const refusedValue = "ZgotmplZ"
+// unsafePlaceholder is html/template's replacement for a value that is unsafe in its context.
+const unsafePlaceholder = "ZgotmplZ"
 
-// printing is an action that prints, and how it is written.
-type printing struct {
+// printAction is an action that produces output, with its original text.
+type printAction struct {
 	*parse.ActionNode
 	source string
 }
 
-// keep has each print fail of which html/template keeps the value back: a link
-// that leads nowhere is found by nobody but the people who get it.
-func keep(prints []printing) {
+// failOnUnsafeValues makes each action fail if html/template replaces its value. Otherwise only
+// the recipient would notice the broken link.
+func failOnUnsafeValues(prints []printAction) {
 	for _, n := range prints {
-		n.Pipe.Cmds = append(n.Pipe.Cmds, command(keptFunc, n.source, n.Pos))
+		n.Pipe.Cmds = append(n.Pipe.Cmds, newCommand(safeFunc, n.source, n.Pos))
 	}
 }
 
-func kept(source, s string) (string, error) {
-	if strings.Contains(s, refusedValue) {
+func checkSafeValue(source, s string) (string, error) {
+	if strings.Contains(s, unsafePlaceholder) {
 		return "", fmt.Errorf(`%s is unsafe in this HTML context: a variable can only supply the URL schemes http, https and mailto, `+
 			`and only keywords and numbers in CSS; put anything else in the template, as in href="tel:{{.number}}"`, source)
 	}

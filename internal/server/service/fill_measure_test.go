@@ -42,7 +42,7 @@ func (f *filler) fill(t *testing.T) {
 		"%often", strconv.Itoa(max(20, f.rows/1000)), "%lost", strconv.Itoa(max(60, f.rows*3/100)),
 		"%state", `CASE WHEN i % %often = 0 THEN 'rejected' WHEN i % %often = 1 THEN 'dead' WHEN i >= %rows / 2 AND i < %rows / 2 + %lost THEN 'unknown' ELSE 'sent' END`,
 		"%type", `CASE WHEN i % %seldom = 7 THEN 'digest' WHEN state = 'unknown' THEN 'note_7' ELSE 'note_' || (i % 8) END`,
-		"%seldom", strconv.Itoa(f.seldom()),
+		"%seldom", strconv.Itoa(f.rareInterval()),
 		"%reason", `CASE state WHEN 'rejected' THEN 'refused' WHEN 'dead' THEN 'attempts_used' WHEN 'unknown' THEN 'time_out' ELSE '' END`)
 	for _, text := range f.texts {
 		if err := f.exec(words.Replace(words.Replace(text))); err != nil {
@@ -56,25 +56,25 @@ func (f *filler) fill(t *testing.T) {
 		s.Add(ledger.Lowest(ms), "default", fmt.Sprintf("u_%d", i), fmt.Sprintf("https://example.com/u_%d", i))
 		if n++; n == ledger.DirectoryStretch {
 			s.To = ms + 1
-			f.list(t, &s)
+			f.insertIndexPages(t, &s)
 			s, n = ledger.Stretch{From: s.To}, 0
 		}
 	}
 	t.Logf("%d notifications filled in after %s", f.rows, time.Since(began).Round(time.Second))
 }
 
-// seldom returns the interval between notifications of the rare type.
-func (f *filler) seldom() int { return max(8, f.rows/125) }
+// rareInterval returns the interval between notifications of the rare type.
+func (f *filler) rareInterval() int { return max(8, f.rows/125) }
 
 // typeOf returns the type under which notification i is indexed.
 func (f *filler) typeOf(i int) string {
-	if i%f.seldom() == 7 {
+	if i%f.rareInterval() == 7 {
 		return "digest"
 	}
 	return "note_" + strconv.Itoa(i%8)
 }
 
-func (f *filler) list(t *testing.T, s *ledger.Stretch) {
+func (f *filler) insertIndexPages(t *testing.T, s *ledger.Stretch) {
 	t.Helper()
 	var pages []string
 	for i, entries := range s.Pages {
@@ -85,8 +85,8 @@ func (f *filler) list(t *testing.T, s *ledger.Stretch) {
 	}
 }
 
-// tallied inserts the per-minute counts that the engine would have written.
-var tallied = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count)
+// insertTallies inserts the per-minute counts that the engine would have written.
+var insertTallies = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count)
 	SELECT tenant, span, minute - minute % span, type, 'webhook', state, reason, sum(n) FROM (
 		SELECT 'default' AS tenant, minute, type, state, reason, count(*) AS n FROM filled GROUP BY 2, 3, 4, 5
 		UNION ALL SELECT 'default', minute, type, 'pending', '', count(*) FROM filled GROUP BY 2, 3
@@ -94,9 +94,9 @@ var tallied = `INSERT INTO tally (tenant, span, minute, type, channel, state, re
 			CROSS JOIN (SELECT 'notifications' AS kind, '' AS bucket UNION ALL SELECT 'time_to_send', '10ms') k GROUP BY 2, 3, 4, 5) s
 	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 1, 2, 3, 4, 6, 7`
 
-// fillFile replaces a SQLite ledger's notifications. It reuses the lane and terms of the first
+// fillSQLite replaces a SQLite ledger's notifications. It reuses the lane and terms of the first
 // one.
-func fillFile(t *testing.T, path string, rows int) {
+func fillSQLite(t *testing.T, path string, rows int) {
 	t.Helper()
 	db, err := sql.Open("sqlite", path)
 	if err != nil {
@@ -115,7 +115,7 @@ func fillFile(t *testing.T, path string, rows int) {
 		`INSERT INTO delivery SELECT i + 1, 1, 1, '', '{"value":"https://example.com/u_' || i || '"}', '{"text":"Your order left"}', 'c', 'e', ms * 1000, NULL FROM filled`,
 		`INSERT INTO outcome SELECT nid, 0, i + 1, 'send_first', state, reason, 1, NULL, 'me', 'complete', 0, 0, ms * 1000, 1,
 			CASE state WHEN 'dead' THEN 'not_sent' ELSE state END, '', '200', 'p', ms * 1000, 1, NULL FROM filled`,
-		tallied, `DROP TABLE filled`,
+		insertTallies, `DROP TABLE filled`,
 	}}
 	f.exec = func(text string) error {
 		_, err := db.ExecContext(t.Context(), text)
@@ -127,8 +127,8 @@ func fillFile(t *testing.T, path string, rows int) {
 	}
 }
 
-// fillDatabase is like fillFile for Postgres.
-func fillDatabase(t *testing.T, url string, rows int) {
+// fillPostgres is like fillSQLite for Postgres.
+func fillPostgres(t *testing.T, url string, rows int) {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -150,7 +150,7 @@ func fillDatabase(t *testing.T, url string, rows int) {
 		`INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, owner, closed, tries, maybe, finished_at, called, outcome, attempt_reason,
 				provider_status, provider_id, started_at, unit)
 			SELECT nid, 0, 1, 'send_first', state, reason, 1, 'me', 'complete', 0, 0, at, true, CASE state WHEN 'dead' THEN 'not_sent' ELSE state END, '', '200', 'p', at, 1 FROM filled`,
-		tallied, `DROP TABLE filled`,
+		insertTallies, `DROP TABLE filled`,
 	}}
 	f.exec = func(text string) error {
 		_, err := c.Exec(t.Context(), text)

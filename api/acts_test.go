@@ -12,21 +12,21 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// desk takes down what people do, and answers as the test says.
-type desk struct {
-	*fake
-	acted     notifier.Acted
-	err       error
-	already   bool
-	state     notifier.State
-	selection notifier.Selection
-	by        notifier.Cancellation
-	word      notifier.Resolution
-	again     *notifier.Redrive
-	calls     int
+// fakeActions records cancellations, resolutions and redrives, and returns preset results.
+type fakeActions struct {
+	*fakeEngine
+	acted      notifier.Acted
+	err        error
+	already    bool
+	state      notifier.State
+	selection  notifier.Selection
+	by         notifier.Cancellation
+	resolution notifier.Resolution
+	redrive    *notifier.Redrive
+	calls      int
 }
 
-func (d *desk) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
+func (d *fakeActions) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
 	d.calls++
 	d.by = by
 	n, err := d.Notification(ctx, tenant, id)
@@ -38,15 +38,15 @@ func (d *desk) Cancel(ctx context.Context, tenant string, id notifier.ID, by not
 	return n, err
 }
 
-func (d *desk) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
+func (d *fakeActions) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
 	d.calls++
 	d.selection, d.by = s, by
 	return d.acted, d.err
 }
 
-func (d *desk) Resolve(_ context.Context, _ string, r notifier.Resolution) (*notifier.DeliveryState, bool, error) {
+func (d *fakeActions) Resolve(_ context.Context, _ string, r notifier.Resolution) (*notifier.DeliveryState, bool, error) {
 	d.calls++
-	d.word = r
+	d.resolution = r
 	out := &notifier.DeliveryState{ID: r.ID, Channel: notifier.ChannelAPNs, State: d.state}
 	if !r.Sent {
 		out.Acts = []notifier.ActView{{Act: notifier.ActNotSent, By: r.By, Why: r.Why}}
@@ -54,53 +54,53 @@ func (d *desk) Resolve(_ context.Context, _ string, r notifier.Resolution) (*not
 	return out, d.already, d.err
 }
 
-func (d *desk) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
+func (d *fakeActions) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
 	d.calls++
-	d.selection, d.word, d.again = s, r, again
+	d.selection, d.resolution, d.redrive = s, r, again
 	return d.acted, d.err
 }
 
-func (d *desk) Redrive(_ context.Context, _ string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
+func (d *fakeActions) Redrive(_ context.Context, _ string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
 	d.calls++
-	d.again = &r
+	d.redrive = &r
 	next := r.ID
 	next.Ordinal++
 	return &notifier.DeliveryState{ID: next, Channel: notifier.ChannelAPNs, State: notifier.StatePending, RedriveOf: r.ID}, d.already, d.err
 }
 
-func (d *desk) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
+func (d *fakeActions) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
 	d.calls++
-	d.selection, d.again = s, &r
+	d.selection, d.redrive = s, &r
 	return d.acted, d.err
 }
 
-// newDesk is a service that has accepted one notification for the tenant default, or
-// shop where there are keys.
-func newDesk(t *testing.T, change ...func(*Config)) (*service, *desk, notifier.Notification) {
+// newActionsAPI returns an API that holds one notification. Its tenant is "shop" if there are API
+// keys, and "default" otherwise.
+func newActionsAPI(t *testing.T, change ...func(*Config)) (*testAPI, *fakeActions, notifier.Notification) {
 	t.Helper()
-	d := &desk{state: notifier.StateUnknown}
-	s := newService(append(change, func(c *Config) {
-		d.fake = c.Reader.(*fake)
+	d := &fakeActions{state: notifier.StateUnknown}
+	s := newTestAPI(append(change, func(c *Config) {
+		d.fakeEngine = c.Reader.(*fakeEngine)
 		c.Canceller, c.Resolver, c.Redriver = d, d, d
 	})...)
 	var headers []string
 	if len(change) > 0 {
-		headers = bearer("all")
+		headers = bearerHeader("all")
 	}
-	return s, d, wantNotification(t, s.do("POST", "/v1/notifications", shipped, append(headers, "Idempotency-Key", "order-42/shipped")...), 202)
+	return s, d, wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, append(headers, "Idempotency-Key", "order-42/shipped")...), 202)
 }
 
-// wantJSON checks a success and its whole body.
-func wantJSON(t *testing.T, s *service, want, method, path, body string, headers ...string) {
+// wantJSON makes a request and expects status 200 with exactly the given body.
+func wantJSON(t *testing.T, s *testAPI, want, method, path, body string, headers ...string) {
 	t.Helper()
-	if w := s.do(method, path, body, headers...); w.Code != http.StatusOK || w.Body.String() != want {
+	if w := s.doRequest(method, path, body, headers...); w.Code != http.StatusOK || w.Body.String() != want {
 		t.Errorf("%s %s %s: got %d\n%s, want\n%s", method, path, body, w.Code, w.Body, want)
 	}
 }
 
-func TestCancel_AnswersForEachDelivery(t *testing.T) {
+func TestCancel_ResultPerDelivery(t *testing.T) {
 	t.Parallel()
-	s, d, n := newDesk(t)
+	s, d, n := newActionsAPI(t)
 	id := n.Deliveries[0].ID.String()
 	one := func(result, state, reason, effects string) string {
 		return `{"id":"` + id + `","channel":"apns","address":"740f…19e7","result":"` + result + `","state":"` + state + `","reason":"` + reason + `","possible_effects":` + effects + `}`
@@ -119,9 +119,9 @@ func TestCancel_AnswersForEachDelivery(t *testing.T) {
 	}
 }
 
-func TestActs_ByFilter(t *testing.T) {
+func TestActions_ByFilter(t *testing.T) {
 	t.Parallel()
-	s, d, n := newDesk(t)
+	s, d, n := newActionsAPI(t)
 	d.acted = notifier.Acted{Done: 3, Already: 2, Redriven: 1, Skipped: 4, Refused: 1, Next: "0.ntf_x",
 		Refusals: []notifier.Refusal{{Detail: "no", Count: 1, Example: n.Deliveries[0].ID}}}
 	rest := `"already":2,"skipped":4,"refused":1,"refusals":[{"detail":"no","count":1,"example":"` + n.Deliveries[0].ID.String() + `"}],"dry_run":true,"next_cursor":"0.ntf_x"}`
@@ -136,18 +136,18 @@ func TestActs_ByFilter(t *testing.T) {
 	if diff := cmp.Diff(want, d.selection); diff != "" {
 		t.Errorf("selection (-want +got):\n%s", diff)
 	}
-	if d.again == nil || d.again.By != "loopback" || d.again.Why != "so" || !d.word.Force || d.word.Sent {
-		t.Errorf("got the word %+v, and again %+v", d.word, d.again)
+	if d.redrive == nil || d.redrive.By != "loopback" || d.redrive.Why != "so" || !d.resolution.Force || d.resolution.Sent {
+		t.Errorf("got the resolution %+v and the redrive %+v", d.resolution, d.redrive)
 	}
-	s.do("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`)
+	s.doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`)
 	if ago := time.Since(d.selection.Since); ago < 167*time.Hour || ago > 169*time.Hour {
 		t.Errorf("without since: got those of the last %v, want a week", ago)
 	}
 }
 
-func TestResolve_SaysWhetherItMayBeSentAgain(t *testing.T) {
+func TestResolve_ReportsRedrivable(t *testing.T) {
 	t.Parallel()
-	s, d, n := newDesk(t)
+	s, d, n := newActionsAPI(t)
 	path := deliveryPath + n.Deliveries[0].ID.String()
 	for body, want := range map[string]string{
 		`{"sent":false,"why":"looked"}`:  `"redrivable":true}`,
@@ -155,7 +155,7 @@ func TestResolve_SaysWhetherItMayBeSentAgain(t *testing.T) {
 		`{"sent":false,"dry_run":true}`:  `"dry_run":true}`,
 		`{"sent":true,"why":"it is in"}`: `"redrivable":true}`,
 	} {
-		w := s.do("POST", path+"/resolve", body)
+		w := s.doRequest("POST", path+"/resolve", body)
 		if w.Code != 200 || !strings.Contains(w.Body.String(), want) || w.Header().Get("Idempotent-Replayed") != "" {
 			t.Errorf("%s: got %d %s, want %s in it", body, w.Code, w.Body, want)
 		}
@@ -163,13 +163,13 @@ func TestResolve_SaysWhetherItMayBeSentAgain(t *testing.T) {
 	d.already = true
 	for _, act := range []string{"/resolve", "/redrive"} {
 		body := map[string]string{"/resolve": `{"sent":true}`, "/redrive": `{}`}[act]
-		if w := s.do("POST", path+act, body); w.Code != 200 || w.Header().Get("Idempotent-Replayed") != "true" {
+		if w := s.doRequest("POST", path+act, body); w.Code != 200 || w.Header().Get("Idempotent-Replayed") != "true" {
 			t.Errorf("%s again: got %d, %v: %s", act, w.Code, w.Header(), w.Body)
 		}
 	}
 	d.err = &notifier.Error{Code: notifier.CodeStateConflict, Message: "it is known", Details: map[string]any{"state": "sent"}}
 	for _, act := range []string{"/resolve", "/redrive"} {
-		w := s.do("POST", path+act, map[string]string{"/resolve": `{"sent":true}`, "/redrive": `{}`}[act])
+		w := s.doRequest("POST", path+act, map[string]string{"/resolve": `{"sent":true}`, "/redrive": `{}`}[act])
 		wantProblem(t, w, 409, notifier.CodeStateConflict, "")
 		if !strings.Contains(w.Body.String(), `"state":"sent"`) {
 			t.Errorf("got %s, want the state in it", w.Body)
@@ -177,9 +177,9 @@ func TestResolve_SaysWhetherItMayBeSentAgain(t *testing.T) {
 	}
 }
 
-func TestActs_Refused(t *testing.T) {
+func TestActions_Rejected(t *testing.T) {
 	t.Parallel()
-	s, d, n := newDesk(t)
+	s, d, n := newActionsAPI(t)
 	id := n.Deliveries[0].ID
 	none := notifier.DeliveryID{Notification: id.Notification, Ordinal: 7}
 	for _, tc := range []struct {
@@ -212,17 +212,17 @@ func TestActs_Refused(t *testing.T) {
 		{"DELETE", "/v1/notifications/" + n.ID.String() + "?dry_run=1", "", 400, notifier.CodeInvalid, "dry_run"},
 		{"DELETE", "/v1/notifications/" + n.ID.String() + "?why=%00", "", 400, notifier.CodeInvalid, "why"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
 	}
 	if d.calls != 0 {
-		t.Errorf("%d requests were refused and done all the same", d.calls)
+		t.Errorf("%d rejected requests were executed", d.calls)
 	}
-	wantProblem(t, newService().do("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`), 404, notifier.CodeNotFound, "path")
+	wantProblem(t, newTestAPI().doRequest("POST", "/v1/redrives", `{"filter":{"state":"dead"}}`), 404, notifier.CodeNotFound, "path")
 }
 
-func TestActs_Scopes(t *testing.T) {
+func TestActions_Scopes(t *testing.T) {
 	t.Parallel()
-	s, d, n := newDesk(t, withKeys, func(c *Config) {
+	s, d, n := newActionsAPI(t, withKeys, func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeSend, ScopeOperate}, "login_*"), secretKey("bank", "bank", []Scope{ScopeSend, ScopeOperate}))
 	})
 	notification, delivery := "/v1/notifications/"+n.ID.String(), deliveryPath+n.Deliveries[0].ID.String()
@@ -245,12 +245,12 @@ func TestActs_Scopes(t *testing.T) {
 		{"bank", "POST", delivery + "/resolve", `{"sent":true}`, 404, notifier.CodeNotFound, "id"},
 		{"bank", "POST", delivery + "/redrive", `{}`, 404, notifier.CodeNotFound, "id"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body, bearer(tc.key)...), tc.status, tc.code, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body, bearerHeader(tc.key)...), tc.status, tc.code, tc.field)
 	}
 	if d.calls != 0 {
-		t.Errorf("%d requests were refused and done all the same", d.calls)
+		t.Errorf("%d rejected requests were executed", d.calls)
 	}
-	if w := s.do("DELETE", notification, "", bearer("send")...); w.Code != 200 || d.by != (notifier.Cancellation{Reason: notifier.ReasonCaller, By: "send"}) {
+	if w := s.doRequest("DELETE", notification, "", bearerHeader("send")...); w.Code != 200 || d.by != (notifier.Cancellation{Reason: notifier.ReasonCaller, By: "send"}) {
 		t.Errorf("got %d, cancelled as %+v: %s", w.Code, d.by, w.Body)
 	}
 }

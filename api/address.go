@@ -8,9 +8,9 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// addressMember reads one field of an address. The channel table lists the allowed
+// decodeAddressField reads one field of an address. The channel table lists the allowed
 // fields.
-func addressMember(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Address, name string) error {
+func decodeAddressField(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Address, name string) error {
 	form := channeltable.Rows[ch].Address
 	if name == form.Value {
 		return d.String(&a.Value)
@@ -22,9 +22,9 @@ func addressMember(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Addre
 		case channeltable.FieldAccount:
 			return d.String(&a.Account)
 		case channeltable.FieldKeys:
-			return pushKeys(d, &a.Keys)
+			return decodePushKeys(d, &a.Keys)
 		case channeltable.FieldExpirationTime:
-			return expirationTime(d)
+			return skipExpirationTime(d)
 		case channeltable.FieldName:
 			return d.String(&a.Name)
 		case channeltable.FieldRole:
@@ -33,11 +33,11 @@ func addressMember(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Addre
 			return d.String(&a.Secret)
 		}
 	}
-	return d.Fault(notifier.CodeUnknownField, "unknown field for %s addresses; allowed: %s", ch, form.Names())
+	return d.Errorf(notifier.CodeUnknownField, "unknown field for %s addresses; allowed: %s", ch, form.Names())
 }
 
-// pushKeys reads the keys of a Web Push subscription, which its channel checks.
-func pushKeys(d *strictjson.Decoder, into *notifier.PushKeys) error {
+// decodePushKeys decodes the keys of a Web Push subscription. The channel validates them.
+func decodePushKeys(d *strictjson.Decoder, into *notifier.PushKeys) error {
 	if d.Null() {
 		return nil
 	}
@@ -48,14 +48,14 @@ func pushKeys(d *strictjson.Decoder, into *notifier.PushKeys) error {
 		case "auth":
 			return d.String(&into.Auth)
 		}
-		return d.Fault(notifier.CodeUnknownField, "unknown field in subscription keys; allowed: p256dh, auth")
+		return d.Errorf(notifier.CodeUnknownField, "unknown field in subscription keys; allowed: p256dh, auth")
 	})
 }
 
-// expirationTime skips the field that browsers add next to endpoint and keys
+// skipExpirationTime skips the field that browsers add next to endpoint and keys
 // (https://www.w3.org/TR/push-api/#dom-pushsubscription-tojson), so that callers can
 // forward a subscription unchanged. The push service reports expiry itself.
-func expirationTime(d *strictjson.Decoder) error {
+func skipExpirationTime(d *strictjson.Decoder) error {
 	if d.Null() {
 		return nil
 	}

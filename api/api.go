@@ -1,13 +1,12 @@
-// Package api is the HTTP surface: it authenticates callers, reads requests
-// strictly, hands them to an Accepter and shows what a Reader knows.
+// Package api implements the HTTP API. It authenticates callers, decodes requests strictly and
+// passes them to the interfaces in Config.
 //
-// A 202 or 200 to a POST follows the commit. A 4xx says that nothing was
-// stored and the key is free; a 5xx, or no answer, that the request may have
-// been stored: the same key, sent again, tells. Every error is a problem
-// document (RFC 9457) whose code is one of notifier.Code.
+// A send returns 200 or 202 only after the commit. A 4xx status means that nothing was stored.
+// After a 5xx status or no response, the request may have been stored, and the client retries it
+// with the same idempotency key. Errors are RFC 9457 problem documents with a notifier.Code.
 //
-// The package decides nothing about policies, templates or delivery. It opens
-// no listener: NewServer has the limits, its caller serves and shuts down.
+// The package does not listen. NewServer returns a server with the API's limits, which the caller
+// starts and shuts down.
 package api
 
 import (
@@ -19,16 +18,16 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// DefaultTenant is every caller's tenant while there are no API keys.
+// DefaultTenant is the tenant of all callers on a server without API keys.
 const DefaultTenant = calls.DefaultTenant
 
-// Key is an API key as the configuration holds it: the hash, not the secret.
+// Key is a configured API key. It holds the hash of the secret, not the secret.
 type Key = calls.Key
 
-// Scope is what a key may be used for.
+// Scope is a permission of an API key.
 type Scope = calls.Scope
 
-// The scopes.
+// The scopes of API keys.
 const (
 	ScopeSend    = calls.ScopeSend
 	ScopeRead    = calls.ScopeRead
@@ -37,27 +36,24 @@ const (
 	ScopeMetrics = calls.ScopeMetrics
 )
 
-// What a handler is made of. Other doors of the service are made of the same.
+// The interfaces that a handler depends on. delivery.Engine implements all of them.
 type (
-	// Accepter takes requests in. When it returns without error the request is
-	// durable; an error that is not an *notifier.Error of a 4xx code leaves open
-	// whether it is.
+	// Accepter stores notifications. A nil error means that the request is durable. After any error
+	// other than a *notifier.Error with a 4xx code, it may have been stored.
 	Accepter = calls.Accepter
-	// Reader shows a tenant's notifications. What is not there, or is another
-	// tenant's, is an *notifier.Error with CodeNotFound.
+	// Reader reads a tenant's notifications. It returns a *notifier.Error with CodeNotFound for a
+	// notification that does not exist or belongs to another tenant.
 	Reader = calls.Reader
-	// Searcher finds a tenant's notifications by what is known of their deliveries.
+	// Searcher finds a tenant's notifications by the attributes of their deliveries.
 	Searcher = calls.Searcher
 	// Waiter blocks until every delivery of a notification is finished, or ctx ends.
 	Waiter = calls.Waiter
-	// Health says whether a notification can be accepted now, and what is degraded
-	// meanwhile. The message of an *notifier.Error is shown to callers; any other
-	// error is logged only.
+	// Health reports whether the server can accept notifications, and which components are
+	// degraded. Clients see the message of a *notifier.Error; other errors are only logged.
 	Health = calls.Health
-	// Pauser places, ends and lists pauses. Both writes are idempotent.
+	// Pauser creates, ends and lists pauses. Both writes are idempotent.
 	Pauser = calls.Pauser
-	// Suppressor places, undoes and lists suppressions of a tenant. Both writes may
-	// be retried safely.
+	// Suppressor creates, removes and lists a tenant's suppressions. Both writes are idempotent.
 	Suppressor = calls.Suppressor
 	// Canceller cancels unfinished deliveries. It is idempotent.
 	Canceller = calls.Canceller
@@ -67,63 +63,61 @@ type (
 	Redriver = calls.Redriver
 )
 
-// Pages are for people with a browser. They have paths of their own beside the API's.
+// Pages serves web pages, such as the dashboard, on paths that the API does not use.
 type Pages interface {
 	http.Handler
-	// Serves reports whether a path is one of theirs.
+	// Serves reports whether path is one of the pages.
 	Serves(path string) bool
 }
 
-// Config is what a handler is made of. Accepter and Reader are required.
+// Config configures a handler. Accepter and Reader are required. Unless stated otherwise, an
+// endpoint returns 404 if the field that serves it is nil.
 type Config struct {
 	Accepter Accepter
 	// Reader also serves /v1/caps if it has the CapUsage method of delivery.Engine.
 	Reader Reader
-	// Waiter serves "Prefer: wait"; nil: the preference is not applied.
+	// Waiter serves "Prefer: wait". If nil, the preference is ignored.
 	Waiter Waiter
-	// Health serves /readyz; nil: always ready.
+	// Health serves /readyz. If nil, the server is always ready.
 	Health Health
-	// Searcher serves searches of /v1/notifications; nil: they are found by key alone.
+	// Searcher serves searches. If nil, notifications can be found only by ID or idempotency key.
 	Searcher Searcher
-	// Pauser serves /v1/pauses; nil: not found.
+	// Pauser serves /v1/pauses.
 	Pauser Pauser
-	// Suppressor serves /v1/suppressions; nil: not found.
+	// Suppressor serves /v1/suppressions.
 	Suppressor Suppressor
-	// Canceller, Resolver and Redriver serve what people do about deliveries: nil,
-	// there is nothing at their paths.
+	// Canceller, Resolver and Redriver serve the actions on deliveries.
 	Canceller Canceller
 	Resolver  Resolver
 	Redriver  Redriver
-	// Fanouts serves /v1/fanouts, unless it is nil. See delivery.NewFanouts.
+	// Fanouts serves /v1/fanouts. See delivery.NewFanouts.
 	Fanouts calls.Fanouts
-	// Receiver serves /v1/receipts; nil: not found.
+	// Receiver serves /v1/receipts.
 	Receiver Receiver
-	// PublicURL is where providers reach this server, without a slash at its end.
+	// PublicURL is the base URL at which providers reach this server, without a trailing slash.
 	PublicURL string
 	// Links handles unsubscribe links. If nil, every link is invalid.
 	Links Unsubscriber
-	// Metrics serves /metrics; nil: not found.
+	// Metrics serves /metrics.
 	Metrics http.Handler
-	// Pages are served at what is no path of the API; nil: there are none.
+	// Pages is optional. The API's paths take precedence.
 	Pages Pages
-	// AdminOnly leaves nothing but Metrics and Pages: for an address of their own.
+	// AdminOnly serves only Metrics and Pages, for a separate admin listener.
 	AdminOnly bool
-	// Registerer takes the handler's own metrics; nil: they are kept nowhere.
+	// Registerer receives the handler's metrics. It is optional.
 	Registerer prometheus.Registerer
-	// Keys are the credentials. None: only loopback hosts are served, and
-	// every caller is DefaultTenant.
+	// Keys are the API keys. Without any, only loopback host names are served, and every caller
+	// belongs to DefaultTenant.
 	Keys []Key
-	// Ring has the credentials where other doors share them; then Keys is not looked
-	// at. Nil: it is made of Keys.
+	// Ring holds API keys that are shared with the gRPC API. If it is set, Keys is ignored.
 	Ring *calls.Ring
 	// Limits is the capacity for batches and large bodies that the handler shares with the
 	// gRPC API. If nil, the handler has its own.
 	Limits *calls.Limits
 	// Regions determines which requests belong to another installation. It is optional.
 	Regions calls.Regions
-	// Log gets one line per fault. Nil: slog.Default.
+	// Log receives server errors. It defaults to slog.Default().
 	Log *slog.Logger
-	// Draining, when closed, ends waits at once and turns /readyz to 503.
-	// Nil: never.
+	// Draining is optional. Closing it ends all waits and makes /readyz return 503.
 	Draining <-chan struct{}
 }

@@ -15,7 +15,7 @@ func checkSize(body []byte) error {
 		return nil
 	}
 	d := strictjson.NewEnvelope(body)
-	err := d.Whole(func(name string) error {
+	err := d.Document(func(name string) error {
 		value, err := d.Raw()
 		if name == "attachments" {
 			size -= len(value)
@@ -28,7 +28,7 @@ func checkSize(body []byte) error {
 	return calls.CheckSize(size)
 }
 
-func (p *parsed) attachments(d *strictjson.Decoder) error {
+func (p *sendBody) decodeAttachments(d *strictjson.Decoder) error {
 	if d.Null() {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (p *parsed) attachments(d *strictjson.Decoder) error {
 			case "content":
 				return d.Base64(&f.Content)
 			}
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: filename, content_type, content_id, content")
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: filename, content_type, content_id, content")
 		})
 		if p.req.Attachments = append(p.req.Attachments, f); err == nil && len(p.req.Attachments) > request.MaxAttachments {
 			return request.Check(&p.req)
@@ -55,12 +55,12 @@ func (p *parsed) attachments(d *strictjson.Decoder) error {
 }
 
 func appendAttachment(b []byte, f *notifier.AttachmentView) []byte {
-	o := object{b: append(b, '{')}
-	o.text("filename", f.Filename)
-	o.text("content_type", f.ContentType)
+	o := objectWriter{b: append(b, '{')}
+	o.addString("filename", f.Filename)
+	o.addString("content_type", f.ContentType)
 	if f.ContentID != "" {
-		o.text("content_id", f.ContentID)
+		o.addString("content_id", f.ContentID)
 	}
-	o.int("size", int64(f.Size))
+	o.addInt("size", int64(f.Size))
 	return append(o.b, '}')
 }

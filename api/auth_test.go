@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// secretKey is the key that callers present as name.
+// secretKey returns an API key whose secret is "nk_" followed by name.
 func secretKey(name, tenant string, scopes []Scope, types ...string) Key {
 	sum := sha256.Sum256([]byte("nk_" + name))
 	return Key{Name: name, Tenant: tenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
@@ -33,12 +33,12 @@ func withKeys(c *Config) {
 	}
 }
 
-func bearer(name string) []string { return []string{"Authorization", "Bearer nk_" + name} }
+func bearerHeader(name string) []string { return []string{"Authorization", "Bearer nk_" + name} }
 
 func TestAuth_Scopes(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
-	first := s.do("POST", "/v1/notifications", shipped, append(bearer("all"), keyHeader, "k")...)
+	s := newTestAPI(withKeys)
+	first := s.doRequest("POST", "/v1/notifications", shipped, append(bearerHeader("all"), keyHeader, "k")...)
 	at := first.Header().Get("Location")
 	wantNotification(t, first, http.StatusAccepted)
 	if s.last.Tenant != "shop" {
@@ -60,62 +60,62 @@ func TestAuth_Scopes(t *testing.T) {
 		{"nobody", "GET", at, "", 401, notifier.CodeUnauthenticated, "Authorization"},
 		{"all", "GET", "/metrics", "", 403, notifier.CodeForbidden, "Authorization"},
 	} {
-		w := s.do(tc.method, tc.path, tc.body, append(bearer(tc.key), keyHeader, "k2")...)
+		w := s.doRequest(tc.method, tc.path, tc.body, append(bearerHeader(tc.key), keyHeader, "k2")...)
 		wantProblem(t, w, tc.status, tc.code, tc.field)
 	}
 	for _, key := range []string{"read", "orders", "all"} {
-		wantNotification(t, s.do("GET", at, "", bearer(key)...), http.StatusOK)
+		wantNotification(t, s.doRequest("GET", at, "", bearerHeader(key)...), http.StatusOK)
 	}
-	wantNotification(t, s.do("POST", "/v1/notifications", shipped, append(bearer("send"), keyHeader, "k")...), http.StatusOK)
-	if w := s.do("GET", "/metrics", "", bearer("operate")...); w.Code != http.StatusOK {
+	wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, append(bearerHeader("send"), keyHeader, "k")...), http.StatusOK)
+	if w := s.doRequest("GET", "/metrics", "", bearerHeader("operate")...); w.Code != http.StatusOK {
 		t.Errorf("metrics: got %d", w.Code)
 	}
 }
 
-// Keys are scoped by tenant: the same key of two tenants is two notifications.
+// Idempotency keys are scoped by tenant.
 func TestAuth_Tenants(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
-	a := wantNotification(t, s.do("POST", "/v1/notifications", shipped, append(bearer("all"), keyHeader, "k")...), http.StatusAccepted)
-	b := wantNotification(t, s.do("POST", "/v1/notifications", shipped, append(bearer("other"), keyHeader, "k")...), http.StatusAccepted)
+	s := newTestAPI(withKeys)
+	a := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, append(bearerHeader("all"), keyHeader, "k")...), http.StatusAccepted)
+	b := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, append(bearerHeader("other"), keyHeader, "k")...), http.StatusAccepted)
 	if a.ID == b.ID {
 		t.Error("two tenants share a notification")
 	}
-	got := s.do("GET", "/v1/notifications?key=k", "", bearer("other")...).Body.String()
+	got := s.doRequest("GET", "/v1/notifications?key=k", "", bearerHeader("other")...).Body.String()
 	if !strings.Contains(got, b.ID.String()) || strings.Contains(got, a.ID.String()) {
 		t.Errorf("the tenant bank sees %s, want %s only", got, b.ID)
 	}
 }
 
-// A key for some types does not see the others.
+// An API key with a type restriction cannot read other types.
 func TestAuth_TypesOnRead(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
+	s := newTestAPI(withKeys)
 	body := strings.Replace(shipped, "order_shipped", "login_code", 1)
-	w := s.do("POST", "/v1/notifications", body, append(bearer("all"), keyHeader, "k")...)
-	wantProblem(t, s.do("GET", w.Header().Get("Location"), "", bearer("orders")...), 403, notifier.CodeForbidden, "type")
-	if got := s.do("GET", "/v1/notifications?key=k", "", bearer("orders")...).Body.String(); got != `{"notifications":[],"next_cursor":""}` {
+	w := s.doRequest("POST", "/v1/notifications", body, append(bearerHeader("all"), keyHeader, "k")...)
+	wantProblem(t, s.doRequest("GET", w.Header().Get("Location"), "", bearerHeader("orders")...), 403, notifier.CodeForbidden, "type")
+	if got := s.doRequest("GET", "/v1/notifications?key=k", "", bearerHeader("orders")...).Body.String(); got != `{"notifications":[],"next_cursor":""}` {
 		t.Errorf("got %s", got)
 	}
 }
 
 func TestAuth_Header(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
+	s := newTestAPI(withKeys)
 	for _, values := range [][]string{nil, {""}, {"Bearer"}, {"Bearer "}, {"Basic nk_all"}, {"nk_all"}, {"Bearer nk_all extra"}, {"Bearer nk_al"},
 		{"Bearer zz"}, {"Bearer nk_all", "Bearer nk_all"}} {
 		var headers []string
 		for _, v := range values {
 			headers = append(headers, "Authorization", v)
 		}
-		w := s.do("GET", "/v1/notifications?key=k", "", headers...)
+		w := s.doRequest("GET", "/v1/notifications?key=k", "", headers...)
 		wantProblem(t, w, http.StatusUnauthorized, notifier.CodeUnauthenticated, "Authorization")
 		if w.Header().Get("WWW-Authenticate") != "Bearer" {
 			t.Errorf("%q: got no challenge", values)
 		}
 	}
 	for _, v := range []string{"Bearer nk_all", "bearer nk_all", "BEARER  nk_all"} {
-		if got := s.do("GET", "/v1/notifications?key=k", "", "Authorization", v).Code; got != http.StatusOK {
+		if got := s.doRequest("GET", "/v1/notifications?key=k", "", "Authorization", v).Code; got != http.StatusOK {
 			t.Errorf("%q: got %d", v, got)
 		}
 	}
@@ -123,7 +123,7 @@ func TestAuth_Header(t *testing.T) {
 
 func TestHost_LoopbackOnlyWithoutKeys(t *testing.T) {
 	t.Parallel()
-	open, keyed := newService(), newService(withKeys)
+	open, keyed := newTestAPI(), newTestAPI(withKeys)
 	for _, tc := range []struct {
 		host string
 		ok   bool
@@ -134,16 +134,16 @@ func TestHost_LoopbackOnlyWithoutKeys(t *testing.T) {
 		{"10.0.0.1", false}, {"0.0.0.0:8080", false}, {"[::]:8080", false}, {"", false}, {"2130706433", false}, {"localhost:80:80", false},
 	} {
 		for _, path := range []string{"/v1/notifications?key=k", "/healthz", "/none"} {
-			w := open.do("GET", path, "", "Host", tc.host)
+			w := open.doRequest("GET", path, "", "Host", tc.host)
 			if tc.ok {
 				if w.Code == http.StatusForbidden {
-					t.Errorf("%q is refused at %s", tc.host, path)
+					t.Errorf("%q is rejected at %s", tc.host, path)
 				}
 				continue
 			}
 			wantProblem(t, w, http.StatusForbidden, notifier.CodeForbidden, "Host")
 		}
-		if got := keyed.do("GET", "/v1/notifications?key=k", "", append(bearer("read"), "Host", tc.host)...).Code; got != http.StatusOK {
+		if got := keyed.doRequest("GET", "/v1/notifications?key=k", "", append(bearerHeader("read"), "Host", tc.host)...).Code; got != http.StatusOK {
 			t.Errorf("with keys the host %q gets %d", tc.host, got)
 		}
 	}
@@ -168,12 +168,12 @@ func TestKey_Problems(t *testing.T) {
 	}
 }
 
-// Whoever calls is held to the keys that are in force then, and to no others.
+// After a reload, only the new API keys are valid.
 func TestAuth_KeysAreReplacedWhole(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
+	s := newTestAPI(withKeys)
 	get := func(name string, headers ...string) int {
-		return s.do("GET", "/v1/notifications?key=none", "", append(bearer(name), headers...)...).Code
+		return s.doRequest("GET", "/v1/notifications?key=none", "", append(bearerHeader(name), headers...)...).Code
 	}
 	if old, other := get("all"), get("new"); old != http.StatusOK || other != http.StatusUnauthorized {
 		t.Errorf("before: got %d and %d, want 200 and 401", old, other)

@@ -29,22 +29,22 @@ func (h *handler) postBatch(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	results := h.desk.AcceptAll(r.Context(), who, len(items), func(i int) calls.Item {
+	results := h.svc.AcceptAll(r.Context(), who, len(items), func(i int) calls.Item {
 		p, err := parseRequest(items[i])
 		return calls.Item{Request: p.req, Size: len(items[i]), Err: err}
 	})
 	out := append(make([]byte, 0, 64*len(results)), `{"results":`...)
-	write(w, http.StatusOK, "application/json", append(list(out, results, appendResult), '}'))
+	writeResponse(w, http.StatusOK, "application/json", append(appendList(out, results, appendResult), '}'))
 	return nil
 }
 
 // splitBatch returns the undecoded items of a batch.
 func splitBatch(body []byte) (items [][]byte, err error) {
 	d, seen := strictjson.NewEnvelope(body), false
-	err = d.Whole(func(name string) (err error) {
+	err = d.Document(func(name string) (err error) {
 		switch {
 		case name != "notifications":
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: notifications")
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: notifications")
 		case seen:
 			return d.Invalid("duplicate field %q", name)
 		}
@@ -60,24 +60,24 @@ func splitBatch(body []byte) (items [][]byte, err error) {
 
 // appendResult encodes an item's result with the status that a single send would return.
 func appendResult(b []byte, r *calls.Result) []byte {
-	o := object{b: append(b, '{')}
+	o := objectWriter{b: append(b, '{')}
 	switch {
 	case r.Err != nil:
 		status, _ := StatusOf(r.Err.Code)
-		o.int("status", int64(status))
-		o.name("error")
+		o.addInt("status", int64(status))
+		o.addName("error")
 		o.b = append(o.b, problemDocument(status, r.Err)...)
 	case r.Replayed:
-		o.int("status", http.StatusOK)
-		o.text("id", r.ID.String())
-		o.bool("replayed", true)
+		o.addInt("status", http.StatusOK)
+		o.addString("id", r.ID.String())
+		o.addBool("replayed", true)
 	default:
-		o.int("status", http.StatusAccepted)
-		o.text("id", r.ID.String())
+		o.addInt("status", http.StatusAccepted)
+		o.addString("id", r.ID.String())
 	}
 	if len(r.Ignored) > 0 {
-		o.name("ignored")
-		o.b = list(o.b, r.Ignored, func(b []byte, s *string) []byte { return quoted(b, *s) })
+		o.addName("ignored")
+		o.b = appendList(o.b, r.Ignored, func(b []byte, s *string) []byte { return appendQuoted(b, *s) })
 	}
 	return append(o.b, '}')
 }

@@ -21,7 +21,7 @@ func batchOf(items ...string) string { return `{"notifications":[` + strings.Joi
 
 // postChunked posts a batch of unknown length. Unlike do, it allows items that violate
 // openapi.json.
-func (s *service) postChunked(body string) *httptest.ResponseRecorder {
+func (s *testAPI) postChunked(body string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest("POST", "http://localhost/v1/batches", io.MultiReader(strings.NewReader(body))), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
 	s.ServeHTTP(w, r)
@@ -51,8 +51,8 @@ func wantResults(t *testing.T, w *httptest.ResponseRecorder, want ...string) {
 
 func TestBatch_ItemsAreIndependent(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	wantResults(t, s.do("POST", "/v1/batches", "\ufeff"+batchOf(batchItem("a", ""), batchItem("a", `"locale":"fr",`), strings.Replace(batchItem("a", ""), "u_42", "u_43", 1))),
+	s := newTestAPI()
+	wantResults(t, s.doRequest("POST", "/v1/batches", "\ufeff"+batchOf(batchItem("a", ""), batchItem("a", `"locale":"fr",`), strings.Replace(batchItem("a", ""), "u_42", "u_43", 1))),
 		"202", "200", "422 key_reused key")
 	wantResults(t, s.postChunked(batchOf(shipped, "null", batchItem("b", `"typo":1,`), batchItem("c", `"key":"c",`), batchItem("d", "\"locale\":\"\xff\","),
 		batchItem("e", strings.Repeat(" ", calls.MaxBody)), batchItem("f", ""))),
@@ -68,7 +68,7 @@ func TestBatch_EqualKeysRunInOrder(t *testing.T) {
 	for i := range calls.MaxBatchItems {
 		items = append(items, batchItem(fmt.Sprint(i/2), ""))
 	}
-	wantResults(t, newService().postChunked(batchOf(items...)), slices.Repeat([]string{"202", "200"}, len(items)/2)...)
+	wantResults(t, newTestAPI().postChunked(batchOf(items...)), slices.Repeat([]string{"202", "200"}, len(items)/2)...)
 }
 
 func TestBatch_RejectedRequestStoresNothing(t *testing.T) {
@@ -90,7 +90,7 @@ func TestBatch_RejectedRequestStoresNothing(t *testing.T) {
 		"too many bytes":  {one + strings.Repeat(" ", calls.MaxBatchBytes+1-len(one)), notifier.CodeRequestTooLarge, "body"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newService()
+			s := newTestAPI()
 			status, _ := StatusOf(c.code)
 			wantProblem(t, s.postChunked(c.body), status, c.code, c.field)
 			if len(s.byKey) > 0 {
@@ -103,7 +103,7 @@ func TestBatch_RejectedRequestStoresNothing(t *testing.T) {
 func TestBatch_BodyBudget(t *testing.T) {
 	t.Parallel()
 	limits := calls.NewLimits()
-	s := newService(func(c *Config) { c.Limits = limits })
+	s := newTestAPI(func(c *Config) { c.Limits = limits })
 	large := batchOf(batchItem("large", ""))
 	large += strings.Repeat(" ", calls.MaxBatchBytes-len(large))
 	release, err := limits.Bodies.Reserve(calls.BodyBudget)
@@ -111,7 +111,7 @@ func TestBatch_BodyBudget(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantProblem(t, s.postChunked(large), 503, notifier.CodeOverloaded, "")
-	wantNotification(t, s.do("POST", "/v1/notifications", batchItem("single", "")), 202)
+	wantNotification(t, s.doRequest("POST", "/v1/notifications", batchItem("single", "")), 202)
 	release()
 	wantResults(t, s.postChunked(large), "202")
 	wantProblem(t, s.postChunked(large+" "), 413, notifier.CodeRequestTooLarge, "body")
@@ -122,10 +122,10 @@ func TestBatch_BodyBudget(t *testing.T) {
 
 func TestBatch_HidesInternalErrors(t *testing.T) {
 	t.Parallel()
-	failing, panicking := newService(), newService()
+	failing, panicking := newTestAPI(), newTestAPI()
 	failing.acceptErr, panicking.acceptPanic = errors.New("secret"), "secret"
-	for _, s := range []*service{failing, panicking} {
-		w := s.do("POST", "/v1/batches", batchOf(batchItem("a", "")))
+	for _, s := range []*testAPI{failing, panicking} {
+		w := s.doRequest("POST", "/v1/batches", batchOf(batchItem("a", "")))
 		wantResults(t, w, "500 internal")
 		if strings.Contains(w.Body.String(), "secret") || !strings.Contains(s.log.String(), "batch item") {
 			t.Errorf("response: %s\nlog: %s", w.Body, s.log)
@@ -135,15 +135,15 @@ func TestBatch_HidesInternalErrors(t *testing.T) {
 
 func TestHome(t *testing.T) {
 	t.Parallel()
-	s := newService(func(c *Config) {
+	s := newTestAPI(func(c *Config) {
 		c.Regions = calls.Regions{Local: "us", URLs: map[string]string{"eu": "https://eu.example.com"}, Homes: map[string]string{DefaultTenant: "eu"}}
 	})
-	w := s.do("POST", "/v1/notifications", batchItem("a", ""))
+	w := s.doRequest("POST", "/v1/notifications", batchItem("a", ""))
 	wantProblem(t, w, 421, notifier.CodeWrongRegion, "home")
 	if !strings.Contains(w.Body.String(), `"url":"https://eu.example.com"`) {
 		t.Errorf("got %s, want the home's URL", w.Body)
 	}
 	body := batchOf(batchItem("a", `"home":"eu",`), batchItem("a", `"home":"mars",`), batchItem("a", `"home":"us",`))
-	wantResults(t, s.do("POST", "/v1/batches", body), "421 wrong_region home", "400 invalid home", "202")
-	wantResults(t, newService().do("POST", "/v1/batches", body), "400 invalid home", "400 invalid home", "400 invalid home")
+	wantResults(t, s.doRequest("POST", "/v1/batches", body), "421 wrong_region home", "400 invalid home", "202")
+	wantResults(t, newTestAPI().doRequest("POST", "/v1/batches", body), "400 invalid home", "400 invalid home", "400 invalid home")
 }

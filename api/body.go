@@ -24,21 +24,21 @@ func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
 // the body has arrived, so slow uploads do not block other requests.
 func (h *handler) readUpTo(w *recorder, r *http.Request, limit int) ([]byte, error) {
 	if r.ContentLength > int64(limit) {
-		return nil, tooLarge(limit)
+		return nil, bodyTooLarge(limit)
 	}
 	peer := peerOf(r)
-	peer.Is(peers.Arriving)
+	peer.SetStage(peers.Arriving)
 	body, err := h.readWithinBudget(w, r, limit)
-	peer.Is(peers.Busy)
+	peer.SetStage(peers.Busy)
 	if err == nil {
-		return body, h.enter(w)
+		return body, h.acquireSlot(w)
 	}
 	switch {
 	case errors.As(err, new(*notifier.Error)):
 		return nil, err
 	case errors.As(err, new(*http.MaxBytesError)):
-		return nil, tooLarge(limit)
-	case peer.WasCut():
+		return nil, bodyTooLarge(limit)
+	case peer.WasEvicted():
 		return nil, calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
 	}
 	return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: strictjson.Body, Message: "the request body is incomplete", Err: err}
@@ -52,12 +52,12 @@ func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]b
 	if err != nil || len(head) <= calls.MaxBody {
 		return head, err
 	}
-	size, budget := limit, h.desk.Limits.Bodies
+	size, budget := limit, h.svc.Limits.Bodies
 	if r.ContentLength > 0 {
 		size = int(r.ContentLength)
 	}
-	if route(r.URL.Path).public() {
-		budget = h.desk.Limits.PublicBodies
+	if matchRoute(r.URL.Path).isPublic() {
+		budget = h.svc.Limits.PublicBodies
 	}
 	if w.releaseBody, err = budget.Reserve(size); err != nil {
 		// Many clients read the response only after a complete upload.
@@ -69,4 +69,4 @@ func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]b
 	return body.Bytes(), err
 }
 
-func tooLarge(limit int) error { return calls.TooLarge("request body", limit) }
+func bodyTooLarge(limit int) error { return calls.TooLarge("request body", limit) }

@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// cancel serves DELETE /v1/notifications/{id}.
-func (h *handler) cancel(w *recorder, r *http.Request) error {
+// cancelByID serves DELETE /v1/notifications/{id}.
+func (h *handler) cancelByID(w *recorder, r *http.Request) error {
 	if h.cfg.Canceller == nil {
 		return notServed("this server does not support cancellation")
 	}
@@ -23,11 +23,11 @@ func (h *handler) cancel(w *recorder, r *http.Request) error {
 	if who, err = withHomeParameter(who, q); err != nil {
 		return err
 	}
-	o := calls.Wish{Why: whyOf(q)}
+	o := calls.Wish{Why: whyParameter(q)}
 	if err := calls.CheckWhy(o.Why); err != nil {
 		return err
 	}
-	if o.DryRun, err = yes(q, "dry_run"); err != nil {
+	if o.DryRun, err = boolParameter(q, "dry_run"); err != nil {
 		return err
 	}
 	return h.cancelOne(w, r, who, strings.TrimPrefix(r.URL.Path, "/v1/notifications/"), &o)
@@ -35,7 +35,7 @@ func (h *handler) cancel(w *recorder, r *http.Request) error {
 
 // cancelOne cancels one notification by id or idempotency key.
 func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id string, o *calls.Wish) error {
-	n, err := h.desk.Cancel(r.Context(), who, id, o)
+	n, err := h.svc.Cancel(r.Context(), who, id, o)
 	if err != nil {
 		return err
 	}
@@ -44,14 +44,14 @@ func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id 
 
 // cancelAll serves POST /v1/cancellations, by key or by filter.
 func (h *handler) cancelAll(w *recorder, r *http.Request) error {
-	who, o, err := h.actor(w, r, h.cfg.Canceller != nil, ScopeSend, "filter", "key", "why", "cursor", "dry_run", "home")
+	who, o, err := h.readAction(w, r, h.cfg.Canceller != nil, ScopeSend, "filter", "key", "why", "cursor", "dry_run", "home")
 	if err != nil {
 		return err
 	}
 	if o.Key != "" {
 		return h.cancelOne(w, r, who, "", &o)
 	}
-	got, err := h.desk.CancelAll(r.Context(), who, &o)
+	got, err := h.svc.CancelAll(r.Context(), who, &o)
 	if err != nil {
 		return err
 	}

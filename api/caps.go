@@ -16,8 +16,8 @@ type capList struct {
 	Caps      []notifier.CapUsage `json:"caps"`
 }
 
-// caps serves GET /v1/caps.
-func (h *handler) caps(w *recorder, r *http.Request) error {
+// listCaps serves GET /v1/caps.
+func (h *handler) listCaps(w *recorder, r *http.Request) error {
 	who, err := h.authorize(r, ScopeRead)
 	if err != nil {
 		return err
@@ -26,7 +26,7 @@ func (h *handler) caps(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	usage, err := h.desk.CapUsage(r.Context(), who, q)
+	usage, err := h.svc.CapUsage(r.Context(), who, q)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func parseCapQuery(r *http.Request) (notifier.CapQuery, error) {
 	if err := checkQuery(r, allowed, nil); err != nil {
 		return q, err
 	}
-	return q, once(values, allowed)
+	return q, rejectRepeated(values, allowed)
 }
 
 var variableName = regexp.MustCompile(`^\w{1,256}$`)

@@ -18,13 +18,13 @@ func (capsFake) CapUsage(context.Context, notifier.CapQuery) ([]notifier.CapUsag
 
 func TestCaps(t *testing.T) {
 	t.Parallel()
-	s := newService(func(c *Config) { c.Reader = capsFake{c.Reader} })
-	if w := s.do("GET", "/v1/caps?recipient=r", ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"count":0`) {
+	s := newTestAPI(func(c *Config) { c.Reader = capsFake{c.Reader} })
+	if w := s.doRequest("GET", "/v1/caps?recipient=r", ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"count":0`) {
 		t.Errorf("got %d %s, want a count of 0", w.Code, w.Body)
 	}
 	for query, field := range map[string]string{"recipient=": "recipient", "recipient=a%00": "recipient", "recipient=r&data.n=1&data.n=2": "data.n"} {
-		wantProblem(t, s.do("GET", "/v1/caps?"+query, ""), http.StatusBadRequest, notifier.CodeInvalid, field)
+		wantProblem(t, s.doRequest("GET", "/v1/caps?"+query, ""), http.StatusBadRequest, notifier.CodeInvalid, field)
 	}
-	wantProblem(t, s.do("GET", "/v1/caps?recipient=r&n=1", ""), http.StatusBadRequest, notifier.CodeUnknownField, "n")
-	wantProblem(t, newService().do("GET", "/v1/caps?recipient=r", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
+	wantProblem(t, s.doRequest("GET", "/v1/caps?recipient=r&n=1", ""), http.StatusBadRequest, notifier.CodeUnknownField, "n")
+	wantProblem(t, newTestAPI().doRequest("GET", "/v1/caps?recipient=r", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
 }

@@ -23,23 +23,22 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// contract is openapi.json, to which every request of the tests and its answer are
-// held: what is accepted has to be right by the document, what is refused for its
-// form has to be wrong by it, and all that is answered has to be in it.
+// contract validates the tests' requests and responses against openapi.json. Accepted requests must
+// match it, requests rejected as malformed must not, and it must describe every response.
 type contract struct {
 	*openapi3.T
-	compiled openapi3.JSONSchema2020Cache
-	mu       sync.Mutex
-	broken   []string
+	compiled   openapi3.JSONSchema2020Cache
+	mu         sync.Mutex
+	violations []string
 }
 
-// theContract is read once for all tests.
-var theContract = sync.OnceValue(func() *contract {
+// loadContract parses openapi.json once for all tests.
+var loadContract = sync.OnceValue(func() *contract {
 	var doc map[string]any
 	if err := json.Unmarshal(openAPIDocument, &doc); err != nil {
 		panic(err)
 	}
-	asTested(doc)
+	adaptSchemas(doc)
 	text, err := json.Marshal(doc)
 	if err != nil {
 		panic(err)
@@ -51,23 +50,22 @@ var theContract = sync.OnceValue(func() *contract {
 	return &contract{T: parsed}
 })
 
-// asTested changes the document in these ways:
+// adaptSchemas adjusts the document where it deliberately differs from the handler:
 //
-//   - Objects have no members but those that it names, so that a field which it lacks
-//     is found. Programs are not told so, since later versions may add some.
-//   - An address is any line of text. That it has the form of its channel is seen to
-//     behind the API, where the tests have nothing.
-//   - An entry of a list may have no address, which is null or empty then, and what people
-//     name something by may be a number. The document has strings there: generated
-//     clients would have types that are harder to use.
-//   - A time is held to its pattern. Its format, by which clients make it a time, is
-//     narrower.
+//   - Objects allow no additional properties, so that undocumented fields are detected. The
+//     published document allows them, because later versions may add some.
+//   - An address is any line of text. The channels validate its format, and these tests have
+//     none.
+//   - An address may be null or empty, and an ID may be a number. The document declares strings,
+//     which gives generated clients simpler types.
+//   - A time must match its pattern. The date-time format, which generated clients need, is
+//     stricter.
 //   - A version may be a string of digits. The document has only the integer.
-func asTested(node any) {
+func adaptSchemas(node any) {
 	switch node := node.(type) {
 	case []any:
 		for _, item := range node {
-			asTested(item)
+			adaptSchemas(item)
 		}
 	case map[string]any:
 		if _, open := node["additionalProperties"]; !open && node["type"] == "object" && node["properties"] != nil {
@@ -98,61 +96,60 @@ func asTested(node any) {
 					schema["type"], schema["pattern"] = []any{"integer", "string", "null"}, `^[1-9][0-9]{0,18}$`
 				}
 			}
-			asTested(below)
+			adaptSchemas(below)
 		}
 	}
 }
 
-// TestMain fails the run if the handler and the document were at odds: requests are
-// made where there is no test at hand to fail.
+// TestMain fails the run if the handler and openapi.json disagreed. The violations are collected
+// because doRequest has no *testing.T.
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if c := theContract(); len(c.broken) > 0 {
-		slices.Sort(c.broken)
-		fmt.Printf("--- FAIL: openapi.json and the handler differ\n%s\n", strings.Join(slices.Compact(c.broken), "\n"))
+	if c := loadContract(); len(c.violations) > 0 {
+		slices.Sort(c.violations)
+		fmt.Printf("--- FAIL: openapi.json and the handler differ\n%s\n", strings.Join(slices.Compact(c.violations), "\n"))
 		code = 1
 	}
 	os.Exit(code)
 }
 
-// hold compares one request and its answer with the document.
-func (c *contract) hold(r *http.Request, body string, w *httptest.ResponseRecorder) {
+// checkExchange validates one request and its response.
+func (c *contract) checkExchange(r *http.Request, body string, w *httptest.ResponseRecorder) {
 	if random := flag.Lookup("test.fuzz"); random != nil && random.Value.String() != "" {
-		return // random text finds what a schema cannot say, such as a length in bytes
+		return // fuzzing finds limits that a schema cannot express, such as lengths in bytes
 	}
 	wrong := func(format string, args ...any) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.broken = append(c.broken, fmt.Sprintf("%s %s %s\n\tgot %d %s\n\t%s",
+		c.violations = append(c.violations, fmt.Sprintf("%s %s %s\n\tgot %d %s\n\t%s",
 			r.Method, request.Clip(r.URL.RequestURI()), request.Clip(body), w.Code, request.Clip(w.Body.String()), fmt.Sprintf(format, args...)))
 	}
-	t := route(r.URL.Path)
-	op := c.operation(t.name, r.Method)
+	t := matchRoute(r.URL.Path)
+	op := c.findOperation(t.name, r.Method)
 	if op == nil {
-		if t.allows(r.Method) {
+		if t.allowsMethod(r.Method) {
 			wrong("the document lacks the operation")
 		}
-		op = c.noOperation()
+		op = c.unknownOperation()
 	}
-	if err := c.answer(op, w.Result(), w.Body.Bytes()); err != nil {
-		wrong("the answer is not as the document has it: %v", err)
+	if err := c.validateResponse(op, w.Result(), w.Body.Bytes()); err != nil {
+		wrong("the response violates the document: %v", err)
 	}
-	if t.public() {
-		return // providers send what they like, and the API takes it as it is
+	if t.isPublic() {
+		return // providers' requests have no schema
 	}
-	asked := c.request(op, r, strings.TrimPrefix(body, "\ufeff")) // the mark is no part of the JSON
+	requestErr := c.validateRequest(op, r, strings.TrimPrefix(body, "\ufeff")) // the byte order mark is not part of the JSON
 	switch {
-	case w.Code < http.StatusMultipleChoices && asked != nil:
-		wrong("was accepted, and is wrong by the document: %v", asked)
-	case asked == nil && ofForm(w):
-		wrong("was refused, and is right by the document")
+	case w.Code < http.StatusMultipleChoices && requestErr != nil:
+		wrong("the request violates the document but was accepted: %v", requestErr)
+	case requestErr == nil && isSchemaViolation(w):
+		wrong("the request matches the document but was rejected")
 	}
 }
 
-// ofForm reports whether an answer says that the request has not the form that the
-// document describes, in a way that a schema can describe. That a body is too large
-// is none of that: no schema counts the bytes of a document.
-func ofForm(w *httptest.ResponseRecorder) bool {
+// isSchemaViolation reports whether a response rejects the request for a reason that a schema can
+// express. That excludes the size of the body.
+func isSchemaViolation(w *httptest.ResponseRecorder) bool {
 	var p struct {
 		Code   notifier.Code `json:"code"`
 		Detail string        `json:"detail"`
@@ -167,9 +164,8 @@ func ofForm(w *httptest.ResponseRecorder) bool {
 	return false
 }
 
-// operation is what the document says of a path; nil: nothing. HEAD is GET without
-// the body.
-func (c *contract) operation(path, method string) *openapi3.Operation {
+// findOperation returns the documented operation, or nil. HEAD counts as GET.
+func (c *contract) findOperation(path, method string) *openapi3.Operation {
 	item := c.Paths.Value(path)
 	if item == nil {
 		return nil
@@ -186,23 +182,23 @@ func (c *contract) operation(path, method string) *openapi3.Operation {
 	return &whole
 }
 
-// noOperation has the answers to what is no request of the API.
-func (c *contract) noOperation() *openapi3.Operation {
+// unknownOperation describes the responses to unknown paths and methods.
+func (c *contract) unknownOperation() *openapi3.Operation {
 	return &openapi3.Operation{Responses: openapi3.NewResponses(openapi3.WithName("default", c.Components.Responses["Other"].Value))}
 }
 
-// valid holds a value to a schema by the rules of OpenAPI 3.1.
-func (c *contract) valid(schema *openapi3.SchemaRef, value any) error {
+// validateValue validates a value against an OpenAPI 3.1 schema.
+func (c *contract) validateValue(schema *openapi3.SchemaRef, value any) error {
 	err := schema.Value.VisitJSON(value, openapi3.EnableJSONSchema2020(), openapi3.WithJSONSchema2020Cache(&c.compiled))
 	if err == nil {
 		return nil
 	}
-	said, _, _ := strings.Cut(err.Error(), "\nSchema:") // which follows whole
-	return errors.New(said)
+	text, _, _ := strings.Cut(err.Error(), "\nSchema:") // omit the schema dump
+	return errors.New(text)
 }
 
-// request says what of a request is not as the document has it.
-func (c *contract) request(op *openapi3.Operation, r *http.Request, body string) error {
+// validateRequest returns the first way in which a request violates the document.
+func (c *contract) validateRequest(op *openapi3.Operation, r *http.Request, body string) error {
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return err
@@ -215,7 +211,7 @@ func (c *contract) request(op *openapi3.Operation, r *http.Request, body string)
 		if len(values) > 1 {
 			return fmt.Errorf("the parameter %s is there %d times", name, len(values))
 		}
-		if err := c.valid(p.Schema, parameter(p, values[0])); err != nil {
+		if err := c.validateValue(p.Schema, parseParameter(p, values[0])); err != nil {
 			return fmt.Errorf("the parameter %s: %w", name, err)
 		}
 	}
@@ -224,18 +220,18 @@ func (c *contract) request(op *openapi3.Operation, r *http.Request, body string)
 		if p.Value.In != "header" || len(values) == 0 {
 			continue
 		}
-		if err := c.valid(p.Value.Schema, values[0]); err != nil {
+		if err := c.validateValue(p.Value.Schema, values[0]); err != nil {
 			return fmt.Errorf("the header %s: %w", p.Value.Name, err)
 		}
 	}
 	if op.RequestBody == nil || !op.RequestBody.Value.Required {
 		return nil
 	}
-	return c.content(op.RequestBody.Value.Content, r.Header.Values("Content-Type"), []byte(body))
+	return c.validateBody(op.RequestBody.Value.Content, r.Header.Values("Content-Type"), []byte(body))
 }
 
-// parameter is the value that a parameter's text stands for.
-func parameter(p *openapi3.Parameter, text string) any {
+// parseParameter converts a query parameter to its schema's type.
+func parseParameter(p *openapi3.Parameter, text string) any {
 	if n, err := strconv.Atoi(text); err == nil && p.Schema.Value.Type.Is("integer") {
 		return n
 	}
@@ -245,9 +241,9 @@ func parameter(p *openapi3.Parameter, text string) any {
 	return text
 }
 
-// content holds a body to what the document has for its type. Of JSON the form that
-// all readers agree on is wanted: UTF-8, and no name twice.
-func (c *contract) content(of openapi3.Content, types []string, body []byte) error {
+// validateBody validates a body against the schema for its media type. JSON must be valid UTF-8
+// without duplicate names.
+func (c *contract) validateBody(of openapi3.Content, types []string, body []byte) error {
 	if len(types) != 1 {
 		return fmt.Errorf("there are %d content types", len(types))
 	}
@@ -266,15 +262,15 @@ func (c *contract) content(of openapi3.Content, types []string, body []byte) err
 	if err := json.Unmarshal(body, &value); err != nil {
 		return err
 	}
-	return c.valid(described.Schema, value)
+	return c.validateValue(described.Schema, value)
 }
 
-// commonHeaders are those of every answer, and those that only browsers heed.
+// commonHeaders need not be documented: all responses have them, or only browsers use them.
 var commonHeaders = []string{"Content-Type", "Content-Length", "Cache-Control", "X-Content-Type-Options", "Vary",
 	"Content-Security-Policy", "Referrer-Policy", "X-Robots-Tag"}
 
-// answer says what of an answer is not as the document has it.
-func (c *contract) answer(op *openapi3.Operation, w *http.Response, body []byte) error {
+// validateResponse returns the first way in which a response violates the document.
+func (c *contract) validateResponse(op *openapi3.Operation, w *http.Response, body []byte) error {
 	ref := op.Responses.Status(w.StatusCode)
 	if ref == nil {
 		ref = op.Responses.Default()
@@ -288,7 +284,7 @@ func (c *contract) answer(op *openapi3.Operation, w *http.Response, body []byte)
 	}
 	for name, h := range described.Headers {
 		if value := w.Header.Get(name); value != "" || h.Value.Required {
-			if err := c.valid(h.Value.Schema, value); err != nil {
+			if err := c.validateValue(h.Value.Schema, value); err != nil {
 				return fmt.Errorf("the header %s: %w", name, err)
 			}
 		}
@@ -299,22 +295,21 @@ func (c *contract) answer(op *openapi3.Operation, w *http.Response, body []byte)
 		}
 		return nil
 	}
-	return c.content(described.Content, w.Header.Values("Content-Type"), body)
+	return c.validateBody(described.Content, w.Header.Values("Content-Type"), body)
 }
 
-// beyondSchemas is how the details of refusals begin whose requests are right by
-// the document, since no schema can say what is wrong.
+// beyondSchemas lists the message prefixes of errors that no schema can express.
 var beyondSchemas = [...]string{
-	// It sees the header, the parameters and the body each for itself.
+	// Rules that span headers, parameters and the body.
 	"an idempotency key is required", "the Idempotency-Key header and the key field differ", "this parameter cannot be combined with key", "specify exactly one of address",
-	// It compares no two values, and adds up no lengths.
+	// Comparisons between fields, and totals.
 	"must be later than since", "has more than 100 addresses", "version is required with entity", "entity is required with version",
-	// It has no word for depth, and sees numbers, not their digits.
+	// Nesting depth and the digits of numbers.
 	"must not be nested deeper than", "the number is out of range", "numbers must have at most",
-	// It does not know the configuration, nor whether a program serves searches.
+	// Rules that depend on the server's configuration.
 	"unknown tenant", "unknown time zone", "exactly one key parameter is required",
-	// What HTTP itself says about a body is not for the document to say again.
+	// Rules of HTTP itself.
 	"send the body without a content encoding",
-	// The tests' own engines refuse whatever they are told to.
+	// Errors that the tests inject.
 	"what is wrong", "later",
 }

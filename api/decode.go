@@ -13,39 +13,38 @@ import (
 
 const allowedFields = "type, recipient, to, data, locale, send_at, expires_at, created_at, entity, version, time_zone, home, attachments, key"
 
-// parsed is a request as the body has it: without tenant, and with the key
-// only if the body has one.
-type parsed struct {
-	req   notifier.Request
-	keyed bool
+// sendBody is the decoded body of a send request. The request has no tenant yet.
+type sendBody struct {
+	req    notifier.Request
+	hasKey bool
 }
 
-// parseRequest reads the body of POST /v1/notifications. What is wrong with the
-// JSON is found before anything that is wrong with the request.
-func parseRequest(body []byte) (parsed, error) {
-	var p parsed
+// parseRequest decodes and validates the body of POST /v1/notifications. Syntax errors are reported
+// before invalid values.
+func parseRequest(body []byte) (sendBody, error) {
+	var p sendBody
 	if err := checkSize(body); err != nil {
 		return p, err
 	}
 	d := strictjson.NewDecoder(body)
-	if err := d.Whole(func(name string) error { return p.member(d, name) }); err != nil {
+	if err := d.Document(func(name string) error { return p.decodeField(d, name) }); err != nil {
 		return p, err
 	}
 	return p, request.Check(&p.req)
 }
 
-func (p *parsed) member(d *strictjson.Decoder, name string) error {
+func (p *sendBody) decodeField(d *strictjson.Decoder, name string) error {
 	switch name {
 	case "key":
-		return p.key(d)
+		return p.decodeKey(d)
 	case "type":
 		return d.String(&p.req.Type)
 	case "recipient":
 		return d.ID(&p.req.Recipient)
 	case "to":
-		return p.to(d)
+		return p.decodeAddresses(d)
 	case "data":
-		return p.data(d)
+		return p.decodeData(d)
 	case "locale":
 		return d.String(&p.req.Locale)
 	case "send_at":
@@ -57,31 +56,31 @@ func (p *parsed) member(d *strictjson.Decoder, name string) error {
 	case "entity":
 		return d.ID(&p.req.Entity)
 	case "version":
-		return p.version(d)
+		return p.decodeVersion(d)
 	case "attachments":
-		return p.attachments(d)
+		return p.decodeAttachments(d)
 	case "home":
 		return d.String(&p.req.Home)
 	case "time_zone":
 		return d.String(&p.req.TimeZone)
 	default:
-		return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedFields)
+		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedFields)
 	}
 }
 
-func (p *parsed) key(d *strictjson.Decoder) error {
+func (p *sendBody) decodeKey(d *strictjson.Decoder) error {
 	if err := d.ID(&p.req.Key); err != nil {
 		return err
 	}
-	if p.keyed = p.req.Key != ""; !p.keyed {
+	if p.hasKey = p.req.Key != ""; !p.hasKey {
 		return nil
 	}
 	return notifier.CheckKey(p.req.Key)
 }
 
-// version also accepts a string of digits, because many JSON encoders write 64-bit
-// integers that way.
-func (p *parsed) version(d *strictjson.Decoder) error {
+// decodeVersion also accepts a string of digits, because many JSON encoders write 64-bit integers
+// that way.
+func (p *sendBody) decodeVersion(d *strictjson.Decoder) error {
 	if d.Null() {
 		return nil
 	}
@@ -95,7 +94,7 @@ func (p *parsed) version(d *strictjson.Decoder) error {
 	return nil
 }
 
-func (p *parsed) data(d *strictjson.Decoder) (err error) {
+func (p *sendBody) decodeData(d *strictjson.Decoder) (err error) {
 	if d.Null() {
 		return nil
 	}
@@ -103,9 +102,9 @@ func (p *parsed) data(d *strictjson.Decoder) (err error) {
 	return err
 }
 
-// to reads the addresses. Once there are too many it reads no further, so that a
-// small body cannot have thousands made.
-func (p *parsed) to(d *strictjson.Decoder) error {
+// decodeAddresses stops at the first address over the limit, so that a small body cannot allocate
+// thousands of them.
+func (p *sendBody) decodeAddresses(d *strictjson.Decoder) error {
 	if d.Null() {
 		return nil
 	}
@@ -124,7 +123,7 @@ func (p *parsed) to(d *strictjson.Decoder) error {
 			value, named := channeltable.Rows[ch].Address.Value, false
 			err := d.Members(func(name string) error {
 				named = named || name == value
-				return addressMember(d, ch, &a, name)
+				return decodeAddressField(d, ch, &a, name)
 			})
 			if err == nil && !named {
 				err = &notifier.Error{Code: notifier.CodeInvalid, Field: fmt.Sprintf("to.%s[%d].%s", ch, len(p.req.To[ch]), value), Message: value + " is required"}

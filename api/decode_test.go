@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// The bounds of a request that a caller can rely on.
+// The documented limits, repeated here so that changing one fails the tests.
 const (
 	maxType      = 128
 	maxRecipient = 255
@@ -24,12 +24,12 @@ const (
 	maxNumber    = 64
 )
 
-// nested is a document whose data has depth levels below it.
-func nested(depth int) string {
+// withNestedData returns a request whose data is nested depth levels deep.
+func withNestedData(depth int) string {
 	return `{"type":"t","recipient":"r","data":` + strings.Repeat(`{"a":`, depth) + "1" + strings.Repeat("}", depth) + "}"
 }
 
-func items(n int) string {
+func withListData(n int) string {
 	return `{"type":"t","recipient":"r","data":{"l":[` + strings.TrimSuffix(strings.Repeat("1,", n), ",") + `]}}`
 }
 
@@ -78,12 +78,12 @@ func TestPost_HostileJSON(t *testing.T) {
 		{"bad escape", withData(`"\x41"`), invalid, "data.x"},
 		{"line feed", withData(`"a\nb"`), ok, ""},
 
-		{"deepest", nested(maxDepth - 1), ok, ""},
-		{"too deep", nested(maxDepth), invalid, "data" + strings.Repeat(".a", maxDepth-1)},
-		{"much too deep", nested(30000), invalid, "data" + strings.Repeat(".a", maxDepth-1)},
+		{"deepest", withNestedData(maxDepth - 1), ok, ""},
+		{"too deep", withNestedData(maxDepth), invalid, "data" + strings.Repeat(".a", maxDepth-1)},
+		{"much too deep", withNestedData(30000), invalid, "data" + strings.Repeat(".a", maxDepth-1)},
 		{"arrays too deep", withData(strings.Repeat("[", 60000)), invalid, "data.x" + strings.Repeat("[0]", maxDepth-2)},
-		{"longest array", items(maxItems), ok, ""},
-		{"array too long", items(maxItems + 1), invalid, "data.l[1000]"},
+		{"longest array", withListData(maxItems), ok, ""},
+		{"array too long", withListData(maxItems + 1), invalid, "data.l[1000]"},
 		{"longest string", withData(`"` + strings.Repeat("s", maxString) + `"`), ok, ""},
 		{"string too long", withData(`"` + strings.Repeat("s", maxString+1) + `"`), invalid, "data.x"},
 		{"name too long", `{"type":"t","recipient":"r","data":{"` + strings.Repeat("n", maxName+1) + `":1}}`, invalid, "data." + strings.Repeat("n", maxName-5) + "…"},
@@ -176,21 +176,21 @@ func TestPost_HostileJSON(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			s := newService()
-			w := s.do("POST", "/v1/notifications", tc.body, keyHeader, "k")
+			s := newTestAPI()
+			w := s.doRequest("POST", "/v1/notifications", tc.body, keyHeader, "k")
 			if tc.code == ok {
 				wantNotification(t, w, http.StatusAccepted)
 				return
 			}
 			wantProblem(t, w, http.StatusBadRequest, tc.code, tc.field)
 			if len(s.byKey) != 0 {
-				t.Error("a refused request was accepted")
+				t.Error("a rejected request was stored")
 			}
 		})
 	}
 }
 
-// What a template prints is what the caller wrote, and whole numbers compare.
+// Templates print numbers as the caller wrote them, and can compare integers.
 func TestNumbers_PrintAsWritten(t *testing.T) {
 	t.Parallel()
 	for _, written := range []string{"0", "1", "-1", "10.50", "1e3", "1E+3", "-0", "0.1", "9223372036854775807",
@@ -217,11 +217,10 @@ func TestNumbers_PrintAsWritten(t *testing.T) {
 	}
 }
 
-// FuzzPostNotification: whatever comes in, nothing panics, nothing is a fault
-// of ours, and what is accepted holds what the rest of the service relies on.
+// No input causes a panic or a server error, and accepted requests satisfy the limits.
 func FuzzPostNotification(f *testing.F) {
 	for _, body := range []string{shipped, `{}`, `null`, `{"type":"t","recipient":"r","key":"k"}`, `{"type":"t","recipient":"r","type":"t"}`,
-		withData(`"\ud800"`), withData(`1e400`), withData(`"\u0000"`), nested(40), items(3), `{"type":"t","recipient":"r","entity":1}`,
+		withData(`"\ud800"`), withData(`1e400`), withData(`"\u0000"`), withNestedData(40), withListData(3), `{"type":"t","recipient":"r","entity":1}`,
 		`{"type":"t","recipient":"r","to":{"apns":[{"token":"a"},null]}}`, `{"type":"t","recipient":"r","to":{"sms":[]}}`,
 		`{"type":"t","recipient":"r","send_at":"2026-12-01T09:00:00Z"}`, "\xff", `[[[[`, `{"a`} {
 		f.Add([]byte(body), "k", "")
@@ -229,9 +228,9 @@ func FuzzPostNotification(f *testing.F) {
 	f.Add([]byte(shipped), `"k`, "wait=0")
 	f.Add([]byte(shipped), `"k"`, `respond-async, wait="0";x`)
 	f.Fuzz(func(t *testing.T, body []byte, key, prefer string) {
-		s := newService()
+		s := newTestAPI()
 		close(s.settled)
-		w := s.do("POST", "/v1/notifications", string(body), keyHeader, key, "Prefer", prefer)
+		w := s.doRequest("POST", "/v1/notifications", string(body), keyHeader, key, "Prefer", prefer)
 		if w.Code >= http.StatusInternalServerError || !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("got %d: %s\n%s", w.Code, w.Body, s.log)
 		}

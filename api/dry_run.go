@@ -15,21 +15,21 @@ func isDryRun(r *http.Request) (bool, error) {
 	q := r.URL.Query()
 	if q.Has("dry_run") && q.Get("dry_run") == "" {
 		// Reading a bare ?dry_run as false would send the message.
-		return false, wrongParameter("dry_run", "must be true or false")
+		return false, invalidParameter("dry_run", "must be true or false")
 	}
-	return yes(q, "dry_run")
+	return boolParameter(q, "dry_run")
 }
 
 // dryRun responds with a notification object and two additional fields, so that generated
 // clients have one response type for the route.
 func (h *handler) dryRun(w *recorder, r *http.Request, who *calls.Caller, req notifier.Request) error {
-	n, contents, err := h.desk.DryRun(r.Context(), who, req)
+	n, contents, err := h.svc.DryRun(r.Context(), who, req)
 	if err != nil {
 		return err
 	}
 	b := appendNotification(nil, n)
 	b = append(b[:len(b)-len("}")], `,"dry_run":true,"contents":`...)
-	b = list(b, contents, func(b []byte, c *notifier.Content) []byte { return append(b, *c...) })
-	write(w, http.StatusOK, "application/json", append(b, '}'))
+	b = appendList(b, contents, func(b []byte, c *notifier.Content) []byte { return append(b, *c...) })
+	writeResponse(w, http.StatusOK, "application/json", append(b, '}'))
 	return nil
 }

@@ -19,8 +19,8 @@ func (fixedDryRun) DryRun(context.Context, notifier.Request) (*notifier.Notifica
 
 func TestDryRun_Response(t *testing.T) {
 	t.Parallel()
-	s := newService(func(c *Config) { c.Reader = fixedDryRun{c.Reader} })
-	w := s.do("POST", "/v1/notifications?dry_run=true", shipped, "Idempotency-Key", "k")
+	s := newTestAPI(func(c *Config) { c.Reader = fixedDryRun{c.Reader} })
+	w := s.doRequest("POST", "/v1/notifications?dry_run=true", shipped, "Idempotency-Key", "k")
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"dry_run":true,"contents":[{"text":"Hi"}]}`) {
 		t.Errorf("got %d %s", w.Code, w.Body)
 	}
@@ -31,6 +31,6 @@ func TestDryRun_UnsupportedBackend(t *testing.T) {
 	t.Parallel()
 	r, w := httptest.NewRequest("POST", "http://localhost/v1/notifications?dry_run=true", strings.NewReader(shipped)), httptest.NewRecorder()
 	r.Header = http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {"k"}}
-	newService().ServeHTTP(w, r)
+	newTestAPI().ServeHTTP(w, r)
 	wantProblem(t, w, http.StatusBadRequest, notifier.CodeUnsupportedField, "dry_run")
 }

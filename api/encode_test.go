@@ -13,9 +13,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fillAny gives every field of a value something that says which it is, or
-// nothing: a field that one of the two forgets shows.
-func fillAny(v reflect.Value, r *rand.Rand) {
+// fillRandom sets every field of v to a random value, which may be zero.
+func fillRandom(v reflect.Value, r *rand.Rand) {
 	texts := [...]string{"", "ann", "a \"quote\" & <b>\u2028", "tab\tnul\x00", "é漢🎉", "\xff broken"}
 	if v.CanAddr() {
 		switch p := v.Addr().Interface().(type) {
@@ -35,7 +34,7 @@ func fillAny(v reflect.Value, r *rand.Rand) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fillAny(v.Field(i), r)
+			fillRandom(v.Field(i), r)
 		}
 	case reflect.String:
 		v.SetString(texts[r.IntN(len(texts))])
@@ -46,13 +45,13 @@ func fillAny(v reflect.Value, r *rand.Rand) {
 	case reflect.Pointer:
 		if r.IntN(2) == 0 {
 			v.Set(reflect.New(v.Type().Elem()))
-			fillAny(v.Elem(), r)
+			fillRandom(v.Elem(), r)
 		}
 	case reflect.Slice:
 		if n := r.IntN(4); n > 0 {
 			v.Set(reflect.MakeSlice(v.Type(), n, n))
 			for i := range n {
-				fillAny(v.Index(i), r)
+				fillRandom(v.Index(i), r)
 			}
 		}
 	case reflect.Map:
@@ -62,19 +61,18 @@ func fillAny(v reflect.Value, r *rand.Rand) {
 			v.SetMapIndex(reflect.ValueOf(s), reflect.ValueOf(r.IntN(3)))
 		}
 	default:
-		panic("a kind that the test does not know: " + v.Type().String())
+		panic("unsupported kind: " + v.Type().String())
 	}
 }
 
-// What is written by hand is what package json writes, whatever is in it. A new
-// field of the resource that encode.go does not know fails here.
-func TestAppendNotification_IsWhatJSONWrites(t *testing.T) {
+// appendNotification matches package json. The test fails if a new field is missing from encode.go.
+func TestAppendNotification_MatchesJSON(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		var n notifier.Notification
-		fillAny(reflect.ValueOf(&n).Elem(), r)
-		want, err := json.Marshal(&n, outOptions)
+		fillRandom(reflect.ValueOf(&n).Elem(), r)
+		want, err := json.Marshal(&n, jsonOptions)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,8 +2,8 @@ package api
 
 import "net/http"
 
-// events serves GET /v1/events.
-func (h *handler) events(w *recorder, r *http.Request) error {
+// listEvents serves GET /v1/events.
+func (h *handler) listEvents(w *recorder, r *http.Request) error {
 	who, err := h.authorize(r, ScopeEvents)
 	if err != nil {
 		return err
@@ -12,10 +12,10 @@ func (h *handler) events(w *recorder, r *http.Request) error {
 	if err := checkQuery(r, allowed, nil); err != nil {
 		return err
 	}
-	if err := once(q, allowed); err != nil {
+	if err := rejectRepeated(q, allowed); err != nil {
 		return err
 	}
-	page, err := h.desk.Events(r.Context(), who, q.Get("cursor"), limitOf(q))
+	page, err := h.svc.Events(r.Context(), who, q.Get("cursor"), limitParameter(q))
 	if err != nil {
 		return err
 	}

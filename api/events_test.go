@@ -22,18 +22,18 @@ func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (not
 
 func TestEvents(t *testing.T) {
 	t.Parallel()
-	s := newService(func(c *Config) {
+	s := newTestAPI(func(c *Config) {
 		c.Reader = echoFeed{c.Reader}
 		c.Keys = []Key{secretKey("orders", "shop", []Scope{ScopeEvents}, "order_*"), secretKey("rest", "shop", []Scope{ScopeSend, ScopeRead, ScopeOperate})}
 	})
-	body := s.do("GET", "/v1/events?cursor=latest", "", bearer("orders")...).Body.String()
+	body := s.doRequest("GET", "/v1/events?cursor=latest", "", bearerHeader("orders")...).Body.String()
 	if !strings.Contains(body, `"shop/latest/100"`) || !strings.Contains(body, "order_shipped") || strings.Contains(body, "login_code") {
 		t.Errorf("got %s, want only the API key's tenant and types", body)
 	}
-	wantProblem(t, s.do("GET", "/v1/events", "", bearer("rest")...), http.StatusForbidden, notifier.CodeForbidden, "Authorization")
+	wantProblem(t, s.doRequest("GET", "/v1/events", "", bearerHeader("rest")...), http.StatusForbidden, notifier.CodeForbidden, "Authorization")
 	for query, field := range map[string]string{"limit=0": "limit", "limit=1001": "limit", "limit=x": "limit", "cursor=a&cursor=b": "cursor"} {
-		wantProblem(t, s.do("GET", "/v1/events?"+query, "", bearer("orders")...), http.StatusBadRequest, notifier.CodeInvalid, field)
+		wantProblem(t, s.doRequest("GET", "/v1/events?"+query, "", bearerHeader("orders")...), http.StatusBadRequest, notifier.CodeInvalid, field)
 	}
-	wantProblem(t, s.do("GET", "/v1/events?tenant=bank", "", bearer("orders")...), http.StatusBadRequest, notifier.CodeUnknownField, "tenant")
-	wantProblem(t, newService().do("GET", "/v1/events", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
+	wantProblem(t, s.doRequest("GET", "/v1/events?tenant=bank", "", bearerHeader("orders")...), http.StatusBadRequest, notifier.CodeUnknownField, "tenant")
+	wantProblem(t, newTestAPI().doRequest("GET", "/v1/events", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/api"
 )
 
-// one accepts everything as the same notification.
+// one stores a single notification.
 type one struct{ n notifier.Notification }
 
 func (o *one) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
@@ -29,7 +29,7 @@ func (o *one) ByKey(context.Context, string, string) (*notifier.Notification, er
 	return &o.n, nil
 }
 
-// A request that is sent twice is accepted once; one without a key is refused.
+// The second request with an idempotency key is a replay, and a request without a key is rejected.
 func ExampleNewHandler() {
 	ledger := &one{}
 	server := httptest.NewServer(api.NewHandler(api.Config{Accepter: ledger, Reader: ledger}))
@@ -46,14 +46,14 @@ func ExampleNewHandler() {
 		if key != "" {
 			r.Header.Set("Idempotency-Key", key)
 		}
-		answer, err := server.Client().Do(r)
+		response, err := server.Client().Do(r)
 		if err != nil {
 			fmt.Println(err)
 			return
 		}
-		text, _ := io.ReadAll(answer.Body)
-		_ = answer.Body.Close()
-		fmt.Println(answer.StatusCode, answer.Header.Get("Location"), answer.Header.Get("Idempotent-Replayed"), strings.Contains(string(text), "key_required"))
+		text, _ := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		fmt.Println(response.StatusCode, response.Header.Get("Location"), response.Header.Get("Idempotent-Replayed"), strings.Contains(string(text), "key_required"))
 	}
 	// Output:
 	// 202 /v1/notifications/ntf_00000000000000000000000000  false

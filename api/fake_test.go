@@ -18,21 +18,21 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fake accepts into memory. It recognises repeats as the engine does, and
-// fails, panics or hangs when it is told to.
-type fake struct {
+// fakeEngine stores notifications in memory and detects replays like the real engine. Its fields
+// make it fail, panic or block.
+type fakeEngine struct {
 	mu      sync.Mutex
 	next    uint16
 	byKey   map[string]*stored
-	settled chan struct{} // closed: all is settled
+	settled chan struct{} // closed when all deliveries are finished
 
 	acceptErr, readErr, readyErr error
 	acceptPanic                  any
 	hang                         chan struct{} // Accept blocks until it is closed
-	began                        chan struct{} // if there is one, Accept says here that it hangs
+	began                        chan struct{} // if not nil, Accept signals here before it blocks
 	degraded                     []string
 	ignored                      []string
-	waited                       error // what ended the last Wait
+	waited                       error // the result of the last Wait
 	last                         notifier.Request
 }
 
@@ -41,11 +41,11 @@ type stored struct {
 	n   notifier.Notification
 }
 
-func newFake() *fake {
-	return &fake{byKey: map[string]*stored{}, settled: make(chan struct{})}
+func newFakeEngine() *fakeEngine {
+	return &fakeEngine{byKey: map[string]*stored{}, settled: make(chan struct{})}
 }
 
-func (f *fake) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
+func (f *fakeEngine) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
 	if f.hang != nil {
 		if f.began != nil {
 			f.began <- struct{}{}
@@ -62,7 +62,7 @@ func (f *fake) Accept(_ context.Context, req notifier.Request) (notifier.Accepte
 		return notifier.Accepted{}, f.acceptErr
 	}
 	if s, ok := f.byKey[req.Tenant+"\x00"+req.Key]; ok {
-		return f.repeat(s, req)
+		return f.replayStored(s, req)
 	}
 	f.next++
 	id := notifier.NewID(time.UnixMilli(1_800_000_000_000), f.next, [8]byte{})
@@ -76,7 +76,7 @@ func (f *fake) Accept(_ context.Context, req notifier.Request) (notifier.Accepte
 	return notifier.Accepted{ID: id, Ignored: f.ignored}, nil
 }
 
-func (f *fake) repeat(s *stored, req notifier.Request) (notifier.Accepted, error) {
+func (f *fakeEngine) replayStored(s *stored, req notifier.Request) (notifier.Accepted, error) {
 	if s.req.Type != req.Type || s.req.Recipient != req.Recipient || !reflect.DeepEqual(s.req.Data, req.Data) {
 		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeKeyReused, Field: "key", Message: "one key, one request",
 			Details: map[string]any{"differs": []string{"data"}, "id": s.n.ID.String()}}
@@ -89,7 +89,7 @@ func (f *fake) repeat(s *stored, req notifier.Request) (notifier.Accepted, error
 	return acc, nil
 }
 
-func (f *fake) find(ok func(*stored) bool) (*notifier.Notification, error) {
+func (f *fakeEngine) findStored(ok func(*stored) bool) (*notifier.Notification, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.readErr != nil {
@@ -109,15 +109,15 @@ func (f *fake) find(ok func(*stored) bool) (*notifier.Notification, error) {
 	return nil, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such notification"}
 }
 
-func (f *fake) Notification(_ context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
-	return f.find(func(s *stored) bool { return s.n.Tenant == tenant && s.n.ID == id })
+func (f *fakeEngine) Notification(_ context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
+	return f.findStored(func(s *stored) bool { return s.n.Tenant == tenant && s.n.ID == id })
 }
 
-func (f *fake) ByKey(_ context.Context, tenant, key string) (*notifier.Notification, error) {
-	return f.find(func(s *stored) bool { return s.n.Tenant == tenant && s.n.Key == key })
+func (f *fakeEngine) ByKey(_ context.Context, tenant, key string) (*notifier.Notification, error) {
+	return f.findStored(func(s *stored) bool { return s.n.Tenant == tenant && s.n.Key == key })
 }
 
-func (f *fake) Wait(ctx context.Context, _ string, _ notifier.ID) error {
+func (f *fakeEngine) Wait(ctx context.Context, _ string, _ notifier.ID) error {
 	var err error
 	select {
 	case <-f.settled:
@@ -130,19 +130,19 @@ func (f *fake) Wait(ctx context.Context, _ string, _ notifier.ID) error {
 	return err
 }
 
-func (f *fake) Ready(context.Context) ([]string, error) { return f.degraded, f.readyErr }
+func (f *fakeEngine) Ready(context.Context) ([]string, error) { return f.degraded, f.readyErr }
 
-// service is a handler over a fake, with all that it logged and measured.
-type service struct {
-	*fake
+// testAPI is a handler backed by a fakeEngine, with its log and metrics.
+type testAPI struct {
+	*fakeEngine
 	http.Handler
 	log *bytes.Buffer
 	reg *prometheus.Registry
 }
 
-func newService(change ...func(*Config)) *service {
-	s := &service{fake: newFake(), log: &bytes.Buffer{}, reg: prometheus.NewRegistry()}
-	cfg := Config{Accepter: s.fake, Reader: s.fake, Waiter: s.fake, Health: s.fake, Registerer: s.reg,
+func newTestAPI(change ...func(*Config)) *testAPI {
+	s := &testAPI{fakeEngine: newFakeEngine(), log: &bytes.Buffer{}, reg: prometheus.NewRegistry()}
+	cfg := Config{Accepter: s.fakeEngine, Reader: s.fakeEngine, Waiter: s.fakeEngine, Health: s.fakeEngine, Registerer: s.reg,
 		Log: slog.New(slog.NewJSONHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))}
 	for _, c := range change {
 		c(&cfg)
@@ -151,9 +151,9 @@ func newService(change ...func(*Config)) *service {
 	return s
 }
 
-// do serves one request, and holds it and its answer to openapi.json: header lines
-// follow as name and value in turn.
-func (s *service) do(method, path, body string, headers ...string) *httptest.ResponseRecorder {
+// doRequest serves a request and validates it and its response against openapi.json. headers holds
+// alternating names and values.
+func (s *testAPI) doRequest(method, path, body string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
@@ -167,11 +167,11 @@ func (s *service) do(method, path, body string, headers ...string) *httptest.Res
 	}
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, r)
-	theContract().hold(r, body, w)
+	loadContract().checkExchange(r, body, w)
 	return w
 }
 
-// problem is a problem document as a caller reads it.
+// problem is a decoded problem document.
 type problem struct {
 	Title, Code, Detail, Field, ID string
 	Status                         int
@@ -180,7 +180,7 @@ type problem struct {
 	RetryAfter                     int `json:"retry_after"`
 }
 
-// wantProblem checks status, media type, code and field of an answer.
+// wantProblem checks the status, media type, code and field of an error response.
 func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, code notifier.Code, field string) problem {
 	t.Helper()
 	var p problem
@@ -200,7 +200,7 @@ func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, code no
 	return p
 }
 
-// wantNotification checks the status of an answer and reads its resource.
+// wantNotification checks a response's status and decodes its notification.
 func wantNotification(t *testing.T, w *httptest.ResponseRecorder, status int) notifier.Notification {
 	t.Helper()
 	var n notifier.Notification

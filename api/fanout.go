@@ -23,16 +23,16 @@ var (
 	recipientFields = [...]string{"recipient", "to", "data", "locale", "time_zone", "cells", "cell_locale", "dedupe_id"}
 )
 
-// fanouts serves GET and POST /v1/fanouts.
-func (h *handler) fanouts(w *recorder, r *http.Request) error {
+// serveFanouts serves GET and POST /v1/fanouts.
+func (h *handler) serveFanouts(w *recorder, r *http.Request) error {
 	if r.Method == http.MethodPost {
 		return h.postFanout(w, r)
 	}
-	who, err := h.reader(r, []string{"limit"}, nil)
+	who, err := h.authorizeRead(r, []string{"limit"}, nil)
 	if err != nil {
 		return err
 	}
-	recent, err := h.desk.RecentFanouts(r.Context(), who, limitOf(r.URL.Query()))
+	recent, err := h.svc.RecentFanouts(r.Context(), who, limitParameter(r.URL.Query()))
 	if err != nil {
 		return err
 	}
@@ -41,13 +41,13 @@ func (h *handler) fanouts(w *recorder, r *http.Request) error {
 	}{recent})
 }
 
-// fanout serves GET /v1/fanouts/{id}.
-func (h *handler) fanout(w *recorder, r *http.Request) error {
-	who, err := h.reader(r, nil, nil)
+// serveFanout serves GET /v1/fanouts/{id}.
+func (h *handler) serveFanout(w *recorder, r *http.Request) error {
+	who, err := h.authorizeRead(r, nil, nil)
 	if err != nil {
 		return err
 	}
-	f, err := h.desk.Fanout(r.Context(), who, strings.TrimPrefix(r.URL.Path, fanoutPath))
+	f, err := h.svc.Fanout(r.Context(), who, strings.TrimPrefix(r.URL.Path, fanoutPath))
 	if err != nil {
 		return err
 	}
@@ -76,28 +76,28 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	if dryRun {
 		return h.dryRunFanout(w, r, who, call)
 	}
-	id, results, err := h.desk.SendFanout(r.Context(), who, call)
+	id, results, err := h.svc.SendFanout(r.Context(), who, call)
 	if err != nil {
 		return err
 	}
-	o := object{b: append(make([]byte, 0, 64*len(results)), '{')}
+	o := objectWriter{b: append(make([]byte, 0, 64*len(results)), '{')}
 	if id != "" {
 		w.Header().Set("Location", fanoutPath+id)
-		o.text("id", id)
+		o.addString("id", id)
 	}
-	o.name("results")
-	write(w, http.StatusOK, "application/json", append(list(o.b, results, appendResult), '}'))
+	o.addName("results")
+	writeResponse(w, http.StatusOK, "application/json", append(appendList(o.b, results, appendResult), '}'))
 	return nil
 }
 
 func (h *handler) dryRunFanout(w *recorder, r *http.Request, who *calls.Caller, call *calls.FanoutCall) error {
-	results, preview, err := h.desk.DryRunFanout(r.Context(), who, call)
+	results, preview, err := h.svc.DryRunFanout(r.Context(), who, call)
 	if err != nil {
 		return err
 	}
-	b := list([]byte(`{"dry_run":true,"results":`), results, appendResult)
-	b = list(append(b, `,"contents":`...), preview, func(b []byte, c *notifier.Content) []byte { return append(b, *c...) })
-	write(w, http.StatusOK, "application/json", append(b, '}'))
+	b := appendList([]byte(`{"dry_run":true,"results":`), results, appendResult)
+	b = appendList(append(b, `,"contents":`...), preview, func(b []byte, c *notifier.Content) []byte { return append(b, *c...) })
+	writeResponse(w, http.StatusOK, "application/json", append(b, '}'))
 	return nil
 }
 
@@ -129,10 +129,10 @@ func readFanout(r *http.Request, body []byte) (call *calls.FanoutCall, dryRun bo
 func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 	d, seen := strictjson.NewEnvelope(body), map[string]bool{}
 	var fields []string
-	err = d.Whole(func(name string) (err error) {
+	err = d.Document(func(name string) (err error) {
 		switch {
 		case !slices.Contains(fanoutFields[:], name):
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(fanoutFields[:]))
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(fanoutFields[:]))
 		case seen[name]:
 			return d.Invalid("duplicate field %q", name)
 		}
@@ -152,7 +152,7 @@ func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 
 // fanoutPart is the shared part of a fan-out call, or one of its recipients.
 type fanoutPart struct {
-	parsed
+	sendBody
 	dedupeID string
 	dryRun   bool
 }
@@ -163,18 +163,18 @@ func parseFanoutPart(what string, text []byte, allowed []string) (p fanoutPart, 
 		return p, calls.TooLarge(what, calls.MaxBody)
 	}
 	d := strictjson.NewDecoder(text)
-	err = d.Whole(func(name string) error {
+	err = d.Document(func(name string) error {
 		switch {
 		case !slices.Contains(allowed, name):
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(allowed))
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(allowed))
 		case name == "dry_run":
-			return d.Yes(&p.dryRun)
+			return d.Bool(&p.dryRun)
 		case name == "dedupe_id":
 			return d.IDText(&p.dedupeID, request.MaxRecipient)
 		case name == "cell_locale":
 			return d.Text(&p.req.CellLocale, maxCellLocale)
 		case name != "cells":
-			return p.member(d, name)
+			return p.decodeField(d, name)
 		case d.Null():
 			return nil
 		}

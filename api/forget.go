@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// forget serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.
-func (h *handler) forget(w *recorder, r *http.Request) error {
+// postErasure serves POST /v1/erasures. The recipient is in the body to keep it out of access logs.
+func (h *handler) postErasure(w *recorder, r *http.Request) error {
 	who, err := h.authorize(r, ScopeOperate)
 	if err != nil {
 		return err
@@ -25,7 +25,7 @@ func (h *handler) forget(w *recorder, r *http.Request) error {
 	var e calls.Erasure
 	var home string
 	d := strictjson.NewDecoder(body)
-	err = d.Whole(func(name string) error {
+	err = d.Document(func(name string) error {
 		switch name {
 		case "recipient":
 			return d.IDText(&e.Recipient, request.MaxRecipient)
@@ -34,14 +34,14 @@ func (h *handler) forget(w *recorder, r *http.Request) error {
 		case "home":
 			return d.String(&home)
 		case "dry_run":
-			return d.Yes(&e.DryRun)
+			return d.Bool(&e.DryRun)
 		}
-		return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run, home")
+		return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: recipient, cursor, dry_run, home")
 	})
 	if err != nil {
 		return err
 	}
-	erased, err := h.desk.Forget(r.Context(), who.WithHome(home), e)
+	erased, err := h.svc.Forget(r.Context(), who.WithHome(home), e)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func TestGet_Refused(t *testing.T) {
+func TestGet_Rejected(t *testing.T) {
 	t.Parallel()
 	missing := notifier.ID{15: 1}.String()
 	for _, tc := range []struct {
@@ -34,42 +34,42 @@ func TestGet_Refused(t *testing.T) {
 	} {
 		t.Run(tc.path, func(t *testing.T) {
 			t.Parallel()
-			wantProblem(t, newService().do("GET", tc.path, ""), tc.status, tc.code, tc.field)
+			wantProblem(t, newTestAPI().doRequest("GET", tc.path, ""), tc.status, tc.code, tc.field)
 		})
 	}
 	for _, name := range []string{"type", "account", "state", "reason", "recipient", "fanout", "since", "until", "cursor", "limit"} {
-		wantProblem(t, newService().do("GET", "/v1/notifications?key=k&"+name+"=1", ""), 400, notifier.CodeUnsupportedField, name)
+		wantProblem(t, newTestAPI().doRequest("GET", "/v1/notifications?key=k&"+name+"=1", ""), 400, notifier.CodeUnsupportedField, name)
 	}
 }
 
-// Messages and the log carry the ids of deliveries. One leads to its notification.
+// A delivery ID, as found in messages and logs, retrieves its notification.
 func TestGet_ByDelivery(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	n := wantNotification(t, s.do("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusAccepted)
+	s := newTestAPI()
+	n := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusAccepted)
 	if len(n.Deliveries) == 0 {
 		t.Fatal("there is no delivery")
 	}
 	for i := range n.Deliveries {
-		if got := wantNotification(t, s.do("GET", "/v1/notifications/"+n.Deliveries[i].ID.String(), ""), http.StatusOK); got.ID != n.ID {
+		if got := wantNotification(t, s.doRequest("GET", "/v1/notifications/"+n.Deliveries[i].ID.String(), ""), http.StatusOK); got.ID != n.ID {
 			t.Errorf("got %s, want %s", got.ID, n.ID)
 		}
 	}
 	one := n.Deliveries[0].ID
 	beyond := notifier.DeliveryID{Notification: n.ID, Ordinal: uint16(len(n.Deliveries))}
 	for _, id := range []string{beyond.String(), strings.ToUpper(one.String()), one.String() + "0", notifier.DeliveryPrefix, notifier.DeliveryID{}.String()} {
-		wantProblem(t, s.do("GET", "/v1/notifications/"+id, ""), 404, notifier.CodeNotFound, "id")
+		wantProblem(t, s.doRequest("GET", "/v1/notifications/"+id, ""), 404, notifier.CodeNotFound, "id")
 	}
 }
 
 func TestGet_ByKey(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	if got := s.do("GET", "/v1/notifications?key=a%2Fb", ""); got.Code != http.StatusOK || got.Body.String() != `{"notifications":[],"next_cursor":""}` {
+	s := newTestAPI()
+	if got := s.doRequest("GET", "/v1/notifications?key=a%2Fb", ""); got.Code != http.StatusOK || got.Body.String() != `{"notifications":[],"next_cursor":""}` {
 		t.Errorf("got %d %s", got.Code, got.Body)
 	}
-	n := wantNotification(t, s.do("POST", "/v1/notifications", shipped, keyHeader, "a/b"), http.StatusAccepted)
-	got := s.do("GET", "/v1/notifications?key=a%2Fb", "").Body.String()
+	n := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "a/b"), http.StatusAccepted)
+	got := s.doRequest("GET", "/v1/notifications?key=a%2Fb", "").Body.String()
 	if !strings.HasPrefix(got, `{"notifications":[{"id":"`+n.ID.String()+`","key":"a/b",`) || !strings.HasSuffix(got, `}],"next_cursor":""}`) {
 		t.Errorf("got %s", got)
 	}
@@ -77,10 +77,10 @@ func TestGet_ByKey(t *testing.T) {
 
 func TestGet_LedgerFails(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.readErr = errors.New("disk I/O error")
 	for _, path := range []string{"/v1/notifications?key=k", "/v1/notifications/" + notifier.ID{15: 1}.String()} {
-		w := s.do("GET", path, "")
+		w := s.doRequest("GET", path, "")
 		wantProblem(t, w, http.StatusInternalServerError, notifier.CodeInternal, "")
 		if strings.Contains(w.Body.String(), "disk") {
 			t.Errorf("the cause is shown: %s", w.Body)
@@ -94,15 +94,15 @@ func TestGet_LedgerFails(t *testing.T) {
 func TestHealth(t *testing.T) {
 	t.Parallel()
 	draining := make(chan struct{})
-	s := newService(func(c *Config) { c.Draining = draining })
-	if w := s.do("GET", "/healthz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ok"}` {
+	s := newTestAPI(func(c *Config) { c.Draining = draining })
+	if w := s.doRequest("GET", "/healthz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ok"}` {
 		t.Errorf("healthz: got %d %s", w.Code, w.Body)
 	}
-	if w := s.do("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":[]}` {
+	if w := s.doRequest("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":[]}` {
 		t.Errorf("readyz: got %d %s", w.Code, w.Body)
 	}
 	s.degraded = []string{"account:apns.shop"}
-	if w := s.do("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":["account:apns.shop"]}` {
+	if w := s.doRequest("GET", "/readyz", ""); w.Code != http.StatusOK || w.Body.String() != `{"status":"ready","degraded":["account:apns.shop"]}` {
 		t.Errorf("readyz, degraded: got %d %s", w.Code, w.Body)
 	}
 	for _, tc := range []struct {
@@ -115,7 +115,7 @@ func TestHealth(t *testing.T) {
 		{&notifier.Error{Code: notifier.CodeInvalid, Message: "the ledger is read-only"}, notifier.CodeLedgerUnavailable},
 	} {
 		s.readyErr = tc.err
-		w := s.do("GET", "/readyz", "")
+		w := s.doRequest("GET", "/readyz", "")
 		wantProblem(t, w, http.StatusServiceUnavailable, tc.code, "")
 		if strings.Contains(w.Body.String(), "secret") {
 			t.Errorf("the cause is shown: %s", w.Body)
@@ -123,19 +123,19 @@ func TestHealth(t *testing.T) {
 	}
 	s.readyErr = nil
 	close(draining)
-	wantProblem(t, s.do("GET", "/readyz", ""), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
-	if w := s.do("GET", "/healthz", ""); w.Code != http.StatusOK {
+	wantProblem(t, s.doRequest("GET", "/readyz", ""), http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
+	if w := s.doRequest("GET", "/healthz", ""); w.Code != http.StatusOK {
 		t.Errorf("healthz while draining: got %d", w.Code)
 	}
 }
 
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	wantProblem(t, newService().do("GET", "/metrics", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
-	s := newService(func(c *Config) {
+	wantProblem(t, newTestAPI().doRequest("GET", "/metrics", ""), http.StatusNotFound, notifier.CodeNotFound, "path")
+	s := newTestAPI(func(c *Config) {
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "# metrics") })
 	})
-	if w := s.do("GET", "/metrics", ""); w.Code != http.StatusOK || w.Body.String() != "# metrics" {
+	if w := s.doRequest("GET", "/metrics", ""); w.Code != http.StatusOK || w.Body.String() != "# metrics" {
 		t.Errorf("got %d %s", w.Code, w.Body)
 	}
 }

@@ -13,18 +13,17 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// handler serves all paths. It has no mux: there are few paths, and a mux
-// answers unclean ones with a redirect of its own.
+// handler serves the API. It does not use http.ServeMux, which would redirect unclean paths.
 type handler struct {
 	cfg Config
 	log *slog.Logger
-	// desk does what is asked for; the handler reads and writes.
-	desk  *calls.Desk
+	// svc implements the calls. The handler only decodes requests and encodes responses.
+	svc   *calls.Desk
 	slots chan struct{}
 }
 
-// NewHandler returns the API over cfg. It panics when Accepter or Reader is
-// missing, or when Registerer has other metrics of the same names.
+// NewHandler returns the API's handler. It panics if cfg lacks Accepter or Reader, or if Registerer
+// has conflicting metrics.
 func NewHandler(cfg Config) http.Handler {
 	if cfg.Accepter == nil || cfg.Reader == nil {
 		panic("api: Config needs an Accepter and a Reader")
@@ -35,7 +34,7 @@ func NewHandler(cfg Config) http.Handler {
 	if cfg.Ring == nil {
 		cfg.Ring = calls.NewRing(cfg.Keys)
 	}
-	desk := calls.NewDesk(calls.Config{
+	svc := calls.NewDesk(calls.Config{
 		Accepter:   cfg.Accepter,
 		Reader:     cfg.Reader,
 		Searcher:   cfg.Searcher,
@@ -54,26 +53,25 @@ func NewHandler(cfg Config) http.Handler {
 		Log:        cfg.Log,
 		Draining:   cfg.Draining,
 	})
-	return &handler{cfg: cfg, log: cfg.Log, desk: desk, slots: make(chan struct{}, maxInFlight)}
+	return &handler{cfg: cfg, log: cfg.Log, svc: svc, slots: make(chan struct{}, maxInFlight)}
 }
 
-// target is a path that is served: its name in logs, what serves it, and with
-// which methods, as the header Allow lists them.
-type target struct {
+// endpoint is a route. name is its path pattern for logs, and methods is its Allow header.
+type endpoint struct {
 	name    string
 	methods string
 	serve   func(*handler, *recorder, *http.Request) error
-	// limited paths count against the requests in flight.
+	// limited is true if requests count against maxInFlight.
 	limited bool
 }
 
-// public says that the path is reached by the name of public_url, and by those
-// who hold no key: providers sign what they say, and the links of mails are sealed.
-func (t target) public() bool {
+// isPublic reports whether the endpoint is reached through public_url, without an API key. Receipts
+// are signed by the provider, and unsubscribe links are encrypted.
+func (t endpoint) isPublic() bool {
 	return strings.HasPrefix(t.name, receiptPath) || strings.HasPrefix(t.name, notifier.UnsubscribePath)
 }
 
-func (t target) allows(method string) bool {
+func (t endpoint) allowsMethod(method string) bool {
 	for allowed := range strings.SplitSeq(t.methods, ", ") {
 		if method == allowed {
 			return true
@@ -82,118 +80,117 @@ func (t target) allows(method string) bool {
 	return false
 }
 
-// route returns the target of a path. One that is not served has a nil serve.
-func route(path string) target {
+// matchRoute returns the API endpoint for a path. For an unknown path, its serve field is nil.
+func matchRoute(path string) endpoint {
 	const read, post, remove = http.MethodGet + ", " + http.MethodHead, http.MethodPost, http.MethodDelete
 	switch path {
 	case "/v1/notifications":
-		return target{path, read + ", " + post, (*handler).notifications, true}
+		return endpoint{path, read + ", " + post, (*handler).serveNotifications, true}
 	case "/v1/batches":
-		return target{path, post, (*handler).postBatch, true}
+		return endpoint{path, post, (*handler).postBatch, true}
 	case "/v1/fanouts":
-		return target{path, read + ", " + post, (*handler).fanouts, true}
+		return endpoint{path, read + ", " + post, (*handler).serveFanouts, true}
 	case "/v1/caps":
-		return target{path, read, (*handler).caps, true}
+		return endpoint{path, read, (*handler).listCaps, true}
 	case "/v1/events":
-		return target{path, read, (*handler).events, true}
+		return endpoint{path, read, (*handler).listEvents, true}
 	case "/v1/pauses":
-		return target{path, read + ", " + post, (*handler).pauses, true}
+		return endpoint{path, read + ", " + post, (*handler).servePauses, true}
 	case "/v1/erasures":
-		return target{path, post, (*handler).forget, true}
+		return endpoint{path, post, (*handler).postErasure, true}
 	case "/v1/suppression-imports":
-		return target{path, post, (*handler).importSuppressions, true}
+		return endpoint{path, post, (*handler).importSuppressions, true}
 	case "/v1/suppressions":
-		return target{path, read + ", " + post, (*handler).suppressions, true}
+		return endpoint{path, read + ", " + post, (*handler).serveSuppressions, true}
 	case "/v1/cancellations", "/v1/resolutions", "/v1/redrives":
-		return target{path, post, (*handler).actOnAll, true}
+		return endpoint{path, post, (*handler).serveBulkAction, true}
 	case "/healthz":
-		return target{path, read, (*handler).healthz, false}
+		return endpoint{path, read, (*handler).serveHealthz, false}
 	case "/readyz":
-		return target{path, read, (*handler).readyz, false}
+		return endpoint{path, read, (*handler).serveReadyz, false}
 	case "/metrics":
-		return target{path, read, (*handler).metrics, false}
+		return endpoint{path, read, (*handler).serveMetrics, false}
 	case "/openapi.json":
-		return target{path, read, (*handler).openAPI, false}
+		return endpoint{path, read, (*handler).serveOpenAPI, false}
 	}
 	if id, ok := strings.CutPrefix(path, "/v1/notifications/"); ok && id != "" && !strings.Contains(id, "/") {
-		return target{"/v1/notifications/{id}", read + ", " + remove, (*handler).notification, true}
+		return endpoint{"/v1/notifications/{id}", read + ", " + remove, (*handler).serveNotification, true}
 	}
 	if id, act, ok := strings.Cut(strings.TrimPrefix(path, deliveryPath), "/"); ok && strings.HasPrefix(path, deliveryPath) && id != "" {
 		switch act {
 		case "resolve":
-			return target{deliveryPath + "{id}/resolve", post, (*handler).resolve, true}
+			return endpoint{deliveryPath + "{id}/resolve", post, (*handler).resolveDelivery, true}
 		case "redrive":
-			return target{deliveryPath + "{id}/redrive", post, (*handler).redrive, true}
+			return endpoint{deliveryPath + "{id}/redrive", post, (*handler).redriveDelivery, true}
 		}
 	}
 	if id, ok := strings.CutPrefix(path, fanoutPath); ok && id != "" && !strings.Contains(id, "/") {
-		return target{fanoutPath + "{id}", read, (*handler).fanout, true}
+		return endpoint{fanoutPath + "{id}", read, (*handler).serveFanout, true}
 	}
 	if id, ok := strings.CutPrefix(path, pausePath); ok && id != "" && !strings.Contains(id, "/") {
-		return target{pausePath + "{id}", remove, (*handler).resume, true}
+		return endpoint{pausePath + "{id}", remove, (*handler).endPause, true}
 	}
 	if id, ok := strings.CutPrefix(path, suppressionPath); ok && id != "" && !strings.Contains(id, "/") {
-		return target{suppressionPath + "{id}", remove, (*handler).unsuppress, true}
+		return endpoint{suppressionPath + "{id}", remove, (*handler).removeSuppression, true}
 	}
 	if account, ok := strings.CutPrefix(path, receiptPath); ok && account != "" && !strings.Contains(account, "/") {
-		return target{receiptPath + "{account}", post, (*handler).receipt, true}
+		return endpoint{receiptPath + "{account}", post, (*handler).postReceipt, true}
 	}
 	if strings.HasPrefix(path, notifier.UnsubscribePath) {
-		return target{notifier.UnsubscribePath + "{link}", read + ", " + post, (*handler).unsubscribe, false}
+		return endpoint{notifier.UnsubscribePath + "{link}", read + ", " + post, (*handler).serveUnsubscribe, false}
 	}
-	return target{name: "none"}
+	return endpoint{name: "none"}
 }
 
-// route is route with the pages, and without what this handler leaves out.
-func (h *handler) route(path string) target {
-	t := route(path)
+// findEndpoint is like matchRoute, but applies Config.Pages and Config.AdminOnly.
+func (h *handler) findEndpoint(path string) endpoint {
+	t := matchRoute(path)
 	if t.serve == nil && h.cfg.Pages != nil && h.cfg.Pages.Serves(path) {
-		return target{name: pagesName, serve: (*handler).pages}
+		return endpoint{name: pagesName, serve: (*handler).servePages}
 	}
 	if h.cfg.AdminOnly && t.name != metricsPath {
-		return target{name: "none"}
+		return endpoint{name: "none"}
 	}
 	return t
 }
 
-// pagesName stands for the paths of all pages.
+// pagesName is the endpoint name of all pages.
 const (
 	pagesName   = "pages"
 	metricsPath = "/metrics"
 )
 
-// pages hands a request to the pages. They see to their methods, and to who may look.
-func (h *handler) pages(w *recorder, r *http.Request) error {
+// servePages delegates to Config.Pages, which checks methods and credentials itself.
+func (h *handler) servePages(w *recorder, r *http.Request) error {
 	h.cfg.Pages.ServeHTTP(w, r)
 	return nil
 }
 
-// ServeHTTP answers one request. Whatever goes wrong is answered with a
-// problem document, a panic included.
+// ServeHTTP serves one request. It converts errors and panics to problem documents.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	start, t := time.Now(), h.route(r.URL.Path)
+	start, t := time.Now(), h.findEndpoint(r.URL.Path)
 	rec := &recorder{ResponseWriter: w}
 	peer := peerOf(r)
-	peer.Is(peers.Busy) // until the answer has been written: see watch
-	defer rec.done()
+	peer.SetStage(peers.Busy) // until the response is flushed; see trackConnections
+	defer rec.release()
 	defer func() {
 		if p := recover(); p != nil {
-			h.recovered(rec, r, p)
+			h.handlePanic(rec, r, p)
 		}
 		h.log.LogAttrs(r.Context(), slog.LevelDebug, "request",
 			slog.String("method", r.Method), slog.String("route", t.name),
 			slog.Int("status", rec.status), slog.Duration("took", time.Since(start)))
 	}()
-	if err := h.serve(rec, r, t); err != nil {
-		h.fail(rec, r, err)
+	if err := h.serveEndpoint(rec, r, t); err != nil {
+		h.writeError(rec, r, err)
 	}
 }
 
-func (h *handler) serve(w *recorder, r *http.Request, t target) error {
+func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error {
 	if t.name == pagesName {
 		return t.serve(h, w, r)
 	}
-	if !t.public() {
+	if !t.isPublic() {
 		if err := h.cfg.Ring.CheckHost(r.Host); err != nil {
 			return err
 		}
@@ -205,24 +202,23 @@ func (h *handler) serve(w *recorder, r *http.Request, t target) error {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
 			Message: "path not found; available paths: /v1/notifications, /v1/batches, /v1/fanouts, /v1/deliveries/{id}/resolve and /redrive, /v1/cancellations, /v1/resolutions, /v1/redrives, /v1/pauses, /v1/suppressions, /v1/caps, /v1/events, /v1/erasures, /v1/receipts/{account}, /healthz, /readyz and /metrics"}
 	}
-	if !t.allows(r.Method) {
+	if !t.allowsMethod(r.Method) {
 		w.Header().Set("Allow", t.methods)
 		writeProblem(w, http.StatusMethodNotAllowed, &notifier.Error{Code: notifier.CodeInvalid, Field: "method",
 			Message: "method not allowed; use " + t.methods})
 		return nil
 	}
-	// A request with a body is not worked on before that is there: readBody
-	// takes its slot then.
+	// A POST takes its slot in readUpTo, after its body has arrived.
 	if t.limited && r.Method != http.MethodPost {
-		if err := h.enter(w); err != nil {
+		if err := h.acquireSlot(w); err != nil {
 			return err
 		}
 	}
 	return t.serve(h, w, r)
 }
 
-// enter takes a slot, until the request has been answered.
-func (h *handler) enter(w *recorder) error {
+// acquireSlot takes one of the maxInFlight slots. recorder.release returns it.
+func (h *handler) acquireSlot(w *recorder) error {
 	select {
 	case h.slots <- struct{}{}:
 	default:
@@ -232,14 +228,14 @@ func (h *handler) enter(w *recorder) error {
 	return nil
 }
 
-func (h *handler) notifications(w *recorder, r *http.Request) error {
+func (h *handler) serveNotifications(w *recorder, r *http.Request) error {
 	if r.Method == http.MethodPost {
-		return h.post(w, r)
+		return h.postNotification(w, r)
 	}
-	return h.list(w, r)
+	return h.listNotifications(w, r)
 }
 
-// authorize returns the request's caller, unless it lacks a scope.
+// authorize authenticates the caller and requires a scope.
 func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error) {
 	who, err := h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host)
 	if err != nil {
@@ -248,37 +244,38 @@ func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error)
 	return who, who.May(scope)
 }
 
-// notServed is the error of a path behind which this server has nothing.
+// notServed returns the 404 error for a feature that this server lacks.
 func notServed(message string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: message}
 }
 
-// recovered answers a request whose handler panicked.
-func (h *handler) recovered(rec *recorder, r *http.Request, p any) {
+// handlePanic logs a handler's panic and responds with 500.
+func (h *handler) handlePanic(rec *recorder, r *http.Request, p any) {
 	if err, ok := p.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 		panic(p)
 	}
 	h.log.LogAttrs(r.Context(), slog.LevelError, "request handler panicked",
-		slog.String("route", route(r.URL.Path).name), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
+		slog.String("route", matchRoute(r.URL.Path).name), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
 	if rec.status == 0 {
 		writeProblem(rec, http.StatusInternalServerError, calls.Shown(nil))
 		return
 	}
-	// Half an answer must not look like a whole one.
+	// Abort the connection, so that a partial response does not look complete.
 	panic(http.ErrAbortHandler)
 }
 
-// recorder keeps the status that was sent; zero: none yet.
+// recorder tracks a response's status, which is zero until it is sent, and the resources that the
+// request holds.
 type recorder struct {
 	http.ResponseWriter
 	status int
-	// slots has the slot that is held; nil: none is.
+	// slots is the semaphore in which the request holds a slot, or nil.
 	slots chan struct{}
 	// releaseBody returns a large body's share of the node's budget. It may be nil.
 	releaseBody func()
 }
 
-func (r *recorder) done() {
+func (r *recorder) release() {
 	if r.releaseBody != nil {
 		r.releaseBody()
 	}
@@ -287,7 +284,7 @@ func (r *recorder) done() {
 	}
 }
 
-// WriteHeader keeps the first final status.
+// WriteHeader records the first status that is not informational.
 func (r *recorder) WriteHeader(status int) {
 	if r.status == 0 && status >= http.StatusOK {
 		r.status = status
@@ -295,7 +292,7 @@ func (r *recorder) WriteHeader(status int) {
 	r.ResponseWriter.WriteHeader(status)
 }
 
-// Write sends a 200 first, if nothing was sent.
+// Write records the implicit 200 status.
 func (r *recorder) Write(b []byte) (int, error) {
 	if r.status == 0 {
 		r.status = http.StatusOK

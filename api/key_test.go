@@ -63,7 +63,7 @@ func TestPost_HeaderAndBodyAgree(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name, header, body string
-		want               string // "": refused
+		want               string // empty if the request is rejected
 	}{
 		{"header only", "k", "", "k"},
 		{"body only", "", "k", "k"},
@@ -75,12 +75,12 @@ func TestPost_HeaderAndBodyAgree(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			s := newService()
+			s := newTestAPI()
 			body, headers := `{"type":"t","recipient":"r","key":"`+tc.body+`"}`, []string{}
 			if tc.header != "" {
 				headers = []string{keyHeader, tc.header}
 			}
-			w := s.do("POST", "/v1/notifications", body, headers...)
+			w := s.doRequest("POST", "/v1/notifications", body, headers...)
 			if tc.want == "" {
 				wantProblem(t, w, http.StatusBadRequest, notifier.CodeInvalid, "key")
 			} else if n := wantNotification(t, w, http.StatusAccepted); n.Key != tc.want {
@@ -90,8 +90,7 @@ func TestPost_HeaderAndBodyAgree(t *testing.T) {
 	}
 }
 
-// FuzzIdempotencyKeyHeader: what is read is a key, and reads the same when it
-// is written as a structured-field string.
+// A parsed header is a valid idempotency key, and survives a round trip as a quoted string.
 func FuzzIdempotencyKeyHeader(f *testing.F) {
 	for _, s := range []string{"order-42/shipped", `"order-42"`, `"a\"b\\c"`, `"`, `""`, `"a`, `"a\`, `"a"b`, " ", "é", "\x00", `a"b`, strings.Repeat("k", 256)} {
 		f.Add(s)

@@ -5,15 +5,15 @@ import (
 	"net/http"
 )
 
-// openAPIDocument describes every path that route knows. It is written by hand,
-// and the tests hold all that they ask and are answered to it.
+// openAPIDocument describes every route. It is not generated; the tests validate each of their
+// requests and responses against it.
 //
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// openAPI serves /openapi.json. It takes no key: the document has no secrets, and
-// programs read it that have no key.
-func (h *handler) openAPI(w *recorder, _ *http.Request) error {
-	write(w, http.StatusOK, "application/json", openAPIDocument)
+// serveOpenAPI serves /openapi.json. It requires no API key, because the document has no secrets
+// and code generators fetch it.
+func (h *handler) serveOpenAPI(w *recorder, _ *http.Request) error {
+	writeResponse(w, http.StatusOK, "application/json", openAPIDocument)
 	return nil
 }

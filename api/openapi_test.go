@@ -22,10 +22,10 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// document is openapi.json as a server with API keys gives it to somebody who has none.
-func document(t *testing.T) *openapi3.T {
+// fetchOpenAPI fetches openapi.json without credentials from a server that has API keys.
+func fetchOpenAPI(t *testing.T) *openapi3.T {
 	t.Helper()
-	w := newService(withKeys).do("GET", "/openapi.json", "")
+	w := newTestAPI(withKeys).doRequest("GET", "/openapi.json", "")
 	if w.Code != http.StatusOK || w.Header().Get("Content-Type") != "application/json" {
 		t.Fatalf("got %d, %s; want 200 and JSON", w.Code, w.Header().Get("Content-Type"))
 	}
@@ -36,17 +36,17 @@ func document(t *testing.T) *openapi3.T {
 	return doc
 }
 
-// The document is OpenAPI, and its examples are as it says.
+// The document is valid OpenAPI, and its examples match their schemas.
 func TestOpenAPI_Valid(t *testing.T) {
 	t.Parallel()
-	if err := document(t).Validate(t.Context(), openapi3.EnableExamplesValidation(), openapi3.EnableSchemaPatternValidation()); err != nil {
+	if err := fetchOpenAPI(t).Validate(t.Context(), openapi3.EnableExamplesValidation(), openapi3.EnableSchemaPatternValidation()); err != nil {
 		t.Error(err)
 	}
 }
 
-// served are the paths in the source of route: the cases of its switch, and the
-// names with a parameter.
-func served(t *testing.T) (paths []string) {
+// routedPaths extracts the paths from the source of matchRoute: its switch cases and its patterns
+// with parameters.
+func routedPaths(t *testing.T) (paths []string) {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "handler.go", nil, 0)
 	if err != nil {
@@ -54,7 +54,7 @@ func served(t *testing.T) (paths []string) {
 	}
 	at := slices.IndexFunc(file.Decls, func(d ast.Decl) bool {
 		f, ok := d.(*ast.FuncDecl)
-		return ok && f.Name.Name == "route"
+		return ok && f.Name.Name == "matchRoute"
 	})
 	ast.Inspect(file.Decls[at], func(n ast.Node) bool {
 		if of, ok := n.(*ast.CaseClause); ok {
@@ -72,17 +72,16 @@ func served(t *testing.T) (paths []string) {
 	return paths
 }
 
-// Every path of the document is served, with its methods. There are as many in
-// route as here, so that it has no other.
+// The document and the handler have the same paths and methods.
 func TestOpenAPI_EveryRoute(t *testing.T) {
 	t.Parallel()
-	paths := document(t).Paths.Map()
+	paths := fetchOpenAPI(t).Paths.Map()
 	for path, item := range paths {
 		var methods []string
 		for method := range item.Operations() {
 			methods = append(methods, method)
 		}
-		to := route(path)
+		to := matchRoute(path)
 		withoutHead := slices.DeleteFunc(strings.Split(to.methods, ", "), func(method string) bool { return method == http.MethodHead })
 		slices.Sort(methods)
 		slices.Sort(withoutHead)
@@ -90,54 +89,54 @@ func TestOpenAPI_EveryRoute(t *testing.T) {
 			t.Errorf("%s: the handler has %s with %v, the document %v", path, to.name, withoutHead, methods)
 		}
 	}
-	if found := served(t); len(found) != len(paths) {
+	if found := routedPaths(t); len(found) != len(paths) {
 		t.Errorf("the document has %d paths, the handler %d: %q", len(paths), len(found), found)
 	}
 }
 
-// Every code stands in the document, and beside the status that it comes with.
+// Every error code is documented under its status.
 func TestOpenAPI_EveryCode(t *testing.T) {
 	t.Parallel()
-	doc := document(t)
+	doc := fetchOpenAPI(t)
 	explained := map[string]string{}
 	for _, item := range doc.Paths.Map() {
 		for _, op := range item.Operations() {
-			for status, answer := range op.Responses.Map() {
-				explained[status] += *answer.Value.Description
+			for status, response := range op.Responses.Map() {
+				explained[status] += *response.Value.Description
 			}
 		}
 	}
-	for code, want := range rows {
+	for code, want := range documentedCodes {
 		if !strings.Contains(explained[strconv.Itoa(want.status)], "`"+string(code)+"`") {
-			t.Errorf("no answer with the status %d explains %s", want.status, code)
+			t.Errorf("no response with status %d documents %s", want.status, code)
 		}
 	}
-	if codes := doc.Components.Schemas["Problem"].Value.Properties["code"].Value.Enum; len(codes) != len(rows) {
-		t.Errorf("got %d codes, want %d", len(codes), len(rows))
+	if codes := doc.Components.Schemas["Problem"].Value.Properties["code"].Value.Enum; len(codes) != len(documentedCodes) {
+		t.Errorf("got %d codes, want %d", len(codes), len(documentedCodes))
 	}
 }
 
-// The limits that no schema can hold a request to stand in the description.
+// The description states the limits that schemas cannot express.
 func TestOpenAPI_Limits(t *testing.T) {
 	t.Parallel()
-	said := document(t).Info.Description
+	text := fetchOpenAPI(t).Info.Description
 	for _, want := range []string{
 		fmt.Sprintf("%d KiB and %d levels", maxBodyBytes>>10, request.MaxDepth), fmt.Sprintf("%d KiB in the request line", maxHeaderBytes>>10),
 		fmt.Sprintf("%.0f s to send the headers, %.0f s to", readHeaderTimeout.Seconds(), readTimeout.Seconds()),
-		thousands(maxInFlight) + " requests", thousands(peers.MaxPeers) + " connections, of which " + thousands(peers.MaxPerAddress), thousands(peers.MaxArriving) + " bodies",
+		formatThousands(maxInFlight) + " requests", formatThousands(peers.MaxPeers) + " connections, of which " + formatThousands(peers.MaxPerAddress), formatThousands(peers.MaxArriving) + " bodies",
 	} {
-		if !strings.Contains(said, want) {
-			t.Errorf("got %s\nwant %q in it", said, want)
+		if !strings.Contains(text, want) {
+			t.Errorf("got %s\nwant %q in it", text, want)
 		}
 	}
 }
 
-func thousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }
+func formatThousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }
 
-// The closed sets of words are those of the service.
-func TestOpenAPI_Words(t *testing.T) {
+// The document's enums match the code.
+func TestOpenAPI_Enums(t *testing.T) {
 	t.Parallel()
-	schemas := document(t).Components.Schemas
+	schemas := fetchOpenAPI(t).Components.Schemas
 	for name, want := range map[string]any{
 		"Channel": notifier.Channels, "State": notifier.States, "SuppressionCause": notifier.SuppressionCauses,
 		"Reason": slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:]), "AttemptReason": notifier.AttemptReasons,
@@ -148,18 +147,17 @@ func TestOpenAPI_Words(t *testing.T) {
 	}
 }
 
-// A key without scopes is refused by just those operations that take an API key, for
-// want of the scope that the document names.
+// Each operation requires exactly the scope that the document names.
 func TestOpenAPI_Scopes(t *testing.T) {
 	t.Parallel()
-	d := &desk{}
-	s := newService(withKeys, func(c *Config) {
-		d.fake = c.Reader.(*fake)
-		c.Canceller, c.Resolver, c.Redriver, c.Pauser, c.Suppressor = d, d, d, &pauseBook{}, &suppressionBook{}
-		c.Receiver, c.Links = &letterbox{}, &linkBook{}
+	d := &fakeActions{}
+	s := newTestAPI(withKeys, func(c *Config) {
+		d.fakeEngine = c.Reader.(*fakeEngine)
+		c.Canceller, c.Resolver, c.Redriver, c.Pauser, c.Suppressor = d, d, d, &fakePauser{}, &fakeSuppressor{}
+		c.Receiver, c.Links = &fakeReceiver{}, &fakeUnsubscriber{}
 		c.Keys = append(c.Keys, secretKey("none", "shop", nil))
 	})
-	for path, item := range document(t).Paths.Map() {
+	for path, item := range fetchOpenAPI(t).Paths.Map() {
 		for method, op := range item.Operations() {
 			var want string
 			for _, one := range *op.Security {
@@ -167,11 +165,11 @@ func TestOpenAPI_Scopes(t *testing.T) {
 					want = strings.Join(scopes, " ")
 				}
 			}
-			w := s.do(method, strings.NewReplacer("{", "", "}", "").Replace(path), "", bearer("none")...)
+			w := s.doRequest(method, strings.NewReplacer("{", "", "}", "").Replace(path), "", bearerHeader("none")...)
 			var got struct {
 				Scope string `json:"scope"`
 			}
-			_ = json.Unmarshal(w.Body.Bytes(), &got) // a page has none
+			_ = json.Unmarshal(w.Body.Bytes(), &got) // HTML pages have no scope
 			if got.Scope != want || (w.Code == http.StatusForbidden) != (want != "") {
 				t.Errorf("%s: got %d for want of the scope %q, want %q", op.OperationID, w.Code, got.Scope, want)
 			}
@@ -179,7 +177,7 @@ func TestOpenAPI_Scopes(t *testing.T) {
 	}
 }
 
-// The addresses and the error that the manual shows are as the document has them.
+// The manual's example addresses and error match their schemas.
 func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 	t.Parallel()
 	var page []byte
@@ -190,7 +188,7 @@ func TestOpenAPI_ExamplesOfTheManual(t *testing.T) {
 		}
 		page = append(page, text...)
 	}
-	schemas, found := document(t).Components.Schemas, 0
+	schemas, found := fetchOpenAPI(t).Components.Schemas, 0
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllSubmatch(page, -1) {
 		for _, text := range regexp.MustCompile(`(?ms)^\{.*?\}$`).FindAll(block[1], -1) {
 			var example any

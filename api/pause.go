@@ -11,9 +11,9 @@ import (
 
 const pausePath = "/v1/pauses/"
 
-// pauses serves GET and POST /v1/pauses.
-func (h *handler) pauses(w *recorder, r *http.Request) error {
-	who, err := h.operator(r)
+// servePauses serves GET and POST /v1/pauses.
+func (h *handler) servePauses(w *recorder, r *http.Request) error {
+	who, err := h.authorizePauses(r)
 	if err != nil {
 		return err
 	}
@@ -21,31 +21,31 @@ func (h *handler) pauses(w *recorder, r *http.Request) error {
 		if err := checkQuery(r, nil, nil); err != nil {
 			return err
 		}
-		return h.pause(w, r, who)
+		return h.createPause(w, r, who)
 	}
 	if err := checkQuery(r, []string{"ended"}, nil); err != nil {
 		return err
 	}
-	ended, err := yes(r.URL.Query(), "ended")
+	ended, err := boolParameter(r.URL.Query(), "ended")
 	if err != nil {
 		return err
 	}
-	list, err := h.desk.Pauses(r.Context(), who, ended)
+	list, err := h.svc.Pauses(r.Context(), who, ended)
 	if err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, map[string][]notifier.Pause{"pauses": list})
 }
 
-// operator authenticates a caller that may operate.
-func (h *handler) operator(r *http.Request) (*calls.Caller, error) {
+// authorizePauses requires the operate scope and a server that supports pauses.
+func (h *handler) authorizePauses(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Pauser == nil {
 		return nil, notServed("this server does not support pauses")
 	}
 	return h.authorize(r, ScopeOperate)
 }
 
-func (h *handler) pause(w *recorder, r *http.Request, who *calls.Caller) error {
+func (h *handler) createPause(w *recorder, r *http.Request, who *calls.Caller) error {
 	body, err := h.readBody(w, r)
 	if err != nil {
 		return err
@@ -54,19 +54,19 @@ func (h *handler) pause(w *recorder, r *http.Request, who *calls.Caller) error {
 	if err != nil {
 		return err
 	}
-	placed, err := h.desk.Pause(r.Context(), who, p)
+	created, err := h.svc.Pause(r.Context(), who, p)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Location", pausePath+placed.ID)
-	return writeJSON(w, http.StatusOK, &placed)
+	w.Header().Set("Location", pausePath+created.ID)
+	return writeJSON(w, http.StatusOK, &created)
 }
 
 // parsePause reads the body of POST /v1/pauses.
 func parsePause(body []byte) (notifier.Pause, error) {
 	var p notifier.Pause
 	d := strictjson.NewDecoder(body)
-	err := d.Whole(func(name string) error {
+	err := d.Document(func(name string) error {
 		switch name {
 		case "type":
 			return d.Text(&p.Type, request.MaxType)
@@ -84,25 +84,25 @@ func parsePause(body []byte) (notifier.Pause, error) {
 			if d.Null() {
 				return nil
 			}
-			return d.Fault(notifier.CodeUnsupportedField, "a fan-out cannot be paused; pause its type, or cancel the fan-out with POST /v1/cancellations")
+			return d.Errorf(notifier.CodeUnsupportedField, "a fan-out cannot be paused; pause its type, or cancel the fan-out with POST /v1/cancellations")
 		default:
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, tenant, until, why")
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, tenant, until, why")
 		}
 	})
 	return p, err
 }
 
-// resume serves DELETE /v1/pauses/{id}.
-func (h *handler) resume(w *recorder, r *http.Request) error {
-	who, err := h.operator(r)
+// endPause serves DELETE /v1/pauses/{id}.
+func (h *handler) endPause(w *recorder, r *http.Request) error {
+	who, err := h.authorizePauses(r)
 	if err != nil {
 		return err
 	}
-	id, why, err := ending(r, pausePath, "why")
+	id, why, err := parseDeleteRequest(r, pausePath, "why")
 	if err != nil {
 		return err
 	}
-	ended, err := h.desk.Resume(r.Context(), who, id, why)
+	ended, err := h.svc.Resume(r.Context(), who, id, why)
 	if err != nil {
 		return err
 	}

@@ -15,17 +15,17 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// pauseBook keeps pauses in memory.
-type pauseBook struct {
+// fakePauser stores pauses in memory.
+type fakePauser struct {
 	list    []notifier.Pause
 	err     error
 	by, why string // of the last Resume
-	// ended are those that have ended, and since is what they were last asked by.
+	// ended is the result of PausesEnded, and since is its last argument.
 	ended []notifier.Pause
 	since time.Time
 }
 
-func (b *pauseBook) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
+func (b *fakePauser) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
 	if b.err != nil {
 		return notifier.Pause{}, b.err
 	}
@@ -40,7 +40,7 @@ func (b *pauseBook) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, 
 	return p, nil
 }
 
-func (b *pauseBook) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
+func (b *fakePauser) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
 	b.by, b.why = by, why
 	for _, p := range b.list {
 		if p.ID == id {
@@ -50,16 +50,16 @@ func (b *pauseBook) Resume(_ context.Context, id, by, why string) (notifier.Paus
 	return notifier.Pause{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such pause"}
 }
 
-func (b *pauseBook) Pauses(context.Context) ([]notifier.Pause, error) { return b.list, b.err }
+func (b *fakePauser) Pauses(context.Context) ([]notifier.Pause, error) { return b.list, b.err }
 
-func (b *pauseBook) PausesEnded(_ context.Context, since time.Time) ([]notifier.Pause, error) {
+func (b *fakePauser) PausesEnded(_ context.Context, since time.Time) ([]notifier.Pause, error) {
 	b.since = since
 	return b.ended, b.err
 }
 
-func newPauseService(change ...func(*Config)) (*service, *pauseBook) {
-	b := &pauseBook{}
-	return newService(append(change, func(c *Config) { c.Pauser = b })...), b
+func newPauseAPI(change ...func(*Config)) (*testAPI, *fakePauser) {
+	b := &fakePauser{}
+	return newTestAPI(append(change, func(c *Config) { c.Pauser = b })...), b
 }
 
 func wantPause(t *testing.T, status int, body []byte) notifier.Pause {
@@ -71,14 +71,14 @@ func wantPause(t *testing.T, status int, body []byte) notifier.Pause {
 	return p
 }
 
-func TestPauses_PlaceListResume(t *testing.T) {
+func TestPauses_CreateListResume(t *testing.T) {
 	t.Parallel()
-	s, book := newPauseService()
-	if got := s.do("GET", "/v1/pauses", ""); got.Code != http.StatusOK || got.Body.String() != `{"pauses":[]}` {
+	s, fake := newPauseAPI()
+	if got := s.doRequest("GET", "/v1/pauses", ""); got.Code != http.StatusOK || got.Body.String() != `{"pauses":[]}` {
 		t.Errorf("got %d %s, want an empty list", got.Code, got.Body)
 	}
 	body := `{"type":"digest","channel":"email","account":"main","tenant":"default","until":"2030-01-02T03:04:05Z","why":"too many"}`
-	w := s.do("POST", "/v1/pauses", body)
+	w := s.doRequest("POST", "/v1/pauses", body)
 	p := wantPause(t, w.Code, w.Body.Bytes())
 	want := notifier.Pause{ID: p.ID, Type: "digest", Channel: "email", Account: "main", Tenant: "default", Cause: notifier.PauseOperator,
 		Why: "too many", By: "loopback", Since: p.Since, Until: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
@@ -88,46 +88,46 @@ func TestPauses_PlaceListResume(t *testing.T) {
 	if at := w.Header().Get("Location"); at != "/v1/pauses/"+p.ID {
 		t.Errorf("got the location %q", at)
 	}
-	again := s.do("POST", "/v1/pauses", body)
+	again := s.doRequest("POST", "/v1/pauses", body)
 	if again.Body.String() != w.Body.String() {
 		t.Errorf("the same again: got %s, want %s", again.Body, w.Body)
 	}
-	if got := s.do("GET", "/v1/pauses", "").Body.String(); got != `{"pauses":[`+w.Body.String()+`]}` {
+	if got := s.doRequest("GET", "/v1/pauses", "").Body.String(); got != `{"pauses":[`+w.Body.String()+`]}` {
 		t.Errorf("got %s, want the pause alone", got)
 	}
 	for range 2 {
-		w = s.do("DELETE", "/v1/pauses/"+p.ID+"?why="+url.QueryEscape("all is well"), "")
+		w = s.doRequest("DELETE", "/v1/pauses/"+p.ID+"?why="+url.QueryEscape("all is well"), "")
 		if diff := cmp.Diff(want, wantPause(t, w.Code, w.Body.Bytes())); diff != "" {
 			t.Errorf("resumed (-want +got):\n%s", diff)
 		}
 	}
-	if book.by != "loopback" || book.why != "all is well" {
-		t.Errorf("resumed by %q because %q", book.by, book.why)
+	if fake.by != "loopback" || fake.why != "all is well" {
+		t.Errorf("resumed by %q because %q", fake.by, fake.why)
 	}
 }
 
 func TestPauses_Ended(t *testing.T) {
 	t.Parallel()
-	s, b := newPauseService()
+	s, b := newPauseAPI()
 	b.ended = []notifier.Pause{{ID: "pau_1", Type: "digest", Cause: notifier.PauseOperator, EndedAt: time.Date(2026, 12, 1, 10, 0, 0, 0, time.UTC), EndedBy: "ann", EndedWhy: "mended"}}
-	w := s.do("GET", "/v1/pauses?ended=true", "")
+	w := s.doRequest("GET", "/v1/pauses?ended=true", "")
 	for _, want := range []string{`"ended_at":"2026-12-01T10:00:00Z"`, `"ended_by":"ann"`, `"ended_why":"mended"`} {
 		if !strings.Contains(w.Body.String(), want) {
 			t.Errorf("got %s, want %s in it", w.Body, want)
 		}
 	}
 	if ago := time.Since(b.since); ago < 29*24*time.Hour {
-		t.Errorf("asked for those of the last %v, want thirty days", ago)
+		t.Errorf("listed the last %v, want 30 days", ago)
 	}
-	if w := s.do("GET", "/v1/pauses?ended=false", ""); strings.Contains(w.Body.String(), "ended") {
-		t.Errorf("got %s, want those in force", w.Body)
+	if w := s.doRequest("GET", "/v1/pauses?ended=false", ""); strings.Contains(w.Body.String(), "ended") {
+		t.Errorf("got %s, want only active pauses", w.Body)
 	}
-	wantProblem(t, s.do("GET", "/v1/pauses?ended=perhaps", ""), 400, notifier.CodeInvalid, "ended")
+	wantProblem(t, s.doRequest("GET", "/v1/pauses?ended=perhaps", ""), 400, notifier.CodeInvalid, "ended")
 }
 
-func TestPauses_Refused(t *testing.T) {
+func TestPauses_Rejected(t *testing.T) {
 	t.Parallel()
-	s, book := newPauseService()
+	s, fake := newPauseAPI()
 	id := notifier.PauseID(notifier.ID{15: 9})
 	for _, tc := range []struct {
 		method, path, body string
@@ -155,29 +155,29 @@ func TestPauses_Refused(t *testing.T) {
 		{"DELETE", "/v1/pauses", "", 405, notifier.CodeInvalid, "method"},
 		{"GET", "/v1/pauses/" + id, "", 405, notifier.CodeInvalid, "method"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
 	}
-	wantProblem(t, s.do("POST", "/v1/pauses", `{"type":"digest"}`, "Content-Type", "text/plain"), 415, notifier.CodeUnsupportedMediaType, "Content-Type")
-	if len(book.list) != 0 {
-		t.Errorf("refused and placed all the same: %+v", book.list)
+	wantProblem(t, s.doRequest("POST", "/v1/pauses", `{"type":"digest"}`, "Content-Type", "text/plain"), 415, notifier.CodeUnsupportedMediaType, "Content-Type")
+	if len(fake.list) != 0 {
+		t.Errorf("a rejected request stored %+v", fake.list)
 	}
-	book.err = &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: "there are a, b"}
-	if p := wantProblem(t, s.do("POST", "/v1/pauses", `{"type":"digest"}`), 400, notifier.CodeUnknownType, "type"); p.Detail != "there are a, b" {
-		t.Errorf("got %q, want what there is", p.Detail)
+	fake.err = &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: "there are a, b"}
+	if p := wantProblem(t, s.doRequest("POST", "/v1/pauses", `{"type":"digest"}`), 400, notifier.CodeUnknownType, "type"); p.Detail != "there are a, b" {
+		t.Errorf("got %q, want the available types", p.Detail)
 	}
-	book.err = errors.New("disk I/O error")
-	wantProblem(t, s.do("GET", "/v1/pauses", ""), 500, notifier.CodeInternal, "")
-	wantProblem(t, newService().do("GET", "/v1/pauses", ""), 404, notifier.CodeNotFound, "path")
+	fake.err = errors.New("disk I/O error")
+	wantProblem(t, s.doRequest("GET", "/v1/pauses", ""), 500, notifier.CodeInternal, "")
+	wantProblem(t, newTestAPI().doRequest("GET", "/v1/pauses", ""), 404, notifier.CodeNotFound, "path")
 }
 
 func TestPauses_Scopes(t *testing.T) {
 	t.Parallel()
-	s, book := newPauseService(withKeys, func(c *Config) {
+	s, fake := newPauseAPI(withKeys, func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"))
 	})
 	mail := wantPauseBy(t, s, "operate", `{"channel":"email"}`)
 	if mail.By != "operate" {
-		t.Errorf("placed by %q, want the key's name", mail.By)
+		t.Errorf("created by %q, want the API key's name", mail.By)
 	}
 	for _, tc := range []struct {
 		key, method, path, body string
@@ -191,42 +191,42 @@ func TestPauses_Scopes(t *testing.T) {
 		{"some", "POST", "/v1/pauses", `{"channel":"email"}`, 403, "type"},
 		{"some", "DELETE", pausePath + mail.ID, "", 403, "type"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body, bearer(tc.key)...), tc.status, notifier.CodeForbidden, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body, bearerHeader(tc.key)...), tc.status, notifier.CodeForbidden, tc.field)
 	}
-	wantProblem(t, s.do("GET", "/v1/pauses", ""), 401, notifier.CodeUnauthenticated, "Authorization")
-	if book.by != "" {
+	wantProblem(t, s.doRequest("GET", "/v1/pauses", ""), 401, notifier.CodeUnauthenticated, "Authorization")
+	if fake.by != "" {
 		t.Error("a pause was resumed by a key that may not")
 	}
 	own := wantPauseBy(t, s, "some", `{"type":"order_shipped"}`)
-	if w := s.do("DELETE", pausePath+own.ID, "", bearer("some")...); w.Code != http.StatusOK || book.by != "some" {
-		t.Errorf("got %d, resumed by %q: %s", w.Code, book.by, w.Body)
+	if w := s.doRequest("DELETE", pausePath+own.ID, "", bearerHeader("some")...); w.Code != http.StatusOK || fake.by != "some" {
+		t.Errorf("got %d, resumed by %q: %s", w.Code, fake.by, w.Body)
 	}
-	wantProblem(t, newService(func(c *Config) { c.Pauser = &pauseBook{} }).do("GET", "/v1/pauses", "", "Host", "example.com"),
+	wantProblem(t, newTestAPI(func(c *Config) { c.Pauser = &fakePauser{} }).doRequest("GET", "/v1/pauses", "", "Host", "example.com"),
 		403, notifier.CodeForbidden, "Host")
 }
 
 func TestPauses_Tenant(t *testing.T) {
 	t.Parallel()
-	s, book := newPauseService(withKeys)
-	// The key is one of shop's: pauses reach over all tenants.
+	s, fake := newPauseAPI(withKeys)
+	// The API key belongs to shop, but can pause any tenant.
 	for _, tenant := range []string{"shop", "bank"} {
 		if p := wantPauseBy(t, s, "operate", `{"tenant":"`+tenant+`"}`); p.Tenant != tenant {
 			t.Errorf("got a pause of %q, want %q", p.Tenant, tenant)
 		}
 	}
 	for _, tenant := range []string{"shpo", "default"} {
-		p := wantProblem(t, s.do("POST", "/v1/pauses", `{"tenant":"`+tenant+`"}`, bearer("operate")...), 400, notifier.CodeInvalid, "tenant")
+		p := wantProblem(t, s.doRequest("POST", "/v1/pauses", `{"tenant":"`+tenant+`"}`, bearerHeader("operate")...), 400, notifier.CodeInvalid, "tenant")
 		if !strings.HasSuffix(p.Detail, "known tenants: bank, shop") {
 			t.Errorf("%s: got %q, want the tenants that there are", tenant, p.Detail)
 		}
 	}
-	if len(book.list) != 2 {
-		t.Errorf("got %d pauses, want 2", len(book.list))
+	if len(fake.list) != 2 {
+		t.Errorf("got %d pauses, want 2", len(fake.list))
 	}
 }
 
-func wantPauseBy(t *testing.T, s *service, key, body string) notifier.Pause {
+func wantPauseBy(t *testing.T, s *testAPI, key, body string) notifier.Pause {
 	t.Helper()
-	w := s.do("POST", "/v1/pauses", body, bearer(key)...)
+	w := s.doRequest("POST", "/v1/pauses", body, bearerHeader(key)...)
 	return wantPause(t, w.Code, w.Body.Bytes())
 }

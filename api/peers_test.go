@@ -16,14 +16,14 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// serving serves a handler as the service does, with bounds of its own.
-func serving(t *testing.T, change func(*peers.Peers), config ...func(*Config)) (s *service, addr string) {
+// startServer serves the API on loopback, with connection limits that change can adjust.
+func startServer(t *testing.T, change func(*peers.Peers), config ...func(*Config)) (s *testAPI, addr string) {
 	t.Helper()
-	s = newService(config...)
+	s = newTestAPI(config...)
 	server := NewServer("", s.Handler)
 	limits := peers.New()
 	change(limits)
-	watch(server, limits)
+	trackConnections(server, limits)
 	server.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -38,15 +38,15 @@ func serving(t *testing.T, change func(*peers.Peers), config ...func(*Config)) (
 	return s, l.Addr().String()
 }
 
-// dial opens a connection and writes what a slow caller has got to say so far.
-func dial(t *testing.T, addr, said string) net.Conn {
+// dialAndWrite opens a connection and writes raw bytes to it.
+func dialAndWrite(t *testing.T, addr, text string) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	if _, err := io.WriteString(c, said); err != nil {
+	if _, err := io.WriteString(c, text); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -55,8 +55,8 @@ func dial(t *testing.T, addr, said string) net.Conn {
 const halfPost = "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" +
 	"Idempotency-Key: slow\r\nContent-Length: 1000\r\n\r\n{"
 
-// honest sends notifications one after the other and wants each accepted soon.
-func honest(t *testing.T, addr string, n int) {
+// wantSendsAccepted sends n notifications in sequence and expects each to be accepted promptly.
+func wantSendsAccepted(t *testing.T, addr string, n int) {
 	t.Helper()
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for i := range n {
@@ -68,84 +68,83 @@ func honest(t *testing.T, addr string, n int) {
 		req.Header.Set("Idempotency-Key", fmt.Sprint(i))
 		res, err := client.Do(req)
 		if err != nil {
-			t.Fatalf("honest request %d: %v", i, err)
+			t.Fatalf("request %d: %v", i, err)
 		}
 		_ = res.Body.Close()
 		if res.StatusCode != http.StatusAccepted && res.StatusCode != http.StatusOK {
-			t.Fatalf("honest request %d: got %s, want 202, or 200 for a repeat", i, res.Status)
+			t.Fatalf("request %d: got %s, want 202, or 200 for a replay", i, res.Status)
 		}
 	}
 }
 
-// More bodies are on their way, byte by byte and from the same address, than
-// requests may be worked on: nobody else waits for them.
-func TestPeers_SlowBodiesHoldUpNobody(t *testing.T) {
+// Slow uploads from one address do not block other requests, even if they outnumber the request
+// slots.
+func TestPeers_SlowUploadsBlockNoRequest(t *testing.T) {
 	t.Parallel()
-	_, addr := serving(t, func(*peers.Peers) {})
+	_, addr := startServer(t, func(*peers.Peers) {})
 	var slow []net.Conn
 	for range 1200 {
-		slow = append(slow, dial(t, addr, halfPost))
+		slow = append(slow, dialAndWrite(t, addr, halfPost))
 	}
-	honest(t, addr, 50)
+	wantSendsAccepted(t, addr, 50)
 	for _, c := range slow {
-		_, _ = io.WriteString(c, " ") // those that were ended may say so
+		_, _ = io.WriteString(c, " ") // fails on evicted connections
 	}
-	honest(t, addr, 50)
+	wantSendsAccepted(t, addr, 50)
 }
 
-// Whose body is ended to make room is told, and may come again.
-func TestPeers_TheBodyThatTakesLongestIsAnswered(t *testing.T) {
+// An evicted upload gets a retryable 503.
+func TestPeers_EvictedUploadGets503(t *testing.T) {
 	t.Parallel()
-	_, addr := serving(t, func(ps *peers.Peers) { ps.MaxArriving = 2 })
-	first := dial(t, addr, halfPost)
-	answered := make(chan string, 1)
+	_, addr := startServer(t, func(ps *peers.Peers) { ps.MaxArriving = 2 })
+	first := dialAndWrite(t, addr, halfPost)
+	responded := make(chan string, 1)
 	go func() {
 		b, _ := io.ReadAll(first)
-		answered <- string(b)
+		responded <- string(b)
 	}()
 	for i := 0; ; i++ {
 		select {
-		case got := <-answered:
+		case got := <-responded:
 			if !strings.HasPrefix(got, "HTTP/1.1 503 ") || !strings.Contains(got, "Retry-After: 1\r\n") || !strings.Contains(got, `"code":"overloaded"`) {
-				t.Errorf("got %q, want a 503 that says overloaded", got)
+				t.Errorf("got %q, want 503 overloaded", got)
 			}
-			honest(t, addr, 3)
+			wantSendsAccepted(t, addr, 3)
 			return
 		default:
 			if i == 200 {
-				t.Fatal("the oldest body was not ended")
+				t.Fatal("the oldest upload was not aborted")
 			}
-			dial(t, addr, halfPost)
+			dialAndWrite(t, addr, halfPost)
 		}
 	}
 }
 
-// Connections beyond the bound of an address take the place of the oldest of
-// that address that is not being answered.
+// At the per-address limit, a new connection evicts that address's oldest one that is not busy.
 func TestPeers_ConnectionsOfOneAddress(t *testing.T) {
 	t.Parallel()
-	for name, said := range map[string]string{"silent": "", "in the header": "GET /healthz HTTP/1.1\r\nX-Slow: ", "in the body": halfPost} {
+	for name, text := range map[string]string{"silent": "", "in the header": "GET /healthz HTTP/1.1\r\nX-Slow: ", "in the body": halfPost} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, addr := serving(t, func(ps *peers.Peers) { ps.MaxPerAddress = 8 })
-			first := dial(t, addr, said)
+			_, addr := startServer(t, func(ps *peers.Peers) { ps.MaxPerAddress = 8 })
+			first := dialAndWrite(t, addr, text)
 			for range 20 {
-				dial(t, addr, said)
+				dialAndWrite(t, addr, text)
 			}
 			_ = first.SetReadDeadline(time.Now().Add(10 * time.Second))
 			if b, err := io.ReadAll(first); err != nil && strings.Contains(err.Error(), "timeout") {
 				t.Errorf("got %q, %v of the oldest connection, want its end", b, err)
 			}
-			honest(t, addr, 20)
+			wantSendsAccepted(t, addr, 20)
 		})
 	}
 }
 
-// What is being answered is never ended to make room.
-func TestPeers_WhatIsBeingAnsweredStays(t *testing.T) {
+// A connection whose request is being handled is never evicted.
+func TestPeers_BusyConnectionIsNotEvicted(t *testing.T) {
 	t.Parallel()
-	s, addr := serving(t, func(ps *peers.Peers) { ps.MaxPerAddress = 4 })
-	s.fake.hang, s.fake.began = make(chan struct{}), make(chan struct{}, 1)
+	s, addr := startServer(t, func(ps *peers.Peers) { ps.MaxPerAddress = 4 })
+	s.fakeEngine.hang, s.fakeEngine.began = make(chan struct{}), make(chan struct{}, 1)
 	busy := make(chan error, 1)
 	go func() {
 		req, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/notifications", strings.NewReader(shipped))
@@ -160,58 +159,57 @@ func TestPeers_WhatIsBeingAnsweredStays(t *testing.T) {
 		}
 		busy <- err
 	}()
-	select { // until the request has been read, its connection is one that waits
-	case <-s.fake.began:
+	select { // the connection can be evicted until its request has been read
+	case <-s.fakeEngine.began:
 	case err := <-busy:
-		t.Fatalf("got %v before there was anybody to make room for", err)
+		t.Fatalf("the request ended early: %v", err)
 	}
 	for range 30 {
-		dial(t, addr, "")
+		dialAndWrite(t, addr, "")
 	}
-	close(s.fake.hang)
+	close(s.fakeEngine.hang)
 	if err := <-busy; err != nil {
 		t.Error(err)
 	}
 }
 
-type placed struct {
+type addressedConn struct {
 	net.Conn
 	at  net.Addr
 	end func()
 }
 
-func (p *placed) RemoteAddr() net.Addr { return p.at }
-func (p *placed) Close() error {
+func (p *addressedConn) RemoteAddr() net.Addr { return p.at }
+func (p *addressedConn) Close() error {
 	p.end()
 	return p.Conn.Close()
 }
 
-// An answer that its handler has given is still in the server's buffer: room is not
-// made by ending its connection.
-func TestPeers_WhatWasAnsweredIsWrittenFirst(t *testing.T) {
+// A connection is not evicted while its response is still in the server's buffer.
+func TestPeers_ResponseIsFlushedBeforeEviction(t *testing.T) {
 	t.Parallel()
 	ps := peers.New()
 	ps.MaxPerAddress = 1
 	server := &http.Server{}
-	watch(server, ps)
-	answered, other := &placed{at: net.TCPAddrFromAddrPort(netip.MustParseAddrPort("10.0.0.1:1"))}, &placed{at: net.TCPAddrFromAddrPort(netip.MustParseAddrPort("10.0.0.1:2"))}
+	trackConnections(server, ps)
+	responded, other := &addressedConn{at: net.TCPAddrFromAddrPort(netip.MustParseAddrPort("10.0.0.1:1"))}, &addressedConn{at: net.TCPAddrFromAddrPort(netip.MustParseAddrPort("10.0.0.1:2"))}
 	ended := 0
-	for _, c := range []*placed{answered, other} {
+	for _, c := range []*addressedConn{responded, other} {
 		a, b := net.Pipe()
 		_ = b.Close()
 		c.Conn, c.end = a, func() { ended++ }
 	}
 	req := httptest.NewRequest(http.MethodGet, "/healthz", nil)
-	req = req.WithContext(server.ConnContext(req.Context(), answered))
-	newService().ServeHTTP(httptest.NewRecorder(), req)
+	req = req.WithContext(server.ConnContext(req.Context(), responded))
+	newTestAPI().ServeHTTP(httptest.NewRecorder(), req)
 	server.ConnContext(t.Context(), other)
 	if ended != 0 {
-		t.Error("the connection was ended before its answer was written")
+		t.Error("the connection was evicted before its response was flushed")
 	}
 	server.ConnState(other, http.StateClosed)
-	server.ConnState(answered, http.StateIdle)
+	server.ConnState(responded, http.StateIdle)
 	server.ConnContext(t.Context(), other)
 	if ended != 1 {
-		t.Errorf("%d connections were ended once the answer was written, want that one", ended)
+		t.Errorf("%d connections were evicted after the response was flushed, want 1", ended)
 	}
 }

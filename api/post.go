@@ -9,10 +9,9 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// post serves POST /v1/notifications. All that can be refused is refused
-// before Accept; after it the request is stored, and no answer but a 2xx or a
-// 5xx is given.
-func (h *handler) post(w *recorder, r *http.Request) error {
+// postNotification serves POST /v1/notifications. All validation precedes Accept, because a stored
+// request must never get a 4xx response.
+func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	who, err := h.authorize(r, ScopeSend)
 	if err != nil {
 		return err
@@ -24,7 +23,7 @@ func (h *handler) post(w *recorder, r *http.Request) error {
 	if err := checkJSON(r.Header); err != nil {
 		return err
 	}
-	body, err := h.readUpTo(w, r, h.desk.SendLimit(who))
+	body, err := h.readUpTo(w, r, h.svc.SendLimit(who))
 	if err != nil {
 		return err
 	}
@@ -36,17 +35,16 @@ func (h *handler) post(w *recorder, r *http.Request) error {
 	if dryRun {
 		return h.dryRun(w, r, who, req)
 	}
-	acc, err := h.desk.Accept(r.Context(), who, req, start)
+	acc, err := h.svc.Accept(r.Context(), who, req, start)
 	if err != nil {
 		return err
 	}
-	return h.answer(w, r, who, acc)
+	return h.writeAccepted(w, r, who, acc)
 }
 
-// answer shows what was accepted. From here on the request is stored: a
-// notification that cannot be read is a fault, never the caller's.
-func (h *handler) answer(w *recorder, r *http.Request, who *calls.Caller, acc notifier.Accepted) error {
-	n, err := h.desk.Accepted(r.Context(), who, acc, h.wait(w, r, who, acc.ID))
+// writeAccepted responds with the stored notification.
+func (h *handler) writeAccepted(w *recorder, r *http.Request, who *calls.Caller, acc notifier.Accepted) error {
+	n, err := h.svc.Accepted(r.Context(), who, acc, h.applyWait(w, r, who, acc.ID))
 	if err != nil {
 		return err
 	}
@@ -56,20 +54,20 @@ func (h *handler) answer(w *recorder, r *http.Request, who *calls.Caller, acc no
 		w.Header().Set("Idempotent-Replayed", "true")
 		status = http.StatusOK
 	}
-	write(w, status, "application/json", appendNotification(make([]byte, 0, 1024), n))
+	writeResponse(w, status, "application/json", appendNotification(make([]byte, 0, 1024), n))
 	return nil
 }
 
-// wait holds the answer as "Prefer: wait" asks. A wait that cannot be had is not
-// applied, and the missing Preference-Applied says so; wait reports whether it was.
-func (h *handler) wait(w http.ResponseWriter, r *http.Request, who *calls.Caller, id notifier.ID) bool {
-	d, ok := preferWait(r.Header)
+// applyWait delays the response as requested by "Prefer: wait", and reports whether it did. The
+// Preference-Applied header is set only in that case.
+func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.Caller, id notifier.ID) bool {
+	d, ok := parsePreferWait(r.Header)
 	if !ok {
 		return false
 	}
-	held := h.desk.Hold(r.Context(), who, id, d, func() {
-		// The server's time-out for writing is for requests that do not wait. Tests
-		// without a connection have no deadlines, hence the error dropped.
+	held := h.svc.Hold(r.Context(), who, id, d, func() {
+		// The server's write timeout does not allow for a wait. The call fails only in tests that
+		// have no connection.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(d + waitGrace))
 	})
 	if held {
@@ -78,7 +76,7 @@ func (h *handler) wait(w http.ResponseWriter, r *http.Request, who *calls.Caller
 	return held
 }
 
-// readRequest makes the request of a body and the header's key.
+// readRequest decodes a send request, whose idempotency key is in the header or the body.
 func readRequest(r *http.Request, body []byte) (notifier.Request, error) {
 	header, inHeader, err := calls.HeaderKey(r.Header.Values(calls.KeyHeader))
 	if err != nil {
@@ -88,6 +86,6 @@ func readRequest(r *http.Request, body []byte) (notifier.Request, error) {
 	if err != nil {
 		return notifier.Request{}, err
 	}
-	p.req.Key, err = calls.AgreedKey(header, inHeader, p.req.Key, p.keyed)
+	p.req.Key, err = calls.AgreedKey(header, inHeader, p.req.Key, p.hasKey)
 	return p.req, err
 }

@@ -16,9 +16,9 @@ import (
 
 func TestPost_Accepted(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.ignored = []string{"to.email"}
-	w := s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "order-42/shipped")
+	w := s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "order-42/shipped")
 	n := wantNotification(t, w, http.StatusAccepted)
 	if n.Key != "order-42/shipped" || n.State != notifier.StatePending {
 		t.Errorf("got key %q, state %q", n.Key, n.State)
@@ -30,21 +30,21 @@ func TestPost_Accepted(t *testing.T) {
 		t.Errorf("ignored (-want +got):\n%s", diff)
 	}
 	if w.Header().Get("Idempotent-Replayed") != "" {
-		t.Error("a first copy is called a replay")
+		t.Error("the first request is marked as a replay")
 	}
 	if s.last.Tenant != DefaultTenant {
 		t.Errorf("got tenant %q, want %q", s.last.Tenant, DefaultTenant)
 	}
-	again := s.do("GET", w.Header().Get("Location"), "")
+	again := s.doRequest("GET", w.Header().Get("Location"), "")
 	if got := wantNotification(t, again, http.StatusOK); got.ID != n.ID {
 		t.Errorf("the location shows %s, want %s", got.ID, n.ID)
 	}
 }
 
-// The resource has lists where callers expect lists, and null only for times.
+// Empty lists are encoded as [], and only times are null.
 func TestPost_ResourceShape(t *testing.T) {
 	t.Parallel()
-	w := newService().do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
+	w := newTestAPI().doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
 	var got map[string]any
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
 		t.Fatal(err)
@@ -66,13 +66,13 @@ func TestPost_ResourceShape(t *testing.T) {
 
 func TestPost_Request(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	body := `{"key":"k1","type":"t","recipient":"r","locale":"fr-CA","time_zone":null,
 	 "to":{"apns":[{"token":"aa","registered_at":"2026-01-02T03:04:05+01:00","account":"shop"},{"token":"aa","registered_at":"2026-01-02T03:04:05+01:00","account":"shop"}],
 	       "email":[{"address":"ann@example.com","name":"Ann"}],"webhook":[{"url":"https://example.com/x","secret":"default"}],"sms":null},
 	 "data":{"n":12,"price":10.50,"big":12345678901234567890,"deep":{"list":[1,"a",null,true]},"text":"line\none"},
 	 "send_at":"2026-12-01T09:00:00Z","expires_at":"2026-12-01T10:00:00.5Z"}`
-	wantNotification(t, s.do("POST", "/v1/notifications", body), http.StatusAccepted)
+	wantNotification(t, s.doRequest("POST", "/v1/notifications", body), http.StatusAccepted)
 	phone := notifier.Address{Value: "aa", Account: "shop", RegisteredAt: time.Date(2026, 1, 2, 2, 4, 5, 0, time.UTC)}
 	want := notifier.Request{Tenant: DefaultTenant, Key: "k1", Type: "t", Recipient: "r", Locale: "fr-CA",
 		To: map[notifier.Channel][]notifier.Address{
@@ -92,11 +92,11 @@ func TestPost_Request(t *testing.T) {
 
 func TestPost_Replay(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	first := wantNotification(t, s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusAccepted)
+	s := newTestAPI()
+	first := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusAccepted)
 	close(s.settled)
 	other := strings.Replace(shipped, `"recipient"`, `"locale":"fr","recipient"`, 1)
-	w := s.do("POST", "/v1/notifications", other, "Idempotency-Key", "k")
+	w := s.doRequest("POST", "/v1/notifications", other, "Idempotency-Key", "k")
 	n := wantNotification(t, w, http.StatusOK)
 	if w.Header().Get("Idempotent-Replayed") != "true" || w.Header().Get("Location") == "" {
 		t.Errorf("got headers %v", w.Header())
@@ -111,26 +111,25 @@ func TestPost_Replay(t *testing.T) {
 
 func TestPost_KeyReused(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	first := wantNotification(t, s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusAccepted)
-	p := wantProblem(t, s.do("POST", "/v1/notifications", strings.Replace(shipped, `"42"`, `"43"`, 1), "Idempotency-Key", "k"),
+	s := newTestAPI()
+	first := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusAccepted)
+	p := wantProblem(t, s.doRequest("POST", "/v1/notifications", strings.Replace(shipped, `"42"`, `"43"`, 1), "Idempotency-Key", "k"),
 		http.StatusUnprocessableEntity, notifier.CodeKeyReused, "key")
 	if p.ID != first.ID.String() || len(p.Differs) != 1 || p.Differs[0] != "data" {
 		t.Errorf("got id %q, differs %v", p.ID, p.Differs)
 	}
 }
 
-// An accepted request is never answered with a 4xx, which would say that
-// nothing is stored.
+// A stored request never gets a 4xx response, which would mean that nothing was stored.
 func TestPost_AcceptedButNotReadable(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.readErr = &notifier.Error{Code: notifier.CodeNotFound, Message: "gone"}
-	wantProblem(t, s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusInternalServerError, notifier.CodeInternal, "")
+	wantProblem(t, s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusInternalServerError, notifier.CodeInternal, "")
 	s.readErr = &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "ask again"}
-	wantProblem(t, s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusServiceUnavailable, notifier.CodeLedgerUnavailable, "")
+	wantProblem(t, s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusServiceUnavailable, notifier.CodeLedgerUnavailable, "")
 	s.readErr = nil
-	wantNotification(t, s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusOK)
+	wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k"), http.StatusOK)
 }
 
 func TestPost_BeforeTheBody(t *testing.T) {
@@ -156,17 +155,17 @@ func TestPost_BeforeTheBody(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			s := newService()
-			wantProblem(t, s.do("POST", "/v1/notifications"+tc.path, tc.body, tc.headers...), tc.status, tc.code, tc.field)
+			s := newTestAPI()
+			wantProblem(t, s.doRequest("POST", "/v1/notifications"+tc.path, tc.body, tc.headers...), tc.status, tc.code, tc.field)
 			if len(s.byKey) != 0 {
-				t.Error("a refused request was accepted")
+				t.Error("a rejected request was stored")
 			}
 		})
 	}
 }
 
-// What an earlier release took, and what declares JSON in another way. A page of
-// another origin can send the simple types and none, and curl declares a form.
+// All JSON media types are accepted. Other types and a missing type are rejected, because a
+// cross-origin page can send those.
 func TestPost_MediaType(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -184,7 +183,7 @@ func TestPost_MediaType(t *testing.T) {
 		{"not encoded", http.Header{"Content-Type": {"application/json"}, "Content-Encoding": {"identity"}}, ""},
 		{"Latin 1", http.Header{"Content-Type": {"application/json; charset=latin1"}}, "Content-Type"},
 		{"text", http.Header{"Content-Type": {"text/plain"}}, "Content-Type"},
-		{"what curl says by itself", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, "Content-Type"},
+		{"curl's default", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}, "Content-Type"},
 		{"nothing", http.Header{}, "Content-Type"},
 		{"no media type", http.Header{"Content-Type": {"json"}}, "Content-Type"},
 		{"lines of JSON", http.Header{"Content-Type": {"application/x-ndjson"}}, "Content-Type"},
@@ -196,17 +195,17 @@ func TestPost_MediaType(t *testing.T) {
 		var e *notifier.Error
 		err := checkJSON(tc.hd)
 		if errors.As(err, &e); (tc.field == "") != (err == nil) || err != nil && (e.Code != notifier.CodeUnsupportedMediaType || e.Field != tc.field) {
-			t.Errorf("%s: got %v, want a fault of %q", tc.name, err, tc.field)
+			t.Errorf("%s: got %v, want an error for %q", tc.name, err, tc.field)
 		}
 	}
 }
 
-// The limit holds for a body whose length is not announced.
+// The size limit also applies to a body without Content-Length.
 func TestPost_TooLargeWithoutLength(t *testing.T) {
 	t.Parallel()
 	r, _ := http.NewRequest("POST", "/", struct{ *strings.Reader }{strings.NewReader(strings.Repeat(" ", maxBodyBytes+1))})
 	r.Header.Set("Content-Type", "application/json")
-	_, err := NewHandler(Config{Accepter: newFake(), Reader: newFake()}).(*handler).readBody(&recorder{ResponseWriter: httptest.NewRecorder()}, r)
+	_, err := NewHandler(Config{Accepter: newFakeEngine(), Reader: newFakeEngine()}).(*handler).readBody(&recorder{ResponseWriter: httptest.NewRecorder()}, r)
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeRequestTooLarge || e.Details["limit"] != maxBodyBytes {
 		t.Errorf("got %v, want request_too_large", err)
@@ -215,10 +214,10 @@ func TestPost_TooLargeWithoutLength(t *testing.T) {
 
 func TestPost_AcceptSeconds(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
-	s.do("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
-	s.do("POST", "/v1/notifications", shipped)
+	s := newTestAPI()
+	s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
+	s.doRequest("POST", "/v1/notifications", shipped, "Idempotency-Key", "k")
+	s.doRequest("POST", "/v1/notifications", shipped)
 	families, err := s.reg.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -227,6 +226,6 @@ func TestPost_AcceptSeconds(t *testing.T) {
 		t.Fatalf("got families %v", families)
 	}
 	if n := families[0].GetMetric()[0].GetHistogram().GetSampleCount(); n != 2 {
-		t.Errorf("got %d samples, want 2: the refused request is not one", n)
+		t.Errorf("got %d samples, want 2: rejected requests are not measured", n)
 	}
 }

@@ -9,10 +9,9 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// preferWait returns the wait that the header Prefer asks for (RFC 7240
-// section 4.3), at most calls.MaxWait. As the RFC wants it, what is not understood
-// is as if it were not there, and the first of several waits counts.
-func preferWait(hd http.Header) (time.Duration, bool) {
+// parsePreferWait returns the wait requested by the Prefer header (RFC 7240 section 4.3), limited
+// to calls.MaxWait. As the RFC requires, only the first wait counts, and an invalid one is ignored.
+func parsePreferWait(hd http.Header) (time.Duration, bool) {
 	for _, line := range hd.Values("Prefer") {
 		for pref := range strings.SplitSeq(line, ",") {
 			pref, _, _ = strings.Cut(pref, ";")

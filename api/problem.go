@@ -13,49 +13,43 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// DetailRetryAfter is the member of notifier.Error.Details that says when the
-// caller may come back, as a time.Duration. It is sent as the header
-// Retry-After (RFC 9110 section 10.2.3) and, in seconds, in the problem document.
+// DetailRetryAfter is the key in notifier.Error.Details for the time.Duration to wait before a
+// retry. It is sent in seconds, in the Retry-After header and in the problem document.
 const DetailRetryAfter = calls.DetailRetryAfter
 
-// Again says whether a request that was answered with an error may be sent
-// again with the same key.
+// Again describes whether a failed request can be retried with the same idempotency key.
 type Again = calls.Again
 
 const (
-	// AgainNo says that another copy meets the same answer.
+	// AgainNo means that a retry would fail in the same way.
 	AgainNo = calls.AgainNo
-	// AgainCorrected says that nothing was stored: the key is free for a
-	// corrected request.
+	// AgainCorrected means that nothing was stored, so a corrected request can reuse the key.
 	AgainCorrected = calls.AgainCorrected
-	// AgainLater says that the same request should come after Retry-After.
+	// AgainLater means that the request should be retried after the Retry-After delay.
 	AgainLater = calls.AgainLater
-	// AgainSame says that the request may have been stored, and that the same
-	// request with the same key will tell.
+	// AgainSame means that the request may have been stored, and must be retried unchanged.
 	AgainSame = calls.AgainSame
-	// AgainBug says that the key stands for another request: the caller's
-	// keys are not unique.
+	// AgainBug means that the key belongs to a different request: the client's keys are not unique.
 	AgainBug = calls.AgainBug
 )
 
-// StatusOf returns the status of a code. One that it does not know is a fault of
-// ours: 500.
+// StatusOf returns the HTTP status and retry rule for an error code. An unknown code gets 500.
 func StatusOf(code notifier.Code) (status int, again Again) { return calls.StatusOf(code) }
 
-// fail answers with the problem that err is. The cause goes to the log, and
-// never to the caller.
-func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
+// writeError responds with a problem document. The cause of a server error is logged but never
+// sent.
+func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	e := calls.Shown(err)
 	status, again := StatusOf(e.Code)
 	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		h.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "request failed",
-			slog.String("method", r.Method), slog.String("route", route(r.URL.Path).name),
+			slog.String("method", r.Method), slog.String("route", matchRoute(r.URL.Path).name),
 			slog.String("code", string(e.Code)), slog.Any("error", err))
 	}
 	if e.Code == notifier.CodeUnauthenticated {
 		challenge := "Bearer"
-		if route(r.URL.Path).public() {
-			challenge = "Signature" // a key would not help
+		if matchRoute(r.URL.Path).isPublic() {
+			challenge = "Signature" // an API key would not help
 			if e.Field == "Authorization" {
 				challenge = `Basic realm="receipts"`
 			}
@@ -66,14 +60,14 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("Accept", "application/json")
 		w.Header().Set("Accept-Encoding", "identity")
 	}
-	if after, ok := retryAfter(e.Details); ok && (again == AgainLater || again == AgainSame) {
+	if after, ok := retryAfterSeconds(e.Details); ok && (again == AgainLater || again == AgainSame) {
 		w.Header().Set("Retry-After", strconv.FormatInt(after, 10))
 	}
 	writeProblem(w, status, e)
 }
 
-// retryAfter is the wait in Details in whole seconds, rounded up.
-func retryAfter(details map[string]any) (seconds int64, ok bool) {
+// retryAfterSeconds returns the retry delay in details, rounded up.
+func retryAfterSeconds(details map[string]any) (seconds int64, ok bool) {
 	d, ok := details[DetailRetryAfter].(time.Duration)
 	if !ok || d < 0 {
 		return 0, false
@@ -81,13 +75,12 @@ func retryAfter(details map[string]any) (seconds int64, ok bool) {
 	return int64((d + time.Second - 1) / time.Second), true
 }
 
-// writeProblem writes an RFC 9457 document.
 func writeProblem(w http.ResponseWriter, status int, e *notifier.Error) {
-	write(w, status, "application/problem+json", problemDocument(status, e))
+	writeResponse(w, status, "application/problem+json", problemDocument(status, e))
 }
 
-// problemDocument is the document. Its type is about:blank, which is left out;
-// the code is what programs branch on.
+// problemDocument encodes an error as RFC 9457 JSON. It omits the type member, because clients
+// branch on the code.
 func problemDocument(status int, e *notifier.Error) []byte {
 	core := map[string]any{"title": http.StatusText(status), "status": status, "code": string(e.Code), "detail": e.Message}
 	if e.Field != "" {
@@ -97,27 +90,28 @@ func problemDocument(status int, e *notifier.Error) []byte {
 	if doc == nil {
 		doc = map[string]any{}
 	}
-	if after, ok := retryAfter(e.Details); ok {
+	if after, ok := retryAfterSeconds(e.Details); ok {
 		doc[DetailRetryAfter] = after
 	}
 	delete(doc, "field")
 	maps.Copy(doc, core)
-	body, err := json.Marshal(doc, outOptions)
+	body, err := json.Marshal(doc, jsonOptions)
 	if err != nil {
-		// A detail that JSON has no form for: the rest still says what is wrong.
-		body, _ = json.Marshal(core, outOptions)
+		// Drop the details if one of them cannot be encoded.
+		body, _ = json.Marshal(core, jsonOptions)
 	}
 	return body
 }
 
-// What every answer says. Nobody writes into these.
+// Header values that all responses share. They must not be modified.
 var (
 	noStore = []string{"no-store"}
 	noSniff = []string{"nosniff"}
 )
 
-// write sends a whole answer. An error here means that the caller is gone.
-func write(w http.ResponseWriter, status int, contentType string, body []byte) {
+// writeResponse sends a complete response. It ignores write errors, which mean that the client has
+// disconnected.
+func writeResponse(w http.ResponseWriter, status int, contentType string, body []byte) {
 	hd := w.Header()
 	hd.Set("Content-Type", contentType)
 	hd.Set("Content-Length", strconv.Itoa(len(body)))

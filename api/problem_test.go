@@ -18,9 +18,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// rows is the documented table. TestStatusOf_EveryCode wants a row for every
-// code there is.
-var rows = map[notifier.Code]struct {
+// documentedCodes is the manual's table of error codes. TestStatusOf_EveryCode requires it to be
+// complete.
+var documentedCodes = map[notifier.Code]struct {
 	status int
 	again  Again
 }{
@@ -55,7 +55,7 @@ func TestStatusOf_EveryCode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, ok := rows[notifier.Code(code)]
+		want, ok := documentedCodes[notifier.Code(code)]
 		if !ok {
 			t.Errorf("the code %s has no row", code)
 		}
@@ -64,25 +64,24 @@ func TestStatusOf_EveryCode(t *testing.T) {
 		}
 		return true
 	})
-	if found != len(rows) {
-		t.Errorf("found %d codes, want %d", found, len(rows))
+	if found != len(documentedCodes) {
+		t.Errorf("found %d codes, want %d", found, len(documentedCodes))
 	}
 	if status, again := StatusOf("no such code"); status != 500 || again != AgainSame {
 		t.Errorf("an unknown code: got %d, %d; want 500, %d", status, again, AgainSame)
 	}
 }
 
-// What the accepter says reaches the caller whole, whatever the code, with the
-// cause left out.
+// The client gets every part of the Accepter's error except its cause.
 func TestPost_EveryErrorOfTheAccepter(t *testing.T) {
 	t.Parallel()
-	for code, want := range rows {
+	for code, want := range documentedCodes {
 		t.Run(string(code), func(t *testing.T) {
 			t.Parallel()
-			s := newService()
+			s := newTestAPI()
 			s.acceptErr = fmt.Errorf("accept: %w", &notifier.Error{Code: code, Field: "data.order_id", Message: "what is wrong",
 				Details: map[string]any{"limit": 4096, "code": "forged", "status": 200}, Err: errors.New("secret cause")})
-			w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+			w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 			if strings.Contains(w.Body.String(), "secret cause") {
 				t.Errorf("the cause is shown: %s", w.Body)
 			}
@@ -120,13 +119,13 @@ func TestProblem_RetryAfter(t *testing.T) {
 		{notifier.CodeOverloaded, -time.Second, "", -1},
 		{notifier.CodeInvalid, time.Second, "", 1},
 	} {
-		s := newService()
+		s := newTestAPI()
 		e := &notifier.Error{Code: tc.code, Message: "later"}
 		if tc.after != nil {
 			e.Details = map[string]any{DetailRetryAfter: tc.after}
 		}
 		s.acceptErr = e
-		w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+		w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 		var p map[string]any
 		if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil {
 			t.Fatal(err)
@@ -140,12 +139,12 @@ func TestProblem_RetryAfter(t *testing.T) {
 	}
 }
 
-// A detail that has no JSON form does not take the rest with it.
+// A detail that cannot be encoded does not prevent the problem document.
 func TestProblem_DetailWithoutJSON(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.acceptErr = &notifier.Error{Code: notifier.CodeNoAddress, Field: "to", Message: "none", Details: map[string]any{"f": func() {}}}
-	wantProblem(t, s.do("POST", "/v1/notifications", shipped, keyHeader, "k"), 400, notifier.CodeNoAddress, "to")
+	wantProblem(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), 400, notifier.CodeNoAddress, "to")
 }
 
 func TestPaths(t *testing.T) {
@@ -170,7 +169,7 @@ func TestPaths(t *testing.T) {
 		{"POST", "/healthz", 405, notifier.CodeInvalid, "GET, HEAD"},
 		{"TRACE", "/readyz", 405, notifier.CodeInvalid, "GET, HEAD"},
 	} {
-		w := newService().do(tc.method, tc.path, "")
+		w := newTestAPI().doRequest(tc.method, tc.path, "")
 		wantProblem(t, w, tc.status, tc.code, map[int]string{404: "path", 405: "method"}[tc.status])
 		if got := w.Header().Get("Allow"); got != tc.allow {
 			t.Errorf("%s %s: got Allow %q, want %q", tc.method, tc.path, got, tc.allow)
@@ -182,18 +181,18 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-func TestPanic_Answered(t *testing.T) {
+func TestPanic_Returns500(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.acceptPanic = "secret data"
-	w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+	w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 	wantProblem(t, w, 500, notifier.CodeInternal, "")
 	if log := s.log.String(); strings.Contains(log, "secret data") || !strings.Contains(log, "fake_test.go") {
 		t.Errorf("the log must have the stack and not the value: %s", log)
 	}
 	s.acceptPanic = errors.New("secret data")
 	s.log.Reset()
-	s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+	s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 	if strings.Contains(s.log.String(), "secret data") {
 		t.Errorf("the log has the value: %s", s.log)
 	}
@@ -201,27 +200,27 @@ func TestPanic_Answered(t *testing.T) {
 
 func TestPanic_Abort(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	s.acceptPanic = http.ErrAbortHandler
 	defer func() {
 		if p := recover(); p != http.ErrAbortHandler {
 			t.Errorf("got %v, want the server's own abort", p)
 		}
 	}()
-	s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+	s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 }
 
-// No address, recipient, key or datum reaches the log, at any level.
+// Addresses, recipients, keys and template variables are never logged, at any level.
 func TestLog_Redacted(t *testing.T) {
 	t.Parallel()
-	s := newService()
+	s := newTestAPI()
 	body := `{"type":"t","recipient":"rec-secret","to":{"apns":[{"token":"tok-secret"}]},"data":{"d":"data-secret"}}`
-	s.do("POST", "/v1/notifications", body, keyHeader, "key-secret", "Authorization", "Bearer auth-secret")
-	s.do("GET", "/v1/notifications?key=key-secret", "")
-	s.do("POST", "/v1/notifications", `{"type":"name-secret`, keyHeader, "key-secret")
+	s.doRequest("POST", "/v1/notifications", body, keyHeader, "key-secret", "Authorization", "Bearer auth-secret")
+	s.doRequest("GET", "/v1/notifications?key=key-secret", "")
+	s.doRequest("POST", "/v1/notifications", `{"type":"name-secret`, keyHeader, "key-secret")
 	s.readErr = errors.New("the disk is full")
-	s.do("GET", "/v1/notifications?key=key-secret", "")
-	s.do("GET", "/v1/notifications/ntf-secret", "")
+	s.doRequest("GET", "/v1/notifications?key=key-secret", "")
+	s.doRequest("GET", "/v1/notifications/ntf-secret", "")
 	if log := s.log.String(); strings.Contains(log, "secret") || strings.Count(log, "\n") != 6 || !strings.Contains(log, "the disk is full") {
 		t.Errorf("got the log %s", log)
 	}

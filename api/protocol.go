@@ -15,9 +15,8 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// Listen returns a listener whose connections answer in this API's form also
-// where a request does not get as far as a handler: net/http refuses what is no
-// HTTP, or has too much of it, in a line of plain text.
+// Listen wraps l so that malformed or oversized HTTP requests get a problem document. net/http
+// rejects them in plain text, before any handler runs.
 func Listen(l net.Listener) net.Listener { return listener{l} }
 
 type listener struct{ net.Listener }
@@ -30,11 +29,11 @@ func (l listener) Accept() (net.Conn, error) {
 	return conn{c}, nil
 }
 
-// conn replaces what net/http writes by itself. That is one write, and begins as
-// no answer of a handler does.
+// conn replaces the error responses that net/http generates itself. Each is a single write, and its
+// headers differ from those of any handler's response.
 type conn struct{ net.Conn }
 
-// CloseWrite lets net/http have the peer read the answer before the end.
+// CloseWrite lets net/http half-close the connection, so that the client can read the response.
 func (c conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -42,24 +41,24 @@ func (c conn) CloseWrite() error {
 	return nil
 }
 
-// Read reads what the peer says. One that speaks plain HTTP where TLS is spoken is
-// told so: it would see nothing but the end of the connection.
+// Read sends an error response to a client that uses plain HTTP on a TLS port. Otherwise the client
+// would see only a closed connection.
 func (c conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if other, ok := errors.AsType[tls.RecordHeaderError](err); ok && other.Conn != nil && plainHTTP(other.RecordHeader) {
-		_, _ = other.Conn.Write(closing(http.StatusBadRequest, &notifier.Error{Code: notifier.CodeInvalid, Message: "this port requires HTTPS; use an https:// URL"}))
+	if other, ok := errors.AsType[tls.RecordHeaderError](err); ok && other.Conn != nil && isPlainHTTP(other.RecordHeader) {
+		_, _ = other.Conn.Write(rawProblemResponse(http.StatusBadRequest, &notifier.Error{Code: notifier.CodeInvalid, Message: "this port requires HTTPS; use an https:// URL"}))
 	}
 	return n, err
 }
 
-// plainHTTP reports whether the first bytes of a connection are a method.
-func plainHTTP(b [5]byte) bool {
+// isPlainHTTP reports whether a connection's first bytes are an HTTP method.
+func isPlainHTTP(b [5]byte) bool {
 	return slices.Contains([]string{"GET /", "HEAD ", "POST ", "DELET", "PUT /", "OPTIO"}, string(b[:]))
 }
 
-// Write writes b, or a problem document in its place.
+// Write writes b, or the equivalent problem document if b is one of net/http's error responses.
 func (c conn) Write(b []byte) (int, error) {
-	own := ownAnswer(b)
+	own := convertProtocolError(b)
 	if own == nil {
 		return c.Conn.Write(b)
 	}
@@ -70,39 +69,40 @@ func (c conn) Write(b []byte) (int, error) {
 }
 
 const (
-	plainHead = "\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
-	version   = "HTTP/1.1 "
+	plainHead   = "\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
+	httpVersion = "HTTP/1.1 "
 )
 
-// ownAnswer is our form of an answer of net/http's own; nil: it is none.
-func ownAnswer(b []byte) []byte {
-	if !bytes.HasPrefix(b, []byte(version)) || len(b) < len(version)+3 {
+// convertProtocolError converts one of net/http's own error responses to a problem document. It
+// returns nil for any other bytes.
+func convertProtocolError(b []byte) []byte {
+	if !bytes.HasPrefix(b, []byte(httpVersion)) || len(b) < len(httpVersion)+3 {
 		return nil
 	}
-	status, err := strconv.Atoi(string(b[len(version) : len(version)+3]))
+	status, err := strconv.Atoi(string(b[len(httpVersion) : len(httpVersion)+3]))
 	if err != nil || status < http.StatusBadRequest {
 		return nil
 	}
-	line, said, plain := strings.Cut(string(b), plainHead)
+	line, value, plain := strings.Cut(string(b), plainHead)
 	expectation := status == http.StatusExpectationFailed && bytes.Contains(b, []byte("\r\nConnection: close\r\n"))
 	if (!plain || strings.Contains(line, "\r\n")) && !expectation {
 		return nil
 	}
-	return closing(status, protocolError(status, said))
+	return rawProblemResponse(status, protocolError(status, value))
 }
 
-// closing is an answer that ends its connection, as it goes over the wire.
-func closing(status int, e *notifier.Error) []byte {
+// rawProblemResponse encodes a complete HTTP/1.1 error response that closes the connection.
+func rawProblemResponse(status int, e *notifier.Error) []byte {
 	body := problemDocument(status, e)
 	return fmt.Appendf(nil, "%s%d %s\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n%s",
-		version, status, http.StatusText(status), len(body), body)
+		httpVersion, status, http.StatusText(status), len(body), body)
 }
 
-// protocolError says what was wrong with a request, and what is allowed. said is
-// net/http's own word: a status, and sometimes a colon and a cause.
-func protocolError(status int, said string) *notifier.Error {
+// protocolError describes an HTTP protocol error. value is the body of net/http's response: the
+// status, optionally followed by a colon and a cause.
+func protocolError(status int, value string) *notifier.Error {
 	e := &notifier.Error{Code: notifier.CodeInvalid}
-	_, cause, _ := strings.Cut(said, ": ")
+	_, cause, _ := strings.Cut(value, ": ")
 	switch status {
 	case http.StatusRequestHeaderFieldsTooLarge:
 		e.Code = notifier.CodeRequestTooLarge

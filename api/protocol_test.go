@@ -12,10 +12,10 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// What does not get as far as a handler is answered as everything is.
+// Requests that net/http rejects before the handler also get a problem document.
 func TestProtocol_ProblemsBelowTheHandler(t *testing.T) {
 	t.Parallel()
-	_, addr := serving(t, func(*peers.Peers) {})
+	_, addr := startServer(t, func(*peers.Peers) {})
 	const post = "POST /v1/notifications HTTP/1.1\r\n"
 	for _, tc := range []struct {
 		name, request string
@@ -35,7 +35,7 @@ func TestProtocol_ProblemsBelowTheHandler(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			res, err := http.ReadResponse(bufio.NewReader(dial(t, addr, tc.request)), nil)
+			res, err := http.ReadResponse(bufio.NewReader(dialAndWrite(t, addr, tc.request)), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -48,7 +48,7 @@ func TestProtocol_ProblemsBelowTheHandler(t *testing.T) {
 			if err := json.Unmarshal(body, &p); err != nil || res.Header.Get("Content-Type") != "application/problem+json" {
 				t.Fatalf("got %s %s %q, want a problem document", res.Status, res.Header.Get("Content-Type"), body)
 			}
-			if err := theContract().answer(theContract().noOperation(), res, body); err != nil {
+			if err := loadContract().validateResponse(loadContract().unknownOperation(), res, body); err != nil {
 				t.Errorf("by openapi.json: %v", err)
 			}
 			if res.StatusCode != tc.status || p.Status != tc.status || p.Code != string(tc.code) || p.Field != tc.field || p.Detail == "" {
@@ -58,17 +58,17 @@ func TestProtocol_ProblemsBelowTheHandler(t *testing.T) {
 	}
 }
 
-// The answers of handlers pass as they are.
-func TestProtocol_OtherAnswersPass(t *testing.T) {
+// A handler's responses are not rewritten.
+func TestProtocol_HandlerResponsesUnchanged(t *testing.T) {
 	t.Parallel()
-	for _, answer := range []string{
+	for _, response := range []string{
 		"HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request",
 		"HTTP/1.1 404 Not Found\r\nContent-Type: application/problem+json\r\n\r\n{}",
 		"HTTP/1.1 404 Not Found\r\nDate: x\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n404",
 		"HTTP/1.1 4", "", "400 Bad Request",
 	} {
-		if got := ownAnswer([]byte(answer)); got != nil {
-			t.Errorf("%q became %q", answer, got)
+		if got := convertProtocolError([]byte(response)); got != nil {
+			t.Errorf("%q became %q", response, got)
 		}
 	}
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// checkQuery refuses parameters that are not allowed, the first by name.
+// checkQuery returns an error for the alphabetically first query parameter that is not allowed.
 func checkQuery(r *http.Request, allowed, unsupported []string) error {
 	if r.URL.RawQuery == "" {
 		return nil
 	}
 	q, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: unreadable(r.URL.RawQuery), Err: err,
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: firstMalformedParameter(r.URL.RawQuery), Err: err,
 			Message: "malformed query string; use percent-encoded name=value pairs separated by &"}
 	}
 	for _, name := range slices.Sorted(maps.Keys(q)) {
@@ -43,8 +43,9 @@ func allowedList(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// unreadable names the first parameter of a query that cannot be read.
-func unreadable(query string) string {
+// firstMalformedParameter returns the name of the first parameter that cannot be parsed, or
+// "query".
+func firstMalformedParameter(query string) string {
 	for pair := range strings.SplitSeq(query, "&") {
 		name, _, _ := strings.Cut(pair, "=")
 		if _, err := url.ParseQuery(pair); err == nil {
@@ -58,64 +59,64 @@ func unreadable(query string) string {
 	return "query"
 }
 
-// once refuses parameters that are there more than once, the first of names.
-func once(q url.Values, names []string) error {
+// rejectRepeated returns an error if one of the named parameters appears more than once.
+func rejectRepeated(q url.Values, names []string) error {
 	for _, name := range names {
 		if len(q[name]) > 1 {
-			return wrongParameter(name, "must not appear more than once")
+			return invalidParameter(name, "must not appear more than once")
 		}
 	}
 	return nil
 }
 
-// yes reads a parameter that is true or false. Without it, it is false.
-func yes(q url.Values, name string) (bool, error) {
-	said := strings.Join(q[name], " ")
-	if said != "" && said != "true" && said != "false" {
-		return false, wrongParameter(name, "must be true or false")
+// boolParameter parses a parameter that is true or false. The default is false.
+func boolParameter(q url.Values, name string) (bool, error) {
+	value := strings.Join(q[name], " ")
+	if value != "" && value != "true" && value != "false" {
+		return false, invalidParameter(name, "must be true or false")
 	}
-	return said == "true", nil
+	return value == "true", nil
 }
 
-// whyOf is the reason that a person gives.
-func whyOf(q url.Values) string { return strings.Join(q["why"], "; ") }
+// whyParameter returns the operator's reason for an action.
+func whyParameter(q url.Values) string { return strings.Join(q["why"], "; ") }
 
-// ending reads a request that ends what is under a path: its id, and why.
-func ending(r *http.Request, under string, allowed ...string) (id, why string, err error) {
+// parseDeleteRequest returns the ID that follows the path prefix, and the why parameter.
+func parseDeleteRequest(r *http.Request, under string, allowed ...string) (id, why string, err error) {
 	if err := checkQuery(r, allowed, nil); err != nil {
 		return "", "", err
 	}
-	return strings.TrimPrefix(r.URL.Path, under), whyOf(r.URL.Query()), nil
+	return strings.TrimPrefix(r.URL.Path, under), whyParameter(r.URL.Query()), nil
 }
 
 // withHomeParameter applies the home query parameter to the caller.
 func withHomeParameter(who *calls.Caller, q url.Values) (*calls.Caller, error) {
-	return who.WithHome(q.Get("home")), once(q, []string{"home"})
+	return who.WithHome(q.Get("home")), rejectRepeated(q, []string{"home"})
 }
 
-// addressOf reads the parameter address. A + that was not escaped comes as a blank, and
-// only numbers begin so.
-func addressOf(q url.Values) string {
-	said := q.Get("address")
-	if len(said) > 1 && said[0] == ' ' && said[1] >= '1' && said[1] <= '9' {
-		return "+" + said[1:]
+// addressParameter returns the address parameter. It restores the leading + of a phone number,
+// which decodes as a space if the client did not escape it.
+func addressParameter(q url.Values) string {
+	value := q.Get("address")
+	if len(value) > 1 && value[0] == ' ' && value[1] >= '1' && value[1] <= '9' {
+		return "+" + value[1:]
 	}
-	return said
+	return value
 }
 
-// limitOf is how long a page may be; zero: nothing is said. What is no number, and
-// zero, is refused as any other that is out of bounds.
-func limitOf(q url.Values) int {
-	said := q.Get("limit")
-	if said == "" {
+// limitParameter returns the page size, or zero if it is omitted. For "0" and for text that is not
+// a number, it returns -1, which fails the later range check.
+func limitParameter(q url.Values) int {
+	value := q.Get("limit")
+	if value == "" {
 		return 0
 	}
-	if n, err := strconv.Atoi(said); err == nil && n != 0 {
+	if n, err := strconv.Atoi(value); err == nil && n != 0 {
 		return n
 	}
 	return -1
 }
 
-func wrongParameter(name, message string) error {
+func invalidParameter(name, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: name, Message: message}
 }

@@ -26,10 +26,10 @@ func ReceiptURL(publicURL string, channel notifier.Channel, account string) stri
 	return publicURL + receiptPath + string(channel) + "." + account
 }
 
-// receipt serves POST /v1/receipts/{account}. The request is in the provider's
+// postReceipt serves POST /v1/receipts/{account}. The request is in the provider's
 // format and is authenticated only by the provider's credentials, so it needs no API
 // key and may use a public Host header.
-func (h *handler) receipt(w *recorder, r *http.Request) error {
+func (h *handler) postReceipt(w *recorder, r *http.Request) error {
 	if h.cfg.Receiver == nil {
 		return notServed("this server does not support receipts")
 	}

@@ -9,33 +9,33 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// letterbox takes receipts in, or fails.
-type letterbox struct {
+// fakeReceiver records the last receipt and returns err.
+type fakeReceiver struct {
 	account, url, body, signature string
 	err                           error
 }
 
-func (l *letterbox) Receive(_ context.Context, account, url string, header http.Header, body []byte) error {
+func (l *fakeReceiver) Receive(_ context.Context, account, url string, header http.Header, body []byte) error {
 	l.account, l.url, l.body, l.signature = account, url, string(body), header.Get("X-Twilio-Signature")
 	return l.err
 }
 
-func receiving(l *letterbox, keys ...Key) *service {
-	return newService(func(c *Config) { c.Receiver, c.PublicURL, c.Keys = l, "https://notify.example.com/n", keys })
+func newReceiptAPI(l *fakeReceiver, keys ...Key) *testAPI {
+	return newTestAPI(func(c *Config) { c.Receiver, c.PublicURL, c.Keys = l, "https://notify.example.com/n", keys })
 }
 
-// Providers have no key, come under the public name, and send what they like.
+// Receipts need no API key, and may use the public host name and any content type.
 func TestReceipt(t *testing.T) {
 	t.Parallel()
 	key := Key{Name: "k", Tenant: "shop", Scopes: []Scope{ScopeSend}, SHA256: strings.Repeat("ab", 32)}
 	for _, keys := range [][]Key{nil, {key}} {
-		l := &letterbox{}
-		w := receiving(l, keys...).do(http.MethodPost, "/v1/receipts/sms.main?delivery=dlv_1&x=a%20b", "MessageStatus=delivered",
+		l := &fakeReceiver{}
+		w := newReceiptAPI(l, keys...).doRequest(http.MethodPost, "/v1/receipts/sms.main?delivery=dlv_1&x=a%20b", "MessageStatus=delivered",
 			"Host", "notify.example.com", "Content-Type", "application/x-www-form-urlencoded", "X-Twilio-Signature", "abc")
 		if w.Code != http.StatusOK || w.Body.Len() != 0 {
 			t.Errorf("%d keys: got %d %s, want 200 and nothing", len(keys), w.Code, w.Body)
 		}
-		want := letterbox{account: "sms.main", url: "https://notify.example.com/n/v1/receipts/sms.main?delivery=dlv_1&x=a%20b", body: "MessageStatus=delivered", signature: "abc"}
+		want := fakeReceiver{account: "sms.main", url: "https://notify.example.com/n/v1/receipts/sms.main?delivery=dlv_1&x=a%20b", body: "MessageStatus=delivered", signature: "abc"}
 		if *l != want {
 			t.Errorf("got %+v, want %+v", *l, want)
 		}
@@ -48,18 +48,18 @@ func TestReceipt(t *testing.T) {
 func TestReceipt_Email(t *testing.T) {
 	t.Parallel()
 	const path = "/v1/receipts/email.main"
-	l := &letterbox{}
-	if w := receiving(l).do(http.MethodPost, path, strings.Repeat("a", 800<<10)); w.Code != http.StatusOK || len(l.body) != 800<<10 {
+	l := &fakeReceiver{}
+	if w := newReceiptAPI(l).doRequest(http.MethodPost, path, strings.Repeat("a", 800<<10)); w.Code != http.StatusOK || len(l.body) != 800<<10 {
 		t.Errorf("large batch: got %d with %d bytes, want 200 with the whole body", w.Code, len(l.body))
 	}
-	wantProblem(t, receiving(l).do(http.MethodPost, path, strings.Repeat("a", maxEmailReceiptBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path, strings.Repeat("a", maxEmailReceiptBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
 	l.err = &notifier.Error{Code: notifier.CodeUnauthenticated, Field: "Authorization", Message: "wrong password"}
-	if got := receiving(l).do(http.MethodPost, path, "{}").Header().Get("WWW-Authenticate"); !strings.HasPrefix(got, "Basic ") {
+	if got := newReceiptAPI(l).doRequest(http.MethodPost, path, "{}").Header().Get("WWW-Authenticate"); !strings.HasPrefix(got, "Basic ") {
 		t.Errorf("got the challenge %q, want Basic", got)
 	}
 }
 
-func TestReceipt_Refused(t *testing.T) {
+func TestReceipt_Rejected(t *testing.T) {
 	t.Parallel()
 	const path = "/v1/receipts/sms.main"
 	for _, tc := range []struct {
@@ -73,17 +73,17 @@ func TestReceipt_Refused(t *testing.T) {
 		{&notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "later"}, 503, notifier.CodeLedgerUnavailable, ""},
 		{context.DeadlineExceeded, 500, notifier.CodeInternal, ""},
 	} {
-		w := receiving(&letterbox{err: tc.err}).do(http.MethodPost, path, "x")
+		w := newReceiptAPI(&fakeReceiver{err: tc.err}).doRequest(http.MethodPost, path, "x")
 		wantProblem(t, w, tc.status, tc.code, tc.field)
 		if got := w.Header().Get("WWW-Authenticate"); tc.status == 401 && got != "Signature" {
 			t.Errorf("got the challenge %q, want Signature: a key does not help", got)
 		}
 	}
-	l := &letterbox{}
-	wantProblem(t, receiving(l).do(http.MethodPost, path, strings.Repeat("a", maxBodyBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
-	wantProblem(t, receiving(l).do(http.MethodGet, path, ""), 405, notifier.CodeInvalid, "method")
-	wantProblem(t, receiving(l).do(http.MethodPost, path+"/more", "x"), 404, notifier.CodeNotFound, "path")
-	wantProblem(t, newService().do(http.MethodPost, path, "x"), 404, notifier.CodeNotFound, "path")
+	l := &fakeReceiver{}
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path, strings.Repeat("a", maxBodyBytes+1)), 413, notifier.CodeRequestTooLarge, "body")
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodGet, path, ""), 405, notifier.CodeInvalid, "method")
+	wantProblem(t, newReceiptAPI(l).doRequest(http.MethodPost, path+"/more", "x"), 404, notifier.CodeNotFound, "path")
+	wantProblem(t, newTestAPI().doRequest(http.MethodPost, path, "x"), 404, notifier.CodeNotFound, "path")
 	if l.account != "" {
 		t.Errorf("got a call for %q, want none", l.account)
 	}

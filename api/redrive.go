@@ -6,17 +6,17 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// redrive serves POST /v1/deliveries/{id}/redrive.
-func (h *handler) redrive(w *recorder, r *http.Request) error {
-	who, o, err := h.actor(w, r, h.cfg.Redriver != nil, ScopeOperate, "expires_at", "why", "dry_run")
+// redriveDelivery serves POST /v1/deliveries/{id}/redrive.
+func (h *handler) redriveDelivery(w *recorder, r *http.Request) error {
+	who, o, err := h.readAction(w, r, h.cfg.Redriver != nil, ScopeOperate, "expires_at", "why", "dry_run")
 	if err != nil {
 		return err
 	}
-	d, already, err := h.desk.Redrive(r.Context(), who, deliveryOf(r), &o)
+	d, already, err := h.svc.Redrive(r.Context(), who, deliveryIDFromPath(r), &o)
 	if err != nil {
 		return err
 	}
-	return answerAct(w, already, &struct {
+	return writeActionResult(w, already, &struct {
 		*notifier.DeliveryState
 		DryRun bool `json:"dry_run,omitzero"`
 	}{d, o.DryRun})
@@ -24,16 +24,16 @@ func (h *handler) redrive(w *recorder, r *http.Request) error {
 
 // redriveAll serves POST /v1/redrives.
 func (h *handler) redriveAll(w *recorder, r *http.Request) error {
-	who, o, err := h.actor(w, r, h.cfg.Redriver != nil, ScopeOperate, "filter", "expires_at", "why", "include_redrives_before", "cursor", "dry_run")
+	who, o, err := h.readAction(w, r, h.cfg.Redriver != nil, ScopeOperate, "filter", "expires_at", "why", "include_redrives_before", "cursor", "dry_run")
 	if err != nil {
 		return err
 	}
-	got, err := h.desk.RedriveAll(r.Context(), who, &o)
+	got, err := h.svc.RedriveAll(r.Context(), who, &o)
 	if err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, &struct {
 		Redriven int `json:"redriven"`
-		actedOn
-	}{got.Done, actedOf(&got, &o)})
+		bulkResponse
+	}{got.Done, newBulkResponse(&got, &o)})
 }

@@ -6,12 +6,12 @@ import (
 	"testing"
 )
 
-// Whatever is refused names the field at fault and says what is allowed there.
-func TestRefusals_NameTheFieldAndWhatIsAllowed(t *testing.T) {
+// Every client error names the invalid field and the allowed values.
+func TestErrors_NameFieldAndAllowedValues(t *testing.T) {
 	t.Parallel()
-	s := newService(withKeys)
+	s := newTestAPI(withKeys)
 	post := func(body string, headers ...string) []string {
-		return append([]string{"POST", "/v1/notifications", body}, append(append(bearer("all"), keyHeader, "k"), headers...)...)
+		return append([]string{"POST", "/v1/notifications", body}, append(append(bearerHeader("all"), keyHeader, "k"), headers...)...)
 	}
 	to := func(address string) string { return `{"type":"t","recipient":"r","to":{` + address + `}}` }
 	for _, tc := range []struct {
@@ -19,7 +19,7 @@ func TestRefusals_NameTheFieldAndWhatIsAllowed(t *testing.T) {
 		request []string
 		status  int
 		field   string
-		says    string
+		detail  string
 	}{
 		{"empty body", post("", "Content-Type", "application/json"), 400, "body", "send a JSON object"},
 		{"null", post("null"), 400, "body", "must be a JSON object"},
@@ -36,36 +36,36 @@ func TestRefusals_NameTheFieldAndWhatIsAllowed(t *testing.T) {
 		{"on sms", post(to(`"sms":[{"x":1}]`)), 400, "to.sms[0].x", "allowed: number"},
 		{"on webhook", post(to(`"webhook":[{"url":"https://a","x":1}]`)), 400, "to.webhook[0].x", "allowed: url, secret"},
 		{"query", []string{"GET", "/v1/notifications?key=%zz", ""}, 401, "Authorization", "Bearer <API key>"},
-		{"query with a key", append([]string{"GET", "/v1/notifications?key=%zz", ""}, bearer("read")...), 400, "key", "name=value"},
-		{"query without a name", append([]string{"GET", "/v1/notifications?%zz=1", ""}, bearer("read")...), 400, "query", "name=value"},
-		{"semicolon", append([]string{"GET", "/v1/notifications?a=1;b=2", ""}, bearer("read")...), 400, "a", "name=value"},
-		{"another parameter", append([]string{"GET", "/v1/notifications?x=1", ""}, bearer("read")...), 400, "x", "allowed: key"},
+		{"query with a key", append([]string{"GET", "/v1/notifications?key=%zz", ""}, bearerHeader("read")...), 400, "key", "name=value"},
+		{"query without a name", append([]string{"GET", "/v1/notifications?%zz=1", ""}, bearerHeader("read")...), 400, "query", "name=value"},
+		{"semicolon", append([]string{"GET", "/v1/notifications?a=1;b=2", ""}, bearerHeader("read")...), 400, "a", "name=value"},
+		{"another parameter", append([]string{"GET", "/v1/notifications?x=1", ""}, bearerHeader("read")...), 400, "x", "allowed: key"},
 		{"another key", append([]string{"GET", "/v1/notifications?key=k", ""}, "Authorization", "Bearer x"), 401, "Authorization", "invalid API key"},
-		{"another scope", append([]string{"GET", "/v1/pauses", ""}, bearer("read")...), 403, "Authorization", "operate scope; the API key has read"},
-		{"another path", append([]string{"GET", "/v2", ""}, bearer("read")...), 404, "path", "/v1/notifications"},
-		{"another id", append([]string{"GET", "/v1/notifications/42", ""}, bearer("read")...), 404, "id", "notification not found"},
-		{"another method", append([]string{"PATCH", "/v1/notifications", ""}, bearer("read")...), 405, "method", "GET, HEAD, POST"},
+		{"another scope", append([]string{"GET", "/v1/pauses", ""}, bearerHeader("read")...), 403, "Authorization", "operate scope; the API key has read"},
+		{"another path", append([]string{"GET", "/v2", ""}, bearerHeader("read")...), 404, "path", "/v1/notifications"},
+		{"another id", append([]string{"GET", "/v1/notifications/42", ""}, bearerHeader("read")...), 404, "id", "notification not found"},
+		{"another method", append([]string{"PATCH", "/v1/notifications", ""}, bearerHeader("read")...), 405, "method", "GET, HEAD, POST"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			if tc.name == "another scope" {
-				s, _ := newPauseService(withKeys)
-				wantProblemSays(t, s, tc.request, tc.status, tc.field, tc.says)
+				s, _ := newPauseAPI(withKeys)
+				wantProblemDetail(t, s, tc.request, tc.status, tc.field, tc.detail)
 				return
 			}
-			wantProblemSays(t, s, tc.request, tc.status, tc.field, tc.says)
+			wantProblemDetail(t, s, tc.request, tc.status, tc.field, tc.detail)
 		})
 	}
 }
 
-func wantProblemSays(t *testing.T, s *service, request []string, status int, field, says string) {
+func wantProblemDetail(t *testing.T, s *testAPI, request []string, status int, field, detail string) {
 	t.Helper()
-	w := s.do(request[0], request[1], request[2], request[3:]...)
+	w := s.doRequest(request[0], request[1], request[2], request[3:]...)
 	var p problem
 	if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil {
 		t.Fatal(err)
 	}
-	if w.Code != status || p.Field != field || !strings.Contains(p.Detail, says) {
-		t.Errorf("got %d, field %q, %q; want %d, %q and %q", w.Code, p.Field, p.Detail, status, field, says)
+	if w.Code != status || p.Field != field || !strings.Contains(p.Detail, detail) {
+		t.Errorf("got %d, field %q, %q; want %d, %q and %q", w.Code, p.Field, p.Detail, status, field, detail)
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// parseWish reads a body in which the named fields are allowed.
-func parseWish(body []byte, allowed ...string) (o calls.Wish, home string, err error) {
+// parseAction decodes the body of a cancel, resolve or redrive request, which may have only the
+// allowed fields.
+func parseAction(body []byte, allowed ...string) (o calls.Wish, home string, err error) {
 	d := strictjson.NewDecoder(body)
-	err = d.Whole(func(name string) error {
+	err = d.Document(func(name string) error {
 		if !slices.Contains(allowed, name) {
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", strings.Join(allowed, ", "))
 		}
 		switch name {
 		case "filter":
@@ -26,11 +27,11 @@ func parseWish(body []byte, allowed ...string) (o calls.Wish, home string, err e
 			return d.IDText(&o.Key, notifier.MaxKeyBytes)
 		case "sent":
 			o.Sent = new(bool)
-			return d.Yes(o.Sent)
+			return d.Bool(o.Sent)
 		case "force":
-			return d.Yes(&o.Force)
+			return d.Bool(&o.Force)
 		case "redrive":
-			return d.Yes(&o.Redrive)
+			return d.Bool(&o.Redrive)
 		case "expires_at":
 			return d.Time(&o.ExpiresAt)
 		case "include_redrives_before":
@@ -42,13 +43,13 @@ func parseWish(body []byte, allowed ...string) (o calls.Wish, home string, err e
 		case "cursor":
 			return d.Text(&o.Cursor, calls.MaxCursor)
 		default: // dry_run
-			return d.Yes(&o.DryRun)
+			return d.Bool(&o.DryRun)
 		}
 	})
 	return o, home, err
 }
 
-// parseFilter reads which deliveries are meant.
+// parseFilter decodes and validates a delivery filter.
 func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 	err := d.Members(func(name string) error {
 		switch name {
@@ -76,7 +77,7 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 			}
 			return d.Invalid("must be a fan-out id; omit the field to match all notifications")
 		default:
-			return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, state, reason, recipient, address, since, until, fanout")
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: type, channel, account, state, reason, recipient, address, since, until, fanout")
 		}
 	})
 	if err != nil {
@@ -85,8 +86,8 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 	return calls.CheckFilter(f)
 }
 
-// actOnAll serves the paths that act on all that a filter selects.
-func (h *handler) actOnAll(w *recorder, r *http.Request) error {
+// serveBulkAction serves the endpoints that cancel, resolve or redrive by filter.
+func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
 	switch r.URL.Path {
 	case "/v1/cancellations":
 		return h.cancelAll(w, r)
@@ -97,8 +98,9 @@ func (h *handler) actOnAll(w *recorder, r *http.Request) error {
 	}
 }
 
-// actor authenticates who acts, with a scope, and reads the body.
-func (h *handler) actor(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.Wish, error) {
+// readAction authorizes an action and decodes its body. served is false if the server does not
+// support the action.
+func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.Wish, error) {
 	if !served {
 		return nil, calls.Wish{}, notServed("this server does not support this action")
 	}
@@ -113,12 +115,12 @@ func (h *handler) actor(w *recorder, r *http.Request, served bool, scope Scope, 
 	if err != nil {
 		return nil, calls.Wish{}, err
 	}
-	o, home, err := parseWish(body, allowed...)
+	o, home, err := parseAction(body, allowed...)
 	return who.WithHome(home), o, err
 }
 
-// actedOn is the answer of an act on many deliveries, but for its own counts.
-type actedOn struct {
+// bulkResponse has the response fields that bulk resolutions and redrives share.
+type bulkResponse struct {
 	Already    int                `json:"already"`
 	Skipped    int                `json:"skipped"`
 	Refused    int                `json:"refused"`
@@ -127,6 +129,6 @@ type actedOn struct {
 	NextCursor string             `json:"next_cursor"`
 }
 
-func actedOf(a *notifier.Acted, o *calls.Wish) actedOn {
-	return actedOn{a.Already, a.Skipped, a.Refused, a.Refusals, o.DryRun, a.Next}
+func newBulkResponse(a *notifier.Acted, o *calls.Wish) bulkResponse {
+	return bulkResponse{a.Already, a.Skipped, a.Refused, a.Refusals, o.DryRun, a.Next}
 }

@@ -8,28 +8,27 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// The limits of a server and its requests.
+// Server and request limits.
 const (
 	readHeaderTimeout = 5 * time.Second
 	readTimeout       = 15 * time.Second
 	writeTimeout      = 30 * time.Second
-	// idleTimeout is longer than load balancers keep a connection that they do not use:
-	// 60 s at AWS, 600 s at Google. Otherwise they would send a request into one that we
-	// are closing, and answer it 502. Whoever comes takes the place of idle ones.
+	// idleTimeout exceeds the idle timeouts of load balancers: 60 s at AWS and 600 s at Google.
+	// Otherwise they could send a request on a closing connection and return 502. New connections
+	// evict idle ones, so the long timeout blocks no client.
 	idleTimeout    = 620 * time.Second
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
 	maxBodyBytes   = calls.MaxBody
-	// maxInFlight bounds how many requests are worked on at once, from their
-	// whole body to their answer: beyond it callers are told to come back.
+	// maxInFlight limits the requests between a complete body and the response. Further requests
+	// get 503.
 	maxInFlight = 1024
-	// waitGrace is the time for reading the notification and writing the
-	// answer after a wait.
+	// waitGrace is the time allowed after a wait for reading the notification and responding.
 	waitGrace = 10 * time.Second
 )
 
-// NewServer returns a server for h with limits on time and size that a slow or
-// hostile peer cannot stretch. The caller listens, serves and shuts down.
+// NewServer returns a server for h with time and size limits that protect it from slow or hostile
+// clients. The caller starts it and shuts it down.
 func NewServer(addr string, h http.Handler) *http.Server {
 	s := &http.Server{
 		Addr:                         addr,
@@ -42,7 +41,7 @@ func NewServer(addr string, h http.Handler) *http.Server {
 		DisableGeneralOptionsHandler: true,
 		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 	}
-	watch(s, peers.ForListener())
+	trackConnections(s, peers.ForListener())
 	return s
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// posting returns a raw HTTP request that sends a notification.
-func posting(key, more, body string) string {
+// rawSend returns a raw HTTP request that sends a notification.
+func rawSend(key, more, body string) string {
 	return fmt.Sprintf("POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nIdempotency-Key: %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		key, more, len(body), body)
 }
@@ -27,41 +27,41 @@ func TestServer_RawRequests(t *testing.T) {
 		name, raw string
 		statuses  []int
 	}{
-		{"one", posting("a", "", shipped), []int{202}},
-		{"again", posting("a", "", shipped) + posting("a", "", shipped), []int{202, 200}},
-		{"again, then another", posting("a", "", shipped) + posting("a", "", shipped) + posting("b", "", shipped), []int{202, 200, 202}},
-		{"a key, then none", posting("a", "", shipped) + strings.Replace(posting("b", "", shipped), "Idempotency-Key: b\r\n", "", 1), []int{202, 400}},
-		{"bad JSON, then good", posting("a", "", "{") + posting("a", "", shipped), []int{400, 202}},
-		{"with an empty line behind it", posting("a", "", shipped) + "\r\n" + posting("b", "", shipped), []int{202, 202}},
-		{"bad JSON", posting("a", "", "{"), []int{400}},
-		{"no key", posting("", "", shipped), []int{400}},
-		{"another host", strings.Replace(posting("a", "", shipped), "localhost", "example.com", 1), []int{403}},
-		{"names in other cases", strings.Replace(posting("a", "connection: Keep-Alive\r\nX-a_B:  c \r\n", shipped), "Idempotency-Key", "idempotency-key", 1), []int{202}},
-		{"a length with a leading zero", strings.Replace(posting("a", "", shipped), "Content-Length: ", "Content-Length: 0", 1), []int{202}},
-		{"a long body", posting("a", "", shipped+strings.Repeat(" ", 4<<10)), []int{202}},
+		{"one", rawSend("a", "", shipped), []int{202}},
+		{"again", rawSend("a", "", shipped) + rawSend("a", "", shipped), []int{202, 200}},
+		{"again, then another", rawSend("a", "", shipped) + rawSend("a", "", shipped) + rawSend("b", "", shipped), []int{202, 200, 202}},
+		{"a key, then none", rawSend("a", "", shipped) + strings.Replace(rawSend("b", "", shipped), "Idempotency-Key: b\r\n", "", 1), []int{202, 400}},
+		{"bad JSON, then good", rawSend("a", "", "{") + rawSend("a", "", shipped), []int{400, 202}},
+		{"with an empty line behind it", rawSend("a", "", shipped) + "\r\n" + rawSend("b", "", shipped), []int{202, 202}},
+		{"bad JSON", rawSend("a", "", "{"), []int{400}},
+		{"no key", rawSend("", "", shipped), []int{400}},
+		{"another host", strings.Replace(rawSend("a", "", shipped), "localhost", "example.com", 1), []int{403}},
+		{"names in other cases", strings.Replace(rawSend("a", "connection: Keep-Alive\r\nX-a_B:  c \r\n", shipped), "Idempotency-Key", "idempotency-key", 1), []int{202}},
+		{"a length with a leading zero", strings.Replace(rawSend("a", "", shipped), "Content-Length: ", "Content-Length: 0", 1), []int{202}},
+		{"a long body", rawSend("a", "", shipped+strings.Repeat(" ", 4<<10)), []int{202}},
 		{"in chunks", "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", []int{415}},
-		{"both lengths", posting("a", "Transfer-Encoding: chunked\r\n", "0\r\n\r\n"), []int{400}},
-		{"two lengths", posting("a", "Content-Length: 3\r\n", shipped), []int{400}},
-		{"a signed length", strings.Replace(posting("a", "", shipped), "Content-Length: ", "Content-Length: +", 1), []int{400}},
+		{"both lengths", rawSend("a", "Transfer-Encoding: chunked\r\n", "0\r\n\r\n"), []int{400}},
+		{"two lengths", rawSend("a", "Content-Length: 3\r\n", shipped), []int{400}},
+		{"a signed length", strings.Replace(rawSend("a", "", shipped), "Content-Length: ", "Content-Length: +", 1), []int{400}},
 		{"no length", "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\n\r\n", []int{415}},
-		{"two keys", posting("a", "Idempotency-Key: b\r\n", shipped), []int{400}},
-		{"two hosts", posting("a", "Host: b\r\n", shipped), []int{400}},
-		{"no host", strings.Replace(posting("a", "", shipped), "Host: localhost\r\n", "", 1), []int{400}},
-		{"a folded header", posting("a", "X-A: b\r\n c\r\n", shipped), []int{202}},
-		{"a blank before the colon", posting("a", "X-A : b\r\n", shipped), []int{400}},
-		{"a bare line feed", posting("a", "X-A: b\n", shipped), []int{202}},
-		{"a bare carriage return", posting("a", "X-A: b\rc\r\n", shipped), []int{400}},
-		{"an expectation", posting("a", "Expect: 100-continue\r\n", shipped), []int{100, 202}},
-		{"a wait", posting("a", "Prefer: wait=0\r\n", shipped), []int{202}},
-		{"the last one", posting("a", "Connection: close\r\n", shipped), []int{202}},
-		{"HTTP/1.0", strings.Replace(posting("a", "", shipped), "HTTP/1.1", "HTTP/1.0", 1), []int{202}},
-		{"a query", strings.Replace(posting("a", "", shipped), "notifications ", "notifications?a=b ", 1), []int{400}},
+		{"two keys", rawSend("a", "Idempotency-Key: b\r\n", shipped), []int{400}},
+		{"two hosts", rawSend("a", "Host: b\r\n", shipped), []int{400}},
+		{"no host", strings.Replace(rawSend("a", "", shipped), "Host: localhost\r\n", "", 1), []int{400}},
+		{"a folded header", rawSend("a", "X-A: b\r\n c\r\n", shipped), []int{202}},
+		{"a blank before the colon", rawSend("a", "X-A : b\r\n", shipped), []int{400}},
+		{"a bare line feed", rawSend("a", "X-A: b\n", shipped), []int{202}},
+		{"a bare carriage return", rawSend("a", "X-A: b\rc\r\n", shipped), []int{400}},
+		{"an expectation", rawSend("a", "Expect: 100-continue\r\n", shipped), []int{100, 202}},
+		{"a wait", rawSend("a", "Prefer: wait=0\r\n", shipped), []int{202}},
+		{"the last one", rawSend("a", "Connection: close\r\n", shipped), []int{202}},
+		{"HTTP/1.0", strings.Replace(rawSend("a", "", shipped), "HTTP/1.1", "HTTP/1.0", 1), []int{202}},
+		{"a query", strings.Replace(rawSend("a", "", shipped), "notifications ", "notifications?a=b ", 1), []int{400}},
 		{"another path", "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n", []int{200}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			_, addr := serving(t, func(*peers.Peers) {})
-			in := bufio.NewReader(dial(t, addr, tc.raw))
+			_, addr := startServer(t, func(*peers.Peers) {})
+			in := bufio.NewReader(dialAndWrite(t, addr, tc.raw))
 			for i, want := range tc.statuses {
 				res, err := http.ReadResponse(in, nil)
 				if err != nil {
@@ -75,15 +75,15 @@ func TestServer_RawRequests(t *testing.T) {
 	}
 }
 
-// A request that comes in pieces is served, as are those that follow it.
+// A request that arrives in fragments is served, as is the next one on the connection.
 func TestServer_FragmentedRequests(t *testing.T) {
 	t.Parallel()
-	_, addr := serving(t, func(*peers.Peers) {})
-	said := posting("a", "", shipped)
-	for at := 1; at < len(said); at += 97 {
-		c := dial(t, addr, said+said[:at])
+	_, addr := startServer(t, func(*peers.Peers) {})
+	text := rawSend("a", "", shipped)
+	for at := 1; at < len(text); at += 97 {
+		c := dialAndWrite(t, addr, text+text[:at])
 		in := bufio.NewReader(c)
-		for _, rest := range []string{said[at:], ""} {
+		for _, rest := range []string{text[at:], ""} {
 			res, err := http.ReadResponse(in, nil)
 			if err != nil {
 				t.Fatalf("cut at byte %d: %v", at, err)
@@ -102,8 +102,8 @@ func TestServer_FragmentedRequests(t *testing.T) {
 // deprecated wrapper so that it is covered too.
 func TestQuickServer_Shutdown(t *testing.T) {
 	t.Parallel()
-	s := newService()
-	s.fake.hang, s.fake.began = make(chan struct{}), make(chan struct{})
+	s := newTestAPI()
+	s.fakeEngine.hang, s.fakeEngine.began = make(chan struct{}), make(chan struct{})
 	server := NewQuickServer("", s.Handler)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -111,9 +111,9 @@ func TestQuickServer_Shutdown(t *testing.T) {
 	}
 	ended := make(chan error, 2)
 	go func() { ended <- server.Serve(Listen(l)) }()
-	busy := dial(t, l.Addr().String(), posting("a", "", shipped))
-	<-s.fake.began
-	idle := dial(t, l.Addr().String(), posting("b", "", "{"))
+	busy := dialAndWrite(t, l.Addr().String(), rawSend("a", "", shipped))
+	<-s.fakeEngine.began
+	idle := dialAndWrite(t, l.Addr().String(), rawSend("b", "", "{"))
 	if _, err := http.ReadResponse(bufio.NewReader(idle), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -121,19 +121,19 @@ func TestQuickServer_Shutdown(t *testing.T) {
 	if _, err := io.Copy(io.Discard, idle); err != nil {
 		t.Errorf("an idle connection ends with %v, want its end", err)
 	}
-	late := dial(t, l.Addr().String(), posting("c", "", "{"))
+	late := dialAndWrite(t, l.Addr().String(), rawSend("c", "", "{"))
 	if b, err := io.ReadAll(late); err != nil || !strings.Contains(string(b), "\r\nConnection: close\r\n") {
-		t.Errorf("who comes late got %q, %v; want an answer that ends the connection", b, err)
+		t.Errorf("late request: got %q, %v; want a response with Connection: close", b, err)
 	}
 	short, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := server.Shutdown(short); err == nil {
-		t.Error("the server is gone while a request is under way")
+		t.Error("Shutdown returned with a request in flight")
 	}
 	go func() { ended <- server.Shutdown(t.Context()) }()
-	close(s.fake.hang)
+	close(s.fakeEngine.hang)
 	if b, err := io.ReadAll(busy); err != nil || !strings.HasPrefix(string(b), "HTTP/1.1 202 ") || !strings.Contains(string(b), "\r\nConnection: close\r\n") {
-		t.Errorf("what was under way got %q, %v; want a 202 that ends the connection", b, err)
+		t.Errorf("request in flight: got %q, %v; want 202 with Connection: close", b, err)
 	}
 	for range 2 {
 		select {

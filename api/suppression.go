@@ -12,27 +12,27 @@ import (
 
 const suppressionPath = "/v1/suppressions/"
 
-// suppressionParameters are those of a list.
+// suppressionParameters are the query parameters of GET /v1/suppressions.
 var suppressionParameters = [...]string{"recipient", "address", "channel", "type", "cause", "cursor", "limit"}
 
-// suppression is a suppression as callers read it: its address redacted, as
-// everywhere, since the address of a device or a browser is a secret.
-type suppression struct {
+// suppressionView is a suppression with a redacted address. Device tokens and Web Push endpoints
+// are secrets.
+type suppressionView struct {
 	*notifier.Suppression
 	Address string `json:"address,omitempty"`
 }
 
-func shownSuppression(s *notifier.Suppression) suppression {
-	out := suppression{Suppression: s}
+func redactSuppression(s *notifier.Suppression) suppressionView {
+	out := suppressionView{Suppression: s}
 	if s.Address.Value != "" {
 		out.Address = s.Address.String()
 	}
 	return out
 }
 
-// suppressions serves GET and POST /v1/suppressions.
-func (h *handler) suppressions(w *recorder, r *http.Request) error {
-	who, err := h.suppressor(r)
+// serveSuppressions serves GET and POST /v1/suppressions.
+func (h *handler) serveSuppressions(w *recorder, r *http.Request) error {
+	who, err := h.authorizeSuppressions(r)
 	if err != nil {
 		return err
 	}
@@ -40,51 +40,49 @@ func (h *handler) suppressions(w *recorder, r *http.Request) error {
 		if err := checkQuery(r, nil, nil); err != nil {
 			return err
 		}
-		return h.suppress(w, r, who)
+		return h.createSuppression(w, r, who)
 	}
 	if err := checkQuery(r, suppressionParameters[:], nil); err != nil {
 		return err
 	}
-	f, err := suppressionFilter(r)
+	f, err := parseSuppressionFilter(r)
 	if err != nil {
 		return err
 	}
-	list, next, err := h.desk.Suppressions(r.Context(), who, f)
+	list, next, err := h.svc.Suppressions(r.Context(), who, f)
 	if err != nil {
 		return err
 	}
 	page := struct {
-		Suppressions []suppression `json:"suppressions"`
-		NextCursor   string        `json:"next_cursor"`
+		Suppressions []suppressionView `json:"suppressions"`
+		NextCursor   string            `json:"next_cursor"`
 	}{NextCursor: next}
 	for i := range list {
-		page.Suppressions = append(page.Suppressions, shownSuppression(&list[i]))
+		page.Suppressions = append(page.Suppressions, redactSuppression(&list[i]))
 	}
 	return writeJSON(w, http.StatusOK, &page)
 }
 
-// suppressor authenticates a caller that may operate. Unlike pauses,
-// suppressions are the caller's tenant's own.
-func (h *handler) suppressor(r *http.Request) (*calls.Caller, error) {
+// authorizeSuppressions requires the operate scope and a server that supports suppressions.
+func (h *handler) authorizeSuppressions(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Suppressor == nil {
 		return nil, notServed("this server does not support suppressions")
 	}
 	return h.authorize(r, ScopeOperate)
 }
 
-// suppressionFilter reads the parameters of a list. An address is given whole.
-func suppressionFilter(r *http.Request) (notifier.SuppressionFilter, error) {
+func parseSuppressionFilter(r *http.Request) (notifier.SuppressionFilter, error) {
 	q := r.URL.Query()
-	if err := once(q, suppressionParameters[:]); err != nil {
+	if err := rejectRepeated(q, suppressionParameters[:]); err != nil {
 		return notifier.SuppressionFilter{}, err
 	}
 	return notifier.SuppressionFilter{
-		Recipient: q.Get("recipient"), Address: addressOf(q), Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"),
-		Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: limitOf(q),
+		Recipient: q.Get("recipient"), Address: addressParameter(q), Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"),
+		Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: limitParameter(q),
 	}, nil
 }
 
-func (h *handler) suppress(w *recorder, r *http.Request, who *calls.Caller) error {
+func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Caller) error {
 	body, err := h.readBody(w, r)
 	if err != nil {
 		return err
@@ -93,18 +91,18 @@ func (h *handler) suppress(w *recorder, r *http.Request, who *calls.Caller) erro
 	if err != nil {
 		return err
 	}
-	placed, err := h.desk.Suppress(r.Context(), who.WithHome(home), s)
+	created, err := h.svc.Suppress(r.Context(), who.WithHome(home), s)
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Location", suppressionPath+placed.ID)
-	return writeJSON(w, http.StatusOK, shownSuppression(&placed))
+	w.Header().Set("Location", suppressionPath+created.ID)
+	return writeJSON(w, http.StatusOK, redactSuppression(&created))
 }
 
 // parseSuppression reads the body of POST /v1/suppressions.
 func parseSuppression(body []byte) (s notifier.Suppression, home string, err error) {
 	d := strictjson.NewDecoder(body)
-	err = d.Whole(func(name string) error {
+	err = d.Document(func(name string) error {
 		switch name {
 		case "address":
 			return d.Text(&s.Address.Value, calls.MaxSuppressed)
@@ -131,12 +129,12 @@ func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, home
 	case "home":
 		return d.String(home)
 	}
-	return d.Fault(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence, home", subjects)
+	return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s, channel, type, cause, evidence, home", subjects)
 }
 
 // importSuppressions serves POST /v1/suppression-imports.
 func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
-	who, err := h.suppressor(r)
+	who, err := h.authorizeSuppressions(r)
 	if err != nil {
 		return err
 	}
@@ -151,7 +149,7 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	var addresses []string
 	var home string
 	d := strictjson.NewDecoder(body)
-	err = d.Whole(func(name string) error {
+	err = d.Document(func(name string) error {
 		if name != "addresses" {
 			return decodeSuppressionField(d, &s, &home, name, "addresses")
 		}
@@ -163,29 +161,29 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	imported, err := h.desk.SuppressAll(r.Context(), who.WithHome(home), s, addresses)
+	imported, err := h.svc.SuppressAll(r.Context(), who.WithHome(home), s, addresses)
 	if err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, &imported)
 }
 
-// unsuppress serves DELETE /v1/suppressions/{id}.
-func (h *handler) unsuppress(w *recorder, r *http.Request) error {
-	who, err := h.suppressor(r)
+// removeSuppression serves DELETE /v1/suppressions/{id}.
+func (h *handler) removeSuppression(w *recorder, r *http.Request) error {
+	who, err := h.authorizeSuppressions(r)
 	if err != nil {
 		return err
 	}
-	id, why, err := ending(r, suppressionPath, "why", "home")
+	id, why, err := parseDeleteRequest(r, suppressionPath, "why", "home")
 	if err != nil {
 		return err
 	}
 	if who, err = withHomeParameter(who, r.URL.Query()); err != nil {
 		return err
 	}
-	ended, err := h.desk.Unsuppress(r.Context(), who, id, why)
+	ended, err := h.svc.Unsuppress(r.Context(), who, id, why)
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, shownSuppression(&ended))
+	return writeJSON(w, http.StatusOK, redactSuppression(&ended))
 }

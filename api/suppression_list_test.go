@@ -15,40 +15,40 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// endedBook lists only what is in force, as a ledger does.
-type endedBook struct{ *suppressionBook }
+// activeSuppressor lists only active suppressions, like a real ledger.
+type activeSuppressor struct{ *fakeSuppressor }
 
-func (b endedBook) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	inForce := *b.suppressionBook
-	inForce.list = slices.DeleteFunc(slices.Clone(b.list), func(s notifier.Suppression) bool { return !s.EndedAt.IsZero() })
-	return inForce.Suppressions(ctx, f)
+func (b activeSuppressor) Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error) {
+	active := *b.fakeSuppressor
+	active.list = slices.DeleteFunc(slices.Clone(b.list), func(s notifier.Suppression) bool { return !s.EndedAt.IsZero() })
+	return active.Suppressions(ctx, f)
 }
 
-// newTypedService has a key that is for order_* only.
-func newTypedService() (*service, *suppressionBook) {
-	book := &suppressionBook{}
-	return newService(withKeys, func(c *Config) {
-		c.Suppressor = endedBook{book}
+// newTypeRestrictedAPI adds the API key "some", which is restricted to order_*.
+func newTypeRestrictedAPI() (*testAPI, *fakeSuppressor) {
+	fake := &fakeSuppressor{}
+	return newTestAPI(withKeys, func(c *Config) {
+		c.Suppressor = activeSuppressor{fake}
 		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"))
-	}), book
+	}), fake
 }
 
-// A key for some types reads what can hold for a message of theirs, however much
-// of others stands between.
+// An API key with a type restriction lists the suppressions that apply to its types, even if many
+// others lie between them.
 func TestSuppressions_ListOfSomeTypes(t *testing.T) {
 	t.Parallel()
-	s, book := newTypedService()
+	s, fake := newTypeRestrictedAPI()
 	mine := map[int]string{0: "order_shipped", 700: "", 1000: "order_shipped", 1999: "order_paid"}
 	for i := range 2000 {
 		typ, ok := mine[i]
 		if !ok {
 			typ = "login_code"
 		}
-		book.list = append(book.list, notifier.Suppression{ID: fmt.Sprintf("sup_%04d", 9999-i), Tenant: "shop", Recipient: strconv.Itoa(i), Type: typ, Cause: notifier.CauseStop})
+		fake.list = append(fake.list, notifier.Suppression{ID: fmt.Sprintf("sup_%04d", 9999-i), Tenant: "shop", Recipient: strconv.Itoa(i), Type: typ, Cause: notifier.CauseStop})
 	}
 	read := func(query string) (people []string, next string) {
 		t.Helper()
-		w := s.do("GET", "/v1/suppressions?"+query, "", bearer("some")...)
+		w := s.doRequest("GET", "/v1/suppressions?"+query, "", bearerHeader("some")...)
 		var page struct {
 			Suppressions []notifier.Suppression `json:"suppressions"`
 			NextCursor   string                 `json:"next_cursor"`
@@ -66,20 +66,20 @@ func TestSuppressions_ListOfSomeTypes(t *testing.T) {
 	if d := cmp.Diff([][]string{{"0", "700", "1000"}, {"1999"}}, [][]string{first, second}); d != "" || end != "" {
 		t.Errorf("pages (-want +got), then %q:\n%s", end, d)
 	}
-	wantProblem(t, s.do("GET", "/v1/suppressions?type=login_code", "", bearer("some")...), 403, notifier.CodeForbidden, "type")
+	wantProblem(t, s.doRequest("GET", "/v1/suppressions?type=login_code", "", bearerHeader("some")...), 403, notifier.CodeForbidden, "type")
 }
 
-// What is over is shown to those alone who may undo it.
-func TestSuppressions_UndoneOfAnotherType(t *testing.T) {
+// Removing an already removed suppression does not reveal it to an API key for other types.
+func TestSuppressions_RemovedOfAnotherType(t *testing.T) {
 	t.Parallel()
-	s, book := newTypedService()
+	s, fake := newTypeRestrictedAPI()
 	over := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	book.list = []notifier.Suppression{
+	fake.list = []notifier.Suppression{
 		{ID: "sup_1", Tenant: "shop", Recipient: "u_1", Type: "login_code", Cause: notifier.CauseStop, EndedAt: over},
 		{ID: "sup_2", Tenant: "shop", Recipient: "u_1", Type: "order_paid", Cause: notifier.CauseStop, EndedAt: over},
 	}
-	wantProblem(t, s.do("DELETE", suppressionPath+"sup_1", "", bearer("some")...), 403, notifier.CodeForbidden, "type")
-	if w := s.do("DELETE", suppressionPath+"sup_2", "", bearer("some")...); w.Code != http.StatusOK {
-		t.Errorf("got %d %s, want it as it was undone", w.Code, w.Body)
+	wantProblem(t, s.doRequest("DELETE", suppressionPath+"sup_1", "", bearerHeader("some")...), 403, notifier.CodeForbidden, "type")
+	if w := s.doRequest("DELETE", suppressionPath+"sup_2", "", bearerHeader("some")...); w.Code != http.StatusOK {
+		t.Errorf("got %d %s, want the removed suppression", w.Code, w.Body)
 	}
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// suppressionBook keeps suppressions in memory.
-type suppressionBook struct {
-	list    []notifier.Suppression
-	err     error
-	by, why string                     // of the last Unsuppress
-	asked   notifier.SuppressionFilter // of the last list
+// fakeSuppressor stores suppressions in memory.
+type fakeSuppressor struct {
+	list       []notifier.Suppression
+	err        error
+	by, why    string                     // of the last Unsuppress
+	lastFilter notifier.SuppressionFilter // of the last Suppressions call
 }
 
-func (b *suppressionBook) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
+func (b *fakeSuppressor) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	if b.err != nil {
 		return notifier.Suppression{}, b.err
 	}
@@ -44,7 +44,7 @@ func (b *suppressionBook) Suppress(_ context.Context, s notifier.Suppression) (n
 	return s, nil
 }
 
-func (b *suppressionBook) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
+func (b *fakeSuppressor) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
 	b.by, b.why = by, why
 	for _, s := range b.list {
 		if s.ID == id && s.Tenant == tenant {
@@ -54,8 +54,8 @@ func (b *suppressionBook) Unsuppress(_ context.Context, tenant, id, by, why stri
 	return notifier.Suppression{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such suppression"}
 }
 
-func (b *suppressionBook) Suppressions(_ context.Context, f notifier.SuppressionFilter) (out []notifier.Suppression, err error) {
-	b.asked = f
+func (b *fakeSuppressor) Suppressions(_ context.Context, f notifier.SuppressionFilter) (out []notifier.Suppression, err error) {
+	b.lastFilter = f
 	for _, s := range b.list {
 		if len(out) < f.Limit && s.Tenant == f.Tenant && (f.Before == "" || s.ID < f.Before) {
 			out = append(out, s)
@@ -64,21 +64,21 @@ func (b *suppressionBook) Suppressions(_ context.Context, f notifier.Suppression
 	return out, b.err
 }
 
-func newSuppressionService(change ...func(*Config)) (*service, *suppressionBook) {
-	b := &suppressionBook{}
-	return newService(append(change, func(c *Config) { c.Suppressor = b })...), b
+func newSuppressionAPI(change ...func(*Config)) (*testAPI, *fakeSuppressor) {
+	b := &fakeSuppressor{}
+	return newTestAPI(append(change, func(c *Config) { c.Suppressor = b })...), b
 }
 
-func TestSuppressions_PlaceListUndo(t *testing.T) {
+func TestSuppressions_CreateListRemove(t *testing.T) {
 	t.Parallel()
-	s, book := newSuppressionService()
-	if got := s.do("GET", "/v1/suppressions", ""); got.Code != http.StatusOK || got.Body.String() != `{"next_cursor":"","suppressions":[]}` &&
+	s, fake := newSuppressionAPI()
+	if got := s.doRequest("GET", "/v1/suppressions", ""); got.Code != http.StatusOK || got.Body.String() != `{"next_cursor":"","suppressions":[]}` &&
 		got.Body.String() != `{"suppressions":[],"next_cursor":""}` {
 		t.Errorf("got %d %s, want an empty list", got.Code, got.Body)
 	}
 	const token = "740f1234567890abcdef19e7"
 	body := `{"address":"` + token + `","channel":"apns","type":"digest","cause":"complaint","evidence":"a letter"}`
-	w := s.do("POST", "/v1/suppressions", body)
+	w := s.doRequest("POST", "/v1/suppressions", body)
 	var got map[string]any
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("got %d %s (%v)", w.Code, w.Body, err)
@@ -91,36 +91,36 @@ func TestSuppressions_PlaceListUndo(t *testing.T) {
 	if at := w.Header().Get("Location"); at != "/v1/suppressions/sup_01" {
 		t.Errorf("got the location %q", at)
 	}
-	placed := notifier.Suppression{ID: "sup_01", Tenant: DefaultTenant, Address: notifier.Address{Value: token}, Channel: notifier.ChannelAPNs, Type: "digest",
-		Cause: notifier.CauseComplaint, Evidence: "a letter", By: "loopback", At: book.list[0].At, Since: book.list[0].At}
-	if d := cmp.Diff([]notifier.Suppression{placed}, book.list); d != "" {
-		t.Errorf("placed (-want +got):\n%s", d)
+	created := notifier.Suppression{ID: "sup_01", Tenant: DefaultTenant, Address: notifier.Address{Value: token}, Channel: notifier.ChannelAPNs, Type: "digest",
+		Cause: notifier.CauseComplaint, Evidence: "a letter", By: "loopback", At: fake.list[0].At, Since: fake.list[0].At}
+	if d := cmp.Diff([]notifier.Suppression{created}, fake.list); d != "" {
+		t.Errorf("stored (-want +got):\n%s", d)
 	}
-	if again := s.do("POST", "/v1/suppressions", body); again.Body.String() != w.Body.String() {
+	if again := s.doRequest("POST", "/v1/suppressions", body); again.Body.String() != w.Body.String() {
 		t.Errorf("the same again: got %s, want %s", again.Body, w.Body)
 	}
-	list := s.do("GET", "/v1/suppressions", "").Body.String()
+	list := s.doRequest("GET", "/v1/suppressions", "").Body.String()
 	if !strings.Contains(list, strings.TrimSpace(w.Body.String())) || strings.Contains(list, token) {
 		t.Errorf("got %s, want the suppression alone, and its address redacted", list)
 	}
-	if person := s.do("POST", "/v1/suppressions", `{"recipient":"u_1"}`).Body.String(); !strings.Contains(person, `"recipient":"u_1"`) || strings.Contains(person, "address") {
+	if person := s.doRequest("POST", "/v1/suppressions", `{"recipient":"u_1"}`).Body.String(); !strings.Contains(person, `"recipient":"u_1"`) || strings.Contains(person, "address") {
 		t.Errorf("got %s, want the recipient whole, and no address", person)
 	}
 	for range 2 {
-		if w := s.do("DELETE", "/v1/suppressions/sup_01?why="+url.QueryEscape("a mistake"), ""); w.Code != http.StatusOK || strings.Contains(w.Body.String(), token) {
-			t.Errorf("got %d %s, want it undone", w.Code, w.Body)
+		if w := s.doRequest("DELETE", "/v1/suppressions/sup_01?why="+url.QueryEscape("a mistake"), ""); w.Code != http.StatusOK || strings.Contains(w.Body.String(), token) {
+			t.Errorf("got %d %s, want it removed", w.Code, w.Body)
 		}
 	}
-	if book.by != "loopback" || book.why != "a mistake" {
-		t.Errorf("undone by %q because %q", book.by, book.why)
+	if fake.by != "loopback" || fake.why != "a mistake" {
+		t.Errorf("removed by %q because %q", fake.by, fake.why)
 	}
 }
 
 func TestSuppressions_Pages(t *testing.T) {
 	t.Parallel()
-	s, book := newSuppressionService()
+	s, fake := newSuppressionAPI()
 	for i := range 7 {
-		s.do("POST", "/v1/suppressions", fmt.Sprintf(`{"recipient":"u_%d"}`, i))
+		s.doRequest("POST", "/v1/suppressions", fmt.Sprintf(`{"recipient":"u_%d"}`, i))
 	}
 	var all []string
 	cursor := ""
@@ -129,7 +129,7 @@ func TestSuppressions_Pages(t *testing.T) {
 			Suppressions []notifier.Suppression `json:"suppressions"`
 			NextCursor   string                 `json:"next_cursor"`
 		}
-		w := s.do("GET", "/v1/suppressions?limit=3&cursor="+cursor, "")
+		w := s.doRequest("GET", "/v1/suppressions?limit=3&cursor="+cursor, "")
 		if err := json.Unmarshal(w.Body.Bytes(), &page); err != nil || w.Code != http.StatusOK || pages > 3 {
 			t.Fatalf("page %d: got %d %s (%v)", pages, w.Code, w.Body, err)
 		}
@@ -139,22 +139,22 @@ func TestSuppressions_Pages(t *testing.T) {
 		if cursor = page.NextCursor; cursor == "" {
 			break
 		}
-		s.do("POST", "/v1/suppressions", fmt.Sprintf(`{"recipient":"new_%d"}`, pages))
+		s.doRequest("POST", "/v1/suppressions", fmt.Sprintf(`{"recipient":"new_%d"}`, pages))
 	}
 	if want := []string{"u_6", "u_5", "u_4", "u_3", "u_2", "u_1", "u_0"}; !slices.Equal(all, want) {
 		t.Errorf("got %v, want %v, whatever is added meanwhile", all, want)
 	}
-	s.do("GET", "/v1/suppressions?address=x&channel=sms&type=digest&cause=stop&cursor=sup_9", "")
+	s.doRequest("GET", "/v1/suppressions?address=x&channel=sms&type=digest&cause=stop&cursor=sup_9", "")
 	want := notifier.SuppressionFilter{Tenant: DefaultTenant, Address: "x", Channel: notifier.ChannelSMS, Type: "digest", Cause: notifier.CauseStop,
 		Before: "sup_9", Limit: 50 + 1}
-	if d := cmp.Diff(want, book.asked); d != "" {
-		t.Errorf("asked for (-want +got):\n%s", d)
+	if d := cmp.Diff(want, fake.lastFilter); d != "" {
+		t.Errorf("filter (-want +got):\n%s", d)
 	}
 }
 
-func TestSuppressions_Refused(t *testing.T) {
+func TestSuppressions_Rejected(t *testing.T) {
 	t.Parallel()
-	s, book := newSuppressionService()
+	s, fake := newSuppressionAPI()
 	for _, tc := range []struct {
 		method, path, body string
 		status             int
@@ -183,28 +183,28 @@ func TestSuppressions_Refused(t *testing.T) {
 		{"DELETE", "/v1/suppressions", "", 405, notifier.CodeInvalid, "method"},
 		{"GET", "/v1/suppressions/sup_none", "", 405, notifier.CodeInvalid, "method"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body), tc.status, tc.code, tc.field)
 	}
-	if len(book.list) != 0 {
-		t.Errorf("refused and placed all the same: %+v", book.list)
+	if len(fake.list) != 0 {
+		t.Errorf("a rejected request stored %+v", fake.list)
 	}
-	book.err = errors.New("disk I/O error")
-	wantProblem(t, s.do("GET", "/v1/suppressions", ""), 500, notifier.CodeInternal, "")
-	wantProblem(t, newService().do("GET", "/v1/suppressions", ""), 404, notifier.CodeNotFound, "path")
+	fake.err = errors.New("disk I/O error")
+	wantProblem(t, s.doRequest("GET", "/v1/suppressions", ""), 500, notifier.CodeInternal, "")
+	wantProblem(t, newTestAPI().doRequest("GET", "/v1/suppressions", ""), 404, notifier.CodeNotFound, "path")
 }
 
 func TestSuppressions_Scopes(t *testing.T) {
 	t.Parallel()
-	s, book := newSuppressionService(withKeys, func(c *Config) {
+	s, fake := newSuppressionAPI(withKeys, func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"), secretKey("theirs", "other", []Scope{ScopeOperate}))
 	})
 	place := func(key, body string) string {
 		t.Helper()
-		w := s.do("POST", "/v1/suppressions", body, bearer(key)...)
-		if w.Code != http.StatusOK || book.list[0].By != key {
-			t.Fatalf("got %d %s, want it placed by %s", w.Code, w.Body, key)
+		w := s.doRequest("POST", "/v1/suppressions", body, bearerHeader(key)...)
+		if w.Code != http.StatusOK || fake.list[0].By != key {
+			t.Fatalf("got %d %s, want it created by %s", w.Code, w.Body, key)
 		}
-		return book.list[0].ID
+		return fake.list[0].ID
 	}
 	all := place("operate", `{"recipient":"u_1"}`)
 	for _, tc := range []struct {
@@ -220,18 +220,18 @@ func TestSuppressions_Scopes(t *testing.T) {
 		{"some", "POST", "/v1/suppressions", `{"recipient":"u_2","type":"login_code"}`, 403, notifier.CodeForbidden, "type"},
 		{"some", "DELETE", suppressionPath + all, "", 403, notifier.CodeForbidden, "type"},
 	} {
-		wantProblem(t, s.do(tc.method, tc.path, tc.body, bearer(tc.key)...), tc.status, tc.code, tc.field)
+		wantProblem(t, s.doRequest(tc.method, tc.path, tc.body, bearerHeader(tc.key)...), tc.status, tc.code, tc.field)
 	}
-	wantProblem(t, s.do("GET", "/v1/suppressions", ""), 401, notifier.CodeUnauthenticated, "Authorization")
-	if book.by != "" || len(book.list) != 1 {
-		t.Errorf("a key that may not has undone one, or placed one: by %q, %+v", book.by, book.list)
+	wantProblem(t, s.doRequest("GET", "/v1/suppressions", ""), 401, notifier.CodeUnauthenticated, "Authorization")
+	if fake.by != "" || len(fake.list) != 1 {
+		t.Errorf("an unauthorized API key changed suppressions: by %q, %+v", fake.by, fake.list)
 	}
-	if got := s.do("GET", "/v1/suppressions", "", bearer("theirs")...).Body.String(); strings.Contains(got, "u_1") {
+	if got := s.doRequest("GET", "/v1/suppressions", "", bearerHeader("theirs")...).Body.String(); strings.Contains(got, "u_1") {
 		t.Errorf("another tenant reads %s", got)
 	}
-	wantProblem(t, s.do("DELETE", suppressionPath+all, "", bearer("theirs")...), 404, notifier.CodeNotFound, "id")
+	wantProblem(t, s.doRequest("DELETE", suppressionPath+all, "", bearerHeader("theirs")...), 404, notifier.CodeNotFound, "id")
 	own := place("some", `{"recipient":"u_2","type":"order_shipped"}`)
-	if w := s.do("DELETE", suppressionPath+own, "", bearer("some")...); w.Code != http.StatusOK || book.by != "some" {
-		t.Errorf("got %d, undone by %q: %s", w.Code, book.by, w.Body)
+	if w := s.doRequest("DELETE", suppressionPath+own, "", bearerHeader("some")...); w.Code != http.StatusOK || fake.by != "some" {
+		t.Errorf("got %d, removed by %q: %s", w.Code, fake.by, w.Body)
 	}
 }

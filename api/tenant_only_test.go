@@ -21,8 +21,8 @@ func withConfinedKey(name string, scopes ...Scope) func(*Config) {
 
 func TestPauses_TenantOnly(t *testing.T) {
 	t.Parallel()
-	s, book := newPauseService(withKeys, withConfinedKey("confined", ScopeOperate))
-	auth := bearer("confined")
+	s, fake := newPauseAPI(withKeys, withConfinedKey("confined", ScopeOperate))
+	auth := bearerHeader("confined")
 	foreign := wantPauseBy(t, s, "operate", `{"tenant":"bank"}`)
 	global := wantPauseBy(t, s, "operate", `{"channel":"email"}`)
 	own := wantPauseBy(t, s, "confined", `{"channel":"email"}`)
@@ -30,16 +30,16 @@ func TestPauses_TenantOnly(t *testing.T) {
 		t.Errorf("got a pause for the tenant %q, want shop", own.Tenant)
 	}
 	for _, tenant := range []string{"bank", "unknown"} {
-		w := s.do("POST", "/v1/pauses", `{"tenant":"`+tenant+`"}`, auth...)
+		w := s.doRequest("POST", "/v1/pauses", `{"tenant":"`+tenant+`"}`, auth...)
 		if strings.Contains(w.Body.String(), "bank") {
 			t.Errorf("the error names another tenant: %s", w.Body)
 		}
 		wantProblem(t, w, 403, notifier.CodeForbidden, "tenant")
 	}
-	book.ended = book.list
+	fake.ended = fake.list
 	for _, path := range []string{"/v1/pauses", "/v1/pauses?ended=true"} {
 		var got struct{ Pauses []notifier.Pause }
-		if err := json.Unmarshal(s.do("GET", path, "", auth...).Body.Bytes(), &got); err != nil {
+		if err := json.Unmarshal(s.doRequest("GET", path, "", auth...).Body.Bytes(), &got); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff([]notifier.Pause{global, own}, got.Pauses); diff != "" {
@@ -47,27 +47,27 @@ func TestPauses_TenantOnly(t *testing.T) {
 		}
 	}
 	for id, want := range map[string]int{foreign.ID: 404, global.ID: 403, own.ID: 200} {
-		book.by = ""
-		if w := s.do("DELETE", pausePath+id, "", auth...); w.Code != want || (book.by != "") != (want == 200) {
-			t.Errorf("resume %s: got %d, resumed by %q; want %d", id, w.Code, book.by, want)
+		fake.by = ""
+		if w := s.doRequest("DELETE", pausePath+id, "", auth...); w.Code != want || (fake.by != "") != (want == 200) {
+			t.Errorf("resume %s: got %d, resumed by %q; want %d", id, w.Code, fake.by, want)
 		}
 	}
 }
 
 func TestMetrics_Scopes(t *testing.T) {
 	t.Parallel()
-	s, _ := newPauseService(withKeys, withConfinedKey("confined", ScopeOperate), withConfinedKey("both", ScopeOperate, ScopeMetrics), func(c *Config) {
+	s, _ := newPauseAPI(withKeys, withConfinedKey("confined", ScopeOperate), withConfinedKey("both", ScopeOperate, ScopeMetrics), func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("scraper", "shop", []Scope{ScopeMetrics}))
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("up 1\n")) })
 	})
 	for key, want := range map[string]int{"scraper": 200, "operate": 200, "both": 200, "confined": 403, "read": 403} {
-		if got := s.do("GET", "/metrics", "", bearer(key)...).Code; got != want {
+		if got := s.doRequest("GET", "/metrics", "", bearerHeader(key)...).Code; got != want {
 			t.Errorf("API key %s: got %d, want %d", key, got, want)
 		}
 	}
 	for _, method := range []string{"GET", "POST"} {
 		for _, path := range []string{"/v1/pauses", "/v1/notifications"} {
-			wantProblem(t, s.do(method, path, "{}", bearer("scraper")...), 403, notifier.CodeForbidden, "Authorization")
+			wantProblem(t, s.doRequest(method, path, "{}", bearerHeader("scraper")...), 403, notifier.CodeForbidden, "Authorization")
 		}
 	}
 }

@@ -36,10 +36,10 @@ const (
 	pageField = "from"
 )
 
-// unsubscribe serves unsubscribe links. Only a POST unsubscribes, either from a mailbox
+// serveUnsubscribe serves unsubscribe links. Only a POST unsubscribes, either from a mailbox
 // provider (RFC 8058 section 3.2) or from the confirmation page. A GET only shows that page,
 // because email scanners fetch every link. The link itself authorizes both requests.
-func (h *handler) unsubscribe(w *recorder, r *http.Request) error {
+func (h *handler) serveUnsubscribe(w *recorder, r *http.Request) error {
 	if h.cfg.Links == nil {
 		return writePage(w, http.StatusNotFound, viewInvalidLink, "")
 	}
@@ -169,6 +169,6 @@ func writePage(w http.ResponseWriter, status int, v unsubscribeView, address str
 	hd.Set("Content-Security-Policy", pageCSP)
 	hd.Set("Referrer-Policy", "no-referrer")
 	hd.Set("X-Robots-Tag", "noindex")
-	write(w, status, "text/html; charset=utf-8", b.Bytes())
+	writeResponse(w, status, "text/html; charset=utf-8", b.Bytes())
 	return nil
 }

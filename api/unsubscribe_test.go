@@ -11,22 +11,22 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// linkBook knows one link.
-type linkBook struct {
-	done []string // how, of each time
+// fakeUnsubscriber accepts only knownLink.
+type fakeUnsubscriber struct {
+	done []string // the method of each Unsubscribe call
 	err  error
 }
 
 const knownLink = "AbC-_9"
 
-func (b *linkBook) Unsubscription(link string) (notifier.Suppression, error) {
+func (b *fakeUnsubscriber) Unsubscription(link string) (notifier.Suppression, error) {
 	if link != knownLink {
 		return notifier.Suppression{}, &notifier.Error{Code: notifier.CodeNotFound, Message: "there is no such link"}
 	}
 	return notifier.Suppression{Address: notifier.Address{Value: "ann@example.com"}, Type: "churn_risk"}, nil
 }
 
-func (b *linkBook) Unsubscribe(_ context.Context, link, how string) (notifier.Suppression, error) {
+func (b *fakeUnsubscriber) Unsubscribe(_ context.Context, link, how string) (notifier.Suppression, error) {
 	s, err := b.Unsubscription(link)
 	if err == nil && b.err == nil {
 		b.done = append(b.done, how)
@@ -34,13 +34,12 @@ func (b *linkBook) Unsubscribe(_ context.Context, link, how string) (notifier.Su
 	return s, errors.Join(err, b.err)
 }
 
-// linkService is a service that opens links.
-func linkService(change ...func(*Config)) (*service, *linkBook) {
-	b := &linkBook{}
-	return newService(append(change, func(c *Config) { c.Links = b })...), b
+func newUnsubscribeAPI(change ...func(*Config)) (*testAPI, *fakeUnsubscriber) {
+	b := &fakeUnsubscriber{}
+	return newTestAPI(append(change, func(c *Config) { c.Links = b })...), b
 }
 
-// wantPage checks a page's status and words, and that nothing of it reaches out.
+// wantPage checks a page's status and text, and that it has no external resources or private data.
 func wantPage(t *testing.T, w *httptest.ResponseRecorder, status int, words ...string) {
 	t.Helper()
 	body := w.Body.String()
@@ -70,17 +69,17 @@ func wantPage(t *testing.T, w *httptest.ResponseRecorder, status int, words ...s
 	}
 }
 
-func TestUnsubscribe_LookingChangesNothing(t *testing.T) {
+func TestUnsubscribe_GetChangesNothing(t *testing.T) {
 	t.Parallel()
-	s, book := linkService()
+	s, fake := newUnsubscribeAPI()
 	for _, method := range []string{"GET", "HEAD"} {
-		wantPage(t, s.do(method, notifier.UnsubscribePath+knownLink, "", "Host", "notify.example.com"), http.StatusOK, `<form method="post">`, "<button", "a…@example.com")
+		wantPage(t, s.doRequest(method, notifier.UnsubscribePath+knownLink, "", "Host", "notify.example.com"), http.StatusOK, `<form method="post">`, "<button", "a…@example.com")
 	}
-	if got := s.do("PUT", notifier.UnsubscribePath+knownLink, ""); got.Code != http.StatusMethodNotAllowed {
+	if got := s.doRequest("PUT", notifier.UnsubscribePath+knownLink, ""); got.Code != http.StatusMethodNotAllowed {
 		t.Errorf("PUT: got %d", got.Code)
 	}
-	if len(book.done) != 0 {
-		t.Errorf("got %q, want nothing done", book.done)
+	if len(fake.done) != 0 {
+		t.Errorf("got %q, want nothing done", fake.done)
 	}
 }
 
@@ -91,15 +90,15 @@ func TestUnsubscribe_Posts(t *testing.T) {
 		"one click": {"List-Unsubscribe=One-Click", form, byOneClick},
 		"one click, in parts": {"--b\r\nContent-Disposition: form-data; name=\"List-Unsubscribe\"\r\n\r\nOne-Click\r\n--b--\r\n",
 			multipart, byOneClick},
-		"a provider with words of its own": {"", "", byOneClick},
-		"the page":                         {"from=page", form, byPage},
+		"nonstandard body": {"", "", byOneClick},
+		"the page":         {"from=page", form, byPage},
 	} {
-		s, book := linkService(withKeys)
+		s, fake := newUnsubscribeAPI(withKeys)
 		for range 2 {
-			wantPage(t, s.do("POST", notifier.UnsubscribePath+knownLink, test.body, "Content-Type", test.contentType, "Host", "notify.example.com"), http.StatusOK, "unsubscribed", "a…@example.com")
+			wantPage(t, s.doRequest("POST", notifier.UnsubscribePath+knownLink, test.body, "Content-Type", test.contentType, "Host", "notify.example.com"), http.StatusOK, "unsubscribed", "a…@example.com")
 		}
-		if len(book.done) != 2 || book.done[0] != test.how {
-			t.Errorf("%s: got %q, want %q twice", name, book.done, test.how)
+		if len(fake.done) != 2 || fake.done[0] != test.how {
+			t.Errorf("%s: got %q, want %q twice", name, fake.done, test.how)
 		}
 		if strings.Contains(s.log.String(), knownLink) {
 			t.Errorf("%s: the link is in the log: %s", name, s.log)
@@ -109,23 +108,23 @@ func TestUnsubscribe_Posts(t *testing.T) {
 
 func TestUnsubscribe_Failures(t *testing.T) {
 	t.Parallel()
-	s, book := linkService()
+	s, fake := newUnsubscribeAPI()
 	for _, path := range []string{"AbC-_8", "", "a/b", knownLink + "/", "%00", strings.Repeat("a", 3000)} {
 		for _, method := range []string{"GET", "POST"} {
-			wantPage(t, s.do(method, notifier.UnsubscribePath+path, ""), http.StatusNotFound, "is not valid")
+			wantPage(t, s.doRequest(method, notifier.UnsubscribePath+path, ""), http.StatusNotFound, "is not valid")
 		}
 	}
-	wantProblem(t, s.do("POST", notifier.UnsubscribePath+knownLink, strings.Repeat("a", maxForm+1)), http.StatusRequestEntityTooLarge, notifier.CodeRequestTooLarge, "body")
-	for _, fault := range []error{&notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "away"}, errors.New("a fault")} {
-		book.err = fault
-		w := s.do("POST", notifier.UnsubscribePath+knownLink, "")
+	wantProblem(t, s.doRequest("POST", notifier.UnsubscribePath+knownLink, strings.Repeat("a", maxForm+1)), http.StatusRequestEntityTooLarge, notifier.CodeRequestTooLarge, "body")
+	for _, fault := range []error{&notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "away"}, errors.New("injected failure")} {
+		fake.err = fault
+		w := s.doRequest("POST", notifier.UnsubscribePath+knownLink, "")
 		wantPage(t, w, http.StatusServiceUnavailable, "not unsubscribed", "try again")
 		if w.Header().Get("Retry-After") == "" {
 			t.Error("no Retry-After")
 		}
 	}
-	if len(book.done) != 0 {
-		t.Errorf("got %q, want nothing done", book.done)
+	if len(fake.done) != 0 {
+		t.Errorf("got %q, want nothing done", fake.done)
 	}
-	wantPage(t, newService().do("GET", notifier.UnsubscribePath+knownLink, ""), http.StatusNotFound, "is not valid")
+	wantPage(t, newTestAPI().doRequest("GET", notifier.UnsubscribePath+knownLink, ""), http.StatusNotFound, "is not valid")
 }

@@ -38,21 +38,20 @@ func TestPreferWait(t *testing.T) {
 		{[]string{"wait"}, 0, false},
 		{[]string{"handling=lenient"}, 0, false},
 	} {
-		got, ok := preferWait(http.Header{"Prefer": tc.lines})
+		got, ok := parsePreferWait(http.Header{"Prefer": tc.lines})
 		if got != tc.want || ok != tc.ok {
 			t.Errorf("%q: got %v, %v; want %v, %v", tc.lines, got, ok, tc.want, tc.ok)
 		}
 	}
 }
 
-// pipes is a listener within the process, so that a server and its deadlines
-// run on a bubble's clock.
-type pipes struct {
+// pipeListener is an in-memory listener, so that a server's deadlines use synctest's clock.
+type pipeListener struct {
 	conns chan net.Conn
 	done  chan struct{}
 }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -61,7 +60,7 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *pipes) Close() error {
+func (p *pipeListener) Close() error {
 	select {
 	case <-p.done:
 	default:
@@ -70,18 +69,18 @@ func (p *pipes) Close() error {
 	return nil
 }
 
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
+func (p *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
 
-func (p *pipes) dial(context.Context, string, string) (net.Conn, error) {
+func (p *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 	ours, theirs := net.Pipe()
 	p.conns <- theirs
 	return ours, nil
 }
 
-// sendOver sends one POST to a real server with the limits of NewServer.
-func sendOver(t *testing.T, h http.Handler, prefer string) *http.Response {
+// sendThroughServer sends one notification through a server from NewServer.
+func sendThroughServer(t *testing.T, h http.Handler, prefer string) *http.Response {
 	t.Helper()
-	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
+	l := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
 	server := NewServer("", h)
 	go func() { _ = server.Serve(l) }()
 	defer server.Close()
@@ -107,12 +106,12 @@ func sendOver(t *testing.T, h http.Handler, prefer string) *http.Response {
 func TestWait_Settled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, start := newService(), time.Now()
+		s, start := newTestAPI(), time.Now()
 		time.AfterFunc(3*time.Second, func() { close(s.settled) })
-		w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
+		w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
 		n := wantNotification(t, w, http.StatusAccepted)
 		if took := time.Since(start); took != 3*time.Second {
-			t.Errorf("the answer took %v, want 3s", took)
+			t.Errorf("the response took %v, want 3s", took)
 		}
 		if got := w.Header().Get("Preference-Applied"); n.State != notifier.StateSent || got != "wait=10" {
 			t.Errorf("got state %q, Preference-Applied %q", n.State, got)
@@ -120,21 +119,20 @@ func TestWait_Settled(t *testing.T) {
 	})
 }
 
-// Acceptance and the longest wait together last longer than the server's own
-// time-outs for reading and for writing; the answer comes all the same, and
-// the caller is not taken for gone meanwhile.
+// The response arrives even if acceptance and the longest wait together exceed the server's read
+// and write timeouts. The request's context is not cancelled early.
 func TestWait_TimeOutOverARealServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, start, accept := newService(), time.Now(), time.Second
+		s, start, accept := newTestAPI(), time.Now(), time.Second
 		s.hang = make(chan struct{})
 		time.AfterFunc(accept, func() { close(s.hang) })
-		w := sendOver(t, s, "wait=60")
+		w := sendThroughServer(t, s, "wait=60")
 		if w.StatusCode != http.StatusAccepted || w.Header.Get("Preference-Applied") != "wait=30" {
 			t.Errorf("got %d, Preference-Applied %q", w.StatusCode, w.Header.Get("Preference-Applied"))
 		}
 		if took := time.Since(start); took != accept+calls.MaxWait {
-			t.Errorf("the answer took %v, want %v", took, accept+calls.MaxWait)
+			t.Errorf("the response took %v, want %v", took, accept+calls.MaxWait)
 		}
 		if !errors.Is(s.waited, context.DeadlineExceeded) {
 			t.Errorf("the wait ended with %v, want the deadline", s.waited)
@@ -146,9 +144,9 @@ func TestWait_Drain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		draining := make(chan struct{})
-		s, start := newService(func(c *Config) { c.Draining = draining }), time.Now()
+		s, start := newTestAPI(func(c *Config) { c.Draining = draining }), time.Now()
 		time.AfterFunc(2*time.Second, func() { close(draining) })
-		n := wantNotification(t, s.do("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10"), http.StatusAccepted)
+		n := wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10"), http.StatusAccepted)
 		if took := time.Since(start); took != 2*time.Second || n.State != notifier.StatePending {
 			t.Errorf("got state %q after %v, want pending after 2s", n.State, took)
 		}
@@ -158,13 +156,13 @@ func TestWait_Drain(t *testing.T) {
 func TestWait_NotApplied(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for _, s := range []*service{newService(), newService(func(c *Config) { c.Waiter = nil })} {
+		for _, s := range []*testAPI{newTestAPI(), newTestAPI(func(c *Config) { c.Waiter = nil })} {
 			prefer := "wait=10"
 			if s.Handler.(*handler).cfg.Waiter != nil {
 				prefer = "wait=soon"
 			}
 			start := time.Now()
-			w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", prefer)
+			w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", prefer)
 			wantNotification(t, w, http.StatusAccepted)
 			if took := time.Since(start); took != 0 || w.Header().Get("Preference-Applied") != "" {
 				t.Errorf("got %q after %v, want no wait", w.Header().Get("Preference-Applied"), took)
@@ -173,16 +171,16 @@ func TestWait_NotApplied(t *testing.T) {
 	})
 }
 
-// Waits have their own bound: beyond it the answer comes at once and says so.
+// Beyond MaxWaits, a request gets an immediate response without Preference-Applied.
 func TestWait_Bounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newService()
+		s := newTestAPI()
 		for range calls.MaxWaits {
-			go s.do("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
+			go s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
 		}
 		synctest.Wait()
-		w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
+		w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k", "Prefer", "wait=10")
 		wantNotification(t, w, http.StatusOK)
 		if got := w.Header().Get("Preference-Applied"); got != "" {
 			t.Errorf("got Preference-Applied %q, want none", got)
@@ -194,32 +192,32 @@ func TestWait_Bounded(t *testing.T) {
 func TestInFlight_Bounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newService()
+		s := newTestAPI()
 		s.hang = make(chan struct{})
 		for range maxInFlight {
-			go s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+			go s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 		}
 		synctest.Wait()
-		w := s.do("POST", "/v1/notifications", shipped, keyHeader, "k")
+		w := s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k")
 		wantProblem(t, w, http.StatusServiceUnavailable, notifier.CodeOverloaded, "")
 		if got := w.Header().Get("Retry-After"); got != "1" {
 			t.Errorf("got Retry-After %q, want 1", got)
 		}
-		if got := s.do("GET", "/healthz", "").Code; got != http.StatusOK {
+		if got := s.doRequest("GET", "/healthz", "").Code; got != http.StatusOK {
 			t.Errorf("healthz: got %d under load", got)
 		}
 		close(s.hang)
 		synctest.Wait()
-		wantNotification(t, s.do("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusOK)
+		wantNotification(t, s.doRequest("POST", "/v1/notifications", shipped, keyHeader, "k"), http.StatusOK)
 	})
 }
 
-// A body that trickles in is cut off by the server's read time-out.
+// The read timeout ends a request whose body arrives too slowly.
 func TestServer_SlowBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
-		s := newService()
+		l := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
+		s := newTestAPI()
 		server := NewServer("", s)
 		go func() { _ = server.Serve(l) }()
 		conn, err := l.dial(t.Context(), "", "")
@@ -230,9 +228,9 @@ func TestServer_SlowBody(t *testing.T) {
 		if _, err := io.WriteString(conn, "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"); err != nil {
 			t.Fatal(err)
 		}
-		answer, err := io.ReadAll(conn)
-		if err != nil || !strings.HasPrefix(string(answer), "HTTP/1.1 400 ") {
-			t.Errorf("got %q, %v", answer, err)
+		response, err := io.ReadAll(conn)
+		if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 400 ") {
+			t.Errorf("got %q, %v", response, err)
 		}
 		if took := time.Since(start); took < readTimeout || took > readTimeout+time.Second {
 			t.Errorf("cut off after %v, want %v", took, readTimeout)

@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// watch has a server tell of its connections.
-func watch(s *http.Server, ps *peers.Peers) {
+// trackConnections reports the state of the server's connections to ps.
+func trackConnections(s *http.Server, ps *peers.Peers) {
 	s.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, peerKey{}, ps.Add(c))
 	}
@@ -18,9 +18,9 @@ func watch(s *http.Server, ps *peers.Peers) {
 		case http.StateClosed, http.StateHijacked:
 			ps.Remove(c)
 		case http.StateIdle:
-			// The answer is on its way only now: when its handler returned, it was still
-			// in the server's buffer.
-			ps.Peer(c).Is(peers.Waiting)
+			// Only now has the response been flushed. When the handler returned, it was still
+			// buffered.
+			ps.Peer(c).SetStage(peers.Waiting)
 		case http.StateNew, http.StateActive:
 		}
 	}
@@ -28,7 +28,7 @@ func watch(s *http.Server, ps *peers.Peers) {
 
 type peerKey struct{}
 
-// peerOf is the connection of a request; nil where nobody watches.
+// peerOf returns a request's connection, or nil if the server does not track connections.
 func peerOf(r *http.Request) *peers.Peer {
 	p, _ := r.Context().Value(peerKey{}).(*peers.Peer)
 	return p

@@ -45,7 +45,7 @@ type Result struct {
 func CheckBatchSize(n int) error {
 	switch {
 	case n == 0:
-		return invalid("notifications", "must have at least one item")
+		return invalidField("notifications", "must have at least one item")
 	case n > MaxBatchItems:
 		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "notifications",
 			Message: fmt.Sprintf("must not have more than %d items", MaxBatchItems), Details: map[string]any{"limit": MaxBatchItems}}
@@ -71,7 +71,7 @@ func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i in
 	defer cancel()
 
 	const timedOut = "the batch timed out before this item was started; retry this item"
-	b := batch{desk: d, who: who}
+	b := batch{svc: d, who: who}
 	done := make([]sync.WaitGroup, n)
 	lastWithKey := make(map[string]*sync.WaitGroup, n)
 	for i := range n {
@@ -101,7 +101,7 @@ func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i in
 					return
 				}
 			}
-			results[i] = b.accept(ctx, &it.Request)
+			results[i] = b.acceptItem(ctx, &it.Request)
 		})
 	}
 	for i := range done {
@@ -119,28 +119,28 @@ func rejectAll(results []Result, message string) {
 
 // batch is the state that the items of one AcceptAll call share.
 type batch struct {
-	desk *Desk
-	who  *Caller
+	svc *Desk
+	who *Caller
 	// logged limits the log to one error per batch.
 	logged sync.Once
 }
 
-// accept stores one item. It recovers from panics, because it runs outside the API's handler.
-func (b *batch) accept(ctx context.Context, req *notifier.Request) (result Result) {
+// acceptItem stores one item. It recovers from panics, because it runs outside the API's handler.
+func (b *batch) acceptItem(ctx context.Context, req *notifier.Request) (result Result) {
 	defer func() {
 		if p := recover(); p != nil {
-			b.desk.Log.LogAttrs(ctx, slog.LevelError, "batch item panicked", slog.String("panic", PanicText(p)), slog.String("stack", string(debug.Stack())))
+			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item panicked", slog.String("panic", PanicText(p)), slog.String("stack", string(debug.Stack())))
 			result = Result{Err: Shown(nil)}
 		}
 	}()
-	acc, err := b.desk.Accept(ctx, b.who, *req, time.Now())
+	acc, err := b.svc.Accept(ctx, b.who, *req, time.Now())
 	if err == nil {
 		return Result{ID: acc.ID, Replayed: acc.Replayed, Ignored: acc.Ignored}
 	}
 	shown := Shown(err)
 	if Ours(shown.Code) && LevelOf(shown.Code) == slog.LevelError && ctx.Err() == nil {
 		b.logged.Do(func() {
-			b.desk.Log.LogAttrs(ctx, slog.LevelError, "batch item failed", slog.String("code", string(shown.Code)), slog.Any("error", err))
+			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item failed", slog.String("code", string(shown.Code)), slog.Any("error", err))
 		})
 	}
 	return Result{Err: shown}

@@ -31,7 +31,7 @@ func TestAcceptAll_Limits(t *testing.T) {
 	for size, active := range map[int]int64{100: MaxActiveItems, 3 * itemUnit: MaxActiveItems / 4, BodyBudget: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			engine := &stalledAccepter{resume: make(chan struct{})}
-			desk, who := NewDesk(Config{Accepter: engine}), &Caller{}
+			svc, who := NewDesk(Config{Accepter: engine}), &Caller{}
 			item := func(i int) Item {
 				return Item{Request: notifier.Request{Type: "digest", Key: strconv.Itoa(i)}, Size: size}
 			}
@@ -39,7 +39,7 @@ func TestAcceptAll_Limits(t *testing.T) {
 			var accepted atomic.Int64
 			for range MaxBatches {
 				batches.Go(func() {
-					for _, r := range desk.AcceptAll(t.Context(), who, 10, item) {
+					for _, r := range svc.AcceptAll(t.Context(), who, 10, item) {
 						if r.Err == nil {
 							accepted.Add(1)
 						} else if r.Err.Code != notifier.CodeOverloaded {
@@ -50,10 +50,10 @@ func TestAcceptAll_Limits(t *testing.T) {
 			}
 			synctest.Wait()
 			start := time.Now()
-			if r := desk.AcceptAll(t.Context(), who, 1, item); r[0].Err == nil || r[0].Err.Code != notifier.CodeOverloaded {
+			if r := svc.AcceptAll(t.Context(), who, 1, item); r[0].Err == nil || r[0].Err.Code != notifier.CodeOverloaded {
 				t.Errorf("one batch too many: got %+v, want overloaded", r)
 			}
-			if _, err := desk.Accept(t.Context(), who, notifier.Request{Type: "login_code"}, start); err != nil || time.Since(start) > 0 {
+			if _, err := svc.Accept(t.Context(), who, notifier.Request{Type: "login_code"}, start); err != nil || time.Since(start) > 0 {
 				t.Errorf("single send: got %v after %s, want immediate success", err, time.Since(start))
 			}
 			time.Sleep(2 * batchTimeout)
@@ -62,7 +62,7 @@ func TestAcceptAll_Limits(t *testing.T) {
 			if engine.started.Load() != active || accepted.Load() != active {
 				t.Errorf("items of %d bytes: %d started and %d accepted, want %d", size, engine.started.Load(), accepted.Load(), active)
 			}
-			if !desk.Limits.items.TryAcquire(MaxActiveItems) || !desk.Limits.batches.TryAcquire(MaxBatches) {
+			if !svc.Limits.items.TryAcquire(MaxActiveItems) || !svc.Limits.batches.TryAcquire(MaxBatches) {
 				t.Error("capacity was not released")
 			}
 		})

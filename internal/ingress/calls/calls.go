@@ -1,9 +1,8 @@
-// Package calls is what callers can ask for, whichever door they came in by.
+// Package calls implements the operations that the HTTP API, the gRPC API and the dashboard share.
 //
-// A door, such as the HTTP API, reads a request and writes an answer in its own
-// encoding. Who may ask for what, which limits hold, and what is done stand here,
-// so that all doors agree. Errors are *notifier.Error where a caller is at fault,
-// with the field named as in the HTTP API.
+// Those packages only decode requests and encode responses. Authorization, limits and behavior are
+// defined here, so that all three agree. Client errors are *notifier.Error values with the field
+// named as in the HTTP API.
 package calls
 
 import (
@@ -17,15 +16,14 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Accepter takes requests in. When it returns without error the request is
-// durable; an error that is not an *notifier.Error of a caller's code leaves open
-// whether it is.
+// Accepter stores notifications. A nil error means that the request is durable. After any error
+// other than a client error, it may have been stored.
 type Accepter interface {
 	Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error)
 }
 
-// Reader shows a tenant's notifications. What is not there, or is another
-// tenant's, is an *notifier.Error with CodeNotFound.
+// Reader reads a tenant's notifications. It returns a *notifier.Error with CodeNotFound for a
+// notification that does not exist or belongs to another tenant.
 type Reader interface {
 	Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error)
 	ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error)
@@ -36,43 +34,40 @@ type Waiter interface {
 	Wait(ctx context.Context, tenant string, id notifier.ID) error
 }
 
-// Health says whether a notification can be accepted now, and what is degraded
-// meanwhile. The message of an *notifier.Error is shown to callers; any other
-// error is logged only.
+// Health reports whether the server can accept notifications, and which components are degraded.
+// Clients see the message of a *notifier.Error; other errors are only logged.
 type Health interface {
 	Ready(ctx context.Context) (degraded []string, err error)
 }
 
-// Pauser places, ends and lists pauses. Both writes may be said again: the same
-// pause is placed once, and ended once.
+// Pauser creates, ends and lists pauses. Both writes are idempotent.
 type Pauser interface {
 	Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error)
-	// Resume ends a pause; by and why are kept with it.
+	// Resume ends a pause and records who ended it and why.
 	Resume(ctx context.Context, id, by, why string) (notifier.Pause, error)
 	Pauses(ctx context.Context) ([]notifier.Pause, error)
-	// PausesEnded lists those that have ended since a time, the last first.
+	// PausesEnded lists the pauses that ended after since, most recent first.
 	PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error)
 }
 
-// Suppressor places, undoes and lists suppressions of a tenant. Both writes may
-// be said again: the same suppression is placed once, and undone once.
+// Suppressor creates, removes and lists a tenant's suppressions. Both writes are idempotent.
 type Suppressor interface {
 	Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error)
-	// Unsuppress undoes one; by and why are kept with it.
+	// Unsuppress removes a suppression and records who removed it and why.
 	Unsuppress(ctx context.Context, tenant, id, by, why string) (notifier.Suppression, error)
-	// Suppressions lists those in force, the newest first, at most f.Limit.
+	// Suppressions lists up to f.Limit active suppressions, newest first.
 	Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error)
 }
 
-// Config is what a Desk is made of.
+// Config holds the dependencies of a Desk.
 type Config struct {
 	Accepter Accepter
 	Reader   Reader
-	// Searcher finds notifications; nil: they are found by id and key alone.
+	// Searcher is optional. Without it, notifications can be found only by ID or idempotency key.
 	Searcher Searcher
-	// Waiter holds answers until all is settled; nil: none is held.
+	// Waiter is optional. Without it, requests cannot wait for their outcome.
 	Waiter Waiter
-	// Health says whether notifications are accepted; nil: always.
+	// Health is optional. Without it, the server is always ready.
 	Health     Health
 	Pauser     Pauser
 	Suppressor Suppressor
@@ -80,29 +75,28 @@ type Config struct {
 	Resolver   Resolver
 	Redriver   Redriver
 	Fanouts    Fanouts
-	// Ring is who may call. Doors that share it have the same keys at every moment.
+	// Ring holds the API keys. The APIs share it, so a reload applies to all of them at once.
 	Ring *Ring
-	// Limits is shared by all APIs of a node. If nil, the desk has its own.
+	// Limits is shared by all APIs of a node. If nil, new limits are created.
 	Limits *Limits
 	// Regions determines which requests belong to another installation.
 	Regions Regions
-	// Registerer takes the metrics, which all desks of a registry share; nil: they
-	// are kept nowhere.
+	// Registerer is optional. Instances with the same Registerer share their metrics.
 	Registerer prometheus.Registerer
 	Log        *slog.Logger
-	// Draining, when closed, ends waits at once. Nil: never.
+	// Draining is optional. Closing it ends all waits.
 	Draining <-chan struct{}
 }
 
-// Desk does what the callers of one door ask for. The door authenticates them and
-// checks the scope first, before it reads a request.
+// Desk implements the calls for one API. That API must authenticate the caller and check the scope
+// before it reads a request.
 type Desk struct {
 	Config
 	waits  chan struct{}
 	accept prometheus.Histogram
 }
 
-// NewDesk returns a desk. It panics when Registerer has other metrics of its names.
+// NewDesk returns a Desk. It panics if cfg.Registerer has conflicting metrics.
 func NewDesk(cfg Config) *Desk {
 	if cfg.Limits == nil {
 		cfg.Limits = NewLimits()

@@ -2,8 +2,8 @@ package calls
 
 import "github.com/notifier/notifier"
 
-// Cancelled is the answer about one notification.
-type Cancelled struct {
+// CancelResult is the result of cancelling one notification.
+type CancelResult struct {
 	ID         notifier.ID         `json:"id"`
 	Cancelled  int                 `json:"cancelled"`
 	TooLate    int                 `json:"too_late"`
@@ -11,8 +11,7 @@ type Cancelled struct {
 	DryRun     bool                `json:"dry_run,omitzero"`
 }
 
-// CancelledDelivery is what became of one delivery. Result is cancelled or too_late; State
-// says where one is for which it was too late.
+// CancelledDelivery is the result for one delivery. Result is "cancelled" or "too_late".
 type CancelledDelivery struct {
 	ID              notifier.DeliveryID `json:"id"`
 	Channel         notifier.Channel    `json:"channel"`
@@ -23,10 +22,10 @@ type CancelledDelivery struct {
 	PossibleEffects int                 `json:"possible_effects"`
 }
 
-// CancellationOf tells what became of each delivery, or would by a dry run: then
-// what waits can be cancelled.
-func CancellationOf(n *notifier.Notification, dryRun bool) *Cancelled {
-	c := &Cancelled{ID: n.ID, DryRun: dryRun}
+// CancellationOf summarizes a notification after a cancel. In a dry run, pending deliveries count
+// as cancelled.
+func CancellationOf(n *notifier.Notification, dryRun bool) *CancelResult {
+	c := &CancelResult{ID: n.ID, DryRun: dryRun}
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
 		one := CancelledDelivery{ID: d.ID, Channel: d.Channel, Address: d.Address, Result: "too_late", State: d.State, Reason: d.Reason, PossibleEffects: d.PossibleEffects}

@@ -18,20 +18,20 @@ const (
 // checkLimit validates a page size.
 func checkLimit(limit int) error {
 	if limit < 1 || limit > maxLimit {
-		return invalid("limit", fmt.Sprintf("must be a number from 1 to %d", maxLimit))
+		return invalidField("limit", fmt.Sprintf("must be a number from 1 to %d", maxLimit))
 	}
 	return nil
 }
 
-// oneOf requires a field to be empty or one of the allowed values.
-func oneOf[S ~string](field string, said S, words []S) error {
-	if said == "" || slices.Contains(words, said) {
+// checkOneOf requires a field to be empty or one of the allowed values.
+func checkOneOf[S ~string](field string, value S, allowed []S) error {
+	if value == "" || slices.Contains(allowed, value) {
 		return nil
 	}
-	return invalid(field, "must be one of "+listed(words))
+	return invalidField(field, "must be one of "+joinNames(allowed))
 }
 
-func listed[S ~string](all []S) string {
+func joinNames[S ~string](all []S) string {
 	out := make([]string, len(all))
 	for i, s := range all {
 		out[i] = string(s)
@@ -39,16 +39,16 @@ func listed[S ~string](all []S) string {
 	return strings.Join(out, ", ")
 }
 
-// text is a field with its value and maximum length in bytes.
-type text struct {
-	field, said string
-	limit       int
+// textField is a field with its value and maximum length in bytes.
+type textField struct {
+	field, value string
+	limit        int
 }
 
-func checkTexts(all ...text) error {
+func checkTexts(all ...textField) error {
 	for _, t := range all {
-		if problem := request.TextProblem(t.said, t.limit); problem != "" {
-			return invalid(t.field, problem)
+		if problem := request.TextProblem(t.value, t.limit); problem != "" {
+			return invalidField(t.field, problem)
 		}
 	}
 	return nil
@@ -57,7 +57,7 @@ func checkTexts(all ...text) error {
 // CheckWhy validates the reason that an operator gives for an action.
 func CheckWhy(why string) error {
 	if request.TextProblem(why, MaxWhy) != "" {
-		return invalid("why", fmt.Sprintf("must be at most %d bytes with no control characters", MaxWhy))
+		return invalidField("why", fmt.Sprintf("must be at most %d bytes with no control characters", MaxWhy))
 	}
 	return nil
 }

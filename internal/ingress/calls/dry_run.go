@@ -27,7 +27,7 @@ func (d *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*
 	}
 	req.Tenant = who.Tenant
 	n, contents, err := runner.DryRun(ctx, req)
-	return n, contents, who.among(err)
+	return n, contents, who.hideForeignTypes(err)
 }
 
 // DryRunFanout validates a call like SendFanout, but stores nothing. It returns one result per
@@ -38,7 +38,7 @@ func (d *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (re
 		_, err = d.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
 	}
 	if err != nil {
-		return nil, nil, who.among(err)
+		return nil, nil, who.hideForeignTypes(err)
 	}
 	if !d.Limits.batches.TryAcquire(1) {
 		return nil, nil, Overloaded("too many concurrent batches; retry later")
@@ -51,7 +51,7 @@ func (d *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (re
 		if ctx.Err() != nil {
 			return nil, nil, Overloaded("the dry run timed out; retry with fewer recipients")
 		}
-		item := c.member(id, i)
+		item := c.buildMember(id, i)
 		if item.Err != nil {
 			results[i].Err = Shown(item.Err)
 		} else if n, contents, err := d.DryRun(ctx, who, item.Request); err != nil {

@@ -22,16 +22,16 @@ const keyBusyFor = time.Second
 // generic message.
 func Shown(err error) *notifier.Error {
 	if e := asError(err); e != nil && e.Code != notifier.CodeInternal {
-		if _, said := e.Details[DetailRetryAfter]; e.Code != notifier.CodeKeyBusy || said {
+		if _, hasDelay := e.Details[DetailRetryAfter]; e.Code != notifier.CodeKeyBusy || hasDelay {
 			return e
 		}
-		shown := *e
-		shown.Details = maps.Clone(e.Details)
-		if shown.Details == nil {
-			shown.Details = map[string]any{}
+		public := *e
+		public.Details = maps.Clone(e.Details)
+		if public.Details == nil {
+			public.Details = map[string]any{}
 		}
-		shown.Details[DetailRetryAfter] = keyBusyFor
-		return &shown
+		public.Details[DetailRetryAfter] = keyBusyFor
+		return &public
 	}
 	return &notifier.Error{Code: notifier.CodeInternal,
 		Message: "internal server error; retry the request with the same idempotency key"}
@@ -64,8 +64,8 @@ func LevelOf(code notifier.Code) slog.Level {
 // only runtime errors are printed in full.
 func PanicText(p any) string {
 	if err, ok := p.(error); ok {
-		if fault, ok := errors.AsType[runtime.Error](err); ok {
-			return fault.Error()
+		if runtimeErr, ok := errors.AsType[runtime.Error](err); ok {
+			return runtimeErr.Error()
 		}
 	}
 	return fmt.Sprintf("a %T", p)
@@ -82,8 +82,8 @@ func hasCode(err error, code notifier.Code) bool {
 	return e != nil && e.Code == code
 }
 
-// missing sets the field of a not-found error to "id" if it has none.
-func missing(err error) error {
+// withIDField sets the field of a not-found error to "id" if it has none.
+func withIDField(err error) error {
 	e := asError(err)
 	if e == nil || e.Code != notifier.CodeNotFound || e.Field != "" {
 		return err
@@ -91,6 +91,6 @@ func missing(err error) error {
 	return &notifier.Error{Code: e.Code, Field: "id", Message: e.Message, Details: e.Details, Err: err}
 }
 
-func invalid(field, problem string) error {
+func invalidField(field, problem string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: problem}
 }

@@ -41,10 +41,10 @@ type FanoutCall struct {
 	Decode func(i int) Item
 }
 
-func (c *FanoutCall) check() error {
+func (c *FanoutCall) checkShared() error {
 	switch {
 	case c.Count == 0:
-		return invalid("recipients", "must have at least one item")
+		return invalidField("recipients", "must have at least one item")
 	case c.Count > MaxFanoutRecipients:
 		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "recipients",
 			Message: fmt.Sprintf("must not have more than %d items", MaxFanoutRecipients), Details: map[string]any{"limit": MaxFanoutRecipients}}
@@ -54,8 +54,8 @@ func (c *FanoutCall) check() error {
 	return request.Check(&example)
 }
 
-// member combines recipient i with the shared fields.
-func (c *FanoutCall) member(id string, i int) Item {
+// buildMember combines recipient i with the shared fields.
+func (c *FanoutCall) buildMember(id string, i int) Item {
 	item := c.Decode(i)
 	if item.Err != nil {
 		return item
@@ -89,7 +89,7 @@ func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (stri
 		return results == nil
 	})
 	if f == nil {
-		return "", results, who.among(err)
+		return "", results, who.hideForeignTypes(err)
 	}
 	c.Shared.FanoutClosesAt = f.ClosesAt
 	return id, d.acceptMembers(ctx, who, c, id), nil
@@ -97,7 +97,7 @@ func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (stri
 
 // acceptMembers passes each recipient of the call to Accept.
 func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
-	results := d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.member(id, i) })
+	results := d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
 			results[i] = memberConflict(e)
@@ -109,7 +109,7 @@ func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id
 // authorizeFanout validates the shared fields, sets their tenant and returns the fan-out's ID.
 func (d *Desk) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
 	c.Shared.Tenant = who.Tenant
-	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(d.requireFanouts(), c.check(), who.MayType(c.Shared.Type), d.checkHome(who, c.Shared.Home))
+	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(d.requireFanouts(), c.checkShared(), who.MayType(c.Shared.Type), d.checkHome(who, c.Shared.Home))
 }
 
 // memberConflict returns the result for a recipient that differs from the stored one. If only
@@ -134,7 +134,7 @@ func (d *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string)
 			rejectAll(results[i:], "the call timed out before this recipient was validated; retry this recipient")
 			break
 		}
-		item := c.member(id, i)
+		item := c.buildMember(id, i)
 		if item.Err == nil {
 			item.Err = d.Fanouts.Validate(&item.Request)
 		}
@@ -178,7 +178,7 @@ func (d *Desk) requireFanouts() error {
 // findFanout returns a fan-out that the caller may access. field names id in errors.
 func (d *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
 	if !fanout.ValidID(id) {
-		return nil, invalid(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
+		return nil, invalidField(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
 	}
 	if err := d.requireFanouts(); err != nil {
 		return nil, err

@@ -30,13 +30,13 @@ type Erased struct {
 
 // Forget cancels and erases a recipient's notifications of all types.
 func (d *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
-	if err := checkTexts(text{"recipient", e.Recipient, request.MaxRecipient}, text{"cursor", e.Cursor, MaxCursor}); err != nil {
+	if err := checkTexts(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
 		return Erased{}, err
 	}
 	engine, ok := d.Canceller.(forgetter)
 	switch {
 	case e.Recipient == "":
-		return Erased{}, invalid("recipient", "is required")
+		return Erased{}, invalidField("recipient", "is required")
 	case who.MayType("") != nil:
 		return Erased{}, &notifier.Error{Code: notifier.CodeForbidden, Message: "erasure covers all message types; use an API key that is not restricted by types"}
 	case !ok:

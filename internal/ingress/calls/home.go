@@ -55,11 +55,11 @@ func (d *Desk) checkHome(who *Caller, home string) error {
 		return nil
 	}
 	if r.Local == "" {
-		return invalid("home", "this server has no region; omit home, or set region in the server's configuration")
+		return invalidField("home", "this server has no region; omit home, or set region in the server's configuration")
 	}
 	url, known := r.URLs[home]
 	if !known {
-		return invalid("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Clip(home), strings.Join(r.Names(), ", ")))
+		return invalidField("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Clip(home), strings.Join(r.Names(), ", ")))
 	}
 	return &notifier.Error{Code: notifier.CodeWrongRegion, Field: "home", Details: map[string]any{"home": home, "url": url},
 		Message: fmt.Sprintf("this server is in region %s, but the request's home is %s; send it to %s", r.Local, home, url)}

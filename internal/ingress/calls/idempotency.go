@@ -6,12 +6,12 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// KeyHeader is the header that can have the idempotency key.
+// KeyHeader is the name of the idempotency key header.
 const KeyHeader = "Idempotency-Key"
 
-// HeaderKey returns the key in the values of the header Idempotency-Key, and whether
-// the header is there. The value is taken as it is, or, when it begins with a
-// quote, read as a structured-field string (RFC 9651 section 3.3.3).
+// HeaderKey parses the values of the Idempotency-Key header, and reports whether it is present. A
+// value that starts with a quote is a structured-field string (RFC 9651 section 3.3.3). Any other
+// value is used as is.
 func HeaderKey(values []string) (key string, ok bool, err error) {
 	switch len(values) {
 	case 0:
@@ -22,15 +22,15 @@ func HeaderKey(values []string) (key string, ok bool, err error) {
 	}
 	key = values[0]
 	if strings.HasPrefix(key, `"`) {
-		if key, ok = unquote(key); !ok {
+		if key, ok = unquoteHeader(key); !ok {
 			return "", false, badHeaderKey(`a quoted idempotency key must end with a quote and may use only the escapes \" and \\`)
 		}
 	}
 	return key, true, notifier.CheckKey(key)
 }
 
-// unquote reads a structured-field string that is the whole of s.
-func unquote(s string) (string, bool) {
+// unquoteHeader parses s as one structured-field string.
+func unquoteHeader(s string) (string, bool) {
 	var b strings.Builder
 	for i := 1; i < len(s); i++ {
 		switch c := s[i]; c {

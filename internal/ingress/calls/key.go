@@ -10,10 +10,10 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Scope is what a key may be used for.
+// Scope is a permission of an API key.
 type Scope string
 
-// The scopes.
+// The scopes of API keys.
 const (
 	ScopeSend    Scope = "send"
 	ScopeRead    Scope = "read"
@@ -22,16 +22,16 @@ const (
 	ScopeMetrics Scope = "metrics"
 )
 
-// Key is an API key as the configuration holds it: the hash, not the secret.
+// Key is a configured API key. It holds the hash of the secret, not the secret.
 type Key struct {
 	Name   string  `yaml:"name"`
 	Tenant string  `yaml:"tenant"`
 	Scopes []Scope `yaml:"scopes"`
-	// Types are patterns such as "order_*" of the message types that the key
-	// may send and read; empty: all.
+	// Types restricts the key to the message types that match these patterns, such as "order_*". An
+	// empty list allows all types.
 	Types []string `yaml:"types"`
-	// SHA256 is the hex SHA-256 of the whole key as callers present it. A
-	// fast hash is enough: keys are random, not chosen by people.
+	// SHA256 is the hex SHA-256 hash of the secret. A fast hash is enough, because secrets are
+	// random.
 	SHA256 string `yaml:"sha256"`
 	// RepeatsWithin is the longest time after which the caller may retry a request. The
 	// configuration is invalid if a type that it can send has a shorter dedupe_window.
@@ -41,8 +41,8 @@ type Key struct {
 	TenantOnly bool `yaml:"tenant_only"`
 }
 
-// Problems returns what is wrong with the key, one *notifier.Error with its
-// Field per mistake. A key with a wrong hash opens nothing.
+// Problems validates the key and returns one *notifier.Error per invalid field. A key with a
+// malformed hash authenticates no caller.
 func (k Key) Problems() []error {
 	var all []error
 	wrong := func(field, format string, args ...any) {

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// endedFor is how far back the pauses that have ended are listed.
-const endedFor = 30 * 24 * time.Hour
+// endedPauseHistory is how long ended pauses are listed.
+const endedPauseHistory = 30 * 24 * time.Hour
 
 // Length limits in bytes.
 const (
@@ -25,7 +25,7 @@ const (
 // its own and those for all tenants.
 func (d *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
 	if ended {
-		list, err = d.Pauser.PausesEnded(ctx, time.Now().Add(-endedFor))
+		list, err = d.Pauser.PausesEnded(ctx, time.Now().Add(-endedPauseHistory))
 	} else {
 		list, err = d.Pauser.Pauses(ctx)
 	}
@@ -41,8 +41,8 @@ func (d *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []noti
 // Pause creates a pause. An API key restricted to some types can pause only those.
 // For an API key confined to its tenant, p.Tenant defaults to that tenant.
 func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
-	err := checkTexts(text{"type", p.Type, request.MaxType}, text{"channel", string(p.Channel), request.MaxLabel},
-		text{"account", p.Account, request.MaxLabel}, text{"tenant", p.Tenant, MaxTenant}, text{"why", p.Why, MaxWhy})
+	err := checkTexts(textField{"type", p.Type, request.MaxType}, textField{"channel", string(p.Channel), request.MaxLabel},
+		textField{"account", p.Account, request.MaxLabel}, textField{"tenant", p.Tenant, MaxTenant}, textField{"why", p.Why, MaxWhy})
 	if err != nil {
 		return p, err
 	}
@@ -52,18 +52,18 @@ func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifi
 	// An empty request stays invalid, rather than pausing the whole tenant.
 	if who.TenantOnly && p.Selects() {
 		if p.Tenant = cmp.Or(p.Tenant, who.Tenant); p.Tenant != who.Tenant {
-			return p, outsideTenant(who)
+			return p, outsideTenantError(who)
 		}
 	}
 	if err := d.Ring.checkTenant(p.Tenant); err != nil {
 		return p, err
 	}
 	p.Cause, p.By = notifier.PauseOperator, who.Name
-	placed, err := d.Pauser.Pause(ctx, p)
+	created, err := d.Pauser.Pause(ctx, p)
 	if err != nil {
-		return p, fmt.Errorf("create pause: %w", who.among(err))
+		return p, fmt.Errorf("create pause: %w", who.hideForeignTypes(err))
 	}
-	return placed, nil
+	return created, nil
 }
 
 // Resume ends a pause.
@@ -71,18 +71,18 @@ func (d *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifie
 	if err := CheckWhy(why); err != nil {
 		return notifier.Pause{}, err
 	}
-	if err := d.mayResume(ctx, who, id); err != nil {
+	if err := d.authorizeResume(ctx, who, id); err != nil {
 		return notifier.Pause{}, err
 	}
 	ended, err := d.Pauser.Resume(ctx, id, who.Name, why)
 	if err != nil {
-		return ended, missing(fmt.Errorf("resume: %w", err))
+		return ended, withIDField(fmt.Errorf("resume: %w", err))
 	}
 	return ended, nil
 }
 
-// mayResume checks the API key's tenant and type restrictions against the pause.
-func (d *Desk) mayResume(ctx context.Context, who *Caller, id string) error {
+// authorizeResume checks the API key's tenant and type restrictions against the pause.
+func (d *Desk) authorizeResume(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 && !who.TenantOnly {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (d *Desk) mayResume(ctx context.Context, who *Caller, id string) error {
 		}
 		if i := slices.IndexFunc(list, func(p notifier.Pause) bool { return p.ID == id }); i >= 0 {
 			if who.TenantOnly && list[i].Tenant != who.Tenant {
-				return outsideTenant(who)
+				return outsideTenantError(who)
 			}
 			return who.MayType(list[i].Type)
 		}
@@ -101,10 +101,10 @@ func (d *Desk) mayResume(ctx context.Context, who *Caller, id string) error {
 			return nil // the pause is not active, and the caller may read all ended ones
 		}
 	}
-	return missing(&notifier.Error{Code: notifier.CodeNotFound, Message: "pause not found"})
+	return withIDField(&notifier.Error{Code: notifier.CodeNotFound, Message: "pause not found"})
 }
 
-func outsideTenant(who *Caller) error {
+func outsideTenantError(who *Caller) error {
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: "tenant",
 		Message: fmt.Sprintf("this API key can create and end pauses only for the tenant %q; use an API key without tenant_only", who.Tenant)}
 }

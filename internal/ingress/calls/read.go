@@ -9,22 +9,21 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Notification returns a notification by its id, or by that of one of its deliveries,
-// which is what messages and the log carry.
+// Notification returns a notification by its ID or by the ID of one of its deliveries, as found in
+// messages and logs.
 func (d *Desk) Notification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	if strings.HasPrefix(id, notifier.DeliveryPrefix) {
-		_, n, err := d.delivery(ctx, who, id)
+		_, n, err := d.findDelivery(ctx, who, id)
 		if err != nil {
 			return nil, err
 		}
 		return n, nil
 	}
-	return d.whole(ctx, who, id)
+	return d.findNotification(ctx, who, id)
 }
 
-// whole returns a notification by its own id alone. What is not an id of ours cannot
-// be there.
-func (d *Desk) whole(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
+// findNotification returns a notification by its own ID. A malformed ID yields CodeNotFound.
+func (d *Desk) findNotification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	parsed, err := notifier.ParseID(id)
 	if _, other := notifier.ParseDeliveryID(id); other == nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "this is a delivery id; use the notification id, which begins with " + notifier.IDPrefix}
@@ -34,7 +33,7 @@ func (d *Desk) whole(ctx context.Context, who *Caller, id string) (*notifier.Not
 	}
 	n, err := d.Reader.Notification(ctx, who.Tenant, parsed)
 	if err != nil {
-		return nil, missing(fmt.Errorf("read notification %s: %w", parsed, err))
+		return nil, withIDField(fmt.Errorf("read notification %s: %w", parsed, err))
 	}
 	if err := who.MayType(n.Type); err != nil {
 		return nil, err
@@ -42,8 +41,8 @@ func (d *Desk) whole(ctx context.Context, who *Caller, id string) (*notifier.Not
 	return n, nil
 }
 
-// ByKey returns a notification by its idempotency key; nil: there is none that the
-// caller may see.
+// ByKey returns a notification by its idempotency key, or nil if there is none that the caller may
+// read.
 func (d *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.Notification, error) {
 	if err := notifier.CheckKey(key); err != nil {
 		return nil, err
@@ -61,13 +60,13 @@ func (d *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.No
 	return n, nil
 }
 
-// Explainer is a Health that says more of the parts that are set wrongly.
+// Explainer is a Health that can explain misconfigured components.
 type Explainer interface {
-	// Faults says what is wrong and what to do about it, in words for people.
+	// Faults describes each problem and its remedy.
 	Faults() []string
 }
 
-// Faults explains what Ready calls degraded, as far as somebody can.
+// Faults explains the degraded components, if Health is an Explainer.
 func (d *Desk) Faults() []string {
 	if e, ok := d.Health.(Explainer); ok {
 		return e.Faults()
@@ -75,11 +74,11 @@ func (d *Desk) Faults() []string {
 	return nil
 }
 
-// readyTimeout is how long Ready looks before it says no.
+// readyTimeout limits a readiness check.
 const readyTimeout = 2 * time.Second
 
-// Ready reports whether a notification can be accepted now, and what is degraded.
-// Its errors are those that ask the caller to come back.
+// Ready reports whether the server can accept notifications, and lists the degraded components. Its
+// errors have a retryable code.
 func (d *Desk) Ready(ctx context.Context) ([]string, error) {
 	select {
 	case <-d.Draining:

@@ -17,16 +17,17 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// DefaultTenant is every caller's tenant while there are no API keys.
+// DefaultTenant is the tenant of all callers on a server without API keys.
 const DefaultTenant = "default"
 
-// Caller is who a request comes from, and what it may do.
+// Caller is an authenticated client and its permissions.
 type Caller struct {
-	// Name is that of the API key; without keys it says so.
+	// Name is the API key's name, or "loopback" on a server without API keys.
 	Name   string
 	Tenant string
 	Scopes []Scope
-	// Types are patterns of the message types that it may send and read; none: all.
+	// Types holds the patterns of the message types that the caller may send and read. An empty
+	// list allows all types.
 	Types []string
 	// TenantOnly confines ScopeOperate to Tenant. See Key.TenantOnly.
 	TenantOnly bool
@@ -41,7 +42,7 @@ func (c *Caller) May(s Scope) error {
 		return nil
 	}
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: authorization, Details: map[string]any{"scope": string(s)},
-		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", s, cmp.Or(listed(c.Scopes), "none"))}
+		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", s, cmp.Or(joinNames(c.Scopes), "none"))}
 }
 
 // MayType returns an error unless the caller may send and read the type.
@@ -52,23 +53,23 @@ func (c *Caller) MayType(typ string) error {
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: "type", Message: "this API key cannot access this message type; allowed types: " + strings.Join(c.Types, ", ")}
 }
 
-// among has an error about an unknown type name those alone that the caller may use.
-func (c *Caller) among(err error) error {
+// hideForeignTypes removes the types that the caller may not use from an unknown_type error.
+func (c *Caller) hideForeignTypes(err error) error {
 	if unknown, ok := errors.AsType[*request.UnknownType](err); ok && len(c.Types) > 0 {
 		return unknown.Among(func(typ string) bool { return c.MayType(typ) == nil })
 	}
 	return err
 }
 
-// Ring is who may call. All doors of a process have the same one.
+// Ring holds the API keys that all APIs of a process share.
 type Ring struct {
-	keys atomic.Pointer[keyring]
+	keys atomic.Pointer[keySet]
 }
 
-// NewRing returns a ring of keys. Without any, only loopback is served.
+// NewRing returns a Ring with the given keys. Without any, only loopback host names are served.
 func NewRing(keys []Key) *Ring {
 	r := &Ring{}
-	r.keys.Store(newKeyring(keys, len(keys) == 0))
+	r.keys.Store(newKeySet(keys, len(keys) == 0))
 	return r
 }
 
@@ -78,7 +79,7 @@ func (r *Ring) Replace(keys []Key) {
 	if len(keys) == 0 && r.keys.Load().open {
 		return
 	}
-	r.keys.Store(newKeyring(keys, false))
+	r.keys.Store(newKeySet(keys, false))
 }
 
 // RejectsAll reports whether the last API key has been removed.
@@ -87,31 +88,31 @@ func (r *Ring) RejectsAll() bool {
 	return !ring.open && len(ring.keys) == 0
 }
 
-// lock is a key ready for comparing.
-type lock struct {
+// credential is an API key with its decoded hash.
+type credential struct {
 	hash   [sha256.Size]byte
 	caller Caller
 }
 
-// keyring is never changed once it is in use.
-type keyring struct {
+// keySet is an immutable snapshot of the API keys.
+type keySet struct {
 	// open is true if the ring has never had a key. Loopback callers then need none.
-	open  bool
-	keys  []Key
-	locks []lock
-	// everybody is who calls where there are no keys.
-	everybody Caller
+	open        bool
+	keys        []Key
+	credentials []credential
+	// anonymous is the caller on a server without API keys.
+	anonymous Caller
 }
 
-// newKeyring makes no locks of keys whose hash cannot be read: they open nothing.
-func newKeyring(keys []Key, open bool) *keyring {
-	ring := &keyring{open: open, keys: keys, everybody: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents}}}
+// newKeySet skips keys with a malformed hash, so they authenticate no caller.
+func newKeySet(keys []Key, open bool) *keySet {
+	ring := &keySet{open: open, keys: keys, anonymous: Caller{Name: "loopback", Tenant: DefaultTenant, Scopes: []Scope{ScopeSend, ScopeRead, ScopeOperate, ScopeEvents}}}
 	for _, k := range keys {
 		b, err := hex.DecodeString(k.SHA256)
 		if err != nil || len(b) != sha256.Size {
 			continue
 		}
-		ring.locks = append(ring.locks, lock{[sha256.Size]byte(b), Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types, TenantOnly: k.TenantOnly}})
+		ring.credentials = append(ring.credentials, credential{[sha256.Size]byte(b), Caller{Name: k.Name, Tenant: k.Tenant, Scopes: k.Scopes, Types: k.Types, TenantOnly: k.TenantOnly}})
 	}
 	return ring
 }
@@ -124,65 +125,63 @@ func (r *Ring) Authenticate(authorizations []string, host string) (*Caller, erro
 		if err := ring.checkHost(host); err != nil {
 			return nil, err
 		}
-		return &ring.everybody, nil
+		return &ring.anonymous, nil
 	}
 	if len(authorizations) != 1 {
-		return nil, unauthenticated("send exactly one header of the form Authorization: Bearer <API key>")
+		return nil, unauthenticatedError("send exactly one header of the form Authorization: Bearer <API key>")
 	}
 	scheme, token, _ := strings.Cut(authorizations[0], " ")
 	token = strings.TrimLeft(token, " ")
 	if !strings.EqualFold(scheme, "Bearer") || token == "" {
-		return nil, unauthenticated("send exactly one header of the form Authorization: Bearer <API key>")
+		return nil, unauthenticatedError("send exactly one header of the form Authorization: Bearer <API key>")
 	}
-	// Every lock is tried, and each comparison takes the same time, so that
-	// the time tells nothing about which hash was near.
+	// Compare all hashes in constant time, so that timing reveals nothing about them.
 	sum := sha256.Sum256([]byte(token))
 	var found *Caller
-	for i := range ring.locks {
-		if subtle.ConstantTimeCompare(sum[:], ring.locks[i].hash[:]) == 1 {
-			found = &ring.locks[i].caller
+	for i := range ring.credentials {
+		if subtle.ConstantTimeCompare(sum[:], ring.credentials[i].hash[:]) == 1 {
+			found = &ring.credentials[i].caller
 		}
 	}
 	if found == nil {
-		return nil, unauthenticated("invalid API key")
+		return nil, unauthenticatedError("invalid API key")
 	}
 	return found, nil
 }
 
-// Holder returns who has a key, of which only match can tell that it is the one, by its
-// hash; nil: there is no such key any more. All keys are tried.
+// Holder returns the caller of the API key whose hash satisfies match, or nil. It always tests
+// every key.
 func (r *Ring) Holder(match func(sum [sha256.Size]byte) bool) (found *Caller) {
 	ring := r.keys.Load()
-	for i := range ring.locks {
-		if match(ring.locks[i].hash) {
-			found = &ring.locks[i].caller
+	for i := range ring.credentials {
+		if match(ring.credentials[i].hash) {
+			found = &ring.credentials[i].caller
 		}
 	}
 	return found
 }
 
-func unauthenticated(message string) error {
+func unauthenticatedError(message string) error {
 	return &notifier.Error{Code: notifier.CodeUnauthenticated, Field: authorization, Message: message}
 }
 
-// authorization is the header that says who calls (RFC 6750).
+// authorization is the header that carries the API key (RFC 6750).
 const authorization = "Authorization"
 
-// CheckHost refuses a foreign name of this server while there are no keys. A page
-// in a browser can be made to reach 127.0.0.1 under a name of its own (DNS
-// rebinding); the name that it called gives it away.
+// CheckHost rejects host names other than loopback on a server without API keys. This prevents DNS
+// rebinding, in which a web page reaches 127.0.0.1 under its own host name.
 func (r *Ring) CheckHost(host string) error { return r.keys.Load().checkHost(host) }
 
-func (k *keyring) checkHost(host string) error {
-	if !k.open || loopback(host) {
+func (k *keySet) checkHost(host string) error {
+	if !k.open || isLoopback(host) {
 		return nil
 	}
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: "Host",
 		Message: "a server without API keys accepts only loopback host names: use localhost or 127.0.0.1, or configure api_keys"}
 }
 
-// loopback reports whether a name with or without a port is this machine's.
-func loopback(host string) bool {
+// isLoopback reports whether a host, with or without a port, is localhost or a loopback address.
+func isLoopback(host string) bool {
 	name := host
 	if n, _, err := net.SplitHostPort(host); err == nil {
 		name = n
@@ -196,8 +195,8 @@ func loopback(host string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
-// checkTenant refuses a tenant that no caller has, so that a slip of the pen does
-// not pause nothing.
+// checkTenant rejects a tenant that has no API key, so that a typo cannot create a pause without
+// effect.
 func (r *Ring) checkTenant(tenant string) error {
 	ring := r.keys.Load()
 	var tenants []string
@@ -211,5 +210,5 @@ func (r *Ring) checkTenant(tenant string) error {
 		return nil
 	}
 	slices.Sort(tenants)
-	return invalid("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(slices.Compact(tenants), ", ")))
+	return invalidField("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(slices.Compact(tenants), ", ")))
 }

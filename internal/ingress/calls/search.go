@@ -29,8 +29,8 @@ type Found struct {
 	Since time.Time
 }
 
-// Search returns a page of the caller's notifications that match, the newest first.
-// cursor is the Next of the page before. A Limit of zero is the default.
+// Search returns a page of the caller's matching notifications, newest first. cursor is the
+// previous page's Next. A zero Limit selects the default.
 func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out Found, err error) {
 	if _, err := d.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
 		return out, err
@@ -46,7 +46,7 @@ func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifie
 	s.Tenant, s.Types = who.Tenant, who.Types
 	ids, err := d.Searcher.Search(ctx, s)
 	if err != nil {
-		return out, fmt.Errorf("search for notifications: %w", who.among(err))
+		return out, fmt.Errorf("search for notifications: %w", who.hideForeignTypes(err))
 	}
 	out.Since = s.Since.UTC()
 	if out.Notifications, err = d.readAll(ctx, who.Tenant, ids.IDs); err != nil {
@@ -64,13 +64,13 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 		s.Limit = DefaultLimit
 	}
 	reasons := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:])
-	err = cmp.Or(oneOf("channel", s.Channel, notifier.Channels[:]), oneOf("state", s.State, notifier.States[:]), oneOf("reason", s.Reason, reasons))
+	err = cmp.Or(checkOneOf("channel", s.Channel, notifier.Channels[:]), checkOneOf("state", s.State, notifier.States[:]), checkOneOf("reason", s.Reason, reasons))
 	if err != nil {
 		return err
 	}
 	if cursor != "" {
 		if s.Before, err = notifier.ParseID(cursor); err != nil {
-			return invalid("cursor", "must be the next_cursor of the previous page")
+			return invalidField("cursor", "must be the next_cursor of the previous page")
 		}
 	}
 	if err := checkLimit(s.Limit); err != nil {
@@ -83,7 +83,7 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 		}
 	}
 	if !s.Until.IsZero() && !s.Until.After(s.Since) {
-		return invalid("until", "must be later than since")
+		return invalidField("until", "must be later than since")
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-// The bounds of a filter and its pages, in bytes.
+// Length limits in bytes.
 const (
 	MaxReason = 64
 	MaxCursor = 128
@@ -22,61 +22,61 @@ func (d *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Ac
 	if err := d.checkActionHome(ctx, who); err != nil {
 		return notifier.Acted{}, err
 	}
-	s, f, err := d.selection(ctx, who, o)
+	s, f, err := d.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
 	s.Since = o.Filter.Since // no default: a delivery can be scheduled weeks ahead
 	if f != nil && !o.DryRun && selectsWholeFanout(*o.Filter, f) {
-		if err := d.Fanouts.Cancel(f, who.cancellation(o.Why)); err != nil {
+		if err := d.Fanouts.Cancel(f, who.newCancellation(o.Why)); err != nil {
 			return notifier.Acted{}, err
 		}
 	}
-	got, err := d.Canceller.CancelAll(ctx, s, who.cancellation(o.Why))
+	got, err := d.Canceller.CancelAll(ctx, s, who.newCancellation(o.Why))
 	if err != nil {
-		return got, missing(fmt.Errorf("cancel by filter: %w", err))
+		return got, withIDField(fmt.Errorf("cancel by filter: %w", err))
 	}
 	return got, nil
 }
 
-// ResolveAll settles all that a filter selects.
+// ResolveAll resolves the deliveries that match a filter.
 func (d *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	said, again, err := o.resolution(who)
+	resolution, again, err := o.parseResolution(who)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	s, _, err := d.selection(ctx, who, o)
+	s, _, err := d.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	got, err := d.Resolver.ResolveAll(ctx, s, said, again)
+	got, err := d.Resolver.ResolveAll(ctx, s, resolution, again)
 	if err != nil {
-		return got, missing(fmt.Errorf("resolve by filter: %w", err))
+		return got, withIDField(fmt.Errorf("resolve by filter: %w", err))
 	}
 	return got, nil
 }
 
-// RedriveAll has all sent again that a filter selects.
+// RedriveAll redrives the deliveries that match a filter.
 func (d *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	s, _, err := d.selection(ctx, who, o)
+	s, _, err := d.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
 	got, err := d.Redriver.RedriveAll(ctx, s, notifier.Redrive{ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why})
 	if err != nil {
-		return got, missing(fmt.Errorf("redrive by filter: %w", err))
+		return got, withIDField(fmt.Errorf("redrive by filter: %w", err))
 	}
 	return got, nil
 }
 
-// selection validates o's filter and also returns the fan-out that it names, if any. An
+// buildSelection validates o's filter and also returns the fan-out that it names, if any. An
 // API key that is limited to some types must name one of them, or a fan-out.
-func (d *Desk) selection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
-	if err := o.check(); err != nil {
+func (d *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
+	if err := o.checkLimits(); err != nil {
 		return notifier.Selection{}, nil, err
 	}
 	if o.Filter == nil {
-		return notifier.Selection{}, nil, invalid("filter", "a filter is required to select deliveries")
+		return notifier.Selection{}, nil, invalidField("filter", "a filter is required to select deliveries")
 	}
 	s := notifier.Selection{Tenant: who.Tenant, Filter: *o.Filter, Cursor: o.Cursor, DryRun: o.DryRun, IncludeRedrivesBefore: o.IncludeRedrivesBefore}
 	f, err := d.narrowToFanout(ctx, who, "filter.fanout", &s.Filter)
@@ -89,35 +89,35 @@ func (d *Desk) selection(ctx context.Context, who *Caller, o *Wish) (notifier.Se
 	return s, f, who.MayType(s.Type)
 }
 
-// check holds a wish to its limits.
-func (o *Wish) check() error {
-	err := checkTexts(text{"key", o.Key, notifier.MaxKeyBytes}, text{"why", o.Why, MaxWhy}, text{"cursor", o.Cursor, MaxCursor})
+// checkLimits validates the text fields and the filter.
+func (o *Wish) checkLimits() error {
+	err := checkTexts(textField{"key", o.Key, notifier.MaxKeyBytes}, textField{"why", o.Why, MaxWhy}, textField{"cursor", o.Cursor, MaxCursor})
 	if err != nil || o.Filter == nil {
 		return err
 	}
 	return CheckFilter(o.Filter)
 }
 
-// CheckFilter holds a filter to its limits. One that names nothing would mean all
-// deliveries, and is more likely a slip.
+// CheckFilter validates a filter. It rejects an empty one, which would select every delivery and is
+// probably an accident.
 func CheckFilter(f *notifier.Filter) error {
-	err := checkTexts(text{"filter.type", f.Type, request.MaxType}, text{"filter.channel", string(f.Channel), request.MaxLabel}, text{"filter.account", f.Account, request.MaxLabel},
-		text{"filter.state", string(f.State), request.MaxLabel}, text{"filter.reason", string(f.Reason), MaxReason},
-		text{"filter.recipient", f.Recipient, request.MaxRecipient}, text{"filter.address", f.Address, MaxSuppressed})
+	err := checkTexts(textField{"filter.type", f.Type, request.MaxType}, textField{"filter.channel", string(f.Channel), request.MaxLabel}, textField{"filter.account", f.Account, request.MaxLabel},
+		textField{"filter.state", string(f.State), request.MaxLabel}, textField{"filter.reason", string(f.Reason), MaxReason},
+		textField{"filter.recipient", f.Recipient, request.MaxRecipient}, textField{"filter.address", f.Address, MaxSuppressed})
 	if err != nil {
 		return err
 	}
 	if *f == (notifier.Filter{}) {
-		return invalid("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
+		return invalidField("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
 	}
-	if err := oneOf("filter.channel", f.Channel, notifier.Channels[:]); err != nil {
+	if err := checkOneOf("filter.channel", f.Channel, notifier.Channels[:]); err != nil {
 		return err
 	}
 	if !f.Since.IsZero() && !f.Until.IsZero() && !f.Since.Before(f.Until) {
-		return invalid("filter.until", "must be later than since")
+		return invalidField("filter.until", "must be later than since")
 	}
 	if !f.EndedSince.IsZero() && !f.EndedUntil.IsZero() && !f.EndedSince.Before(f.EndedUntil) {
-		return invalid("filter.ended_until", "must be later than ended_since")
+		return invalidField("filter.ended_until", "must be later than ended_since")
 	}
 	return nil
 }

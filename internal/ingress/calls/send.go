@@ -28,7 +28,7 @@ func (d *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, ar
 	if err == nil {
 		d.accept.Observe(time.Since(arrived).Seconds())
 	}
-	return acc, who.among(err)
+	return acc, who.hideForeignTypes(err)
 }
 
 // Hold blocks until all deliveries finish, the wait times out or the server drains.

@@ -6,28 +6,23 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Again says whether a request that was answered with an error may be sent
-// again with the same key.
+// Again describes whether a failed request can be retried with the same idempotency key.
 type Again uint8
 
 const (
-	// AgainNo says that another copy meets the same answer.
+	// AgainNo means that a retry would fail in the same way.
 	AgainNo Again = iota + 1
-	// AgainCorrected says that nothing was stored: the key is free for a
-	// corrected request.
+	// AgainCorrected means that nothing was stored, so a corrected request can reuse the key.
 	AgainCorrected
-	// AgainLater says that the same request should come after Retry-After.
+	// AgainLater means that the request should be retried after the Retry-After delay.
 	AgainLater
-	// AgainSame says that the request may have been stored, and that the same
-	// request with the same key will tell.
+	// AgainSame means that the request may have been stored, and must be retried unchanged.
 	AgainSame
-	// AgainBug says that the key stands for another request: the caller's
-	// keys are not unique.
+	// AgainBug means that the key belongs to a different request: the client's keys are not unique.
 	AgainBug
 )
 
-// StatusOf is the one table from code to status, for programs and for people. A code that it does not know
-// is a fault of ours: 500.
+// StatusOf returns the HTTP status and retry rule for an error code. An unknown code gets 500.
 func StatusOf(code notifier.Code) (status int, again Again) {
 	switch code {
 	case notifier.CodeKeyRequired, notifier.CodeInvalid, notifier.CodeUnknownField,

@@ -17,37 +17,37 @@ const (
 	MaxEvidence   = 1024
 )
 
-func checkPage(f *notifier.SuppressionFilter) error {
+func checkSuppressionFilter(f *notifier.SuppressionFilter) error {
 	if f.Recipient != "" && f.Address != "" {
-		return invalid("address", "specify exactly one of address, recipient")
+		return invalidField("address", "specify exactly one of address, recipient")
 	}
-	if err := cmp.Or(oneOf("channel", f.Channel, notifier.Channels[:]), oneOf("cause", f.Cause, notifier.SuppressionCauses[:])); err != nil {
+	if err := cmp.Or(checkOneOf("channel", f.Channel, notifier.Channels[:]), checkOneOf("cause", f.Cause, notifier.SuppressionCauses[:])); err != nil {
 		return err
 	}
 	if f.Before != "" && !strings.HasPrefix(f.Before, notifier.SuppressionPrefix) {
-		return invalid("cursor", "must be the next_cursor of the previous page")
+		return invalidField("cursor", "must be the next_cursor of the previous page")
 	}
 	return checkLimit(f.Limit)
 }
 
-// Suppress places a suppression. Unlike pauses, suppressions are the tenant's own.
+// Suppress creates a suppression for the caller's tenant.
 func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
 	if err := d.prepareSuppression(ctx, who, &s); err != nil {
 		return s, err
 	}
-	placed, err := d.Suppressor.Suppress(ctx, s)
+	created, err := d.Suppressor.Suppress(ctx, s)
 	if err != nil {
-		return s, fmt.Errorf("create suppression: %w", who.among(err))
+		return s, fmt.Errorf("create suppression: %w", who.hideForeignTypes(err))
 	}
-	return placed, nil
+	return created, nil
 }
 
 // prepareSuppression checks the limits, permissions and region for s and makes it the caller's.
 func (d *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
-	err := checkTexts(text{"address", s.Address.Value, MaxSuppressed}, text{"recipient", s.Recipient, request.MaxRecipient},
-		text{"channel", string(s.Channel), request.MaxLabel}, text{"type", s.Type, request.MaxType},
-		text{"cause", string(s.Cause), request.MaxLabel}, text{"evidence", s.Evidence, MaxEvidence})
+	err := checkTexts(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
+		textField{"channel", string(s.Channel), request.MaxLabel}, textField{"type", s.Type, request.MaxType},
+		textField{"cause", string(s.Cause), request.MaxLabel}, textField{"evidence", s.Evidence, MaxEvidence})
 	if err := cmp.Or(err, who.MayType(s.Type)); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ type RejectedAddress struct {
 // SuppressAll creates a suppression like s for each valid address.
 func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
 	if len(addresses) == 0 {
-		return out, invalid("addresses", "at least one address is required")
+		return out, invalidField("addresses", "at least one address is required")
 	}
 	if err := d.prepareSuppression(ctx, who, &s); err != nil {
 		return out, err
@@ -85,7 +85,7 @@ func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppress
 	}
 	rejected, err := engine.SuppressAll(ctx, s, addresses)
 	if err != nil {
-		return out, fmt.Errorf("import suppressions: %w", who.among(err))
+		return out, fmt.Errorf("import suppressions: %w", who.hideForeignTypes(err))
 	}
 	for i := range addresses {
 		if detail, ok := rejected[i]; ok {
@@ -96,19 +96,19 @@ func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppress
 	return out, nil
 }
 
-// Unsuppress undoes a suppression.
+// Unsuppress removes a suppression.
 func (d *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (notifier.Suppression, error) {
 	if err := CheckWhy(why); err != nil {
 		return notifier.Suppression{}, err
 	}
-	if err := d.mayUnsuppress(ctx, who, id); err != nil {
+	if err := d.authorizeUnsuppress(ctx, who, id); err != nil {
 		return notifier.Suppression{}, err
 	}
 	ended, err := withHomeCheck(ctx, d, who, func() (notifier.Suppression, error) {
 		return d.Suppressor.Unsuppress(ctx, who.Tenant, id, who.Name, why)
 	})
 	if err != nil {
-		return ended, missing(fmt.Errorf("remove suppression: %w", err))
+		return ended, withIDField(fmt.Errorf("remove suppression: %w", err))
 	}
 	// An already ended suppression was not checked above, and nothing was changed.
 	if err := who.MayType(ended.Type); err != nil {
@@ -117,8 +117,8 @@ func (d *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (not
 	return ended, nil
 }
 
-// mayUnsuppress checks the API key's type restriction against the suppression.
-func (d *Desk) mayUnsuppress(ctx context.Context, who *Caller, id string) error {
+// authorizeUnsuppress checks the API key's type restriction against the suppression.
+func (d *Desk) authorizeUnsuppress(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 {
 		return nil
 	}
@@ -130,5 +130,5 @@ func (d *Desk) mayUnsuppress(ctx context.Context, who *Caller, id string) error 
 	if len(list) == 1 && list[0].ID == id {
 		return who.MayType(list[0].Type)
 	}
-	return nil // it is over, or there is none
+	return nil // it was removed, or does not exist
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// maxLooks limits the ledger queries for one page. At the limit, a short page is
+// maxPageQueries limits the ledger queries for one page. At the limit, a short page is
 // returned with a cursor to continue from.
-const maxLooks = 20
+const maxPageQueries = 20
 
 // Suppressions returns a page of the suppressions visible to the caller, newest
 // first. next is the Before of the next page, or empty on the last page. A zero
@@ -18,7 +18,7 @@ func (d *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppres
 	if f.Limit == 0 {
 		f.Limit = DefaultLimit
 	}
-	if err := checkPage(&f); err != nil {
+	if err := checkSuppressionFilter(&f); err != nil {
 		return nil, "", err
 	}
 	if f.Type != "" {
@@ -28,18 +28,18 @@ func (d *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppres
 	}
 	f.Tenant = who.Tenant
 	limit := f.Limit
-	f.Limit++ // one more tells whether the list goes on
+	f.Limit++ // an extra row shows whether there is a next page
 	if len(who.Types) > 0 {
 		f.Limit = maxLimit + 1 // many of them may be of other types
 	}
-	for range maxLooks {
+	for range maxPageQueries {
 		list, err := d.Suppressor.Suppressions(ctx, f)
 		if err != nil {
 			return nil, "", fmt.Errorf("list suppressions: %w", err)
 		}
 		for i := range list {
 			switch {
-			case !who.meets(&list[i]):
+			case !who.canSeeSuppression(&list[i]):
 			case len(page) == limit:
 				return page, page[limit-1].ID, nil
 			default:
@@ -54,6 +54,8 @@ func (d *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppres
 	return page, f.Before, nil
 }
 
-// meets reports whether a suppression applies to a type that the caller may send.
+// canSeeSuppression reports whether a suppression applies to a type that the caller may send.
 // Callers can see why their own messages are suppressed, but not those of others.
-func (c *Caller) meets(s *notifier.Suppression) bool { return s.Type == "" || c.MayType(s.Type) == nil }
+func (c *Caller) canSeeSuppression(s *notifier.Suppression) bool {
+	return s.Type == "" || c.MayType(s.Type) == nil
+}

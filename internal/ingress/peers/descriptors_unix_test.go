@@ -24,7 +24,7 @@ func TestForListener_FitsDescriptorLimit(t *testing.T) {
 		ps, conns := ForListener(), make([]net.Conn, 200)
 		for i := range conns {
 			conns[i], _ = net.Pipe()
-			ps.Add(conns[i]).Is(stage)
+			ps.Add(conns[i]).SetStage(stage)
 		}
 		open, lastOpen := 0, false
 		for _, c := range conns {

@@ -1,9 +1,8 @@
-// Package peers bounds the connections of a server.
+// Package peers limits the connections of a server.
 //
-// Beyond a bound room is made for who comes, by ending what has been waited for
-// longest at the address that has most of them: a caller that sends slowly waits
-// for itself, and takes nobody's place. An honest one behind the same address is
-// told from it by being done soon.
+// At a limit, a new connection evicts the longest-waiting connection of the IP address that has the
+// most. A slow client therefore displaces only its own connections. A well-behaved client behind
+// the same address is rarely affected, because its requests finish quickly.
 package peers
 
 import (
@@ -14,39 +13,39 @@ import (
 	"time"
 )
 
-// The bounds of connections.
+// Default limits.
 const (
 	MaxPeers = 4096
-	// MaxPerAddress is for one address, or one /64 of IPv6. It leaves room
-	// for a proxy that brings everybody.
+	// MaxPerAddress applies to an IPv4 address or an IPv6 /64. It is large enough for a reverse
+	// proxy that carries all traffic.
 	MaxPerAddress = 2048
-	// MaxArriving bounds the memory of bodies that are still coming in.
+	// MaxArriving limits concurrent body uploads, and so their memory.
 	MaxArriving = 1024
 )
 
-// Stage is what a connection is at.
+// Stage is the state of a connection.
 type Stage uint8
 
-// The stages.
+// The stages of a connection.
 const (
-	// Waiting: nothing is known of a request, or not all of its header.
+	// Waiting means that the connection is idle or its request headers are incomplete.
 	Waiting Stage = iota
-	// Arriving: its body is being read.
+	// Arriving means that a request body is being read.
 	Arriving
-	// Busy: it is being answered.
+	// Busy means that a request is being handled. Busy connections are never evicted.
 	Busy
 )
 
-// Conn is what Peers have to know of a connection.
+// Conn is the part of net.Conn that Peers uses.
 type Conn interface {
 	RemoteAddr() net.Addr
 	Close() error
-	// SetReadDeadline ends what is arriving, so that it can be answered for.
+	// SetReadDeadline aborts an upload but leaves the connection open for an error response.
 	SetReadDeadline(t time.Time) error
 }
 
-// Peers are the connections of a server, by where they come from. The bounds can
-// be changed before the first connection.
+// Peers tracks a server's connections by IP address. The limits may be changed before the first
+// call to Add.
 type Peers struct {
 	Max, MaxPerAddress, MaxArriving int
 	// ceiling, if positive, is a limit that applies even when no connection can be evicted.
@@ -58,36 +57,36 @@ type Peers struct {
 	arriving  int
 }
 
-// Peer is one connection.
+// Peer is a tracked connection.
 type Peer struct {
-	of    *Peers
+	owner *Peers
 	conn  Conn
 	from  netip.Prefix
 	stage Stage
 	since time.Time
-	// cut says that it was ended to make room.
-	cut bool
+	// evicted is true if the connection was closed or aborted to make room.
+	evicted bool
 }
 
-// New returns no connections, with the bounds that a server has.
+// New returns an empty Peers with the default limits.
 func New() *Peers {
 	return &Peers{Max: MaxPeers, MaxPerAddress: MaxPerAddress, MaxArriving: MaxArriving,
 		all: map[Conn]*Peer{}, addresses: map[netip.Prefix]map[*Peer]struct{}{}}
 }
 
-// Add takes a connection in, and makes room for it.
+// Add tracks a new connection, and evicts another if a limit is reached.
 func (ps *Peers) Add(c Conn) *Peer {
-	p := &Peer{of: ps, conn: c, from: origin(c.RemoteAddr()), since: time.Now()}
+	p := &Peer{owner: ps, conn: c, from: addressGroup(c.RemoteAddr()), since: time.Now()}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if len(ps.addresses[p.from]) >= ps.MaxPerAddress {
-		ps.end(oldest(ps.addresses[p.from], Waiting, Arriving))
+		ps.evict(oldestIn(ps.addresses[p.from], Waiting, Arriving))
 	}
 	if len(ps.all) >= ps.Max {
-		ps.end(ps.toEnd(Waiting, Arriving))
+		ps.evict(ps.chooseVictim(Waiting, Arriving))
 	}
 	if ps.ceiling > 0 && len(ps.all) >= ps.ceiling {
-		ps.end(p)
+		ps.evict(p)
 		return p
 	}
 	ps.all[c] = p
@@ -98,24 +97,24 @@ func (ps *Peers) Add(c Conn) *Peer {
 	return p
 }
 
-// Peer is what is known of a connection; nil: nothing any more.
+// Peer returns the entry for c, or nil if it was removed or evicted.
 func (ps *Peers) Peer(c Conn) *Peer {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	return ps.all[c]
 }
 
-// Remove forgets a connection that is closed.
+// Remove stops tracking a closed connection.
 func (ps *Peers) Remove(c Conn) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if p := ps.all[c]; p != nil {
-		ps.drop(p)
+		ps.untrack(p)
 	}
 }
 
-// drop forgets a connection. The caller holds mu.
-func (ps *Peers) drop(p *Peer) {
+// untrack removes p from the maps. The caller holds mu.
+func (ps *Peers) untrack(p *Peer) {
 	if p.stage == Arriving {
 		ps.arriving--
 		p.stage = Waiting
@@ -127,28 +126,29 @@ func (ps *Peers) drop(p *Peer) {
 	}
 }
 
-// end makes room. A body that is arriving is answered for; where nothing has
-// been asked yet there is nothing to answer. The caller holds mu.
-func (ps *Peers) end(p *Peer) {
+// evict closes an idle connection. For an upload it only aborts the read, so that the client still
+// gets an error response. The caller holds mu.
+func (ps *Peers) evict(p *Peer) {
 	if p == nil {
 		return
 	}
-	p.cut = true
+	p.evicted = true
 	if p.stage == Arriving {
 		_ = p.conn.SetReadDeadline(time.Unix(1, 0))
 	} else {
 		_ = p.conn.Close()
 	}
-	ps.drop(p)
+	ps.untrack(p)
 }
 
-// toEnd is what has been waited for longest, at the address that has most.
-func (ps *Peers) toEnd(in ...Stage) *Peer {
+// chooseVictim returns the oldest connection in the given stages, from the address that has the
+// most of them.
+func (ps *Peers) chooseVictim(in ...Stage) *Peer {
 	most, at := 0, netip.Prefix{}
 	for from, of := range ps.addresses {
 		n := 0
 		for p := range of {
-			if p.in(in) {
+			if p.inStage(in) {
 				n++
 			}
 		}
@@ -156,55 +156,55 @@ func (ps *Peers) toEnd(in ...Stage) *Peer {
 			most, at = n, from
 		}
 	}
-	return oldest(ps.addresses[at], in...)
+	return oldestIn(ps.addresses[at], in...)
 }
 
-func (p *Peer) in(stages []Stage) bool { return slices.Contains(stages, p.stage) }
+func (p *Peer) inStage(stages []Stage) bool { return slices.Contains(stages, p.stage) }
 
-func oldest(of map[*Peer]struct{}, in ...Stage) (found *Peer) {
+func oldestIn(of map[*Peer]struct{}, in ...Stage) (found *Peer) {
 	for p := range of {
-		if p.in(in) && (found == nil || p.since.Before(found.since)) {
+		if p.inStage(in) && (found == nil || p.since.Before(found.since)) {
 			found = p
 		}
 	}
 	return found
 }
 
-// Is notes what the connection is at. Of no Peer it notes nothing.
-func (p *Peer) Is(s Stage) {
+// SetStage records the connection's stage. It does nothing if p is nil.
+func (p *Peer) SetStage(s Stage) {
 	if p == nil {
 		return
 	}
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
-	if p.cut || p.stage == s {
+	p.owner.mu.Lock()
+	defer p.owner.mu.Unlock()
+	if p.evicted || p.stage == s {
 		return
 	}
 	if p.stage == Arriving {
-		p.of.arriving--
+		p.owner.arriving--
 	}
 	if s == Arriving {
-		if p.of.arriving >= p.of.MaxArriving {
-			p.of.end(p.of.toEnd(Arriving))
+		if p.owner.arriving >= p.owner.MaxArriving {
+			p.owner.evict(p.owner.chooseVictim(Arriving))
 		}
-		p.of.arriving++
+		p.owner.arriving++
 	}
 	p.stage, p.since = s, time.Now()
 }
 
-// WasCut reports whether the connection was ended to make room.
-func (p *Peer) WasCut() bool {
+// WasEvicted reports whether the connection was evicted.
+func (p *Peer) WasEvicted() bool {
 	if p == nil {
 		return false
 	}
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
-	return p.cut
+	p.owner.mu.Lock()
+	defer p.owner.mu.Unlock()
+	return p.evicted
 }
 
-// origin is whom an address counts as: of IPv6 the network that a household or
-// a machine is given as a whole.
-func origin(a net.Addr) netip.Prefix {
+// addressGroup returns the prefix that a connection counts against. For IPv6 that is the /64,
+// because one machine or household usually controls all of it.
+func addressGroup(a net.Addr) netip.Prefix {
 	ap, err := netip.ParseAddrPort(a.String())
 	if err != nil {
 		return netip.Prefix{}

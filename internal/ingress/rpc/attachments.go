@@ -18,7 +18,7 @@ func readAttachments(in *notifierv1.SendRequest) (files []notifier.Attachment, e
 	return files, calls.CheckSize(size)
 }
 
-func attachmentViews(files []notifier.AttachmentView) (out []*notifierv1.AttachmentView) {
+func encodeAttachments(files []notifier.AttachmentView) (out []*notifierv1.AttachmentView) {
 	for _, f := range files {
 		out = append(out, &notifierv1.AttachmentView{Filename: f.Filename, ContentType: f.ContentType, ContentId: f.ContentID, Size: int32(f.Size)})
 	}

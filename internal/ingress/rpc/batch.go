@@ -15,7 +15,7 @@ import (
 // batchService implements notifier.v1.BatchService.
 type batchService struct {
 	notifierv1.UnsafeBatchServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // SendBatch stores each item independently.
@@ -23,15 +23,15 @@ func (s *batchService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRe
 	if err := calls.CheckBatchSize(len(in.Notifications)); err != nil {
 		return nil, err
 	}
-	results := s.desk.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readItem(in.Notifications[i]) })
-	return &notifierv1.SendBatchResponse{Results: itemResults(results)}, nil
+	results := s.svc.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readItem(in.Notifications[i]) })
+	return &notifierv1.SendBatchResponse{Results: encodeItemResults(results)}, nil
 }
 
-func itemResults(results []calls.Result) []*notifierv1.ItemResult {
+func encodeItemResults(results []calls.Result) []*notifierv1.ItemResult {
 	out := make([]*notifierv1.ItemResult, len(results))
 	for i, r := range results {
 		if r.Err != nil {
-			out[i] = &notifierv1.ItemResult{Error: itemError(r.Err)}
+			out[i] = &notifierv1.ItemResult{Error: encodeItemError(r.Err)}
 		} else {
 			out[i] = &notifierv1.ItemResult{Id: r.ID.String(), Replayed: r.Replayed, Ignored: r.Ignored}
 		}
@@ -50,15 +50,15 @@ func readItem(in *notifierv1.SendRequest) calls.Item {
 	return item
 }
 
-func itemError(e *notifier.Error) *notifierv1.ItemError {
+func encodeItemError(e *notifier.Error) *notifierv1.ItemError {
 	_, again := calls.StatusOf(e.Code)
-	out := &notifierv1.ItemError{Code: string(e.Code), Message: valid(e.Message), Field: valid(e.Field),
+	out := &notifierv1.ItemError{Code: string(e.Code), Message: validUTF8(e.Message), Field: validUTF8(e.Field),
 		Details: map[string]string{}, Retryable: again == calls.AgainLater || again == calls.AgainSame}
 	for name, value := range e.Details {
 		if after, ok := value.(time.Duration); ok && name == calls.DetailRetryAfter {
 			out.RetryAfter = durationpb.New(after)
 		} else {
-			out.Details[name] = valid(detail(value))
+			out.Details[name] = validUTF8(formatDetail(value))
 		}
 	}
 	return out

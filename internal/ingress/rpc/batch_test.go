@@ -28,8 +28,8 @@ func TestSendBatch(t *testing.T) {
 	t.Parallel()
 	for _, encoding := range []string{"identity", "gzip"} {
 		t.Run(encoding, func(t *testing.T) {
-			desk := calls.NewDesk(calls.Config{Accepter: staged{newEngine(t)}, Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})
-			client := notifierv1.NewBatchServiceClient(dial(t, rpc.New(rpc.Config{Desk: desk})))
+			svc := calls.NewDesk(calls.Config{Accepter: scriptedEngine{newEngine(t)}, Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})
+			client := notifierv1.NewBatchServiceClient(serveAndDial(t, rpc.New(rpc.Config{Desk: svc})))
 			send := func(as string, want codes.Code, items ...*notifierv1.SendRequest) []*notifierv1.ItemResult {
 				t.Helper()
 				ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer nk_"+as)
@@ -48,7 +48,7 @@ func TestSendBatch(t *testing.T) {
 			send("all", codes.InvalidArgument, small, nested)
 			var release func()
 			testkit.Eventually(t, "the budget is released", func() bool {
-				release, _ = desk.Limits.Bodies.Reserve(calls.BodyBudget)
+				release, _ = svc.Limits.Bodies.Reserve(calls.BodyBudget)
 				return release != nil
 			})
 			send("all", codes.Unavailable, large, large)

@@ -12,19 +12,19 @@ import (
 // method on NotifierService would break implementations of its generated Go interfaces.
 type capService struct {
 	notifierv1.UnsafeCapServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // ListCaps lists a recipient's frequency cap counters.
 func (s *capService) ListCaps(ctx context.Context, in *notifierv1.ListCapsRequest) (*notifierv1.ListCapsResponse, error) {
-	usage, err := s.desk.CapUsage(ctx, callerOf(ctx), notifier.CapQuery{Recipient: in.Recipient, Type: in.Type, Data: in.Data})
+	usage, err := s.svc.CapUsage(ctx, callerOf(ctx), notifier.CapQuery{Recipient: in.Recipient, Type: in.Type, Data: in.Data})
 	if err != nil {
 		return nil, err
 	}
 	out := &notifierv1.ListCapsResponse{Recipient: in.Recipient}
 	for _, u := range usage {
 		c := &notifierv1.CapUsage{Name: u.Name, Types: u.Types, Per: u.Per, Limit: int64(u.Limit), Window: u.Window,
-			Then: string(u.Then), FreesAt: at(u.FreesAt), Missing: u.Missing}
+			Then: string(u.Then), FreesAt: encodeTime(u.FreesAt), Missing: u.Missing}
 		for _, ch := range u.Channels {
 			c.Channels = append(c.Channels, string(ch))
 		}

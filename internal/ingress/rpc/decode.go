@@ -14,18 +14,18 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// data parses template data exactly as the HTTP API does, so that a request has the
+// readData parses template data exactly as the HTTP API does, so that a request has the
 // same fingerprint over both APIs.
-func data(text string) (map[string]any, error) {
+func readData(text string) (map[string]any, error) {
 	if text == "" {
 		return nil, nil
 	}
 	return strictjson.ObjectAt("data", text)
 }
 
-// instant converts an optional timestamp. It validates the year here because the
+// readTime converts an optional timestamp. It validates the year here because the
 // start of year 1 is the zero time.Time and would look unset.
-func instant(field string, t *timestamppb.Timestamp) (time.Time, error) {
+func readTime(field string, t *timestamppb.Timestamp) (time.Time, error) {
 	if t == nil {
 		return time.Time{}, nil
 	}
@@ -39,9 +39,9 @@ func instant(field string, t *timestamppb.Timestamp) (time.Time, error) {
 	return t.AsTime(), nil
 }
 
-// addresses groups addresses by channel. As over HTTP, the map is nil if there are
+// readAddresses groups addresses by channel. As over HTTP, the map is nil if there are
 // none.
-func addresses(in *notifierv1.Addresses) (map[notifier.Channel][]notifier.Address, error) {
+func readAddresses(in *notifierv1.Addresses) (map[notifier.Channel][]notifier.Address, error) {
 	to := map[notifier.Channel][]notifier.Address{}
 	var wrong error
 	m := in.ProtoReflect()
@@ -62,8 +62,8 @@ func addresses(in *notifierv1.Addresses) (map[notifier.Channel][]notifier.Addres
 	return to, wrong
 }
 
-// readAddress reads the address at a place in the request. value is the field with the
-// address itself. The other fields mean the same in each message that has them.
+// readAddress converts the address at the given path. value names the field that holds the address
+// itself. The other fields have the same name and meaning on every channel that has them.
 func readAddress(at, value string, m protoreflect.Message) (notifier.Address, error) {
 	a := notifier.Address{Value: m.Get(m.Descriptor().Fields().ByName(protoreflect.Name(value))).String()}
 	if of, ok := m.Interface().(interface{ GetAccount() string }); ok {
@@ -85,7 +85,7 @@ func readAddress(at, value string, m protoreflect.Message) (notifier.Address, er
 	}
 	var err error
 	if of, ok := m.Interface().(interface{ GetRegisteredAt() *timestamppb.Timestamp }); ok {
-		a.RegisteredAt, err = instant(at+".registered_at", of.GetRegisteredAt())
+		a.RegisteredAt, err = readTime(at+".registered_at", of.GetRegisteredAt())
 	}
 	return a, err
 }

@@ -15,26 +15,26 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// step is one call, the same by both doors. In all of it {ntf}, {dlv}, {pau} and
-// {sup} stand for the last id of that kind that the door has answered with.
+// step is a call that is made over both APIs. The placeholders {ntf}, {dlv}, {pau} and {sup} expand
+// to the last ID of that kind in a response.
 type step struct {
 	name string
-	// as is the API key.
+	// as is the name of the API key.
 	as string
-	// http is the method and the path, rpc the method.
+	// http is the HTTP method and path, and rpc is the gRPC method.
 	http, rpc string
-	// body is the body of the HTTP request, and the message too unless that has an in
-	// of its own. There data is a text, and wait is a field.
+	// body is the HTTP body, and in is the gRPC request as JSON. If in is empty, it is derived from
+	// body. A "wait" field in body becomes the Prefer header over HTTP.
 	body, in string
-	// code and field are of the error that is wanted; empty: none.
+	// code and field describe the expected error, if any.
 	code  notifier.Code
 	field string
 }
 
-const notes = "POST /v1/notifications"
+const postNotification = "POST /v1/notifications"
 
-// note is a notification of a type, with more fields.
-func note(typ, key, more string) string {
+// sendBody returns a send request. more holds additional fields, each preceded by a comma.
+func sendBody(typ, key, more string) string {
 	return `{"type": "` + typ + `", "recipient": "u_1", "key": "` + key + `", "data": {"text": "hello"}, "to": {"webhook": [{"url": "https://example.com/` + key + `"}]}` + more + `}`
 }
 
@@ -42,15 +42,15 @@ const everyFilter = `"filter": {"type": "note", "channel": "webhook", "account":
 	"address": "https://example.com/a", "since": "2026-01-01T00:00:00Z", "until": "2026-02-01T00:00:00.5Z"}`
 
 var steps = []step{
-	{"send", "all", notes, "Send", note("note", "a", `, "wait": "30s"`), "", "", ""},
-	{"again", "all", notes, "Send", note("note", "a", ""), "", "", ""},
-	{"again, elsewhere", "all", notes, "Send", strings.Replace(note("note", "a", `, "locale": "fr"`), "example.com", "example.org", 1), "", "", ""},
-	{"digits are kept", "all", notes, "Send", note("numbers", "n", `, "wait": "30s"`), "", "", ""},
-	{"another recipient", "all", notes, "Send", strings.Replace(note("note", "a", ""), "u_1", "u_2", 1), "", notifier.CodeKeyReused, "key"},
-	{"a channel of no use", "all", notes, "Send", strings.Replace(note("note", "b", `, "wait": "30s"`), `"to": {`, `"to": {"email": [{"address": "a@example.com"}], `, 1), "", "", ""},
-	{"later", "all", notes, "Send", note("note", "later", `, "send_at": "2199-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
-	{"created too long ago", "all", notes, "Send", note("note", "late", `, "created_at": "2001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "created_at"},
-	{"at no time", "all", notes, "Send", note("note", "later", `, "send_at": "0001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
+	{"send", "all", postNotification, "Send", sendBody("note", "a", `, "wait": "30s"`), "", "", ""},
+	{"again", "all", postNotification, "Send", sendBody("note", "a", ""), "", "", ""},
+	{"replay with another address", "all", postNotification, "Send", strings.Replace(sendBody("note", "a", `, "locale": "fr"`), "example.com", "example.org", 1), "", "", ""},
+	{"digits are kept", "all", postNotification, "Send", sendBody("numbers", "n", `, "wait": "30s"`), "", "", ""},
+	{"another recipient", "all", postNotification, "Send", strings.Replace(sendBody("note", "a", ""), "u_1", "u_2", 1), "", notifier.CodeKeyReused, "key"},
+	{"unused channel", "all", postNotification, "Send", strings.Replace(sendBody("note", "b", `, "wait": "30s"`), `"to": {`, `"to": {"email": [{"address": "a@example.com"}], `, 1), "", "", ""},
+	{"later", "all", postNotification, "Send", sendBody("note", "later", `, "send_at": "2199-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
+	{"created too long ago", "all", postNotification, "Send", sendBody("note", "late", `, "created_at": "2001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "created_at"},
+	{"send_at in year 1", "all", postNotification, "Send", sendBody("note", "later", `, "send_at": "0001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
 	{"by id", "all", "GET /v1/notifications/{ntf}", "Get", "", `{"id": "{ntf}"}`, "", ""},
 	{"by the id of a delivery", "all", "GET /v1/notifications/{dlv}", "Get", "", `{"id": "{dlv}"}`, "", ""},
 	{"cancelled by the id of a delivery", "all", "DELETE /v1/notifications/{dlv}", "Cancel", "", `{"id": "{dlv}"}`, notifier.CodeNotFound, "id"},
@@ -61,97 +61,96 @@ var steps = []step{
 	{"search", "all", "GET /v1/notifications?recipient=u_1&channel=webhook&limit=2", "List", "", `{"recipient": "u_1", "channel": "webhook", "limit": 2}`, "", ""},
 	{"search, next page", "all", "GET /v1/notifications?type=note&limit=1&cursor={ntf}", "List", "", `{"type": "note", "limit": 1, "cursor": "{ntf}"}`, "", ""},
 	{"search for an account", "all", "GET /v1/notifications?account=nobody", "List", "", `{"account": "nobody"}`, "", ""},
-	{"search for a state of nothing", "all", "GET /v1/notifications?state=done", "List", "", `{"state": "done"}`, notifier.CodeInvalid, "state"},
-	{"search in no time", "all", "GET /v1/notifications?since=2026-02-01T00:00:00Z&until=2026-01-01T00:00:00Z", "List", "",
+	{"search for an unknown state", "all", "GET /v1/notifications?state=done", "List", "", `{"state": "done"}`, notifier.CodeInvalid, "state"},
+	{"search an empty time range", "all", "GET /v1/notifications?since=2026-02-01T00:00:00Z&until=2026-01-01T00:00:00Z", "List", "",
 		`{"since": "2026-02-01T00:00:00Z", "until": "2026-01-01T00:00:00Z"}`, notifier.CodeInvalid, "until"},
 
-	{"no key", "all", notes, "Send", note("note", "", ""), "", notifier.CodeKeyRequired, "key"},
-	{"a bad key", "all", notes, "Send", note("note", "é", ""), "", notifier.CodeInvalid, "key"},
-	{"no type", "all", notes, "Send", note("", "x", ""), "", notifier.CodeInvalid, "type"},
-	{"unknown type", "all", notes, "Send", note("nobody", "x", ""), "", notifier.CodeUnknownType, "type"},
-	{"unknown datum", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"text"`, `"txet": 1, "text"`, 1), "", notifier.CodeUnknownField, "data.txet"},
-	{"datum missing", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"text": "hello"`, "", 1), "", notifier.CodeDataMissing, "data.text"},
-	{"bad datum", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"hello"`, `[1, 1e999]`, 1), "", notifier.CodeInvalid, "data.text[1]"},
-	{"deep data", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"hello"`, strings.Repeat("[", 40)+strings.Repeat("]", 40), 1), "", notifier.CodeInvalid, "data.text" + strings.Repeat("[0]", 30)},
-	{"many items", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"hello"`, "[0"+strings.Repeat(",0", 1000)+"]", 1), "", notifier.CodeInvalid, "data.text[1000]"},
-	{"a datum twice", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"hello"`, `"hello", "text": ""`, 1), "", notifier.CodeInvalid, "data.text"},
-	{"a time before all times", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"webhook"`, `"apns": [{"token": "ab", "registered_at": "0001-01-01T00:00:00Z"}], "webhook"`, 1), "",
+	{"no key", "all", postNotification, "Send", sendBody("note", "", ""), "", notifier.CodeKeyRequired, "key"},
+	{"a bad key", "all", postNotification, "Send", sendBody("note", "é", ""), "", notifier.CodeInvalid, "key"},
+	{"no type", "all", postNotification, "Send", sendBody("", "x", ""), "", notifier.CodeInvalid, "type"},
+	{"unknown type", "all", postNotification, "Send", sendBody("nobody", "x", ""), "", notifier.CodeUnknownType, "type"},
+	{"unknown variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"text"`, `"txet": 1, "text"`, 1), "", notifier.CodeUnknownField, "data.txet"},
+	{"missing variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"text": "hello"`, "", 1), "", notifier.CodeDataMissing, "data.text"},
+	{"invalid variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, `[1, 1e999]`, 1), "", notifier.CodeInvalid, "data.text[1]"},
+	{"deep data", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, strings.Repeat("[", 40)+strings.Repeat("]", 40), 1), "", notifier.CodeInvalid, "data.text" + strings.Repeat("[0]", 30)},
+	{"many items", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, "[0"+strings.Repeat(",0", 1000)+"]", 1), "", notifier.CodeInvalid, "data.text[1000]"},
+	{"duplicate variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, `"hello", "text": ""`, 1), "", notifier.CodeInvalid, "data.text"},
+	{"registered_at in year 1", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"webhook"`, `"apns": [{"token": "ab", "registered_at": "0001-01-01T00:00:00Z"}], "webhook"`, 1), "",
 		notifier.CodeInvalid, "to.apns[0].registered_at"},
-	{"entity without version", "all", notes, "Send", note("note", "x", `, "entity": "order-42"`), "", notifier.CodeInvalid, "version"},
-	{"unknown time zone", "all", notes, "Send", note("quiet", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
-	{"template", "all", notes, "Send", note("broken", "x", ""), "", notifier.CodeTemplateFailed, "templates/broken/webhook.yaml: body.text"},
-	{"no address of use", "all", notes, "Send", strings.Replace(note("note", "x", ""), `"webhook": [{"url"`, `"email": [{"address"`, 1), "", notifier.CodeNoAddress, "to"},
-	{"bad address", "all", notes, "Send", strings.Replace(note("note", "x", ""), "https://", "ftp://", 1), "", notifier.CodeInvalid, "to.webhook[0].url"},
-	{"large content", "all", notes, "Send", strings.Replace(note("note", "x", ""), "hello", strings.Repeat("x", 60<<10), 1), "", notifier.CodePayloadTooLarge, "templates/note/webhook.yaml"},
-	{"large request", "all", notes, "Send", strings.Replace(note("note", "x", ""), "hello", strings.Repeat("x", 300<<10), 1), "", notifier.CodeRequestTooLarge, "body"},
-	{"one odd entry", "all", notes, "Send", strings.Replace(note("note", "odd", `, "locale": "fr_CA", "wait": "30s"`), `[{"url"`, `[{"url": ""}, {"url": "nonsense"}, {"url"`, 1), "", "", ""},
-	{"two names for one address", "all", notes, "Send", strings.Replace(note("note", "twice", `, "wait": "30s"`), `[{"url"`, `[{"url": " https://example.com/twice", "secret": "default"}, {"url"`, 1), "", "", ""},
+	{"entity without version", "all", postNotification, "Send", sendBody("note", "x", `, "entity": "order-42"`), "", notifier.CodeInvalid, "version"},
+	{"unknown time zone", "all", postNotification, "Send", sendBody("quiet", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
+	{"template", "all", postNotification, "Send", sendBody("broken", "x", ""), "", notifier.CodeTemplateFailed, "templates/broken/webhook.yaml: body.text"},
+	{"no usable address", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"webhook": [{"url"`, `"email": [{"address"`, 1), "", notifier.CodeNoAddress, "to"},
+	{"bad address", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "https://", "ftp://", 1), "", notifier.CodeInvalid, "to.webhook[0].url"},
+	{"large content", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "hello", strings.Repeat("x", 60<<10), 1), "", notifier.CodePayloadTooLarge, "templates/note/webhook.yaml"},
+	{"large request", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "hello", strings.Repeat("x", 300<<10), 1), "", notifier.CodeRequestTooLarge, "body"},
+	{"empty and invalid addresses", "all", postNotification, "Send", strings.Replace(sendBody("note", "odd", `, "locale": "fr_CA", "wait": "30s"`), `[{"url"`, `[{"url": ""}, {"url": "nonsense"}, {"url"`, 1), "", "", ""},
+	{"two spellings of one address", "all", postNotification, "Send", strings.Replace(sendBody("note", "twice", `, "wait": "30s"`), `[{"url"`, `[{"url": " https://example.com/twice", "secret": "default"}, {"url"`, 1), "", "", ""},
 
-	{"no API key", "", notes, "Send", note("note", "x", ""), "", notifier.CodeUnauthenticated, "Authorization"},
-	{"scope", "operate", notes, "Send", note("note", "x", ""), "", notifier.CodeForbidden, "Authorization"},
-	{"type of the key", "notes", notes, "Send", note("once", "x", ""), "", notifier.CodeForbidden, "type"},
+	{"no API key", "", postNotification, "Send", sendBody("note", "x", ""), "", notifier.CodeUnauthenticated, "Authorization"},
+	{"scope", "operate", postNotification, "Send", sendBody("note", "x", ""), "", notifier.CodeForbidden, "Authorization"},
+	{"type of the key", "notes", postNotification, "Send", sendBody("once", "x", ""), "", notifier.CodeForbidden, "type"},
 
-	{"unknown", "all", notes, "Send", note("once", "unknown", `, "wait": "30s"`), "", "", ""},
+	{"unknown", "all", postNotification, "Send", sendBody("once", "unknown", `, "wait": "30s"`), "", "", ""},
 	{"redriven too soon", "all", "POST /v1/deliveries/{dlv}/redrive", "Redrive", `{}`, `{"id": "{dlv}"}`, notifier.CodeStateConflict, ""},
-	{"resolved without a word", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{}`, `{"id": "{dlv}"}`, notifier.CodeInvalid, "sent"},
+	{"resolved without sent", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{}`, `{"id": "{dlv}"}`, notifier.CodeInvalid, "sent"},
 	{"resolved", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{"sent": false, "force": true, "why": "asked"}`, `{"id": "{dlv}", "sent": false, "force": true, "why": "asked"}`, "", ""},
 	{"resolved again", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{"sent": false, "force": true}`, `{"id": "{dlv}", "sent": false, "force": true}`, "", ""},
 	{"would be redriven", "all", "POST /v1/deliveries/{dlv}/redrive", "Redrive", `{"dry_run": true}`, `{"id": "{dlv}", "dry_run": true}`, "", ""},
 	{"no such delivery", "all", "POST /v1/deliveries/dlv_x/redrive", "Redrive", `{}`, `{"id": "dlv_x"}`, notifier.CodeNotFound, "id"},
 	{"all resolved", "all", "POST /v1/resolutions", "ResolveAll", `{` + everyFilter + `, "sent": false, "redrive": true, "expires_at": "2199-01-01T00:00:00Z", "force": true, "why": "asked"}`, "", "", ""},
 	{"all redriven", "all", "POST /v1/redrives", "RedriveAll", `{` + everyFilter + `, "cursor": "c", "dry_run": true, "expires_at": "2199-01-01T00:00:00Z"}`, "", "", ""},
-	{"all of nothing", "all", "POST /v1/redrives", "RedriveAll", `{"filter": {}}`, "", notifier.CodeInvalid, "filter"},
+	{"empty filter", "all", "POST /v1/redrives", "RedriveAll", `{"filter": {}}`, "", notifier.CodeInvalid, "filter"},
 	{"cancelled too late", "all", "DELETE /v1/notifications/{ntf}", "Cancel", "", `{"id": "{ntf}"}`, "", ""},
 	{"cancelled by key", "all", "POST /v1/cancellations", "Cancel", `{"key": "a", "why": "returned"}`, "", "", ""},
 	{"all cancelled", "notes", "POST /v1/cancellations", "CancelAll", `{` + everyFilter + `, "why": "returned"}`, "", "", ""},
 	{"all cancelled, of other types", "notes", "POST /v1/cancellations", "CancelAll", `{"filter": {"type": "once"}}`, "", notifier.CodeForbidden, "type"},
 
 	{"pause", "operate", "POST /v1/pauses", "Pause", `{"type": "once", "why": "closed"}`, "", "", ""},
-	{"pause of nothing", "operate", "POST /v1/pauses", "Pause", `{"why": "closed"}`, "", notifier.CodeInvalid, "type"},
-	{"pause of nobody", "operate", "POST /v1/pauses", "Pause", `{"tenant": "shpo"}`, "", notifier.CodeInvalid, "tenant"},
+	{"empty pause", "operate", "POST /v1/pauses", "Pause", `{"why": "closed"}`, "", notifier.CodeInvalid, "type"},
+	{"pause of an unknown tenant", "operate", "POST /v1/pauses", "Pause", `{"tenant": "shpo"}`, "", notifier.CodeInvalid, "tenant"},
 	{"long reason", "operate", "POST /v1/pauses", "Pause", `{"type": "once", "why": "` + strings.Repeat("x", 1025) + `"}`, "", notifier.CodeInvalid, "why"},
 	{"pauses", "operate", "GET /v1/pauses", "ListPauses", "", `{}`, "", ""},
 	{"resume", "operate", "DELETE /v1/pauses/{pau}?why=open", "Resume", "", `{"id": "{pau}", "why": "open"}`, "", ""},
-	{"resume what is not there", "operate", "DELETE /v1/pauses/pau_x", "Resume", "", `{"id": "pau_x"}`, notifier.CodeNotFound, "id"},
+	{"resume an unknown pause", "operate", "DELETE /v1/pauses/pau_x", "Resume", "", `{"id": "pau_x"}`, notifier.CodeNotFound, "id"},
 	{"pauses that ended", "operate", "GET /v1/pauses?ended=true", "ListPauses", "", `{"ended": true}`, "", ""},
 
 	{"suppress", "operate", "POST /v1/suppressions", "Suppress", `{"recipient": "u_9", "evidence": "a call"}`, "", "", ""},
 	{"suppress an address", "operate", "POST /v1/suppressions", "Suppress", `{"address": "https://example.com/none", "channel": "webhook", "type": "note", "cause": "complaint"}`, "", "", ""},
 	{"suppress a number with brackets", "operate", "POST /v1/suppressions", "Suppress", `{"address": "+1 (555) 555-0100"}`, "", "", ""},
-	{"suppress nobody", "operate", "POST /v1/suppressions", "Suppress", `{}`, "", notifier.CodeInvalid, "address"},
+	{"empty suppression", "operate", "POST /v1/suppressions", "Suppress", `{}`, "", notifier.CodeInvalid, "address"},
 	{"caps without a recipient", "all", "GET /v1/caps", "ListCaps", "", `{}`, notifier.CodeInvalid, "recipient"},
 	{"caps of an unknown type", "all", "GET /v1/caps?recipient=u_1&type=x", "ListCaps", "", `{"recipient": "u_1", "type": "x"}`, notifier.CodeUnknownType, "type"},
 	{"suppressions", "operate", "GET /v1/suppressions?limit=1", "ListSuppressions", "", `{"limit": 1}`, "", ""},
 	{"too many suppressions", "operate", "GET /v1/suppressions?limit=501", "ListSuppressions", "", `{"limit": 501}`, notifier.CodeInvalid, "limit"},
 	{"unsuppress", "operate", "DELETE /v1/suppressions/{sup}?why=asked", "Unsuppress", "", `{"id": "{sup}", "why": "asked"}`, "", ""},
 
-	{"conflict of versions", "all", notes, "Send", note("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
-	{"wrong region", "all", notes, "Send", note("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
-	{"expired cursor", "all", notes, "Send", note("note", "fail/cursor_expired", ""), "", notifier.CodeCursorExpired, ""},
-	{"too fast", "all", notes, "Send", note("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
-	{"busy key", "all", notes, "Send", note("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
-	{"unsupported field", "all", notes, "Send", note("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},
-	{"no JSON", "all", notes, "Send", note("note", "fail/unsupported_media_type", ""), "", notifier.CodeUnsupportedMediaType, ""},
-	{"overloaded", "all", notes, "Send", note("note", "fail/overloaded", ""), "", notifier.CodeOverloaded, ""},
-	{"no ledger", "all", notes, "Send", note("note", "fail/ledger_unavailable", ""), "", notifier.CodeLedgerUnavailable, ""},
-	{"a fault", "all", notes, "Send", note("note", "fail/internal", ""), "", notifier.CodeInternal, ""},
-	{"a panic", "all", notes, "Send", note("note", "fail/panic", ""), "", notifier.CodeInternal, ""},
+	{"conflict of versions", "all", postNotification, "Send", sendBody("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
+	{"wrong region", "all", postNotification, "Send", sendBody("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
+	{"expired cursor", "all", postNotification, "Send", sendBody("note", "fail/cursor_expired", ""), "", notifier.CodeCursorExpired, ""},
+	{"too fast", "all", postNotification, "Send", sendBody("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
+	{"busy key", "all", postNotification, "Send", sendBody("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
+	{"unsupported field", "all", postNotification, "Send", sendBody("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},
+	{"no JSON", "all", postNotification, "Send", sendBody("note", "fail/unsupported_media_type", ""), "", notifier.CodeUnsupportedMediaType, ""},
+	{"overloaded", "all", postNotification, "Send", sendBody("note", "fail/overloaded", ""), "", notifier.CodeOverloaded, ""},
+	{"no ledger", "all", postNotification, "Send", sendBody("note", "fail/ledger_unavailable", ""), "", notifier.CodeLedgerUnavailable, ""},
+	{"injected failure", "all", postNotification, "Send", sendBody("note", "fail/internal", ""), "", notifier.CodeInternal, ""},
+	{"a panic", "all", postNotification, "Send", sendBody("note", "fail/panic", ""), "", notifier.CodeInternal, ""},
 }
 
-// statuses is what each status of HTTP is in gRPC.
-var statuses = map[int]codes.Code{
+// grpcCodes maps HTTP statuses to gRPC codes.
+var grpcCodes = map[int]codes.Code{
 	200: codes.OK, 202: codes.OK, 400: codes.InvalidArgument, 401: codes.Unauthenticated, 403: codes.PermissionDenied, 404: codes.NotFound,
 	409: codes.FailedPrecondition, 410: codes.OutOfRange, 413: codes.InvalidArgument, 415: codes.Unimplemented, 421: codes.FailedPrecondition, 422: codes.AlreadyExists, 429: codes.ResourceExhausted, 500: codes.Internal, 503: codes.Unavailable,
 }
 
-// The same calls by both doors, each with an engine of its own, have the same results
-// and the same errors, field by field.
-func TestDoors_SayTheSame(t *testing.T) {
+// The same calls have the same results and errors over both APIs. Each API has its own engine.
+func TestParity_ResultsAndErrors(t *testing.T) {
 	t.Parallel()
-	web, wire := newWorld(t), newWorld(t)
+	web, wire := newEngineHarness(t), newEngineHarness(t)
 	seen := map[notifier.Code]bool{}
 	for _, s := range steps {
-		want, got := web.byHTTP(t, s), wire.byGRPC(t, s)
+		want, got := web.callHTTP(t, s), wire.callGRPC(t, s)
 		if want.status != got.status {
 			t.Errorf("%s: got %s, want %s: %v", s.name, got.status, want.status, got.fields)
 		}
@@ -174,40 +173,39 @@ func TestDoors_SayTheSame(t *testing.T) {
 	}
 }
 
-// Both doors ask for the same scope, and for an API key first.
-func TestDoors_WhoMayCall(t *testing.T) {
+// Both APIs require an API key with the same scope.
+func TestParity_Scopes(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	asked := map[string]bool{}
+	w := newEngineHarness(t)
+	called := map[string]bool{}
 	for _, s := range steps {
-		if asked[s.rpc] {
+		if called[s.rpc] {
 			continue
 		}
-		asked[s.rpc] = true
+		called[s.rpc] = true
 		for as, code := range map[string]notifier.Code{"": notifier.CodeUnauthenticated, "unknown": notifier.CodeUnauthenticated, "nothing": notifier.CodeForbidden} {
 			s.as = as
-			want, got := w.byHTTP(t, s), w.byGRPC(t, s)
+			want, got := w.callHTTP(t, s), w.callGRPC(t, s)
 			if diff := cmp.Diff(want.fields, got.fields); diff != "" || want.status != got.status || got.fields["code"] != string(code) {
 				t.Errorf("%s as %q: got %s, want %s with %s (-HTTP +gRPC):\n%s", s.rpc, as, got.status, want.status, code, diff)
 			}
 		}
 	}
 	for _, m := range notifierv1.NotifierService_ServiceDesc.Methods {
-		if !asked[m.MethodName] {
+		if !called[m.MethodName] {
 			t.Errorf("no step calls %s", m.MethodName)
 		}
 	}
 }
 
-// A copy of a request by the other door is the same request, and what is read of it is
-// the same to the last digit and nanosecond.
-func TestDoors_OneRequest(t *testing.T) {
+// A retry over the other API is a replay, and both APIs return identical numbers and times.
+func TestParity_ReplayAcrossAPIs(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newEngineHarness(t)
 	w.exact = true
-	for i, body := range []string{note("numbers", "n", `, "wait": "30s"`), note("note", "a", `, "wait": "30s", "expires_at": "2199-01-01T00:00:00Z"`)} {
-		s := step{as: "all", http: notes, rpc: "Send", body: body}
-		first, copied := w.byHTTP, w.byGRPC
+	for i, body := range []string{sendBody("numbers", "n", `, "wait": "30s"`), sendBody("note", "a", `, "wait": "30s", "expires_at": "2199-01-01T00:00:00Z"`)} {
+		s := step{as: "all", http: postNotification, rpc: "Send", body: body}
+		first, copied := w.callHTTP, w.callGRPC
 		if i == 1 {
 			first, copied = copied, first
 		}
@@ -216,10 +214,10 @@ func TestDoors_OneRequest(t *testing.T) {
 		}
 		got := copied(t, s)
 		if got.fields["replayed"] != "true" || got.fields["ignored[0]"] != "" && i == 0 {
-			t.Errorf("got %v, want a copy of which nothing is ignored", got.fields)
+			t.Errorf("got %v, want a replay with nothing ignored", got.fields)
 		}
 		read := step{as: "all", http: "GET /v1/notifications/" + got.fields["id"], rpc: "Get", in: `{"id": "` + got.fields["id"] + `"}`}
-		if diff := cmp.Diff(w.byHTTP(t, read).fields, w.byGRPC(t, read).fields); diff != "" {
+		if diff := cmp.Diff(w.callHTTP(t, read).fields, w.callGRPC(t, read).fields); diff != "" {
 			t.Errorf("read (-HTTP +gRPC):\n%s", diff)
 		}
 	}

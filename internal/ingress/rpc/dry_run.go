@@ -11,7 +11,7 @@ import (
 // dryRunService implements notifier.v1.DryRunService.
 type dryRunService struct {
 	notifierv1.UnsafeDryRunServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // DryRun validates and renders a request without storing it.
@@ -23,11 +23,11 @@ func (s *dryRunService) DryRun(ctx context.Context, in *notifierv1.DryRunRequest
 	if err != nil {
 		return nil, err
 	}
-	n, contents, err := s.desk.DryRun(ctx, callerOf(ctx), req)
+	n, contents, err := s.svc.DryRun(ctx, callerOf(ctx), req)
 	if err != nil {
 		return nil, err
 	}
-	out := &notifierv1.DryRunResponse{Notification: notification(n), Ignored: n.Ignored}
+	out := &notifierv1.DryRunResponse{Notification: encodeNotification(n), Ignored: n.Ignored}
 	for _, content := range contents {
 		out.Contents = append(out.Contents, string(content))
 	}

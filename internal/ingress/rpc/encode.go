@@ -9,22 +9,22 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// at is a time as a message has it; none stays none.
-func at(t time.Time) *timestamppb.Timestamp {
+// encodeTime converts the zero time to nil.
+func encodeTime(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}
 	return timestamppb.New(t)
 }
 
-func maybe(t *time.Time) *timestamppb.Timestamp {
+func encodeOptionalTime(t *time.Time) *timestamppb.Timestamp {
 	if t == nil {
 		return nil
 	}
 	return timestamppb.New(*t)
 }
 
-func notification(n *notifier.Notification) *notifierv1.Notification {
+func encodeNotification(n *notifier.Notification) *notifierv1.Notification {
 	out := &notifierv1.Notification{
 		Id:            n.ID.String(),
 		Key:           n.Key,
@@ -34,32 +34,32 @@ func notification(n *notifier.Notification) *notifierv1.Notification {
 		Counts:        make(map[string]int32, len(n.Counts)),
 		Order:         string(n.Order),
 		PolicyVersion: n.PolicyVersion,
-		AcceptedAt:    at(n.AcceptedAt),
-		SendAt:        at(n.SendAt),
-		ExpiresAt:     at(n.ExpiresAt),
+		AcceptedAt:    encodeTime(n.AcceptedAt),
+		SendAt:        encodeTime(n.SendAt),
+		ExpiresAt:     encodeTime(n.ExpiresAt),
 		Repeats:       int32(n.Repeats),
-		Attachments:   attachmentViews(n.Attachments),
+		Attachments:   encodeAttachments(n.Attachments),
 		Deliveries:    make([]*notifierv1.Delivery, len(n.Deliveries)),
 	}
 	for state, of := range n.Counts {
 		out.Counts[string(state)] = int32(of)
 	}
 	for i := range n.Deliveries {
-		out.Deliveries[i] = delivery(&n.Deliveries[i])
+		out.Deliveries[i] = encodeDelivery(&n.Deliveries[i])
 	}
 	return out
 }
 
-func delivery(d *notifier.DeliveryState) *notifierv1.Delivery {
+func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 	out := &notifierv1.Delivery{
 		Id:              d.ID.String(),
 		Channel:         string(d.Channel),
 		Account:         d.Account,
-		Address:         valid(d.Address),
+		Address:         validUTF8(d.Address),
 		State:           string(d.State),
 		Reason:          string(d.Reason),
 		PossibleEffects: int32(d.PossibleEffects),
-		NextAttemptAt:   maybe(d.NextAttemptAt),
+		NextAttemptAt:   encodeOptionalTime(d.NextAttemptAt),
 		CollapseId:      d.CollapseID,
 		Hop:             int32(d.Hop),
 		Segments:        int32(d.Segments),
@@ -67,47 +67,47 @@ func delivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		Receipts:        make([]*notifierv1.Receipt, len(d.Receipts)),
 	}
 	for i := range d.Attempts {
-		out.Attempts[i] = attempt(&d.Attempts[i])
+		out.Attempts[i] = encodeAttempt(&d.Attempts[i])
 	}
 	for i := range d.Receipts {
-		out.Receipts[i] = receipt(&d.Receipts[i])
+		out.Receipts[i] = encodeReceipt(&d.Receipts[i])
 	}
 	if d.RedriveOf != (notifier.DeliveryID{}) {
 		out.RedriveOf = d.RedriveOf.String()
 	}
 	for i := range d.Acts {
 		a := &d.Acts[i]
-		out.Acts = append(out.Acts, &notifierv1.Act{At: at(a.At), Act: string(a.Act), By: a.By, Why: a.Why})
+		out.Acts = append(out.Acts, &notifierv1.Act{At: encodeTime(a.At), Act: string(a.Act), By: a.By, Why: a.Why})
 	}
 	return out
 }
 
-func attempt(a *notifier.AttemptView) *notifierv1.Attempt {
+func encodeAttempt(a *notifier.AttemptView) *notifierv1.Attempt {
 	return &notifierv1.Attempt{
 		Fence:          a.Fence,
-		StartedAt:      maybe(a.StartedAt),
-		FinishedAt:     maybe(a.FinishedAt),
+		StartedAt:      encodeOptionalTime(a.StartedAt),
+		FinishedAt:     encodeOptionalTime(a.FinishedAt),
 		Outcome:        a.Outcome,
 		Reason:         string(a.Reason),
-		ProviderStatus: valid(a.ProviderStatus),
-		ProviderId:     valid(a.ProviderID),
+		ProviderStatus: validUTF8(a.ProviderStatus),
+		ProviderId:     validUTF8(a.ProviderID),
 		Worker:         a.Worker,
 		Late:           a.Late,
 	}
 }
 
-func receipt(r *notifier.ReceiptView) *notifierv1.Receipt {
+func encodeReceipt(r *notifier.ReceiptView) *notifierv1.Receipt {
 	return &notifierv1.Receipt{
-		At:             at(r.At),
+		At:             encodeTime(r.At),
 		State:          string(r.State),
 		Reason:         string(r.Reason),
 		Complaint:      r.Complaint,
-		ProviderStatus: valid(r.ProviderStatus),
-		ProviderId:     valid(r.ProviderID),
+		ProviderStatus: validUTF8(r.ProviderStatus),
+		ProviderId:     validUTF8(r.ProviderID),
 	}
 }
 
-func pause(p *notifier.Pause) *notifierv1.Pause {
+func encodePause(p *notifier.Pause) *notifierv1.Pause {
 	return &notifierv1.Pause{
 		Id:       p.ID,
 		Type:     p.Type,
@@ -118,26 +118,26 @@ func pause(p *notifier.Pause) *notifierv1.Pause {
 		Cause:    string(p.Cause),
 		Why:      p.Why,
 		By:       p.By,
-		Since:    at(p.Since),
-		Until:    at(p.Until),
-		EndedAt:  at(p.EndedAt),
+		Since:    encodeTime(p.Since),
+		Until:    encodeTime(p.Until),
+		EndedAt:  encodeTime(p.EndedAt),
 		EndedBy:  p.EndedBy,
 		EndedWhy: p.EndedWhy,
 	}
 }
 
-func suppression(s *notifier.Suppression) *notifierv1.Suppression {
+func encodeSuppression(s *notifier.Suppression) *notifierv1.Suppression {
 	out := &notifierv1.Suppression{
 		Id:        s.ID,
 		Recipient: s.Recipient,
 		Channel:   string(s.Channel),
 		Type:      s.Type,
 		Cause:     string(s.Cause),
-		Evidence:  valid(s.Evidence),
+		Evidence:  validUTF8(s.Evidence),
 		By:        s.By,
-		At:        at(s.At),
-		Since:     at(s.Since),
-		EndedAt:   at(s.EndedAt),
+		At:        encodeTime(s.At),
+		Since:     encodeTime(s.Since),
+		EndedAt:   encodeTime(s.EndedAt),
 		EndedBy:   s.EndedBy,
 		EndedWhy:  s.EndedWhy,
 	}

@@ -76,7 +76,7 @@ func newEngine(t *testing.T) *delivery.Engine {
 	}
 }
 
-// provider takes everything; of addresses that end in unknown its answer is lost.
+// provider accepts every message. For addresses that end in "unknown", its response is lost.
 type provider struct{}
 
 func (provider) Send(_ context.Context, c *channels.Call) channels.Result {
@@ -91,35 +91,34 @@ func (provider) Send(_ context.Context, c *channels.Call) channels.Result {
 
 func (provider) Close() error { return nil }
 
-// staged is an engine of which a test can have every answer. Accept fails for keys that
-// begin with fail/ and go on with a code. An act on all that is selected is answered with
-// what it was told to do.
-type staged struct{ *delivery.Engine }
+// scriptedEngine wraps an engine. Accept fails with CODE for the idempotency key fail/CODE, and
+// bulk actions echo their arguments.
+type scriptedEngine struct{ *delivery.Engine }
 
-func (s staged) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
+func (s scriptedEngine) Accept(ctx context.Context, req notifier.Request) (notifier.Accepted, error) {
 	code, fails := strings.CutPrefix(req.Key, "fail/")
 	if !fails {
 		return s.Engine.Accept(ctx, req)
 	}
 	if code == "panic" {
-		panic("as it is told to")
+		panic("injected failure")
 	}
-	return notifier.Accepted{}, &notifier.Error{Code: notifier.Code(code), Message: "as it is told to", Err: errors.New("secret"),
+	return notifier.Accepted{}, &notifier.Error{Code: notifier.Code(code), Message: "injected failure", Err: errors.New("secret"),
 		Details: map[string]any{calls.DetailRetryAfter: 2 * time.Second}}
 }
 
-func told(what ...any) (notifier.Acted, error) {
+func echoArguments(what ...any) (notifier.Acted, error) {
 	return notifier.Acted{Done: 1, Already: 2, Redriven: 3, Refused: 4, Refusals: []notifier.Refusal{{Detail: fmt.Sprintf("%+v", what), Count: 4}}, Next: fmt.Sprintf("%+v", what)}, nil
 }
 
-func (staged) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
-	return told(s, by)
+func (scriptedEngine) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
+	return echoArguments(s, by)
 }
 
-func (staged) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
-	return told(s, r, *again)
+func (scriptedEngine) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
+	return echoArguments(s, r, *again)
 }
 
-func (staged) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
-	return told(s, r)
+func (scriptedEngine) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
+	return echoArguments(s, r)
 }

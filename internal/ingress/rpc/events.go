@@ -10,19 +10,19 @@ import (
 // eventService implements notifier.v1.EventService.
 type eventService struct {
 	notifierv1.UnsafeEventServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // ListEvents returns a page of the caller's event feed.
 func (s *eventService) ListEvents(ctx context.Context, in *notifierv1.ListEventsRequest) (*notifierv1.ListEventsResponse, error) {
-	page, err := s.desk.Events(ctx, callerOf(ctx), in.Cursor, int(in.Limit))
+	page, err := s.svc.Events(ctx, callerOf(ctx), in.Cursor, int(in.Limit))
 	if err != nil {
 		return nil, err
 	}
 	out := &notifierv1.ListEventsResponse{NextCursor: page.NextCursor, HasMore: page.HasMore}
 	for _, e := range page.Events {
 		out.Events = append(out.Events, &notifierv1.Event{
-			Id: e.ID, Sequence: e.Sequence, At: at(e.At), Notification: e.Notification.String(), Delivery: e.Delivery.String(),
+			Id: e.ID, Sequence: e.Sequence, At: encodeTime(e.At), Notification: e.Notification.String(), Delivery: e.Delivery.String(),
 			Type: e.Type, Channel: string(e.Channel), Account: e.Account, State: string(e.State), Reason: string(e.Reason),
 			Complaint: e.Complaint, Key: e.Key, Recipient: e.Recipient, Address: e.Address,
 		})

@@ -15,7 +15,7 @@ import (
 // fanoutService implements notifier.v1.FanoutService.
 type fanoutService struct {
 	notifierv1.UnsafeFanoutServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // SendFanout adds recipients to a fan-out.
@@ -24,12 +24,12 @@ func (s *fanoutService) SendFanout(ctx context.Context, in *notifierv1.SendFanou
 	if err != nil {
 		return nil, err
 	}
-	id, results, err := s.desk.SendFanout(ctx, callerOf(ctx), &calls.FanoutCall{Shared: shared, SharedSize: len(in.Data), Count: len(in.Recipients),
+	id, results, err := s.svc.SendFanout(ctx, callerOf(ctx), &calls.FanoutCall{Shared: shared, SharedSize: len(in.Data), Count: len(in.Recipients),
 		Decode: func(i int) calls.Item { return readRecipient(in.Recipients[i]) }})
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.SendFanoutResponse{Id: id, Results: itemResults(results)}, nil
+	return &notifierv1.SendFanoutResponse{Id: id, Results: encodeItemResults(results)}, nil
 }
 
 func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (notifier.Request, error) {
@@ -45,13 +45,13 @@ func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (no
 	if req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != ""); err != nil {
 		return req, err
 	}
-	if req.Data, err = data(in.Data); err != nil {
+	if req.Data, err = readData(in.Data); err != nil {
 		return req, err
 	}
-	if req.SendAt, err = instant("send_at", in.SendAt); err != nil {
+	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {
 		return req, err
 	}
-	req.ExpiresAt, err = instant("expires_at", in.ExpiresAt)
+	req.ExpiresAt, err = readTime("expires_at", in.ExpiresAt)
 	return req, err
 }
 
@@ -60,15 +60,15 @@ func readRecipient(in *notifierv1.FanoutRecipient) calls.Item {
 	if item.Size > calls.MaxBody {
 		return calls.Item{Err: calls.TooLarge("recipient", calls.MaxBody)}
 	}
-	if item.Request.To, item.Err = addresses(in.To); item.Err == nil {
-		item.Request.Data, item.Err = data(in.Data)
+	if item.Request.To, item.Err = readAddresses(in.To); item.Err == nil {
+		item.Request.Data, item.Err = readData(in.Data)
 	}
 	return item
 }
 
 // GetFanout returns a fan-out with its progress.
 func (s *fanoutService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutRequest) (*notifierv1.GetFanoutResponse, error) {
-	f, err := s.desk.Fanout(ctx, callerOf(ctx), in.Id)
+	f, err := s.svc.Fanout(ctx, callerOf(ctx), in.Id)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (s *fanoutService) GetFanout(ctx context.Context, in *notifierv1.GetFanoutR
 
 // ListFanouts returns the newest fan-outs.
 func (s *fanoutService) ListFanouts(ctx context.Context, in *notifierv1.ListFanoutsRequest) (*notifierv1.ListFanoutsResponse, error) {
-	recent, err := s.desk.RecentFanouts(ctx, callerOf(ctx), int(in.Limit))
+	recent, err := s.svc.RecentFanouts(ctx, callerOf(ctx), int(in.Limit))
 	if err != nil {
 		return nil, err
 	}
@@ -89,10 +89,10 @@ func (s *fanoutService) ListFanouts(ctx context.Context, in *notifierv1.ListFano
 }
 
 func encodeFanout(f *fanout.Fanout) *notifierv1.Fanout {
-	out := &notifierv1.Fanout{Id: f.ID, Key: f.Key, Type: f.Type, CreatedAt: at(f.CreatedAt), ClosesAt: at(f.ClosesAt),
-		CancelledAt: at(f.CancelledAt), CancelledBy: valid(f.CancelledBy), CancelledWhy: valid(f.CancelledWhy)}
+	out := &notifierv1.Fanout{Id: f.ID, Key: f.Key, Type: f.Type, CreatedAt: encodeTime(f.CreatedAt), ClosesAt: encodeTime(f.ClosesAt),
+		CancelledAt: encodeTime(f.CancelledAt), CancelledBy: validUTF8(f.CancelledBy), CancelledWhy: validUTF8(f.CancelledWhy)}
 	if p := f.Progress; p != nil {
-		out.Progress = &notifierv1.FanoutProgress{Recipients: int32(p.Recipients), Counts: map[string]int32{}, CountedAt: at(p.CountedAt)}
+		out.Progress = &notifierv1.FanoutProgress{Recipients: int32(p.Recipients), Counts: map[string]int32{}, CountedAt: encodeTime(p.CountedAt)}
 		for state, n := range p.Counts {
 			out.Progress.Counts[string(state)] = int32(n)
 		}

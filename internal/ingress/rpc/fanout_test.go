@@ -22,7 +22,7 @@ func (anyFanout) Find(_ context.Context, _, id string) (*fanout.Fanout, error) {
 	return &fanout.Fanout{ID: id, Type: "note", CreatedAt: time.Unix(1e9, 0)}, nil
 }
 
-func fanoutsOf(in inside) calls.Fanouts {
+func fanoutsOf(in backend) calls.Fanouts {
 	if e, ok := in.(*delivery.Engine); ok {
 		return delivery.NewFanouts(e)
 	}
@@ -42,8 +42,8 @@ func TestFanouts(t *testing.T) {
 			return fmt.Sprintf(`{"key": "k", "send_at": %q, %s, "recipients": [%s]}`, later, shared, strings.Join(recipients, ","))
 		}
 		s := step{as: as, http: "POST /v1/fanouts", rpc: "SendFanout", body: body()}
-		recipients[0] = asMessage(t, recipients[0])
-		s.in = asMessage(t, body())
+		recipients[0] = toMessageJSON(t, recipients[0])
+		s.in = toMessageJSON(t, body())
 		return s
 	}
 	get := func(as string) step {
@@ -87,8 +87,8 @@ func TestFanouts(t *testing.T) {
 		{"add after cancel", send("all", shared, recipient("di", "")), fields{"code": "state_conflict"}},
 		{"list", list("all"), fields{"fanouts[0].id": id, "fanouts[0].cancelled_by": "notes", "fanouts[0].cancelled_why": "typo"}},
 	}
-	for api, call := range map[string]func(*world, *testing.T, step) answer{"HTTP": (*world).byHTTP, "gRPC": (*world).byGRPC} {
-		w := open(t, newEngine(t))
+	for api, call := range map[string]func(*harness, *testing.T, step) response{"HTTP": (*harness).callHTTP, "gRPC": (*harness).callGRPC} {
+		w := newHarness(t, newEngine(t))
 		for _, s := range scenario {
 			response, got := call(w, t, s.step).fields, fields{}
 			for name := range s.want {

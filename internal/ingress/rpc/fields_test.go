@@ -14,14 +14,13 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// whole returns a value in which every field is set, each to another value, and the
-// same ones every time.
-func whole[T any]() (v T) {
-	set(reflect.ValueOf(&v).Elem(), new(int))
+// populated returns a deterministic value in which every field is set, each to a different value.
+func populated[T any]() (v T) {
+	populateValue(reflect.ValueOf(&v).Elem(), new(int))
 	return v
 }
 
-func set(v reflect.Value, n *int) {
+func populateValue(v reflect.Value, n *int) {
 	*n++
 	switch v.Kind() {
 	case reflect.String:
@@ -34,18 +33,18 @@ func set(v reflect.Value, n *int) {
 		v.SetUint(1)
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		set(v.Elem(), n)
+		populateValue(v.Elem(), n)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		fallthrough
 	case reflect.Array:
 		for i := range v.Len() {
-			set(v.Index(i), n)
+			populateValue(v.Index(i), n)
 		}
 	case reflect.Map:
 		name, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		set(name, n)
-		set(value, n)
+		populateValue(name, n)
+		populateValue(value, n)
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(name, value)
 	case reflect.Struct:
@@ -54,115 +53,115 @@ func set(v reflect.Value, n *int) {
 			return
 		}
 		for i := range v.NumField() {
-			set(v.Field(i), n)
+			populateValue(v.Field(i), n)
 		}
 	default:
 		panic("a field of a new kind: " + v.Kind().String())
 	}
 }
 
-// full answers with whole values, and remembers what it was asked.
-type full struct{ asked []any }
+// recordingBackend records its arguments and returns fully populated results.
+type recordingBackend struct{ arguments []any }
 
-func (f *full) took(what ...any) { f.asked = append(f.asked, what...) }
+func (f *recordingBackend) recordArguments(what ...any) { f.arguments = append(f.arguments, what...) }
 
-func (f *full) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
-	f.took(req)
-	return whole[notifier.Accepted](), nil
+func (f *recordingBackend) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
+	f.recordArguments(req)
+	return populated[notifier.Accepted](), nil
 }
 
-// Notification has a delivery that is cancelled, and one that may be sent again.
-func (f *full) Notification(_ context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
-	f.took(tenant, id)
-	n := whole[notifier.Notification]()
+// Notification returns one cancelled and one redrivable delivery.
+func (f *recordingBackend) Notification(_ context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
+	f.recordArguments(tenant, id)
+	n := populated[notifier.Notification]()
 	n.Deliveries[0].State, n.Deliveries[1].State = notifier.StateCancelled, notifier.StateDead
-	n.Ignored = nil // is of an answer to Send alone
+	n.Ignored = nil // only Send sets it
 	return &n, nil
 }
 
-func (f *full) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
-	f.took(key)
+func (f *recordingBackend) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
+	f.recordArguments(key)
 	return f.Notification(ctx, tenant, notifier.ID{})
 }
 
-func (f *full) Search(_ context.Context, s notifier.Search) (notifier.Page, error) {
-	f.took(s)
-	return whole[notifier.Page](), nil
+func (f *recordingBackend) Search(_ context.Context, s notifier.Search) (notifier.Page, error) {
+	f.recordArguments(s)
+	return populated[notifier.Page](), nil
 }
 
-func (f *full) CapUsage(_ context.Context, q notifier.CapQuery) ([]notifier.CapUsage, error) {
-	f.took(q)
-	return whole[[]notifier.CapUsage](), nil
+func (f *recordingBackend) CapUsage(_ context.Context, q notifier.CapQuery) ([]notifier.CapUsage, error) {
+	f.recordArguments(q)
+	return populated[[]notifier.CapUsage](), nil
 }
 
-func (f *full) Wait(context.Context, string, notifier.ID) error { return nil }
-func (f *full) Ready(context.Context) ([]string, error)         { return nil, nil }
+func (f *recordingBackend) Wait(context.Context, string, notifier.ID) error { return nil }
+func (f *recordingBackend) Ready(context.Context) ([]string, error)         { return nil, nil }
 
-func (f *full) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
-	f.took(p)
-	return whole[notifier.Pause](), nil
+func (f *recordingBackend) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
+	f.recordArguments(p)
+	return populated[notifier.Pause](), nil
 }
 
-func (f *full) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
-	f.took(id, by, why)
-	return whole[notifier.Pause](), nil
+func (f *recordingBackend) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
+	f.recordArguments(id, by, why)
+	return populated[notifier.Pause](), nil
 }
 
-func (f *full) Pauses(context.Context) ([]notifier.Pause, error) {
-	return whole[[]notifier.Pause](), nil
+func (f *recordingBackend) Pauses(context.Context) ([]notifier.Pause, error) {
+	return populated[[]notifier.Pause](), nil
 }
 
-func (f *full) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error) {
-	f.took("ended")
-	return whole[[]notifier.Pause](), nil
+func (f *recordingBackend) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error) {
+	f.recordArguments("ended")
+	return populated[[]notifier.Pause](), nil
 }
 
-func (f *full) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
-	f.took(s)
-	return whole[notifier.Suppression](), nil
+func (f *recordingBackend) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
+	f.recordArguments(s)
+	return populated[notifier.Suppression](), nil
 }
 
-func (f *full) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
-	f.took(tenant, id, by, why)
-	return whole[notifier.Suppression](), nil
+func (f *recordingBackend) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
+	f.recordArguments(tenant, id, by, why)
+	return populated[notifier.Suppression](), nil
 }
 
-func (f *full) Suppressions(_ context.Context, s notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	f.took(s)
-	return whole[[]notifier.Suppression](), nil
+func (f *recordingBackend) Suppressions(_ context.Context, s notifier.SuppressionFilter) ([]notifier.Suppression, error) {
+	f.recordArguments(s)
+	return populated[[]notifier.Suppression](), nil
 }
 
-func (f *full) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
-	f.took(by)
+func (f *recordingBackend) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
+	f.recordArguments(by)
 	return f.Notification(ctx, tenant, id)
 }
 
-func (f *full) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
-	f.took(s, by)
-	return whole[notifier.Acted](), nil
+func (f *recordingBackend) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
+	f.recordArguments(s, by)
+	return populated[notifier.Acted](), nil
 }
 
-func (f *full) Resolve(_ context.Context, tenant string, r notifier.Resolution) (*notifier.DeliveryState, bool, error) {
-	f.took(tenant, r)
-	d := whole[notifier.DeliveryState]()
+func (f *recordingBackend) Resolve(_ context.Context, tenant string, r notifier.Resolution) (*notifier.DeliveryState, bool, error) {
+	f.recordArguments(tenant, r)
+	d := populated[notifier.DeliveryState]()
 	d.State, d.Acts[0].Act, d.Receipts = notifier.StateDead, notifier.ActNotSent, nil // redrivable under either order
 	return &d, true, nil
 }
 
-func (f *full) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
-	f.took(s, r, again)
-	return whole[notifier.Acted](), nil
+func (f *recordingBackend) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
+	f.recordArguments(s, r, again)
+	return populated[notifier.Acted](), nil
 }
 
-func (f *full) Redrive(_ context.Context, tenant string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
-	f.took(tenant, r)
-	d := whole[notifier.DeliveryState]()
+func (f *recordingBackend) Redrive(_ context.Context, tenant string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
+	f.recordArguments(tenant, r)
+	d := populated[notifier.DeliveryState]()
 	return &d, true, nil
 }
 
-func (f *full) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
-	f.took(s, r)
-	return whole[notifier.Acted](), nil
+func (f *recordingBackend) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
+	f.recordArguments(s, r)
+	return populated[notifier.Acted](), nil
 }
 
 const everyAddress = `{"apns": [{"token": "740f4707bebcf74f9b7c25d48e3358945f6aa01da5ddb387462c7eaf61bb78ad", "account": "a", "registered_at": "2026-01-01T00:00:00.000000001Z"}],
@@ -174,9 +173,9 @@ const everyAddress = `{"apns": [{"token": "740f4707bebcf74f9b7c25d48e3358945f6aa
 
 var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()
 
-// fullSteps set every field that a caller can set.
+// fullSteps set every request field.
 var fullSteps = []step{
-	{http: notes, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
+	{http: postNotification, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
 		"entity": "order-42", "version": 7, "home": "eu", "time_zone": "Asia/Tokyo",
 		"attachments": [{"filename": "logo.png", "content_type": "image/png", "content_id": "logo", "content": "AP8="}],
 		"send_at": "2026-01-01T00:00:00Z", "expires_at": "2026-01-02T00:00:00Z", "created_at": "2025-12-31T00:00:00Z", "wait": "1s"}`},
@@ -207,35 +206,35 @@ var fullSteps = []step{
 	{http: "DELETE /v1/suppressions/sup_x?why=w&home=eu", rpc: "Unsuppress", in: `{"id": "sup_x", "why": "w", "home": "eu"}`},
 }
 
-// Every field that callers can set arrives the same by both doors, and so does every
-// field of the answers. There is none in notifier.proto that no call here has.
-func TestDoors_EveryField(t *testing.T) {
+// Every request and response field has the same value over both APIs, and the steps cover every
+// field of notifier.proto.
+func TestParity_EveryField(t *testing.T) {
 	t.Parallel()
-	inside := &full{}
-	w := open(t, inside)
+	recorder := &recordingBackend{}
+	w := newHarness(t, recorder)
 	w.exact = true
 	for _, s := range fullSteps {
 		s.as = "all"
 		if id, _, ok := strings.Cut(strings.TrimPrefix(s.http, "POST /v1/deliveries/"), "/"); ok && strings.Contains(s.http, "/deliveries/") {
 			s.in = `{"id": "` + id + `", ` + s.body[1:]
 		}
-		want := w.byHTTP(t, s)
-		asked := inside.asked
-		inside.asked = nil
-		got := w.byGRPC(t, s)
+		want := w.callHTTP(t, s)
+		overHTTP := recorder.arguments
+		recorder.arguments = nil
+		got := w.callGRPC(t, s)
 		if diff := cmp.Diff(want.fields, got.fields); diff != "" || got.status != "OK" || want.status != "OK" {
 			t.Errorf("%s %s: got %s, want %s and OK (-HTTP +gRPC):\n%s", s.http, s.body, got.status, want.status, diff)
 		}
-		// Addresses print without their middle: it is compared all the same.
-		if diff := cmp.Diff(asked, inside.asked); diff != "" || len(asked) == 0 && !strings.HasPrefix(s.http, "GET /v1/pauses") {
-			t.Errorf("%s %s: what was asked for (-HTTP +gRPC):\n%s", s.http, s.body, diff)
+		// The diff prints redacted addresses but compares them in full.
+		if diff := cmp.Diff(overHTTP, recorder.arguments); diff != "" || len(overHTTP) == 0 && !strings.HasPrefix(s.http, "GET /v1/pauses") {
+			t.Errorf("%s %s: backend arguments (-HTTP +gRPC):\n%s", s.http, s.body, diff)
 		}
-		inside.asked = nil
+		recorder.arguments = nil
 	}
 	messages := notifierv1.File_notifier_v1_notifier_proto.Messages()
 	for i := range messages.Len() {
 		for j := range messages.Get(i).Fields().Len() {
-			if f := messages.Get(i).Fields().Get(j); !w.said[f.FullName()] {
+			if f := messages.Get(i).Fields().Get(j); !w.seenFields[f.FullName()] {
 				t.Errorf("no call here has a %s", f.FullName())
 			}
 		}

@@ -12,10 +12,10 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// A message that is compressed is read, up to the same size as any other.
+// Compressed messages are accepted, and the size limit applies after decompression.
 func TestCall_Compressed(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newEngineHarness(t)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer nk_all")
 	for size, want := range map[int]codes.Code{1: codes.OK, 1 << 20: codes.ResourceExhausted} {
 		in := &notifierv1.ListRequest{Recipient: string(make([]byte, size))}

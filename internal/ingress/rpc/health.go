@@ -15,53 +15,53 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// followEvery is how old the state is at most that those who watch are told.
-const followEvery = time.Second
+// healthInterval is how often the status is refreshed for Watch streams.
+const healthInterval = time.Second
 
-// health answers grpc.health.v1 with what /readyz says: whether a notification can be
-// accepted. The empty name, for the whole server, and those of our services are known.
+// health implements grpc.health.v1 with the result of /readyz. It knows the registered services and
+// the empty name, which means the whole server.
 type health struct {
-	*grpchealth.Server // has those who watch
-	desk               *calls.Desk
+	*grpchealth.Server // implements Watch
+	svc                *calls.Desk
 	names              []string
 }
 
 // newHealth reports on the services that are already registered with server.
-func newHealth(desk *calls.Desk, server *grpc.Server) *health {
-	h := &health{grpchealth.NewServer(), desk, slices.AppendSeq([]string{""}, maps.Keys(server.GetServiceInfo()))}
-	h.tell(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
+func newHealth(svc *calls.Desk, server *grpc.Server) *health {
+	h := &health{grpchealth.NewServer(), svc, slices.AppendSeq([]string{""}, maps.Keys(server.GetServiceInfo()))}
+	h.setStatus(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	return h
 }
 
-// Check looks now.
+// Check returns the current status, not the one cached for Watch.
 func (h *health) Check(ctx context.Context, in *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
 	if !slices.Contains(h.names, in.Service) {
 		return nil, status.Error(codes.NotFound, "unknown service")
 	}
-	return &grpc_health_v1.HealthCheckResponse{Status: h.look(ctx)}, nil
+	return &grpc_health_v1.HealthCheckResponse{Status: h.currentStatus(ctx)}, nil
 }
 
-func (h *health) look(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
-	if _, err := h.desk.Ready(ctx); err != nil {
+func (h *health) currentStatus(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
+	if _, err := h.svc.Ready(ctx); err != nil {
 		return grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	return grpc_health_v1.HealthCheckResponse_SERVING
 }
 
-func (h *health) tell(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
+func (h *health) setStatus(s grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	for _, name := range h.names {
 		h.SetServingStatus(name, s)
 	}
 }
 
-// follow tells those who watch, until the end.
-func (h *health) follow(end <-chan struct{}) {
+// refreshUntil updates the status for Watch streams until end is closed.
+func (h *health) refreshUntil(end <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	again := time.NewTicker(followEvery)
+	again := time.NewTicker(healthInterval)
 	defer again.Stop()
 	for {
-		h.tell(h.look(ctx))
+		h.setStatus(h.currentStatus(ctx))
 		select {
 		case <-again.C:
 		case <-end:

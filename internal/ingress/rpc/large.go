@@ -37,7 +37,7 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	}
 	var header [5]byte // compression flag and length
 	if err := stream.ReadMessageHeader(header[:]); err != nil {
-		return nil, incomplete(err)
+		return nil, incompleteError(err)
 	}
 	compressed, size := header[0] != 0, binary.BigEndian.Uint32(header[1:])
 	if size > uint32(limit) {
@@ -48,7 +48,7 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	}
 	data, err := stream.Read(int(size))
 	if err != nil {
-		return nil, incomplete(err)
+		return nil, incompleteError(err)
 	}
 	defer data.Free()
 	if !compressed {
@@ -63,14 +63,14 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 		message, err = decompress(data, stream.RecvCompress(), limit+1)
 	}
 	if err != nil {
-		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message cannot be decompressed", Err: err}
+		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: bodyField, Message: "the request message cannot be decompressed", Err: err}
 	}
 	return message, nil
 }
 
 // reserveBody counts size bytes against the node's budget until the call ends.
 func (s *Server) reserveBody(ctx context.Context, size int) error {
-	release, err := s.desk.Limits.Bodies.Reserve(size)
+	release, err := s.svc.Limits.Bodies.Reserve(size)
 	if err == nil {
 		context.AfterFunc(ctx, release)
 	}

@@ -19,7 +19,7 @@ import (
 func (s *Server) messageLimit(ctx context.Context, method string) int {
 	switch method {
 	case "Send", "DryRun":
-		return s.desk.SendLimit(callerOf(ctx))
+		return s.svc.SendLimit(callerOf(ctx))
 	case "SendBatch":
 		return calls.MaxBatchBytes
 	case "SendFanout":
@@ -29,84 +29,84 @@ func (s *Server) messageLimit(ctx context.Context, method string) int {
 	}
 }
 
-// admit runs before resources are allocated for a new stream and sheds most excess
+// admitStream runs before resources are allocated for a new stream and sheds most excess
 // load.
-func (s *Server) admit(ctx context.Context, info *tap.Info) (context.Context, error) {
-	if err := s.desk.Ring.CheckHost(authority(metadata.MD(info.Header))); err != nil {
-		return ctx, statusOf(calls.Shown(err)).Err()
+func (s *Server) admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
+	if err := s.svc.Ring.CheckHost(readAuthority(metadata.MD(info.Header))); err != nil {
+		return ctx, newStatus(calls.Shown(err)).Err()
 	}
 	select {
 	case s.open <- struct{}{}:
 	default:
-		return ctx, statusOf(calls.Shown(calls.Overloaded("too many concurrent requests; retry later"))).Err()
+		return ctx, newStatus(calls.Shown(calls.Overloaded("too many concurrent requests; retry later"))).Err()
 	}
 	context.AfterFunc(ctx, func() { <-s.open })
 	return ctx, nil
 }
 
-// enter takes a slot for a call whose message has arrived. leave gives it back.
-func (s *Server) enter(ctx context.Context) (leave func(), err error) {
+// acquireSlot takes one of the maxInFlight slots until leave is called.
+func (s *Server) acquireSlot(ctx context.Context) (leave func(), err error) {
 	select {
 	case s.slots <- struct{}{}:
 	default:
 		return func() {}, calls.Overloaded("too many concurrent requests; retry later")
 	}
-	done := connOf(ctx).begin()
+	done := connOf(ctx).markBusy()
 	return func() {
 		done()
 		<-s.slots
 	}, nil
 }
 
-// stand serves a long-lived stream until the handler returns, the client
+// serveLongLived serves a long-lived stream until the handler returns, the client
 // disconnects, the server stops or the stream is evicted.
-func (s *Server) stand(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
-	cut, leave := s.standing.sit(stream.Context())
+func (s *Server) serveLongLived(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+	evicted, leave := s.longLived.addStream(stream.Context())
 	defer leave()
 	ended := make(chan error, 1)
-	go func() { ended <- serve(srv, stream) }() // it ends with the stream, at the latest
+	go func() { ended <- serve(srv, stream) }() // returns at the latest when the stream ends
 	select {
 	case err := <-ended:
 		return err
-	case <-cut:
-		return statusOf(calls.Shown(calls.Overloaded("too many concurrent streams, so the oldest was closed; reconnect later"))).Err()
+	case <-evicted:
+		return newStatus(calls.Shown(calls.Overloaded("too many concurrent streams, so the oldest was closed; reconnect later"))).Err()
 	case <-s.ending:
-		return statusOf(calls.Shown(calls.Overloaded("the server is shutting down"))).Err()
+		return newStatus(calls.Shown(calls.Overloaded("the server is shutting down"))).Err()
 	}
 }
 
-// seats limits long-lived streams. At the limit, a new stream evicts the oldest one
+// streamLimit limits long-lived streams. At the limit, a new stream evicts the oldest one
 // of the IP address that has the most.
-type seats struct{ *peers.Peers }
+type streamLimit struct{ *peers.Peers }
 
-func newSeats(n int) seats {
+func newStreamLimit(n int) streamLimit {
 	all := peers.New()
 	all.Max, all.MaxPerAddress = n, n
-	return seats{all}
+	return streamLimit{all}
 }
 
-// sit registers a stream until leave is called. cut is closed on eviction.
-func (s seats) sit(ctx context.Context) (cut <-chan struct{}, leave func()) {
-	on := &seat{from: &net.UnixAddr{}, cut: make(chan struct{})}
+// addStream registers a stream until leave is called. cut is closed on eviction.
+func (s streamLimit) addStream(ctx context.Context) (evicted <-chan struct{}, leave func()) {
+	stream := &streamConn{from: &net.UnixAddr{}, evicted: make(chan struct{})}
 	if p, ok := peer.FromContext(ctx); ok {
-		on.from = p.Addr
+		stream.from = p.Addr
 	}
-	s.Add(on)
-	return on.cut, func() { s.Remove(on) }
+	s.Add(stream)
+	return stream.evicted, func() { s.Remove(stream) }
 }
 
-// seat adapts a stream so that it can be tracked like a connection.
-type seat struct {
-	from net.Addr
-	cut  chan struct{}
-	once sync.Once
+// streamConn adapts a stream so that it can be tracked like a connection.
+type streamConn struct {
+	from    net.Addr
+	evicted chan struct{}
+	once    sync.Once
 }
 
-func (s *seat) RemoteAddr() net.Addr { return s.from }
+func (s *streamConn) RemoteAddr() net.Addr { return s.from }
 
-func (s *seat) Close() error {
-	s.once.Do(func() { close(s.cut) })
+func (s *streamConn) Close() error {
+	s.once.Do(func() { close(s.evicted) })
 	return nil
 }
 
-func (s *seat) SetReadDeadline(time.Time) error { return s.Close() }
+func (s *streamConn) SetReadDeadline(time.Time) error { return s.Close() }

@@ -25,52 +25,52 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// fake accepts what it is asked to, once it may. It is ready while notReady is nil.
-type fake struct {
-	began, may chan struct{}
-	last       notifier.Request
-	notReady   chan error
+// blockingBackend blocks each Accept until proceed is closed. It is ready while notReady holds nil.
+type blockingBackend struct {
+	began, proceed chan struct{}
+	last           notifier.Request
+	notReady       chan error
 }
 
-func (f *fake) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
+func (f *blockingBackend) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
 	f.began <- struct{}{}
-	<-f.may
+	<-f.proceed
 	f.last = req
 	return notifier.Accepted{Fresh: &notifier.Notification{Key: req.Key}}, nil
 }
 
-func (f *fake) Notification(context.Context, string, notifier.ID) (*notifier.Notification, error) {
+func (f *blockingBackend) Notification(context.Context, string, notifier.ID) (*notifier.Notification, error) {
 	return nil, errors.New("unused")
 }
-func (f *fake) ByKey(context.Context, string, string) (*notifier.Notification, error) {
+func (f *blockingBackend) ByKey(context.Context, string, string) (*notifier.Notification, error) {
 	return nil, errors.New("unused")
 }
 
-func (f *fake) Ready(context.Context) ([]string, error) {
+func (f *blockingBackend) Ready(context.Context) ([]string, error) {
 	err := <-f.notReady
 	f.notReady <- err
 	return nil, err
 }
 
-// server is a server over a fake, before it serves.
-type server struct {
+// testServer is a Server with a blockingBackend.
+type testServer struct {
 	*Server
-	*fake
+	*blockingBackend
 	l *bufconn.Listener
 }
 
-func newServer(change ...func(*calls.Config)) *server {
-	f := &fake{began: make(chan struct{}, 10), may: make(chan struct{}), notReady: make(chan error, 1)}
+func newTestServer(change ...func(*calls.Config)) *testServer {
+	f := &blockingBackend{began: make(chan struct{}, 10), proceed: make(chan struct{}), notReady: make(chan error, 1)}
 	f.notReady <- nil
 	cfg := calls.Config{Accepter: f, Reader: f, Health: f, Ring: calls.NewRing(nil), Log: slog.New(slog.DiscardHandler)}
 	for _, c := range change {
 		c(&cfg)
 	}
-	return &server{New(Config{Desk: calls.NewDesk(cfg)}), f, bufconn.Listen(1 << 20)}
+	return &testServer{New(Config{Desk: calls.NewDesk(cfg)}), f, bufconn.Listen(1 << 20)}
 }
 
-// serve serves until the end of the test, and returns a connection.
-func (s *server) serve(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn {
+// start serves until the test ends, and returns a client connection.
+func (s *testServer) start(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(s.l) }()
@@ -83,7 +83,7 @@ func (s *server) serve(t *testing.T, options ...grpc.DialOption) *grpc.ClientCon
 	return conn
 }
 
-func (s *server) dial(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn {
+func (s *testServer) dial(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:localhost", append(options, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.l.DialContext(ctx) }))...)
@@ -96,7 +96,7 @@ func (s *server) dial(t *testing.T, options ...grpc.DialOption) *grpc.ClientConn
 
 var send = notifierv1.NotifierService_Send_FullMethodName
 
-// wantStatus checks the status of an error, our code in it, and the field.
+// wantStatus checks an error's gRPC code, notifier code and field.
 func wantStatus(t *testing.T, what string, err error, code codes.Code, ours notifier.Code, field string) {
 	t.Helper()
 	s := status.Convert(err)
@@ -114,15 +114,15 @@ func wantStatus(t *testing.T, what string, err error, code codes.Code, ours noti
 	}
 }
 
-func asked(key string) *notifierv1.SendRequest {
+func sendRequest(key string) *notifierv1.SendRequest {
 	return &notifierv1.SendRequest{Key: key, Type: "t", Recipient: "r"}
 }
 
 func TestSend_KeyInTheMetadata(t *testing.T) {
 	t.Parallel()
-	s := newServer()
-	client := notifierv1.NewNotifierServiceClient(s.serve(t))
-	close(s.may)
+	s := newTestServer()
+	client := notifierv1.NewNotifierServiceClient(s.start(t))
+	close(s.proceed)
 	for _, tc := range []struct {
 		metadata []string
 		message  string
@@ -141,7 +141,7 @@ func TestSend_KeyInTheMetadata(t *testing.T) {
 		for _, key := range tc.metadata {
 			ctx = metadata.AppendToOutgoingContext(ctx, "idempotency-key", key)
 		}
-		got, err := client.Send(ctx, asked(tc.message))
+		got, err := client.Send(ctx, sendRequest(tc.message))
 		if tc.code != "" {
 			wantStatus(t, tc.message, err, codes.InvalidArgument, tc.code, tc.field)
 			continue
@@ -152,71 +152,71 @@ func TestSend_KeyInTheMetadata(t *testing.T) {
 	}
 }
 
-// bytesCodec sends what it is given.
+// bytesCodec sends raw bytes.
 type bytesCodec struct{}
 
 func (bytesCodec) Name() string                    { return "proto" }
 func (bytesCodec) Marshal(v any) ([]byte, error)   { return v.([]byte), nil }
 func (bytesCodec) Unmarshal(_ []byte, _ any) error { return nil }
 
-// What is no message of ours is the caller's mistake, and not a fault to try again after.
-func TestReceive_WhatIsNoMessage(t *testing.T) {
+// A malformed message is a client error, so that clients do not retry it.
+func TestReceive_MalformedMessage(t *testing.T) {
 	t.Parallel()
-	conn := newServer().serve(t)
+	conn := newTestServer().start(t)
 	for name, tc := range map[string]struct {
 		sent  string
 		code  codes.Code
 		ours  notifier.Code
 		field string
 	}{
-		"rubbish":                 {"\xff\xff", codes.InvalidArgument, notifier.CodeInvalid, "body"},
-		"not UTF-8":               {"\x12\x01\xff", codes.InvalidArgument, notifier.CodeInvalid, "body"},
-		"a field to come":         {"\x12\x01t\xf8\x7f\x01", codes.InvalidArgument, notifier.CodeUnknownField, "body"},
-		"a field to come, within": {"\x22\x05\x22\x03\xf8\x7f\x01", codes.InvalidArgument, notifier.CodeUnknownField, "to.email[0]"},
-		"too large":               {strings.Repeat("x", maxMessage+1), codes.InvalidArgument, notifier.CodeRequestTooLarge, "body"},
-		"too large to be read":    {strings.Repeat("x", maxReceived+1), codes.ResourceExhausted, "", ""},
+		"rubbish":              {"\xff\xff", codes.InvalidArgument, notifier.CodeInvalid, "body"},
+		"not UTF-8":            {"\x12\x01\xff", codes.InvalidArgument, notifier.CodeInvalid, "body"},
+		"unknown field":        {"\x12\x01t\xf8\x7f\x01", codes.InvalidArgument, notifier.CodeUnknownField, "body"},
+		"nested unknown field": {"\x22\x05\x22\x03\xf8\x7f\x01", codes.InvalidArgument, notifier.CodeUnknownField, "to.email[0]"},
+		"too large":            {strings.Repeat("x", maxMessage+1), codes.InvalidArgument, notifier.CodeRequestTooLarge, "body"},
+		"too large to be read": {strings.Repeat("x", maxReceived+1), codes.ResourceExhausted, "", ""},
 	} {
 		err := conn.Invoke(t.Context(), send, []byte(tc.sent), new([]byte), grpc.ForceCodec(bytesCodec{}))
 		wantStatus(t, name, err, tc.code, tc.ours, tc.field)
 	}
 }
 
-func TestLimits_CallsAtOnce(t *testing.T) {
+func TestLimits_ConcurrentCalls(t *testing.T) {
 	t.Parallel()
-	s := newServer()
+	s := newTestServer()
 	s.slots = make(chan struct{}, 1)
-	client := notifierv1.NewNotifierServiceClient(s.serve(t))
+	client := notifierv1.NewNotifierServiceClient(s.start(t))
 	first := make(chan error, 1)
 	go func() {
-		_, err := client.Send(t.Context(), asked("a"))
+		_, err := client.Send(t.Context(), sendRequest("a"))
 		first <- err
 	}()
 	<-s.began
-	_, err := client.Send(t.Context(), asked("b"))
+	_, err := client.Send(t.Context(), sendRequest("b"))
 	wantStatus(t, "beyond the slots", err, codes.Unavailable, notifier.CodeOverloaded, "")
-	close(s.may)
+	close(s.proceed)
 	if err := <-first; err != nil {
 		t.Errorf("the first call: got %v", err)
 	}
-	if _, err := client.Send(t.Context(), asked("b")); err != nil {
+	if _, err := client.Send(t.Context(), sendRequest("b")); err != nil {
 		t.Errorf("with room again: got %v", err)
 	}
 }
 
 func TestLimits_StreamsOpen(t *testing.T) {
 	t.Parallel()
-	s := newServer()
+	s := newTestServer()
 	s.Server.open = make(chan struct{}, 1)
-	client := notifierv1.NewNotifierServiceClient(s.serve(t))
-	go func() { _, _ = client.Send(t.Context(), asked("a")) }()
+	client := notifierv1.NewNotifierServiceClient(s.start(t))
+	go func() { _, _ = client.Send(t.Context(), sendRequest("a")) }()
 	<-s.began
-	_, err := client.Send(t.Context(), asked("b"))
+	_, err := client.Send(t.Context(), sendRequest("b"))
 	wantStatus(t, "beyond the streams", err, codes.Unavailable, notifier.CodeOverloaded, "")
-	close(s.may)
+	close(s.proceed)
 }
 
-// silent opens a stream and says nothing on it.
-func silent(t *testing.T, conn *grpc.ClientConn) grpc.ClientStream {
+// openIdleStream opens a Send stream without sending a message.
+func openIdleStream(t *testing.T, conn *grpc.ClientConn) grpc.ClientStream {
 	t.Helper()
 	stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, send)
 	if err != nil {
@@ -225,49 +225,47 @@ func silent(t *testing.T, conn *grpc.ClientConn) grpc.ClientStream {
 	return stream
 }
 
-// More messages are on their way than there is room for: one is ended, and nobody else
-// waits for it.
+// At the upload limit, one stalled upload is aborted, and other calls do not wait.
 func TestLimits_MessagesThatNeverArrive(t *testing.T) {
 	t.Parallel()
-	s := newServer()
+	s := newTestServer()
 	s.arriving.Max = 2
-	conn := s.serve(t)
-	answered := make(chan error, s.arriving.Max+1)
-	for range cap(answered) {
-		stream := silent(t, conn)
-		go func() { answered <- stream.RecvMsg(&notifierv1.SendResponse{}) }()
+	conn := s.start(t)
+	results := make(chan error, s.arriving.Max+1)
+	for range cap(results) {
+		stream := openIdleStream(t, conn)
+		go func() { results <- stream.RecvMsg(&notifierv1.SendResponse{}) }()
 	}
-	wantStatus(t, "one too many", <-answered, codes.Unavailable, notifier.CodeOverloaded, "")
-	close(s.may)
-	if _, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), asked("a")); err != nil {
-		t.Errorf("an honest call: got %v", err)
+	wantStatus(t, "one too many", <-results, codes.Unavailable, notifier.CodeOverloaded, "")
+	close(s.proceed)
+	if _, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a")); err != nil {
+		t.Errorf("a normal call: got %v", err)
 	}
 }
 
-func TestLimits_TimeForAMessage(t *testing.T) {
+func TestLimits_MessageTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		stream := silent(t, newServer().serve(t))
+		stream := openIdleStream(t, newTestServer().start(t))
 		start := time.Now()
 		err := stream.RecvMsg(&notifierv1.SendResponse{})
 		wantStatus(t, "a message that never arrives", err, codes.InvalidArgument, notifier.CodeInvalid, "body")
 		if took := time.Since(start); took != arrivalTimeout {
-			t.Errorf("got an answer after %v, want %v", took, arrivalTimeout)
+			t.Errorf("got a response after %v, want %v", took, arrivalTimeout)
 		}
 	})
 }
 
-// Connections beyond the bound of an address take the place of the oldest on which no
-// call is worked on.
+// At the per-address limit, a new connection evicts the oldest one without a call in progress.
 func TestLimits_Connections(t *testing.T) {
 	t.Parallel()
-	s := newServer()
+	s := newTestServer()
 	s.connections.MaxPerAddress = 2
-	busy := notifierv1.NewNotifierServiceClient(s.serve(t))
-	answered := make(chan error, 1)
+	busy := notifierv1.NewNotifierServiceClient(s.start(t))
+	results := make(chan error, 1)
 	go func() {
-		_, err := busy.Send(t.Context(), asked("a"))
-		answered <- err
+		_, err := busy.Send(t.Context(), sendRequest("a"))
+		results <- err
 	}()
 	<-s.began
 	idle, err := s.l.Dial()
@@ -279,29 +277,29 @@ func TestLimits_Connections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer another.Close()
-	for b := make([]byte, 1<<10); err == nil; { // settings come first, and then the end
+	for b := make([]byte, 1<<10); err == nil; { // skip the settings frame and wait for the close
 		_, err = idle.Read(b)
 	}
-	close(s.may)
-	if err := <-answered; err != nil {
-		t.Errorf("the call under way: got %v", err)
+	close(s.proceed)
+	if err := <-results; err != nil {
+		t.Errorf("the call in flight: got %v", err)
 	}
 }
 
 func TestAuthority_LoopbackOnlyWithoutKeys(t *testing.T) {
 	t.Parallel()
-	s := newServer()
-	close(s.may)
-	conn := s.serve(t, grpc.WithAuthority("example.com"))
-	_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), asked("a"))
+	s := newTestServer()
+	close(s.proceed)
+	conn := s.start(t, grpc.WithAuthority("example.com"))
+	_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a"))
 	wantStatus(t, "a foreign name", err, codes.PermissionDenied, notifier.CodeForbidden, "Host")
 }
 
 func TestHealth_FollowsReadiness(t *testing.T) {
 	t.Parallel()
 	draining := make(chan struct{})
-	s := newServer(func(c *calls.Config) { c.Draining = draining })
-	client := grpc_health_v1.NewHealthClient(s.serve(t))
+	s := newTestServer(func(c *calls.Config) { c.Draining = draining })
+	client := grpc_health_v1.NewHealthClient(s.start(t))
 	check := func(service string, want grpc_health_v1.HealthCheckResponse_ServingStatus) {
 		t.Helper()
 		got, err := client.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: service})
@@ -316,7 +314,7 @@ func TestHealth_FollowsReadiness(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	told := func(want grpc_health_v1.HealthCheckResponse_ServingStatus) {
+	awaitStatus := func(want grpc_health_v1.HealthCheckResponse_ServingStatus) {
 		t.Helper()
 		for {
 			if got, err := watch.Recv(); err != nil || got.Status == want {
@@ -327,11 +325,11 @@ func TestHealth_FollowsReadiness(t *testing.T) {
 			}
 		}
 	}
-	told(serving)
+	awaitStatus(serving)
 	<-s.notReady
 	s.notReady <- errors.New("no ledger")
 	check("", not)
-	told(not)
+	awaitStatus(not)
 	<-s.notReady
 	s.notReady <- nil
 	check("", serving)
@@ -342,11 +340,11 @@ func TestHealth_FollowsReadiness(t *testing.T) {
 	}
 }
 
-// Streams that last do not hold up the end, and a call that is under way is answered.
-func TestShutdown_WaitsForCallsAlone(t *testing.T) {
+// Shutdown waits for calls in flight, but not for long-lived streams.
+func TestShutdown_WaitsForCallsButNotStreams(t *testing.T) {
 	t.Parallel()
-	s := newServer()
-	conn := s.serve(t)
+	s := newTestServer()
+	conn := s.start(t)
 	watch, err := grpc_health_v1.NewHealthClient(conn).Watch(t.Context(), &grpc_health_v1.HealthCheckRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -362,10 +360,10 @@ func TestShutdown_WaitsForCallsAlone(t *testing.T) {
 	if got, err := reflected.Recv(); err != nil || !strings.Contains(got.String(), "notifier.v1.NotifierService") {
 		t.Errorf("reflection: got %v, %v, want the service", got, err)
 	}
-	answered := make(chan error, 1)
+	results := make(chan error, 1)
 	go func() {
-		_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), asked("a"))
-		answered <- err
+		_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a"))
+		results <- err
 	}()
 	<-s.began
 	ended := make(chan error, 1)
@@ -373,9 +371,9 @@ func TestShutdown_WaitsForCallsAlone(t *testing.T) {
 	for err = nil; err == nil; {
 		_, err = watch.Recv()
 	}
-	wantStatus(t, "who watches", err, codes.Unavailable, notifier.CodeOverloaded, "")
-	close(s.may)
-	if err := errors.Join(<-answered, <-ended); err != nil {
-		t.Errorf("the call under way and the end: got %v", err)
+	wantStatus(t, "watch stream", err, codes.Unavailable, notifier.CodeOverloaded, "")
+	close(s.proceed)
+	if err := errors.Join(<-results, <-ended); err != nil {
+		t.Errorf("the call in flight and the shutdown: got %v", err)
 	}
 }

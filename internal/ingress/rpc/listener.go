@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// listener holds the connections to their bounds.
+// listener applies the connection limits.
 type listener struct {
 	net.Listener
 	connections *peers.Peers
@@ -21,26 +21,26 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{Conn: c, of: l.connections, peer: l.connections.Add(c)}, nil
+	return &conn{Conn: c, peers: l.connections, peer: l.connections.Add(c)}, nil
 }
 
-// conn is a connection that knows whether calls are worked on. One that has none may
-// be ended to make room.
+// conn counts the calls in progress on a connection. A connection without any can be evicted.
 type conn struct {
 	net.Conn
-	of   *peers.Peers
-	peer *peers.Peer
+	peers *peers.Peers
+	peer  *peers.Peer
 
 	mu   sync.Mutex
 	busy int
 }
 
 func (c *conn) Close() error {
-	c.of.Remove(c.Conn)
+	c.peers.Remove(c.Conn)
 	return c.Conn.Close()
 }
 
-// RemoteAddr leads a call to its connection: grpc-go tells a call no more of it.
+// RemoteAddr returns an address that points back to c, because grpc-go exposes nothing else about
+// the connection to a call.
 func (c *conn) RemoteAddr() net.Addr { return address{c.Conn.RemoteAddr(), c} }
 
 type address struct {
@@ -48,7 +48,7 @@ type address struct {
 	conn *conn
 }
 
-// connOf is the connection of a call; nil: it came in by another listener.
+// connOf returns a call's connection, or nil if it came from another listener.
 func connOf(ctx context.Context) *conn {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -58,21 +58,21 @@ func connOf(ctx context.Context) *conn {
 	return a.conn
 }
 
-// begin notes that a call is worked on, until done.
-func (c *conn) begin() (done func()) {
+// markBusy protects the connection from eviction until done is called.
+func (c *conn) markBusy() (done func()) {
 	if c == nil {
 		return func() {}
 	}
-	c.work(1)
-	return func() { c.work(-1) }
+	c.addCalls(1)
+	return func() { c.addCalls(-1) }
 }
 
-func (c *conn) work(n int) {
+func (c *conn) addCalls(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.busy += n; c.busy > 0 {
-		c.peer.Is(peers.Busy)
+		c.peer.SetStage(peers.Busy)
 	} else {
-		c.peer.Is(peers.Waiting)
+		c.peer.SetStage(peers.Waiting)
 	}
 }

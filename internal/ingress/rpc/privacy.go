@@ -10,12 +10,12 @@ import (
 // privacyService implements notifier.v1.PrivacyService.
 type privacyService struct {
 	notifierv1.UnsafePrivacyServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
 // Forget cancels and erases a recipient's notifications.
 func (s *privacyService) Forget(ctx context.Context, in *notifierv1.ForgetRequest) (*notifierv1.ForgetResponse, error) {
-	got, err := s.desk.Forget(ctx, callerOf(ctx).WithHome(in.Home), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
+	got, err := s.svc.Forget(ctx, callerOf(ctx).WithHome(in.Home), calls.Erasure{Recipient: in.Recipient, Cursor: in.Cursor, DryRun: in.DryRun})
 	if err != nil {
 		return nil, err
 	}

@@ -17,35 +17,35 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// body names a message as a whole, as the HTTP API does.
-const body = "body"
+// bodyField is the error field for problems with a whole message, as in the HTTP API.
+const bodyField = "body"
 
-// raw is a message as it came. grpc-go answers one that it cannot read as a fault of
-// the server's, which tells callers to try again: so we read it.
-type raw struct{ bytes []byte }
+// rawMessage is an undecoded message. grpc-go reports a malformed message as a server error, which
+// invites retries, so receiveMessage decodes it instead.
+type rawMessage struct{ bytes []byte }
 
-// codec is that of every message, whatever content type a caller names.
+// codec uses protobuf for every content type, and leaves a rawMessage undecoded.
 type codec struct{}
 
 func (codec) Name() string                           { return "proto" }
 func (codec) Marshal(v any) (mem.BufferSlice, error) { return encoding.GetCodecV2("proto").Marshal(v) }
 func (codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if r, ok := v.(*raw); ok {
+	if r, ok := v.(*rawMessage); ok {
 		r.bytes = data.Materialize()
 		return nil
 	}
 	return encoding.GetCodecV2("proto").Unmarshal(data, v)
 }
 
-// receive reads the message of a call. However many are on their way, none waits for
-// another's: beyond the bound the one that has taken longest is ended.
-func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Message, limit int) error {
-	cut, leave := s.arriving.sit(ctx)
+// receiveMessage reads and decodes a call's request. Uploads never wait for each other: at the
+// limit, the slowest one is aborted.
+func (s *Server) receiveMessage(ctx context.Context, read func(any) error, in proto.Message, limit int) error {
+	evicted, leave := s.arriving.addStream(ctx)
 	defer leave()
 	late := time.NewTimer(arrivalTimeout)
 	defer late.Stop()
-	r, arrived := &raw{}, make(chan error, 1)
-	go func() { // it ends with the stream, at the latest
+	r, arrived := &rawMessage{}, make(chan error, 1)
+	go func() { // returns at the latest when the stream ends
 		var err error
 		if limit > maxMessage {
 			r.bytes, err = s.readLarge(ctx, limit)
@@ -59,40 +59,41 @@ func (s *Server) receive(ctx context.Context, read func(any) error, in proto.Mes
 		if err != nil {
 			return err
 		}
-	case <-cut:
+	case <-evicted:
 		return calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
 	case <-late.C:
-		return incomplete(nil)
+		return incompleteError(nil)
 	}
 	if len(r.bytes) > limit {
 		return calls.TooLarge("request message", limit)
 	}
 	if len(r.bytes) > maxMessage && countNested(r.bytes, in.ProtoReflect().Descriptor()) > maxNested {
-		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: body, Details: map[string]any{"limit": maxNested},
+		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: bodyField, Details: map[string]any{"limit": maxNested},
 			Message: fmt.Sprintf("the request has more than %d nested messages; split it into smaller requests", maxNested)}
 	}
 	if err := proto.Unmarshal(r.bytes, in); err != nil {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: body, Err: err,
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: bodyField, Err: err,
 			Message: fmt.Sprintf("the request is not a valid %s, or contains a string that is not UTF-8", in.ProtoReflect().Descriptor().FullName())}
 	}
-	if at, number := unknown(in.ProtoReflect(), ""); number != 0 {
+	if at, number := findUnknownField(in.ProtoReflect(), ""); number != 0 {
 		return &notifier.Error{Code: notifier.CodeUnknownField, Field: at,
 			Message: fmt.Sprintf("unknown field number %d: the server is older than the client's notifier.proto; upgrade the server or omit the field", number)}
 	}
 	return nil
 }
 
-func incomplete(cause error) error {
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: body, Message: "the request message is incomplete", Err: cause}
+func incompleteError(cause error) error {
+	return &notifier.Error{Code: notifier.CodeInvalid, Field: bodyField, Message: "the request message is incomplete", Err: cause}
 }
 
-// unknown finds a field that this version has not got, and the message that has it;
-// number 0: there is none. To pass over it would be to do less than was asked for.
-func unknown(m protoreflect.Message, at string) (where string, number protoreflect.FieldNumber) {
+// findUnknownField returns the number of a field that this version does not define, and the path of
+// its message. The number is zero if there is none. Ignoring such a field would silently drop part
+// of the request.
+func findUnknownField(m protoreflect.Message, at string) (where string, number protoreflect.FieldNumber) {
 	if b := m.GetUnknown(); len(b) > 0 {
 		number, _, _ := protowire.ConsumeTag(b)
 		if at == "" {
-			at = body
+			at = bodyField
 		}
 		return at, number
 	}
@@ -105,10 +106,10 @@ func unknown(m protoreflect.Message, at string) (where string, number protorefle
 		case f.Message() == nil || f.IsMap():
 		case f.IsList():
 			for i := 0; i < v.List().Len() && number == 0; i++ {
-				where, number = unknown(v.List().Get(i).Message(), fmt.Sprintf("%s[%d]", name, i))
+				where, number = findUnknownField(v.List().Get(i).Message(), fmt.Sprintf("%s[%d]", name, i))
 			}
 		default:
-			where, number = unknown(v.Message(), name)
+			where, number = findUnknownField(v.Message(), name)
 		}
 		return number == 0
 	})

@@ -11,14 +11,14 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-func (s staged) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
+func (s scriptedEngine) Replay(req notifier.Request, ifNew error) (notifier.Accepted, error) {
 	if req.Key == "ledger-down" {
 		return notifier.Accepted{}, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "injected failure"}
 	}
 	return delivery.Replay(s.Engine, req, ifNew)
 }
 
-func (s staged) HasTenant(ctx context.Context, tenant string) (bool, error) {
+func (s scriptedEngine) HasTenant(ctx context.Context, tenant string) (bool, error) {
 	return delivery.HasTenant(ctx, s.Engine, tenant)
 }
 
@@ -27,11 +27,11 @@ func (s staged) HasTenant(ctx context.Context, tenant string) (bool, error) {
 func TestRegions_CallsOutsideTheHome(t *testing.T) {
 	t.Parallel()
 	const wrongRegion, notFound = notifier.CodeWrongRegion, notifier.CodeNotFound
-	web, wire := newWorld(t), newWorld(t)
+	web, wire := newEngineHarness(t), newEngineHarness(t)
 	expect := func(code notifier.Code, route, rpc, body, message string) map[string]string {
 		t.Helper()
 		s := step{as: "moved", http: route, rpc: rpc, body: body, in: message}
-		want, got := web.byHTTP(t, s), wire.byGRPC(t, s)
+		want, got := web.callHTTP(t, s), wire.callGRPC(t, s)
 		if diff := cmp.Diff(want.fields, got.fields); diff != "" || got.fields["code"] != string(code) {
 			t.Errorf("%s %s: got %v, want code %q (-HTTP +gRPC):\n%s", route, body, got.fields, code, diff)
 		}
@@ -47,7 +47,7 @@ func TestRegions_CallsOutsideTheHome(t *testing.T) {
 		expect(codeIfMissing, "POST /v1/cancellations", "Cancel", `{"key": "none"`+field, "")
 		expect(codeIfMissing, "DELETE /v1/notifications/ntf_x?home="+home, "Cancel", "", `{"id": "ntf_x"`+field)
 		expect(codeIfMissing, "DELETE /v1/suppressions/sup_x?home="+home, "Unsuppress", "", `{"id": "sup_x"`+field)
-		imported := web.byHTTP(t, step{as: "moved", http: "POST /v1/suppression-imports", body: `{"addresses": ["ann@example.com"]` + field})
+		imported := web.callHTTP(t, step{as: "moved", http: "POST /v1/suppression-imports", body: `{"addresses": ["ann@example.com"]` + field})
 		if imported.fields["code"] != string(code) {
 			t.Errorf("import with home %q: got %v, want code %q", home, imported.fields, code)
 		}
@@ -58,16 +58,16 @@ func TestRegions_CallsOutsideTheHome(t *testing.T) {
 	actions("", wrongRegion, wrongRegion) // imported suppressions do not make eu a home
 	expect("", "DELETE /v1/suppressions/{sup}", "Unsuppress", "", `{"id": "{sup}"}`)
 
-	expect(wrongRegion, notes, "Send", note("note", "old", ""), "")
-	expect("", notes, "Send", note("note", "old", `, "home": "eu", "wait": "30s"`), "")
+	expect(wrongRegion, postNotification, "Send", sendBody("note", "old", ""), "")
+	expect("", postNotification, "Send", sendBody("note", "old", `, "home": "eu", "wait": "30s"`), "")
 	for _, home := range []string{"", `, "home": "us"`} {
-		if got := expect("", notes, "Send", note("note", "old", home), ""); got["replayed"] != "true" {
+		if got := expect("", postNotification, "Send", sendBody("note", "old", home), ""); got["replayed"] != "true" {
 			t.Errorf("retry of a stored key: got %v, want a replay", got)
 		}
 	}
-	expect(notifier.CodeKeyReused, notes, "Send", strings.Replace(note("note", "old", ""), "u_1", "u_2", 1), "")
-	expect(wrongRegion, notes, "Send", note("note", "new", ""), "")
-	expect(notifier.CodeLedgerUnavailable, notes, "Send", note("note", "ledger-down", ""), "")
+	expect(notifier.CodeKeyReused, postNotification, "Send", strings.Replace(sendBody("note", "old", ""), "u_1", "u_2", 1), "")
+	expect(wrongRegion, postNotification, "Send", sendBody("note", "new", ""), "")
+	expect(notifier.CodeLedgerUnavailable, postNotification, "Send", sendBody("note", "ledger-down", ""), "")
 	actions("", "", notFound)
 	actions("us", wrongRegion, wrongRegion)
 	expect("", "POST /v1/cancellations", "Cancel", `{"key": "old", "home": "us"}`, "")

@@ -1,10 +1,8 @@
-// Package rpc is the gRPC surface: the notifier.v1 services, health and
-// reflection.
+// Package rpc implements the gRPC API: the notifier.v1 services, health checks and reflection.
 //
-// It reads messages, has package calls do what they ask for, and writes answers. The
-// calls mean the same as over HTTP, to the codes of errors and the names of fields.
-// Its limits are those of the HTTP server too, held in the terms of gRPC: many calls
-// share a connection, so that calls are bounded beside connections.
+// It decodes messages, passes them to package calls and encodes the results. Error codes, field
+// names and limits match the HTTP API. Because many calls share a connection, it limits streams as
+// well as connections.
 package rpc
 
 import (
@@ -28,64 +26,63 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// The limits of a server and its calls.
+// Server and call limits.
 const (
 	handshakeTimeout = 5 * time.Second
-	// arrivalTimeout is for a message to arrive whole.
+	// arrivalTimeout limits the time to receive a request message.
 	arrivalTimeout = 15 * time.Second
 	idleTimeout    = 60 * time.Second
-	// maxAge is when a connection is exchanged for another, without a call noticing.
-	// What callers never read of their answers goes with it.
+	// maxAge is the age at which a connection is gracefully replaced. That frees the responses that
+	// a client never read.
 	maxAge = 5 * time.Minute
-	// ageGrace is longer than any answer is held.
+	// ageGrace exceeds the longest wait for an outcome.
 	ageGrace       = calls.MaxWait + 10*time.Second
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
 	maxMessage     = calls.MaxBody
-	// maxReceived is where grpc-go gives up on a message, with an error of its own. What
-	// lies between is read, so that the error can be ours. It is not much, since each of
-	// those that arrive may take so much memory.
+	// maxReceived is the size at which grpc-go rejects a message with its own error. The margin
+	// above maxMessage lets slightly oversized messages get a notifier error. It is small because
+	// every concurrent upload can use this much memory.
 	maxReceived = maxMessage + 64<<10
-	// window is how much of a message that nobody reads yet is taken in.
+	// window is the flow control window, which limits the unread bytes buffered per stream.
 	window = 64 << 10
-	// maxInFlight bounds how many calls are worked on at once, from their whole message to
-	// their answer.
+	// maxInFlight limits the calls between a complete message and the response.
 	maxInFlight = 1024
-	// maxArriving bounds the messages that are on their way, and maxStanding the streams
-	// that last, such as those that watch the server's health.
-	maxArriving = 1024
-	maxStanding = 1024
-	// maxOpen is for all of them, and for what is being refused.
+	// maxArriving limits concurrent uploads, and maxLongLived limits long-lived streams such as
+	// health watches.
+	maxArriving  = 1024
+	maxLongLived = 1024
+	// maxOpen limits all open streams, including those being rejected.
 	maxOpen = 4096
 )
 
-// Config is what a server is made of.
+// Config configures a Server.
 type Config struct {
-	// Desk does what is asked for.
+	// Desk implements the calls.
 	Desk *calls.Desk
-	// TLS is nil where connections are plain.
+	// TLS is nil for plaintext connections.
 	TLS *tls.Config
 }
 
 // Server is the gRPC server.
 type Server struct {
-	desk *calls.Desk
+	svc  *calls.Desk
 	log  *slog.Logger
 	grpc *grpc.Server
 
-	connections        *peers.Peers
-	arriving, standing seats
-	slots, open        chan struct{}
-	health             *health
-	// ending is closed when streams that last have to end.
+	connections         *peers.Peers
+	arriving, longLived streamLimit
+	slots, open         chan struct{}
+	health              *health
+	// ending is closed to end the long-lived streams.
 	ending chan struct{}
 	end    sync.Once
 }
 
-// New returns a server. The caller listens, serves and shuts down.
+// New returns a server. The caller starts it and shuts it down.
 func New(cfg Config) *Server {
-	s := &Server{desk: cfg.Desk, log: cfg.Desk.Log, connections: peers.ForListener(),
-		arriving: newSeats(maxArriving), standing: newSeats(maxStanding),
+	s := &Server{svc: cfg.Desk, log: cfg.Desk.Log, connections: peers.ForListener(),
+		arriving: newStreamLimit(maxArriving), longLived: newStreamLimit(maxLongLived),
 		slots: make(chan struct{}, maxInFlight), open: make(chan struct{}, maxOpen), ending: make(chan struct{})}
 	options := []grpc.ServerOption{
 		grpc.ConnectionTimeout(handshakeTimeout),
@@ -97,34 +94,34 @@ func New(cfg Config) *Server {
 		grpc.MaxRecvMsgSize(maxReceived),
 		grpc.StaticStreamWindowSize(window),
 		grpc.ForceServerCodecV2(codec{}),
-		grpc.InTapHandle(s.admit),
-		grpc.StreamInterceptor(s.stand),
+		grpc.InTapHandle(s.admitStream),
+		grpc.StreamInterceptor(s.serveLongLived),
 	}
 	if cfg.TLS != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(cfg.TLS)))
 	}
 	s.grpc = grpc.NewServer(options...)
-	s.grpc.RegisterService(s.guarded(notifierv1.NotifierService_ServiceDesc, scopes), &service{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.BatchService_ServiceDesc, scopes), &batchService{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.FanoutService_ServiceDesc, scopes), &fanoutService{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.CapService_ServiceDesc, scopes), &capService{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.PrivacyService_ServiceDesc, scopes), &privacyService{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.EventService_ServiceDesc, scopes), &eventService{desk: s.desk})
-	s.grpc.RegisterService(s.guarded(notifierv1.DryRunService_ServiceDesc, scopes), &dryRunService{desk: s.desk})
-	s.health = newHealth(s.desk, s.grpc)
-	s.grpc.RegisterService(s.guarded(grpc_health_v1.Health_ServiceDesc, nil), s.health)
+	s.grpc.RegisterService(s.wrapService(notifierv1.NotifierService_ServiceDesc, scopes), &notifierService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.BatchService_ServiceDesc, scopes), &batchService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.FanoutService_ServiceDesc, scopes), &fanoutService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.CapService_ServiceDesc, scopes), &capService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.PrivacyService_ServiceDesc, scopes), &privacyService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.EventService_ServiceDesc, scopes), &eventService{svc: s.svc})
+	s.grpc.RegisterService(s.wrapService(notifierv1.DryRunService_ServiceDesc, scopes), &dryRunService{svc: s.svc})
+	s.health = newHealth(s.svc, s.grpc)
+	s.grpc.RegisterService(s.wrapService(grpc_health_v1.Health_ServiceDesc, nil), s.health)
 	reflection.Register(s.grpc)
 	return s
 }
 
-// guarded is a service whose calls are held to the limits. With scopes, each takes an
-// API key with its own; a call that has none there is served to nobody.
-func (s *Server) guarded(desc grpc.ServiceDesc, scopes map[string]calls.Scope) *grpc.ServiceDesc {
+// wrapService applies the limits to a service's unary methods. If scopes is not nil, each method
+// requires an API key with its scope, and a method without an entry rejects every caller.
+func (s *Server) wrapService(desc grpc.ServiceDesc, scopes map[string]calls.Scope) *grpc.ServiceDesc {
 	desc.Methods = slices.Clone(desc.Methods)
 	for i := range desc.Methods {
 		method := desc.Methods[i]
-		c := call{server: s, method: method, keyed: scopes != nil, scope: scopes[method.MethodName]}
-		desc.Methods[i].Handler = c.serve
+		c := methodHandler{server: s, method: method, needsKey: scopes != nil, scope: scopes[method.MethodName]}
+		desc.Methods[i].Handler = c.serveCall
 	}
 	return &desc
 }
@@ -134,7 +131,7 @@ func (s *Server) Serve(l net.Listener) error {
 	following := make(chan struct{})
 	go func() {
 		defer close(following)
-		s.health.follow(s.ending)
+		s.health.refreshUntil(s.ending)
 	}()
 	err := s.grpc.Serve(listener{l, s.connections})
 	s.end.Do(func() { close(s.ending) })
@@ -145,8 +142,8 @@ func (s *Server) Serve(l net.Listener) error {
 	return err
 }
 
-// Shutdown takes no more calls and waits for those under way. What is left when ctx
-// ends is cut off, and ctx's error returned.
+// Shutdown stops accepting calls and waits for those in flight. If ctx ends first, it aborts them
+// and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.end.Do(func() { close(s.ending) })
 	done := make(chan struct{})

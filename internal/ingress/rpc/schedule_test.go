@@ -12,13 +12,13 @@ func TestSend_TooLateOrTooEarly(t *testing.T) {
 	t.Parallel()
 	const late, early = `, "created_at": "2001-01-01T00:00:00Z"`, `, "send_at": "2199-01-04T12:00:00.25Z"`
 	for _, api := range []string{"HTTP", "gRPC"} {
-		w := newWorld(t)
+		w := newEngineHarness(t)
 		send := func(key, more string) map[string]string {
-			s := step{as: "all", http: notes, rpc: "Send", body: note("note", key, more)}
+			s := step{as: "all", http: postNotification, rpc: "Send", body: sendBody("note", key, more)}
 			if api == "HTTP" {
-				return w.byHTTP(t, s).fields
+				return w.callHTTP(t, s).fields
 			}
-			return w.byGRPC(t, s).fields
+			return w.callGRPC(t, s).fields
 		}
 		w.exact = true
 		if got := send("k", late); got["field"] != "created_at" || got["expired_at"] != "2001-01-01T01:00:00Z" || got["not_before"] != "" {

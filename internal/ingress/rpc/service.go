@@ -39,31 +39,31 @@ var scopes = map[string]calls.Scope{
 	"Unsuppress":       calls.ScopeOperate,
 }
 
-// service is notifier.v1.NotifierService. A call is here once its caller may make it
-// and its message has arrived. A method that is missing here does not compile.
-type service struct {
+// notifierService implements notifier.v1.NotifierService. Its methods run after authorization and
+// decoding. It embeds the Unsafe interface so that a missing method is a compile error.
+type notifierService struct {
 	notifierv1.UnsafeNotifierServiceServer
-	desk *calls.Desk
+	svc *calls.Desk
 }
 
-// Send takes a notification in. All that can be refused is refused before Accept;
-// after it the request is stored, and no error but a fault of ours is given.
-func (s *service) Send(ctx context.Context, in *notifierv1.SendRequest) (*notifierv1.SendResponse, error) {
+// Send stores a notification. All validation precedes Accept, because a stored request must never
+// get a client error.
+func (s *notifierService) Send(ctx context.Context, in *notifierv1.SendRequest) (*notifierv1.SendResponse, error) {
 	arrived, who := time.Now(), callerOf(ctx)
 	req, err := readKeyedRequest(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	acc, err := s.desk.Accept(ctx, who, req, arrived)
+	acc, err := s.svc.Accept(ctx, who, req, arrived)
 	if err != nil {
 		return nil, err
 	}
-	held := in.Wait != nil && s.desk.Hold(ctx, who, acc.ID, min(in.Wait.AsDuration(), calls.MaxWait), func() {})
-	n, err := s.desk.Accepted(ctx, who, acc, held)
+	held := in.Wait != nil && s.svc.Hold(ctx, who, acc.ID, min(in.Wait.AsDuration(), calls.MaxWait), func() {})
+	n, err := s.svc.Accepted(ctx, who, acc, held)
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.SendResponse{Notification: notification(n), Replayed: acc.Replayed, Ignored: n.Ignored, Waited: held}, nil
+	return &notifierv1.SendResponse{Notification: encodeNotification(n), Replayed: acc.Replayed, Ignored: n.Ignored, Waited: held}, nil
 }
 
 // readKeyedRequest decodes a request whose idempotency key may be in the call's metadata.
@@ -80,7 +80,7 @@ func readKeyedRequest(ctx context.Context, in *notifierv1.SendRequest) (req noti
 	return req, err
 }
 
-// readRequest is what a message asks for, held to the limits that are the same for all.
+// readRequest converts and validates a request, except for its idempotency key's presence.
 func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if in.Key != "" {
 		if err := notifier.CheckKey(in.Key); err != nil {
@@ -91,19 +91,19 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if req.Attachments, err = readAttachments(in); err != nil {
 		return req, err
 	}
-	if req.To, err = addresses(in.To); err != nil {
+	if req.To, err = readAddresses(in.To); err != nil {
 		return req, err
 	}
-	if req.Data, err = data(in.Data); err != nil {
+	if req.Data, err = readData(in.Data); err != nil {
 		return req, err
 	}
-	if req.SendAt, err = instant("send_at", in.SendAt); err != nil {
+	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {
 		return req, err
 	}
-	if req.ExpiresAt, err = instant("expires_at", in.ExpiresAt); err != nil {
+	if req.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
 		return req, err
 	}
-	if req.CreatedAt, err = instant("created_at", in.CreatedAt); err != nil {
+	if req.CreatedAt, err = readTime("created_at", in.CreatedAt); err != nil {
 		return req, err
 	}
 	if in.Wait != nil && (!in.Wait.IsValid() || in.Wait.AsDuration() < 0) {
@@ -112,15 +112,15 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	return req, request.Check(&req)
 }
 
-// Get returns a notification by its id or its key.
-func (s *service) Get(ctx context.Context, in *notifierv1.GetRequest) (*notifierv1.GetResponse, error) {
+// Get returns a notification by its ID or idempotency key.
+func (s *notifierService) Get(ctx context.Context, in *notifierv1.GetRequest) (*notifierv1.GetResponse, error) {
 	var n *notifier.Notification
 	var err error
 	switch by := in.Name.(type) {
 	case *notifierv1.GetRequest_Id:
-		n, err = s.desk.Notification(ctx, callerOf(ctx), by.Id)
+		n, err = s.svc.Notification(ctx, callerOf(ctx), by.Id)
 	case *notifierv1.GetRequest_Key:
-		n, err = s.desk.ByKey(ctx, callerOf(ctx), by.Key)
+		n, err = s.svc.ByKey(ctx, callerOf(ctx), by.Key)
 		if n == nil && err == nil {
 			err = &notifier.Error{Code: notifier.CodeNotFound, Field: "key", Message: "no notification found for this idempotency key"}
 		}
@@ -130,27 +130,27 @@ func (s *service) Get(ctx context.Context, in *notifierv1.GetRequest) (*notifier
 	if err != nil {
 		return nil, err
 	}
-	return &notifierv1.GetResponse{Notification: notification(n)}, nil
+	return &notifierv1.GetResponse{Notification: encodeNotification(n)}, nil
 }
 
 // List searches for notifications.
-func (s *service) List(ctx context.Context, in *notifierv1.ListRequest) (*notifierv1.ListResponse, error) {
+func (s *notifierService) List(ctx context.Context, in *notifierv1.ListRequest) (*notifierv1.ListResponse, error) {
 	search := notifier.Search{Limit: int(in.Limit), Filter: notifier.Filter{Type: in.Type, Channel: notifier.Channel(in.Channel), Account: in.Account,
 		State: notifier.State(in.State), Reason: notifier.Reason(in.Reason), Recipient: in.Recipient, Address: in.Address, Fanout: in.Fanout}}
 	var err error
-	if search.Since, err = instant("since", in.Since); err != nil {
+	if search.Since, err = readTime("since", in.Since); err != nil {
 		return nil, err
 	}
-	if search.Until, err = instant("until", in.Until); err != nil {
+	if search.Until, err = readTime("until", in.Until); err != nil {
 		return nil, err
 	}
-	got, err := s.desk.Search(ctx, callerOf(ctx), in.Cursor, search)
+	got, err := s.svc.Search(ctx, callerOf(ctx), in.Cursor, search)
 	if err != nil {
 		return nil, err
 	}
-	out := &notifierv1.ListResponse{NextCursor: got.Next, Since: at(got.Since)}
+	out := &notifierv1.ListResponse{NextCursor: got.Next, Since: encodeTime(got.Since)}
 	for _, n := range got.Notifications {
-		out.Notifications = append(out.Notifications, notification(n))
+		out.Notifications = append(out.Notifications, encodeNotification(n))
 	}
 	return out, nil
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// domain is whose codes the reasons in ErrorInfo are.
-const domain = "notifier"
+// errorDomain is the Domain of ErrorInfo details.
+const errorDomain = "notifier"
 
-// codeOf is the one table from our codes to those of gRPC. Unavailable is for what
-// the same call may be repeated after, by a client that knows no more than the code.
-func codeOf(code notifier.Code) codes.Code {
+// grpcCode maps an error code to a gRPC code. Unavailable is reserved for errors that a generic
+// client can safely retry.
+func grpcCode(code notifier.Code) codes.Code {
 	switch code {
 	case notifier.CodeKeyRequired, notifier.CodeInvalid, notifier.CodeUnknownField,
 		notifier.CodeUnsupportedField, notifier.CodeUnknownType, notifier.CodeDataMissing,
@@ -36,7 +36,7 @@ func codeOf(code notifier.Code) codes.Code {
 	case notifier.CodeStateConflict, notifier.CodeVersionConflict, notifier.CodeWrongRegion:
 		return codes.FailedPrecondition
 	case notifier.CodeUnsupportedMediaType:
-		return codes.Unimplemented // as grpc-go says of an encoding that it has not got
+		return codes.Unimplemented // like grpc-go for an unknown encoding
 	case notifier.CodeCursorExpired:
 		return codes.OutOfRange
 	case notifier.CodeKeyReused:
@@ -51,16 +51,16 @@ func codeOf(code notifier.Code) codes.Code {
 	return codes.Internal
 }
 
-// statusOf is an error as callers get it: what the problem document of the HTTP API
-// says, in the details that Google's API error model has for it.
-func statusOf(e *notifier.Error) *status.Status {
+// newStatus converts an error to a status. The members of the HTTP problem document become the
+// standard details of Google's API error model.
+func newStatus(e *notifier.Error) *status.Status {
 	message := e.Message
-	info := &errdetails.ErrorInfo{Reason: string(e.Code), Domain: domain, Metadata: map[string]string{}}
+	info := &errdetails.ErrorInfo{Reason: string(e.Code), Domain: errorDomain, Metadata: map[string]string{}}
 	details := []protoadapt.MessageV1{protoadapt.MessageV1Of(info)}
 	if e.Field != "" {
 		message = e.Field + ": " + message
 		details = append(details, protoadapt.MessageV1Of(&errdetails.BadRequest{
-			FieldViolations: []*errdetails.BadRequest_FieldViolation{{Field: valid(e.Field), Description: valid(e.Message)}}}))
+			FieldViolations: []*errdetails.BadRequest_FieldViolation{{Field: validUTF8(e.Field), Description: validUTF8(e.Message)}}}))
 	}
 	for name, value := range e.Details {
 		after, waits := value.(time.Duration)
@@ -68,22 +68,23 @@ func statusOf(e *notifier.Error) *status.Status {
 			details = append(details, protoadapt.MessageV1Of(&errdetails.RetryInfo{RetryDelay: durationpb.New(after)}))
 			continue
 		}
-		info.Metadata[name] = valid(detail(value))
+		info.Metadata[name] = validUTF8(formatDetail(value))
 	}
-	plain := status.New(codeOf(e.Code), valid(message))
+	plain := status.New(grpcCode(e.Code), validUTF8(message))
 	if full, err := plain.WithDetails(details...); err == nil {
 		return full
 	}
 	return plain
 }
 
-// detail is a value as text; of a list its items.
-func detail(value any) string {
+// formatDetail formats an error detail as text. Lists are joined with commas.
+func formatDetail(value any) string {
 	if list, ok := value.([]string); ok {
 		return strings.Join(list, ", ")
 	}
 	return fmt.Sprint(value)
 }
 
-// valid is text that a message can hold. An error may repeat what a caller sent.
-func valid(s string) string { return strings.ToValidUTF8(s, "\ufffd") }
+// validUTF8 replaces invalid UTF-8, which protobuf strings cannot hold. Errors and provider
+// responses may contain it.
+func validUTF8(s string) string { return strings.ToValidUTF8(s, "\ufffd") }

@@ -34,43 +34,43 @@ import (
 	"github.com/notifier/notifier/internal/ingress/rpc"
 )
 
-// world is an engine with both doors.
-type world struct {
+// harness serves one backend over both HTTP and gRPC.
+type harness struct {
 	http http.Handler
 	conn *grpc.ClientConn
 	reg  *prometheus.Registry
-	// ids are the last ones that it answered with, by their prefix.
+	// ids holds the last ID in a response, by prefix.
 	ids map[string]string
-	// exact keeps ids, times and names of processes in what is compared.
+	// exact turns off the masking of IDs, times and worker names.
 	exact bool
-	// said has the fields, by their full names, that were set in a message of gRPC.
-	said map[protoreflect.FullName]bool
+	// seenFields holds the fields that were set in any gRPC message.
+	seenFields map[protoreflect.FullName]bool
 }
 
-func key(name, tenant string, scopes []calls.Scope, types ...string) calls.Key {
+func newAPIKey(name, tenant string, scopes []calls.Scope, types ...string) calls.Key {
 	sum := sha256.Sum256([]byte("nk_" + name))
 	return calls.Key{Name: name, Tenant: tenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
 }
 
 var keys = []calls.Key{
-	key("all", "shop", []calls.Scope{calls.ScopeEvents, calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
-	key("notes", "shop", []calls.Scope{calls.ScopeSend}, "note"),
-	key("operate", "shop", []calls.Scope{calls.ScopeOperate}),
-	key("nothing", "shop", nil),
-	key("moved", "moved", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
-	key("other", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
+	newAPIKey("all", "shop", []calls.Scope{calls.ScopeEvents, calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
+	newAPIKey("notes", "shop", []calls.Scope{calls.ScopeSend}, "note"),
+	newAPIKey("operate", "shop", []calls.Scope{calls.ScopeOperate}),
+	newAPIKey("nothing", "shop", nil),
+	newAPIKey("moved", "moved", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
+	newAPIKey("other", "bank", []calls.Scope{calls.ScopeSend, calls.ScopeRead, calls.ScopeOperate}),
 }
 
 // regions puts the server in eu, and the home of the tenant "moved" in us.
 var regions = calls.Regions{Local: "eu", URLs: map[string]string{"us": "https://us.example.com"}, Homes: map[string]string{"moved": "us"}}
 
-func newWorld(t *testing.T) *world {
+func newEngineHarness(t *testing.T) *harness {
 	t.Helper()
-	return open(t, staged{newEngine(t)})
+	return newHarness(t, scriptedEngine{newEngine(t)})
 }
 
-// inside is what stands behind the doors.
-type inside interface {
+// backend is what both APIs call.
+type backend interface {
 	calls.Accepter
 	calls.Reader
 	calls.Searcher
@@ -83,19 +83,19 @@ type inside interface {
 	calls.Redriver
 }
 
-func open(t *testing.T, in inside) *world {
+func newHarness(t *testing.T, in backend) *harness {
 	t.Helper()
-	w := &world{reg: prometheus.NewRegistry(), ids: map[string]string{}, said: map[protoreflect.FullName]bool{}}
+	w := &harness{reg: prometheus.NewRegistry(), ids: map[string]string{}, seenFields: map[protoreflect.FullName]bool{}}
 	ring, log := calls.NewRing(keys), slog.New(slog.DiscardHandler)
 	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})
-	w.conn = dial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.conn = serveAndDial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})}))
 	return w
 }
 
-// dial serves until the end of the test, and returns a connection.
-func dial(t *testing.T, s *rpc.Server) *grpc.ClientConn {
+// serveAndDial serves until the test ends, and returns a client connection.
+func serveAndDial(t *testing.T, s *rpc.Server) *grpc.ClientConn {
 	t.Helper()
 	l := bufconn.Listen(1 << 20)
 	ended := make(chan error, 1)
@@ -113,15 +113,14 @@ func dial(t *testing.T, s *rpc.Server) *grpc.ClientConn {
 	return conn
 }
 
-// answer is what a caller got: the status in the terms of gRPC, and each field that
-// says something, by its path.
-type answer struct {
+// response is a response from either API: its gRPC code, and its non-zero fields by path.
+type response struct {
 	status string
 	fields map[string]string
 }
 
-// answered gathers an answer and remembers its ids.
-func (w *world) answered(t *testing.T, status string, document []byte, more map[string]string) answer {
+// parseResponse flattens a JSON response and records its IDs.
+func (w *harness) parseResponse(t *testing.T, status string, document []byte, more map[string]string) response {
 	t.Helper()
 	for _, id := range idOf.FindAllString(string(document), -1) {
 		w.ids[id[:3]] = id
@@ -132,8 +131,8 @@ func (w *world) answered(t *testing.T, status string, document []byte, more map[
 	if err := d.Decode(&all); err != nil {
 		t.Fatalf("read %q: %v", document, err)
 	}
-	a := answer{status, map[string]string{}}
-	w.flatten(a.fields, "", all)
+	a := response{status, map[string]string{}}
+	w.flattenFields(a.fields, "", all)
 	for name, value := range more {
 		a.fields[name] = value
 	}
@@ -142,28 +141,28 @@ func (w *world) answered(t *testing.T, status string, document []byte, more map[
 
 var (
 	idOf = regexp.MustCompile(`\b(ntf|dlv|pau|sup)_[0-9a-v]{10,}`)
-	// wrapped are the names that one door has around what the other answers with.
+	// wrapped matches the wrapper fields that only one API has.
 	wrapped = regexp.MustCompile(`^(notification|notifications\[0\]|pause|suppression|delivery)\.`)
-	// echo is what only one door repeats of the request, or says by its status.
+	// echo matches the fields that only the HTTP body has.
 	echo = regexp.MustCompile(`^(dry_run|title|status)$`)
 )
 
-// flatten lists the fields that say something. What no two engines have in common is
-// masked.
-func (w *world) flatten(into map[string]string, at string, v any) {
+// flattenFields stores the non-zero fields of v by path. It masks values that differ between
+// engines.
+func (w *harness) flattenFields(into map[string]string, at string, v any) {
 	switch v := v.(type) {
 	case map[string]any:
 		for name, below := range v {
-			w.flatten(into, strings.TrimPrefix(at+"."+name, "."), below)
+			w.flattenFields(into, strings.TrimPrefix(at+"."+name, "."), below)
 		}
 		return
 	case []any:
-		if at == "differs" { // a detail of an error is one text in gRPC
+		if at == "differs" { // gRPC error details are strings
 			into[at] = strings.Trim(fmt.Sprint(v), "[]")
 			return
 		}
 		for i := range v {
-			w.flatten(into, at+"["+strconv.Itoa(i)+"]", v[i])
+			w.flattenFields(into, at+"["+strconv.Itoa(i)+"]", v[i])
 		}
 		return
 	}
@@ -187,7 +186,7 @@ func (w *world) flatten(into map[string]string, at string, v any) {
 	into[at] = text
 }
 
-func (w *world) fill(text string) string {
+func (w *harness) expandPlaceholders(text string) string {
 	for prefix, id := range w.ids {
 		text = strings.ReplaceAll(text, "{"+prefix+"}", id)
 	}
@@ -196,11 +195,10 @@ func (w *world) fill(text string) string {
 
 var waits = regexp.MustCompile(`, "wait": "(\d+)s"`)
 
-// byHTTP makes the call by HTTP.
-func (w *world) byHTTP(t *testing.T, s step) answer {
+func (w *harness) callHTTP(t *testing.T, s step) response {
 	t.Helper()
-	method, path, _ := strings.Cut(w.fill(s.http), " ")
-	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(waits.ReplaceAllString(w.fill(s.body), "")))
+	method, path, _ := strings.Cut(w.expandPlaceholders(s.http), " ")
+	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(waits.ReplaceAllString(w.expandPlaceholders(s.body), "")))
 	r.Header.Set("Content-Type", "application/json")
 	if wait := waits.FindStringSubmatch(s.body); wait != nil {
 		r.Header.Set("Prefer", "wait="+wait[1])
@@ -217,11 +215,11 @@ func (w *world) byHTTP(t *testing.T, s step) answer {
 	if got.Header().Get("Preference-Applied") != "" {
 		more["waited"] = "true"
 	}
-	return w.answered(t, statuses[got.Code].String(), got.Body.Bytes(), more)
+	return w.parseResponse(t, grpcCodes[got.Code].String(), got.Body.Bytes(), more)
 }
 
-// service returns the full name of the service that has the step's RPC.
-func (s step) service() string {
+// serviceName returns the full name of the service that has the step's RPC.
+func (s step) serviceName() string {
 	if s.rpc == "ListEvents" {
 		return "notifier.v1.EventService"
 	}
@@ -237,64 +235,63 @@ func (s step) service() string {
 	return "notifier.v1.NotifierService"
 }
 
-// messages are what a step asks by gRPC, and one for the answer.
-func (w *world) messages(t *testing.T, s step) (asked, got proto.Message) {
+// newMessages returns a step's gRPC request and an empty response.
+func (w *harness) newMessages(t *testing.T, s step) (req, got proto.Message) {
 	t.Helper()
 	in := s.in
 	if in == "" {
-		in = asMessage(t, s.body)
+		in = toMessageJSON(t, s.body)
 	}
-	method, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(s.service() + "." + s.rpc))
+	method, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(s.serviceName() + "." + s.rpc))
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := method.(protoreflect.MethodDescriptor)
-	asked, got = message(t, m.Input()), message(t, m.Output())
-	if err := protojson.Unmarshal([]byte(w.fill(in)), asked); err != nil {
+	req, got = newMessage(t, m.Input()), newMessage(t, m.Output())
+	if err := protojson.Unmarshal([]byte(w.expandPlaceholders(in)), req); err != nil {
 		t.Fatalf("%s: %v", s.name, err)
 	}
-	return asked, got
+	return req, got
 }
 
-// byGRPC makes the call by gRPC.
-func (w *world) byGRPC(t *testing.T, s step) answer {
+func (w *harness) callGRPC(t *testing.T, s step) response {
 	t.Helper()
-	asked, got := w.messages(t, s)
-	w.notice(asked.ProtoReflect())
+	req, got := w.newMessages(t, s)
+	w.recordFields(req.ProtoReflect())
 	ctx := t.Context()
 	if s.as != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer nk_"+s.as)
 	}
-	if err := w.conn.Invoke(ctx, "/"+s.service()+"/"+s.rpc, asked, got); err != nil {
-		return w.refused(t, err)
+	if err := w.conn.Invoke(ctx, "/"+s.serviceName()+"/"+s.rpc, req, got); err != nil {
+		return w.parseStatus(t, err)
 	}
-	w.notice(got.ProtoReflect())
+	w.recordFields(got.ProtoReflect())
 	document, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(got)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return w.answered(t, "OK", document, nil)
+	return w.parseResponse(t, "OK", document, nil)
 }
 
-// notice remembers which fields of a message are set, and of those within it.
-func (w *world) notice(m protoreflect.Message) {
+// recordFields adds the fields that are set in m and its nested messages to seenFields.
+func (w *harness) recordFields(m protoreflect.Message) {
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		w.said[f.FullName()] = true
+		w.seenFields[f.FullName()] = true
 		switch {
 		case f.Message() == nil || f.IsMap():
 		case f.IsList():
 			for i := range v.List().Len() {
-				w.notice(v.List().Get(i).Message())
+				w.recordFields(v.List().Get(i).Message())
 			}
 		default:
-			w.notice(v.Message())
+			w.recordFields(v.Message())
 		}
 		return true
 	})
 }
 
-// asMessage is the body of an HTTP request as a message has it.
-func asMessage(t *testing.T, body string) string {
+// toMessageJSON converts an HTTP body to a gRPC request, in which data is a string.
+func toMessageJSON(t *testing.T, body string) string {
 	t.Helper()
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(body), &fields); err != nil {
@@ -310,7 +307,7 @@ func asMessage(t *testing.T, body string) string {
 	return string(out)
 }
 
-func message(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
+func newMessage(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
 	t.Helper()
 	kind, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
 	if err != nil {
@@ -319,18 +316,18 @@ func message(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
 	return kind.New().Interface()
 }
 
-// refused reads the details of an error as the members of a problem document.
-func (w *world) refused(t *testing.T, err error) answer {
+// parseStatus converts a gRPC error to the fields of a problem document.
+func (w *harness) parseStatus(t *testing.T, err error) response {
 	t.Helper()
 	s := status.Convert(err)
-	a := answer{s.Code().String(), map[string]string{}}
+	a := response{s.Code().String(), map[string]string{}}
 	text := s.Message()
 	for _, detail := range s.Details() {
 		switch d := detail.(type) {
 		case *errdetails.ErrorInfo:
 			a.fields["code"] = d.Reason
 			for name, value := range d.Metadata {
-				w.flatten(a.fields, name, value)
+				w.flattenFields(a.fields, name, value)
 			}
 		case *errdetails.BadRequest:
 			a.fields["field"], text = d.FieldViolations[0].Field, d.FieldViolations[0].Description
@@ -338,8 +335,8 @@ func (w *world) refused(t *testing.T, err error) answer {
 			a.fields["retry_after"] = strconv.Itoa(int(d.RetryDelay.AsDuration() / time.Second))
 		}
 	}
-	// What is a body to one door is a message to the other.
-	w.flatten(a.fields, "detail", strings.Replace(text, "request message exceeds", "request body exceeds", 1))
+	// The only intended difference in wording.
+	w.flattenFields(a.fields, "detail", strings.Replace(text, "request message exceeds", "request body exceeds", 1))
 	if strings.Contains(s.String(), "secret") {
 		t.Errorf("the cause is shown: %s", s)
 	}

@@ -22,7 +22,7 @@ func (d *Decoder) Base64(into *[]byte) error {
 	text := raw[1 : len(raw)-1]
 	if bytes.IndexByte(text, '\\') >= 0 {
 		if text, err = jsontext.AppendUnquote(nil, raw); err != nil {
-			return d.syntax(err)
+			return d.syntaxError(err)
 		}
 	}
 	if *into, err = base64.RawStdEncoding.AppendDecode(nil, bytes.TrimRight(text, "=\r\n")); err != nil {

@@ -1,9 +1,9 @@
-// Package strictjson reads what callers send as JSON, whichever door it came in by.
+// Package strictjson decodes the JSON in HTTP and gRPC requests.
 //
-// Besides the grammar it refuses duplicate names, invalid UTF-8, lone surrogates
-// and NUL, and holds depth, lengths and counts to the bounds of a request as it
-// reads, so that a small document cannot take much memory. Numbers keep their
-// digits. Its errors are *notifier.Error with the path of the value at fault.
+// It rejects duplicate names, invalid UTF-8, lone surrogates and NUL. It enforces the limits on
+// depth, length and item counts while reading, so that a small document cannot allocate much
+// memory. Numbers keep all their digits. Errors are *notifier.Error values with the path of the
+// invalid value.
 package strictjson
 
 import (
@@ -25,101 +25,101 @@ import (
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
-// maxNumber is the longest number of a document, in characters.
+// maxNumber is the maximum length of a number, in characters.
 const maxNumber = 64
 
-// maxTime is the longest text that is read as a time.
+// maxTime is the maximum length of a timestamp, in bytes.
 const maxTime = 64
 
-// readers are used again, with the room that they have made: for a small document, that
-// takes as long as reading it.
-var readers = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
+// decoderPool reuses decoders and their buffers. For a small document, allocating one takes as long
+// as decoding.
+var decoderPool = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 
-// Decoder reads one JSON document. Its methods read the next value, or say what is
-// wrong with the one that was read last.
+// Decoder reads one JSON document. Each method reads the next value, or builds an error for the
+// last one.
 type Decoder struct {
 	dec *jsontext.Decoder
-	// in is what dec reads. A bytes.Buffer is read in place.
+	// in is a bytes.Buffer because jsontext reads that type without copying.
 	in bytes.Buffer
-	// at is the field of a request that holds the document; empty: it is the body.
-	at string
-	// text is the document, and skipped the length of the byte-order mark before it.
+	// field is the request field that contains the document, or empty for a request body.
+	field string
+	// text is the document, and skipped is the length of the byte order mark before it.
 	text    []byte
 	skipped int
-	// above is how many levels of the request there are around the document.
-	above int
+	// outerDepth is the number of nesting levels around the document.
+	outerDepth int
 }
 
-// NewDecoder reads the body of a request. A byte-order mark in front, which Windows
-// adds to files, is passed over (RFC 8259 section 8.1).
+// NewDecoder returns a decoder for a request body. It skips a leading byte order mark, which
+// Windows adds to files (RFC 8259 section 8.1).
 func NewDecoder(src []byte) *Decoder {
 	text := bytes.TrimPrefix(src, []byte("\ufeff"))
-	d := &Decoder{dec: readers.Get().(*jsontext.Decoder), in: *bytes.NewBuffer(text), text: text, skipped: len(src) - len(text)}
-	// Duplicate names and invalid UTF-8, surrogates included, are refused by default.
+	d := &Decoder{dec: decoderPool.Get().(*jsontext.Decoder), in: *bytes.NewBuffer(text), text: text, skipped: len(src) - len(text)}
+	// jsontext rejects duplicate names, invalid UTF-8 and lone surrogates by default.
 	d.dec.Reset(&d.in)
 	return d
 }
 
-// ObjectAt reads the text of a field that holds one JSON object, as if the object
-// itself stood there in a body. Null stands for none.
+// ObjectAt decodes a JSON object that a request carries as text in the named field. Limits and
+// error paths are the same as if the object were embedded in a body. null yields a nil map.
 func ObjectAt(field, text string) (map[string]any, error) {
 	d := NewDecoder([]byte(text))
-	d.at, d.above = field, 1
+	d.field, d.outerDepth = field, 1
 	if d.Null() {
-		return nil, d.end()
+		return nil, d.expectEOF()
 	}
 	object, err := d.Object()
 	if err != nil {
 		return nil, err
 	}
-	return object, d.end()
+	return object, d.expectEOF()
 }
 
-// document is what messages call the whole.
-func (d *Decoder) document() string {
-	if d.at == "" {
+// documentName is the name of the document in error messages.
+func (d *Decoder) documentName() string {
+	if d.field == "" {
 		return "the body"
 	}
-	return d.at
+	return d.field
 }
 
-// whole names the document where no field of it is at fault.
-func (d *Decoder) whole() string {
-	if d.at == "" {
+// rootField is the error field for problems with the whole document.
+func (d *Decoder) rootField() string {
+	if d.field == "" {
 		return Body
 	}
-	return d.at
+	return d.field
 }
 
-// Whole reads a document that is one object. It calls f for each name; f reads the
-// value. After it there is nothing left to read.
-func (d *Decoder) Whole(f func(name string) error) error {
+// Document reads a document that consists of one object. It calls f with each name, and f must read
+// the value. The decoder cannot be used afterwards.
+func (d *Decoder) Document(f func(name string) error) error {
 	defer func() {
-		readers.Put(d.dec)
+		decoderPool.Put(d.dec)
 		d.dec = nil
 	}()
 	if err := d.Members(f); err != nil {
 		return err
 	}
-	return d.end()
+	return d.expectEOF()
 }
 
-// end returns an error unless the document is over.
-func (d *Decoder) end() error {
+// expectEOF returns an error if there is more input.
+func (d *Decoder) expectEOF() error {
 	if _, err := d.dec.ReadToken(); errors.Is(err, io.EOF) {
 		return nil
 	}
-	return &notifier.Error{Code: notifier.CodeInvalid, Field: d.whole(), Message: d.document() + " has more than one JSON value; send one object"}
+	return &notifier.Error{Code: notifier.CodeInvalid, Field: d.rootField(), Message: d.documentName() + " has more than one JSON value; send one object"}
 }
 
-// Token reads one token and holds it to the bounds.
+// Token reads one token and enforces the depth and item limits.
 func (d *Decoder) Token() (jsontext.Token, error) {
 	tok, err := d.dec.ReadToken()
 	if err != nil {
-		return tok, d.syntax(err)
+		return tok, d.syntaxError(err)
 	}
 	depth := d.dec.StackDepth()
-	if depth+d.above > request.MaxDepth {
+	if depth+d.outerDepth > request.MaxDepth {
 		return tok, d.Invalid("must not be nested deeper than %d levels", request.MaxDepth)
 	}
 	if kind, n := d.dec.StackIndex(depth); n > request.MaxItems && kind == jsontext.KindBeginArray {
@@ -130,8 +130,8 @@ func (d *Decoder) Token() (jsontext.Token, error) {
 	return tok, nil
 }
 
-// syntax says where the grammar is broken and how.
-func (d *Decoder) syntax(err error) error {
+// syntaxError converts a jsontext error to an API error with its location.
+func (d *Decoder) syntaxError(err error) error {
 	var syn *jsontext.SyntacticError
 	notUTF8 := textfile.Invalid(d.text)
 	switch {
@@ -140,39 +140,39 @@ func (d *Decoder) syntax(err error) error {
 		if errors.As(err, &syn) {
 			message = fmt.Sprintf("duplicate field %q", request.Clip(syn.JSONPointer.LastToken()))
 		}
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.path(), Message: message}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.currentPath(), Message: message}
 	case errors.Is(err, io.EOF) && d.dec.InputOffset() == 0:
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.whole(), Message: d.document() + " is empty; send a JSON object"}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.rootField(), Message: d.documentName() + " is empty; send a JSON object"}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.whole(), Message: d.document() + " is truncated; send a complete JSON object"}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.rootField(), Message: d.documentName() + " is truncated; send a complete JSON object"}
 	case notUTF8 >= 0:
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.path(),
-			Message: fmt.Sprintf("%s is not UTF-8 at byte %d, on line %d; encode it as UTF-8", d.document(), notUTF8+d.skipped, textfile.LineAt(d.text, notUTF8))}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.currentPath(),
+			Message: fmt.Sprintf("%s is not UTF-8 at byte %d, on line %d; encode it as UTF-8", d.documentName(), notUTF8+d.skipped, textfile.LineAt(d.text, notUTF8))}
 	case errors.As(err, &syn):
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.path(),
-			Message: fmt.Sprintf("%s is not valid JSON at byte %d: %s", d.document(), syn.ByteOffset+int64(d.skipped), request.Clip(syn.Err.Error()))}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.currentPath(),
+			Message: fmt.Sprintf("%s is not valid JSON at byte %d: %s", d.documentName(), syn.ByteOffset+int64(d.skipped), request.Clip(syn.Err.Error()))}
 	default:
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.whole(), Message: d.document() + " is not valid JSON; send a JSON object"}
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.rootField(), Message: d.documentName() + " is not valid JSON; send a JSON object"}
 	}
 }
 
-// Invalid is an error at the value that was read last.
+// Invalid returns a CodeInvalid error for the value that was read last.
 func (d *Decoder) Invalid(format string, args ...any) error {
-	return d.Fault(notifier.CodeInvalid, format, args...)
+	return d.Errorf(notifier.CodeInvalid, format, args...)
 }
 
-// Fault is an error with a code of its own at the value that was read last.
-func (d *Decoder) Fault(code notifier.Code, format string, args ...any) error {
-	return &notifier.Error{Code: code, Field: d.path(), Message: fmt.Sprintf(format, args...)}
+// Errorf is like Invalid for any error code.
+func (d *Decoder) Errorf(code notifier.Code, format string, args ...any) error {
+	return &notifier.Error{Code: code, Field: d.currentPath(), Message: fmt.Sprintf(format, args...)}
 }
 
-// Body names the body of a request where no field of it is at fault.
+// Body is the error field for problems with a whole request body.
 const Body = "body"
 
-// path is where the decoder is, as in to.apns[0].token.
-func (d *Decoder) path() string {
+// currentPath returns the decoder's position, such as to.apns[0].token.
+func (d *Decoder) currentPath() string {
 	var b strings.Builder
-	b.WriteString(d.at)
+	b.WriteString(d.field)
 	level := 0
 	for name := range d.dec.StackPointer().Tokens() {
 		if level++; level > d.dec.StackDepth() {
@@ -193,7 +193,8 @@ func (d *Decoder) path() string {
 	return request.Clip(b.String())
 }
 
-// Null reads a null if that comes next. Null stands for a field left out.
+// Null consumes the next value if it is null, and reports whether it did. Callers treat null as an
+// omitted field.
 func (d *Decoder) Null() bool {
 	if d.dec.PeekKind() != jsontext.KindNull {
 		return false
@@ -202,7 +203,7 @@ func (d *Decoder) Null() bool {
 	return err == nil
 }
 
-// Members reads an object and calls f for each name; f reads the value.
+// Members reads an object. It calls f with each name, and f must read the value.
 func (d *Decoder) Members(f func(name string) error) error {
 	tok, err := d.Token()
 	if err != nil {
@@ -229,7 +230,7 @@ func (d *Decoder) Members(f func(name string) error) error {
 	}
 }
 
-// Items reads an array and calls f before each item; f reads it.
+// Items reads an array. It calls f for each item, and f must read it.
 func (d *Decoder) Items(f func() error) error {
 	tok, err := d.Token()
 	if err != nil {
@@ -247,11 +248,12 @@ func (d *Decoder) Items(f func() error) error {
 	return err
 }
 
-// Text reads a string of at most limit bytes without control characters, or a
-// null. An empty string is as good as none.
-func (d *Decoder) Text(into *string, limit int) error { return d.bounded(d.String(into), into, limit) }
+// Text reads null or a string of at most limit bytes without control characters.
+func (d *Decoder) Text(into *string, limit int) error {
+	return d.checkText(d.String(into), into, limit)
+}
 
-func (d *Decoder) bounded(err error, into *string, limit int) error {
+func (d *Decoder) checkText(err error, into *string, limit int) error {
 	if err != nil {
 		return err
 	}
@@ -261,8 +263,7 @@ func (d *Decoder) bounded(err error, into *string, limit int) error {
 	return nil
 }
 
-// ID reads what somebody else's program names something by: a string, or a whole number,
-// which stands for its digits. In many databases ids are numbers.
+// ID reads an application's identifier: a string, or an integer, which is converted to its digits.
 func (d *Decoder) ID(into *string) error {
 	if d.dec.PeekKind() != jsontext.KindNumber {
 		return d.String(into)
@@ -278,11 +279,11 @@ func (d *Decoder) ID(into *string) error {
 	return nil
 }
 
-// IDText is ID with the bounds of Text.
-func (d *Decoder) IDText(into *string, limit int) error { return d.bounded(d.ID(into), into, limit) }
+// IDText is like ID with the limits of Text.
+func (d *Decoder) IDText(into *string, limit int) error { return d.checkText(d.ID(into), into, limit) }
 
-// String reads a string of any length, or a null: the body has bounds, and what
-// it may say is checked with the whole request.
+// String reads null or a string of any length. The caller validates it later, with the whole
+// request.
 func (d *Decoder) String(into *string) error {
 	if d.Null() {
 		return nil
@@ -298,8 +299,8 @@ func (d *Decoder) String(into *string) error {
 	return nil
 }
 
-// Time reads an RFC 3339 time, however it is spelled, or a null. Its year is looked at here, since the
-// first second of the year 1 would pass for no time at all.
+// Time reads null or a timestamp. It validates the year here, because the start of year 1 is the
+// zero time.Time and would look unset.
 func (d *Decoder) Time(into *time.Time) error {
 	if d.Null() {
 		return nil
@@ -319,8 +320,8 @@ func (d *Decoder) Time(into *time.Time) error {
 	return nil
 }
 
-// Yes reads true or false.
-func (d *Decoder) Yes(into *bool) error {
+// Bool reads true or false.
+func (d *Decoder) Bool(into *bool) error {
 	tok, err := d.Token()
 	if err != nil {
 		return err
@@ -338,7 +339,7 @@ func (d *Decoder) Value() (any, error) {
 	case kind == jsontext.KindBeginObject:
 		return d.Object()
 	case kind == jsontext.KindBeginArray:
-		return d.array()
+		return d.readArray()
 	}
 	tok, err := d.Token()
 	if err != nil {
@@ -348,15 +349,15 @@ func (d *Decoder) Value() (any, error) {
 	case kind == jsontext.KindTrue, kind == jsontext.KindFalse:
 		return tok.Bool(), nil
 	case kind == jsontext.KindNumber:
-		return d.number(tok.String())
+		return d.parseNumber(tok.String())
 	case kind == jsontext.KindString:
 		return tok.String(), nil
-	default: // null: the token is a value, and nothing else is left
+	default: // null
 		return nil, nil
 	}
 }
 
-func (d *Decoder) array() ([]any, error) {
+func (d *Decoder) readArray() ([]any, error) {
 	list := []any{}
 	err := d.Items(func() error {
 		v, err := d.Value()
@@ -366,7 +367,7 @@ func (d *Decoder) array() ([]any, error) {
 	return list, err
 }
 
-// Object reads an object of any values.
+// Object reads an object with values of any type.
 func (d *Decoder) Object() (map[string]any, error) {
 	m := map[string]any{}
 	err := d.Members(func(name string) error {
@@ -377,12 +378,11 @@ func (d *Decoder) Object() (map[string]any, error) {
 	return m, err
 }
 
-// number keeps a number as it was written. Whole numbers become int64, so that
-// templates can compare and test them ({{if eq .count 1}}); the others become
-// json.Number, which prints its text: 10.50 stays 10.50, and no digit of a
-// long number is lost. What a float64 has no room for is refused, as other
-// readers of the same document could not agree on it (RFC 8259 section 6).
-func (d *Decoder) number(s string) (any, error) {
+// parseNumber preserves a number's spelling. Integers become int64, so that templates can compare
+// them, as in {{if eq .count 1}}. Other numbers become json.Number, so 10.50 prints as 10.50 and
+// long numbers lose no digits. Numbers outside the range of float64 are rejected, because JSON
+// parsers disagree on them (RFC 8259 section 6).
+func (d *Decoder) parseNumber(s string) (any, error) {
 	if len(s) > maxNumber {
 		return nil, d.Invalid("numbers must have at most %d digits", maxNumber)
 	}

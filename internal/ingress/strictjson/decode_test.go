@@ -11,8 +11,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A text that holds an object is the same as the object in a body: digits, limits
-// and what is named as wrong.
+// A JSON object in a string field has the same numbers, limits and error paths as one in a body.
 func TestObjectAt(t *testing.T) {
 	t.Parallel()
 	got, err := ObjectAt("data", ` {"order": 90071992547409931, "price": 10.50, "lines": [{"n": 1}], "none": null} `)

@@ -21,7 +21,7 @@ func NewEnvelope(src []byte) *Decoder {
 func (d *Decoder) Raw() ([]byte, error) {
 	value, err := d.dec.ReadValue()
 	if err != nil {
-		return nil, d.syntax(err)
+		return nil, d.syntaxError(err)
 	}
 	end := int(d.dec.InputOffset())
 	return d.text[end-len(value) : end : end], nil
@@ -29,7 +29,7 @@ func (d *Decoder) Raw() ([]byte, error) {
 
 // RawItems reads an array of at most limit items without decoding them.
 func (d *Decoder) RawItems(limit int) (items [][]byte, err error) {
-	field := d.path()
+	field := d.currentPath()
 	err = d.Items(func() error {
 		item, err := d.Raw()
 		if err == nil && len(items) == limit {

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A body is often a file that somebody has saved.
-func TestDecoder_AsSaved(t *testing.T) {
+// Bodies often come from files, in whatever encoding an editor saved them.
+func TestDecoder_FileEncodings(t *testing.T) {
 	t.Parallel()
 	const document = "{\n  \"name\": \"Société\"\n}\n"
 	for _, test := range []struct{ name, src, problem string }{
@@ -24,7 +24,7 @@ func TestDecoder_AsSaved(t *testing.T) {
 	} {
 		got, problem := "", ""
 		d := NewDecoder([]byte(test.src))
-		err := d.Whole(func(string) error { return d.String(&got) })
+		err := d.Document(func(string) error { return d.String(&got) })
 		if wrong, ok := errors.AsType[*notifier.Error](err); ok {
 			problem = wrong.Message
 		}
@@ -34,7 +34,7 @@ func TestDecoder_AsSaved(t *testing.T) {
 	}
 }
 
-// The same data by gRPC, where it is text in a field.
+// The data field of a gRPC request may also start with a byte order mark.
 func TestObjectAt_AfterAByteOrderMark(t *testing.T) {
 	t.Parallel()
 	got, err := ObjectAt("data", "\ufeff{\"id\": 1}")

@@ -38,3 +38,37 @@ func TestObjectAt(t *testing.T) {
 		}
 	}
 }
+
+// Bodies often come from files, in whatever encoding an editor saved them.
+func TestDecoder_FileEncodings(t *testing.T) {
+	t.Parallel()
+	const document = "{\n  \"name\": \"Société\"\n}\n"
+	for _, test := range []struct{ name, src, problem string }{
+		{"plain", document, ""},
+		{"byte-order mark", "\ufeff" + document, ""},
+		{"Windows", "\ufeff{\r\n  \"name\": \"Société\"\r\n}\r\n", ""},
+		{"the mark alone", "\ufeff", "the body is empty; send a JSON object"},
+		{"two marks", "\ufeff\ufeff{}", "the body is not valid JSON at byte 3: invalid character '\\ufeff' at start of value"},
+		{"Windows-1252", "{\n  \"name\": \"Soci\xe9t\xe9\"\n}\n", "the body is not UTF-8 at byte 17, on line 2; encode it as UTF-8"},
+		{"UTF-16", "\xff\xfe{\x00}\x00", "the body is not UTF-8 at byte 0, on line 1; encode it as UTF-8"},
+	} {
+		got, problem := "", ""
+		d := NewDecoder([]byte(test.src))
+		err := d.Document(func(string) error { return d.String(&got) })
+		if wrong, ok := errors.AsType[*notifier.Error](err); ok {
+			problem = wrong.Message
+		}
+		if diff := cmp.Diff(test.problem, problem); diff != "" || test.problem == "" && got != "Société" {
+			t.Errorf("%s: got %q and the problem (-want +got):\n%s", test.name, got, diff)
+		}
+	}
+}
+
+// The data field of a gRPC request may also start with a byte order mark.
+func TestObjectAt_AfterAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	got, err := ObjectAt("data", "\ufeff{\"id\": 1}")
+	if diff := cmp.Diff(map[string]any{"id": int64(1)}, got); err != nil || diff != "" {
+		t.Errorf("got %v (-want +got):\n%s", err, diff)
+	}
+}

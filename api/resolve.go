@@ -14,7 +14,7 @@ const deliveryPath = "/v1/deliveries/"
 type resolveResponse struct {
 	*notifier.DeliveryState
 	Redrivable bool `json:"redrivable"`
-	// Redriven is the new delivery, if the request also asked for a redrive.
+	// Redriven is the new delivery, if the request also included a redrive.
 	Redriven *notifier.DeliveryState `json:"redriven,omitempty"`
 	DryRun   bool                    `json:"dry_run,omitzero"`
 }

@@ -69,7 +69,7 @@ func newEngineHarness(t *testing.T) *harness {
 	return newHarness(t, scriptedEngine{newEngine(t)})
 }
 
-// backend is what both APIs call.
+// backend combines the interfaces that both APIs depend on.
 type backend interface {
 	calls.Accepter
 	calls.Reader

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/encoding"
 	_ "google.golang.org/grpc/encoding/gzip"  // callers may compress
-	_ "google.golang.org/grpc/encoding/proto" // what codec writes with
+	_ "google.golang.org/grpc/encoding/proto" // registers the codec that codec delegates to
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"

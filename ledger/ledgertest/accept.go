@@ -20,7 +20,7 @@ var acceptRows = []row{
 		}
 		w.wantState(notifier.DeliveryID{Notification: s.ID, Ordinal: 1}, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
-	{"a copy with the same fingerprint is a repeat", func(w *world) {
+	{"a request with the same fingerprint is a replay", func(w *world) {
 		first := w.accept(w.intent("k", sendFirst, 1))[0]
 		w.pass(90 * time.Second)
 		again := w.intent("k", claimFirst, 3)
@@ -35,7 +35,7 @@ var acceptRows = []row{
 			w.Errorf("leased %d, want the first copy's one", len(got))
 		}
 	}},
-	{"a copy that an older version stored is a repeat", func(w *world) {
+	{"a request stored by an earlier release is a replay", func(w *world) {
 		first := w.accept(w.intent("k", sendFirst, 1))[0]
 		again := w.intent("k", sendFirst, 1)
 		again.Fingerprint, again.FormerFingerprint = [32]byte{9}, again.Fingerprint
@@ -46,7 +46,7 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
-	{"a copy with another fingerprint is told apart and counted as no repeat", func(w *world) {
+	{"a request with another fingerprint is not counted as a replay", func(w *world) {
 		first := w.accept(w.intent("k", sendFirst, 1))[0]
 		other := w.intent("k", sendFirst, 1)
 		other.Fingerprint, other.Parts = [32]byte{9}, map[string]string{"data": "cc"}
@@ -57,7 +57,7 @@ var acceptRows = []row{
 			w.Errorf("got %d repeats, want 0", n.Repeats)
 		}
 	}},
-	{"one key twice in a batch makes one", func(w *world) {
+	{"a key that occurs twice in a batch creates one notification", func(w *world) {
 		s := w.accept(w.intent("k", sendFirst, 1), w.intent("other", sendFirst, 1), w.intent("k", sendFirst, 1))
 		if s[0].Replayed || s[1].Replayed || !s[2].Replayed || s[2].ID != s[0].ID || s[1].ID == s[0].ID {
 			w.Errorf("got %+v, want the third to repeat the first", s)
@@ -71,8 +71,8 @@ var acceptRows = []row{
 			w.Errorf("got %+v, want a new notification", s)
 		}
 	}},
-	{"concurrent copies make one", concurrentAccept},
-	{"a finished delivery's key is a repeat", func(w *world) {
+	{"concurrent requests create one notification", concurrentAccept},
+	{"a finished notification is still replayed", func(w *world) {
 		l := w.leased(sendFirst)
 		w.complete(me, w.sent(l.Hold()))
 		if s := w.accept(w.intent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
@@ -139,7 +139,7 @@ var acceptRows = []row{
 			}
 		}
 	}},
-	{"a replay-only intent makes nothing", func(w *world) {
+	{"a replay-only intent stores nothing", func(w *world) {
 		in := notifier.Intent{Tenant: tenant, Key: "k", Fingerprint: [32]byte{1, 2, 3}, ReplayOnly: true}
 		if s := w.accept(in)[0]; s.Replayed || !s.ID.IsZero() {
 			w.Errorf("got %+v for a key that nobody used, want nothing", s)
@@ -252,7 +252,7 @@ var acceptLeaseRows = []row{
 			w.Errorf("complete: got %v", v)
 		}
 	}},
-	{"and read back the same by a later lease", func(w *world) {
+	{"a later lease returns the same delivery", func(w *world) {
 		in := w.intent("k", claimFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
@@ -277,7 +277,7 @@ var acceptLeaseRows = []row{
 		w.wantNone("expired deliveries", w.accept(in)[0].Leased)
 		w.wantNone("expired deliveries", w.lease(1, me))
 	}},
-	{"a repeat leases nothing", func(w *world) {
+	{"a replay leases nothing", func(w *world) {
 		in := w.intent("k", sendFirst, 1)
 		w.accept(in)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}

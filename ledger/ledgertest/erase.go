@@ -33,7 +33,7 @@ func (w *world) hasContent(id notifier.DeliveryID) bool {
 	return err == nil
 }
 
-// rejected stores a delivery that can be redriven.
+// rejected stores a rejected delivery, which can be redriven.
 func (w *world) rejected(key string) notifier.DeliveryID {
 	w.accept(w.withFiles(key, "receipt"))
 	h := w.hold(me)

@@ -18,8 +18,7 @@ func lateUnsent(l *notifier.Leased) notifier.Evidence {
 	}}
 }
 
-// lostPermit accepts one claim-first delivery, whose owner goes missing under
-// its permit.
+// lostPermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
 func (w *world) lostPermit() notifier.Leased {
 	w.Helper()
 	l := w.permitted()
@@ -46,19 +45,19 @@ var evidenceRows = []row{
 			w.Errorf("got %q, %v; want sent", n.State, n.Counts)
 		}
 	}},
-	{"proof that nothing was sent takes the effect away, and leaves it unknown", func(w *world) {
+	{"late proof of not sending removes the possible effect but stays unknown", func(w *world) {
 		l := w.lostPermit()
 		w.witness(me, lateUnsent(&l))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 0)
 	}},
-	{"a late refusal settles nothing", func(w *world) {
+	{"a late rejection leaves the outcome unknown", func(w *world) {
 		l := w.lostPermit()
 		e := lateSent(&l, w.clock.Now())
 		e.Attempt.Outcome = notifier.OutcomeRejected
 		w.witness(me, e)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"it makes nothing due and stops nothing", func(w *world) {
+	{"evidence does not change the queue", func(w *world) {
 		l := w.leased(sendFirst)
 		w.pass(leaseFor)
 		w.sweep(false)

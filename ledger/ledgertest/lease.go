@@ -21,10 +21,10 @@ var leaseRows = []row{
 		diff(w, "leased", w.again(me), notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
 		d := w.state(want.ID)
 		if d.State != notifier.StateSending || len(d.Attempts) != 1 || d.Attempts[0].Worker != string(me) || d.Attempts[0].Outcome != "" {
-			w.Errorf("got %+v, want it sending, with an attempt of mine under way", d)
+			w.Errorf("got %+v, want it sending, with an attempt of mine in flight", d)
 		}
 	}},
-	{"two deliveries keep their own rule for an unreachable store", func(w *world) {
+	{"each delivery keeps its redis_down rule", func(w *world) {
 		a, b := w.intent("a", sendFirst, 1), w.intent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait
 		w.accept(a, b)
@@ -48,7 +48,7 @@ var leaseRows = []row{
 		w.pass(2 * leaseFor)
 		w.wantNone("lapsed but unswept deliveries", w.lease(10, you))
 	}},
-	{"what is due first goes first, and older ids before newer", func(w *world) {
+	{"leases are ordered by due time, then by ID", func(w *world) {
 		var ids []notifier.ID
 		for i, after := range []time.Duration{20 * time.Second, 10 * time.Second, 10 * time.Second, 0} {
 			in := w.intent(strconv.Itoa(i), sendFirst, 1)
@@ -156,7 +156,7 @@ var leaseRows = []row{
 			}
 		}
 	}},
-	{"lanes say when the first of each is due", func(w *world) {
+	{"Lanes returns each lane's earliest due time", func(w *world) {
 		now := w.clock.Now()
 		bulk := lane
 		bulk.Priority = notifier.PriorityBulk
@@ -177,7 +177,7 @@ var leaseRows = []row{
 		if err != nil {
 			w.Fatal(err)
 		}
-		// All of high is leased: a sweep has to come before it is due.
+		// Everything in the high lane is leased, so nothing is due there until a sweep.
 		diff(w, "lanes", got, map[notifier.Lane]time.Time{
 			lane: now, bulk: now.Add(time.Minute), high: now.Add(leaseFor + time.Second),
 		})
@@ -192,7 +192,7 @@ var leaseRows = []row{
 }
 
 var renewRows = []row{
-	{"a lease of mine lasts anew", func(w *world) {
+	{"renewing extends the lease", func(w *world) {
 		l := w.leased(sendFirst)
 		w.pass(leaseFor - time.Second)
 		if !w.renew(me, l.Hold()) {
@@ -217,7 +217,7 @@ var renewRows = []row{
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
-	{"not another's, another fence's, or one that was swept, returned or finished", func(w *world) {
+	{"other owners, other fences and ended leases cannot renew", func(w *world) {
 		l := w.leased(sendFirst)
 		if w.renew(you, l.Hold()) || w.renew(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
@@ -248,7 +248,7 @@ var renewRows = []row{
 			w.Errorf("swept %+v, want the permit", got)
 		}
 	}},
-	{"each hold has its own answer", func(w *world) {
+	{"each hold has its own result", func(w *world) {
 		w.accept(w.intent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		got, err := w.l.Renew(w.ctx, me, []notifier.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})

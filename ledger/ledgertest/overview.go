@@ -18,7 +18,7 @@ func (w *world) wantToSettle(want ...notifier.ToSettle) {
 	diff(w, "to settle", got, want)
 }
 
-// ends accepts a delivery and ends it now.
+// ends accepts a delivery and completes it with the given state and reason.
 func (w *world) ends(key string, s notifier.State, r notifier.Reason) notifier.Leased {
 	w.Helper()
 	in := w.intent(key, sendFirst, 1)
@@ -28,7 +28,7 @@ func (w *world) ends(key string, s notifier.State, r notifier.Reason) notifier.L
 	return l
 }
 
-// group is what ended in the hour in which the first of it did.
+// group returns the expected group of n deliveries that ended in the hour of oldest.
 func group(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
 	return notifier.ToSettle{Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: s, Reason: r,
 		Hour: oldest.Truncate(time.Hour), Count: n, Oldest: oldest}
@@ -46,7 +46,7 @@ var toSettleRows = []row{
 		w.wantToSettle()
 		w.redriven(dead.ID)
 	}},
-	{"what ended unknown or dead is there, by the hour and the reason", func(w *world) {
+	{"unknown and dead deliveries are grouped by hour and reason", func(w *world) {
 		at := w.clock.Now()
 		for i := range 3 {
 			w.ends("t"+strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut)
@@ -67,7 +67,7 @@ var toSettleRows = []row{
 		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
 			group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), group(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
-	{"what somebody has settled since is not", func(w *world) {
+	{"resolved deliveries are omitted", func(w *world) {
 		unknown := func(key string) notifier.Leased { return w.ends(key, notifier.StateUnknown, notifier.ReasonTimeOut) }
 		open, at := unknown("open"), w.clock.Now()
 		received, late, found, missing := unknown("received"), unknown("late"), unknown("found"), unknown("missing")
@@ -77,7 +77,7 @@ var toSettleRows = []row{
 		w.receive(receipt(received.ID, "p-1", delivered, noReason))
 		w.witness(me, lateSent(&late, w.clock.Now()))
 		w.witness(me, lookedUp(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
-		w.witness(me, lookedUp(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // settles nothing
+		w.witness(me, lookedUp(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
 		w.pass(ledger.SettleAfter)
 		for id, sent := range map[notifier.DeliveryID]bool{sent.ID: true, not.ID: false} {
 			if _, err := w.resolve(id, sent); err != nil {
@@ -92,7 +92,7 @@ var toSettleRows = []row{
 		w.receive(receipt(open.ID, "p-1", rejected, refusedBy))
 		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
-	{"dead is there until it is sent again, and so is that if it dies", func(w *world) {
+	{"a dead delivery is listed until it is redriven", func(w *world) {
 		at := w.clock.Now()
 		old := w.ends("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		w.wantToSettle(group(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
@@ -128,7 +128,7 @@ var contentRows = []row{
 		diff(w, "address", got.Address, in.Deliveries[1].Address)
 		diff(w, "effect key", got.EffectKey, in.Deliveries[1].EffectKey)
 	}},
-	{"what was rendered is there before and after it was sent, and of what is sent again", func(w *world) {
+	{"content is available before and after sending, and for redrives", func(w *world) {
 		in := w.intent("k", sendFirst, 2)
 		in.Deliveries[1].Content = notifier.Content(`{"title":"Another"}`)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
@@ -148,7 +148,7 @@ var contentRows = []row{
 		id.Ordinal = 1
 		want(w.redriven(id).Ordinal, in.Deliveries[1].Content)
 	}},
-	{"another tenant's is not, nor what never was", func(w *world) {
+	{"other tenants' and unknown deliveries are not found", func(w *world) {
 		id := w.pending(sendFirst)
 		for _, c := range []struct {
 			tenant string

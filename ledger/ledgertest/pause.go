@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// many is more deliveries than one sweep makes due.
+// many is more deliveries than one sweep releases.
 const many = 6000
 
 func (w *world) pause(p notifier.Pause) notifier.Pause {
@@ -24,7 +24,7 @@ func (w *world) pause(p notifier.Pause) notifier.Pause {
 
 func (w *world) resume(id string) notifier.Pause {
 	w.Helper()
-	got, _, err := w.l.Resume(w.ctx, id, "bob", "mended")
+	got, _, err := w.l.Resume(w.ctx, id, "bob", "fixed")
 	if err != nil {
 		w.Fatalf("resume: %v", err)
 	}
@@ -37,10 +37,10 @@ func (w *world) wantPauses(want ...notifier.Pause) {
 	if err != nil {
 		w.Fatalf("pauses: %v", err)
 	}
-	diff(w, "pauses in force", got, want)
+	diff(w, "active pauses", got, want)
 }
 
-// waits accepts a delivery and hands it back as paused, for an hour.
+// waits accepts a delivery and returns it to the queue as paused for an hour.
 func (w *world) waits(in notifier.Intent) notifier.DeliveryID {
 	w.Helper()
 	id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
@@ -67,7 +67,7 @@ func (w *world) wantDue(id notifier.DeliveryID) {
 	w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 }
 
-// long is an intent that outlasts an hour of pause.
+// long returns an intent that does not expire during an hour's pause.
 func (w *world) long(key, typ string) notifier.Intent {
 	in := w.intent(key, sendFirst, 1)
 	in.Type, in.ExpiresAt = typ, w.clock.Now().Add(10*expiry)
@@ -75,7 +75,7 @@ func (w *world) long(key, typ string) notifier.Intent {
 }
 
 var pauseRows = []row{
-	{"a pause has an id and a time, and is in force", func(w *world) {
+	{"a new pause has an ID and a start time, and is active", func(w *world) {
 		until := w.clock.Now().Add(time.Hour)
 		p := notifier.Pause{Type: "digest", Channel: notifier.ChannelAPNs, Account: "shop", Tenant: tenant, Order: claimFirst,
 			Cause: notifier.PauseRewound, Why: "it looks wrong", By: "ann", Until: until}
@@ -87,7 +87,7 @@ var pauseRows = []row{
 		diff(w, "pause", got, p)
 		w.wantPauses(p)
 	}},
-	{"the same placed again is the first", func(w *world) {
+	{"an identical pause returns the existing one", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
 		w.pass(time.Minute)
 		diff(w, "repeat", w.pause(notifier.Pause{Type: "digest", Why: "b", By: "bob"}), first)
@@ -102,12 +102,12 @@ var pauseRows = []row{
 		}
 		w.wantPauses(others...)
 	}},
-	{"resumed it is over, said again or not, and the same may be placed anew", func(w *world) {
+	{"resuming is idempotent, and the pause can be created again", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
 		other := w.pause(notifier.Pause{Type: "code"})
 		w.pass(time.Minute)
 		over := p
-		over.EndedAt, over.EndedBy, over.EndedWhy = w.clock.Now(), "bob", "mended"
+		over.EndedAt, over.EndedBy, over.EndedWhy = w.clock.Now(), "bob", "fixed"
 		diff(w, "resumed", w.resume(p.ID), over)
 		w.wantPauses(other)
 		w.pass(time.Minute)
@@ -117,11 +117,11 @@ var pauseRows = []row{
 		}
 		diff(w, "resumed again", again, over)
 		w.wantPauses(other)
-		if anew := w.pause(notifier.Pause{Type: "digest"}); anew.ID == p.ID {
+		if recreated := w.pause(notifier.Pause{Type: "digest"}); recreated.ID == p.ID {
 			w.Errorf("got the pause that was resumed, want a new one")
 		}
 	}},
-	{"one that ended by itself was ended by nobody", func(w *world) {
+	{"a pause that expired records no operator", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Until: w.clock.Now().Add(time.Minute)})
 		w.pass(time.Hour)
 		got, ended, err := w.l.Resume(w.ctx, p.ID, "bob", "too late")
@@ -136,7 +136,7 @@ var pauseRows = []row{
 		}
 		diff(w, "ended", list, []notifier.Pause{p})
 	}},
-	{"those that have ended are listed, the last first", func(w *world) {
+	{"ended pauses are listed, newest first", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest"})
 		timed := w.pause(notifier.Pause{Type: "code", Until: w.clock.Now().Add(2 * time.Minute)})
 		w.pause(notifier.Pause{Type: "other"})
@@ -152,7 +152,7 @@ var pauseRows = []row{
 			diff(w, "ended since "+since.String(), got, want)
 		}
 	}},
-	{"an id that never was is not found", func(w *world) {
+	{"an unknown ID is not found", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		for _, id := range []string{"", "pau_", foul, p.ID + "0", strings.ToUpper(p.ID)} {
 			if _, _, err := w.l.Resume(w.ctx, id, "bob", ""); !notFound(err) {
@@ -161,7 +161,7 @@ var pauseRows = []row{
 		}
 		w.wantPauses(p)
 	}},
-	{"it is over at its end", func(w *world) {
+	{"a pause expires at its end time", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Until: w.clock.Now().Add(time.Hour)})
 		w.pass(time.Hour - time.Microsecond)
 		w.wantPauses(p)
@@ -171,7 +171,7 @@ var pauseRows = []row{
 			w.Errorf("got the pause that is over, want a new one")
 		}
 	}},
-	{"what waits for it is paused, and due when the sweep finds it resumed", func(w *world) {
+	{"the sweep releases paused deliveries after a resume", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		id := w.waits(w.long("k", "digest"))
 		w.pass(time.Minute)
@@ -191,7 +191,7 @@ var pauseRows = []row{
 			w.Errorf("got %d tries, %d maybe, %d fails: waiting used some", l.Tries, l.Maybe, l.Fails)
 		}
 	}},
-	{"resuming releases what it held and no other pause holds", func(w *world) {
+	{"resuming releases only deliveries that no other pause matches", func(w *world) {
 		other := w.lane("other")
 		byType := w.pause(notifier.Pause{Type: "digest"})
 		byTenant := w.pause(notifier.Pause{Tenant: tenant, Type: "code"})
@@ -215,7 +215,7 @@ var pauseRows = []row{
 			w.wantDue(id)
 		}
 	}},
-	{"the end of one pause releases what another, over too, had handed back for longer", func(w *world) {
+	{"deliveries are released when the last matching pause expires", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.pause(notifier.Pause{Tenant: tenant, Until: w.clock.Now().Add(time.Minute)})
 		id := w.waits(w.long("k", "digest"))
@@ -226,7 +226,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(id)
 	}},
-	{"what is handed back after the sweep is released when resuming is said again", func(w *world) {
+	{"resuming again releases deliveries paused after the sweep", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.long("k", "digest"))
 		l := w.again(me)
@@ -239,7 +239,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantDue(l.ID)
 	}},
-	{"what waits for something else goes on waiting", func(w *world) {
+	{"deliveries waiting for other reasons are not released", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.long("k", "digest"))
 		w.giveBack(me, notifier.Return{Hold: w.hold(me), Reason: notifier.ReasonCap, After: time.Hour})
@@ -247,7 +247,7 @@ var pauseRows = []row{
 		w.sweep(false)
 		w.wantNone("deliveries that a cap holds", w.lease(10, me))
 	}},
-	{"what is paused expires, and then resuming brings nothing back", func(w *world) {
+	{"paused deliveries expire, and resuming does not revive them", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "order_shipped"})
 		id := w.waits(w.intent("k", claimFirst, 1))
 		w.pass(expiry)
@@ -259,7 +259,7 @@ var pauseRows = []row{
 		w.wantState(id, notifier.StateExpired, notifier.ReasonTooLate, 0)
 		w.wantNone("deliveries that have expired", w.lease(10, me))
 	}},
-	{"what is paused can be cancelled", func(w *world) {
+	{"paused deliveries can be cancelled", func(w *world) {
 		w.pause(notifier.Pause{Type: "order_shipped"})
 		id := w.waits(w.intent("k", sendFirst, 1))
 		w.cancel(id)
@@ -302,7 +302,7 @@ var pauseRows = []row{
 	}},
 }
 
-// lane is a lane of its own account.
+// lane returns the default lane with a different account.
 func (w *world) lane(account string) notifier.Lane {
 	return notifier.Lane{Channel: lane.Channel, Account: account, Priority: lane.Priority}
 }

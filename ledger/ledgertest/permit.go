@@ -19,7 +19,7 @@ var permitRows = []row{
 			w.Errorf("swept %+v, want one unknown", got)
 		}
 	}},
-	{"asked again after a lost reply it is granted again", func(w *world) {
+	{"a retry after a lost response is granted again", func(w *world) {
 		l := w.permitted()
 		if !w.permit(me, l.Hold()) {
 			w.Error("refused")
@@ -41,7 +41,7 @@ var permitRows = []row{
 			w.Error("granted another's permit")
 		}
 	}},
-	{"not what waits", func(w *world) {
+	{"not without a lease", func(w *world) {
 		id := w.pending(claimFirst)
 		if w.permit(me, notifier.Hold{ID: id}) || w.permit("", notifier.Hold{ID: id}) {
 			w.Error("granted without a lease")
@@ -110,7 +110,7 @@ var permitRows = []row{
 			w.Error("granted")
 		}
 	}},
-	{"each has its own answer", func(w *world) {
+	{"each permit has its own result", func(w *world) {
 		w.accept(w.intent("k", claimFirst, 3))
 		l := w.lease(3, me)
 		w.cancel(l[1].ID)

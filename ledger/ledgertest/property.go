@@ -21,19 +21,18 @@ func propertySeeds(n int) []row {
 	return rows
 }
 
-// chaos is some workers that lose replies, pause, die and come back late, over
-// a provider that counts what it received.
+// chaos simulates workers that lose responses, stall, crash and report late, and a provider that counts requests.
 type chaos struct {
 	*world
 	rand *rand.Rand
-	// held is every lease that a worker ever thought was its own.
+	// held lists every lease ever granted, including expired ones.
 	held []*held
 	keys int
 	ids  []notifier.DeliveryID
 	// received counts the requests that may have taken effect, by delivery.
 	received map[notifier.DeliveryID]int
 	fences   map[notifier.DeliveryID]int64
-	// ends is how deliveries were seen to have ended.
+	// ends holds the last final state observed for each delivery.
 	ends map[notifier.DeliveryID]notifier.State
 }
 
@@ -68,7 +67,7 @@ func (c *chaos) run(steps int) {
 			c.Fatalf("after %d steps", i+1)
 		}
 	}
-	// Faults stop; everybody who was late comes back, and time does the rest.
+	// Stop injecting faults. Late workers report, and the remaining deliveries finish or expire.
 	for range 4 * maxAttempts {
 		for _, h := range c.held {
 			c.finish(h)
@@ -134,7 +133,7 @@ func (c *chaos) acceptSome() {
 	c.take(s.Leased, in.Lease.Owner)
 }
 
-// take notes leases, and that no fence was ever given out twice.
+// take records new leases, and checks that their fences increase.
 func (c *chaos) take(leased []notifier.Leased, o notifier.Owner) {
 	for _, l := range leased {
 		if l.Fence <= c.fences[l.ID] {
@@ -145,11 +144,11 @@ func (c *chaos) take(leased []notifier.Leased, o notifier.Owner) {
 	}
 }
 
-// act lets the holder of a lease, which may be long past, do one thing more.
+// act takes the next step of a lease's holder. The lease may have expired long ago.
 func (c *chaos) act(h *held) {
 	switch {
 	case h.done:
-		c.finish(h) // says it again
+		c.finish(h) // retries the write
 	case h.Order == claimFirst && !h.permitted:
 		if c.chance(20) {
 			c.giveBack(h.owner, refused(h.Hold()))
@@ -158,12 +157,12 @@ func (c *chaos) act(h *held) {
 		}
 		granted := c.permit(h.owner, h.Hold())
 		if c.chance(10) {
-			return // the answer is lost: no call
+			return // the response is lost, so the provider is not called
 		}
 		h.permitted = granted
 		h.done = !granted
 	case !h.called:
-		if c.chance(15) { // the gate did not open
+		if c.chance(15) { // the gate stops the request
 			if v := c.giveBack(h.owner, refused(h.Hold())); v.Verdict == notifier.VerdictFenced {
 				c.witness(h.owner, lateUnsent(&h.Leased))
 			}
@@ -177,7 +176,7 @@ func (c *chaos) act(h *held) {
 	}
 }
 
-// finish tells the ledger how a call ended.
+// finish records the outcome of a provider call.
 func (c *chaos) finish(h *held) {
 	if !h.called {
 		return
@@ -194,7 +193,7 @@ func (c *chaos) finish(h *held) {
 	}
 }
 
-// look asserts what must hold at every moment.
+// look checks the invariants that must hold after every step.
 func (c *chaos) look() {
 	c.Helper()
 	for _, wrong := range c.l.Check(c.ctx) {
@@ -202,7 +201,7 @@ func (c *chaos) look() {
 	}
 	var n *notifier.Notification
 	for _, id := range c.ids {
-		if id.Ordinal == 0 { // its others follow
+		if id.Ordinal == 0 { // a notification's deliveries are consecutive
 			n = c.read(id.Notification)
 		}
 		d := n.Deliveries[id.Ordinal]
@@ -225,7 +224,7 @@ func (c *chaos) look() {
 	}
 }
 
-// underWay says whether a call was made of which the ledger has no word yet.
+// underWay reports whether a delivery has a provider call whose outcome is not recorded yet.
 func (c *chaos) underWay(id notifier.DeliveryID) bool {
 	for _, h := range c.held {
 		if h.ID == id && h.called && !h.done {

@@ -9,9 +9,9 @@ import (
 )
 
 var readRows = []row{
-	{"a call that may be under way is counted", func(w *world) {
+	{"a claim_first call in flight is a possible effect", func(w *world) {
 		claim := w.leased(claimFirst)
-		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 0) // without its permit there is none
+		w.wantState(claim.ID, notifier.StateSending, notifier.ReasonNone, 0) // no call is possible without a permit
 		if !w.permit(me, claim.Hold()) {
 			w.Fatal("no permit")
 		}
@@ -19,7 +19,7 @@ var readRows = []row{
 		w.giveBack(me, notifier.Return{Hold: claim.Hold(), Unsent: true, Reason: notifier.ReasonBackoff, After: time.Hour})
 		w.wantState(claim.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 	}},
-	{"so is that of a send-first lease", func(w *world) {
+	{"a send_first lease is a possible effect", func(w *world) {
 		send := w.leased(sendFirst)
 		w.wantState(send.ID, notifier.StateSending, notifier.ReasonNone, 1)
 		w.complete(me, w.sent(send.Hold()))
@@ -44,7 +44,7 @@ var readRows = []row{
 			w.Error("the address is readable")
 		}
 	}},
-	{"a text message says how many segments it takes, and nothing else does", func(w *world) {
+	{"only an SMS reports its segments", func(w *world) {
 		in := w.intent("k", sendFirst, 2)
 		in.Deliveries[1].Lane.Channel = notifier.ChannelSMS
 		for i := range in.Deliveries {
@@ -153,7 +153,7 @@ var readRows = []row{
 			w.Errorf("got %+v, %v; want none", got, err)
 		}
 	}},
-	{"what waited for the clock is due once its time has come, what waits for more is not", func(w *world) {
+	{"a timed wait becomes due, but a wait for a circuit breaker does not", func(w *world) {
 		w.accept(w.intent("a", sendFirst, 2))
 		l := w.lease(2, me)
 		w.giveBack(me, notifier.Return{Hold: l[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute})

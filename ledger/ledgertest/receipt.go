@@ -8,13 +8,13 @@ import (
 
 const keptFor = 72 * time.Hour
 
-// receipt is a provider's word on a delivery's message.
+// receipt returns a provider's receipt for a message of a delivery.
 func receipt(id notifier.DeliveryID, message string, s notifier.State, r notifier.Reason) notifier.Receipt {
 	return notifier.Receipt{Channel: lane.Channel, Account: lane.Account, Delivery: id, State: s, Reason: r,
 		ProviderStatus: "said " + string(s), ProviderID: message}
 }
 
-// receive keeps a receipt as evidence, as it is kept when it comes.
+// receive stores a receipt as evidence, as the engine does.
 func (w *world) receive(r notifier.Receipt) {
 	w.Helper()
 	w.witness(notifier.Owner(r.ProviderID), r.Evidence())
@@ -29,7 +29,7 @@ func (w *world) kept() ([]notifier.Receipt, int) {
 	return found, givenUp
 }
 
-// wantSettled checks that the gauges know of no unknown outcome.
+// wantSettled checks that neither Unknowns nor Backlog counts anything.
 func (w *world) wantSettled() {
 	w.Helper()
 	if got, err := w.l.Unknowns(w.ctx); err != nil || len(got) != 0 {
@@ -48,7 +48,7 @@ const (
 )
 
 var receiptRows = []row{
-	{"sent is delivered by a receipt, and a late word does not take it back", func(w *world) {
+	{"a receipt marks a delivery as delivered, and a late one does not undo that", func(w *world) {
 		l := w.leased(sendFirst)
 		w.complete(me, w.sent(l.Hold()))
 		attempts := len(w.state(l.ID).Attempts)
@@ -71,25 +71,25 @@ var receiptRows = []row{
 			w.Errorf("got %q, %v; want delivered", n.State, n.Counts)
 		}
 	}},
-	{"sent is rejected by the provider's later word", func(w *world) {
+	{"a receipt can reject a sent delivery", func(w *world) {
 		l := w.leased(claimFirst)
 		w.permit(me, l.Hold())
 		w.complete(me, w.sent(l.Hold()))
 		w.receive(receipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
 		w.wantState(l.ID, rejected, notifier.ReasonInvalidAddress, 1)
 	}},
-	{"a repeat makes one row", func(w *world) {
+	{"a duplicate receipt is stored once", func(w *world) {
 		l := w.leased(sendFirst)
 		w.complete(me, w.sent(l.Hold()))
 		for range 3 {
-			w.receive(receipt(l.ID, foul, delivered, noReason)) // whatever the provider calls it
+			w.receive(receipt(l.ID, foul, delivered, noReason)) // even with an invalid message ID
 			w.pass(time.Second)
 		}
 		if n := len(w.state(l.ID).Receipts); n != 1 {
 			w.Errorf("got %d receipts, want 1", n)
 		}
 	}},
-	{"when the provider says it happened counts, not when it came", func(w *world) {
+	{"receipts are ordered by the provider's time", func(w *world) {
 		l := w.leased(sendFirst)
 		w.complete(me, w.sent(l.Hold()))
 		bounced, arrived := receipt(l.ID, "", rejected, refusedBy), receipt(l.ID, "", delivered, noReason)
@@ -98,7 +98,7 @@ var receiptRows = []row{
 		w.receive(arrived)
 		w.wantState(l.ID, rejected, refusedBy, 1)
 	}},
-	{"any receipt settles an unknown, and the gauges", func(w *world) {
+	{"any receipt resolves an unknown outcome", func(w *world) {
 		for _, tc := range []struct {
 			says   notifier.State
 			reason notifier.Reason
@@ -119,7 +119,7 @@ var receiptRows = []row{
 			}
 		}
 	}},
-	{"so does what the provider said when it was asked", func(w *world) {
+	{"a lookup resolves an unknown outcome", func(w *world) {
 		l := w.lostPermit()
 		w.witness(me, lookedUp(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantSettled()
@@ -135,7 +135,7 @@ var receiptRows = []row{
 		w.wantState(l.ID, delivered, noReason, 1)
 		w.wantSettled()
 	}},
-	{"it changes nothing of what was never sent", func(w *world) {
+	{"a receipt does not change a delivery that was never sent", func(w *world) {
 		l := w.leased(sendFirst)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.receive(receipt(l.ID, "p-1", delivered, noReason))
@@ -177,7 +177,7 @@ var receiptRows = []row{
 			w.Errorf("got %d given up a second time", givenUp)
 		}
 	}},
-	{"one whose delivery is there is found until it is dropped", func(w *world) {
+	{"a kept receipt is returned until it is dropped", func(w *world) {
 		r := receipt(w.pending(sendFirst), "p-1", rejected, refusedBy)
 		r.At = w.clock.Now()
 		if err := w.l.KeepReceipt(w.ctx, r); err != nil {

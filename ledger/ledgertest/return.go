@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// lost is the return of a send-first call whose reply was lost.
+// lost returns the Return for a send_first call whose response was lost.
 func lost(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Fail: true, Record: true,
@@ -14,7 +14,7 @@ func lost(h notifier.Hold) notifier.Return {
 	}
 }
 
-// refused is the return of a call that was refused with an error that may pass.
+// refused returns the Return for a call that failed with a transient error and sent nothing.
 func refused(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Fail: true, Record: true, Unsent: true,
@@ -23,7 +23,7 @@ func refused(h notifier.Hold) notifier.Return {
 }
 
 var returnRows = []row{
-	{"whatever the provider said, its return is written down", func(w *world) {
+	{"a return is recorded despite invalid provider text", func(w *world) {
 		l := w.leased(sendFirst)
 		b := notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Maybe: true, Record: true,
 			Attempt: notifier.Attempt{ProviderStatus: foul, ProviderID: foul}}
@@ -64,12 +64,12 @@ var returnRows = []row{
 			ProviderStatus: "503", ProviderID: "p", Worker: string(me),
 		}})
 	}},
-	{"what may have arrived counts as an effect", func(w *world) {
+	{"an attempt that may have arrived is a possible effect", func(w *world) {
 		l := w.leased(sendFirst)
 		w.giveBack(me, lost(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 	}},
-	{"a refusal that may pass uses a try, shows no effect, and leaves the next one its unit", func(w *world) {
+	{"a transient rejection uses a try, but no cap unit or possible effect", func(w *world) {
 		l := w.leased(sendFirst)
 		no := func(h notifier.Hold) notifier.Return {
 			b := refused(h)
@@ -97,7 +97,7 @@ var returnRows = []row{
 			w.Errorf("got the attempts %+v, want %d that were rejected", a, maxAttempts)
 		}
 	}},
-	{"what may have arrived is recorded, asked for or not", func(w *world) {
+	{"an attempt that may have arrived is always recorded", func(w *world) {
 		l := w.leased(sendFirst)
 		b := lost(l.Hold())
 		b.Record = false
@@ -105,7 +105,7 @@ var returnRows = []row{
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
 	}},
-	{"said again it was done already, also when another has it now", func(w *world) {
+	{"a retry is recognized, even after another owner's lease", func(w *world) {
 		l := w.leased(sendFirst)
 		w.giveBack(me, lost(l.Hold()))
 		diff(w, "settled", w.giveBack(me, lost(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
@@ -115,10 +115,10 @@ var returnRows = []row{
 			w.Errorf("got %v, want already", v)
 		}
 		if d := w.state(l.ID); d.PossibleEffects != 2 || len(d.Attempts) != 2 {
-			w.Errorf("got %+v, want the effect that may have been, and the attempt under way", d)
+			w.Errorf("got %+v, want the effect that may have been, and the attempt in flight", d)
 		}
 	}},
-	{"a return without an event said again was done already", func(w *world) {
+	{"a retry of an unrecorded return is recognized", func(w *world) {
 		l := w.leased(sendFirst)
 		w.giveBack(me, notifier.Return{Hold: l.Hold()})
 		if v := w.giveBack(me, notifier.Return{Hold: l.Hold()}).Verdict; v != notifier.VerdictAlready {
@@ -180,7 +180,7 @@ var returnRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"used-up tries end it dead, and said again that is the answer", func(w *world) {
+	{"exhausted tries end as dead, also on a retry", func(w *world) {
 		l := w.leased(sendFirst)
 		for range maxAttempts - 1 {
 			w.giveBack(me, refused(l.Hold()))
@@ -197,7 +197,7 @@ var returnRows = []row{
 		}
 		w.wantNone("dead deliveries", w.lease(10, me))
 	}},
-	{"attempts that were refused with later use nothing up", func(w *world) {
+	{"returns without Try use up no attempts", func(w *world) {
 		l := w.leased(sendFirst)
 		for range 3 * maxAttempts {
 			b := refused(l.Hold())

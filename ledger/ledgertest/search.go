@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// page asks for one page.
+// page returns one page of search results.
 func (w *world) page(s notifier.Search) notifier.Page {
 	w.Helper()
 	if s.Tenant == "" {
@@ -26,7 +26,7 @@ func (w *world) page(s notifier.Search) notifier.Page {
 	return got
 }
 
-// pages asks for one page after the other, to the last.
+// pages returns all pages of search results.
 func (w *world) pages(s notifier.Search) []notifier.ID {
 	w.Helper()
 	var all []notifier.ID
@@ -43,7 +43,7 @@ func (w *world) pages(s notifier.Search) []notifier.ID {
 	}
 }
 
-// wantFound checks what a filter finds, and that it does so by pages of one, too.
+// wantFound checks a filter's results, with page sizes 1 and 100.
 func (w *world) wantFound(f notifier.Filter, want ...notifier.ID) {
 	w.Helper()
 	for _, limit := range []int{1, 100} {
@@ -51,8 +51,7 @@ func (w *world) wantFound(f notifier.Filter, want ...notifier.ID) {
 	}
 }
 
-// several accepts so many notifications, one after the other, and returns their
-// ids, the newest first.
+// several accepts n notifications one at a time and returns their IDs, newest first.
 func (w *world) several(n int) []notifier.ID {
 	w.Helper()
 	ids := make([]notifier.ID, n)
@@ -62,8 +61,8 @@ func (w *world) several(n int) []notifier.ID {
 	return ids
 }
 
-// listedAfter is after how long a ledger has written down who was written to, so
-// that it finds them in another way.
+// listedAfter is long enough for a sweep to add notifications to the directory, after which searches
+// take another path.
 const listedAfter = 2 * time.Hour
 
 var searchRows = []row{
@@ -75,7 +74,7 @@ var searchRows = []row{
 		other, plain := w.accept(in)[0].ID, w.pending(sendFirst).Notification
 		w.pass(listedAfter)
 		w.sweep(false)
-		for range 2 { // a second time among newer ones
+		for range 2 { // the second round adds a newer notification
 			for _, f := range []notifier.Filter{
 				{Type: "invoice"}, {Recipient: "u_7"}, {Channel: notifier.ChannelEmail}, {Address: "ann@example.com"}, {Address: "ANN@example.COM"}, {Address: "+15555550100"},
 				{Type: "invoice", Recipient: "u_7", Channel: notifier.ChannelSMS, Address: "+15555550100", State: notifier.StatePending, Reason: notifier.ReasonDue},
@@ -102,7 +101,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Address: strings.ToLower(token)}, id)
 		w.wantFound(notifier.Filter{Address: strings.ToUpper(token)}, id)
 	}},
-	{"a state is the one that receipts have made, and so is its reason", func(w *world) {
+	{"state and reason filters reflect receipts", func(w *world) {
 		ids := map[notifier.State]notifier.ID{}
 		for _, s := range []notifier.State{notifier.StateSent, delivered, rejected} {
 			in := w.intent(string(s), sendFirst, 1)
@@ -140,11 +139,11 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{Account: "blog", Channel: lane.Channel, State: notifier.StatePending}, both)
 		w.wantFound(notifier.Filter{Account: "none"})
 	}},
-	{"what ended in a time is found from its beginning on, and before its end", func(w *world) {
+	{"the range of end times is half-open", func(w *world) {
 		var ids []notifier.ID
 		var at []time.Time
 		for i := range 3 {
-			w.pending(sendFirst) // it has not ended
+			w.pending(sendFirst) // an unfinished one must not match
 			ids, at = append(ids, w.ends(strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut).ID.Notification), append(at, w.clock.Now())
 			w.pass(time.Hour)
 		}
@@ -154,7 +153,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{EndedSince: at[0], EndedUntil: at[2], State: notifier.StateUnknown}, ids[1], ids[0])
 		w.wantFound(notifier.Filter{EndedSince: at[0], State: notifier.StatePending})
 	}},
-	{"what people have handled can be left out", func(w *world) {
+	{"resolved and redriven deliveries can be excluded", func(w *world) {
 		unknown := func(key string) notifier.DeliveryID {
 			return w.ends(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
 		}
@@ -169,7 +168,7 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, again.Notification, not.Notification, open.Notification)
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown, Unhandled: true}, open.Notification)
 	}},
-	{"what is accepted meanwhile moves no page", func(w *world) {
+	{"new notifications do not shift pages", func(w *world) {
 		ids := w.several(5)
 		s := notifier.Search{Limit: 2}
 		for from := 0; from < len(ids); from += 2 {
@@ -179,7 +178,7 @@ var searchRows = []row{
 			s.Before = got.Next
 		}
 	}},
-	{"of one moment none is left out, and none is there twice", func(w *world) {
+	{"paging neither skips nor repeats notifications with equal times", func(w *world) {
 		in := make([]notifier.Intent, 20)
 		for i := range in {
 			in[i] = w.intent(strconv.Itoa(i), sendFirst, 1+i%3)
@@ -199,7 +198,7 @@ var searchRows = []row{
 			w.sweep(false)
 		}
 	}},
-	{"since is from that very instant on, and until before it", func(w *world) {
+	{"since is inclusive and until is exclusive", func(w *world) {
 		var ids []notifier.ID
 		var at []time.Time
 		for range 3 {
@@ -238,7 +237,7 @@ var searchRows = []row{
 		}
 		diff(w, "one type of others", w.pages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
 	}},
-	{"why a delivery waits is what callers are told", func(w *world) {
+	{"reason filters use the reason that callers see", func(w *world) {
 		id := w.pending(sendFirst).Notification
 		s := notifier.Search{Filter: notifier.Filter{Reason: notifier.ReasonPaused}, Limit: 5}
 		diff(w, "found", w.pages(s), nil)

@@ -37,7 +37,7 @@ func SearchRows(t *testing.T) int {
 	return n
 }
 
-// measured is a search, and whether it finds anything.
+// measured is a search to measure. found is true if it must have results.
 type measured struct {
 	name string
 	notifier.Filter
@@ -76,8 +76,7 @@ func MeasureSearches(t *testing.T, small, large Filled) {
 	}
 }
 
-// fastest is how many milliseconds a search takes at least in each of some ledgers,
-// which take turns: whatever else the machine does only adds to that.
+// fastest returns a search's fastest time in each ledger, in milliseconds. The minimum excludes background load.
 func (c *measured) fastest(t *testing.T, of ...Filled) []float64 {
 	least := make([]float64, len(of))
 	for round := range 15 {
@@ -98,7 +97,7 @@ func (c *measured) fastest(t *testing.T, of ...Filled) []float64 {
 	return least
 }
 
-// allPages is how long it takes to be told of all that match, ten thousand at most.
+// allPages times reading all pages of a search, up to 10,000 results.
 func allPages(t *testing.T, l Filled, f notifier.Filter) string {
 	began, s, found, pages := time.Now(), notifier.Search{Tenant: tenant, Filter: f, Limit: 500}, 0, 0
 	for pages == 0 || !s.Before.IsZero() && found < 10_000 {

@@ -28,12 +28,12 @@ func searchSeeds(n int) []row {
 	return rows
 }
 
-// history is notifications of a few people, of which this and that has become.
+// history generates notifications for a few recipients, with random outcomes.
 type history struct {
 	*world
 	rand *rand.Rand
 	ids  []notifier.ID
-	// addresses are those of each notification's deliveries, whole.
+	// addresses holds the unredacted addresses of each notification's deliveries.
 	addresses map[notifier.ID][]string
 	times     []time.Time
 	n         int
@@ -55,7 +55,7 @@ func (h *history) account() string { return pick(h, lane.Account, lane.Account, 
 
 func (h *history) kind() string { return pick(h, "order_shipped", "invoice", "digest") }
 
-// happen accepts some notifications and has something become of most deliveries.
+// happen accepts n notifications and gives most of their deliveries a random outcome.
 func (h *history) happen(n int) {
 	for range n {
 		h.n++
@@ -96,7 +96,7 @@ func (h *history) end(l *notifier.Leased) {
 	done := notifier.Completion{Hold: l.Hold()}
 	switch h.rand.IntN(7) {
 	case 0:
-		return // on the wire
+		return // stays in flight
 	case 1:
 		h.giveBack(me, notifier.Return{Hold: l.Hold(), Reason: pick(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
 		return
@@ -111,7 +111,7 @@ func (h *history) end(l *notifier.Leased) {
 	}
 	h.complete(me, done)
 	for range h.rand.IntN(3) {
-		h.pass(time.Microsecond) // what is said at the same moment has no order
+		h.pass(time.Microsecond) // evidence with equal timestamps has no defined order
 		if h.rand.IntN(4) == 0 {
 			h.witness(me, pick(h, lateSent(l, h.clock.Now()), lateUnsent(l)))
 			continue
@@ -123,7 +123,7 @@ func (h *history) end(l *notifier.Leased) {
 	}
 }
 
-// compare searches for this and that, and looks at every notification for it.
+// compare runs n random searches and compares each with a scan of all notifications.
 func (h *history) compare(n int) {
 	h.Helper()
 	var all []*notifier.Notification
@@ -189,7 +189,7 @@ func (h *history) filter() (f notifier.Filter) {
 	return f
 }
 
-// fits is what a filter means.
+// fits is the reference implementation of a filter.
 func (h *history) fits(f *notifier.Filter, n *notifier.Notification) bool {
 	if f.Type != "" && f.Type != n.Type || f.Recipient != "" && f.Recipient != n.Recipient ||
 		n.AcceptedAt.Before(f.Since) || !f.Until.IsZero() && !n.AcceptedAt.Before(f.Until) {

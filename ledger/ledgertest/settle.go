@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// bothOrders runs a row under either order, on two keys.
+// bothOrders runs a test with claim_first and then with send_first, on the same ledger.
 func bothOrders(test func(*world, notifier.Order)) func(*world) {
 	return func(w *world) {
 		for _, o := range []notifier.Order{claimFirst, sendFirst} {
@@ -17,11 +17,11 @@ func bothOrders(test func(*world, notifier.Order)) func(*world) {
 	}
 }
 
-// foul is what a provider may answer: no text at all.
+// foul is a provider response with invalid UTF-8 and a NUL byte.
 const foul = "550 \xff\x00 no"
 
 var completeRows = []row{
-	{"whatever the provider said, its outcome is written down", func(w *world) {
+	{"an outcome is recorded despite invalid provider text", func(w *world) {
 		l := w.leased(sendFirst)
 		c := w.sent(l.Hold())
 		c.Attempt.ProviderStatus, c.Attempt.ProviderID = foul, foul
@@ -31,12 +31,12 @@ var completeRows = []row{
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		w.read(l.ID.Notification)
 	}},
-	{"a claim-first delivery ends without a call from what a tombstone says", func(w *world) {
+	{"a claim_first delivery can end without a call, as after a tombstone", func(w *world) {
 		l := w.leased(claimFirst)
 		c := notifier.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
 		diff(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
 	}},
-	{"what was sent is finished, once, with its attempt", func(w *world) {
+	{"a sent delivery is finished and records its attempt", func(w *world) {
 		l := w.permitted()
 		w.pass(2 * time.Second)
 		c := w.sent(l.Hold())
@@ -56,7 +56,7 @@ var completeRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
-	{"said again it was done already", func(w *world) {
+	{"a retry returns VerdictAlready", func(w *world) {
 		l := w.permitted()
 		w.complete(me, w.sent(l.Hold()))
 		w.pass(time.Hour)

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// unit is the cap unit that the suite's deliveries take with an attempt.
+// unit returns the cap unit that the nth possibly delivered attempt spends.
 func unit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
 	return notifier.Spent{
 		Cap: l.Terms.Caps[0], Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
@@ -38,7 +38,7 @@ var spentRows = []row{
 		b.Attempt.StartedAt = started
 		w.giveBack(me, b)
 		w.pass(time.Second)
-		w.giveBack(me, refused(w.hold(me))) // takes no unit
+		w.giveBack(me, refused(w.hold(me))) // spends no unit
 		w.pass(time.Second)
 		l = w.again(me)
 		w.pass(time.Second)
@@ -57,17 +57,17 @@ var spentRows = []row{
 		w.sweep(false)
 		w.wantSpent(at, unit(&l[0], 1, at), unit(&l[1], 1, at))
 	}},
-	{"what may be on the wire", func(w *world) {
+	{"a send_first call in flight", func(w *world) {
 		l := w.leased(sendFirst)
 		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
 	}},
-	{"of claim-first, only what has a permit", func(w *world) {
+	{"claim_first only with a permit", func(w *world) {
 		l := w.leased(claimFirst)
-		w.wantSpent(w.clock.Now()) // counted now, it would be let through later though the cap is full
+		w.wantSpent(w.clock.Now()) // if it were counted now, it would later pass a full cap
 		w.permit(me, l.Hold())
 		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
 	}},
-	{"not what provably sent nothing", func(w *world) {
+	{"not attempts that provably sent nothing", func(w *world) {
 		l := w.leased(claimFirst)
 		w.pass(leaseFor)
 		w.sweep(false)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// suppress places one of the tenant.
+// suppress stores a suppression. The tenant and cause have defaults.
 func (w *world) suppress(s notifier.Suppression) notifier.Suppression {
 	w.Helper()
 	if s.Tenant == "" {
@@ -47,15 +47,15 @@ func (w *world) wantSuppressions(f notifier.SuppressionFilter, want ...notifier.
 	diff(w, "suppressions", got, want)
 }
 
-// to is an intent to one address.
+// to returns an intent for one address.
 func (w *world) to(key, address string) notifier.Intent {
 	in := w.intent(key, sendFirst, 1)
 	in.Deliveries[0].Address = notifier.Address{Value: address}
 	return in
 }
 
-// wantHeld accepts an intent twice, once leased at once and once later, and
-// checks by which suppression both are held; empty: by none.
+// wantHeld checks that the suppression with ID want, or none if it is empty, applies to an intent,
+// whether Accept or Lease leases it.
 func (w *world) wantHeld(in notifier.Intent, want string) {
 	w.Helper()
 	first := in
@@ -77,7 +77,7 @@ func suppressedBy(leased []notifier.Leased) string {
 	return leased[0].Suppressed
 }
 
-// dead is the end of a delivery whose address the provider holds for dead.
+// dead returns the completion of a delivery whose address the provider reported as invalid.
 func (w *world) dead(h notifier.Hold, address string, since time.Time) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"},
@@ -85,7 +85,7 @@ func (w *world) dead(h notifier.Hold, address string, since time.Time) notifier.
 			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + foul, By: notifier.ByProvider, Since: since}}
 }
 
-// leasedTo leases a delivery to an address that nothing holds.
+// leasedTo accepts and leases a delivery to an address.
 func (w *world) leasedTo(key, address string) notifier.Leased {
 	w.Helper()
 	in := w.to(key, address)
@@ -125,7 +125,7 @@ var suppressionRows = []row{
 		diff(w, "suppression", got, s)
 		w.wantSuppressions(notifier.SuppressionFilter{}, s)
 	}},
-	{"the same again is the first, and another is another", func(w *world) {
+	{"an identical suppression returns the existing one", func(w *world) {
 		first := w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "a", By: "ann"})
 		w.pass(time.Minute)
 		diff(w, "repeat", w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "b", By: "bob", Since: w.clock.Now()}), first)
@@ -140,7 +140,7 @@ var suppressionRows = []row{
 		w.suppress(notifier.Suppression{Tenant: "other", Recipient: "u_1"})
 		w.wantSuppressions(notifier.SuppressionFilter{}, all...)
 	}},
-	{"undone it is over, said again or not, and may be placed anew", func(w *world) {
+	{"removal is idempotent, and the suppression can be created again", func(w *world) {
 		s := w.suppress(notifier.Suppression{Recipient: "u_42", By: "ann"})
 		w.pass(time.Minute)
 		over := s
@@ -155,12 +155,12 @@ var suppressionRows = []row{
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 		w.wantHeld(w.intent("k", sendFirst, 1), "")
-		anew := w.suppress(notifier.Suppression{Recipient: "u_42"})
-		if anew.ID == s.ID {
-			w.Error("placed anew it has the id of the one that is over")
+		recreated := w.suppress(notifier.Suppression{Recipient: "u_42"})
+		if recreated.ID == s.ID {
+			w.Error("the new suppression has the ID of the removed one")
 		}
-		w.wantSuppressions(notifier.SuppressionFilter{}, anew)
-		for _, id := range []string{"sup_none", anew.ID} {
+		w.wantSuppressions(notifier.SuppressionFilter{}, recreated)
+		for _, id := range []string{"sup_none", recreated.ID} {
 			if _, _, err := w.l.Unsuppress(w.ctx, "other", id, "bob", ""); !notFound(err) {
 				w.Errorf("%s of another tenant: got %v, want not found", id, err)
 			}
@@ -190,7 +190,7 @@ var suppressionRows = []row{
 			w.wantSuppressions(f.f, f.want...)
 		}
 	}},
-	{"what is leased says what holds for it", func(w *world) {
+	{"a lease reports the matching suppression", func(w *world) {
 		free := w.to("free", "free")
 		for _, s := range []notifier.Suppression{
 			{Tenant: "other", Recipient: free.Recipient}, {Address: notifier.Address{Value: free.Recipient}}, {Recipient: "free"},
@@ -207,7 +207,7 @@ var suppressionRows = []row{
 		other.Recipient = "u_7"
 		w.wantHeld(other, w.suppress(notifier.Suppression{Recipient: "u_7"}).ID)
 	}},
-	{"a device is held and listed however its token is spelled", func(w *world) {
+	{"a device token matches in either case", func(w *world) {
 		small := strings.Repeat("0a", 32)
 		capitals := strings.ToUpper(small)
 		for placed, asked := range map[string]string{small: capitals, capitals: small} {
@@ -219,7 +219,7 @@ var suppressionRows = []row{
 			w.wantHeld(w.to(placed+"/free", asked), "")
 		}
 	}},
-	{"one of a batch is held and not its neighbours", func(w *world) {
+	{"only the matching delivery of a batch is suppressed", func(w *world) {
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "token-of-k-b"}})
 		w.accept(w.intent("k", sendFirst, 3))
 		for _, l := range w.lease(10, me) {
@@ -228,7 +228,7 @@ var suppressionRows = []row{
 			}
 		}
 	}},
-	{"an address that was registered after it died is another", func(w *world) {
+	{"an address registered after it became invalid is not suppressed", func(w *world) {
 		died := w.clock.Now().Add(-time.Hour)
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Since: died})
 		for key, c := range map[string]struct {
@@ -260,21 +260,21 @@ var suppressionRows = []row{
 			w.Fatalf("got %+v, %v; want the one of the outcome", got, err)
 		}
 		w.wantHeld(w.to("next", "a"), got[0].ID)
-		// The outcome said again is no new word on the address.
+		// Retrying the completion must not restore the suppression.
 		w.unsuppress(got[0].ID)
 		if v := w.complete(me, c).Verdict; v != notifier.VerdictAlready {
 			w.Errorf("again: got %v, want already", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
-	{"of an outcome that is fenced off none is placed", func(w *world) {
+	{"a fenced completion creates no suppression", func(w *world) {
 		l := w.leasedTo("k", "a")
 		if v := w.complete(you, w.dead(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
-	{"two outcomes of one batch about one address place one, as of the later", func(w *world) {
+	{"two completions for one address create one suppression, with the later time", func(w *world) {
 		a, b, c := w.leasedTo("a", "x"), w.leasedTo("b", "x"), w.leasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
@@ -292,10 +292,10 @@ var suppressionRows = []row{
 			w.Errorf("got %+v, %v; want one as of %v", list, err, later)
 		}
 	}},
-	{"an address that died again is dead as of then, and never as of before", func(w *world) {
+	{"a later invalid-address report advances Since, and an earlier one does not", func(w *world) {
 		first := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Channel: lane.Channel, Evidence: "first"})
 		w.pass(time.Hour)
-		in := w.to("anew", "a")
+		in := w.to("registered", "a")
 		in.Deliveries[0].Address.RegisteredAt = w.clock.Now()
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		l := w.accept(in)[0].Leased[0]

@@ -7,8 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// swept is what a sweep says of a delivery that the suite accepted, of which so many
-// attempts may have arrived.
+// swept returns the expected sweep result for a delivery. maybe counts its attempts that may have arrived.
 func swept(l *notifier.Leased, state notifier.State, reason notifier.Reason, maybe int) notifier.Swept {
 	return notifier.Swept{
 		ID: l.ID, Tenant: l.Tenant, Type: l.Type, Order: l.Order, Lane: l.Lane, Fence: l.Fence, EffectKey: l.EffectKey,
@@ -51,7 +50,7 @@ var sweepRows = []row{
 			w.Errorf("got %+v, want fence 2, one try, one that may have arrived", next)
 		}
 	}},
-	{"a lapsed send-first lease whose policy would rather not know than repeat ends unknown", func(w *world) {
+	{"an expired send_first lease ends as unknown under UnknownStop", func(w *world) {
 		in := w.intent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Unknown = notifier.UnknownStop
 		w.accept(in)
@@ -60,7 +59,7 @@ var sweepRows = []row{
 		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
-	{"said again it does nothing", func(w *world) {
+	{"a second sweep finds nothing", func(w *world) {
 		w.leased(sendFirst)
 		w.pass(leaseFor)
 		w.sweep(false)
@@ -179,7 +178,7 @@ var sweepRows = []row{
 }
 
 var expireRows = []row{
-	{"what waits past its expiry ends expired", func(w *world) {
+	{"a waiting delivery ends as expired", func(w *world) {
 		w.accept(w.intent("old", sendFirst, 2))
 		w.pass(time.Minute)
 		fresh := w.accept(w.intent("fresh", sendFirst, 1))[0].ID
@@ -201,7 +200,7 @@ var expireRows = []row{
 			w.Errorf("expired %+v, want none", got)
 		}
 	}},
-	{"also what is due later than its expiry", func(w *world) {
+	{"a delivery that is due after its expiry also expires", func(w *world) {
 		l := w.leased(sendFirst)
 		w.giveBack(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
 		w.pass(expiry)
@@ -209,7 +208,7 @@ var expireRows = []row{
 			w.Errorf("expired %d, want 1", len(got))
 		}
 	}},
-	{"not what is leased or on the wire", bothOrders(func(w *world, o notifier.Order) {
+	{"leased deliveries do not expire", bothOrders(func(w *world, o notifier.Order) {
 		w.accept(w.intent(string(o), o, 1))
 		l := w.again(me)
 		w.pass(expiry)
@@ -218,7 +217,7 @@ var expireRows = []row{
 		}
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
 	})},
-	{"what may have arrived before is shown", func(w *world) {
+	{"expiry keeps earlier possible effects", func(w *world) {
 		l := w.leased(sendFirst)
 		w.giveBack(me, lost(l.Hold()))
 		w.pass(expiry)

@@ -7,12 +7,12 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// tallied counts something that happened at a time.
+// tallied returns a tally of n deliveries at the given time.
 func tallied(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {
 	return notifier.Tally{From: at, Type: "order_shipped", Channel: lane.Channel, State: s, Reason: r, Count: n}
 }
 
-// tally adds up what a process has counted of the tenant.
+// tally adds a process's batch of counts for the default tenant.
 func (w *world) tally(by notifier.Owner, number int64, add ...notifier.Tally) {
 	w.Helper()
 	of := make([]ledger.TenantTally, len(add))
@@ -34,7 +34,7 @@ func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifie
 }
 
 var tallyRows = []row{
-	{"what several processes counted is added up, by minutes and by longer spans", func(w *world) {
+	{"counts of several processes are summed by minute and hour", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		repeat := notifier.Tally{From: at, Type: "order_shipped", Count: 2}
 		w.tally(me, 1, tallied(at.Add(59*time.Second), notifier.StatePending, "", 3), tallied(at, notifier.StatePending, "", 1), repeat)
@@ -56,7 +56,7 @@ var tallyRows = []row{
 		w.wantTallies(time.Time{}, 24*time.Hour, tallied(at.Truncate(24*time.Hour), notifier.StateSent, "", 4))
 		w.wantTallies(at.Add(time.Hour), time.Minute)
 	}},
-	{"said again, nothing is counted twice", func(w *world) {
+	{"a retried batch is counted once", func(w *world) {
 		sent := tallied(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
 		for range 2 {
 			w.tally(me, 7, sent)

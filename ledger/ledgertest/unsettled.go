@@ -15,8 +15,7 @@ func (w *world) unsettled(since time.Time) []notifier.Unsettled {
 	return got
 }
 
-// lostWith accepts one claim-first delivery under a rule, whose owner goes
-// missing under its permit.
+// lostWith accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
 func (w *world) lostWith(rule notifier.UnknownRule) notifier.Leased {
 	w.Helper()
 	in := w.intent("k", claimFirst, 1)
@@ -36,7 +35,7 @@ func lookedUp(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.Outcome
 }
 
 var unsettledRows = []row{
-	{"what ended unknown and is to be looked up is found, whole", func(w *world) {
+	{"an unknown outcome with UnknownLookup is listed", func(w *world) {
 		l := w.lostWith(notifier.UnknownLookup)
 		at := w.clock.Now()
 		got := w.unsettled(at)
@@ -44,7 +43,7 @@ var unsettledRows = []row{
 			w.Fatalf("got %d, want 1", len(got))
 		}
 		want := notifier.Unsettled{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
-		want.ExpiresAt = got[0].ExpiresAt // nobody asks for it
+		want.ExpiresAt = got[0].ExpiresAt // lookups do not use it
 		diff(w, "unsettled", got[0], want)
 		if n := len(w.unsettled(at.Add(time.Microsecond))); n != 0 {
 			w.Errorf("got %d that ended before, want none", n)
@@ -56,7 +55,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d, want none", n)
 		}
 	}},
-	{"what the provider has is shown as sent, and not asked about again", func(w *world) {
+	{"a successful lookup marks the delivery as sent", func(w *world) {
 		l := w.lostWith(notifier.UnknownLookup)
 		w.witness(me, lookedUp(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
@@ -64,7 +63,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d, want none", n)
 		}
 	}},
-	{"what the provider does not know stays unknown, and is not asked about again", func(w *world) {
+	{"a lookup without a result is not repeated", func(w *world) {
 		l := w.lostWith(notifier.UnknownLookup)
 		before := len(w.state(l.ID).Attempts)
 		w.witness(me, lookedUp(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
@@ -76,7 +75,7 @@ var unsettledRows = []row{
 			w.Errorf("got %d attempts, want %d: asking is none", n, before)
 		}
 	}},
-	{"a late answer settles it without anybody asking", func(w *world) {
+	{"a late outcome makes the lookup unnecessary", func(w *world) {
 		l := w.lostWith(notifier.UnknownLookup)
 		w.witness(me, lateSent(&l, w.clock.Now()))
 		if n := len(w.unsettled(time.Time{})); n != 0 {

@@ -15,7 +15,7 @@ import (
 
 const (
 	tenant = "shop"
-	// me and you are two processes.
+	// me and you are the owner IDs of two processes.
 	me  = notifier.Owner("me")
 	you = notifier.Owner("you")
 
@@ -26,14 +26,14 @@ const (
 	permitFor = 10 * time.Second
 	expiry    = time.Hour
 	keepFor   = 24 * time.Hour
-	// maxAttempts and maxUnknown are small, so that rows reach them.
+	// maxAttempts and maxUnknown are small, so that tests reach them quickly.
 	maxAttempts = 3
 	maxUnknown  = 2
 )
 
 var lane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-// world is one ledger and its clock.
+// world is the fixture of one test case: a ledger and its clock.
 type world struct {
 	*testing.T
 	ctx   context.Context
@@ -46,10 +46,10 @@ func newWorld(t *testing.T, open Open) *world {
 	return &world{T: t, ctx: t.Context(), l: open(t, c.Now), clock: c}
 }
 
-// pass lets time pass.
+// pass advances the ledger's clock.
 func (w *world) pass(d time.Duration) { w.clock.Add(d) }
 
-// intent is a complete intent with n deliveries in one lane.
+// intent returns a complete intent with n deliveries in one lane.
 func (w *world) intent(key string, order notifier.Order, n int) notifier.Intent {
 	in := notifier.Intent{
 		Tenant: tenant, Key: key, Type: "order_shipped", Recipient: "u_42", Order: order, PolicyVersion: "sha256:1",
@@ -85,7 +85,7 @@ func (w *world) accept(intents ...notifier.Intent) []notifier.Stored {
 	return got
 }
 
-// pending accepts one delivery that waits.
+// pending accepts one delivery without leasing it.
 func (w *world) pending(order notifier.Order) notifier.DeliveryID {
 	w.Helper()
 	return notifier.DeliveryID{Notification: w.accept(w.intent("k", order, 1))[0].ID}
@@ -100,7 +100,7 @@ func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
 	return got
 }
 
-// again leases the one delivery that is due.
+// again leases the only delivery that is due.
 func (w *world) again(owner notifier.Owner) notifier.Leased {
 	w.Helper()
 	got := w.lease(10, owner)
@@ -110,7 +110,7 @@ func (w *world) again(owner notifier.Owner) notifier.Leased {
 	return got[0]
 }
 
-// hold is again, for a row that needs the lease's name alone.
+// hold leases the only delivery that is due, and returns its Hold.
 func (w *world) hold(owner notifier.Owner) notifier.Hold {
 	w.Helper()
 	l := w.again(owner)
@@ -133,7 +133,7 @@ func (w *world) permit(owner notifier.Owner, h notifier.Hold) bool {
 	return got[0]
 }
 
-// permitted accepts one claim-first delivery and gets me the permit to call.
+// permitted accepts and leases one claim_first delivery, and obtains its permit.
 func (w *world) permitted() notifier.Leased {
 	w.Helper()
 	l := w.leased(claimFirst)
@@ -152,7 +152,7 @@ func (w *world) renew(owner notifier.Owner, h notifier.Hold) bool {
 	return got[0]
 }
 
-// sent is the completion of a call that the provider took.
+// sent returns the completion of a successful provider call.
 func (w *world) sent(h notifier.Hold) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{
 		StartedAt: w.clock.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-1",
@@ -239,7 +239,7 @@ func (w *world) state(id notifier.DeliveryID) notifier.DeliveryState {
 	return w.read(id.Notification).Deliveries[id.Ordinal]
 }
 
-// wantState checks where a delivery stands and how often it may have arrived.
+// wantState checks a delivery's state, reason and number of possible effects.
 func (w *world) wantState(id notifier.DeliveryID, state notifier.State, reason notifier.Reason, effects int) {
 	w.Helper()
 	d := w.state(id)

@@ -43,7 +43,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	for i := range intents {
 		a.open = append(a.open, i)
 	}
-	// Two nodes that take the same keys in different orders would wait for each other.
+	// Sorting the keys prevents deadlocks between nodes.
 	slices.SortStableFunc(a.open, func(x, y int) int {
 		return compareKeys(&intents[x], &intents[y])
 	})
@@ -53,11 +53,11 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		if err == nil {
 			continue
 		}
-		// An insert whose answer was lost is said again: the ids in it are this
-		// call's own, so that the first copy of a key is recognised as ours.
+		// Retrying after a lost response is safe: this call generated the IDs, so it recognizes its own
+		// insert and does not report a replay.
 		failed++
 		if sqlState(err) == checkViolation && failed == 1 {
-			// The machine slept past the days that were made ahead.
+			// Today's partition is missing, for example because the host was suspended.
 			if err := l.makePartitions(ctx); err != nil {
 				return nil, acceptError(err)
 			}
@@ -66,14 +66,14 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		if !aborted(err) && !ambiguous(err) || failed == acceptTries || !pause(ctx, failed) {
 			return nil, acceptError(err)
 		}
-		a.findSuppressions(ctx) // the answer that was lost would have said whether to
+		a.findSuppressions(ctx) // the lost response would have reported whether any exist
 	}
 	return a.out, nil
 }
 
 const acceptTries = 4
 
-// pause waits a little longer after each failure, and reports whether there is time left.
+// pause waits longer after each failure. It returns false if ctx ends first.
 func pause(ctx context.Context, failed int) bool {
 	select {
 	case <-time.After(time.Duration(failed*failed) * 20 * time.Millisecond):
@@ -83,7 +83,8 @@ func pause(ctx context.Context, failed int) bool {
 	}
 }
 
-// acceptError tells a key that another request holds from a ledger in trouble.
+// acceptError converts a lock timeout, which means that a concurrent request holds the idempotency
+// key, to CodeKeyBusy.
 func acceptError(err error) error {
 	if sqlState(err) == lockUnavailable {
 		return &notifier.Error{Code: notifier.CodeKeyBusy, Field: "key", Err: err,
@@ -99,30 +100,30 @@ func compareKeys(a, b *notifier.Intent) int {
 	return bytes.Compare([]byte(a.Key), []byte(b.Key))
 }
 
-// accepting is one call of Accept.
+// accepting holds the state of one Accept call.
 type accepting struct {
 	l       *Ledger
 	intents []notifier.Intent
 	out     []notifier.Stored
 	extra   *extension // nil for most batches
-	// first are the deliveries that are to be leased at once, subjects whom they are
-	// about, and held the suppressions that there are for them.
+	// first lists the deliveries to lease in the same commit, subjects their suppression subjects, and
+	// held the active suppressions for those subjects.
 	first    []*notifier.Delivery
 	subjects []string
 	held     suppressions
 
 	floor int64
 	tails []string
-	// open are the intents without an answer yet, sorted by key.
+	// open has the indexes of the intents without a result, sorted by idempotency key.
 	open []int
 }
 
-// turn inserts the first of each open key and answers the rest of them.
+// turn inserts the first open intent of each idempotency key, and treats those that conflict as replays.
 func (a *accepting) turn(ctx context.Context) error {
 	var insert, wait []int
 	for n, i := range a.open {
 		if n > 0 && compareKeys(&a.intents[a.open[n-1]], &a.intents[i]) == 0 {
-			wait = append(wait, i) // one key twice: the second finds the first next time
+			wait = append(wait, i) // a duplicate within the batch becomes a replay in the next round
 			continue
 		}
 		insert = append(insert, i)
@@ -146,15 +147,13 @@ func (a *accepting) turn(ctx context.Context) error {
 	return nil
 }
 
-// acceptSQL takes key, notification, deliveries and queue rows in one
-// statement. Queue rows come from the keys that were won and from nothing else:
-// a key that is known stands for deliveries that may be finished, and a second
-// queue row would send them again. Keys go in as they come, in their order, so that
-// no two nodes wait for each other. The time in the id is the statement's. It also
-// says whether a suppression may hold for what it leases: few ever have one.
+// acceptSQL stores idempotency keys, notifications, deliveries and queue rows in one statement. Only
+// newly inserted keys get queue rows, because an existing key's deliveries may have been sent. Keys
+// are inserted in argument order to avoid deadlocks. IDs take their timestamp from the statement. The
+// last column reports whether any subject of a leased delivery has a suppression, which is rare.
 //
-// Arrays are unnested in a select list, here and in the other statements that every
-// delivery passes: in FROM, each would be copied to a table of its own first.
+// Like the other frequent statements, it unnests arrays in a select list. In FROM, Postgres would
+// first copy each one to a tuple store.
 const acceptSQL = acceptFacts + `
 	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `) SELECT ` + sqlNow + `, ` + acceptColumns + ` FROM w),
 	y AS NOT MATERIALIZED (SELECT * FROM x),` + acceptQueue
@@ -195,7 +194,7 @@ const acceptQueue = `
 		FROM y WHERE due > ` + sqlNow + `)
 	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM unnest($29::text[])` + activeBySubject + `)) FROM w`
 
-// insert stores the intents whose keys are free, and reports which.
+// insert stores the intents whose idempotency keys are unused, and returns their indexes.
 func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]bool, err error) {
 	var in intentColumns
 	var de deliveryColumns
@@ -262,8 +261,7 @@ func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]boo
 	return stored, nil
 }
 
-// fresh is the answer to an intent that was stored, by this turn or by an
-// earlier one whose answer was lost.
+// fresh builds the result for an intent that this call stored, possibly in a round whose response was lost.
 func (a *accepting) fresh(i int, nid notifier.ID, now time.Time) (notifier.Stored, error) {
 	in := &a.intents[i]
 	s := notifier.Stored{ID: nid, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: now}
@@ -275,7 +273,7 @@ func (a *accepting) fresh(i int, nid notifier.ID, now time.Time) (notifier.Store
 		if d.SendAt.After(now) || !d.ExpiresAt.IsZero() && !d.ExpiresAt.After(now) || a.extra != nil && a.extra.defers(in, ch) {
 			continue
 		}
-		lane, err := a.l.words.laneID(context.Background(), a.l.hot, d.Lane) // known: it was just stored
+		lane, err := a.l.words.laneID(context.Background(), a.l.hot, d.Lane) // cached by the insert
 		if err != nil {
 			return s, err
 		}
@@ -285,7 +283,7 @@ func (a *accepting) fresh(i int, nid notifier.ID, now time.Time) (notifier.Store
 	return s, nil
 }
 
-// intentColumns are the intents of a statement, column by column.
+// intentColumns holds intents as one array per column.
 type intentColumns struct {
 	idx, policy                       []int32
 	tail, tenant, key, recipient, ord []string
@@ -311,7 +309,7 @@ func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, 
 	return nil
 }
 
-// deliveryColumns are their deliveries.
+// deliveryColumns holds deliveries as one array per column.
 type deliveryColumns struct {
 	idx, ch, terms, lease              []int32
 	lane                               []int16
@@ -356,7 +354,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 
 var errMissing = errors.New("an expected ledger row is missing")
 
-// leaseNone has nothing leased in the same commit.
+// leaseNone withdraws all requests to lease deliveries in the accepting commit.
 func (a *accepting) leaseNone(first []bool) {
 	clear(first)
 	for i := range a.intents {
@@ -364,7 +362,7 @@ func (a *accepting) leaseNone(first []bool) {
 	}
 }
 
-// noteFirst notes what is to be leased at once.
+// noteFirst collects the deliveries to lease in the accepting commit, and their suppression subjects.
 func (a *accepting) noteFirst() {
 	for i := range a.intents {
 		in := &a.intents[i]
@@ -379,8 +377,8 @@ func (a *accepting) noteFirst() {
 	a.subjects = subjectsOf(a.first)
 }
 
-// findSuppressions finds what holds for them. Where that cannot be known none is
-// handed out as leased: the sweep returns it, and Lease asks again.
+// findSuppressions loads the suppressions for the deliveries leased by this call. If that fails, none
+// is returned as leased: the sweep requeues them, and Lease checks again.
 func (a *accepting) findSuppressions(ctx context.Context) {
 	var err error
 	if a.held, err = again(func() (suppressions, error) { return a.l.findSuppressions(ctx, a.first) }); err != nil {
@@ -388,7 +386,7 @@ func (a *accepting) findSuppressions(ctx context.Context) {
 	}
 }
 
-// mine reports whether an id was made for an intent of this call.
+// mine reports whether this call generated nid for intent i.
 func (a *accepting) mine(i int, nid notifier.ID) bool {
 	return hex.EncodeToString(nid[6:]) == a.tails[i]
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// A ledger whose schema knows nothing of what people do is migrated whole, and lets
-// them.
+// A ledger from before operator actions keeps its data when migrated, and then supports redrives.
 func TestMigrate_TheSchemaBefore(t *testing.T) {
 	t.Parallel()
 	url := own(t)

@@ -9,7 +9,6 @@ import (
 
 // Weakness is a server setting that weakens the delivery guarantees.
 type Weakness struct {
-	// Setting is the name of the setting.
 	Setting string
 	// Text describes the risk and the fix.
 	Text string
@@ -21,8 +20,8 @@ func Settings() []string {
 	return []string{"fsync", "full_page_writes", "synchronous_commit", "synchronous_standby_names", "server_version_num", "statement_timeout", "rights", "pooler"}
 }
 
-// clockTolerance is by how much the clocks of a node and of the database may
-// differ before it is worth a word: expiry is looked at by both.
+// clockTolerance is the largest clock skew between a node and the database that is not reported. Both
+// clocks are used to check expiry.
 const clockTolerance = 2 * time.Second
 
 // Audit returns the server settings that weaken the delivery guarantees.
@@ -72,5 +71,5 @@ func (l *Ledger) Audit(ctx context.Context) ([]Weakness, error) {
 	return out, nil
 }
 
-// oldestVersion is the oldest server that the statements were measured on.
+// oldestVersion is the oldest tested Postgres version.
 const oldestVersion = 150000

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// waitReason is the reason of a row of later as of a time: what waited for the
-// clock alone is due once its time has come.
+// waitReason is the reason of a row in the later table at time $1. A delivery that was only waiting
+// for a time counts as due once that has passed.
 const waitReason = `CASE WHEN due <= $1 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END`
 
 // Lanes returns each lane that has unfinished deliveries, with its earliest due time.
@@ -29,7 +29,7 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 
 // TimedLanes is like Lanes but also returns the ledger's current time.
 func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.Time, now time.Time, err error) {
-	// One row without a due time says what time it is when there are no lanes.
+	// Without lanes, the query returns one row with a null due time, so that the caller still gets the current time.
 	const list = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 		SELECT t.now, coalesce(w.channel, ''), coalesce(w.account, ''), coalesce(w.priority, ''), w.due
 		FROM t LEFT JOIN LATERAL (SELECT l.channel, l.account, l.priority,
@@ -58,9 +58,8 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 	return lanes, now.UTC(), nil
 }
 
-// gauges keeps the last count of the backlog. Counting reads the whole queue:
-// once that is long enough to show, a count is good for so many times longer
-// than it took, and no longer than a minute.
+// gauges caches the last backlog count, because counting scans the whole queue. For a large queue, the
+// count is reused for backlogCacheFactor times as long as it took, up to maxBacklogAge.
 type gauges struct {
 	mu   sync.Mutex
 	last []notifier.Backlog
@@ -71,8 +70,8 @@ type gauges struct {
 const (
 	restLong = 200
 	restMost = time.Minute
-	// longQueue is the size of a queue, in bytes, from which on reading all of it
-	// is what takes time, and not a machine that is busy.
+	// longQueue is the queue size in bytes from which counts are cached. A slow count of a smaller
+	// queue is due to load, not size.
 	longQueue = 4 << 20
 )
 
@@ -89,7 +88,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	got, err := l.count(ctx)
 	took := time.Since(began)
 	if err != nil {
-		// A count that was cut short would be so again, by each who asks.
+		// Delay the next count too, because it would probably also time out.
 		l.gauges.took, l.gauges.at = took, time.Now()
 		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
@@ -207,7 +206,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		caps    string
 		of      *uint16
 	)
-	// A rebuild reads a day, at the speed of those who take it in.
+	// Rebuilding caps can read a whole day, and runs only as fast as yield returns.
 	err := l.unhurried(ctx, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, spent, since)
 		if err != nil {

@@ -19,8 +19,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// BenchmarkLedger passes deliveries from acceptance to their outcome, and
-// reports what each costs the server: processor time and write-ahead log.
+// BenchmarkLedger takes deliveries from acceptance to their outcome, and reports the server's CPU time
+// and WAL bytes per delivery.
 func BenchmarkLedger(b *testing.B) {
 	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
 		for _, days := range []int{0, 90} {
@@ -64,7 +64,7 @@ func benchLedger(b *testing.B, order notifier.Order, days int) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "deliveries/s")
 }
 
-// pass takes n deliveries through, a hundred at a time.
+// pass accepts and completes n deliveries in batches of 100.
 func pass(b testing.TB, l *postgres.Ledger, order notifier.Order, prefix string, n int) {
 	b.Helper()
 	ctx := context.Background()
@@ -98,7 +98,7 @@ func pass(b testing.TB, l *postgres.Ledger, order notifier.Order, prefix string,
 	}
 }
 
-// processorTime is what a server and its children have used so far.
+// processorTime returns the CPU time used by a process and its children.
 func processorTime(b testing.TB, parent int) time.Duration {
 	b.Helper()
 	stats, err := filepath.Glob("/proc/[0-9]*/stat")
@@ -109,16 +109,16 @@ func processorTime(b testing.TB, parent int) time.Duration {
 	for _, name := range stats {
 		text, err := os.ReadFile(name)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
-		// The name in brackets may hold anything; what follows it does not.
+		// Skip the command name in parentheses, which may contain spaces.
 		f := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
 		if f[1] != strconv.Itoa(parent) && filepath.Base(filepath.Dir(name)) != strconv.Itoa(parent) {
 			continue
 		}
 		times := []int{11, 12}
 		if filepath.Base(filepath.Dir(name)) == strconv.Itoa(parent) {
-			times = append(times, 13, 14) // what its children had used when they ended
+			times = append(times, 13, 14) // the CPU time of exited children
 		}
 		for _, i := range times {
 			n, err := strconv.ParseInt(f[i], 10, 64)

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// assertion counts what must never be.
+// assertion is a query that counts the violations of one invariant, with their description.
 type assertion struct{ wrong, count string }
 
-// open is every row that is not finished.
+// open selects all unfinished deliveries.
 const open = `(SELECT nid, ch, ord, status, fence, permit_fence, maybe, cancel FROM q
 	UNION ALL SELECT nid, ch, ord, 0::smallint, fence, NULL, maybe, cancel FROM later)`
 
@@ -35,7 +35,7 @@ func assertions() []assertion {
 			`SELECT count(*) FROM (SELECT nid, ch, lane FROM q UNION ALL SELECT nid, ch, lane FROM later) q JOIN delivery d USING (nid, ch) WHERE q.lane <> d.lane`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE ord = 'claim_first'
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS DISTINCT FROM fence
-			AND attempt_reason <> 'ledger_rewound'`}, // its permit went with the commits that were lost
+			AND attempt_reason <> 'ledger_rewound'`}, // the permit was among the lost commits
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
 			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ('sent', 'unknown'))::int > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",

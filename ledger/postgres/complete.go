@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// completeSQL takes queue rows out and puts outcome rows in, in one statement:
-// no crash separates them. completeSuppressSQL places suppressions in it too.
+// completeSQL deletes queue rows and inserts outcomes in one statement, so a crash cannot separate the
+// two. completeSuppressSQL also inserts suppressions.
 const (
 	completeSQL         = completeTakes + completeEnds
 	completeSuppressSQL = completeTakes + completePlaces + completeEnds
@@ -80,9 +80,9 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	return l.settled(ctx, owner, done, written)
 }
 
-// settled tells apart those that were not written: done before, or fenced off.
-// What is still the caller's was changed under the statement's feet, by a
-// cancellation perhaps: that is an error, and the caller says it again.
+// settled returns a verdict for each completion. One that was not written is either a retry or fenced.
+// If the caller still holds its lease, the row changed during the statement, for example by a
+// cancellation, and the error makes the caller retry.
 func (l *Ledger) settled(ctx context.Context, owner notifier.Owner, done []notifier.Completion, written []bool) ([]notifier.Settled, error) {
 	out := make([]notifier.Settled, len(done))
 	seen := make(map[notifier.Hold]bool, len(done))
@@ -123,8 +123,8 @@ func (l *Ledger) stillMine(ctx context.Context, owner notifier.Owner, h notifier
 	return mine, err
 }
 
-// settledBefore tells a write that was made before from one that comes too
-// late: the outcome row has the owner, the fence and the kind of the write.
+// settledBefore returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
+// and otherwise VerdictFenced.
 func (l *Ledger) settledBefore(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
 	s := notifier.Settled{Verdict: notifier.VerdictAlready}
@@ -142,7 +142,7 @@ func (l *Ledger) settledBefore(ctx context.Context, db querier, owner notifier.O
 	return s, nil
 }
 
-// ends are completions, column by column.
+// ends holds completions as one array per column.
 type ends struct {
 	state, reason, outcome, attemptReason, status, ref []string
 	called, arrived                                    []bool
@@ -158,9 +158,8 @@ func (e *ends) add(c *notifier.Completion) {
 	e.started = append(e.started, orNull(a.StartedAt))
 }
 
-// text is what somebody else said, as Postgres takes it: a column of text holds
-// no NUL and nothing that is not UTF-8, and an outcome that cannot be written
-// down is a message that is sent again.
+// text replaces NUL bytes and invalid UTF-8, which Postgres rejects in text columns. A provider's
+// response must not prevent recording an outcome, or the message would be sent again.
 func text(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
 }

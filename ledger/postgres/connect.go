@@ -21,33 +21,30 @@ const (
 	readConnections = 4
 )
 
-// hotSettings are those of the connections of the transitions.
+// hotSettings configures the connections for state transitions.
 var hotSettings = map[string]string{
-	// Statistics that were taken while the queue was empty talk the planner
-	// into reading all of it, once per row: minutes instead of microseconds.
-	// Every statement here has an index to go by, so the other ways are closed.
+	// With statistics from an empty queue, the planner would scan the whole queue once per row, which
+	// takes minutes. Every statement has a suitable index, so the alternatives are disabled.
 	"enable_seqscan":    "off",
 	"enable_bitmapscan": "off",
 	"enable_mergejoin":  "off",
-	// One plan for good: planning these statements costs more than running
-	// them, and a plan that changes under load is the fault one cannot test for.
+	// Planning these statements costs more than running them, and a plan that changes under load cannot be tested.
 	"plan_cache_mode": "force_generic_plan",
 	"jit":             "off",
-	// An accept that hangs holds its id back; the sweeper of what turns up
-	// behind the watermark relies on this bound (see lateCommit).
+	// This timeout limits how late an accept can commit after generating its ID. Watermarks depend on
+	// that; see lateCommit.
 	"statement_timeout": "5s",
 	"lock_timeout":      "1s",
-	// A client that died in a transaction keeps dead rows alive for everybody.
+	// An abandoned transaction would keep vacuum from removing dead rows.
 	"idle_in_transaction_session_timeout": "5s",
 	"synchronous_commit":                  "on",
 	"application_name":                    applicationName,
 	"timezone":                            "UTC",
 }
 
-// readSettings are those of the connections that people's questions use.
+// readSettings configures the connections for API and dashboard queries.
 var readSettings = map[string]string{
-	// A count of a long queue takes one processor for a while, and not all of them
-	// from the deliveries that are under way.
+	// Counting a long queue must not take every CPU away from sending.
 	"max_parallel_workers_per_gather":     "0",
 	"jit":                                 "off",
 	"statement_timeout":                   "5s",
@@ -56,8 +53,8 @@ var readSettings = map[string]string{
 	"timezone":                            "UTC",
 }
 
-// connect opens a pool. A setting that the URL names itself wins, but for
-// synchronous_commit: the promise rests on it.
+// connect opens a pool. Parameters in the URL override settings, except synchronous_commit, which the
+// delivery guarantees require.
 func connect(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
 	met func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
 	cfg, err := parseURL(address)
@@ -92,8 +89,8 @@ func connect(ctx context.Context, address string, by pooler, settings map[string
 	return pool, nil
 }
 
-// unhurried runs something in a transaction whose statements may take as long as they
-// do. Set for the connection, that could stay with it, or be met by others.
+// unhurried runs do in a transaction without a statement timeout. A session-level setting could leak
+// to other users of the connection.
 func (l *Ledger) unhurried(ctx context.Context, do func(pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, l.reads, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL statement_timeout = 0`); err != nil {
@@ -112,10 +109,10 @@ func parseURL(address string) (*pgxpool.Config, error) {
 	return cfg, nil
 }
 
-// redacted keeps a connection string, and so a password, out of an error.
+// redacted replaces a parse error, which would contain the URL and its password.
 func redacted(err error) error {
 	if parse := (*pgconn.ParseConfigError)(nil); errors.As(err, &parse) {
-		// The port of a URL that names none.
+		// PGPORT applies if the URL has no port.
 		if port := os.Getenv("PGPORT"); !serverurl.PortExists(port) && !strings.Contains(port, ",") {
 			return fmt.Errorf("the environment variable PGPORT is %q; it must be between 1 and 65535", port)
 		}

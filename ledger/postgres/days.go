@@ -8,34 +8,32 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The tables of facts have one of their own for each day. A statement that is told the
-// ids as arguments is planned for all days: the server locks the tables of each, and
-// passes over them only then. That costs more than the read itself. So a statement
-// about notifications of one day has the day in its text, as "nid BETWEEN $day": each
-// connection plans it once a day, and it opens that day's tables alone.
+// History tables are partitioned by day. If IDs are only passed as arguments, Postgres locks every
+// partition before it prunes them, which costs more than the read. Statements therefore contain the
+// day as a literal, written "nid BETWEEN $day". Each connection plans them once a day and opens only
+// that day's partitions.
 //
-// It plans while the day begins, so that the planner takes the tables for empty, and
-// would join several ids with them by reading all of each. OFFSET 0 in a subquery, or
-// nid = ANY, has every id looked up by itself.
+// The plan is made while the partitions are nearly empty, so a join on several IDs would become a full
+// scan. OFFSET 0 in a subquery, or nid = ANY, forces one index lookup per ID.
 
-// dayOf numbers the days (UTC) in which ids are made.
+// dayOf returns the UTC day on which an ID was generated, in days since the Unix epoch.
 func dayOf(id notifier.ID) int64 { return id.Time().UnixMilli() / dayLength }
 
 const dayLength = int64(24 * time.Hour / time.Millisecond)
 
-// onDay is a statement with a day in it.
+// onDay replaces $day in a statement with the range of that day's IDs.
 func onDay(text string, day int64) string {
-	const latest = 1<<48 - 1 // an id that is asked for need not be one of ours
+	const latest = 1<<48 - 1 // a client can query any ID, including one with the largest timestamp
 	return strings.ReplaceAll(text, "$day", uuidLiteral(day*dayLength, '0')+" AND "+uuidLiteral(min((day+1)*dayLength-1, latest), 'f'))
 }
 
-// uuidLiteral is the id that begins with a time, and goes on with the same digit.
+// uuidLiteral returns an SQL literal for the UUID with the given timestamp, padded with the digit rest.
 func uuidLiteral(milliseconds int64, rest byte) string {
 	digits := fmt.Sprintf("%012x", milliseconds) + strings.Repeat(string(rest), 20)
 	return "'" + digits + "'::uuid"
 }
 
-// byDay divides ids of deliveries by their days.
+// byDay groups delivery IDs by day.
 func byDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
 	days := make(map[int64][]notifier.DeliveryID, 1)
 	for _, id := range ids {
@@ -45,7 +43,7 @@ func byDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
 	return days
 }
 
-// nidsByDay divides ids of notifications by their days.
+// nidsByDay groups notification IDs by day.
 func nidsByDay(nids [][16]byte) map[int64][][16]byte {
 	days := make(map[int64][][16]byte, 1)
 	for _, nid := range nids {

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A day's tables are empty when the statements about them are planned, and the plans
-// stay while they fill. No statement may go through a whole day for some ids.
+// Plans are made while a day's partitions are empty, and stay cached as they fill. None may scan a
+// whole partition for a few IDs.
 func TestPlans_OfADayThatBegins(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "auto_explain.log_min_duration=0", "autovacuum=off")
@@ -20,7 +20,7 @@ func TestPlans_OfADayThatBegins(t *testing.T) {
 	if _, err := l.Accept(t.Context(), in); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Accept(t.Context(), in); err != nil { // counts the repeats
+	if _, err := l.Accept(t.Context(), in); err != nil { // counts the replays
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, len(in), "me")
@@ -32,7 +32,7 @@ func TestPlans_OfADayThatBegins(t *testing.T) {
 	for i := range leased {
 		holds[i], ids[i] = leased[i].Hold(), leased[i].ID
 	}
-	if _, err := other.Renew(t.Context(), "me", holds); err != nil { // has to look for the lanes
+	if _, err := other.Renew(t.Context(), "me", holds); err != nil { // this node has not cached the lanes
 		t.Fatal(err)
 	}
 	if _, err := other.Cancel(t.Context(), "shop", ids, notifier.ReasonCaller); err != nil {

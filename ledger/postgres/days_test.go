@@ -10,9 +10,8 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// What is asked about one notification opens the tables of its day and no others:
-// there may be hundreds, and each costs as much as the read itself. Here nobody may
-// open those of the other days, as while they are dropped.
+// Queries about one notification open only its day's partitions. There may be hundreds of others, each
+// as costly to open as the read itself. The test locks them, as dropping them would.
 func TestDays_OthersAreNotOpened(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -21,7 +20,7 @@ func TestDays_OthersAreNotOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.Close)
-	deliver(t, l, "before", notifier.OrderClaimFirst) // plans are made
+	deliver(t, l, "before", notifier.OrderClaimFirst) // prepares the statements
 
 	tx, err := connected(t, url).Begin(t.Context())
 	if err != nil {
@@ -85,7 +84,7 @@ func TestDays_OthersAreNotOpened(t *testing.T) {
 		}},
 		{"probe", func() error { return l.Probe(t.Context()) }},
 	} {
-		for range 7 { // plans for good are made after five
+		for range 7 { // Postgres switches to a generic plan after five executions
 			if err := c.do(); err != nil {
 				t.Errorf("%s: %v", c.name, err)
 				break

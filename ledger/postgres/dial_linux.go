@@ -7,8 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unacknowledged bounds how long data may be on its way: keep-alives are sent
-// only while there is none.
+// unacknowledged limits how long sent data may remain unacknowledged. TCP keep-alives cover only idle connections.
 func unacknowledged(network, _ string, c syscall.RawConn) (err error) {
 	if !strings.HasPrefix(network, "tcp") {
 		return nil

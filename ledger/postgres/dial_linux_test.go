@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// The server's host loses its power and another takes its address: nobody closes
-// the connections, and no question waits for them for good.
+// The server's host loses power without closing its connections, and another host takes its address.
+// Queries must not hang.
 func TestOpen_HostThatVanishes(t *testing.T) {
 	t.Parallel()
 	l, _, proxy := proxied(t)
 	if err := proxy.Vanish(); err != nil {
 		t.Fatal(err)
 	}
-	// By itself the system waits for a quarter of an hour.
+	// Without TCP timeouts, Linux would wait 15 minutes.
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	if _, err := l.Unknowns(ctx); err != nil {

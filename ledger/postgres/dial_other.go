@@ -4,5 +4,5 @@ package postgres
 
 import "syscall"
 
-// unacknowledged is what the system makes of it: only Linux can be told how long.
+// unacknowledged is nil, because only Linux has TCP_USER_TIMEOUT.
 var unacknowledged func(network, address string, c syscall.RawConn) error

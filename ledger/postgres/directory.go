@@ -15,19 +15,19 @@ import (
 
 const (
 	directoryEvery = 10 * time.Second
-	// directoryStretches is how many stretches are added in a row while there are
-	// notifications for them: eight thousand notifications a second.
+	// directoryStretches limits the stretches added in one run, which allows for 8,000 notifications per second.
 	directoryStretches = 40
 )
 
-// listed is the first millisecond whose notifications the directory may not have.
+// listed returns the first millisecond that the directory does not cover.
 func listed(ctx context.Context, db querier) (end int64, err error) {
 	const last = `SELECT coalesce((SELECT until FROM directory WHERE page = 0 ORDER BY page DESC, since DESC LIMIT 1), 0)`
 	err = db.QueryRow(ctx, last).Scan(&end)
 	return end, err
 }
 
-// list adds what was accepted to the directory. Of several nodes one does so.
+// list adds recently accepted notifications to the directory, the search index of recipients and
+// addresses. Only one node does so at a time.
 func (l *Ledger) list(ctx context.Context) error {
 	for range directoryStretches {
 		more, err := l.listStretch(ctx)
@@ -47,8 +47,7 @@ func (l *Ledger) listStretch(ctx context.Context) (more bool, err error) {
 		insert = `INSERT INTO directory (page, since, until, entries)
 			SELECT ordinality - 1, $1, $2, coalesce(entries, '') FROM unnest($3::bytea[]) WITH ORDINALITY AS p(entries)`
 	)
-	// Each statement sees what was committed before it: whose turn it is sees the
-	// stretch of the one before.
+	// With READ COMMITTED, the node that takes the lock sees the previous holder's stretch.
 	err = l.searching(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx, now time.Time, directory bool) error {
 		if !directory {
 			return nil
@@ -72,11 +71,10 @@ func (l *Ledger) listStretch(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-// stretch reads the notifications behind the end of the directory; nil: there are
-// too few yet. An accept that took its id earlier may still commit: what is newer
-// than lateCommit has to wait.
+// stretch reads the notifications that follow the directory's end, or returns nil if there are too
+// few. It skips those newer than lateCommit, because an accept with an earlier ID may still commit.
 func (l *Ledger) stretch(ctx context.Context, tx pgx.Tx, end int64, now time.Time) (*ledger.Stretch, error) {
-	// Both tables are read in the order of the ids, side by side.
+	// A merge join reads both tables in ID order.
 	const sideBySide = `SELECT set_config('enable_mergejoin', 'on', true), set_config('enable_nestloop', 'off', true)`
 	if _, err := tx.Exec(ctx, sideBySide); err != nil {
 		return nil, err
@@ -92,15 +90,15 @@ func (l *Ledger) stretch(ctx context.Context, tx pgx.Tx, end int64, now time.Tim
 		case got < n:
 			s.To = final
 			return s, nil
-		case s.To > s.From: // else one millisecond has more than that
+		case s.To > s.From: // otherwise one millisecond has more than n notifications
 			return s, nil
 		}
 	}
 }
 
-// enter reads up to n notifications with their deliveries. The rows are taken as
-// they come: for each acceptance this is done once. Of the last millisecond there
-// may be more, so that the next stretch begins with it.
+// enter builds a stretch from up to n notifications and their deliveries. It decodes raw rows, because
+// it processes every accepted notification. The last millisecond may be incomplete, so the next
+// stretch starts with it.
 func enter(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
 	const read = `SELECT n.nid, n.tenant, n.recipient, d.address, n.policy
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= $1 AND nid < $2 ORDER BY nid LIMIT $3) n
@@ -135,7 +133,7 @@ func enter(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.St
 	return s, got, rows.Err()
 }
 
-// typesOf are the types of all policies, by their numbers.
+// typesOf returns the notification type of each policy ID.
 func typesOf(ctx context.Context, db querier) (map[int32]string, error) {
 	rows, err := db.Query(ctx, `SELECT id, type FROM policy`)
 	if err != nil {
@@ -151,7 +149,7 @@ func typesOf(ctx context.Context, db querier) (map[int32]string, error) {
 	return all, err
 }
 
-// unlist deletes the pages about days that were dropped.
+// unlist deletes the directory pages of dropped days.
 func unlist(ctx context.Context, db querier) error {
 	const (
 		first  = `SELECT nid, has_table_privilege('directory', 'DELETE') FROM notification ORDER BY nid LIMIT 1`

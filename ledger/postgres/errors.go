@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// The classes of errors that matter here.
+// SQLSTATE codes.
 const (
 	deadlock          = "40P01"
 	serialization     = "40001"
@@ -14,11 +14,10 @@ const (
 	undefinedTable    = "42P01"
 	sequenceExhausted = "2200H"
 	notGranted        = "42501"
-	checkViolation    = "23514" // which "no partition for row" is, too
+	checkViolation    = "23514" // also returned if a row has no partition
 )
 
-// aborted reports whether an error says for certain that nothing was written
-// and that the same statement may do better: it lost to another transaction.
+// aborted reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.
 func aborted(err error) bool {
 	switch sqlState(err) {
 	case deadlock, serialization, lockUnavailable:
@@ -27,8 +26,7 @@ func aborted(err error) bool {
 	return false
 }
 
-// ambiguous reports whether a write that failed may have happened: the server
-// did not say that it did not.
+// ambiguous reports whether a write may have committed despite the error.
 func ambiguous(err error) bool {
 	if pgconn.SafeToRetry(err) {
 		return false
@@ -39,11 +37,10 @@ func ambiguous(err error) bool {
 	}
 	state := sqlState(err)
 	switch {
-	case state == "": // no word from the server
+	case state == "": // no response from the server
 		return true
 	case state[:2] == "08" || state[:2] == "57" || state == "40003":
-		// Connection trouble, a shutdown, a cancelled commit: all of them can
-		// be reported after the commit record was written.
+		// A connection failure, shutdown or cancellation can be reported after the commit record was written.
 		return true
 	}
 	return false

@@ -11,16 +11,15 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// factsSQL reads what never changes of the deliveries of one day. It is a statement of
-// its own: a join from the queue would open the tables of all days each time.
+// factsSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
+// join from the queue would open every day's partitions.
 const factsSQL = `SELECT d.nid, d.ch, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
 		n.tenant, n.key, n.policy, n.recipient, n.accepted_at
 	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d
 	CROSS JOIN LATERAL (SELECT * FROM notification g WHERE g.nid = s.nid AND g.nid BETWEEN $day OFFSET 0) n`
 
-// facts reads them, for deliveries that are there: each with its type and all
-// of its terms but what terms has of them. caps is what those come with.
+// facts reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms.
 func (l *Ledger) facts(ctx context.Context, db querier, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
 	out := make(map[notifier.DeliveryID]fact, len(ids))
 	for day, its := range byDay(ids) {
@@ -43,7 +42,7 @@ func (l *Ledger) facts(ctx context.Context, db querier, ids []notifier.DeliveryI
 	return out, nil
 }
 
-// readFacts adds those of deliveries of one day.
+// readFacts adds the immutable fields of one day's deliveries to out.
 func readFacts(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
 	nids, chs := split(ids)
 	rows, err := db.Query(ctx, onDay(factsSQL, day), nids, chs)
@@ -71,7 +70,7 @@ func readFacts(ctx context.Context, db querier, day int64, ids []notifier.Delive
 	return err
 }
 
-// fact is a delivery with numbers in it yet.
+// fact is a delivery's immutable fields, with its policy ID and encoded caps.
 type fact struct {
 	notifier.Delivery
 	policy int32
@@ -91,7 +90,7 @@ func (f *fact) unpack(address, collapse, effect []byte) (err error) {
 	return nil
 }
 
-// redriveOf is the delivery that id repeats, from the column that has its ordinal.
+// redriveOf converts the redrive_of column to the original delivery's ID, or zero if id is not a redrive.
 func redriveOf(id notifier.DeliveryID, of *uint16) notifier.DeliveryID {
 	if of == nil {
 		return notifier.DeliveryID{}

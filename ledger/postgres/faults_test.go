@@ -15,8 +15,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// open opens a ledger over a migrated database. Its statements may take as long as
-// they do on a machine that has much else to do.
+// open opens a migrated database, with timeouts long enough for a busy machine.
 func open(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger {
 	t.Helper()
 	const patient = "&statement_timeout=2min&lock_timeout=1min&idle_in_transaction_session_timeout=2min"
@@ -28,7 +27,7 @@ func open(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger
 	return l
 }
 
-// proxied is a ledger whose replies can be lost, and one beside it that reads.
+// proxied opens one database twice: through a proxy that can drop responses, and directly.
 func proxied(t *testing.T) (lossy, direct *postgres.Ledger, proxy *servertest.Proxy) {
 	t.Helper()
 	url := migrated(t)
@@ -78,8 +77,7 @@ func TestAccept_LostReplyIsNoRepeat(t *testing.T) {
 	wantSound(t, direct)
 }
 
-// What is leased is handed out, though the answer to a question is lost that
-// follows the commit.
+// Leased deliveries are returned even if the response to a read after the commit is lost.
 func TestLease_LostReplyAfterTheCommit(t *testing.T) {
 	t.Parallel()
 	for name, request := range map[string]string{"facts": "FROM delivery f", "suppressions": "SELECT DISTINCT unnest"} {
@@ -125,7 +123,7 @@ func TestPermit_LostReplyIsAnError(t *testing.T) {
 		t.Fatalf("got %v and no error, although the answer was lost", got)
 	}
 	<-lost
-	// The write that proves that nothing was sent takes the delivery back.
+	// Returning the permit as unsent requeues the delivery.
 	back, err := lossy.Return(t.Context(), "me", []notifier.Return{{Hold: h, Unsent: true}})
 	if err != nil || back[0].Verdict != notifier.VerdictDone || back[0].State != notifier.StatePending {
 		t.Errorf("return: got %+v, %v; want it due again", back, err)
@@ -262,8 +260,7 @@ func TestAudit_SaysWhatWeakensThePromise(t *testing.T) {
 	}
 }
 
-// A commit that is acknowledged is on its way to the disk, whatever the
-// database's own default says.
+// Nodes commit synchronously even if the database's default is off.
 func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -282,7 +279,7 @@ func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 	}
 }
 
-// Two nodes that sweep after a pause has ended leave none of what it held behind.
+// Two nodes that sweep concurrently release every delivery of an ended pause.
 func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -301,7 +298,7 @@ func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
 	if _, err := nodes[0].Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
-	const n = 6000 // more than one sweep makes due
+	const n = 6000 // more than one sweep releases
 	run(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT m.nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM notification n JOIN more m ON m.old = n.nid;
@@ -329,8 +326,7 @@ func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
 	}
 }
 
-// A delivery that has waited is old, and when its next lease lapses too it is
-// far behind where leasing has got to: it is leased again all the same.
+// A retried delivery has an ID far below the watermark. If its lease expires, it must still be leased again.
 func TestSweep_WhatIsOldIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
@@ -359,7 +355,7 @@ func TestSweep_WhatIsOldIsFoundAgain(t *testing.T) {
 	clock.Add(time.Minute)
 	accept("new")
 	lease()
-	// The watermark moves to the new one, a minute past the old: five times a second.
+	// Let the watermark, which moves every 200 ms, advance to the new delivery.
 	for range 2 {
 		<-time.After(250 * time.Millisecond)
 		lease()

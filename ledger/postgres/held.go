@@ -11,15 +11,14 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// The status of queue rows. The API shows the last two both as "sending".
+// Values of q.status. The API shows both leased and sending as "sending".
 const (
 	statusPending = 0
 	statusLeased  = 1
 	statusSending = 2
 )
 
-// held is a row of q or of later, locked, with what its end or its return
-// depends on.
+// held is a locked row of q or later, with the columns needed to end or requeue it.
 type held struct {
 	ledger.Course
 	id          notifier.DeliveryID
@@ -40,11 +39,11 @@ const (
 	laterColumns = `q.lane, q.nid, q.ch, q.ord, 0::smallint, true, q.capped, q.fence, NULL::bigint, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel`
 )
 
-// queued adds to each delivery d its row of q. One by one, by the whole key:
-// planned as a join, the queue may be gone through for a notification's id alone.
+// queued joins each delivery d to its row in q. OFFSET 0 forces a lookup by the full key; a plain join
+// might scan the queue for the notification ID.
 const queued = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
 
-// collectHeld reads locked rows.
+// collectHeld scans rows of heldColumns and calls each with a copy of every row.
 func collectHeld(rows pgx.Rows, each func(*held)) error {
 	var h held
 	var nid [16]byte
@@ -66,7 +65,7 @@ func collectHeld(rows pgx.Rows, each func(*held)) error {
 	return err
 }
 
-// changes are the writes of one transaction to rows that it holds locked.
+// changes buffers one transaction's writes to rows that it has locked.
 type changes struct {
 	l     *Ledger
 	now   time.Time
@@ -75,7 +74,7 @@ type changes struct {
 	endings endings
 }
 
-// run sends the writes. Every one of them is to hit exactly one row.
+// run sends the buffered writes, and fails unless each affects exactly one row.
 func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
 	c.endings.flush(&c.batch, c.now)
 	if c.batch.Len() == 0 {
@@ -95,8 +94,8 @@ func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
 	return results.Close()
 }
 
-// record adds the end of an attempt that did not finish the delivery. The
-// counters of h have the attempt in them, so maybe is the number of its unit.
+// record records an attempt that did not finish the delivery. The counters of h already include the
+// attempt, so h.Maybe is the number of its cap unit.
 func (c *changes) record(h *held, ended string, a notifier.Attempt, maybe bool) {
 	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`
@@ -110,10 +109,9 @@ func (c *changes) record(h *held, ended string, a notifier.Attempt, maybe bool) 
 		orNull(a.StartedAt), c.now, h.Maybe, spentAt)
 }
 
-// requeue makes a delivery wait again, in later also when it is due at once: a
-// row that came from there, and is old, stands in q far behind the watermark,
-// where no lease would look for it. The fence stays, and so does the owner, for
-// whoever asks later what became of the lease.
+// requeue moves a delivery to the later table, even if it is due now: in q, an old ID would be below
+// the watermark, where leases do not look. It keeps the fence and owner, so that a retried Return is
+// recognized.
 func (c *changes) requeue(h *held, ended string, reason notifier.Reason, after time.Duration) {
 	const wait = `WITH d AS (DELETE FROM q WHERE lane = $1 AND nid = $2 AND ch = $3 RETURNING *)
 			INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)

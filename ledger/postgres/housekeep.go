@@ -9,24 +9,22 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// daysAhead is how many days have their partitions made before they come.
+// daysAhead is how many days in advance partitions are created.
 const daysAhead = 7
 
 const (
 	partitionsEvery = time.Hour
-	// trimPages is how many pages are looked through for old keys, 32 MB: a hundred
-	// million keys in half an hour. trimSlice is how many of them are forgotten at a
-	// time, and trimSlices how many times in a row while there are that many: ten
-	// thousand a second.
+	// Each run scans trimPages pages (32 MB) for expired idempotency keys, which covers 100 million
+	// keys in half an hour. It deletes up to trimSlices batches of trimSlice keys, or 10,000 per
+	// second.
 	trimEvery  = 5 * time.Second
 	trimPages  = 4096
 	trimSlice  = 5000
 	trimSlices = 10
 )
 
-// housekeep is what is done along with the sweeps: partitions are made ahead, old
-// keys forgotten, who was written to is listed for searches, and deliveries that a
-// pause has let go are made due.
+// housekeep runs with each sweep. It creates partitions, deletes expired idempotency keys, extends the
+// search directory and releases deliveries whose pause has ended.
 func (l *Ledger) housekeep(ctx context.Context) error {
 	now := time.Now()
 	if l.clock != nil {
@@ -50,11 +48,9 @@ func (l *Ledger) housekeep(ctx context.Context) error {
 	return l.release(ctx)
 }
 
-// makePartitions sees to it that there is a partition for every id that an
-// accept can make in the coming week, and for yesterday's, whose accepts may
-// still be under way. Each day is a statement of its own, today first: on a busy
-// server all of them at once take longer than a statement may, and every node
-// that starts would wait for them and give up.
+// makePartitions creates the partitions for the coming week, and for yesterday, whose accepts may
+// still be in flight. It uses one statement per day, starting with today. On a busy server, a single
+// statement would time out, and so would every starting node that waits for it.
 func (l *Ledger) makePartitions(ctx context.Context) error {
 	const make = `SELECT make_partitions($1::date, $1::date)`
 	now, err := l.readNow(ctx)
@@ -86,7 +82,7 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 	before := now.Add(-keep).UTC().Truncate(24 * time.Hour)
 	for {
 		var names []string
-		err := l.unhurried(ctx, func(tx pgx.Tx) error { // all keys are looked through
+		err := l.unhurried(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
 			rows, err := tx.Query(ctx, day, before)
 			if err == nil {
 				names, err = pgx.CollectRows(rows, pgx.RowTo[string])
@@ -111,11 +107,9 @@ const trimSQL = `DELETE FROM idem WHERE (tenant, key, nid) IN (
 	SELECT i.tenant, i.key, i.nid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyWaits + `
 	LIMIT $2 FOR UPDATE OF i SKIP LOCKED)`
 
-// trimKeys forgets keys that have had their time and of whose notification
-// nothing waits. A key past its time is harmless (Accept looks at the time),
-// so that it may stay for a while: of a large table each call looks through the
-// next pages. The keys go in slices, each a short transaction; of several nodes
-// each takes the rows that no other has locked.
+// trimKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
+// itself, so there is no hurry, and each call scans only the next range of pages. Each batch is a
+// short transaction that skips rows locked by other nodes.
 func (l *Ledger) trimKeys(ctx context.Context) error {
 	now, err := l.readNow(ctx)
 	if err != nil {
@@ -139,7 +133,7 @@ func (l *Ledger) trimKeys(ctx context.Context) error {
 	return nil
 }
 
-// readNow asks what time it is.
+// readNow returns the ledger's current time.
 func (l *Ledger) readNow(ctx context.Context) (now time.Time, err error) {
 	if l.clock != nil {
 		return l.clock(), nil

@@ -8,10 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// addIndexes makes the indexes that a migration has made on a table alone on each
-// of its partitions, the newest first. That may take minutes in a large ledger,
-// and nobody who reads or writes there waits for it: it cannot be part of a
-// transaction, so that one which is broken off is begun again by the next call.
+// addIndexes builds, on each partition, the indexes that a migration created only on the parent table,
+// newest day first. This can take minutes, but does not block reads or writes. Concurrent builds are
+// not transactional, so the next call restarts an interrupted one.
 func addIndexes(ctx context.Context, c *pgx.Conn) error {
 	const missing = `SELECT i.relname, p.relname, pg_get_indexdef(i.oid) FROM pg_index x
 		JOIN pg_class i ON i.oid = x.indexrelid JOIN pg_inherits h ON h.inhparent = x.indrelid JOIN pg_class p ON p.oid = h.inhrelid
@@ -31,7 +30,7 @@ func addIndexes(ctx context.Context, c *pgx.Conn) error {
 		_, definition, _ := strings.Cut(x.Definition, " USING ")
 		table, own := pgx.Identifier{x.Table}.Sanitize(), pgx.Identifier{x.Table + "_" + x.Name}.Sanitize()
 		for _, statement := range []string{
-			"DROP INDEX CONCURRENTLY IF EXISTS " + own, // half of one
+			"DROP INDEX CONCURRENTLY IF EXISTS " + own, // left by an interrupted build
 			"CREATE INDEX CONCURRENTLY " + own + " ON " + table + " USING " + definition,
 			"ALTER INDEX " + pgx.Identifier{x.Name}.Sanitize() + " ATTACH PARTITION " + own,
 		} {

@@ -9,16 +9,15 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// laneMemory remembers in which lane the deliveries are that this process has
-// leased: lane comes first in the queue's key, and a hold does not name it.
-// What is not remembered is looked up, so it may forget at any time.
+// laneMemory caches the lanes of deliveries that this process has leased. The queue's primary key
+// starts with the lane, but a Hold does not include it. Entries can be evicted at any time, because a
+// miss is looked up.
 type laneMemory struct {
 	mu sync.Mutex
 	of map[notifier.DeliveryID]int16
 }
 
-// laneMemorySize bounds it: leases that somebody else ended are never taken
-// out one by one.
+// laneMemorySize limits the cache, because leases that other nodes end are never removed from it.
 const laneMemorySize = 100_000
 
 func newLaneMemory() laneMemory { return laneMemory{of: make(map[notifier.DeliveryID]int16)} }
@@ -82,8 +81,7 @@ func (l *Ledger) lookup(ctx context.Context, db querier, ids []notifier.Delivery
 	return out, nil
 }
 
-// holdColumns are holds, column by column, in the order of the queue's key so
-// that no two batches wait for each other.
+// holdColumns holds leases as one array per column. Callers add them in primary key order to avoid deadlocks.
 type holdColumns struct {
 	lane  []int16
 	nid   [][16]byte
@@ -91,7 +89,7 @@ type holdColumns struct {
 	fence []int64
 }
 
-// holdsSQL is the holds of a statement that has them as $2 to $5.
+// holdsSQL is a subquery over a holdColumns passed as $2 to $5.
 const holdsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
 
 func (c *holdColumns) add(lane int16, h notifier.Hold) {

@@ -11,8 +11,7 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// The ledger says what time it is together with the lanes, and also when there are
-// none: nodes learn its clock from that.
+// TimedLanes returns the ledger's time even without lanes, because nodes synchronize their clocks with it.
 func TestTimedLanes_SayTheLedgersTime(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()

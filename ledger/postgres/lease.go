@@ -13,12 +13,11 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// leaseSQL leases from q and from later in one statement (T1, T1b).
+// leaseSQL leases from q and later in one statement (T1, T1b).
 //
-// ctid = ANY (ARRAY (…)) evaluates the locking subquery once, whatever the
-// planner believes about the size of the queue; a join with it could run it
-// once per row and lock far more than the limit. Of later, what is due before
-// the head of q goes first; the rest of it when q has no more.
+// ctid = ANY (ARRAY (…)) evaluates the locking subquery once, regardless of the planner's estimates. A
+// join could run it once per row and lock far more rows than the limit. Rows of later that are due
+// before the head of q go first, and the others once q is empty.
 const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	head AS MATERIALIZED (SELECT due, nid FROM q WHERE lane = $2 AND status = 0 AND nid >= $3 AND expires_at > (SELECT now FROM t)
 		ORDER BY lane, nid, ch LIMIT 1),
@@ -65,7 +64,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	for len(out) < limit {
 		got, more, err := l.leaseOnce(ctx, lane, id, from, limit-len(out), owner)
 		if err != nil {
-			// What earlier turns leased is forgotten: the sweep returns it.
+			// The sweep recovers the leases of earlier iterations.
 			return nil, fmt.Errorf("lease: %w", err)
 		}
 		if out = append(out, got...); len(got) == 0 || !more {
@@ -75,7 +74,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	return out, nil
 }
 
-// leaseOnce runs the statement once; more says that later had something due.
+// leaseOnce runs leaseSQL once. more reports whether the later table had due rows.
 func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, from notifier.ID, limit int, owner notifier.Owner) (
 	out []notifier.Leased, more bool, err error) {
 	conn, err := l.trusted(ctx)
@@ -109,7 +108,7 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	}
 	l.commits.Add(1)
 	if head != nil {
-		l.marks.set(id, *head) // rows of q that are not pending are nothing to lease
+		l.marks.set(id, *head) // no pending row precedes the head
 	}
 	slices.SortFunc(all, func(a, b dueRow) int {
 		return cmp.Or(a.at.Compare(b.at), slices.Compare(a.ID.Notification[:], b.ID.Notification[:]), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
@@ -132,9 +131,8 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	return out, more, l.markCancelled(ctx, out)
 }
 
-// again repeats a read that follows a commit. What was leased by that and is not
-// handed out waits for its lease to lapse, and under send_first counts as tried:
-// one connection that breaks is no reason for it.
+// again tries a read up to three times. It is for reads after a commit that leased deliveries: if one
+// failed, they would wait for their leases to expire, and send_first would count an attempt.
 func again[T any](read func() (T, error)) (out T, err error) {
 	for range 3 {
 		if out, err = read(); err == nil {
@@ -144,14 +142,14 @@ func again[T any](read func() (T, error)) (out T, err error) {
 	return out, err
 }
 
-// dueRow is what the queue says of a delivery that was leased.
+// dueRow is a row returned by leaseSQL.
 type dueRow struct {
 	notifier.Leased
 	at    time.Time
 	terms int32
 }
 
-// with adds what never changes.
+// with combines the queue row with the delivery's immutable fields.
 func (r *dueRow) with(f fact) notifier.Leased {
 	d := r.Leased
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Address, d.Content = f.Tenant, f.Key, f.Type, f.Recipient, f.Address, f.Content
@@ -180,8 +178,8 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 	return got, nil
 }
 
-// guarded runs a statement over holds, in the order of the queue's key, that
-// returns those for which its guard held, and answers in the order given.
+// guarded runs a conditional statement over holds, sorted by the queue's primary key. The statement
+// returns the holds that met its condition. The result is in the order of holds.
 func (l *Ledger) guarded(ctx context.Context, holds []notifier.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
 	ids := make([]notifier.DeliveryID, len(holds))
 	for i, h := range holds {
@@ -220,7 +218,7 @@ func (l *Ledger) guarded(ctx context.Context, holds []notifier.Hold, run func(*h
 	return out, nil
 }
 
-// keyOrder is the order of ids by the queue's key.
+// keyOrder returns the indexes of ids, sorted by the queue's primary key.
 func keyOrder(lanes []int16, ids []notifier.DeliveryID) []int {
 	order := make([]int, len(ids))
 	for i := range order {

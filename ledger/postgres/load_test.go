@@ -16,18 +16,17 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// load pushes deliveries through a ledger at a rate, with moments in which the
-// queue is empty, and measures.
+// load sends deliveries through a ledger at a fixed rate, with gaps that empty the queue, and records
+// lease latency and backlog.
 type load struct {
 	l *postgres.Ledger
-	// steady says that there are no such moments.
+	// steady disables the gaps.
 	steady bool
-	// workers is how many lease, permit and complete at the same time, each of
-	// them one thing after the other.
+	// workers is the number of goroutines that lease, permit and complete.
 	workers  int
 	accepted atomic.Int64
 	done     atomic.Int64
-	backlog  atomic.Int64 // the largest
+	backlog  atomic.Int64 // the maximum so far
 	mu       sync.Mutex
 	leases   []time.Duration
 }
@@ -46,10 +45,10 @@ func (b *load) run(ctx context.Context, t *testing.T, rate int) {
 				return
 			}
 			if n%300 > 250 && !b.steady {
-				continue // half a second in which everything is worked off
+				continue // a half-second gap drains the queue
 			}
 			size := rate / 100
-			if b.steady { // what a late tick left out comes with the next
+			if b.steady { // catch up after a late tick
 				size = min(200, max(1, int(time.Since(began).Seconds()*float64(rate))-int(b.accepted.Load())))
 			}
 			batch := intents(fmt.Sprint(n), size, notifier.OrderClaimFirst)

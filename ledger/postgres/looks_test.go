@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A look through a long queue takes some milliseconds, whatever its pages cost.
+// The slice size adapts, so that a scan takes about sliceTime.
 func TestLooks_FitTheirTime(t *testing.T) {
 	t.Parallel()
 	var s looks

@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Whatever the planner believes and prefers, the queue is looked up by its whole
-// key, one delivery at a time: it may hold millions.
+// The queue may hold millions of rows, so it must be read by its full key even if the planner avoids nested loops.
 func TestPlans_LookTheQueueUp(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)
@@ -30,7 +29,7 @@ func TestPlans_LookTheQueueUp(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var today string // the least id of a day that has its tables
+	var today string // the lowest ID of a day that has partitions
 	if err := conn.QueryRow(t.Context(), `SELECT day_bound(current_date)`).Scan(&today); err != nil {
 		t.Fatal(err)
 	}

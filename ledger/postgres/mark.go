@@ -12,23 +12,22 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// mark is a commit of the ledger's by which it can be recognised. Commits are
-// durable in the order in which they were made: a ledger that has this one has
-// all that were acknowledged before it was given out. That covers what was
-// sent as well as what was accepted, which the newest id would not.
+// mark identifies a commit, in order to detect data loss. Commits become durable in order, so a ledger
+// that contains a mark also contains everything acknowledged before it was issued. Unlike the newest
+// notification ID, that covers outcomes too.
 type mark struct {
-	// timeline is the server's, for people: it grows with each promotion.
+	// timeline is the server's WAL timeline, which increases with each promotion. It is informational.
 	timeline int64
-	// resumed is when a person last said that the ledger is to be gone on with
-	// as it is, in Unix microseconds. Marks from before that bind no more.
+	// resumed is when an operator last resumed a ledger_rewound pause, in Unix microseconds. Earlier
+	// marks are no longer enforced.
 	resumed int64
-	// n counts the marks, and token tells two of the same number apart: one of
-	// them was given out by a ledger that has been put back since.
+	// n is the mark's sequence number. token distinguishes marks with the same number, issued before
+	// and after a restore.
 	n, token int64
 }
 
-// recentMarks is how many tokens the ledger keeps. An older mark is taken by
-// its number alone: a store that was put back itself may have such a one.
+// recentMarks is how many tokens the ledger keeps. An older mark, such as one from a restored Redis,
+// is checked only by its number.
 const recentMarks = 16
 
 func (m mark) String() string {
@@ -49,15 +48,14 @@ func parseMark(s string) (m mark, err error) {
 	return m, nil
 }
 
-// given is the last mark that this process had of the ledger, and how many
-// commits it had made by then.
+// given records the last mark issued to this process, and the process's commit count at that time.
 type given struct {
 	mu      sync.Mutex
 	n       int64
 	commits int64
 }
 
-// covers reports whether nothing of this process is newer than a mark.
+// covers reports whether m is newer than all of this process's commits.
 func (g *given) covers(m mark, commits int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// marks wants a mark to be known, and returns the one that follows it.
+// marks checks that the ledger contains a mark, and returns the current one.
 func marks(t *testing.T, l *postgres.Ledger, was string) string {
 	t.Helper()
 	is, known, err := l.Mark(t.Context(), was)
@@ -47,13 +47,13 @@ func TestMark_MovesOnWithCommitsOnly(t *testing.T) {
 	if second == first {
 		t.Error("a commit did not move the mark on")
 	}
-	marks(t, l, first) // the older one is known for good
+	marks(t, l, first) // older marks stay valid
 	if _, _, err := l.Mark(t.Context(), "nonsense"); err == nil {
 		t.Error("no error for what is no mark")
 	}
 }
 
-// Nodes that move the mark at once all get marks that every other one knows.
+// Marks that nodes issue concurrently are distinct, and valid on every node.
 func TestMark_ManyNodes(t *testing.T) {
 	t.Parallel()
 	url := migrated(t)
@@ -85,8 +85,8 @@ func TestMark_ManyNodes(t *testing.T) {
 	}
 }
 
-// Of a ledger that was put back the newest mark is missing, also once it has
-// given out as many by itself; until a person has had it go on.
+// A restored ledger rejects a mark issued after the backup, even once it has issued as many marks
+// again, until an operator resumes it.
 func TestMark_LedgerPutBack(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
@@ -108,7 +108,7 @@ func TestMark_LedgerPutBack(t *testing.T) {
 	l = open(t, url)
 	wantUnknown(t, l, lost)
 	newest := marks(t, l, old)
-	for i := range 5 { // as a node that knows an old mark only would
+	for i := range 5 { // like a node that has only an old mark
 		accepts(t, l, "after"+strconv.Itoa(i))
 		newest = marks(t, l, newest)
 	}
@@ -126,7 +126,7 @@ func TestMark_LedgerPutBack(t *testing.T) {
 	accepts(t, l, "resumed")
 	marks(t, l, next)
 
-	// Put back once more, it has forgotten that it was resumed.
+	// Restoring again also undoes the resume.
 	l.Close()
 	if err := server.RestoreFrom(backup); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestMark_LedgerPutBack(t *testing.T) {
 	wantUnknown(t, open(t, url), next)
 }
 
-// A pause of a person's that ends says nothing about the ledger.
+// Resuming an ordinary pause does not make an unknown mark valid.
 func TestMark_OnlyItsOwnPauseCounts(t *testing.T) {
 	t.Parallel()
 	l, other := open(t, migrated(t)), open(t, migrated(t))

@@ -18,8 +18,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// fillSQL puts deliveries that were sent into today's partitions, in the order
-// of their time, as they would stand there after a day's work.
+// fillSQL fills today's partitions with sent deliveries, in time order.
 var fillSQL = []string{
 	`CREATE TEMPORARY TABLE filled AS SELECT (lpad(to_hex(day + i * ((now - day) / $1)), 12, '0') || '70008' || lpad(to_hex(i), 15, '0'))::uuid AS nid,
 			i, to_timestamp((day + i * ((now - day) / $1)) / 1000.0) AS at
@@ -37,7 +36,7 @@ var fillSQL = []string{
 	`VACUUM (ANALYZE) idem, notification, delivery, outcome`,
 }
 
-// sized is a ledger with so many sent deliveries in it.
+// sized is a ledger with a given number of sent deliveries, and its measurements.
 type sized struct {
 	rows  int
 	l     *postgres.Ledger
@@ -49,7 +48,7 @@ func newSized(t *testing.T, server *servertest.Postgres, rows int) *sized {
 	t.Helper()
 	url := migrate(t, server)
 	l := open(t, url)
-	pass(t, l, notifier.OrderClaimFirst, "first", 1000) // with the words that the rest refers to
+	pass(t, l, notifier.OrderClaimFirst, "first", 1000) // creates the lookup rows that fillSQL refers to
 	c, err := pgx.Connect(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
@@ -69,8 +68,8 @@ func newSized(t *testing.T, server *servertest.Postgres, rows int) *sized {
 	return &sized{rows: rows, l: l}
 }
 
-// What a delivery costs does not grow with what the ledger holds. The two
-// ledgers take turns, so that whatever else the machine does meets both.
+// The cost of a delivery does not grow with the ledger. The two ledgers alternate, so that background
+// load affects both.
 func TestMeasure_LargeLedger(t *testing.T) {
 	const rounds, size, fewer = 10, 20_000, 1_000_000
 	server := servertest.NewPostgres(t, "max_wal_size=16GB", "checkpoint_timeout=30min", "wal_compression=lz4", "shared_buffers=1GB")
@@ -119,7 +118,7 @@ func middle(all []float64) float64 {
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
-// A transaction that somebody holds open keeps every dead row in place.
+// The ledger keeps up while an open transaction prevents vacuum.
 func TestMeasure_HeldTransaction(t *testing.T) {
 	const rate, lasts = 5000, time.Minute
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "wal_compression=lz4", "shared_buffers=512MB")
@@ -128,7 +127,7 @@ func TestMeasure_HeldTransaction(t *testing.T) {
 	holdTransaction(t, url)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts)
 	defer cancel()
-	b := load{l: l, steady: true, workers: 8} // what a few nodes have under way
+	b := load{l: l, steady: true, workers: 8} // the concurrency of a few nodes
 	cpu := processorTime(t, server.Pid())
 	b.run(ctx, t, rate)
 	cpu = processorTime(t, server.Pid()) - cpu
@@ -147,8 +146,7 @@ func TestMeasure_HeldTransaction(t *testing.T) {
 	}
 }
 
-// Statistics that are taken while the queue is empty talk the planner into the
-// worst plan there is, and dead rows make it worse with every second.
+// Leases stay fast although statistics from an empty queue favor a full scan, and dead rows accumulate.
 func TestMeasure_EmptyStatistics(t *testing.T) {
 	const rate, lasts = 2000, 15 * time.Second
 	server := servertest.NewPostgres(t)
@@ -175,8 +173,8 @@ func TestMeasure_EmptyStatistics(t *testing.T) {
 	all.Wait()
 	p50, p99 := quantile(b.leases, 0.5), quantile(b.leases, 0.99)
 	t.Logf("accepted %d, done %d, backlog at most %d, lease p50 %s p99 %s", b.accepted.Load(), b.done.Load(), b.backlog.Load(), p50, p99)
-	// On a quiet machine p50 is 1 ms, p99 4 ms and the backlog below 100. The wrong
-	// plan takes 100 ms after ten seconds, and more with every further.
+	// On an idle machine, p50 is 1 ms, p99 is 4 ms and the backlog stays below 100. A full scan takes
+	// 100 ms after ten seconds, and keeps slowing down.
 	if p50 > 50*time.Millisecond {
 		t.Errorf("half of the leases take more than %s, want less than 50ms", p50)
 	}

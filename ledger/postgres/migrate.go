@@ -18,14 +18,14 @@ var schema embed.FS
 // ErrSchema reports that the database schema is incompatible with this release.
 var ErrSchema = errors.New("incompatible ledger schema")
 
-// releases says how many migrations there were at each release.
+// releases lists the number of migrations in each release.
 var releases = []int{9, 12, 19}
 
-// versionOf is the number under which the n-th migration is recorded. A release runs
-// on its own schema and on that of the next one, so that migrating may come before
-// rolling. It tells them apart by the highest number that there is. So all that is new
-// since a release raises that by one: the first migration is recorded under the next
-// number, and those after it below 0.
+// versionOf returns the version under which the nth migration is recorded.
+//
+// A release runs on its own schema and the next release's, so that migration can precede a rolling
+// upgrade. It identifies a schema by its highest version, so each release must raise that by exactly
+// one. A release's first migration gets the next version, and the others get negative ones.
 func versionOf(n int) int {
 	if n <= releases[0] {
 		return n
@@ -64,7 +64,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	case seen > len(names):
 		return nil, tooNew(seen, len(names))
 	case seen == len(names):
-		return nil, addIndexes(ctx, c) // none, most often: that takes no right to make anything
+		return nil, addIndexes(ctx, c) // needs no privileges unless an index is missing
 	}
 	if _, err := c.Exec(ctx, versionTable); err != nil {
 		return nil, fmt.Errorf("create schema version table: %w", err)
@@ -83,18 +83,15 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	return applied, addIndexes(ctx, c)
 }
 
-// takeTurn waits until nobody else migrates. The turn is over when the connection that
-// it returns is closed, however that ends.
+// takeTurn waits for the migration lock, which is held until the returned connection closes.
 //
-// The lock belongs to a transaction that does nothing else: a pooler keeps the server's
-// connection to that for as long, and gives none back with the lock on it. It is asked
-// for again and again: a statement that waits for it would be waited for by the indexes
-// that its holder makes.
+// The lock belongs to an otherwise idle transaction, so a pooler pins the server connection and cannot
+// reuse it with the lock held. The lock is polled, because the holder's CREATE INDEX CONCURRENTLY
+// would deadlock with a statement that blocks on it.
 func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	const (
 		try = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier migrations', 0))`
-		// A holder that is idle outside of a transaction is none of ours: releases
-		// before this one left the lock behind in poolers.
+		// Earlier releases took a session lock, which could remain on an idle pooled connection.
 		left = `SELECT a.pid FROM pg_locks l JOIN pg_stat_activity a ON a.pid = l.pid, hashtextextended('notifier migrations', 0) key
 			WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1 AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
 				AND (l.classid::bigint << 32 | l.objid::bigint) = key AND a.state = 'idle' AND a.state_change < clock_timestamp() - $1 * interval '1 second'`
@@ -108,7 +105,7 @@ func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 			err = errors.Join(err, c.Close(context.WithoutCancel(ctx)))
 		}
 	}()
-	// It waits for as long as the migration takes.
+	// The transaction is idle for the whole migration.
 	if _, err := c.Exec(ctx, `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = 0`); err != nil {
 		return nil, err
 	}
@@ -135,11 +132,10 @@ func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	}
 }
 
-// leftBehind is how long a connection with the lock does nothing before nobody migrates
-// by it any more.
+// leftBehind is how long the lock's holder must be idle, outside a transaction, to count as abandoned.
 const leftBehind = 5 * time.Second
 
-// apply runs the statements of one embedded file, the n-th.
+// apply runs and records the nth migration in one transaction.
 func apply(ctx context.Context, c *pgx.Conn, n int, name string) error {
 	text, err := schema.ReadFile(name)
 	if err != nil {
@@ -154,8 +150,7 @@ func apply(ctx context.Context, c *pgx.Conn, n int, name string) error {
 	})
 }
 
-// version returns how many migrations a database has seen, and the highest number of them.
-// It ignores finishedVersion.
+// version returns the number of applied migrations and their highest version. It ignores finishedVersion.
 func version(ctx context.Context, db querier) (seen, highest int, err error) {
 	err = db.QueryRow(ctx, `SELECT count(*), coalesce(max(version), 0) FROM schema_version WHERE version < 1000`).Scan(&seen, &highest)
 	if sqlState(err) == undefinedTable {
@@ -167,8 +162,7 @@ func version(ctx context.Context, db querier) (seen, highest int, err error) {
 	return seen, highest, nil
 }
 
-// checkSchema refuses a database that is older than this notifier, or newer than the
-// next release.
+// checkSchema rejects a schema that is older than this release's, or newer than the next release's.
 func checkSchema(ctx context.Context, db querier) error {
 	names, err := fs.Glob(schema, "schema/*.sql")
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// A release runs on its own schema and on the next one: a node may be started again
-// after the migration and before it is replaced.
+// A release runs on the next release's schema, because a node may restart between the migration and its upgrade.
 func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	t.Parallel()
 	const lastRelease = 11 // the schema version of a1eb76e, which also opens the next one

@@ -9,32 +9,31 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// minter makes all of an id but its time, which the database adds when it
-// takes the row in: ids of one process grow, also when the clock steps back,
-// and no node's clock decides where a row lands.
+// minter generates notification IDs except for their timestamp, which the database adds on insert. A
+// process's IDs increase even if the clock is set back, and no node's clock determines a row's
+// partition.
 type minter struct {
 	mu sync.Mutex
-	// floor is the smallest millisecond that the next ids may have.
+	// floor is the earliest timestamp, in Unix milliseconds, that the next IDs may have.
 	floor int64
 	seq   int
 }
 
-// maxSeq is the largest sequence number that an id has room for.
+// maxSeq is the largest sequence number that fits in an ID.
 const maxSeq = 0x0fff
 
-// tails returns the parts of n ids behind their time, as hex digits, and the
-// floor of their milliseconds.
+// tails returns the earliest allowed timestamp and, for n IDs, the hexadecimal digits that follow the timestamp.
 func (m *minter) tails(n int) (floor int64, tails []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.seq+n > maxSeq+1 {
-		// No room for them in this millisecond: they go into a later one.
+		// The sequence numbers are used up, so continue in a later millisecond.
 		m.floor, m.seq = m.floor+1, 0
 	}
 	tails = make([]string, n)
 	for i := range tails {
 		var r [8]byte
-		rand.Read(r[:]) // never fails: it ends the process instead
+		rand.Read(r[:]) // never returns an error
 		id := notifier.NewID(epoch, uint16(m.seq+i), r)
 		tails[i] = hex.EncodeToString(id[6:])
 	}
@@ -42,14 +41,14 @@ func (m *minter) tails(n int) (floor int64, tails []string) {
 	return m.floor, tails
 }
 
-// saw notes an id that the database made.
+// saw raises the floor to the timestamp of a stored ID.
 func (m *minter) saw(id notifier.ID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.floor = max(m.floor, id.Time().UnixMilli())
 }
 
-// now returns a whole id, for what has no row of its own to be ordered by.
+// now returns a complete ID with the given timestamp, for pauses and suppressions.
 func (m *minter) now(at time.Time) notifier.ID {
 	var r [8]byte
 	rand.Read(r[:])

@@ -11,9 +11,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// What happened in each minute, as the nodes have added it up.
-
-// addedFor is how long the last number of a node is remembered.
+// addedFor is how long a node's last batch number is kept to detect retries.
 const addedFor = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry. All nodes update rows
@@ -83,7 +81,7 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	return out, nil
 }
 
-// dropMinutes forgets the minutes before a day.
+// dropMinutes deletes the per-minute counts that precede a time.
 func (l *Ledger) dropMinutes(ctx context.Context, before time.Time) error {
 	const old = `DELETE FROM tally WHERE minute < $1`
 	err := l.unhurried(ctx, func(tx pgx.Tx) error {

@@ -14,12 +14,12 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// counted adds up n that were sent at a time.
+// counted returns a tally of n deliveries sent at the given time.
 func counted(at time.Time, n int64) []ledger.TenantTally {
 	return []ledger.TenantTally{{Tenant: "shop", Tally: notifier.Tally{From: at, Type: "order_shipped", State: notifier.StateSent, Count: n}}}
 }
 
-// sumOf is what the ledger has counted in all.
+// sumOf returns the sum of all tallies.
 func sumOf(t *testing.T, l *postgres.Ledger) (sum int64) {
 	t.Helper()
 	got, err := l.Tallies(t.Context(), "shop", time.Time{}, time.Minute)
@@ -32,8 +32,7 @@ func sumOf(t *testing.T, l *postgres.Ledger) (sum int64) {
 	return sum
 }
 
-// Nodes that add to the same minutes at once neither lose anything nor wait for each
-// other in turn.
+// Nodes that update the same minutes concurrently neither lose counts nor deadlock.
 func TestTallies_ManyNodes(t *testing.T) {
 	t.Parallel()
 	const nodes, calls, kinds = 4, 10, 50
@@ -44,7 +43,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 		var all []ledger.TenantTally
 		for kind := range kinds {
 			one := counted(now, 1)[0]
-			one.Type = strconv.Itoa((kind*7 + i*13) % kinds) // each in an order of its own
+			one.Type = strconv.Itoa((kind*7 + i*13) % kinds) // a different order on each node
 			all = append(all, one)
 		}
 		go func() {
@@ -67,14 +66,14 @@ func TestTallies_ManyNodes(t *testing.T) {
 	}
 }
 
-// A ledger of the former schema gets the counts, and what was in it before stays.
+// Migrating a ledger from before tallies adds them and keeps its data.
 func TestMigrate_Tallies(t *testing.T) {
 	t.Parallel()
 	url := own(t)
 	l := open(t, url)
 	endAs(t, l, "ann", notifier.StateDead)
 	run(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
-	endAs(t, l, "bob", notifier.StateDead) // a node of the last release
+	endAs(t, l, "bob", notifier.StateDead) // like a node of the previous release
 	all, err := filepath.Glob("schema/*.sql")
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +89,7 @@ func TestMigrate_Tallies(t *testing.T) {
 	}
 }
 
-// A node that was not given the rights to the counts yet does without.
+// A node works before its role is granted access to the tally tables.
 func TestTallies_WithoutTheRights(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -109,7 +108,7 @@ func TestTallies_WithoutTheRights(t *testing.T) {
 	}
 }
 
-// The counts go with the records.
+// Tallies are deleted along with their day's partitions.
 func TestTallies_EndWithTheRecords(t *testing.T) {
 	t.Parallel()
 	url, clock := own(t), &moved{-100 * 24 * time.Hour}
@@ -118,7 +117,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	if err := old.AddTallies(t.Context(), "me", 1, counted(clock.now(), 5)); err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, `DELETE FROM idem`) // its keys have had their time
+	run(t, url, `DELETE FROM idem`) // as if the keys had expired
 	l := open(t, asNode(t, url))
 	if err := l.AddTallies(t.Context(), "me", 2, counted(time.Now(), 7)); err != nil {
 		t.Fatal(err)
@@ -134,8 +133,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 	}
 }
 
-// What waits for a person is found by its index, also while the statistics say that
-// the tables are empty, and the newest 10,000 are counted.
+// ToSettle uses its index even if statistics show empty tables, and counts only the newest 10,000 deliveries.
 func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -171,7 +169,7 @@ func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 			t.Errorf("got a plan that reads a table from end to end:\n%s", plan)
 			continue
 		}
-		// The table of outcomes alone has more than a thousand.
+		// The outcome table alone has over 1,000 pages.
 		if n, err := strconv.Atoi(hit[1]); err != nil || n > 900 {
 			t.Errorf("read %d pages, want some dozen for each of 50:\n%s", n, plan)
 		}

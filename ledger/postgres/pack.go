@@ -10,17 +10,16 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The first byte of what packs as little as it can says how.
+// The first byte of a packed value identifies its encoding.
 const (
-	packedText = 't' // the text itself
-	packedHex  = 'x' // the bytes that its hexadecimal digits stand for
-	packedJSON = '{' // JSON, which begins so
+	packedText = 't' // unchanged text
+	packedHex  = 'x' // decoded hexadecimal digits
+	packedJSON = '{' // a JSON object, including this byte
 )
 
 var errPacked = errors.New("unknown encoding")
 
-// pack writes a text in half its room when it is hexadecimal, as keys of
-// effects and most tokens of devices are.
+// pack encodes a string. Lowercase hexadecimal, as in effect keys and most device tokens, takes half the space.
 func pack(s string) []byte {
 	if raw, err := hex.DecodeString(s); err == nil && strings.ToLower(s) == s {
 		return append([]byte{packedHex}, raw...)
@@ -28,7 +27,7 @@ func pack(s string) []byte {
 	return append([]byte{packedText}, s...)
 }
 
-// unpack reads what pack wrote.
+// unpack is the inverse of pack.
 func unpack(b []byte) (string, error) {
 	switch {
 	case len(b) == 0:
@@ -40,7 +39,7 @@ func unpack(b []byte) (string, error) {
 	return "", errPacked
 }
 
-// packAddress writes an address: its value alone when it has no more.
+// packAddress encodes an address as its packed value, or as JSON if it has other fields.
 func packAddress(a notifier.Address) ([]byte, error) {
 	if a == (notifier.Address{Value: a.Value}) {
 		return pack(a.Value), nil
@@ -52,7 +51,7 @@ func packAddress(a notifier.Address) ([]byte, error) {
 	return b, nil
 }
 
-// unpackAddress reads what packAddress wrote.
+// unpackAddress is the inverse of packAddress.
 func unpackAddress(b []byte) (a notifier.Address, err error) {
 	if len(b) > 0 && b[0] == packedJSON {
 		err = json.Unmarshal(b, &a)
@@ -65,8 +64,7 @@ func unpackAddress(b []byte) (a notifier.Address, err error) {
 	return a, nil
 }
 
-// packCollapse writes a collapse id: nothing when it is the effect key, which
-// it is unless the type says otherwise.
+// packCollapse encodes a collapse ID, or returns nil if it has the default value, the effect key.
 func packCollapse(id, effectKey string) []byte {
 	if id == effectKey {
 		return nil
@@ -74,7 +72,7 @@ func packCollapse(id, effectKey string) []byte {
 	return pack(id)
 }
 
-// unpackCollapse reads what packCollapse wrote.
+// unpackCollapse is the inverse of packCollapse.
 func unpackCollapse(b []byte, effectKey string) (string, error) {
 	if b == nil {
 		return effectKey, nil

@@ -14,8 +14,8 @@ import (
 
 const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
 
-// inForce holds for pauses that are not over as of a time. Once the sweep has
-// seen one over it is over, also when the clock is set back.
+// inForce matches the pauses p that are active at time $1. A pause that the sweep has released stays
+// ended, even if the clock is set back.
 const inForce = `NOT p.released AND p.resumed_at IS NULL AND (p.until IS NULL OR p.until > $1)`
 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
@@ -54,7 +54,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 	return p, nil
 }
 
-// readPauses reads pauses as of a time.
+// readPauses runs a query for pauseColumns, and computes each pause's EndedAt as of now.
 func readPauses(ctx context.Context, db querier, now time.Time, text string, args ...any) (out []notifier.Pause, err error) {
 	rows, err := db.Query(ctx, text, args...)
 	if err != nil {
@@ -77,7 +77,8 @@ func readPauses(ctx context.Context, db querier, now time.Time, text string, arg
 // in batches, and continue after a crash.
 func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pause, ended bool, err error) {
 	const (
-		// Only the call that ends it leaves a name. Said again, it is looked at again.
+		// Only the call that ends the pause records who did so. A repeated call makes the sweep look for
+		// paused deliveries again.
 		end   = `UPDATE pause p SET resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + inForce
 		again = `UPDATE pause p SET resumed_at = coalesce(resumed_at, $1), released = false WHERE id = $2 RETURNING ` + pauseColumns
 	)
@@ -100,7 +101,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 	return got[0], ended, nil
 }
 
-// endedPauses bounds how many are listed.
+// endedPauses limits the result of PausesEnded.
 const endedPauses = 200
 
 // PausesEnded returns a limited number of pauses that ended since the given time,
@@ -120,7 +121,6 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
-	// The time is a parameter here, so that this reads the same as in Pause.
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + inForce + ` ORDER BY p.since, p.id`
 	now, err := l.readNow(ctx)
 	if err == nil {

@@ -62,7 +62,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 	return out, nil
 }
 
-// byDuration groups permits by how long they last: nearly always one group.
+// byDuration groups the indexes of permits by duration. There is usually one group.
 func byDuration(permits []notifier.Permit) map[time.Duration][]int {
 	groups := make(map[time.Duration][]int)
 	for i := range permits {

@@ -18,7 +18,7 @@ import (
 
 var busyLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-// intents are n new ones.
+// intents returns n intents with distinct idempotency keys.
 func intents(prefix string, n int, order notifier.Order) []notifier.Intent {
 	out := make([]notifier.Intent, n)
 	for i := range out {
@@ -38,15 +38,13 @@ func intents(prefix string, n int, order notifier.Order) []notifier.Intent {
 	return out
 }
 
-// A transaction that is held open keeps every dead row and index entry of the
-// queue in place, and statistics that are taken while it is empty talk the
-// planner into the worst plan there is. Neither may show: no statement reads the
-// whole queue, and a lease walks over what is dead now and then only.
+// An open transaction preserves the queue's dead rows, and statistics from an empty queue favor full
+// scans. Even so, no statement scans the whole queue, and most leases skip the dead index entries.
 func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	const rounds, size = 40, 50
 	url := own(t)
-	// Of the shared server's databases this one alone logs its plans.
+	// Log plans only for this database of the shared server.
 	run(t, url, `DO $$ DECLARE setting text; BEGIN
 		FOREACH setting IN ARRAY ARRAY['session_preload_libraries = auto_explain', 'auto_explain.log_min_duration = 0',
 			'auto_explain.log_nested_statements = on', 'auto_explain.log_analyze = on', 'auto_explain.log_buffers = on', 'auto_explain.log_timing = off'] LOOP
@@ -56,7 +54,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	holdTransaction(t, url)
 	other := connected(t, url)
 	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) q `)
-	plans := func() []string { // of the hot statements
+	plans := func() []string { // of statements that write to q
 		t.Helper()
 		log, err := servertest.SharedPostgres(t).Log()
 		if err != nil {
@@ -66,7 +64,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	}
 	deliver := func(prefix string, n int) {
 		t.Helper()
-		if _, err := other.Exec(t.Context(), `ANALYZE q`); err != nil { // it is empty
+		if _, err := other.Exec(t.Context(), `ANALYZE q`); err != nil { // the queue is empty here
 			t.Fatal(err)
 		}
 		sendAll(t, l, prefix, n, notifier.OrderClaimFirst)
@@ -83,7 +81,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	if len(hot) < 4*rounds {
 		t.Errorf("got %d plans of the hot statements, want those of %d rounds", len(hot), rounds)
 	}
-	// Once a second a lease looks back, so that one of the next does not.
+	// Once a second, a lease starts below the watermark, so repeat until one does not.
 	fewest := math.MaxInt
 	for end := time.Now().Add(2 * time.Minute); fewest > rounds*size/4; {
 		if time.Now().After(end) {
@@ -104,10 +102,10 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	}
 }
 
-// buffers finds how many pages a statement has read: the first line is about all of it.
+// buffers extracts the pages read from a plan. The first match covers the whole statement.
 var buffers = regexp.MustCompile(`Buffers: shared hit=(\d+)`)
 
-// holdTransaction holds one open that has read the queue, until the test ends.
+// holdTransaction keeps a snapshot open until the test ends, which blocks vacuum.
 func holdTransaction(t *testing.T, url string) {
 	t.Helper()
 	held, err := pgx.Connect(t.Context(), url)

@@ -12,24 +12,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// pooler is what stands between this process and the server: PgBouncer, or one of
-// its kind that a provider runs.
+// pooler is the mode of the connection pooler, such as PgBouncer, in front of the server.
 type pooler int
 
 const (
-	// noPooler: each connection is one to the server.
+	// noPooler means that connections go directly to the server.
 	noPooler pooler = iota
-	// poolsSessions: each has one of the server's for as long as it lasts. What is
-	// set at its start may be refused or dropped, so it is set afterwards.
+	// poolsSessions means that each connection keeps one server connection. The pooler may reject or
+	// drop startup parameters, so they are set after connecting.
 	poolsSessions
-	// poolsTransactions: each transaction gets any of the server's connections. What
-	// is set on one, or prepared there, is met by others.
+	// poolsTransactions means that each transaction may use a different server connection. Session
+	// settings and prepared statements would leak to other clients.
 	poolsTransactions
 )
 
-// findPooler looks what is between us and the server. A server tells each new
-// connection the number of the process that serves it: a pooler makes one up. If two
-// connections at the same time have the same process, they share it.
+// findPooler detects a connection pooler. At startup, a server reports its backend's process ID,
+// whereas a pooler reports a fake one. If two open connections use the same backend, the pooler is in
+// transaction mode.
 func findPooler(ctx context.Context, address string) (pooler, error) {
 	first, err := plainly(ctx, address, applicationName)
 	if err != nil {
@@ -40,7 +39,7 @@ func findPooler(ctx context.Context, address string) (pooler, error) {
 	if err != nil || served == first.PgConn().PID() {
 		return noPooler, err
 	}
-	// One that has no connection left for us keeps the second waiting: it shares none.
+	// If the second connection blocks, the pool is exhausted and does not share connections.
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	second, err := plainly(ctx, address, applicationName)
@@ -48,7 +47,7 @@ func findPooler(ctx context.Context, address string) (pooler, error) {
 		return poolsSessions, nil
 	}
 	defer second.Close(context.WithoutCancel(ctx))
-	for range 5 { // others may come in between
+	for range 5 { // other clients can take the backend between the two queries
 		one, err := servedBy(ctx, first)
 		other, also := servedBy(ctx, second)
 		if errors.Join(err, also) != nil {
@@ -68,9 +67,9 @@ func servedBy(ctx context.Context, c *pgx.Conn) (process uint32, err error) {
 	return process, nil
 }
 
-// plainly connects without settings and prepares nothing, which works with every
-// pooler. Nor does a statement leave anything open behind it in its transaction, as the
-// extended protocol would: a snapshot, for which whoever makes an index waits.
+// plainly connects without session settings or prepared statements, which works with every pooler.
+// Unlike the extended protocol, the simple protocol leaves no snapshot open in a transaction, which
+// would block CREATE INDEX CONCURRENTLY.
 func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
 	cfg, err := parseURL(address)
 	if err != nil {
@@ -93,8 +92,7 @@ func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// withoutSettings takes out what is to be set with a new connection, and returns it.
-// What poolers know, or read themselves, stays.
+// withoutSettings removes and returns the startup parameters, except those that poolers support.
 func withoutSettings(c *pgx.ConnConfig) map[string]string {
 	settings := c.RuntimeParams
 	c.RuntimeParams = map[string]string{}
@@ -107,8 +105,8 @@ func withoutSettings(c *pgx.ConnConfig) map[string]string {
 	return settings
 }
 
-// through makes a pool fit for what is between it and the server. mode says that the URL
-// names how statements are run: some poolers keep prepared ones apart.
+// through adapts a pool's configuration to the pooler. mode is true if the URL sets
+// default_query_exec_mode, as it may for a pooler that tracks prepared statements.
 func (p pooler) through(cfg *pgxpool.Config, mode bool) {
 	switch p {
 	case noPooler:
@@ -133,8 +131,8 @@ func (p pooler) through(cfg *pgxpool.Config, mode bool) {
 	}
 }
 
-// hurry bounds an attempt to connect, and asks for a server that takes writes: a
-// standby takes none, and of several hosts the primary is meant.
+// hurry sets the connect timeout and TCP options, and requires a writable server, which selects the
+// primary among several hosts.
 func hurry(c *pgx.ConnConfig) {
 	if c.ConnectTimeout == 0 || c.ConnectTimeout > connectTimeout {
 		c.ConnectTimeout = connectTimeout
@@ -145,10 +143,10 @@ func hurry(c *pgx.ConnConfig) {
 	}
 }
 
-// connectTimeout bounds one attempt to connect.
+// connectTimeout limits one connection attempt.
 const connectTimeout = 3 * time.Second
 
-// unreached says where nobody could be connected to, and why.
+// unreached adds the server's address to a connection error, and explains a read-only server.
 func unreached(c *pgx.ConnConfig, err error) error {
 	if strings.Contains(err.Error(), "read only connection") { // pgx has no type for it
 		return fmt.Errorf("the ledger at %s:%d is read-only (a standby, or default_transaction_read_only is on): connect to a writable primary", c.Host, c.Port)

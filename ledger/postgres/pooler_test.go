@@ -11,13 +11,12 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// drops has PgBouncer drop what it does not know, as people set it when it refuses
-// a connection.
+// drops makes PgBouncer ignore the nodes' startup parameters, the usual fix when it rejects them.
 const drops = "ignore_startup_parameters = statement_timeout, lock_timeout, idle_in_transaction_session_timeout, synchronous_commit, " +
 	"enable_seqscan, enable_bitmapscan, enable_mergejoin, plan_cache_mode, jit, max_parallel_workers_per_gather"
 
-// Through every kind of pooler a ledger is migrated, more than once, and works. What is
-// missing then is said, by the name under which it can be accepted.
+// The ledger can be migrated repeatedly and used with every pooling mode. Audit reports each resulting
+// weakness by its name in accepted_settings.
 func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
@@ -85,7 +84,7 @@ func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// deliver takes some through the queue, several times: what is prepared is met again.
+// deliver sends three batches of deliveries, so that prepared statements are reused.
 func deliver(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Order) {
 	t.Helper()
 	for round := range 3 {
@@ -96,7 +95,7 @@ func deliver(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Ord
 	}
 }
 
-// sendAll takes n deliveries through the queue to their end.
+// sendAll accepts n deliveries and completes them as sent.
 func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notifier.Order) []notifier.Leased {
 	t.Helper()
 	if _, err := l.Accept(t.Context(), intents(prefix, n, order)); err != nil {
@@ -123,8 +122,7 @@ func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notif
 	return leased
 }
 
-// Releases before this one left their lock in the pooler: whoever comes next is told
-// which connection has it.
+// Earlier releases could leave the migration lock on a pooled connection. The error identifies that connection.
 func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -139,8 +137,8 @@ func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
 	}
 }
 
-// Servers that others run refuse questions about their log: Aurora without logical
-// replication, and those that keep them to superusers.
+// Managed servers may reject queries about the WAL: Aurora without logical replication, and those that
+// restrict them to superusers.
 func TestOpen_ServersThatDoNotTellOfTheirLog(t *testing.T) {
 	t.Parallel()
 	const raise = `SET allow_system_table_mods = on;
@@ -171,7 +169,7 @@ func TestOpen_ServersThatDoNotTellOfTheirLog(t *testing.T) {
 	}
 }
 
-// A server that takes no writes is no ledger, whichever command is given its address.
+// Migrate and Open both explain that the server is read-only.
 func TestOpen_ReadOnly(t *testing.T) {
 	t.Parallel()
 	url := own(t)

@@ -22,13 +22,12 @@ import (
 // Ledger is a PostgreSQL ledger. It is safe for concurrent use, and multiple processes
 // can share one database.
 type Ledger struct {
-	// hot has the connections of the transitions, each set so that the planner
-	// has one way to go; reads those of everything that people ask.
+	// hot is the pool for state transitions, with fixed query plans. reads is for API and dashboard queries.
 	hot, reads *pgxpool.Pool
 	pooler     pooler
 	id         string
 	linkSecret []byte
-	// clock stands in for the database's in tests; nil otherwise.
+	// clock replaces the database clock in tests, and is otherwise nil.
 	clock func() time.Time
 
 	words  words
@@ -36,9 +35,9 @@ type Ledger struct {
 	lanes  laneMemory
 	marks  watermarks
 	gauges gauges
-	// lapses and expiries are the looks for leases and for deliveries that are over.
+	// lapses and expiries track the scans for expired leases and expired deliveries.
 	lapses, expiries looks
-	// trims are those for keys that are to be forgotten.
+	// trims tracks the scan for expired idempotency keys.
 	trims   looks
 	passes  passes
 	commits atomic.Int64
@@ -115,8 +114,7 @@ func (l *Ledger) LinkSecret() []byte { return l.linkSecret }
 // Commits returns the number of write transactions that this process has committed.
 func (l *Ledger) Commits() int64 { return l.commits.Load() }
 
-// now is the argument that a statement takes for the time: null, which has it
-// ask the database's clock.
+// now returns the argument for sqlNow: the test clock's time, or nil for the database clock.
 func (l *Ledger) now() *time.Time {
 	if l.clock == nil {
 		return nil
@@ -125,12 +123,11 @@ func (l *Ledger) now() *time.Time {
 	return &t
 }
 
-// sqlNow is the time of a statement: when it reached the server, and the same wherever
-// it stands in it. $1 is Ledger.now.
+// sqlNow is the current time in SQL, which is constant within a statement. Pass Ledger.now as $1.
 const sqlNow = `coalesce($1::timestamptz, statement_timestamp())`
 
-// begin runs a transaction and tells its time. It is committed when each
-// returns nil, and rolled back otherwise.
+// begin calls each with a transaction and the current time. It commits if each returns nil, and
+// otherwise rolls back.
 func (l *Ledger) begin(ctx context.Context, each func(tx pgx.Tx, now time.Time) error) (err error) {
 	tx, err := l.hot.Begin(ctx)
 	if err != nil {
@@ -138,7 +135,7 @@ func (l *Ledger) begin(ctx context.Context, each func(tx pgx.Tx, now time.Time) 
 	}
 	defer func() {
 		if err != nil {
-			// The context may be what ended: the rollback is not to be.
+			// Roll back even if ctx has ended.
 			undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 			defer cancel()
 			if e := tx.Rollback(undo); e != nil && !errors.Is(e, pgx.ErrTxClosed) {
@@ -160,13 +157,13 @@ func (l *Ledger) begin(ctx context.Context, each func(tx pgx.Tx, now time.Time) 
 	return nil
 }
 
-// jobs keeps when this process last did what is done now and then.
+// jobs records when this process last ran each periodic job.
 type jobs struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-// due reports whether a job's time has come, and notes that it is being done.
+// due reports whether a job should run now and, if so, records the run.
 func (j *jobs) due(name string, now time.Time, every time.Duration) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

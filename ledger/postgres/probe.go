@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// probeSQL inserts what an accept does, but for the queue row: a full disk and
-// a server that takes no writes refuse the one as they refuse the other.
+// probeSQL inserts the same rows as an accept, except for the queue row, so a full disk or read-only
+// server fails both.
 const probeSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	s AS MATERIALIZED (SELECT now, (lpad(to_hex((extract(epoch FROM now) * 1000)::bigint), 12, '0') || $2::text)::uuid AS nid FROM t),
 	i AS (INSERT INTO idem (tenant, key, nid, keep_until) SELECT '', $2, nid, now FROM s),
@@ -24,7 +24,7 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	_, tails := l.minter.tails(1)
 	err := l.probe(ctx, tails[0])
 	if sqlState(err) == checkViolation {
-		// The machine slept past the days that were made ahead.
+		// Today's partition is missing, for example because the host was suspended.
 		if err := l.makePartitions(ctx); err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ var errTakenBack = errors.New("probe rolled back")
 
 func (l *Ledger) probe(ctx context.Context, tail string) error {
 	return pgx.BeginFunc(ctx, l.hot, func(tx pgx.Tx) error {
-		// Within a savepoint: a transaction that is rolled back whole waits for nothing.
+		// Roll back only a savepoint, because a full rollback would not wait for the WAL or a standby.
 		err := pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, probeSQL, l.now(), tail); err != nil {
 				return err

@@ -14,13 +14,12 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// noRoom has every new notification refused as a full disk refuses it.
+// noRoom makes every insert of a notification fail as if the disk were full.
 const noRoom = `CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
 	BEGIN RAISE EXCEPTION 'could not extend file' USING ERRCODE = '53100'; END $$;
 	CREATE TRIGGER no_room BEFORE INSERT ON notification FOR EACH ROW EXECUTE FUNCTION no_room()`
 
-// What refuses a notification refuses a probe, with the rights of a node, and
-// not after that.
+// With the nodes' role, Probe fails under the same conditions as Accept, and recovers with it.
 func TestProbe_RefusedAsAnAcceptIs(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ refuse, allow, state string }{
@@ -53,7 +52,7 @@ func TestProbe_RefusedAsAnAcceptIs(t *testing.T) {
 	}
 }
 
-// The machine may have slept past the days that were made ahead.
+// A host may be suspended for longer than partitions are created in advance.
 func TestProbe_MakesTheDayThatIsMissing(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
@@ -64,8 +63,8 @@ func TestProbe_MakesTheDayThatIsMissing(t *testing.T) {
 	}
 }
 
-// A commit that waits for a standby which is not there is none: the probe waits
-// with it. Its server is its own, since the setting is.
+// Like a real commit, Probe blocks while a synchronous standby is missing. The setting is server-wide,
+// so the test has its own server.
 func TestProbe_WaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
@@ -83,7 +82,7 @@ func TestProbe_WaitsForTheStandby(t *testing.T) {
 	go probe()
 	for waits := false; !waits; {
 		select {
-		case err := <-probed: // by a backend that had not read the setting
+		case err := <-probed: // the backend had not reloaded the setting yet
 			if err != nil {
 				t.Fatalf("the probe did not wait for a standby that is not there: %v", err)
 			}

@@ -21,7 +21,7 @@ func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID
 // is retained. Errors are as for Notification.
 func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
 	if key != text(key) {
-		return nil, ledger.NoSuch("notification") // no key is like this
+		return nil, ledger.NoSuch("notification") // such a key cannot be stored
 	}
 	var nid [16]byte
 	err := l.reads.QueryRow(ctx, `SELECT nid FROM idem WHERE tenant = $1 AND key = $2`, tenant, key).Scan(&nid)

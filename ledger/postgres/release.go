@@ -13,27 +13,26 @@ import (
 )
 
 const (
-	// releaseSlice is how many deliveries one sweep makes due again after a pause:
-	// as many as can be sent until the next, in a statement that ends soon.
+	// releaseSlice is how many paused deliveries one sweep releases. It keeps the statement short, and
+	// is about as many as can be sent before the next sweep.
 	releaseSlice = 5000
-	// releaseWindow is how many that wait are looked at in one go, and releaseTime
-	// how long a sweep goes on with it: another pause may hold millions.
+	// releaseWindow is how many waiting deliveries one statement examines, and releaseTime how long a
+	// sweep continues. Another pause may hold millions.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
 )
 
-// passes is this node's walk over all that waits, in the order of its key, that
-// the end of a pause asks for.
+// passes tracks this node's scan of the later table, in key order, after a pause has ended.
 type passes struct {
 	mu sync.Mutex
-	// ended are the pauses that were over when it began, and words the versions of
-	// their rows: one that is resumed again meanwhile, which may be about a delivery
-	// that was paused after it had been passed, asks for another walk.
+	// ended lists the pauses that had ended when the scan began, and versions their rows' xmin. A pause
+	// that is resumed again meanwhile needs another scan, because a delivery may have been paused
+	// behind the scan's position.
 	ended, words []string
 	behind       spot
 }
 
-// spot is a place in the order of deliveries.
+// spot is a position in delivery ID order.
 type spot struct {
 	nid [16]byte
 	ch  int
@@ -41,9 +40,8 @@ type spot struct {
 
 var lastSpot = spot{[16]byte(slices.Repeat([]byte{0xff}, 16)), math.MaxInt32}
 
-// release makes due what waits as paused and no pause in force holds any more,
-// a part of it. While no pause has ended since the last whole walk it reads one
-// small table and is done.
+// release makes some of the paused deliveries due that no active pause matches. If no pause has ended
+// since the last complete scan, it reads only the pause table.
 func (l *Ledger) release(ctx context.Context) error {
 	const over = `SELECT p.id, p.xmin::text FROM pause p WHERE NOT p.released AND NOT (` + inForce + `)`
 	p := &l.passes
@@ -80,8 +78,8 @@ func (l *Ledger) release(ctx context.Context) error {
 	return nil
 }
 
-// releaseSome goes on with the walk for a window. It reports whether the rest is
-// for later: as many were made due as a sweep may, or another node is at it.
+// releaseSome scans the next releaseWindow rows. rest is true if this sweep should stop, because it
+// has reached releaseSlice or another node is scanning.
 func (l *Ledger) releaseSome(ctx context.Context, p *passes) (rest bool, err error) {
 	const (
 		turn = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier release', 0))`

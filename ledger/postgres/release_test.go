@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// What a pause held is due again soon after its end, however much else waits.
+// A paused delivery is released within a few sweeps, even behind many other waiting rows.
 func TestRelease_BehindALongLine(t *testing.T) {
 	t.Parallel()
 	url := own(t)

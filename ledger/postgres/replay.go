@@ -12,26 +12,24 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// keyWaits says of a row i of idem that a delivery under its key still waits. As
-// subqueries with a limit, which the planner makes no joins of: whatever it
-// believes of their number, it looks them up one by one, and not all of the queue.
+// keyWaits is true if the idem row i has an unfinished delivery. LIMIT keeps the planner from turning
+// the subqueries into joins, which could scan the whole queue.
 const keyWaits = `((SELECT true FROM later r WHERE r.nid = i.nid LIMIT 1) IS NOT NULL
 	OR (SELECT true FROM delivery d` + queued + ` WHERE d.nid = i.nid LIMIT 1) IS NOT NULL)`
 
-// keysSQL finds the first copies of keys, and whether each has had its time.
+// keysSQL finds the notification of each idempotency key, and whether the key has expired.
 const keysSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 	SELECT s.idx, i.nid, t.now, i.keep_until <= t.now FROM t, unnest($2::int[], $3::text[], $4::text[]) AS s(idx, tenant, key)
 	JOIN idem i ON i.tenant = s.tenant AND i.key = s.key`
 
-// freeSQL finds those that have had it and of which no delivery still waits: their
-// keys are free again.
+// freeSQL selects the notifications that have no unfinished delivery, so that their expired keys can be reused.
 const freeSQL = `SELECT i.nid FROM unnest($1::uuid[]) AS i(nid) WHERE NOT ` + keyWaits
 
-// copiesSQL reads first copies of one day.
+// copiesSQL reads the fingerprints of one day's notifications.
 const copiesSQL = `SELECT n.nid, n.fingerprint, n.parts, n.accepted_at FROM notification n WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
 
-// replay answers the intents whose keys were taken. It returns those that have
-// no answer yet: their keys have become free, and are asked for again.
+// replay sets the results of intents whose idempotency keys exist. It returns the intents that must be
+// inserted again, because their keys have expired or been deleted.
 func (a *accepting) replay(ctx context.Context, which []int) (left []int, err error) {
 	if len(which) == 0 {
 		return nil, nil
@@ -71,7 +69,7 @@ func (a *accepting) replay(ctx context.Context, which []int) (left []int, err er
 	return left, a.l.afterReplay(ctx, counted, free)
 }
 
-// takenKey is the key of an intent that stands for a notification; over: its time is.
+// takenKey is the stored idempotency key of intent i. over is true if it has expired.
 type takenKey struct {
 	i    int
 	nid  [16]byte
@@ -97,7 +95,7 @@ func (a *accepting) taken(ctx context.Context, which []int) (keys []takenKey, no
 	return keys, now, err
 }
 
-// free are the notifications whose keys are free again.
+// free returns the notifications whose keys have expired and whose deliveries have all finished.
 func (a *accepting) free(ctx context.Context, keys []takenKey) (nids [][16]byte, err error) {
 	for _, k := range keys {
 		if k.over {
@@ -114,13 +112,13 @@ func (a *accepting) free(ctx context.Context, keys []takenKey) (nids [][16]byte,
 	return pgx.CollectRows(rows, pgx.RowTo[[16]byte])
 }
 
-// firstCopy is what a repeat is held to, and answered.
+// firstCopy holds the fields of a stored notification that a replay needs.
 type firstCopy struct {
 	fingerprint, parts []byte
 	acceptedAt         time.Time
 }
 
-// copies reads what the keys stand for, a day at a time.
+// copies reads the notifications of the given keys, one day at a time.
 func (a *accepting) copies(ctx context.Context, keys []takenKey) (map[[16]byte]firstCopy, error) {
 	var nids [][16]byte
 	for _, k := range keys {
@@ -144,8 +142,8 @@ func (a *accepting) copies(ctx context.Context, keys []takenKey) (map[[16]byte]f
 	return copies, nil
 }
 
-// answer answers an intent by the first copy of its key, and reports whether it is a
-// repeat of that.
+// answer sets an intent's result from the notification that has its key, and reports whether the
+// intent is a replay with the same content.
 func (a *accepting) answer(k takenKey, copies map[[16]byte]firstCopy, now time.Time) (repeats bool, err error) {
 	first, ok := copies[k.nid]
 	if !ok {
@@ -164,14 +162,14 @@ func (a *accepting) answer(k takenKey, copies map[[16]byte]firstCopy, now time.T
 	return a.intents[k.i].Repeats(s.Fingerprint), nil
 }
 
-// afterReplay counts repeats, and forgets the keys that have had their time.
+// afterReplay increments the replay counts of counted, and deletes the expired idempotency keys of free.
 func (l *Ledger) afterReplay(ctx context.Context, counted, free [][16]byte) error {
 	const (
-		// In the order of the index, so that no two batches wait for each other. The count
-		// saturates, because an overflow would fail every further replay.
+		// Rows are updated in index order, which avoids deadlocks. The count saturates, because an
+		// overflow would fail every further replay.
 		count = `UPDATE notification n SET repeats = least(repeats + (SELECT count(*) FROM unnest($1::uuid[]) AS u(nid) WHERE u.nid = n.nid), 2147483647)
 			WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
-		// The id in the guard keeps a key that somebody else has taken since.
+		// Matching nid protects a key that another request has reused since.
 		forget = `DELETE FROM idem WHERE (tenant, key, nid) IN (
 			SELECT n.tenant, n.key, n.nid FROM notification n WHERE n.nid = ANY($2::uuid[]) AND n.nid BETWEEN $day) AND keep_until <= ` + sqlNow
 	)

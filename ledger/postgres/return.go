@@ -43,7 +43,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 				return fmt.Errorf("return %v: %w", back[i].ID, err)
 			}
 			if out[i].Verdict != notifier.VerdictFenced && out[i].Verdict != notifier.VerdictAlready {
-				delete(rows, back[i].ID) // said twice in one batch, the second is already done
+				delete(rows, back[i].ID) // a duplicate in the same batch gets VerdictAlready
 				if err := c.run(ctx, tx); err != nil {
 					return fmt.Errorf("return %v: %w", back[i].ID, err)
 				}
@@ -58,7 +58,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 	return out, nil
 }
 
-// lock locks the rows of deliveries that are in q, in the order of its key.
+// lock locks the deliveries' rows in q, in primary key order.
 func (l *Ledger) lock(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID) (map[notifier.DeliveryID]*held, error) {
 	lanes, err := l.lookup(ctx, tx, ids)
 	if err != nil {
@@ -102,8 +102,8 @@ func (l *Ledger) giveBack(ctx context.Context, tx pgx.Tx, c *changes, owner noti
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, nil
 }
 
-// returnedBefore tells a return that was made before from one that comes too
-// late. h is the delivery's row in q as it is now, nil when it has none.
+// returnedBefore distinguishes a retried Return (VerdictAlready) from one whose lease was lost
+// (VerdictFenced). h is the delivery's row in q, or nil.
 func (l *Ledger) returnedBefore(ctx context.Context, tx pgx.Tx, owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
 	const (
 		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ch = $2`
@@ -126,7 +126,7 @@ func (l *Ledger) returnedBefore(ctx context.Context, tx pgx.Tx, owner notifier.O
 	}
 	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
 	if h.status != statusPending {
-		already.State = notifier.StateSending // somebody has leased it since
+		already.State = notifier.StateSending // it has been leased again
 	}
 	if h.status == statusPending && h.ended == ledger.EndedReturned && h.fence == b.Fence && h.owner == owner {
 		return already, nil

@@ -10,9 +10,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Servers have ways to give roles rights on every table that is made. None of them
-// opens the ledger once deploy/roles.sql has run: not what was there before, not the
-// days that nodes make later. What others have in the schema stays open.
+// Default privileges can give other roles access to every new table. roles.sql revokes it for the
+// ledger's existing tables and future partitions, but not for unrelated tables.
 func TestRoles_CloseTheLedgerToDefaultRights(t *testing.T) {
 	t.Parallel()
 	const nothing = `SELECT 1`

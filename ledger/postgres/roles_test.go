@@ -23,11 +23,11 @@ import (
 
 const insufficientPrivilege = "42501"
 
-// withRoles are the databases that have the rights of deploy/roles.sql in them.
+// withRoles holds the URLs of the databases in which roles.sql has run.
 var withRoles sync.Map
 
-// asNode gives the rights of deploy/roles.sql in a database, twice as after a
-// second migration, and returns its URL for a login that has those of a node.
+// asNode runs roles.sql twice, as after two migrations, and returns the database's URL for a login
+// with the nodes' role.
 func asNode(t *testing.T, owner string) string {
 	t.Helper()
 	roles, err := os.ReadFile("../../deploy/roles.sql")
@@ -44,8 +44,8 @@ func asNode(t *testing.T, owner string) string {
 	return as(t, "test_node", owner)
 }
 
-// makeRole makes a role that is not there. Roles belong to the server: tests
-// want the same ones at the same time.
+// makeRole returns SQL that creates a role if it is missing. It takes a lock, because parallel tests
+// share the server's roles.
 func makeRole(name, options string) string {
 	return fmt.Sprintf(`DO $$ BEGIN
 		PERFORM pg_advisory_xact_lock(hashtextextended('test roles', 0));
@@ -62,7 +62,7 @@ func run(t *testing.T, url, statements string) {
 	}
 }
 
-// as is a URL for another login.
+// as replaces the user in a URL.
 func as(t *testing.T, login, address string) string {
 	t.Helper()
 	u, err := url.Parse(address)
@@ -73,7 +73,7 @@ func as(t *testing.T, login, address string) string {
 	return u.String()
 }
 
-// connected is a plain connection.
+// connected opens a connection that is closed when the test ends.
 func connected(t *testing.T, url string) *pgx.Conn {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)
@@ -84,8 +84,7 @@ func connected(t *testing.T, url string) *pgx.Conn {
 	return c
 }
 
-// A node's rights are enough for every transition (TestLedger) and not more: what
-// has happened stays as it was written down.
+// The nodes' role suffices for every transition (see TestLedger), but cannot modify history.
 func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	t.Parallel()
 	owner := migrated(t)
@@ -146,12 +145,12 @@ func TestRoles_NodeRevokesSessions(t *testing.T) {
 
 func denied(err error) bool {
 	var e *pgconn.PgError
-	// Of another's table the server says that it must be one's own.
+	// "must be owner" errors have this code too.
 	return errors.As(err, &e) && e.Code == insufficientPrivilege
 }
 
-// Every node of a ledger has the same secret for links, and who may only look
-// does not: it would let him write them.
+// All nodes of a ledger share the secret for unsubscribe links. Readers cannot see it, because they
+// could forge links.
 func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 	t.Parallel()
 	server, owner := servertest.SharedPostgres(t), migrated(t)
@@ -169,8 +168,7 @@ func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 	}
 }
 
-// Partitions that a node has made, after the rights were given, need none. The
-// owner, with whose rights they are made, is no superuser.
+// Partitions created after roles.sql need no grants, even if the owner is not a superuser.
 func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	t.Parallel()
 	database := servertest.SharedPostgres(t).Database(t)
@@ -185,7 +183,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	clock.Add(time.Now().AddDate(0, 0, -200).Sub(clock.Now())) // old enough to be dropped
 	l := open(t, node, postgres.WithClock(clock.Now))
 	clock.Add(40 * 24 * time.Hour)
-	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // housekeeping goes with it
+	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // the sweep creates partitions
 		t.Fatal(err)
 	}
 	got, err := l.Accept(t.Context(), intents("later", 1, notifier.OrderSendFirst))
@@ -202,8 +200,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	}
 }
 
-// Whatever a node asks for, what has not ended a day ago stays, and so does what
-// is not finished.
+// With any argument, drop_partitions keeps days that ended less than a day ago or have unfinished deliveries.
 func TestRoles_ANodeCannotDropTheDaysThatCount(t *testing.T) {
 	t.Parallel()
 	owner := own(t)
@@ -240,8 +237,8 @@ func uuidOf(id notifier.ID) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
-// The functions with their owner's rights look where they are told, without the
-// roles' file having been run: never first where callers make tables.
+// Even without roles.sql, SECURITY DEFINER functions search pg_temp last, so callers cannot shadow the
+// ledger's tables.
 func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 	t.Parallel()
 	const settings = `SELECT proname, array_to_string(proconfig, ' ') FROM pg_proc WHERE prosecdef AND pronamespace = 'public'::regnamespace`
@@ -262,7 +259,7 @@ func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 	}
 }
 
-// Where there is nothing to do a node may say "migrate".
+// The nodes' role can run Migrate if the schema is current.
 func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 	t.Parallel()
 	node := asNode(t, migrated(t))
@@ -271,7 +268,7 @@ func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 	}
 }
 
-// Nobody else may call the functions that run with their owner's rights.
+// PUBLIC cannot execute the SECURITY DEFINER functions.
 func TestRoles_FunctionsAreNotForEverybody(t *testing.T) {
 	t.Parallel()
 	owner := migrated(t)

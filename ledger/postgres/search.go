@@ -30,10 +30,9 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 	return page, nil
 }
 
-// searching runs a transaction in which the planner has one way to go: from row to
-// row by the indexes, whatever the statistics say, and in those days alone that a
-// statement names. directory says that this node may use that: it may not before
-// it has been given the rights that came with it.
+// searching runs a transaction that forces index scans, regardless of statistics, and custom plans,
+// which skip irrelevant partitions. directory is false if the node's role has not yet been granted
+// access to that table.
 func (l *Ledger) searching(ctx context.Context, options pgx.TxOptions, each func(tx pgx.Tx, now time.Time, directory bool) error) (err error) {
 	const begin = `SELECT ` + sqlNow + `, has_table_privilege('directory', 'INSERT') FROM (
 		SELECT set_config(name, value, true) FROM (VALUES ('enable_seqscan', 'off'), ('enable_bitmapscan', 'off'), ('enable_hashjoin', 'off'),
@@ -69,16 +68,14 @@ type looker struct {
 	s    *notifier.Search
 	now  time.Time
 	from ledger.Sources
-	// directory says that it can be used.
+	// directory is true if the node's role may use the directory table.
 	directory bool
-	// policies are the numbers of those whose types are searched for, and lanes
-	// those of the channel and the account; nil: all.
+	// policies and lanes are the IDs that match the search's types, and its channel and account. nil matches all.
 	policies []int32
 	lanes    []int16
 }
 
-// words finds the numbers of what is searched for by name; none says that there
-// are none, and so no notification either.
+// words resolves the search's types, channel and account to IDs. none is true if nothing can match.
 func (k *looker) words(ctx context.Context) (none bool, err error) {
 	if k.s.Type != "" || len(k.s.Types) > 0 {
 		rows, err := k.tx.Query(ctx, `SELECT id, type FROM policy`)
@@ -109,12 +106,11 @@ func (k *looker) words(ctx context.Context) (none bool, err error) {
 	return k.lanes == nil, err
 }
 
-// A range of an index that begins with something else than the id is bounded by
-// both together. That leaves the planner no other index to go by: the one of the
-// ids would do as well, if what is looked for were as frequent as it may believe.
-// The bounds of the id alone say which days are meant.
+// These queries list candidates, newest first. The column fits is false for rows that cannot match.
 //
-// Each statement says of a row whether it may be what is looked for.
+// A row comparison such as (state, nid) >= (…) forces the composite index. Otherwise, the planner
+// might overestimate the matches and scan the primary key. The separate bounds on nid prune
+// partitions.
 const (
 	olderAll = `SELECT nid, tenant = @tenant AND @recipient::text IN ('', recipient) AND (@policies::int[] IS NULL OR policy = ANY (@policies)) AS fits
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n) n`
@@ -134,7 +130,7 @@ const (
 	union = ` UNION ALL `
 )
 
-// Older walks over the notifications that can match.
+// Older lists candidate notifications in a range, newest first, reading up to n rows.
 func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
 	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": k.from.Waiting, "sending": k.from.Sending, "lanes": k.lanes,
 		"reason": k.from.Reason, "ended": k.from.Ended, "said": k.from.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
@@ -170,13 +166,13 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 		return nil
 	})
 	if out.Rows == n {
-		// More of the last one may come behind what was read.
+		// The last notification may have further rows beyond the limit.
 		out.IDs, out.Next = append(out.IDs, nid), nid
 	}
 	return out, err
 }
 
-// addressed walks over the deliveries themselves, for an address.
+// addressed is Older for a search by address, which scans the delivery table.
 func (k *looker) addressed(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
 	const older = `SELECT nid, address FROM delivery WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n`
 	rows, err := k.tx.Query(ctx, older, args)
@@ -199,7 +195,7 @@ func (k *looker) addressed(ctx context.Context, args pgx.NamedArgs, n int) (out 
 	return out, err
 }
 
-// Listed is what the directory has: all until its end.
+// Listed returns the range of milliseconds that the directory covers.
 func (k *looker) Listed(ctx context.Context) (from, to int64, err error) {
 	if !k.directory {
 		return 0, 0, nil
@@ -208,7 +204,7 @@ func (k *looker) Listed(ctx context.Context) (from, to int64, err error) {
 	return 0, to, err
 }
 
-// Pages reads the directory.
+// Pages reads up to n directory pages with the given number, newest first.
 func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
 	const (
 		named = `SELECT since, entries FROM directory WHERE page = @page AND since <= @to AND until > @from ORDER BY since DESC LIMIT @n`
@@ -226,7 +222,7 @@ func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) 
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[ledger.Page])
 }
 
-// Accepted returns the notifications of some milliseconds.
+// Accepted returns the notifications accepted in the given milliseconds.
 func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
 	const find = `SELECT n.nid FROM unnest(@from::uuid[], @to::uuid[]) s(low, high) CROSS JOIN LATERAL (
 		SELECT nid FROM notification n WHERE n.nid >= s.low AND n.nid < s.high AND n.nid >= @first AND n.nid < @last OFFSET 0) n`

@@ -16,8 +16,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// searchFillSQL puts notifications into today's partitions as ledgertest.Filled
-// has them.
+// searchFillSQL fills today's partitions with the data that ledgertest.Filled describes.
 var searchFillSQL = []string{
 	fillSQL[0],
 	`INSERT INTO notification (nid, accepted_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
@@ -34,12 +33,12 @@ var searchFillSQL = []string{
 	`DROP TABLE filled`,
 }
 
-// skewed is a clock that can be set on, so that what is done now and then is due.
+// skewed is a running clock that can be advanced, to make periodic jobs due.
 type skewed struct{ by atomic.Int64 }
 
 func (s *skewed) now() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }
 
-// list has a ledger write its directory to the end.
+// list sweeps until the directory covers all notifications.
 func (s *skewed) list(t *testing.T, l *postgres.Ledger, c *pgx.Conn) {
 	t.Helper()
 	for before := -1; ; {
@@ -63,7 +62,7 @@ func filled(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Fill
 	url := migrate(t, server)
 	clock := new(skewed)
 	l := open(t, url, postgres.WithClock(clock.now))
-	pass(t, l, notifier.OrderClaimFirst, "first", 100) // with the words that the rest refers to
+	pass(t, l, notifier.OrderClaimFirst, "first", 100) // creates the lookup rows that searchFillSQL refers to
 	digest := intents("digest", 1, notifier.OrderSendFirst)
 	digest[0].Type = "digest"
 	if _, err := l.Accept(t.Context(), digest); err != nil {
@@ -90,27 +89,25 @@ func filled(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Fill
 	return ledgertest.Filled{Ledger: l, Rows: rows}
 }
 
-// A search takes as long in a large ledger as in a small one. No statistics are
-// taken: those that there are say that the tables are empty.
+// Search time does not grow with the ledger, even if statistics show empty tables.
 func TestMeasure_Search(t *testing.T) {
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "checkpoint_timeout=30min", "shared_buffers=1GB", "autovacuum=off")
 	rows := ledgertest.SearchRows(t)
 	ledgertest.MeasureSearches(t, filled(t, server, rows/10), filled(t, server, rows))
 }
 
-// What searches go by costs an acceptance at most a tenth of its processor time:
-// that of the server and of this process. The indexes take in nothing before a
-// delivery ends; the directory is written by the sweeps, and those of a ledger that
-// has none to write are what theirs are compared with.
+// The search directory adds at most 10% to the CPU time of an accept, in the server and this process
+// combined. The other search indexes are written only when a delivery ends. The test compares sweeps
+// that write the directory with sweeps that do not.
 func TestMeasure_SearchAcceptance(t *testing.T) {
-	const rounds, size = 10, 20_000 // as many as come between two sweeps that list, at two thousand a second
+	const rounds, size = 10, 20_000 // the notifications of one directory update, at 2,000 per second
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "checkpoint_timeout=30min", "shared_buffers=1GB", "autovacuum=off")
 	used := func() time.Duration { return processorTime(t, server.Pid()) + ledgertest.ProcessorTime(t) }
 	var ledgers [2]*postgres.Ledger
 	var clocks [2]skewed
 	for i := range ledgers {
 		url := migrate(t, server)
-		if i == 0 { // a directory that seems to go on for ever is not added to
+		if i == 0 { // a directory that ends in the far future is never extended
 			run(t, url, `INSERT INTO directory (page, since, until, entries) VALUES (0, 0, 1::bigint << 47, '')`)
 		}
 		ledgers[i] = open(t, url, postgres.WithClock(clocks[i].now))
@@ -126,11 +123,11 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 				}
 			}
 			accepted := used()
-			clocks[i].by.Add(int64(20 * time.Second)) // what is younger is not listed yet
+			clocks[i].by.Add(int64(20 * time.Second)) // newer notifications are not indexed yet
 			if _, err := l.Sweep(t.Context(), 1, false); err != nil {
 				t.Fatal(err)
 			}
-			if round > 0 { // the first is to warm up
+			if round > 0 { // the first round warms up
 				accepts = append(accepts, float64((accepted-began).Microseconds())/size)
 				sweeps[i] = append(sweeps[i], float64((used()-accepted).Microseconds())/size)
 			}
@@ -143,7 +140,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	}
 }
 
-// strangers are intents for somebody else each.
+// strangers returns n intents, each with a different recipient and address.
 func strangers(prefix string, n int) []notifier.Intent {
 	all := intents(prefix, n, notifier.OrderSendFirst)
 	for i := range all {

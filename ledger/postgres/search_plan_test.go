@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// searchRowsSQL copies the one notification, in several states, to many; the
-// statistics still say that there is none.
+// searchRowsSQL copies the only notification 50,000 times in various states, while statistics still
+// show empty tables.
 var searchRowsSQL = []string{
 	`ANALYZE notification, delivery, outcome, evidence, later, q`,
 	`CREATE TEMPORARY TABLE many AS SELECT i, (overlay(n.nid::text placing lpad(to_hex(i), 8, '0') from 25 for 8))::uuid AS nid
@@ -26,7 +26,7 @@ var searchRowsSQL = []string{
 	`DROP TABLE many`,
 }
 
-// logPlans has a database log the plan of every statement, with the pages that it read.
+// logPlans makes a database log every statement's plan and page count.
 func logPlans(t *testing.T, url string) {
 	t.Helper()
 	run(t, url, `DO $$ DECLARE setting text; BEGIN
@@ -36,11 +36,10 @@ func logPlans(t *testing.T, url string) {
 		END LOOP; END $$`)
 }
 
-// Each search goes by an index, also while the statistics say that the tables are
-// empty: no statement reads one from end to end, or more of an index than it needs.
+// Every search reads a small index range, even if statistics show empty tables.
 func TestPlans_SearchesWithEmptyStatistics(t *testing.T) {
 	t.Parallel()
-	const most = 400 // pages: those of some fifty rows; the smallest table or index has twice as many
+	const most = 400 // pages, enough for about 50 rows; the smallest table or index has twice as many
 	url := own(t)
 	logPlans(t, url)
 	l := open(t, url)

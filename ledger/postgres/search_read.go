@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Read reads notifications that may match.
+// Read loads the candidates that match the search's notification-level filters.
 func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.policy FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT nid, policy, tenant, recipient, key, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
@@ -47,8 +47,8 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 	return seen, k.deliveries(ctx, seen)
 }
 
-// rangeOf is the arguments of a statement about some notifications. It is told
-// between which ids they lie, so that it opens their days alone.
+// rangeOf returns the arguments for a query about ids, including their lowest and highest value for
+// partition pruning.
 func (k *looker) rangeOf(ids []notifier.ID) pgx.NamedArgs {
 	low, high := ids[0], ids[0]
 	all := make([][16]byte, len(ids))
@@ -79,7 +79,7 @@ const (
 			FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
 )
 
-// deliveries adds those that can match.
+// deliveries adds the deliveries in the searched lanes to seen.
 func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	lanes, err := k.l.allLanes(ctx, k.tx)
 	if err != nil {
@@ -130,7 +130,7 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	return err
 }
 
-// said reads what was said of deliveries since they ended.
+// said reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *looker) said(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e

@@ -11,11 +11,11 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// formerSchema takes back what the migration for searches has made, and all after it.
+// formerSchema reverts the search migration and those after it.
 const formerSchema = `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason; DROP TABLE directory, tally, tally_added;
 	DELETE FROM schema_version WHERE name >= 'schema/0011'`
 
-// recipients finds whom the notifications are for that match.
+// recipients returns the recipients of the notifications that match f.
 func recipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []string) {
 	t.Helper()
 	page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: f, Limit: 100})
@@ -32,7 +32,7 @@ func recipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []strin
 	return to
 }
 
-// endAs accepts a notification to somebody, and its delivery ends in a state.
+// endAs accepts a notification for a recipient and completes its delivery in state s.
 func endAs(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 	t.Helper()
 	in := intents(who+string(s), 1, notifier.OrderSendFirst)
@@ -46,8 +46,8 @@ func endAs(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 	}
 }
 
-// A ledger of the former schema gets its indexes on the days that it has, while
-// somebody writes there, and those that come later have them too.
+// Migration adds the search indexes to existing partitions without blocking writes, and later
+// partitions get them too.
 func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -55,11 +55,11 @@ func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 	endAs(t, l, "ann", notifier.StateDead)
 	endAs(t, l, "bob", notifier.StateSent)
 	run(t, url, formerSchema)
-	// A migration that was broken off has left half an index.
+	// Simulate the index that an interrupted migration leaves.
 	day := time.Now().UTC().Format("20060102")
 	run(t, url, `CREATE INDEX outcome_`+day+`_outcome_state ON outcome_`+day+` (state)`)
 
-	// The indexes wait for whoever reads, and nobody who writes waits for them.
+	// Building the indexes waits for this reader, but writes do not wait for the build.
 	other := connected(t, url)
 	tx, err := other.Begin(t.Context())
 	if err == nil {
@@ -81,7 +81,7 @@ func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, url, `SELECT make_partitions(current_date + 30, current_date + 30)`)
-	var invalid int // one that is not on every day's table is so, too
+	var invalid int // a parent index is invalid until every partition has one
 	if err := other.QueryRow(t.Context(), `SELECT count(*) FROM pg_index WHERE NOT indisvalid`).Scan(&invalid); err != nil || invalid != 0 {
 		t.Errorf("got %d indexes that are not whole, %v", invalid, err)
 	}
@@ -93,8 +93,7 @@ func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 	}
 }
 
-// Of several nodes one lists a stretch, each stretch follows the one before, and
-// what is in the directory is found by it alone.
+// Concurrent nodes add each stretch once and without overlap. Searches then rely on the directory alone.
 func TestDirectory(t *testing.T) {
 	t.Parallel()
 	url, clock := own(t), new(moved)
@@ -135,7 +134,7 @@ func TestDirectory(t *testing.T) {
 	}
 }
 
-// A node that was not given the rights to the directory yet does without.
+// A node can search before its role is granted access to the directory.
 func TestDirectory_WithoutTheRights(t *testing.T) {
 	t.Parallel()
 	url, clock := own(t), new(moved)
@@ -152,7 +151,7 @@ func TestDirectory_WithoutTheRights(t *testing.T) {
 	}
 }
 
-// Pages go with the days that they are about.
+// Directory pages are deleted along with their day's partitions.
 func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	t.Parallel()
 	url, clock := own(t), &moved{-100 * 24 * time.Hour}
@@ -167,7 +166,7 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 		return n
 	}
 	endAs(t, l, "ann", notifier.StateSent)
-	clock.add(48 * time.Hour) // its key is forgotten too
+	clock.add(48 * time.Hour) // also expires the idempotency key
 	if n := listed(); n != 1 {
 		t.Fatalf("got %d stretches, want 1", n)
 	}
@@ -184,7 +183,7 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	}
 }
 
-// moved is a clock that runs, and is set on now and then.
+// moved is a running clock with an adjustable offset.
 type moved struct{ skew time.Duration }
 
 func (m *moved) now() time.Time      { return time.Now().Add(m.skew) }

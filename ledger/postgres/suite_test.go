@@ -15,15 +15,15 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-// Every transition keeps its promise, and a node's rights are enough for it.
+// The conformance suite passes with the nodes' role.
 func TestLedger(t *testing.T) {
 	t.Parallel()
-	// Not the databases of the other tests: the suite has a time of its own, and
-	// what a statement costs grows with the days that a database has tables for.
+	// The suite has its own databases, because its clock needs other partitions, and each partition
+	// makes statements slower.
 	pool := emptied{make: func(t *testing.T) string {
 		url := migrate(t, servertest.SharedPostgres(t))
 		captureEvents(t, url, true)
-		// Days that no row gets to are there by name only.
+		// Empty placeholder tables keep nodes from creating partitions that the suite never uses.
 		run(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
 			DO $$ DECLARE name text; BEGIN
 				FOR name IN SELECT base || to_char(day, '_YYYYMMDD') FROM generate_series('2026-12-04'::date, '2026-12-08', '1 day') AS day,
@@ -38,8 +38,7 @@ func TestLedger(t *testing.T) {
 	})
 }
 
-// migrated returns a database with the schema and nothing in it, for a test that
-// leaves the schema as it is: other tests use it later.
+// migrated returns an empty, migrated database that later tests reuse. The test must not change its schema.
 func migrated(t *testing.T) string {
 	t.Helper()
 	return reused.take(t)
@@ -47,12 +46,12 @@ func migrated(t *testing.T) string {
 
 var reused = emptied{make: own}
 
-// emptied is databases that tests use one after the other. To make one takes most
-// of a second of processor time, to empty one a hundredth of that.
+// emptied is a pool of reusable databases. Creating one takes almost a second of CPU time, and
+// emptying one about 10 ms.
 type emptied struct {
 	make func(*testing.T) string
 	mu   sync.Mutex
-	free []*pgx.Conn // a connection to each that no test uses
+	free []*pgx.Conn // one connection to each unused database
 }
 
 func (p *emptied) take(t *testing.T) string {
@@ -73,15 +72,14 @@ func (p *emptied) take(t *testing.T) string {
 }
 
 func (p *emptied) give(t *testing.T, c *pgx.Conn) {
-	// What a long queue leaves behind is read a slice at a time by those who sweep
-	// after it: the next test is to find a short one.
+	// Truncate q, because sweeps scan a physically large queue only in slices, even if it is empty.
 	const empty = `TRUNCATE q; DELETE FROM fanout; DELETE FROM entity; DELETE FROM route;
 		DELETE FROM retention_deferred; UPDATE retention_cursor SET nid = DEFAULT;
 		DELETE FROM region; DELETE FROM idem; DELETE FROM notification; DELETE FROM delivery; DELETE FROM later; DELETE FROM outcome; DELETE FROM attempt_end;
 		DELETE FROM event; DELETE FROM event_inbox; DELETE FROM event_feed;
 		DELETE FROM evidence; DELETE FROM receipt; DELETE FROM directory; DELETE FROM tally; DELETE FROM tally_added; DELETE FROM revoked_session; DELETE FROM pause; DELETE FROM suppression; UPDATE mark SET n = 0, recent = '{}'`
 	if t.Failed() {
-		return // whatever is in it, no other test is to meet it
+		return // do not reuse a database in an unknown state
 	}
 	if _, err := c.Exec(context.Background(), empty); err != nil {
 		t.Errorf("empty a database: %v", err)
@@ -92,16 +90,15 @@ func (p *emptied) give(t *testing.T, c *pgx.Conn) {
 	p.free = append(p.free, c)
 }
 
-// template is a database with the schema and the days that whoever opens a ledger
-// makes. Nobody is connected to it.
+// template is a migrated database with the partitions that Open would create. It must have no connections.
 var template struct {
 	sync.Mutex
 	url string
 }
 
-// own is migrated for a test that changes tables, rights or days, or that counts
-// what a long table costs: no other test gets its database. It is a copy, so that
-// its ledger has the id and the secret of the others.
+// own returns a private database, for tests that change the schema, privileges or partitions, or that
+// measure a large table. It is a copy of the template, so its ledger ID and link secret are not
+// unique.
 func own(t *testing.T) string {
 	t.Helper()
 	template.Lock()
@@ -126,7 +123,7 @@ func own(t *testing.T) string {
 	return url
 }
 
-// migrate makes a database and puts the schema into it.
+// migrate creates and migrates a database.
 func migrate(t *testing.T, server *servertest.Postgres) string {
 	t.Helper()
 	url, err := server.CreateDatabase()

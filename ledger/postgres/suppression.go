@@ -17,8 +17,8 @@ import (
 const suppressionColumns = `s.id, s.tenant, s.subject, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
 	s.ended_at, s.ended_by, s.ended_why`
 
-// sameSuppression is what an insert does that meets one in force: an address
-// that died again, having been registered anew in between, is dead as of then.
+// sameSuppression handles an insert that conflicts with an active suppression. If an address was
+// registered again and then reported invalid again, it advances since.
 const sameSuppression = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
 	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
 		WHERE s.cause = 'invalid_address' AND excluded.since > s.since`
@@ -34,8 +34,7 @@ const activeBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM supp
 const placedBefore = `(SELECT s.subject FROM unnest(string_to_array(x.former, ' '))` + activeBySubject + `
 	WHERE s.channel = x.channel AND s.type = x.type AND s.cause = x.cause LIMIT 1)`
 
-// suppressTries bounds how often a suppression is placed that somebody else
-// ends each time between two statements.
+// suppressTries limits the retries when the conflicting suppression is removed between the insert and the read.
 const suppressTries = 3
 
 var errEnded = errors.New("the suppression was repeatedly removed by concurrent requests")
@@ -89,8 +88,8 @@ func (l *Ledger) suppressArgs(list ...notifier.Suppression) []any {
 	return []any{l.now(), p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 
-// suppressionID makes an id that is after those of a moment ago, as far as the
-// clocks of the nodes agree: the order of the list, and nothing else, is by it.
+// suppressionID generates a time-ordered ID from the node's clock. Clock skew affects only the order
+// in which suppressions are listed.
 func (l *Ledger) suppressionID() string {
 	now := time.Now()
 	if set := l.now(); set != nil {
@@ -99,7 +98,7 @@ func (l *Ledger) suppressionID() string {
 	return notifier.SuppressionID(l.minter.now(now))
 }
 
-// subjected is a suppression with its subject.
+// subjected is a suppression with the subject under which it is stored.
 type subjected struct {
 	notifier.Suppression
 	subject string
@@ -122,7 +121,7 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 	return out, err
 }
 
-// suppressions are those in force, by subject.
+// suppressions holds active suppressions by subject.
 type suppressions map[string][]notifier.Suppression
 
 // of is the id of one that holds for a delivery; empty: there is none.
@@ -142,8 +141,7 @@ func (s suppressions) of(d *notifier.Delivery) string {
 
 const findSuppressionsSQL = `SELECT ` + suppressionColumns + ` FROM (SELECT DISTINCT unnest($1::text[]))` + activeBySubject
 
-// findSuppressions finds all that can hold for some of the deliveries, in one
-// statement for however many.
+// findSuppressions reads the active suppressions for all subjects of the deliveries in one statement.
 func (l *Ledger) findSuppressions(ctx context.Context, of []*notifier.Delivery) (suppressions, error) {
 	if len(of) == 0 {
 		return nil, nil
@@ -159,7 +157,7 @@ func (l *Ledger) findSuppressions(ctx context.Context, of []*notifier.Delivery) 
 	return found, nil
 }
 
-// subjectsOf are whom suppressions would be about that hold for some of the deliveries.
+// subjectsOf returns every subject under which a suppression for the deliveries could be stored.
 func subjectsOf(of []*notifier.Delivery) []string {
 	subjects := make([]string, 0, 3*len(of))
 	for _, d := range of {
@@ -168,7 +166,7 @@ func subjectsOf(of []*notifier.Delivery) []string {
 	return subjects
 }
 
-// markSuppressed marks what a suppression holds for.
+// markSuppressed sets Suppressed on the leased deliveries that match a suppression.
 func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) error {
 	of := make([]*notifier.Delivery, len(leased))
 	for i := range leased {
@@ -184,8 +182,8 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) e
 	return nil
 }
 
-// completePlaces places suppressions with the outcomes of those deliveries that
-// were the caller's to end. Two of a batch may be about one address.
+// completePlaces inserts the suppressions of those completions that were not fenced. A batch may
+// contain an address twice.
 const completePlaces = `,
 	x AS MATERIALIZED (SELECT x.nid, x.ch, x.fence, x.id, x.tenant, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, x.since,
 			coalesce(` + placedBefore + `, x.subject) AS subject
@@ -198,14 +196,14 @@ const completePlaces = `,
 		FROM x JOIN d USING (nid, ch, fence) CROSS JOIN t
 		ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + sameSuppression + `)`
 
-// placings are suppressions that are placed with outcomes, column by column.
+// placings holds new suppressions as one array per column.
 type placings struct {
 	nid                                                                              [][16]byte
 	ch                                                                               []int32
 	fence                                                                            []int64
 	id, tenant, subject, address, recipient, channel, typ, cause, evidence, placedBy []string
 	since                                                                            []*time.Time
-	// former are the subjects of older versions, with blanks between them.
+	// former has the subjects that earlier releases used, separated by spaces.
 	former []string
 }
 

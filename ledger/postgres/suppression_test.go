@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Older versions kept the suppression of a device token under the spelling that they
-// were given. What is placed again, alone or with an outcome, is still that one.
+// Earlier releases stored a token's suppression without normalizing its case. Suppress and Complete
+// both update that row instead of adding another.
 func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
 	url := migrated(t)

@@ -16,37 +16,33 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// looks is where the looks through the queue for one thing have got to. The
-// queue has no index over the ends of leases and expiries, so that finding them
-// means reading it. A long one is read a slice at a time: whatever its length, a
-// look takes some milliseconds, and one statement never as long as it may.
-// What has lapsed or expired mostly stands where its lane is leased from: there
-// every look begins.
+// looks tracks an incremental scan of a table. The queue has no index on lease or expiry times, so
+// sweeps must scan it. A long queue is scanned one slice of pages at a time, which keeps each
+// statement to a few milliseconds. Expired rows are usually at the head of a lane, so sweeps check
+// there first.
 type looks struct {
 	mu sync.Mutex
-	// page is where the next slice starts, and pages how many it has; 0: as many as
-	// it may.
+	// page is where the next slice starts, and pages is its length. Zero pages means slicePages.
 	page, pages uint32
-	// took is how long the last look at the heads of the lanes took, and at when
-	// that was: over entries that cannot be cleared away it takes long.
+	// took and at are the duration and time of the last scan of the lane heads, which is slow while
+	// vacuum cannot remove dead index entries.
 	took time.Duration
 	at   time.Time
 }
 
 const (
-	// slicePages is how many pages of the queue are read at a time, 2 MB: all of
-	// it, while it is not long. Every node does so twice a second. Where that takes
-	// longer than sliceTime, because they have to be fetched, it is fewer.
+	// slicePages is the largest slice, 2 MB, which covers a short queue. Every node scans a slice twice
+	// a second. Slices shrink if they take longer than sliceTime, as when pages are not cached.
 	slicePages = 256
 	leastPages = 64
 	sliceTime  = 5 * time.Millisecond
-	// headRows is how many deliveries of each lane are looked at first.
+	// headRows is how many rows at the head of each lane are checked first.
 	headRows = 1000
-	// restShort is how many times longer than a look the pause after it is.
+	// restShort is the minimum interval between expensive scans, as a multiple of the last one's duration.
 	restShort = 20
 )
 
-// tired reports whether the last look at the heads was too long to have another now.
+// tired reports whether it is too soon for another scan of the lane heads.
 func (s *looks) tired() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +55,7 @@ func (s *looks) note(took time.Duration) {
 	s.took, s.at = took, time.Now()
 }
 
-// slice returns the pages that the next look is to read, of so many.
+// slice returns the next range to scan in a table with the given number of pages.
 func (s *looks) slice(pages int64) (from, to uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +68,7 @@ func (s *looks) slice(pages int64) (from, to uint32) {
 	return s.page, s.page + s.pages
 }
 
-// fit makes the next slice as long as a look may take, by how long the last one took.
+// fit resizes the next slice to take about sliceTime, given the duration of the last one.
 func (s *looks) fit(took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,15 +76,15 @@ func (s *looks) fit(took time.Duration) {
 	s.pages = uint32(min(max(fits, leastPages), slicePages))
 }
 
-// passed notes that there is nothing left to find before a page.
+// passed records that the scan is complete up to page.
 func (s *looks) passed(page uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.page = page
 }
 
-// search is queries for rows of the queue that a guard picks: in all of it, among
-// the first of each lane, and between two pages. They lock what they return.
+// search holds three queries that lock the rows of q that meet a condition: in the whole table, at the
+// lane heads, and in a range of pages.
 type search struct{ whole, heads, slice string }
 
 func find(guard, order string) search {
@@ -118,12 +114,12 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	} else {
 		out, err = l.look(ctx, &l.lapses, limit, (*changes).sweepOne, &lapsed)
 	}
-	// After the leases: nothing that is done along with them is to hold them up.
+	// Housekeeping runs last, so that it cannot delay the recovery of leases.
 	return closed("sweep", out, errors.Join(err, l.housekeep(ctx)))
 }
 
-// closed returns what was closed, of which nobody else is ever told, and else the
-// error: what failed beside it will fail again.
+// closed drops err if any deliveries were swept, because this is the only report of them. A persistent
+// error recurs in the next sweep.
 func closed(doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
 	if err != nil && len(out) == 0 {
 		return nil, fmt.Errorf("%s: %w", doing, err)
@@ -143,8 +139,7 @@ func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error
 	return closed("expire", append(out, queue...), err)
 }
 
-// look sweeps a short queue whole, and of a long one the heads of the lanes and
-// the next slice.
+// look sweeps all of a short queue, or the lane heads and the next slice of a long one.
 func (l *Ledger) look(ctx context.Context, s *looks, limit int, one closer, of *search) (out []notifier.Swept, err error) {
 	if limit <= 0 {
 		return nil, nil
@@ -179,7 +174,7 @@ func (l *Ledger) look(ctx context.Context, s *looks, limit int, one closer, of *
 	return out, nil
 }
 
-// pages is how long a table is.
+// pages returns the size of a table in pages.
 func (l *Ledger) pages(ctx context.Context, table string) (n int64, err error) {
 	const ask = `SELECT pg_relation_size($1::regclass) / current_setting('block_size')::int`
 	if err := l.reads.QueryRow(ctx, ask, table).Scan(&n); err != nil {
@@ -188,15 +183,14 @@ func (l *Ledger) pages(ctx context.Context, table string) (n int64, err error) {
 	return n, nil
 }
 
-// page is where one begins.
+// page returns the lowest ctid of a page.
 func page(number uint32) pgtype.TID { return pgtype.TID{BlockNumber: number, Valid: true} }
 
-// closer says what becomes of a row, and writes it down.
+// closer decides a swept row's new state and buffers the writes in c.
 type closer func(c *changes, h *held, t *notifier.Terms) (notifier.State, notifier.Reason)
 
-// sweep runs one over each row of a query, in the transaction that locked it. $1
-// of the query is the time, or with all the end of it, and $2 the limit. It also
-// returns how long the query took.
+// sweep locks the rows of a query and applies one to each, in one transaction. $1 is the current time,
+// or infinity if all is set, and $2 is the limit. took is the duration of the query.
 func (l *Ledger) sweep(ctx context.Context, limit int, one closer, text string, all bool, more ...any) (
 	out []notifier.Swept, took time.Duration, err error) {
 	if limit <= 0 {

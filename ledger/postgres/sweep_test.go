@@ -10,13 +10,12 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// However long the queue is, a look through it is short: a lease that lapsed
-// where its lane is leased from is found at once, and one behind a long line
-// when the looks have got there.
+// In a long queue, the first sweep finds an expired lease at the head of a lane. One further back is
+// found when the incremental scan reaches it.
 func TestSweep_LongQueue(t *testing.T) {
 	t.Parallel()
 	const (
-		// Others wait before or behind the one, whose row is put on the last page.
+		// The other rows sort before or after the leased one, which is stored on the last page.
 		fill = `INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 			SELECT lane, ($1 || lpad(to_hex(i), 31, '0'))::uuid, ch, ord, 0, capped, 0, '', '', due, expires_at, lease_ms, terms, 0, 0, 0, ''
 			FROM q, generate_series(1, 3000) AS i`
@@ -45,7 +44,7 @@ func TestSweep_LongQueue(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close(context.Background())
-			// Four a page make the queue as long as ten times as many would.
+			// With four rows per page, the queue is as large as one with ten times the rows.
 			if _, err := conn.Exec(t.Context(), `ALTER TABLE q SET (fillfactor = 10)`); err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +56,7 @@ func TestSweep_LongQueue(t *testing.T) {
 			}
 			most := 1
 			if c.slices {
-				// However slow the machine, a look reads at least 64 pages.
+				// Even on a slow machine, a sweep scans at least 64 pages.
 				if err := conn.QueryRow(t.Context(), `SELECT 1 + pg_relation_size('q') / 8192 / 64`).Scan(&most); err != nil {
 					t.Fatal(err)
 				}
@@ -80,7 +79,7 @@ func TestSweep_LongQueue(t *testing.T) {
 	}
 }
 
-// Whatever is done along with the sweeps fails: leases are closed all the same.
+// Expired leases are recovered even if housekeeping fails.
 func TestSweep_HousekeepingHoldsUpNothing(t *testing.T) {
 	t.Parallel()
 	url := own(t)

@@ -12,10 +12,9 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// Two copies of a request race each other over midnight, again and again: one
-// node takes its copy just before the day's partitions change, the other just
-// after, while yesterday's keys are forgotten and old days dropped. One of them
-// makes the notification, whichever it is, and the other finds it.
+// Two nodes race to accept the same request, one just before midnight and one just after, while old
+// keys and partitions are being deleted. Exactly one creates the notification, and the other returns a
+// replay.
 func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
 	t.Parallel()
 	const midnights, callers, batch = 10, 4, 10
@@ -28,10 +27,10 @@ func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
 	}
 	nodes := [2]*postgres.Ledger{node(-time.Millisecond), node(time.Millisecond)}
 	var dropped atomic.Int64
-	firsts := [2]atomic.Int64{} // how many of the notifications each node made
+	firsts := [2]atomic.Int64{} // the notifications that each node created
 	raced := func() bool { return firsts[0].Load() > 0 && firsts[1].Load() > 0 && dropped.Load() > 0 }
 	day, hangs := 0, time.Now().Add(5*time.Minute)
-	for ; day < midnights || !raced(); day++ { // who drops gives up soon, and comes again
+	for ; day < midnights || !raced(); day++ { // Drop skips busy tables, so it may need more rounds
 		if time.Now().After(hangs) {
 			t.Fatal("the copies do not race, or nothing is dropped")
 		}
@@ -71,8 +70,7 @@ func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
 	wantSound(t, nodes[1])
 }
 
-// race has both nodes accept the same at the same moment, and returns how many
-// notifications each of them made.
+// race accepts the same intents on both nodes at once, and returns how many notifications each created.
 func race(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [2]int) {
 	var got [2][]notifier.Stored
 	var both sync.WaitGroup
@@ -102,9 +100,8 @@ func race(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [
 	return made
 }
 
-// A key that is accepted just before its day's partition goes, or its time
-// ends, and is repeated just after it, is a repeat for as long as it is
-// remembered, whoever drops and trims meanwhile.
+// An idempotency key yields replays until it expires, even while nodes drop partitions and delete
+// keys, and its day has ended.
 func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -119,7 +116,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 	var dropped atomic.Int64
 	for round := range 9 {
 		if round == 6 {
-			pass(10 * 24 * time.Hour) // a stretch without anything, past all windows
+			pass(10 * 24 * time.Hour) // an idle period after which all keys have expired
 		}
 		batch := intents(fmt.Sprint(round), 20, notifier.OrderSendFirst)
 		for i := range batch {
@@ -142,11 +139,11 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 				}
 			}
 		}
-		pass(window - time.Second) // just before the keys' time ends
+		pass(window - time.Second) // just before the keys expire
 		var all sync.WaitGroup
 		for _, n := range nodes {
 			all.Go(func() {
-				// Two droppers and two trimmers at once, while the repeats come in.
+				// Both nodes drop partitions and delete keys during the replays.
 				names, err := n.Drop(t.Context(), 0)
 				if err != nil {
 					t.Errorf("drop: %v", err)
@@ -159,7 +156,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 			all.Go(func() { repeat(n) })
 		}
 		all.Wait()
-		repeat(nodes[0]) // whichever of them came last
+		repeat(nodes[0]) // and once more after all of them
 		pass(time.Second)
 		later, err := nodes[1].Accept(t.Context(), batch[:1])
 		if err != nil || later[0].Replayed || later[0].ID == first[0].ID {
@@ -177,8 +174,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 	wantSound(t, nodes[0])
 }
 
-// A day that was empty when a dropper looked, and no longer is when it has the
-// tables to itself, stays whole.
+// drop_partitions keeps a day into which an accept commits while the function waits for its lock.
 func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -186,7 +182,7 @@ func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 	day := time.Now().UTC().AddDate(0, 0, -200).Format(time.DateOnly)
 	run(t, url, fmt.Sprintf(`SELECT make_partitions('%s', '%[1]s')`, day))
 	for try := 0; ; try++ {
-		// What an accept holds until it commits.
+		// Hold the same locks as an uncommitted accept.
 		tx, err := caller.Begin(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -213,7 +209,7 @@ func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 		if err := <-dropped; err == nil {
 			break
 		} else if try == 20 {
-			t.Fatal(err) // it gives up soon on a table in use, and comes again
+			t.Fatal(err) // earlier lock timeouts are retried
 		}
 		run(t, url, `DELETE FROM idem`)
 	}
@@ -226,8 +222,7 @@ func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 	}
 }
 
-// The next days get their tables while a backup reads all there is, which holds
-// a lock on each table to its end.
+// Partitions can be created while a backup holds a share lock on every table.
 func TestPartitions_AreMadeDuringABackup(t *testing.T) {
 	t.Parallel()
 	url := own(t)
@@ -262,13 +257,13 @@ func TestPartitions_AreMadeDuringABackup(t *testing.T) {
 	}
 }
 
-// Old keys are forgotten wherever they are in a table that no look reads whole.
+// The incremental scan reaches expired keys at the end of a table that is larger than one slice.
 func TestSweep_ForgetsKeysOfALongTable(t *testing.T) {
 	t.Parallel()
 	url := own(t)
 	now := time.Now()
 	l := open(t, url, postgres.WithClock(func() time.Time { return now }))
-	// Each takes a page, and the old ones are on the last.
+	// Each key takes one page, and the expired ones come last.
 	run(t, url, `ALTER TABLE idem SET (fillfactor = 10);
 		INSERT INTO idem SELECT 'shop', 'key-' || lpad(i::text, 450, '0'), day_bound(current_date),
 		now() + CASE WHEN i > 4990 THEN interval '-1 hour' ELSE interval '1 day' END FROM generate_series(1, 5000) AS i`)

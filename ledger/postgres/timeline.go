@@ -99,8 +99,8 @@ func (t *timeline) facts(ctx context.Context) error {
 	})
 }
 
-// attempts reads a table whose columns begin with those of an attempt. more are the
-// others, which add finds filled in.
+// attempts runs a query whose first columns describe an attempt, and calls add for each row. The
+// remaining columns are scanned into more.
 func (t *timeline) attempts(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
 	var (
 		ch                int
@@ -146,7 +146,7 @@ func (t *timeline) outcomes(ctx context.Context) error {
 	})
 }
 
-// waiting reads what waits for a time or for something else.
+// waiting reads the deliveries' rows in the later table.
 func (t *timeline) waiting(ctx context.Context) error {
 	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END FROM later WHERE nid = s.id`
 	var ch int
@@ -163,10 +163,10 @@ func (t *timeline) waiting(ctx context.Context) error {
 	}, t.now)
 }
 
-// queue reads what is ready or in flight.
+// queue reads the deliveries that are due or in flight.
 //
-// OFFSET 0 keeps the planner from starting with the queue: it knows the id there
-// too, and would look for it through the whole index, which begins with the lane.
+// OFFSET 0 keeps the planner from starting with q, where it would scan the whole primary key for the
+// notification ID, because the key starts with the lane.
 func (t *timeline) queue(ctx context.Context) error {
 	const open = `SELECT q.* FROM delivery d CROSS JOIN LATERAL (SELECT q.ch, q.fence, q.owner, q.status, q.due, q.leased_at FROM q
 		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q WHERE d.nid = s.id AND d.nid BETWEEN $day`

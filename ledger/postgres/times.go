@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// orNull is a time as it is stored: one that is not set is null.
+// orNull converts the zero time to NULL.
 func orNull(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -14,7 +14,7 @@ func orNull(t time.Time) *time.Time {
 	return &t
 }
 
-// orNever is an expiry as it is stored: one that is not set never comes.
+// orNever converts a zero expiry to infinity.
 func orNever(t time.Time) pgtype.Timestamptz {
 	if t.IsZero() {
 		return pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
@@ -22,7 +22,7 @@ func orNever(t time.Time) pgtype.Timestamptz {
 	return pgtype.Timestamptz{Time: t, Valid: true}
 }
 
-// timeOf reads what orNull and orNever store.
+// timeOf converts a stored time to UTC, and NULL or infinity to the zero time.
 func timeOf(t pgtype.Timestamptz) time.Time {
 	if !t.Valid || t.InfinityModifier != pgtype.Finite {
 		return time.Time{}
@@ -30,7 +30,7 @@ func timeOf(t pgtype.Timestamptz) time.Time {
 	return t.Time.UTC()
 }
 
-// timePtr is timeOf for what is shown.
+// timePtr is like timeOf, but returns nil for the zero time.
 func timePtr(t pgtype.Timestamptz) *time.Time {
 	u := timeOf(t)
 	if u.IsZero() {

@@ -13,27 +13,24 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// errSuspect is the answer to who would lease, or send, by a ledger that was
-// restarted and has not been looked at since.
+// errSuspect is returned for leases and permits after a server change, until Trust is called.
 var errSuspect = errors.New("the database restarted or failed over and has not been checked for lost commits yet")
 
-// trust tells the server that this ledger was opened on from one that took its
-// place: the same one restarted, a standby that was promoted, or a backup that
-// was put back. The last two may lack commits that were acknowledged. Nothing
-// is leased from them, and no call is permitted, until somebody has looked.
+// trust detects that the server has changed since Open: it restarted, a standby was promoted or a
+// backup was restored. The last two can lose acknowledged commits, so leases and permits are rejected
+// until the engine has checked for that.
 type trust struct {
 	mu     sync.Mutex
 	server string
-	// timeline is the last server's.
+	// timeline is the WAL timeline of the most recently connected server.
 	timeline atomic.Int64
-	// changes counts the servers that were met, and trusted how many of them
-	// had been met when somebody last looked.
+	// changes counts the server changes, and trusted is its value at the last check.
 	changes, trusted atomic.Int64
-	// watched says that there is somebody who looks.
+	// watched is set by the first call to Trust. Until then, changes block nothing.
 	watched atomic.Bool
 }
 
-// meet notes which server a new connection has reached.
+// meet records the identity of the server that a new connection has reached.
 func (t *trust) meet(ctx context.Context, c *pgx.Conn) error {
 	const which = `SELECT pg_postmaster_start_time()::text || ' ' || coalesce(inet_server_addr()::text, '')`
 	var server string
@@ -55,9 +52,9 @@ func (t *trust) meet(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// timelineOf is the server's timeline, which grows with each promotion; 0: it does not
-// tell. Aurora keeps its log elsewhere, and others allow the question to nobody. A
-// server that takes another's place there has another start.
+// timelineOf returns the server's WAL timeline, which increases with each promotion. It returns 0 if
+// the server rejects the query, as Aurora and some managed services do. A failover is then detected by
+// the server's start time.
 func timelineOf(ctx context.Context, c *pgx.Conn) (timeline int64, err error) {
 	err = c.QueryRow(ctx, `SELECT timeline_id FROM pg_control_checkpoint()`).Scan(&timeline)
 	var refused *pgconn.PgError
@@ -70,7 +67,7 @@ func timelineOf(ctx context.Context, c *pgx.Conn) (timeline int64, err error) {
 	return timeline, nil
 }
 
-// check refuses while nobody has looked at the server.
+// check returns an error if the server has changed since the last call to Trust.
 func (t *trust) check() error {
 	if t.watched.Load() && t.trusted.Load() < t.changes.Load() {
 		return errSuspect
@@ -78,8 +75,8 @@ func (t *trust) check() error {
 	return nil
 }
 
-// trusted returns a connection to a server that has been looked at. A server
-// that takes its place later breaks it.
+// trusted acquires a connection to a server that was checked for lost commits. A later restart or
+// failover breaks the connection.
 func (l *Ledger) trusted(ctx context.Context) (*pgxpool.Conn, error) {
 	c, err := l.hot.Acquire(ctx)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-// The driver gets each password as it stands in the URL, and the rest as before.
+// The driver receives passwords with special characters unchanged, and still parses the rest of the URL.
 func TestURL_Passwords(t *testing.T) {
 	t.Parallel()
 	for _, password := range []string{"plain", "a/b", "a#b", "a?b", "a@b", "a:b", "50%41", "100%", "12/34", "p/a#b%c@d:e f+"} {
@@ -30,7 +30,7 @@ func TestURL_Passwords(t *testing.T) {
 	}
 }
 
-// A URL without a port takes the environment's: the complaint is about that.
+// The error names PGPORT if that is invalid and the URL has no port.
 func TestCheckURL_PortOfTheEnvironment(t *testing.T) {
 	t.Setenv("PGPORT", "65536")
 	for url, want := range map[string]string{"postgres://h/db": "PGPORT", "postgres://h:5432/db": ""} {

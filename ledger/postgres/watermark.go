@@ -11,16 +11,13 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A queue that is emptied from its head leaves dead index entries there until
-// vacuum comes by, which a long transaction anywhere in the database keeps from
-// happening: each lease would walk over all of them. So each lane has a
-// watermark, at or below every row in it that is pending, and a lease starts
-// from there. Each lease says where the first of them was.
+// A holds, for each lane, an ID at or below all of its pending rows. Leases start there, to skip the
+// dead index entries at the head of the queue, which accumulate while any long transaction blocks
+// vacuum. Each lease advances the watermark.
 //
-// An accept that took its id earlier may commit later, below the watermark.
-// It cannot be later than its statement's time-out (Audit says where there is
-// none), so once a second a lease starts lateCommit further back (less often where
-// that takes long), and once a minute from the beginning.
+// An accept can commit late, with an ID below the watermark, but not later than its statement timeout
+// allows (Audit reports a missing timeout). So about once a second, a lease starts lateCommit earlier,
+// and once a minute it starts from the beginning.
 type watermarks struct {
 	mu sync.Mutex
 	of map[int16]*watermark
@@ -29,8 +26,8 @@ type watermarks struct {
 type watermark struct {
 	low               notifier.ID
 	moved, near, full time.Time
-	// took is how long the last look back from it took: while those dead entries
-	// cannot be cleared away it walks over all of the last seconds'.
+	// took is the duration of the last lease that started below the watermark. Such leases are slow
+	// while dead entries accumulate, and then become less frequent.
 	took time.Duration
 }
 
@@ -38,14 +35,14 @@ const (
 	watermarkEvery = 200 * time.Millisecond
 	nearEvery      = time.Second
 	fullEvery      = time.Minute
-	// lateCommit is statement_timeout and ten seconds.
+	// lateCommit is statement_timeout plus a margin of ten seconds.
 	lateCommit = 15 * time.Second
 )
 
 func newWatermarks() watermarks { return watermarks{of: make(map[int16]*watermark)} }
 
-// from returns the id at which a lease of a lane starts, whether the watermark
-// is to be moved, and whether this is a look back from it.
+// from returns the ID at which the lane's next lease starts. move is true if the watermark is due for
+// an update, and back if the lease starts below it.
 func (w *watermarks) from(lane int16) (from notifier.ID, move, back bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,7 +65,7 @@ func (w *watermarks) from(lane int16) (from notifier.ID, move, back bool) {
 	return m.low, move, false
 }
 
-// lookedBack notes how long a look back took: the next one waits for it.
+// lookedBack records the duration of a lease that started below the watermark.
 func (w *watermarks) lookedBack(lane int16, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,15 +82,15 @@ func (w *watermarks) set(lane int16, low notifier.ID) {
 	}
 }
 
-// lowest is the smallest id of a time.
+// lowest returns the smallest ID with the given timestamp.
 func lowest(t time.Time) notifier.ID {
 	id := notifier.NewID(t, 0, [8]byte{})
 	id[6], id[8] = 0, 0
 	return id
 }
 
-// move sets a lane's watermark to its first row, and that of an empty lane to
-// where no accept under way can still put one.
+// move advances a lane's watermark to its first row or, if it is empty, to the lowest ID that an
+// accept in flight could still commit.
 func (l *Ledger) move(ctx context.Context, lane int16, from notifier.ID) error {
 	const (
 		first = `SELECT nid FROM q WHERE lane = $1 AND nid >= $2 ORDER BY nid, ch LIMIT 1`

@@ -15,11 +15,11 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// epoch is a time for ids that are given one later.
+// epoch is the placeholder timestamp of IDs that the database completes.
 var epoch = time.Unix(0, 0)
 
-// words are the rows of lane, terms and policy that this process has seen, both ways:
-// few rows that every delivery refers to by number. They never change.
+// words caches the lookup tables lane, terms and policy in both directions. Their rows are few and
+// immutable, and every delivery refers to them by ID.
 type words struct {
 	mu         sync.Mutex
 	lanes      map[notifier.Lane]int16
@@ -28,7 +28,7 @@ type words struct {
 	termsOf    map[int32]notifier.Terms
 	policies   map[policyWords]int32
 	policiesOf map[int32]policyWords
-	// bodies remembers the stored form of terms, so that an acceptance encodes none.
+	// bodies caches the JSON of terms, so that Accept need not encode them.
 	bodies map[ledger.TermsKey]string
 }
 
@@ -53,7 +53,7 @@ func findOrInsert[ID int16 | int32](ctx context.Context, db *pgxpool.Pool, find,
 	}
 }
 
-// laneID returns a lane's number, and makes one where there is none.
+// laneID returns a lane's ID, and inserts the lane if it is new.
 func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
@@ -82,7 +82,7 @@ func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (
 	return id, nil
 }
 
-// termsID returns the number of terms, and makes one where there is none.
+// termsID returns the ID of t without its caps, and inserts a row if it is new.
 func (w *words) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms) (int32, error) {
 	const (
 		insert = `INSERT INTO terms (body) VALUES ($1) ON CONFLICT DO NOTHING`
@@ -110,14 +110,14 @@ func (w *words) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms)
 	return id, nil
 }
 
-// policyWords are a row of policy.
+// policyWords is a row of the policy table.
 type policyWords struct {
 	typ     string
 	order   notifier.Order
 	version string
 }
 
-// policyID returns the number of a policy, and makes one where there is none.
+// policyID returns a policy's ID, and inserts the policy if it is new.
 func (w *words) policyID(ctx context.Context, db *pgxpool.Pool, p policyWords) (id int32, err error) {
 	const (
 		insert = `INSERT INTO policy (type, ord, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
@@ -138,7 +138,7 @@ func (w *words) policyID(ctx context.Context, db *pgxpool.Pool, p policyWords) (
 	return id, nil
 }
 
-// policyFor returns the policy of a number.
+// policyFor returns the policy with the given ID.
 func (w *words) policyFor(ctx context.Context, db querier, id int32) (policyWords, error) {
 	const find = `SELECT type, ord, version FROM policy WHERE id = $1`
 	w.mu.Lock()
@@ -162,7 +162,7 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// lane returns the lane of a number.
+// lane returns the lane with the given ID.
 func (w *words) lane(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = $1`
 	w.mu.Lock()
@@ -180,7 +180,7 @@ func (w *words) lane(ctx context.Context, db querier, id int16) (notifier.Lane, 
 	return l, nil
 }
 
-// termsFor returns the terms of a number; caps is what the delivery holds of them.
+// termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
 func (w *words) termsFor(ctx context.Context, db querier, id int32, caps string) (t notifier.Terms, err error) {
 	const find = `SELECT body FROM terms WHERE id = $1`
 	w.mu.Lock()
@@ -202,7 +202,7 @@ func (w *words) termsFor(ctx context.Context, db querier, id int32, caps string)
 	return t, err
 }
 
-// allLanes returns every lane there is, by number.
+// allLanes returns all lanes by ID.
 func (l *Ledger) allLanes(ctx context.Context, db querier) (map[int16]notifier.Lane, error) {
 	const all = `SELECT id, channel, account, priority FROM lane`
 	out := make(map[int16]notifier.Lane)

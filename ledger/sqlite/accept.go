@@ -41,9 +41,8 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	return out, nil
 }
 
-// accept inserts queue rows only after the key was won: a key that is known
-// stands for deliveries that may be finished, and a second queue row would
-// send them again.
+// accept creates queue rows only for a new or expired idempotency key, because an existing key's
+// deliveries may have been sent.
 func (w *writer) accept(in *notifier.Intent) (notifier.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
@@ -76,7 +75,7 @@ func (w *writer) accept(in *notifier.Intent) (notifier.Stored, error) {
 	return w.insert(in, n)
 }
 
-// replayOnly finds the first copy of a key and makes nothing where there is none.
+// replayOnly returns the notification that has the intent's idempotency key, if any. It creates nothing.
 func (w *writer) replayOnly(in *notifier.Intent) (notifier.Stored, error) {
 	const known = `SELECT 1 FROM idem WHERE tenant = ? AND key = ?`
 	r, err := w.first(known, in.Tenant, in.Key)
@@ -94,9 +93,8 @@ func orZero(s *notifier.Stored) notifier.Stored {
 	return *s
 }
 
-// replay returns the first copy of a key, or nil when there is none: the key
-// is not known, or it has had its time and nothing of its notification is in
-// the queue. Then the intent is a new notification.
+// replay returns the notification that has the intent's idempotency key. It returns nil if the key is
+// unused, or has expired and has no unfinished deliveries.
 func (w *writer) replay(in *notifier.Intent) (*notifier.Stored, error) {
 	const (
 		find = `SELECT i.keep_until, n.n, n.nid, n.fingerprint, n.parts, n.accepted_at
@@ -184,8 +182,7 @@ func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
 	return s, nil
 }
 
-// enqueue stores a delivery and its queue row: waiting, or leased at once,
-// which spares the second commit when a worker is free.
+// enqueue stores a delivery and its queue row. Leasing it at once saves a commit when a worker is free.
 func (w *writer) enqueue(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner notifier.Owner, leased bool) error {
 	const (
 		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// waitReason is the reason of a queue row as of a time: what waited for the
-// clock alone is due once its time has come.
+// waitReason is a queue row's reason at a given time. A delivery that was only waiting for a time
+// counts as due once that has passed.
 const waitReason = `CASE WHEN timed AND due <= ? THEN 'due' ELSE reason END`
 
 // Lanes returns each lane that has unfinished deliveries, with its earliest due time.
@@ -87,7 +87,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	return b.sum(counts), nil
 }
 
-// backlog puts counts by lane together by channel.
+// backlog aggregates per-lane counts by channel.
 type backlog struct {
 	channels map[int64]notifier.Channel
 	due      map[queueGroup]int64
@@ -101,8 +101,8 @@ func (b *backlog) lane(scan func(...any) error) error {
 	return err
 }
 
-// overdue moves what is due by now to that reason. The counts are from a
-// moment before, so there may be fewer of them.
+// overdue moves deliveries whose wait has passed to the reason "due". counts is slightly older than
+// the query, so it may be lower.
 func (b *backlog) overdue(scan func(...any) error, counts map[queueGroup]int64) error {
 	k, n := queueGroup{state: notifier.StatePending}, int64(0)
 	if err := scan(&k.lane, &k.reason, &n); err != nil {

@@ -41,11 +41,11 @@ type bench struct {
 	commits int64
 }
 
-// BenchmarkAcceptLeased is a delivery's life when a worker is free: accepted
-// and leased in one commit, completed in another, fifty at a time.
+// BenchmarkAcceptLeased measures the path with a free worker: one commit to accept and lease 50
+// deliveries, and one to complete them.
 func BenchmarkAcceptLeased(b *testing.B) { cycle(b, notifier.FirstLease{Owner: "w", Count: 1}) }
 
-// BenchmarkAcceptLeaseComplete is the same through the queue: three commits.
+// BenchmarkAcceptLeaseComplete measures the path through the queue, with three commits.
 func BenchmarkAcceptLeaseComplete(b *testing.B) { cycle(b, notifier.FirstLease{}) }
 
 func cycle(tb *testing.B, lease notifier.FirstLease) {
@@ -53,7 +53,7 @@ func cycle(tb *testing.B, lease notifier.FirstLease) {
 	ctx, n := context.Background(), 0
 	b.commits = b.l.Commits()
 	for b.Loop() {
-		b.StopTimer() // the caller's work
+		b.StopTimer() // exclude building the intents
 		intents := make([]notifier.Intent, benchBatch)
 		for i := range intents {
 			intents[i] = benchIntent(n+i, lease)
@@ -83,14 +83,14 @@ func cycle(tb *testing.B, lease notifier.FirstLease) {
 	b.report(n)
 }
 
-// BenchmarkClaimFirst is a claim-first delivery's life when a worker is free: three
-// commits, of as many deliveries as a busy server has in them.
+// BenchmarkClaimFirst measures claim_first with a free worker: three commits, with batch sizes typical
+// of a busy server.
 func BenchmarkClaimFirst(tb *testing.B) {
 	const batch = 10
 	b := &bench{B: tb, l: benchLedger(tb)}
 	ctx, n := context.Background(), 0
 	for b.Loop() {
-		b.StopTimer() // the caller's work
+		b.StopTimer() // exclude building the intents
 		intents := make([]notifier.Intent, batch)
 		for i := range intents {
 			intents[i] = benchIntent(n+i, notifier.FirstLease{Owner: "w", Count: 1})
@@ -117,7 +117,7 @@ func BenchmarkClaimFirst(tb *testing.B) {
 	b.report(n)
 }
 
-// BenchmarkSingle is one delivery at a time, alone.
+// BenchmarkSingle measures one delivery per commit.
 func BenchmarkSingle(tb *testing.B) {
 	b := &bench{B: tb, l: benchLedger(tb)}
 	ctx, n := context.Background(), 0

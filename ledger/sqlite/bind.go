@@ -10,7 +10,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// bind gives a statement all of its arguments.
+// bind binds all arguments of a statement.
 func (c *conn) bind(s *stmt, args []any) error {
 	if err := c.makeRoom(args); err != nil {
 		return err
@@ -38,8 +38,7 @@ func (c *conn) bind(s *stmt, args []any) error {
 			rc = sqlite3.Xsqlite3_bind_blob(c.tls, s.p, n, at, int32(len(a)), sqlite3.SQLITE_STATIC)
 			at += uintptr(len(a))
 		default:
-			// Its type is not named: that would move every argument of every
-			// statement to the heap.
+			// Formatting the type with %T would make every argument of every statement escape to the heap.
 			return fmt.Errorf("argument %d has an unsupported type", n)
 		}
 		if rc != sqlite3.SQLITE_OK {
@@ -49,9 +48,9 @@ func (c *conn) bind(s *stmt, args []any) error {
 	return nil
 }
 
-// makeRoom sees to it that the texts and blobs of the arguments fit in texts.
+// makeRoom grows c.texts to fit the string and blob arguments.
 func (c *conn) makeRoom(args []any) error {
-	const least, most = 16 << 10, 1 << 30 // SQLite's own limit for a value
+	const least, most = 16 << 10, 1 << 30 // SQLite's size limit for a value
 	need := 0
 	for _, a := range args {
 		switch a := a.(type) {
@@ -77,7 +76,7 @@ func (c *conn) makeRoom(args []any) error {
 	return nil
 }
 
-// read takes the columns of the row that a statement stands on.
+// read copies the statement's current row into r.
 func (c *conn) read(s *stmt, r row) {
 	for i := range r {
 		n := int32(i)
@@ -96,7 +95,7 @@ func (c *conn) read(s *stmt, r row) {
 	}
 }
 
-// errMemory says that SQLite's side has no memory left.
+// errMemory reports that an allocation on SQLite's heap failed.
 var errMemory = errors.New("out of memory")
 
 func (c *conn) malloc(n int) (uintptr, error) {
@@ -107,7 +106,7 @@ func (c *conn) malloc(n int) (uintptr, error) {
 	return p, nil
 }
 
-// cString copies a text to SQLite's side, with a zero at its end.
+// cString copies s to SQLite's heap as a NUL-terminated string.
 func (c *conn) cString(s string) (uintptr, error) {
 	p, err := c.malloc(len(s) + 1)
 	if err != nil {
@@ -118,8 +117,7 @@ func (c *conn) cString(s string) (uintptr, error) {
 	return p, nil
 }
 
-// memory is what lies at an address on SQLite's side, which the garbage
-// collector knows nothing of and moves nothing in.
+// memory returns a view of n bytes on SQLite's heap, which the garbage collector does not manage.
 func memory(address uintptr, n int) []byte {
 	if n == 0 {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// assertion counts what must never be.
+// assertion is a query that counts the violations of one invariant, with their description.
 type assertion struct{ wrong, count string }
 
 func assertions() []assertion {
@@ -29,7 +29,7 @@ func assertions() []assertion {
 		{"redrives did not create exactly one delivery", `SELECT abs((SELECT count(*) FROM evidence WHERE kind = 'redrive') - (SELECT count(*) FROM delivery WHERE d < 0))`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE ord = 'claim_first'
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS NOT fence
-			AND attempt_reason <> 'ledger_rewound'`}, // its permit went with the commits that were lost
+			AND attempt_reason <> 'ledger_rewound'`}, // the permit was among the lost commits
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
 			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ('sent', 'unknown')) > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",

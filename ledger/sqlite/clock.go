@@ -2,10 +2,10 @@ package sqlite
 
 import "time"
 
-// never stands for a time that was not set where a later one is meant.
+// never is the stored form of an unset deadline. It is later than any real time.
 const never = int64(1) << 62
 
-// micros is how times are stored; the zero time is 0.
+// micros converts a time to its stored form, Unix microseconds. The zero time is 0.
 func micros(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
@@ -20,7 +20,7 @@ func fromMicros(us int64) time.Time {
 	return time.UnixMicro(us).UTC()
 }
 
-// orNever is micros for an expiry: one that is not set never comes.
+// orNever is like micros, but converts a zero expiry to never.
 func orNever(t time.Time) int64 {
 	if t.IsZero() {
 		return never

@@ -10,33 +10,30 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// conn is one connection with its statements prepared once. It belongs to one
-// goroutine at a time and calls SQLite itself, not through the driver: the
-// writer runs half a dozen short statements per delivery, and what the driver
-// does for each (names of parameters, a buffer for each text, locks against
-// other goroutines) would cost a third of them.
+// conn is a connection with cached prepared statements. It is not safe for concurrent use. It calls
+// SQLite directly, because the writer runs about six short statements per delivery, and the driver's
+// overhead (parameter names, a buffer per string, locking) would add a third.
 type conn struct {
 	tls   *libc.TLS
 	db    uintptr
 	stmts map[string]*stmt
-	// texts holds the texts and blobs of the statement that runs. SQLite reads
-	// them where they are; a statement binds all of its own before each run.
+	// texts holds the string and blob arguments of the running statement, which SQLite reads in place.
+	// Each statement rebinds all of its arguments before it runs.
 	texts uintptr
 	room  int
-	// changed says that a statement has changed a row since it was last reset.
+	// changed is true if a statement has modified a row since the field was cleared.
 	changed bool
 }
 
-// stmt is a prepared statement and how many columns its rows have.
+// stmt is a prepared statement and its number of result columns.
 type stmt struct {
 	p       uintptr
 	columns int
 }
 
-// connect opens a file through a file layer, or through SQLite's own when vfs
-// is empty.
+// connect opens a database file with the named VFS, or the default one if vfs is empty.
 func connect(path, vfs string) (*conn, error) {
-	// No mutex: there is one goroutine.
+	// No mutex is needed, because only one goroutine uses the connection.
 	const flags = sqlite3.SQLITE_OPEN_READWRITE | sqlite3.SQLITE_OPEN_CREATE | sqlite3.SQLITE_OPEN_NOMUTEX
 	c := &conn{tls: libc.NewTLS(), stmts: make(map[string]*stmt)}
 	name, err := c.cString(path)
@@ -57,7 +54,7 @@ func connect(path, vfs string) (*conn, error) {
 	}
 	defer libc.Xfree(c.tls, out)
 	rc := sqlite3.Xsqlite3_open_v2(c.tls, name, out, flags, layer)
-	c.db = *pointed[uintptr](out) // there is one after most failures, to tell why
+	c.db = *pointed[uintptr](out) // most failures also return a handle, which has the error message
 	if rc == sqlite3.SQLITE_OK {
 		rc = sqlite3.Xsqlite3_extended_result_codes(c.tls, c.db, 1)
 	}
@@ -73,9 +70,9 @@ func connect(path, vfs string) (*conn, error) {
 	return c, nil
 }
 
-// reserve gives the connection a stock of small pieces of memory. Each run of a
-// statement takes a dozen and gives them back. The statements that stay prepared use up
-// the stock that SQLite begins with, and its allocator costs several times as much.
+// reserve enlarges the connection's lookaside allocator. Each execution makes about a dozen small
+// allocations. Cached statements use up the default lookaside, and the general allocator is several
+// times slower.
 func (c *conn) reserve() int32 {
 	const size, pieces = 1200, 1000
 	args := libc.NewVaList(uintptr(0), int32(size), int32(pieces))
@@ -83,15 +80,15 @@ func (c *conn) reserve() int32 {
 	return sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_LOOKASIDE, args)
 }
 
-// keepPlans has SQLite make the plan of a statement without looking at its arguments.
-// It would prepare each that has a LIMIT anew whenever it is given one.
+// keepPlans makes query plans independent of argument values. Otherwise, SQLite would prepare a
+// statement again whenever its LIMIT is bound.
 func (c *conn) keepPlans() int32 {
 	args := libc.NewVaList(int32(1), uintptr(0))
 	defer libc.Xfree(c.tls, args)
 	return sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_ENABLE_QPSG, args)
 }
 
-// prepare returns the statement of a query.
+// prepare returns the cached statement for a query, and compiles it on first use.
 func (c *conn) prepare(query string) (*stmt, error) {
 	if s, ok := c.stmts[query]; ok {
 		return s, nil
@@ -112,8 +109,8 @@ func (c *conn) prepare(query string) (*stmt, error) {
 	return s, nil
 }
 
-// compile prepares the first statement of a text and says where the rest is.
-// A rest without a statement gives one whose p is zero.
+// compile prepares the first statement in text and returns the address of the remainder. If there is
+// no statement, s.p is zero.
 func (c *conn) compile(text uintptr) (s *stmt, rest uintptr, err error) {
 	const pointer = unsafe.Sizeof(text)
 	out, err := c.malloc(2 * int(pointer))
@@ -129,7 +126,7 @@ func (c *conn) compile(text uintptr) (s *stmt, rest uintptr, err error) {
 	return s, *pointed[uintptr](out + pointer), nil
 }
 
-// script runs the statements of a text one after the other.
+// script runs a sequence of statements without caching them.
 func (c *conn) script(text string) error {
 	at, err := c.cString(text)
 	if err != nil {
@@ -166,7 +163,7 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 	}
 	if rc != sqlite3.SQLITE_DONE {
 		err := c.failed(rc)
-		sqlite3.Xsqlite3_reset(c.tls, s.p) // it says the same again
+		sqlite3.Xsqlite3_reset(c.tls, s.p) // returns the same error
 		return 0, err
 	}
 	n := int64(sqlite3.Xsqlite3_changes(c.tls, c.db))
@@ -177,9 +174,8 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 	return n, nil
 }
 
-// rows runs a query and calls each for every row. The row is valid until each
-// returns, but for its texts and blobs, which last; each must not run
-// statements.
+// rows runs a query and calls each for every row. The row is reused, but its strings and blobs may be
+// retained. each must not run statements.
 func (c *conn) rows(query string, each func(row) error, args ...any) error {
 	s, err := c.prepare(query)
 	if err != nil {
@@ -211,7 +207,7 @@ func (c *conn) run(s *stmt, each func(row) error) error {
 			return nil
 		default:
 			err := c.failed(rc)
-			sqlite3.Xsqlite3_reset(c.tls, s.p) // it says the same again
+			sqlite3.Xsqlite3_reset(c.tls, s.p) // returns the same error
 			return err
 		}
 	}
@@ -227,7 +223,7 @@ func (c *conn) first(query string, args ...any) (row, error) {
 	return got, err
 }
 
-// close gives the connection back, and whatever of it was opened.
+// close frees the statements and the connection, which may be only partly open.
 func (c *conn) close() error {
 	var errs []error
 	for _, s := range c.stmts {
@@ -249,7 +245,7 @@ func (c *conn) finalize(s *stmt) error {
 	return nil
 }
 
-// failed is SQLite's word for what a call returned.
+// failed converts a result code to an error with SQLite's message.
 func (c *conn) failed(rc int32) error {
 	general := libc.GoString(sqlite3.Xsqlite3_errstr(c.tls, rc))
 	if c.db != 0 {
@@ -260,10 +256,10 @@ func (c *conn) failed(rc int32) error {
 	return fmt.Errorf("%s (%d)", general, rc)
 }
 
-// row is one row of an answer. The accessors give the zero value for NULL.
+// row is one result row. The accessors return the zero value for NULL.
 type row []value
 
-// value is a column: an integer, a text or a blob; none of them for NULL.
+// value is one column: an integer, string or blob. All fields are zero for NULL.
 type value struct {
 	i int64
 	s string

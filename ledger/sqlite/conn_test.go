@@ -8,7 +8,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// connectMemory opens a database that lasts as long as the test.
+// connectMemory opens an in-memory database that is closed when the test ends.
 func connectMemory(t *testing.T) *conn {
 	t.Helper()
 	c, err := connect(":memory:", "")
@@ -23,8 +23,7 @@ func connectMemory(t *testing.T) *conn {
 	return c
 }
 
-// However many statements stay prepared, those that run find small pieces of memory
-// in the connection's own stock.
+// The lookaside allocator does not run out with many cached statements.
 func TestConn_StockOfMemory(t *testing.T) {
 	t.Parallel()
 	c := connectMemory(t)
@@ -49,7 +48,7 @@ func TestConn_StockOfMemory(t *testing.T) {
 	}
 }
 
-// A statement keeps its plan whatever LIMIT it is given.
+// Binding a different LIMIT does not prepare a statement again.
 func TestConn_PreparedOnce(t *testing.T) {
 	t.Parallel()
 	c := connectMemory(t)

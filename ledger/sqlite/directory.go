@@ -10,18 +10,18 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// listing is the end of the directory, which is not written yet. It belongs to the
-// writer, which enters what it accepts: to read that again would cost half an
-// acceptance. What is undone after it was entered does no harm there.
+// listing buffers the newest entries of the directory, the search index of recipients and addresses.
+// The writer adds them during Accept, because reading them back later would cost half as much as
+// accepting. Entries of rolled-back transactions are harmless.
 type listing struct {
 	open ledger.Stretch
-	// notifications is how many the open stretch has.
+	// notifications counts the notifications in the open stretch.
 	notifications int
-	// closed is the stretch that is being written; nil: none is.
+	// closed is the stretch that is being written, or nil.
 	closed *ledger.Stretch
 }
 
-// begin says that the deliveries which are added next are those of a notification.
+// begin counts a notification, and opens a new stretch if it is the first.
 func (l *listing) begin(id notifier.ID) {
 	if l.notifications == 0 {
 		l.open = ledger.Stretch{From: id.Time().UnixMilli()}
@@ -29,7 +29,7 @@ func (l *listing) begin(id notifier.ID) {
 	l.notifications++
 }
 
-// list writes the open stretch when it is full.
+// list writes the open stretch to the directory if it is full.
 func (l *Ledger) list(ctx context.Context) error {
 	written := false
 	err := l.write(ctx, func(w *writer) (err error) {
@@ -37,7 +37,7 @@ func (l *Ledger) list(ctx context.Context) error {
 		return err
 	})
 	if err == nil && written {
-		// Only now is it sure to be there.
+		// Discard the stretch only after its commit.
 		err = l.write(ctx, func(w *writer) error {
 			w.listing.closed = nil
 			return nil
@@ -68,17 +68,16 @@ func (w *writer) writeStretch() (written bool, err error) {
 	return true, nil
 }
 
-// listedSQL is the milliseconds from which on, and before which, the directory has
-// all notifications.
+// listedSQL selects the range of milliseconds that the directory covers.
 const listedSQL = `SELECT (SELECT since FROM directory WHERE page = 0 ORDER BY since LIMIT 1), (SELECT until FROM directory WHERE page = 0 ORDER BY since DESC LIMIT 1)`
 
-// numberSQL is the number of the first notification whose id is not before one, or
-// of none. Both grow with time, and only deliveries are found by an id.
+// numberSQL selects the row number of the first notification at or after an ID, or a default. Row
+// numbers increase with IDs, but only queue and outcome are indexed by ID.
 const numberSQL = `SELECT min(coalesce((SELECT ` + numbered + ` FROM queue WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?),
 	coalesce((SELECT ` + numbered + ` FROM outcome WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?))`
 
-// beginListing goes on where the last process was. What was accepted before there
-// was a directory stays out of it: searches look through that.
+// beginListing rebuilds the open stretch from the notifications after the directory's end.
+// Notifications from before the directory existed are not added; searches scan them.
 func (w *writer) beginListing() error {
 	const (
 		begin = `INSERT INTO directory (page, since, until, entries) SELECT 0, ?, ?, x'' WHERE NOT EXISTS (SELECT 1 FROM directory WHERE page = 0)`

@@ -7,8 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// CheckTally returns a sentence for every count of the gauges that is not what
-// the queue holds.
+// CheckTally describes each difference between the in-memory queue counts and the queue table.
 func (l *Ledger) CheckTally(ctx context.Context) []string {
 	var wrong []string
 	err := l.write(ctx, func(w *writer) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// held is a queue row with what its end or its return depends on.
+// held is a queue row, with the columns needed to end or requeue it.
 type held struct {
 	ledger.Course
 	id       notifier.DeliveryID
@@ -34,7 +34,7 @@ func heldOf(r row) held {
 	}
 }
 
-// find reads the queue row of a delivery, or nil when it is finished or unknown.
+// find returns a delivery's queue row, or nil if the delivery is finished or does not exist.
 func (w *writer) find(id notifier.DeliveryID) (*held, error) {
 	const find = `SELECT ` + heldColumns + ` FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.ch = ?`
 	r, err := w.first(find, id.Notification[:], int64(id.Ordinal))
@@ -45,7 +45,7 @@ func (w *writer) find(id notifier.DeliveryID) (*held, error) {
 	return &h, nil
 }
 
-// finish ends a delivery without a call of its own: row out, outcome in.
+// finish replaces a queue row with an outcome that involved no provider call.
 func (w *writer) finish(h *held, closed string, state notifier.State, reason notifier.Reason) error {
 	const insert = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit)
@@ -59,8 +59,8 @@ func (w *writer) finish(h *held, closed string, state notifier.State, reason not
 	return w.dequeue(h.id, queueGroup{h.lane, shown(h.state), h.reason})
 }
 
-// record adds the end of an attempt that did not finish the delivery. The
-// counters of h have the attempt in them, so maybe is the number of its unit.
+// record records an attempt that did not finish the delivery. The counters of h already include the
+// attempt, so h.Maybe is the number of its cap unit.
 func (w *writer) record(h *held, ended string, a notifier.Attempt, maybe bool) error {
 	const insert = `INSERT INTO attempt (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
 		started_at, finished_at, d, unit, spent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
@@ -79,8 +79,7 @@ func (w *writer) record(h *held, ended string, a notifier.Attempt, maybe bool) e
 	return nil
 }
 
-// requeue makes a delivery wait again. The fence stays, and so does the owner,
-// for whoever asks later what became of the lease.
+// requeue makes a delivery pending again. It keeps the fence and owner, so that a retried Return is recognized.
 func (w *writer) requeue(h *held, ended string, reason notifier.Reason, due int64) error {
 	const back = `UPDATE queue SET state = 'pending', reason = ?, timed = ?, permit_fence = NULL, ended = ?, due = ?, tries = ?, maybe = ?, fails = ?
 		WHERE nid = ? AND ch = ?`

@@ -74,7 +74,7 @@ func (w *writer) lease(lane notifier.Lane, limit int, owner notifier.Owner) ([]n
 	return out, w.markCancelled(out)
 }
 
-// leased reads a row of what is due, but for its terms.
+// leased decodes a row of the lease query, except for its terms.
 func leased(r row, lane notifier.Lane) (notifier.Leased, error) {
 	d := notifier.Leased{
 		Fence: r.int(2) + 1, Tries: int(r.int(3)), Maybe: int(r.int(4)), Fails: int(r.int(5)),

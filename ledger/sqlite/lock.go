@@ -14,20 +14,18 @@ import (
 // ErrLocked is returned when another process has the ledger open.
 var ErrLocked = errors.New("ledger is in use")
 
-// locks keep every other process off a ledger: a file beside it, whose name goes
-// with the ledger's when that is replaced, and the ledger itself, which another
-// name of it (a hard link) leads to as well.
+// locks excludes other processes with two locks. The one on an adjacent .lock file still applies if
+// the ledger file is replaced. The one on the ledger file itself also covers hard links.
 type locks struct{ beside, itself *os.File }
 
-// lockable says that a ledger's own file can be locked beside SQLite's locks. On
-// macOS and the BSDs the two kinds see each other (flock(2)), and SQLite would
-// wait for us: there the file beside has to do, and another name is not noticed.
+// lockable reports whether the ledger file can be locked without blocking SQLite's own locks. On macOS
+// and the BSDs, the two kinds interact (see flock(2)), so only the adjacent file is locked and hard
+// links go undetected.
 const lockable = runtime.GOOS == "linux" || runtime.GOOS == "windows"
 
-// lockLedger takes both, until unlock or the end of the process, and makes the
-// ledger's file if there is none. SQLite's own locks are of another kind, and
-// would go if any file of this process at path were closed while it is open:
-// what is opened here is closed after it.
+// lockLedger takes both locks, and creates the ledger file if needed. They are held until unlock or
+// process exit. Call unlock only after closing SQLite, because closing any descriptor of the file
+// would drop SQLite's POSIX locks.
 func lockLedger(path string) (k locks, err error) {
 	if k.beside, err = lock(path); err != nil {
 		return k, err
@@ -37,8 +35,8 @@ func lockLedger(path string) (k locks, err error) {
 			err = errors.Join(err, k.unlock())
 		}
 	}()
-	// Made here and not by SQLite, because it holds addresses: nobody else's
-	// to read. The log files get the same mode.
+	// The ledger contains addresses, so create it readable only by its owner. SQLite gives the WAL
+	// files the same mode.
 	if k.itself, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return k, fmt.Errorf("open ledger %q: %w", path, err)
 	}
@@ -55,18 +53,18 @@ func lockLedger(path string) (k locks, err error) {
 	return k, nil
 }
 
-// place is where a ledger was opened. It belongs to the writer.
+// place identifies the file that was opened at path. Only the writer uses it.
 type place struct {
 	path   string
 	file   os.FileInfo
 	looked time.Time
 }
 
-// lookEvery is how often it is looked whether the file is still there.
+// lookEvery is the interval between checks that the file is still at its path.
 const lookEvery = time.Second
 
-// left says that another file, or none, is where the ledger was opened: what is
-// written into one that was moved or removed is not there after a restart.
+// left returns an error if the file was moved, removed or replaced, because further writes would be
+// lost at the next restart.
 func (p *place) left() error {
 	if time.Since(p.looked) < lookEvery {
 		return nil
@@ -82,8 +80,8 @@ func (p *place) left() error {
 	return nil
 }
 
-// unlock gives the locks back at once: a process that is being forked off may
-// hold the files open a moment longer than we do.
+// unlock releases the locks explicitly, because a child process that is being forked may briefly keep
+// the files open.
 func (k locks) unlock() error {
 	var errs []error
 	if k.itself != nil {
@@ -95,15 +93,14 @@ func (k locks) unlock() error {
 	return errors.Join(errs...)
 }
 
-// Where a lock is, for systems that lock bytes: in the file beside past what it
-// holds, so that the text in it can be read, and in the ledger past all that it
-// can ever hold.
+// Offsets for systems that lock byte ranges. They lie beyond the content of the .lock file and of any
+// ledger, which therefore stay readable.
 const (
 	lockedByte = 1 << 20
 	lockedPast = 1 << 62
 )
 
-// lock takes the lock beside the ledger at path.
+// lock locks the .lock file of the ledger at path.
 func lock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -119,7 +116,7 @@ func lock(path string) (*os.File, error) {
 		f.Close()
 		return nil, fmt.Errorf("%w: %s has %q open; stop that process, or use a separate ledger (ledger: sqlite:other.db)", ErrLocked, who, path)
 	}
-	// Only for the message above: the lock does not rest on it.
+	// The process ID is used only in the error message above.
 	if err := errors.Join(f.Truncate(0), writeAt(f, strconv.Itoa(os.Getpid()))); err != nil {
 		return nil, errors.Join(fmt.Errorf("write the lock file of ledger %q: %w", path, err), f.Close())
 	}

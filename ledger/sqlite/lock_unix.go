@@ -9,8 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// flock takes the file's lock, or reports false when another process has it.
-// The kernel drops it when the process ends, however it ends.
+// flock locks f, or returns false if another process holds the lock. The kernel releases it when the process exits.
 func flock(f *os.File, _ int64) (bool, error) {
 	for {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
@@ -27,7 +26,7 @@ func flock(f *os.File, _ int64) (bool, error) {
 
 func funlock(f *os.File, _ int64) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
 
-// syncDir makes the names in a folder durable.
+// syncDir makes a directory's entries durable.
 func syncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// flock takes the file's lock, or reports false when another process has it.
-// The system drops it when the process ends, however it ends.
+// flock locks f, or returns false if another process holds the lock. Windows releases it when the process exits.
 func flock(f *os.File, at int64) (bool, error) {
 	const flags = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
 	err := windows.LockFileEx(windows.Handle(f.Fd()), flags, 0, 1, 0, overlapped(at))
@@ -26,5 +25,5 @@ func overlapped(at int64) *windows.Overlapped {
 	return &windows.Overlapped{Offset: uint32(at), OffsetHigh: uint32(at >> 32)}
 }
 
-// syncDir does nothing: names are durable with the files here.
+// syncDir does nothing, because Windows makes directory entries durable along with the files.
 func syncDir(string) error { return nil }

@@ -14,8 +14,8 @@ import (
 //go:embed schema/*.sql
 var schema embed.FS
 
-// migrate runs the migrations that the file has not seen, in one transaction,
-// and returns the ledger's id. A crash in it leaves the file as it was.
+// migrate applies pending migrations in one transaction, so that a crash leaves the file unchanged. It
+// returns the ledger's ID.
 func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error) {
 	names, err := fs.Glob(schema, "schema/*.sql")
 	if err != nil {
@@ -76,7 +76,7 @@ func ledgerID(c *conn, now time.Time) (string, error) {
 	return r.str(0), nil
 }
 
-// linkSecret returns what links are sealed with, and makes it the first time.
+// linkSecret returns the secret for unsubscribe links, and generates it on first use.
 func linkSecret(c *conn) ([]byte, error) {
 	fresh := make([]byte, 32)
 	rand.Read(fresh)

@@ -7,14 +7,13 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// minter makes ids that only grow, also when the clock steps back, and from one
-// process to the next. It belongs to the writer.
+// minter generates increasing IDs, even across restarts and if the clock is set back. Only the writer uses it.
 type minter struct {
 	ms  int64
 	seq uint16
 }
 
-// maxSeq is the largest sequence number that an id has room for.
+// maxSeq is the largest sequence number that fits in an ID.
 const maxSeq = 0x0fff
 
 func (m *minter) mint(now time.Time) notifier.ID {
@@ -24,16 +23,15 @@ func (m *minter) mint(now time.Time) notifier.ID {
 		m.ms, m.seq = ms, 0
 	case m.seq < maxSeq:
 		m.seq++
-	default: // 4,096 ids in one millisecond, or a clock that stands still: borrow the next
+	default: // this millisecond's 4,096 IDs are used up, so continue in the next
 		m.ms, m.seq = m.ms+1, 0
 	}
 	var r [8]byte
-	rand.Read(r[:]) // never fails: it ends the process instead
+	rand.Read(r[:]) // never returns an error
 	return notifier.NewID(time.UnixMilli(m.ms), m.seq, r)
 }
 
-// pass returns a millisecond that is later than all ids so far, and no later than
-// those to come.
+// pass advances to the next millisecond and returns it. All earlier IDs precede it, and no later one does.
 func (m *minter) pass() int64 {
 	m.ms, m.seq = m.ms+1, 0
 	return m.ms

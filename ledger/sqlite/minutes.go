@@ -9,10 +9,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// What happened in each minute, as the engine has added it up. It is kept for as long as
-// the records are.
-
-// addedFor is how long the last number of a process is remembered.
+// addedFor is how long a process's last batch number is kept to detect retries.
 const addedFor = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry.

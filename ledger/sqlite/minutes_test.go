@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// A ledger of the former schema opens and counts from then on, and what waits for a
-// person since before is found. All of it is there when it is opened again.
+// A ledger from before tallies starts counting after migration, and still lists its earlier dead
+// deliveries. Both survive a restart.
 func TestOpen_CountsFromNowOn(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")

@@ -17,7 +17,7 @@ import (
 func TestOpen_FilesAreTheOwnersAlone(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
-		return // no such modes
+		return // Windows has no Unix file modes
 	}
 	dir := t.TempDir()
 	l, err := Open(t.Context(), filepath.Join(dir, "notifier.db"))
@@ -29,7 +29,7 @@ func TestOpen_FilesAreTheOwnersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	files, err := os.ReadDir(dir)
-	if err != nil || len(files) < 4 { // database, log, its index, lock
+	if err != nil || len(files) < 4 { // database, WAL, WAL index and lock
 		t.Fatalf("got %v, %v", files, err)
 	}
 	for _, f := range files {
@@ -39,7 +39,7 @@ func TestOpen_FilesAreTheOwnersAlone(t *testing.T) {
 	}
 }
 
-// Links that were sealed with the secret open for as long as the ledger lasts.
+// The secret is unique to a ledger and survives restarts, so that unsubscribe links keep working.
 func TestLinkSecret_IsTheLedgersOwn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -127,7 +127,7 @@ func newerSchema(t *testing.T, dir string) {
 	}
 }
 
-// A ledger that is opened again goes on where it was: ids, words and rows.
+// A reopened ledger keeps its notifications, idempotency keys and lookup rows.
 func TestOpen_Again(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
@@ -159,7 +159,7 @@ func TestOpen_Again(t *testing.T) {
 	}
 }
 
-// walk makes every transition once, so that its statements are prepared.
+// walk runs every transition once, so that all their statements are prepared.
 func walk(t *testing.T, l *Ledger) {
 	t.Helper()
 	in := intent("k")
@@ -187,7 +187,7 @@ func walk(t *testing.T, l *Ledger) {
 	walkAgain(t, l)
 }
 
-// walkAgain has a delivery sent again that ended, and one that ends unknown settled.
+// walkAgain resolves an unknown delivery, redrives a dead one and cancels the redrive.
 func walkAgain(t *testing.T, l *Ledger) notifier.Redriven {
 	t.Helper()
 	dead := intent("dead")
@@ -214,7 +214,7 @@ func walkAgain(t *testing.T, l *Ledger) notifier.Redriven {
 	return made
 }
 
-// A ledger whose schema knows nothing of what people do opens whole, and lets them.
+// A ledger from before operator actions keeps its data when migrated, and then supports them.
 func TestOpen_TheSchemaBefore(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
@@ -251,9 +251,7 @@ func TestOpen_TheSchemaBefore(t *testing.T) {
 	must(t, l.Close())
 }
 
-// The statements of the hot path find their rows by a key or an index, however
-// large the tables are: none reads a table from end to end. The sweep reads all of an
-// index that has nothing but what is leased.
+// No frequent statement scans a table. The sweep scans only the partial index of leased rows.
 func TestStatements_NoneScansATable(t *testing.T) {
 	t.Parallel()
 	l := open(t)
@@ -290,7 +288,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// unbound runs a statement whose parameters do not matter.
+// unbound runs a statement with NULL for all parameters.
 func (w *writer) unbound(text string, each func(row)) error {
 	count := 0
 	for _, rest := range strings.Split(text, "?")[1:] {

@@ -11,8 +11,8 @@ import (
 
 const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
 
-// inForce holds for pauses that are not over as of a time. Once the sweep has
-// seen one over it is over, also when the clock is set back.
+// inForce matches the pauses p that are active at a given time. A pause that the sweep has released
+// stays ended, even if the clock is set back.
 const inForce = `p.released = 0 AND p.resumed_at = 0 AND (p.until = 0 OR p.until > ?)`
 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
@@ -61,7 +61,8 @@ func (w *writer) pauseOf(r row) notifier.Pause {
 func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pause, ended bool, err error) {
 	const (
 		find = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.id = ?`
-		// Only the call that ends it leaves a name. Said again, it is looked at again.
+		// Only the call that ends the pause records who did so. A repeated call makes the sweep look for
+		// paused deliveries again.
 		end   = `UPDATE pause AS p SET resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + inForce
 		again = `UPDATE pause SET resumed_at = CASE resumed_at WHEN 0 THEN ? ELSE resumed_at END, released = 0 WHERE id = ?`
 	)
@@ -97,7 +98,7 @@ func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	return l.listPauses(ctx, list, micros(l.now()))
 }
 
-// endedPauses bounds how many are listed.
+// endedPauses limits the result of PausesEnded.
 const endedPauses = 200
 
 // PausesEnded returns a limited number of pauses that ended since the given time,

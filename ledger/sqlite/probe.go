@@ -5,14 +5,13 @@ import (
 	"fmt"
 )
 
-// probeBytes is how much a probe writes: about what a notification with some
-// deliveries takes.
+// probeBytes is the size of a probe's write, about that of a notification with a few deliveries.
 const probeBytes = 16 << 10
 
 // Probe checks that the file is writable by committing a notification-sized row to a
 // dedicated table. Commits does not count it.
 func (l *Ledger) Probe(ctx context.Context) error {
-	// Zeros take the same pages as anything else: SQLite compresses nothing.
+	// SQLite does not compress, so zeros take as many pages as real data.
 	const (
 		write  = `INSERT INTO probe (n, filler) VALUES ((SELECT coalesce(max(n), 0) + 1 FROM probe), zeroblob(?))`
 		forget = `DELETE FROM probe WHERE n < (SELECT max(n) FROM probe)`

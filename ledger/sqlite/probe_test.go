@@ -11,8 +11,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A disk that is full: SQLite gives a file no more pages, and says so with the
-// error of a full disk. The probe says what an accept would.
+// Probe fails like Accept when the disk is full. max_page_count simulates that, with the same error.
 func TestProbe_FullDisk(t *testing.T) {
 	t.Parallel()
 	l := open(t)
@@ -24,7 +23,7 @@ func TestProbe_FullDisk(t *testing.T) {
 		}))
 	}
 	must(t, l.Probe(t.Context()))
-	grow("1") // no less than it has
+	grow("1") // SQLite raises this to the current size
 	full := error(nil)
 	for i := 0; full == nil && i < 1000; i++ {
 		in := intent("k-" + strconv.Itoa(i))
@@ -48,7 +47,7 @@ func TestProbe_FullDisk(t *testing.T) {
 	}
 }
 
-// However often it is done, a probe leaves nothing that grows, and counts as no commit.
+// Repeated probes neither grow the file nor count as commits.
 func TestProbe_LeavesNothing(t *testing.T) {
 	t.Parallel()
 	l := open(t)
@@ -74,8 +73,8 @@ func TestProbe_LeavesNothing(t *testing.T) {
 	}
 }
 
-// What is written into a file that was moved away is gone after a restart, and so
-// it is not accepted; put back, the ledger goes on.
+// Writes fail while the file is moved or replaced, because a restart would lose them. They resume once
+// it is moved back.
 func TestProbe_FileMoved(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ledger.db")

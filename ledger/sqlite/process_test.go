@@ -18,7 +18,8 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// childOf names the ledger that this binary, run again, opens as another process.
+// childOf is the environment variable that makes the test binary run as a child process. Its value is
+// the ledger's path.
 const childOf = "LEDGER_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -32,8 +33,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// child accepts, leases, permits and completes without end, and prints what it
-// was told is durable, until it is killed.
+// child sends deliveries until it is killed, and prints each acknowledged write.
 func child(path string) error {
 	ctx := context.Background()
 	l, err := sqlite.Open(ctx, path)
@@ -63,7 +63,7 @@ func child(path string) error {
 	}
 }
 
-// start runs the child on a ledger and returns its lines.
+// start starts a child process on a ledger, and returns its standard output and error.
 func start(t *testing.T, path string) (*exec.Cmd, *bufio.Scanner, *strings.Builder) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
@@ -133,7 +133,7 @@ func TestOpen_TwoNamesOfOneFileAreOneLock(t *testing.T) {
 			t.Fatal(step)
 		}
 	}
-	// The first one is there before the file is.
+	// The first path is opened before the file exists.
 	for _, first := range []string{filepath.Join(folder, "notifier.db"), path} {
 		l, err := sqlite.Open(t.Context(), first)
 		if err != nil {
@@ -153,8 +153,8 @@ func TestOpen_TwoNamesOfOneFileAreOneLock(t *testing.T) {
 	}
 }
 
-// A hard link is a name like any other. The log files go by the name, so that
-// two processes would each have a log of their own.
+// The lock covers hard links. WAL files are named after the path, so two processes would otherwise use
+// separate logs.
 func TestOpen_HardLinkIsTheSameLedger(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -214,8 +214,7 @@ func TestOpen_TwiceInOneProcess(t *testing.T) {
 	}
 }
 
-// What a method returned without an error is there after SIGKILL, and the rest
-// is whole.
+// Acknowledged writes survive SIGKILL, and the ledger stays consistent.
 func TestLedger_KilledProcess(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
@@ -266,7 +265,7 @@ func TestLedger_KilledProcess(t *testing.T) {
 	}
 }
 
-// told notes what a child was told is durable.
+// told adds the acknowledged write in a line of the child's output to want.
 func told(want map[string]notifier.State, line string) {
 	words := strings.Fields(line)
 	switch words[0] {
@@ -281,7 +280,7 @@ func told(want map[string]notifier.State, line string) {
 
 var benchLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-// benchIntent is a push of the usual size: 300 bytes of content, one cap.
+// benchIntent returns a typical push notification, with 300 bytes of content and one cap.
 func benchIntent(i int, lease notifier.FirstLease) notifier.Intent {
 	key := fmt.Sprintf("order-%d/shipped", i)
 	parts := map[string]string{}

@@ -6,17 +6,17 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The states of queue rows. The API shows the last two both as "sending".
+// Values of queue.state. The API shows both leased and sending as "sending".
 const (
 	statePending = "pending"
 	stateLeased  = "leased"
 	stateSending = "sending"
 )
 
-// isOpen tells the rows that are leased or sending, as queue_open has them.
+// isOpen matches leased and permitted rows. It is the predicate of the index queue_open.
 const isOpen = `fence > 0 AND ended = ''`
 
-// shown is a queue row's state as the API has it.
+// shown converts queue.state to the state that the API shows.
 func shown(state string) notifier.State {
 	if state == statePending {
 		return notifier.StatePending
@@ -24,7 +24,7 @@ func shown(state string) notifier.State {
 	return notifier.StateSending
 }
 
-// errMissing says that a row that another row refers to is not there.
+// errMissing reports a reference to a row that does not exist.
 var errMissing = errors.New("an expected ledger row is missing")
 
 func orMissing(err error) error {

@@ -9,20 +9,19 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// queueGroup is what rows of the queue are counted by. The state is the API's.
+// queueGroup is the key by which queue rows are counted. state is as the API shows it.
 type queueGroup struct {
 	lane   int64
 	state  notifier.State
 	reason notifier.Reason
 }
 
-// queueCounter counts the rows of the queue in memory, so that the gauges cost
-// nothing however many there are. It starts from one count of the table, taken
-// in a snapshot from before the first write while the ledger is already in
-// use; the writer adds what each transaction changed once it is committed.
+// queueCounter keeps queue counts in memory, so that metrics need no scan. The initial count runs in
+// the background, on a snapshot from before the first write. The writer adds each transaction's
+// changes after its commit.
 type queueCounter struct {
 	stop    context.CancelFunc
-	counted chan struct{} // closed when the first count is in
+	counted chan struct{} // closed when the initial count is done
 	err     error
 
 	mu   sync.Mutex
@@ -33,9 +32,9 @@ func newQueueCounter() *queueCounter {
 	return &queueCounter{counted: make(chan struct{}), rows: make(map[queueGroup]int64)}
 }
 
-// start takes the snapshot and begins to count.
+// start takes the snapshot and starts the initial count.
 func (c *queueCounter) start(db *sql.DB) error {
-	const snapshot = `SELECT 1 FROM queue LIMIT 1` // a transaction begins with its first read
+	const snapshot = `SELECT 1 FROM queue LIMIT 1` // a transaction takes its snapshot at its first read
 	ctx, stop := context.WithCancel(context.Background())
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err == nil {
@@ -50,7 +49,7 @@ func (c *queueCounter) start(db *sql.DB) error {
 	return nil
 }
 
-// end gives the count up, if it is not done.
+// end cancels the initial count and waits for it to return.
 func (c *queueCounter) end() {
 	c.stop()
 	<-c.counted
@@ -75,7 +74,7 @@ func (c *queueCounter) count(ctx context.Context, tx *sql.Tx) {
 	}
 }
 
-// add takes in what a committed transaction changed.
+// add applies the changes of a committed transaction.
 func (c *queueCounter) add(changes map[queueGroup]int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +85,7 @@ func (c *queueCounter) add(changes map[queueGroup]int64) {
 	}
 }
 
-// now returns the counts, when the first of them is in.
+// now waits for the initial count and returns a copy of the counts.
 func (c *queueCounter) now(ctx context.Context) (map[queueGroup]int64, error) {
 	select {
 	case <-c.counted:

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// What a process with the former schema had leased or permitted when it died is
-// closed, and what waited goes on waiting.
+// After the migration of the lease index, the sweep recovers earlier leases and permits, and leaves
+// waiting deliveries alone.
 func TestOpen_LeasesOfTheSchemaBefore(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")

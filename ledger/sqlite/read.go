@@ -66,7 +66,7 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// query runs a query and calls each with the scanner of every row.
+// query runs a query and calls each with a scan function for every row.
 func query(ctx context.Context, q querier, text string, each func(scan func(...any) error) error, args ...any) error {
 	rows, err := q.QueryContext(ctx, text, args...)
 	if err != nil {

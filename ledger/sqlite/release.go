@@ -11,39 +11,36 @@ import (
 )
 
 const (
-	// releaseSlice is how many deliveries one sweep makes due again after a pause:
-	// as many as can be sent until the next, and few enough not to keep the others
-	// who wait for the writer waiting.
+	// releaseSlice is how many paused deliveries one sweep releases. It keeps the commit short, and is
+	// about as many as can be sent before the next sweep.
 	releaseSlice = 5000
-	// releaseWindow is how many paused deliveries are looked at in one go, and
-	// releaseTime how long a sweep goes on with it: another pause may hold millions.
+	// releaseWindow is how many paused deliveries one query examines, and releaseTime how long a sweep
+	// continues. Another pause may hold millions.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
 )
 
-// passes is the walk over all that is paused, in the order of the queue's key,
-// that the end of a pause asks for.
+// passes tracks the scan of paused deliveries, in key order, after a pause has ended.
 type passes struct {
 	mu sync.Mutex
-	// ended are the pauses that were over when it began; none: none is under way.
+	// ended lists the pauses that had ended when the scan began. It is nil between scans.
 	ended []string
-	nid   []byte // the last key that it has passed
+	nid   []byte // the last key scanned
 	ch    int64
-	// resumes counts the resuming of pauses, and began is what it was when the walk
-	// began: each may be about a delivery that was paused after it had been passed.
+	// resumes counts calls to Resume, and began is its value when the scan began. A later call needs
+	// another scan, because a delivery may have been paused behind this one's position.
 	resumes atomic.Int64
 	began   int64
 }
 
-// waiting is a delivery that no pause holds any more.
+// waiting is a paused delivery that no active pause matches.
 type waiting struct {
 	nid      []byte
 	ch, lane int64
 }
 
-// release makes due what waits as paused and no pause in force holds any more,
-// a part of it. While no pause has ended since the last whole walk it reads one
-// small table and is done.
+// release makes some of the paused deliveries due that no active pause matches. If no pause has ended
+// since the last complete scan, it reads only the pause table.
 func (l *Ledger) release(ctx context.Context) error {
 	const over = `SELECT p.id FROM pause p WHERE p.released = 0 AND NOT (` + inForce + `)`
 	p := &l.passes
@@ -72,8 +69,7 @@ func (l *Ledger) release(ctx context.Context) error {
 	return nil
 }
 
-// releaseSome goes on with the walk for a window. It reports whether it has made
-// as many due as a sweep may.
+// releaseSome scans the next releaseWindow rows. full is true if it released releaseSlice deliveries.
 func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err error) {
 	const (
 		paused = `queue q INDEXED BY queue_paused`
@@ -117,7 +113,7 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err err
 	case err != nil:
 		return false, err
 	case len(free) == releaseSlice:
-		return true, nil // perhaps there is more in this window
+		return true, nil // the window may contain more
 	case last:
 		p.ended = nil
 	default:
@@ -126,7 +122,7 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err err
 	return false, nil
 }
 
-// makeDue ends the waiting of deliveries. One that no longer waits is left alone.
+// makeDue releases the given deliveries, if they are still paused.
 func (w *writer) makeDue(free []waiting) error {
 	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND timed AND reason = 'paused'`
 	for _, f := range free {
@@ -140,8 +136,8 @@ func (w *writer) makeDue(free []waiting) error {
 	return nil
 }
 
-// released says of the pauses that a whole walk was for that nothing waits for
-// them any more. After another resume the next sweep begins a new walk.
+// released records that the scan is complete for its pauses. If Resume was called meanwhile, it does
+// nothing, so that the next sweep scans again.
 func (w *writer) released(p *passes) error {
 	if p.resumes.Load() != p.began {
 		return nil

@@ -7,8 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// What one pause held is due again soon after its end, however much another
-// still holds.
+// A paused delivery is released within a few sweeps, even if another pause holds many more.
 func TestRelease_BesideALargePause(t *testing.T) {
 	t.Parallel()
 	l := open(t)
@@ -28,7 +27,7 @@ func TestRelease_BesideALargePause(t *testing.T) {
 		must(t, err)
 		ids, pauses = append(ids, leased[0].ID), append(pauses, p)
 	}
-	// 30,000 more of the first, all before the second in the order of the walk.
+	// Add 30,000 deliveries of the first type, which all sort before the second.
 	must(t, l.write(t.Context(), func(w *writer) error {
 		_, err := w.exec(`WITH RECURSIVE i(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM i WHERE n < 30000)
 			INSERT INTO queue SELECT CAST(printf('%016d', i.n) AS BLOB), q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.reason, q.timed, q.fence, q.permit_fence,
@@ -57,7 +56,7 @@ func TestRelease_BesideALargePause(t *testing.T) {
 		}
 		t.Logf("%d sweeps", sweeps)
 	}
-	for range 100 { // the walk ends as well
+	for range 100 { // the scan must also finish
 		_, err := l.Sweep(t.Context(), 100, false)
 		must(t, err)
 		if l.passes.ended == nil {

@@ -63,8 +63,8 @@ func (w *writer) giveBack(owner notifier.Owner, b *notifier.Return) (notifier.Se
 	return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, err
 }
 
-// returnedBefore tells a return that was made before from one that comes too
-// late. h is the delivery's queue row as it is now, nil when it is finished.
+// returnedBefore distinguishes a retried Return (VerdictAlready) from one whose lease was lost
+// (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
 func (w *writer) returnedBefore(owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
 	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
 	fenced := notifier.Settled{Verdict: notifier.VerdictFenced}
@@ -73,7 +73,7 @@ func (w *writer) returnedBefore(owner notifier.Owner, b notifier.Hold, h *held) 
 	}
 	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
 	if h.state != statePending {
-		already.State = notifier.StateSending // somebody has leased it since
+		already.State = notifier.StateSending // it has been leased again
 	}
 	if h.state == statePending && h.ended == ledger.EndedReturned && h.fence == b.Fence && h.owner == string(owner) {
 		return already, nil

@@ -41,7 +41,7 @@ type looker struct {
 	s    *notifier.Search
 	now  int64
 	from ledger.Sources
-	// rows are the numbers of the notifications that were found, by their ids.
+	// rows maps the IDs of candidates to their row numbers.
 	rows map[notifier.ID]int64
 }
 
@@ -52,11 +52,11 @@ type candidate struct {
 	fits bool
 }
 
-// Each of them returns the newest of a range. The index is named: with no
-// statistics the planner would as soon take the table's own order.
+// These queries list candidates, newest first. They name their index, because without statistics the
+// planner may scan the table instead.
 const (
 	olderAll = `SELECT nid, n, tenant = ? AND ? IN ('', recipient) AND ? IN ('', type) FROM notification WHERE n >= ? AND n < ? ORDER BY n DESC LIMIT ?`
-	// olderAddress returns the address itself, for Folded.
+	// olderAddress returns each address, for comparison with notifier.Folded.
 	olderAddress = `SELECT n.nid, n.n, d.address ->> '$.value' FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
 		WHERE n.n >= ? AND n.n < ? ORDER BY n.n DESC LIMIT ?`
 	olderWaiting = `SELECT nid, ` + numbered + `, state = 'pending' OR ? FROM queue WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
@@ -69,11 +69,11 @@ const (
 		WHERE kind = ? AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
 	olderSaidWhy = `SELECT nid, ` + numberOf + `, true FROM evidence e INDEXED BY evidence_reason
 		WHERE reason = ? AND reason <> '' AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	// numberOf is the number of the notification that a row e is about.
+	// numberOf is notification.n for the evidence row e.
 	numberOf = `coalesce((SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = e.nid LIMIT 1), (SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = e.nid LIMIT 1), 0)`
 )
 
-// Older walks over the notifications that can match.
+// Older lists candidate notifications in a range, newest first, reading up to n rows.
 func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
 	all, err := k.sources(ctx, in, n)
 	if err != nil {
@@ -82,7 +82,7 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 	slices.SortFunc(all, func(a, b candidate) int { return slices.Compare(b.id[:], a.id[:]) })
 	if out.Rows = len(all); len(all) >= n {
 		all = all[:n]
-		all[n-1].fits = true // more of it may come behind what was read
+		all[n-1].fits = true // it may have further rows beyond the limit
 		out.Next = all[n-1].id
 	}
 	for _, c := range all {
@@ -94,7 +94,7 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 	return out, nil
 }
 
-// sources returns the newest n of each source.
+// sources returns the newest n candidates from each table or index that the search needs.
 func (k *looker) sources(ctx context.Context, in ledger.Range, n int) (all []candidate, err error) {
 	add := func(text string, args ...any) {
 		if err == nil {
@@ -145,19 +145,19 @@ func (k *looker) candidates(ctx context.Context, all *[]candidate, text string, 
 	}, args...)
 }
 
-// number returns the number of the first notification whose id is not before one.
+// number returns the row number of the first notification at or after id.
 func (k *looker) number(ctx context.Context, id notifier.ID) (n int64, err error) {
 	err = k.tx.QueryRowContext(ctx, numberSQL, id[:], int64(math.MaxInt64), id[:], int64(math.MaxInt64)).Scan(&n)
 	return n, err
 }
 
-// Listed is what the directory has.
+// Listed returns the range of milliseconds that the directory covers.
 func (k *looker) Listed(ctx context.Context) (from, to int64, err error) {
 	err = k.tx.QueryRowContext(ctx, listedSQL).Scan(&from, &to)
 	return from, to, err
 }
 
-// Pages reads the directory.
+// Pages reads up to n directory pages with the given number, newest first.
 func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
 	const (
 		named = `SELECT since, entries FROM directory WHERE page = ? AND since <= ? AND until > ? ORDER BY since DESC LIMIT ?`
@@ -177,7 +177,7 @@ func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) 
 	return pages, err
 }
 
-// Accepted returns the notifications of some milliseconds.
+// Accepted returns the notifications accepted in the given milliseconds.
 func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
 	const find = `SELECT nid, ` + numbered + `, true FROM queue WHERE nid >= ? AND nid < ? UNION SELECT nid, ` + numbered + `, true FROM outcome WHERE nid >= ? AND nid < ?`
 	for _, ms := range slices.Compact(at) {
@@ -194,7 +194,7 @@ func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, e
 	return ids, nil
 }
 
-// numbers are those of notifications that were found, for a statement.
+// numbers returns the row numbers of candidates as a JSON array.
 func (k *looker) numbers(ids []notifier.ID) (string, error) {
 	all := make([]int64, len(ids))
 	for i, id := range ids {

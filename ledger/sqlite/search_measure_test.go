@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/ledger/ledgertest"
 )
 
-// searchFill puts notifications into a ledger as ledgertest.Filled has them: of
-// the last twelve hours, behind the first.
+// searchFill inserts the data that ledgertest.Filled describes, spread over the last twelve hours,
+// after the first notification.
 const searchFill = `CREATE TEMP TABLE filled AS WITH RECURSIVE i(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM i WHERE i < %rows - 1)
 		SELECT i, %last + 1 + i AS n, %now - 43200000 + i * 43200000 / %rows AS ms, unhex(printf('%012x70008%015x', %now - 43200000 + i * 43200000 / %rows, i)) AS nid FROM i;
 	INSERT INTO notification SELECT n, nid, 1, 'shop', 'filled-' || i, 'order_shipped', 'u_' || i, 'send_first', 'sha256:1', zeroblob(32), x'00', ms * 1000, 0, 0, 0 FROM filled;
@@ -28,7 +28,7 @@ const searchFill = `CREATE TEMP TABLE filled AS WITH RECURSIVE i(i) AS (SELECT 0
 		CASE i % 1000 WHEN 2 THEN '' ELSE 'invalid_address' END, '', 'p', 0, ms * 1000 FROM filled WHERE i % 1000 IN (2, 3);
 	DROP TABLE filled;`
 
-// skewed is a ledger whose clock can be set on, so that what is done now and then is due.
+// skewed is a ledger whose clock can be advanced, to make periodic jobs due.
 type skewed struct {
 	*Ledger
 	by atomic.Int64
@@ -45,7 +45,7 @@ func openSkewed(t *testing.T, by time.Duration) *skewed {
 	return s
 }
 
-// listFilled lists what was put there past the writer, as that would have.
+// listFilled adds the rows of searchFill to the directory, as Accept would have.
 func listFilled(w *writer) error {
 	type person struct {
 		id        notifier.ID
@@ -64,7 +64,7 @@ func listFilled(w *writer) error {
 			w.listing.open.Add(some[i].id, "shop", some[i].recipient, some[i].recipient+"@example.com")
 		}
 		if len(some) < ledger.DirectoryStretch {
-			break // not full yet
+			break // the last stretch stays open
 		}
 		w.minter.ms = some[len(some)-1].id.Time().UnixMilli()
 		if _, err := w.writeStretch(); err != nil {
@@ -79,7 +79,7 @@ func listFilled(w *writer) error {
 func filled(t *testing.T, rows int) ledgertest.Filled {
 	t.Helper()
 	s := openSkewed(t, -13*time.Hour)
-	first := intent("first") // with the words that the rest refers to
+	first := intent("first") // creates the lookup rows that searchFill refers to
 	first.Type = "digest"
 	_, err := s.Accept(t.Context(), []notifier.Intent{first})
 	must(t, err)
@@ -98,15 +98,15 @@ func filled(t *testing.T, rows int) ledgertest.Filled {
 	return ledgertest.Filled{Ledger: s.Ledger, Rows: rows}
 }
 
-// A search takes as long in a large ledger as in a small one.
+// Search time does not grow with the ledger.
 func TestMeasure_Search(t *testing.T) {
 	rows := ledgertest.SearchRows(t)
 	ledgertest.MeasureSearches(t, filled(t, rows/10), filled(t, rows))
 }
 
-// What searches go by costs an acceptance at most a tenth of its processor time.
-// The indexes take in nothing before a delivery ends; the directory is written for
-// the same notifications once more, by itself.
+// The search directory adds at most 10% to the CPU time of an accept. The other search indexes are
+// written only when a delivery ends. The test isolates the cost by indexing the same notifications
+// again.
 func TestMeasure_SearchAcceptance(t *testing.T) {
 	const rounds, size = 20, 5000
 	s := openSkewed(t, 0)
@@ -130,7 +130,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 			return nil
 		}))
 		must(t, s.list(t.Context()))
-		if round > 0 { // the first is to warm up
+		if round > 0 { // the first round warms up
 			whole = append(whole, float64((accepted-began).Microseconds())/size)
 			directory = append(directory, float64((ledgertest.ProcessorTime(t)-accepted).Microseconds())/size)
 		}
@@ -144,7 +144,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	}
 }
 
-// strangers are intents for somebody else each.
+// strangers returns n intents, each with a different recipient and address.
 func strangers(prefix string, n int) []notifier.Intent {
 	all := make([]notifier.Intent, n)
 	for i := range all {

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Read reads notifications that may match.
+// Read loads the candidates that match the search's notification-level filters.
 func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.type, n.ord FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
 		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
@@ -32,7 +32,7 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 	return seen, k.deliveries(ctx, seen)
 }
 
-// deliveries adds those that can match.
+// deliveries adds the deliveries on the searched channel to seen.
 func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
 		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at FROM json_each(?) s
@@ -81,7 +81,7 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	return query(ctx, k.tx, open, add, k.now, numbers, channel)
 }
 
-// said reads what was said of deliveries since they ended.
+// said reads the evidence about the notifications' deliveries, such as receipts and resolutions.
 func (k *looker) said(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A ledger of the former schema opens, and what is in it is found.
+// After migration, searches find notifications from before the search indexes.
 func TestOpen_SearchesFindWhatWasThere(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
@@ -38,8 +38,7 @@ func TestOpen_SearchesFindWhatWasThere(t *testing.T) {
 	}
 }
 
-// Searches go through a ledger by its ids: those of the next process are later,
-// also when the clock was set back in between.
+// Searches page by ID, so IDs must increase across restarts even if the clock was set back.
 func TestOpen_IDsGrowWhateverTheClockSays(t *testing.T) {
 	t.Parallel()
 	path, now := filepath.Join(t.TempDir(), "notifier.db"), time.Now()

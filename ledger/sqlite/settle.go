@@ -36,8 +36,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 }
 
 func (w *writer) complete(owner notifier.Owner, c *notifier.Completion) (notifier.Settled, error) {
-	// It calls no function: SQLite would keep a copy of every page that it changes, for
-	// the case that the function fails.
+	// The statement avoids SQL functions. They can fail, so SQLite would journal every page that it changes.
 	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
 		SELECT nid, ch, d, ord, ?, ?, fence, permit_fence, owner, 'complete', tries, maybe,
@@ -69,7 +68,7 @@ func (w *writer) complete(owner notifier.Owner, c *notifier.Completion) (notifie
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason}, nil
 }
 
-// dequeue takes a finished delivery's row out.
+// dequeue deletes a finished delivery's queue row.
 func (w *writer) dequeue(id notifier.DeliveryID, counted queueGroup) error {
 	const out = `DELETE FROM queue WHERE nid = ? AND ch = ?`
 	n, err := w.exec(out, id.Notification[:], int64(id.Ordinal))
@@ -81,8 +80,7 @@ func (w *writer) dequeue(id notifier.DeliveryID, counted queueGroup) error {
 	return nil
 }
 
-// laneOf returns the lane of a delivery that is leased: known from the lease
-// where this process made it.
+// laneOf returns a leased delivery's lane, from the cache if this process leased it.
 func (w *writer) laneOf(id notifier.DeliveryID) (int64, error) {
 	const find = `SELECT lane FROM queue WHERE nid = ? AND ch = ?`
 	if lane, ok := w.leases[id]; ok {
@@ -95,8 +93,8 @@ func (w *writer) laneOf(id notifier.DeliveryID) (int64, error) {
 	return r.int(0), nil
 }
 
-// settledBefore tells a write that was made before from one that comes too
-// late: the outcome row has the owner, the fence and the kind of the write.
+// settledBefore returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
+// and otherwise VerdictFenced.
 func (w *writer) settledBefore(owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
 	r, err := w.first(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)

@@ -28,18 +28,17 @@ import (
 var ErrClosed = errors.New("ledger is closed")
 
 const (
-	// writerCacheKiB bounds the writer's page cache: what is hot is small,
-	// and the rest of a million deliveries must not live in memory. SQLite walks
-	// through all of it in a commit that has split a page of keys, which come in no
-	// order: twice as much would cost more time than it saves.
+	// writerCacheKiB limits the writer's page cache; the working set is small. SQLite scans the whole
+	// cache in a commit that splits an index page, which random idempotency keys often cause, so a
+	// larger cache is slower.
 	writerCacheKiB = 4 << 10
 	readerCacheKiB = 1 << 10
 	readers        = 2
-	// busyTimeout is how long a statement waits for somebody else's lock on
-	// the file: a backup, or a person with a shell.
+	// busyTimeout is how long a statement waits for another program's lock, such as that of a backup or
+	// the sqlite3 shell.
 	busyTimeout = 5 * time.Second
-	// checkpointPages is after how many pages of log the writer copies them
-	// back; journalBytes is what the log file shrinks to afterwards.
+	// checkpointPages is the WAL size that triggers a checkpoint, and journalBytes the size to which
+	// the WAL file is then truncated.
 	checkpointPages = 4000
 	journalBytes    = 64 << 20
 )
@@ -53,8 +52,7 @@ type Ledger struct {
 	place  place
 	passes passes
 	reads  *sql.DB
-	// ops are what waits for the writer, and permits those that do not wait for a
-	// group to gather.
+	// ops queues operations for a group commit. permits queues those that are committed at once.
 	ops     chan *op
 	permits chan *op
 	direct  chan *op // runs outside a transaction
@@ -92,8 +90,8 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open ledger: %w", err)
 	}
-	// Data and size are what a commit needs on the disk, the file's times are
-	// not: leaving those out spares the file system's own journal.
+	// A commit needs only the file's data and size on disk. Skipping its timestamps avoids a write to
+	// the file system's journal.
 	if _, err := sqlite.Fdatasync(true); err != nil && !errors.Is(err, sqlite.ErrFdatasyncUnavailable) {
 		return nil, fmt.Errorf("open ledger: %w", err)
 	}
@@ -114,8 +112,7 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	return l, nil
 }
 
-// realPath is the one name of the file at path, so that two names of one file
-// do not take two locks. The file need not be there yet.
+// realPath resolves symbolic links, so that all paths to a file use the same lock. The file need not exist.
 func realPath(path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -124,14 +121,14 @@ func realPath(path string) (string, error) {
 	real, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if real, err = filepath.EvalSymlinks(filepath.Dir(path)); errors.Is(err, fs.ErrNotExist) {
-			return path, nil // opening it says what is missing
+			return path, nil // opening the file reports the missing directory
 		}
 		real = filepath.Join(real, filepath.Base(path))
 	}
 	return real, err
 }
 
-// open makes the schema and the connections.
+// open migrates the schema and opens the connections.
 func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return nil, err
@@ -144,7 +141,7 @@ func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
 		"busy_timeout(" + strconv.FormatInt(busyTimeout.Milliseconds(), 10) + ")",
 		"journal_mode(WAL)",
 		"synchronous(" + syncMode + ")",
-		"fullfsync(1)", // on macOS a plain sync leaves it in the disk's cache
+		"fullfsync(1)", // on macOS, a plain fsync does not flush the disk's cache
 		"cache_size(-" + strconv.Itoa(writerCacheKiB) + ")",
 		"wal_autocheckpoint(" + strconv.Itoa(checkpointPages) + ")",
 		"journal_size_limit(" + strconv.Itoa(journalBytes) + ")",
@@ -194,7 +191,7 @@ func dsn(path, vfs string, q url.Values) string {
 func (l *Ledger) Close() error {
 	l.close.Do(func() {
 		close(l.closing)
-		l.queued.end() // it reads through a connection that is closed next
+		l.queued.end() // it uses a connection that is about to be closed
 		<-l.ended
 	})
 	return l.closed

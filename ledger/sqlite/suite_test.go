@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// checked looks at the counts in memory, too.
+// checked extends Check to the in-memory queue counts.
 type checked struct{ *sqlite.Ledger }
 
 func (c checked) Check(ctx context.Context) []string {

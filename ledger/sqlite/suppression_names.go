@@ -8,20 +8,19 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// suppressedNames knows whom no suppression is about, which is nearly everybody: they
-// need not be looked up. It has a bit for each hash that a name can have, and sets it for
-// whom a suppression was ever placed. A bit that is set for another name of the same hash,
-// or for a suppression that has ended or was undone, costs a look-up and no more.
+// suppressedNames is a bitmap of the hashes of suppressed recipients and addresses, which saves the
+// lookup for most deliveries. Bits are never cleared. A hash collision, or an ended or rolled-back
+// suppression, only costs a lookup.
 type suppressedNames struct {
 	bits [1 << ledger.EntryBits / 32]atomic.Uint32
-	// whole says that those that were there at the start are in.
+	// whole is true once the suppressions that existed at startup are loaded.
 	whole  atomic.Bool
 	stop   context.CancelFunc
 	loaded chan struct{}
 }
 
-// start reads the suppressions that there are, once after is closed. Those that are placed
-// meanwhile are added by the writer. If they cannot be read, everybody is looked up.
+// start loads the existing suppressions in the background, once after is closed. The writer adds new
+// ones. If loading fails, every delivery is looked up.
 func (s *suppressedNames) start(db *sql.DB, after <-chan struct{}) {
 	const all = `SELECT tenant, recipient, address FROM suppression NOT INDEXED WHERE ended_at = 0`
 	ctx, stop := context.WithCancel(context.Background())
@@ -39,13 +38,13 @@ func (s *suppressedNames) start(db *sql.DB, after <-chan struct{}) {
 	}()
 }
 
-// end gives the reading up, if it is not done.
+// end cancels the loading and waits for it to return.
 func (s *suppressedNames) end() {
 	s.stop()
 	<-s.loaded
 }
 
-// add takes in whom a suppression is about: a recipient or an address.
+// add sets the bit of a suppression's recipient or, if it has none, its address.
 func (s *suppressedNames) add(tenant, recipient, address string) {
 	name := ledger.AddressEntry(tenant, address)
 	if recipient != "" {
@@ -54,7 +53,7 @@ func (s *suppressedNames) add(tenant, recipient, address string) {
 	s.bits[name.Number()/32].Or(1 << (name.Number() % 32))
 }
 
-// none reports whether no suppression is about any of the names.
+// none reports whether none of the names can have a suppression.
 func (s *suppressedNames) none(names ...ledger.Entry) bool {
 	if !s.whole.Load() {
 		return false

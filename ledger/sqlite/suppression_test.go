@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Older versions kept the suppression of a device token under the spelling that
-// they were given. It still holds, for every spelling.
+// Earlier releases stored a token's suppression without normalizing its case. It still matches either case.
 func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
 	l := open(t)
@@ -45,8 +44,7 @@ func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 	}
 }
 
-// A delivery is looked up only if somebody it is for was ever suppressed: before or
-// after the ledger was opened, and also by an operation that was undone.
+// The filter matches only names that were suppressed: before or after Open, or in a rolled-back transaction.
 func TestSuppressedNames(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")

@@ -40,10 +40,10 @@ func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error
 	})
 }
 
-// closer says what becomes of a row, and writes it down.
+// closer decides a swept row's new state and writes it.
 type closer func(w *writer, h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error)
 
-// sweep runs one over each row of a query, in one transaction.
+// sweep applies one to each row of a query, in one transaction.
 func (l *Ledger) sweep(ctx context.Context, verb string, limit int,
 	one closer, query func(*writer) (string, []any)) ([]notifier.Swept, error) {
 	if limit <= 0 {

@@ -2,6 +2,5 @@
 
 package sqlite
 
-// syncMode makes every commit wait until its bytes are on the disk: what
-// Accept promises rests on it.
+// syncMode makes every commit wait for fsync, on which the durability of Accept depends.
 const syncMode = "FULL"

@@ -2,6 +2,5 @@
 
 package sqlite
 
-// syncMode is wrong on purpose: a build with this tag has to fail the test
-// that watches the syncs.
+// syncMode is deliberately unsafe. The durability test must fail with this build tag.
 const syncMode = "OFF"

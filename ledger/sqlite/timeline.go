@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// timeline reads what is recorded of the deliveries of one notification.
+// timeline reads the history of one notification's deliveries.
 type timeline struct {
 	tx  *sql.Tx
 	now int64
@@ -60,8 +60,8 @@ func (t *timeline) facts(ctx context.Context, first, deliveries int64) error {
 	}, first, first, first+deliveries, t.id[:], t.id[:])
 }
 
-// attempts reads a table whose columns begin with those of an attempt. more are the
-// others, which add finds filled in.
+// attempts runs a query whose first columns describe an attempt, and calls add for each row. The
+// remaining columns are scanned into more.
 func (t *timeline) attempts(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
 	var (
 		ch                int
@@ -111,7 +111,7 @@ func (t *timeline) outcomes(ctx context.Context) error {
 	})
 }
 
-// queue reads what is not finished.
+// queue reads the unfinished deliveries.
 func (t *timeline) queue(ctx context.Context) error {
 	const open = `SELECT ch, fence, owner, state, ` + waitReason + `, due, leased_at FROM queue WHERE nid = ?`
 	return query(ctx, t.tx, open, func(scan func(...any) error) error {

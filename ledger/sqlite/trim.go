@@ -2,16 +2,14 @@ package sqlite
 
 import "fmt"
 
-// trimSlice is how many keys one sweep looks at.
+// trimSlice is how many idempotency keys one sweep examines.
 const trimSlice = 100
 
-// trimmer walks the keys in slices, round and round, one slice a sweep. A key
-// past its time is harmless (Accept looks at the time), so it may wait for
-// its turn, and no index over keep_until has to be paid for at acceptance.
+// trimmer is the position of a cyclic scan for expired idempotency keys, which advances one slice per
+// sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
 type trimmer struct{ tenant, key string }
 
-// trimKeys forgets the keys of the next slice that have had their time and of
-// whose notification nothing is in the queue.
+// trimKeys deletes the expired keys in the next slice that have no unfinished deliveries.
 func (w *writer) trimKeys() error {
 	const (
 		slice = `SELECT i.tenant, i.key, i.keep_until <= ? AND NOT EXISTS (

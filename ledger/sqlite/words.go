@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// words are the rows of lane and terms that the writer has seen, both ways:
-// few rows that every delivery refers to by number.
+// words caches the lookup tables lane and terms in both directions. Their rows are few, and every
+// delivery refers to them by ID.
 type words struct {
 	lanes   map[notifier.Lane]int64
 	laneOf  map[int64]notifier.Lane
@@ -83,7 +83,7 @@ func (w *writer) termsID(t notifier.Terms) (int64, error) {
 	return r.int(0), nil
 }
 
-// termsFor returns stored terms; caps is what the delivery holds of them.
+// termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
 func (w *writer) termsFor(id int64, caps string) (notifier.Terms, error) {
 	const find = `SELECT json FROM terms WHERE id = ?`
 	t, ok := w.words.termsOf[id]

@@ -10,38 +10,34 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// maxGroup bounds how many operations share a transaction: an operation holds
-// up to some hundred deliveries, and all wait for the slowest.
+// maxGroup limits the operations in one transaction. Each can have hundreds of deliveries, and all
+// wait for the commit.
 const maxGroup = 256
 
-// op is one method's work, waiting for the writer. run may be called twice,
-// when an operation that shared the first transaction failed.
+// op is an operation queued for the writer. run is called a second time if its group's transaction fails.
 type op struct {
 	run  func(w *writer) error
 	err  error
 	done chan struct{}
 }
 
-// writer is what the writing goroutine owns.
+// writer holds the state that only the writer goroutine uses.
 type writer struct {
 	*conn
 	clock func() time.Time
-	// now is the time of the operation that runs.
+	// now is the time of the current operation.
 	now    time.Time
 	minter minter
 	// next is the next free notification.n and delivery.d. A transaction that
 	// is rolled back leaves a gap.
 	next  int64
 	words words
-	// leases is the lane of each delivery that is leased, as far as it is
-	// known. It is never wrong, since a delivery keeps its lane.
+	// leases caches the lanes of leased deliveries. Entries cannot go stale, because a delivery's lane never changes.
 	leases map[notifier.DeliveryID]int64
-	// moved is what the transaction changes in the counts of queue rows.
-	moved map[queueGroup]int64
-	trim  trimmer
-	// listing is what it adds to the directory.
-	listing listing
-	// suppressions tells whose suppressions need not be looked for.
+	// moved holds the current transaction's changes to the queue counts.
+	moved        map[queueGroup]int64
+	trim         trimmer
+	listing      listing
 	suppressions suppressedNames
 }
 
@@ -67,15 +63,13 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 	return w, nil
 }
 
-// write hands work to the writer and waits for its commit. A context that ends
-// while the work waits takes it out of the queue: nothing was written. Once
-// the writer has it, write waits for the commit whatever the context says, so
-// that the caller learns what became of it.
+// write queues an operation and waits for its commit. If ctx ends before the writer takes it, nothing
+// is written. After that, ctx is ignored, so that the caller always gets the result.
 func (l *Ledger) write(ctx context.Context, run func(w *writer) error) error {
 	return l.hand(ctx, l.ops, run)
 }
 
-// hand is write by way of a channel of its own.
+// hand is like write, but uses the given queue.
 func (l *Ledger) hand(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -92,7 +86,7 @@ func (l *Ledger) hand(ctx context.Context, to chan<- *op, run func(w *writer) er
 	}
 }
 
-// loop is the writing goroutine.
+// loop is the writer goroutine.
 func (l *Ledger) loop(w *writer) {
 	defer close(l.ended)
 	group := make([]*op, 0, maxGroup)
@@ -107,17 +101,16 @@ func (l *Ledger) loop(w *writer) {
 			group = l.gather(w, append(group[:0], o))
 			l.commit(w, group)
 		case <-l.closing:
-			w.suppressions.end() // it reads through a connection that is closed next
+			w.suppressions.end() // it uses a connection that is about to be closed
 			l.closed = errors.Join(l.reads.Close(), w.conn.close(), l.locks.unlock())
 			return
 		}
 	}
 }
 
-// gather takes in what others are about to write: they run first, for as long as
-// more comes of it. A commit costs as much as a dozen deliveries do. But permits
-// do not wait for the group: few may be ahead of their calls, which run while the
-// group is written.
+// gather yields to other goroutines for as long as that adds operations to the group, because a commit
+// costs as much as a dozen deliveries. Permits are committed at once: only a few may be granted ahead
+// of their provider calls, which then overlap with the group's commit.
 func (l *Ledger) gather(w *writer, group []*op) []*op {
 	for before := 0; before < len(group) && len(group) < maxGroup; {
 		before = len(group)
@@ -132,7 +125,7 @@ func (l *Ledger) gather(w *writer, group []*op) []*op {
 	return group
 }
 
-// waiting adds what is waiting now.
+// waiting appends the operations that are already queued.
 func (l *Ledger) waiting(group []*op) []*op {
 	for len(group) < maxGroup {
 		select {
@@ -145,8 +138,8 @@ func (l *Ledger) waiting(group []*op) []*op {
 	return group
 }
 
-// commit runs a group in one transaction. When one of them fails all are run
-// again one at a time, so that a bad one stands alone.
+// commit runs a group in one transaction. If that fails, it retries the operations singly, so that one
+// bad operation does not fail the others.
 func (l *Ledger) commit(w *writer, group []*op) {
 	err := l.transact(w, group)
 	if err == nil || len(group) == 1 {
@@ -162,9 +155,9 @@ func (l *Ledger) commit(w *writer, group []*op) {
 	}
 }
 
-// transact is all or nothing. After an error from COMMIT the group is undone
-// here, but a crash before the next commit may still find it in the log: the
-// callers repeat, and the guards tell.
+// transact runs a group atomically. If COMMIT fails, the group is rolled back, but recovery from a
+// crash before the next commit may still find it in the WAL. That is safe, because callers retry and
+// writes are conditional.
 func (l *Ledger) transact(w *writer, group []*op) error {
 	if err := l.place.left(); err != nil {
 		return err
@@ -184,20 +177,20 @@ func (l *Ledger) transact(w *writer, group []*op) error {
 		w.rollback()
 		return fmt.Errorf("commit: %w", err)
 	}
-	if changed { // the others cost no sync
+	if changed { // other transactions do not sync
 		l.commits.Add(1)
 		l.queued.add(w.moved)
 	}
 	return nil
 }
 
-// begin starts a transaction. One that an earlier failure left open is ended first.
+// begin starts a transaction. If an earlier failure left one open, it rolls that back first.
 func (w *writer) begin() error {
 	const begin = "BEGIN IMMEDIATE"
 	_, err := w.exec(begin)
 	if err != nil {
 		if _, undo := w.exec("ROLLBACK"); undo != nil {
-			return err // none was open
+			return err // no transaction was open
 		}
 		if _, err := w.exec(begin); err != nil {
 			return err
@@ -208,11 +201,11 @@ func (w *writer) begin() error {
 	return nil
 }
 
-// rollback forgets what the transaction made up, the words among it. A failure
-// says that the transaction is gone already (a full disk ends it); if it is
-// not, begin sees it.
+// rollback aborts the transaction and clears the caches, which may refer to its rows. ROLLBACK fails
+// if the transaction has already ended, as after a full disk. If it is still open, the next
+// transaction ends it.
 func (w *writer) rollback() {
 	w.words = newWords()
-	clear(w.leases) // what is missing is looked up
+	clear(w.leases) // misses are looked up
 	_, _ = w.exec("ROLLBACK")
 }

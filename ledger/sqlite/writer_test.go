@@ -34,7 +34,7 @@ func intent(key string) notifier.Intent {
 	}
 }
 
-// hold keeps the writer busy until the function that it returns is called.
+// hold blocks the writer until release is called.
 func hold(t *testing.T, l *Ledger) (release func()) {
 	t.Helper()
 	started, free := make(chan struct{}), make(chan struct{})
@@ -78,8 +78,7 @@ func TestWriter_SyncsEveryCommit(t *testing.T) {
 func TestWriter_OperationsThatWaitShareACommit(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	// Acceptances wait while a commit is under way; however the scheduler has
-	// it, they do not get one each.
+	// Accepts that arrive during a commit share the next one, regardless of scheduling.
 	const n = 200
 	before := l.Commits()
 	var all sync.WaitGroup
@@ -128,12 +127,12 @@ func TestWriter_ABadOperationStandsAlone(t *testing.T) {
 			in := intent(key)
 			_, err := w.accept(&in)
 			if err == nil && key == "2" {
-				err = bad // after it has written
+				err = bad // fail after writing
 			}
 			return err
 		}}
 	}
-	// The writer waits in an operation, so the group may use what it owns.
+	// Running the group inside an operation gives the test exclusive use of the writer.
 	err := l.write(t.Context(), func(w *writer) error {
 		if _, err := w.exec("COMMIT"); err != nil {
 			return err
@@ -173,8 +172,7 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	if _, err := l.Complete(t.Context(), "me", []notifier.Completion{done}); err != nil {
 		t.Fatal(err)
 	}
-	// A queue row that must not exist: the key of the outcome table refuses it
-	// a second outcome, and everything of the operation with it.
+	// Insert a queue row for a finished delivery. The outcome table's primary key must reject a second outcome.
 	err = l.write(t.Context(), func(w *writer) error {
 		_, err := w.exec(`INSERT INTO queue SELECT o.nid, o.ch, o.d, q.lane, q.ord, 0, 'leased', '', 0, 1, NULL, 'me', '', 0, 0, 0, q.expires_at, 0, 0, 0, ''
 			FROM outcome o, queue q`)
@@ -249,7 +247,7 @@ func TestWriter_EndsATransactionThatWasLeftOpen(t *testing.T) {
 	t.Parallel()
 	l := open(t)
 	err := l.write(t.Context(), func(w *writer) error {
-		return w.begin() // there is one open: it is ended, and a fresh one begun
+		return w.begin() // rolls back the open transaction and starts another
 	})
 	if err != nil {
 		t.Fatal(err)

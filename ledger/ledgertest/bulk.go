@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
-type actor interface {
+type bulkLedger interface {
 	SuppressMany(context.Context, []notifier.Suppression) error
 	CancelMany(context.Context, string, []notifier.DeliveryID, notifier.Cancellation) ([]action.Cancelled, error)
 	ResolveMany(context.Context, string, []notifier.DeliveryID, notifier.Resolution) ([]action.Result, error)
@@ -24,7 +24,7 @@ func (w *world) noError(err error) {
 
 func (w *world) redriveMany(ids ...notifier.DeliveryID) []action.Result {
 	w.Helper()
-	got, err := optional[actor](w).RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
+	got, err := optional[bulkLedger](w).RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
 	w.noError(err)
 	return got
 }
@@ -36,7 +36,7 @@ var bulkRows = []row{
 			list = append(list, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Cause: notifier.CauseInvalidAddress})
 		}
 		for _, batch := range [][]notifier.Suppression{nil, list, list} {
-			w.noError(optional[actor](w).SuppressMany(w.ctx, batch))
+			w.noError(optional[bulkLedger](w).SuppressMany(w.ctx, batch))
 		}
 		got, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Tenant: tenant, Limit: 9})
 		w.noError(err)
@@ -47,7 +47,7 @@ var bulkRows = []row{
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
 		w.giveBack(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
 		ids := []notifier.DeliveryID{due, leased[1].ID, {Notification: id, Ordinal: 9}, leased[0].ID, due}
-		got, err := optional[actor](w).CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+		got, err := optional[bulkLedger](w).CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		w.noError(err)
 		diff(w, "results", got, []action.Cancelled{
 			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}, Ended: true},
@@ -67,7 +67,7 @@ var bulkRows = []row{
 			}
 			w.pass(24 * time.Hour)
 		}
-		resolved, err := optional[actor](w).ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
+		resolved, err := optional[bulkLedger](w).ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
 		w.noError(err)
 		diff(w, "resolutions", resolved, []action.Result{3: {Redriven: notifier.Redriven{Already: true}}})
 		got := w.redriveMany(append(ids, ids[1], notifier.DeliveryID{})...)

@@ -33,8 +33,8 @@ func (w *world) hasContent(id notifier.DeliveryID) bool {
 	return err == nil
 }
 
-// rejected stores a rejected delivery, which can be redriven.
-func (w *world) rejected(key string) notifier.DeliveryID {
+// acceptRejected stores a rejected delivery, which can be redriven.
+func (w *world) acceptRejected(key string) notifier.DeliveryID {
 	w.accept(w.withFiles(key, "receipt"))
 	h := w.hold(me)
 	w.complete(me, rejection(h, notifier.ReasonBadContent))
@@ -78,7 +78,7 @@ var erasureRows = []row{
 	{"either a redrive or a concurrent erasure wins", func(w *world) {
 		optional[eraser](w)
 		for _, key := range strings.Split("abcdefgh", "") {
-			id := w.rejected(key)
+			id := w.acceptRejected(key)
 			var redriving sync.WaitGroup
 			var err error
 			redriving.Go(func() { _, err = w.redrive(id) })
@@ -92,7 +92,7 @@ var erasureRows = []row{
 		}
 	}},
 	{"content expires one period after the last delivery ends", func(w *world) {
-		early, late := w.rejected("early"), w.rejected("late")
+		early, late := w.acceptRejected("early"), w.acceptRejected("late")
 		redrive := w.redriven(late)
 		after := func(d time.Duration, want ...bool) {
 			w.Helper()

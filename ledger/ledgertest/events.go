@@ -23,20 +23,20 @@ func withFeed(test func(*feedWorld)) func(*world) {
 			w.Skip("the ledger has no event feed")
 		}
 		f := &feedWorld{world: w, log: log}
-		f.check(log.RegisterFeeds(w.ctx, []string{tenant}))
+		f.mustSucceed(log.RegisterFeeds(w.ctx, []string{tenant}))
 		test(f)
 	}
 }
 
-func (w *feedWorld) check(err error) {
+func (w *feedWorld) mustSucceed(err error) {
 	w.Helper()
 	if err != nil {
 		w.Fatal(err)
 	}
 }
 
-// finish sends n notifications of a tenant.
-func (w *feedWorld) finish(tenant string, n int) {
+// sendNotifications sends n notifications of a tenant.
+func (w *feedWorld) sendNotifications(tenant string, n int) {
 	w.Helper()
 	for range n {
 		w.keys++
@@ -47,29 +47,29 @@ func (w *feedWorld) finish(tenant string, n int) {
 	}
 }
 
-// publish empties the inbox in small batches.
-func (w *feedWorld) publish() {
+// publishAll empties the inbox in small batches.
+func (w *feedWorld) publishAll() {
 	w.Helper()
 	for {
 		n, err := w.log.PublishEvents(w.ctx, 2)
-		if w.check(err); n == 0 {
+		if w.mustSucceed(err); n == 0 {
 			return
 		}
 	}
 }
 
-func (w *feedWorld) events(cursor string, limit int) notifier.EventPage {
+func (w *feedWorld) readEvents(cursor string, limit int) notifier.EventPage {
 	w.Helper()
-	w.publish()
+	w.publishAll()
 	page, err := w.log.Events(w.ctx, tenant, cursor, limit)
-	w.check(err)
+	w.mustSucceed(err)
 	return page
 }
 
 func (w *feedWorld) wantEvents(cursor string, want ...string) {
 	w.Helper()
 	var got []string
-	for _, e := range w.events(cursor, 100).Events {
+	for _, e := range w.readEvents(cursor, 100).Events {
 		got = append(got, fmt.Sprint(e.Sequence, " ", e.State))
 	}
 	diff(w.world, "events", got, want)
@@ -85,22 +85,22 @@ func (w *feedWorld) wantCursorError(cursor string, code notifier.Code) {
 func (w *feedWorld) wantTrimmed(limit, want int) {
 	w.Helper()
 	got, err := w.log.TrimEvents(w.ctx, limit)
-	w.check(err)
+	w.mustSucceed(err)
 	diff(w.world, "trimmed events", got, want)
 }
 
 func (w *feedWorld) leasePush() *feed.Push {
 	w.Helper()
-	w.publish()
+	w.publishAll()
 	p, err := w.log.LeasePush(w.ctx, tenant, 3, leaseFor)
-	w.check(err)
+	w.mustSucceed(err)
 	return p
 }
 
-func (w *feedWorld) status() feed.Status {
+func (w *feedWorld) feedStatus() feed.Status {
 	w.Helper()
 	s, err := w.log.FeedStatus(w.ctx)
-	w.check(err)
+	w.mustSucceed(err)
 	return s
 }
 
@@ -112,10 +112,10 @@ var eventRows = []row{
 		sent := notifier.Event{Sequence: 1, At: w.clock.Now(), Notification: l.ID.Notification, Delivery: l.ID, Type: "order_shipped",
 			Channel: lane.Channel, Account: lane.Account, State: notifier.StateSent, Key: "k", Recipient: "u_42"}
 		w.pass(time.Second)
-		diff(w.world, "publish lag", w.status().PublishLag, time.Second)
-		sent.ID = w.events("", 10).NextCursor
+		diff(w.world, "publish lag", w.feedStatus().PublishLag, time.Second)
+		sent.ID = w.readEvents("", 10).NextCursor
 		w.receive(receipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
-		page, bounced := w.events("", 10), sent
+		page, bounced := w.readEvents("", 10), sent
 		bounced.ID, bounced.Sequence, bounced.At = page.NextCursor, 2, w.clock.Now()
 		bounced.State, bounced.Reason, bounced.Address = rejected, notifier.ReasonInvalidAddress, "token-of-k-a"
 		diff(w.world, "events", page.Events, []notifier.Event{sent, bounced})
@@ -132,42 +132,42 @@ var eventRows = []row{
 		r.Complaint = true
 		w.receive(r)
 		w.wantEvents("", "1 delivered", "2 delivered")
-		diff(w.world, "complaint", w.events("", 10).Events[1].Complaint, true)
+		diff(w.world, "complaint", w.readEvents("", 10).Events[1].Complaint, true)
 	})},
 	{"the sweep, resolutions, redrives and cancellations are captured", withFeed(func(w *feedWorld) {
 		unknown := w.permitted()
 		w.sweep(true)
-		w.publish()
+		w.publishAll()
 		w.pass(2 * time.Hour)
 		_, err := w.resolve(unknown.ID, true)
-		w.check(err)
-		w.publish()
+		w.mustSucceed(err)
+		w.publishAll()
 		dead := w.exhausted("dead", sendFirst)
-		w.publish()
+		w.publishAll()
 		w.cancel(w.redriven(dead.ID))
 		w.wantEvents("", "1 unknown", "2 sent", "3 dead", "4 cancelled")
-		diff(w.world, "key of the redrive", w.events("", 10).Events[3].Key, "dead")
+		diff(w.world, "key of the redrive", w.readEvents("", 10).Events[3].Key, "dead")
 	})},
 	{"tenants have separate feeds", withFeed(func(w *feedWorld) {
-		w.check(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
+		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
 		for _, name := range []string{"bank", tenant, "unregistered", tenant} {
-			w.finish(name, 1)
+			w.sendNotifications(name, 1)
 		}
 		w.wantEvents("", "1 sent", "2 sent")
 		bank, err := w.log.Events(w.ctx, "bank", "", 10)
-		w.check(err)
+		w.mustSucceed(err)
 		diff(w.world, "events of the other tenant", len(bank.Events), 1)
 		w.wantCursorError(bank.NextCursor, notifier.CodeCursorExpired)
 	})},
 	{"cursors", withFeed(func(w *feedWorld) {
-		start := w.events(feed.Latest, 1).NextCursor
-		w.finish(tenant, 3)
-		first := w.events(start, 2)
-		last := w.events(first.NextCursor, 1)
+		start := w.readEvents(feed.Latest, 1).NextCursor
+		w.sendNotifications(tenant, 3)
+		first := w.readEvents(start, 2)
+		last := w.readEvents(first.NextCursor, 1)
 		diff(w.world, "has more", []bool{first.HasMore, last.HasMore}, []bool{true, false})
 		w.wantEvents(first.Events[0].ID, "2 sent", "3 sent")
 		for _, cursor := range []string{feed.Latest, last.NextCursor} {
-			diff(w.world, "end of the feed", w.events(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
+			diff(w.world, "end of the feed", w.readEvents(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
 		}
 		// A restored ledger has other events under these numbers, or none.
 		for sequence := range int64(5) {
@@ -178,8 +178,8 @@ var eventRows = []row{
 		}
 	})},
 	{"trimming expires only cursors that missed an event", withFeed(func(w *feedWorld) {
-		w.finish(tenant, 3)
-		all := w.events("", 10).Events
+		w.sendNotifications(tenant, 3)
+		all := w.readEvents("", 10).Events
 		w.pass(feed.Retention)
 		w.wantTrimmed(10, 0)
 		w.pass(time.Second)
@@ -189,13 +189,13 @@ var eventRows = []row{
 		w.wantEvents("", "3 sent")
 		w.wantTrimmed(2, 1)
 		w.wantEvents(all[2].ID)
-		diff(w.world, "latest cursor", w.events(feed.Latest, 1).NextCursor, all[2].ID)
+		diff(w.world, "latest cursor", w.readEvents(feed.Latest, 1).NextCursor, all[2].ID)
 	})},
 	{"trimming keeps the backlog of a failing webhook", withFeed(func(w *feedWorld) {
-		w.finish(tenant, 4)
-		w.check(w.log.AckPush(w.ctx, w.leasePush()))
+		w.sendNotifications(tenant, 4)
+		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
 		w.pass(2 * feed.Retention)
-		w.check(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
+		w.mustSucceed(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
 		w.wantTrimmed(10, 3)
 		w.wantEvents(w.leasePush().After.String(), "4 sent")
 		w.pass(2 * feed.Retention) // the webhook was removed from the configuration
@@ -203,27 +203,27 @@ var eventRows = []row{
 	})},
 	{"a webhook keeps its events until it is acknowledged", withFeed(func(w *feedWorld) {
 		diff(w.world, "lease without events", w.leasePush(), nil)
-		w.finish(tenant, 2)
+		w.sendNotifications(tenant, 2)
 		lost := w.leasePush()
-		w.finish(tenant, 4)
-		w.check(w.log.RenewPush(w.ctx, lost, 2*leaseFor))
+		w.sendNotifications(tenant, 4)
+		w.mustSucceed(w.log.RenewPush(w.ctx, lost, 2*leaseFor))
 		w.pass(leaseFor)
 		diff(w.world, "lease while renewed", w.leasePush(), nil)
 		w.pass(leaseFor)
 		failed := w.leasePush()
-		w.check(w.log.AckPush(w.ctx, lost))
+		w.mustSucceed(w.log.AckPush(w.ctx, lost))
 		for range 2 {
-			w.check(w.log.FailPush(w.ctx, failed, "503", time.Second))
+			w.mustSucceed(w.log.FailPush(w.ctx, failed, "503", time.Second))
 		}
-		diff(w.world, "status", w.status(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
+		diff(w.world, "status", w.feedStatus(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
 			tenant: {Pending: 6, PushLag: 2 * leaseFor, Leased: true, Failures: 1, LastError: "503"}}})
 		diff(w.world, "lease during the backoff", w.leasePush(), nil)
 		w.pass(time.Second)
 		for _, want := range [][3]int{{0, 2, 1}, {2, 3, 0}, {5, 1, 0}} {
 			p := w.leasePush()
 			diff(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
-			w.check(w.log.AckPush(w.ctx, p))
+			w.mustSucceed(w.log.AckPush(w.ctx, p))
 		}
-		diff(w.world, "status", w.status().Tenants[tenant], feed.PushStatus{})
+		diff(w.world, "status", w.feedStatus().Tenants[tenant], feed.PushStatus{})
 	})},
 }

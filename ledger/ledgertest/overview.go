@@ -18,8 +18,8 @@ func (w *world) wantToSettle(want ...notifier.ToSettle) {
 	diff(w, "to settle", got, want)
 }
 
-// ends accepts a delivery and completes it with the given state and reason.
-func (w *world) ends(key string, s notifier.State, r notifier.Reason) notifier.Leased {
+// acceptAndComplete accepts a delivery and completes it with the given state and reason.
+func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) notifier.Leased {
 	w.Helper()
 	in := w.intent(key, sendFirst, 1)
 	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
@@ -28,15 +28,15 @@ func (w *world) ends(key string, s notifier.State, r notifier.Reason) notifier.L
 	return l
 }
 
-// group returns the expected group of n deliveries that ended in the hour of oldest.
-func group(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
+// settleGroup returns the expected group of n deliveries that ended in the hour of oldest.
+func settleGroup(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
 	return notifier.ToSettle{Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: s, Reason: r,
 		Hour: oldest.Truncate(time.Hour), Count: n, Oldest: oldest}
 }
 
 var toSettleRows = []row{
 	{"a dead delivery resolved as not sent leaves the list and can still be redriven", func(w *world) {
-		dead := w.ends("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
+		dead := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		if _, err := w.resolve(dead.ID, true); err == nil {
 			w.Error("a dead delivery was resolved as sent")
 		}
@@ -49,13 +49,13 @@ var toSettleRows = []row{
 	{"unknown and dead deliveries are grouped by hour and reason", func(w *world) {
 		at := w.clock.Now()
 		for i := range 3 {
-			w.ends("t"+strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut)
+			w.acceptAndComplete("t"+strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut)
 			w.pass(time.Second)
 		}
 		dead := w.clock.Now()
-		w.ends("d", notifier.StateDead, notifier.ReasonAttemptsUsed)
-		w.ends("s", notifier.StateSent, notifier.ReasonNone)
-		w.ends("r", notifier.StateRejected, notifier.ReasonRefused)
+		w.acceptAndComplete("d", notifier.StateDead, notifier.ReasonAttemptsUsed)
+		w.acceptAndComplete("s", notifier.StateSent, notifier.ReasonNone)
+		w.acceptAndComplete("r", notifier.StateRejected, notifier.ReasonRefused)
 		w.pending(sendFirst)
 		other := w.intent("other", sendFirst, 1)
 		other.Tenant, other.Lease = "other", notifier.FirstLease{Owner: me, Count: 1}
@@ -63,44 +63,46 @@ var toSettleRows = []row{
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead})
 		w.pass(time.Hour)
 		later := w.clock.Now()
-		w.ends("l", notifier.StateUnknown, notifier.ReasonTimeOut)
-		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
-			group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), group(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
+		w.acceptAndComplete("l", notifier.StateUnknown, notifier.ReasonTimeOut)
+		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
+			settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
 	{"resolved deliveries are omitted", func(w *world) {
-		unknown := func(key string) notifier.Leased { return w.ends(key, notifier.StateUnknown, notifier.ReasonTimeOut) }
+		unknown := func(key string) notifier.Leased {
+			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut)
+		}
 		open, at := unknown("open"), w.clock.Now()
 		received, late, found, missing := unknown("received"), unknown("late"), unknown("found"), unknown("missing")
 		sent, not, again := unknown("sent"), unknown("not"), unknown("again")
-		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 8))
+		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 8))
 
 		w.receive(receipt(received.ID, "p-1", delivered, noReason))
 		w.witness(me, lateSent(&late, w.clock.Now()))
-		w.witness(me, lookedUp(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
-		w.witness(me, lookedUp(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
+		w.witness(me, lookupEvidence(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.witness(me, lookupEvidence(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
 		w.pass(ledger.SettleAfter)
 		for id, sent := range map[notifier.DeliveryID]bool{sent.ID: true, not.ID: false} {
 			if _, err := w.resolve(id, sent); err != nil {
 				w.Fatal(err)
 			}
 		}
-		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
+		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
 		if _, err := w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
-		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
+		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
 		w.receive(receipt(open.ID, "p-1", rejected, refusedBy))
-		w.wantToSettle(group(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
+		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
 	{"a dead delivery is listed until it is redriven", func(w *world) {
 		at := w.clock.Now()
-		old := w.ends("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
-		w.wantToSettle(group(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
+		old := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
+		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
 		w.redriven(old.ID)
 		w.wantToSettle()
 		w.pass(time.Minute)
 		w.complete(me, notifier.Completion{Hold: w.hold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
-		w.wantToSettle(group(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
+		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
 	}},
 }
 
@@ -109,8 +111,8 @@ var contentRows = []row{
 		if _, ok := w.l.(store.StoredDeliveries); !ok {
 			return // only the built-in ledgers support it
 		}
-		l := w.lostWith(notifier.UnknownLookup)
-		w.witness(me, lookedUp(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		l := w.losePermitWithRule(notifier.UnknownLookup)
+		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		if miss := w.state(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
 			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)
 		}
@@ -153,7 +155,7 @@ var contentRows = []row{
 		for _, c := range []struct {
 			tenant string
 			id     notifier.DeliveryID
-		}{{"other", id}, {foul, id}, {tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: 1}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
+		}{{"other", id}, {invalidText, id}, {tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: 1}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
 			if got, err := w.l.(ledger.Contents).Content(w.ctx, c.tenant, c.id); !notFound(err) {
 				w.Errorf("%v of %q: got %s, %v; want it not found", c.id, c.tenant, got, err)
 			}

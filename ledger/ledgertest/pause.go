@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// many is more deliveries than one sweep releases.
-const many = 6000
+// manyDeliveries is more deliveries than one sweep releases.
+const manyDeliveries = 6000
 
 func (w *world) pause(p notifier.Pause) notifier.Pause {
 	w.Helper()
@@ -40,8 +40,8 @@ func (w *world) wantPauses(want ...notifier.Pause) {
 	diff(w, "active pauses", got, want)
 }
 
-// waits accepts a delivery and returns it to the queue as paused for an hour.
-func (w *world) waits(in notifier.Intent) notifier.DeliveryID {
+// acceptPaused accepts a delivery and returns it to the queue as paused for an hour.
+func (w *world) acceptPaused(in notifier.Intent) notifier.DeliveryID {
 	w.Helper()
 	id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 	got, err := w.l.Lease(w.ctx, in.Deliveries[0].Lane, 1, me)
@@ -67,8 +67,8 @@ func (w *world) wantDue(id notifier.DeliveryID) {
 	w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 }
 
-// long returns an intent that does not expire during an hour's pause.
-func (w *world) long(key, typ string) notifier.Intent {
+// longLivedIntent returns an intent that does not expire during an hour's pause.
+func (w *world) longLivedIntent(key, typ string) notifier.Intent {
 	in := w.intent(key, sendFirst, 1)
 	in.Type, in.ExpiresAt = typ, w.clock.Now().Add(10*expiry)
 	return in
@@ -154,7 +154,7 @@ var pauseRows = []row{
 	}},
 	{"an unknown ID is not found", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
-		for _, id := range []string{"", "pau_", foul, p.ID + "0", strings.ToUpper(p.ID)} {
+		for _, id := range []string{"", "pau_", invalidText, p.ID + "0", strings.ToUpper(p.ID)} {
 			if _, _, err := w.l.Resume(w.ctx, id, "bob", ""); !notFound(err) {
 				w.Errorf("resume %q: got %v, want not found", id, err)
 			}
@@ -173,7 +173,7 @@ var pauseRows = []row{
 	}},
 	{"the sweep releases paused deliveries after a resume", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
-		id := w.waits(w.long("k", "digest"))
+		id := w.acceptPaused(w.longLivedIntent("k", "digest"))
 		w.pass(time.Minute)
 		w.sweep(false)
 		w.wantPaused(id)
@@ -192,15 +192,15 @@ var pauseRows = []row{
 		}
 	}},
 	{"resuming releases only deliveries that no other pause matches", func(w *world) {
-		other := w.lane("other")
+		other := w.accountLane("other")
 		byType := w.pause(notifier.Pause{Type: "digest"})
 		byTenant := w.pause(notifier.Pause{Tenant: tenant, Type: "code"})
 		byAccount := w.pause(notifier.Pause{Channel: other.Channel, Account: other.Account})
 		byOrder := w.pause(notifier.Pause{Order: sendFirst, Type: "receipt"})
-		digest, code, receipt := w.waits(w.long("a", "digest")), w.waits(w.long("b", "code")), w.waits(w.long("c", "receipt"))
-		elsewhere := w.long("d", "digest")
+		digest, code, receipt := w.acceptPaused(w.longLivedIntent("a", "digest")), w.acceptPaused(w.longLivedIntent("b", "code")), w.acceptPaused(w.longLivedIntent("c", "receipt"))
+		elsewhere := w.longLivedIntent("d", "digest")
 		elsewhere.Deliveries[0].Lane = other
-		both := w.waits(elsewhere)
+		both := w.acceptPaused(elsewhere)
 		w.resume(byType.ID)
 		w.sweep(false)
 		w.wantDue(digest)
@@ -218,7 +218,7 @@ var pauseRows = []row{
 	{"deliveries are released when the last matching pause expires", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.pause(notifier.Pause{Tenant: tenant, Until: w.clock.Now().Add(time.Minute)})
-		id := w.waits(w.long("k", "digest"))
+		id := w.acceptPaused(w.longLivedIntent("k", "digest"))
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantPaused(id)
@@ -228,7 +228,7 @@ var pauseRows = []row{
 	}},
 	{"resuming again releases deliveries paused after the sweep", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
-		w.accept(w.long("k", "digest"))
+		w.accept(w.longLivedIntent("k", "digest"))
 		l := w.again(me)
 		w.resume(p.ID)
 		w.sweep(false)
@@ -241,7 +241,7 @@ var pauseRows = []row{
 	}},
 	{"deliveries waiting for other reasons are not released", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
-		w.accept(w.long("k", "digest"))
+		w.accept(w.longLivedIntent("k", "digest"))
 		w.giveBack(me, notifier.Return{Hold: w.hold(me), Reason: notifier.ReasonCap, After: time.Hour})
 		w.resume(p.ID)
 		w.sweep(false)
@@ -249,7 +249,7 @@ var pauseRows = []row{
 	}},
 	{"paused deliveries expire, and resuming does not revive them", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "order_shipped"})
-		id := w.waits(w.intent("k", claimFirst, 1))
+		id := w.acceptPaused(w.intent("k", claimFirst, 1))
 		w.pass(expiry)
 		if got := w.expire(); len(got) != 1 {
 			w.Errorf("expired %d, want 1", len(got))
@@ -261,13 +261,13 @@ var pauseRows = []row{
 	}},
 	{"paused deliveries can be cancelled", func(w *world) {
 		w.pause(notifier.Pause{Type: "order_shipped"})
-		id := w.waits(w.intent("k", sendFirst, 1))
+		id := w.acceptPaused(w.intent("k", sendFirst, 1))
 		w.cancel(id)
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
 	{"the backlog counts it as paused, and not as due", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
-		w.waits(w.long("k", "digest"))
+		w.acceptPaused(w.longLivedIntent("k", "digest"))
 		want := notifier.Backlog{Channel: lane.Channel, State: notifier.StatePending, Reason: notifier.ReasonPaused, Count: 1}
 		got, err := w.l.Backlog(w.ctx)
 		if err != nil {
@@ -284,9 +284,9 @@ var pauseRows = []row{
 	}},
 	{"however many wait, the sweeps release all", func(w *world) {
 		p := w.pause(notifier.Pause{Tenant: tenant})
-		w.accept(w.intent("k", sendFirst, many))
+		w.accept(w.intent("k", sendFirst, manyDeliveries))
 		var back []notifier.Return
-		for _, l := range w.lease(many, me) {
+		for _, l := range w.lease(manyDeliveries, me) {
 			back = append(back, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})
 		}
 		if _, err := w.l.Return(w.ctx, me, back); err != nil {
@@ -296,13 +296,13 @@ var pauseRows = []row{
 		for range 10 {
 			w.sweep(false)
 		}
-		if got := w.lease(many+1, me); len(got) != many {
-			w.Errorf("leased %d, want all %d", len(got), many)
+		if got := w.lease(manyDeliveries+1, me); len(got) != manyDeliveries {
+			w.Errorf("leased %d, want all %d", len(got), manyDeliveries)
 		}
 	}},
 }
 
-// lane returns the default lane with a different account.
-func (w *world) lane(account string) notifier.Lane {
+// accountLane returns the default lane with a different account.
+func (w *world) accountLane(account string) notifier.Lane {
 	return notifier.Lane{Channel: lane.Channel, Account: account, Priority: lane.Priority}
 }

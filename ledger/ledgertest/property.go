@@ -26,7 +26,7 @@ type chaos struct {
 	*world
 	rand *rand.Rand
 	// held lists every lease ever granted, including expired ones.
-	held []*held
+	held []*workerLease
 	keys int
 	ids  []notifier.DeliveryID
 	// received counts the requests that may have taken effect, by delivery.
@@ -36,7 +36,7 @@ type chaos struct {
 	ends map[notifier.DeliveryID]notifier.State
 }
 
-type held struct {
+type workerLease struct {
 	notifier.Leased
 	owner     notifier.Owner
 	permitted bool
@@ -53,7 +53,7 @@ func newChaos(w *world, seed uint64) *chaos {
 
 func (c *chaos) chance(percent int) bool { return c.rand.IntN(100) < percent }
 
-func (c *chaos) owner() notifier.Owner {
+func (c *chaos) randomOwner() notifier.Owner {
 	return [...]notifier.Owner{me, you, "third"}[c.rand.IntN(3)]
 }
 
@@ -61,7 +61,7 @@ func (c *chaos) run(steps int) {
 	for i := range steps {
 		c.step()
 		if i%50 == 0 || c.Failed() {
-			c.look()
+			c.checkInvariants()
 		}
 		if c.Failed() {
 			c.Fatalf("after %d steps", i+1)
@@ -70,16 +70,16 @@ func (c *chaos) run(steps int) {
 	// Stop injecting faults. Late workers report, and the remaining deliveries finish or expire.
 	for range 4 * maxAttempts {
 		for _, h := range c.held {
-			c.finish(h)
+			c.reportOutcome(h)
 		}
 		c.pass(2 * leaseFor)
 		c.sweep(false)
-		c.take(c.lease(100, me), me)
+		c.recordLeases(c.lease(100, me), me)
 	}
 	c.pass(2 * expiry)
 	c.sweep(true)
 	c.expire()
-	c.look()
+	c.checkInvariants()
 	for _, id := range c.ids {
 		if s := c.state(id); !s.State.Finished() {
 			c.Errorf("%v is %s at the end", id, s.State)
@@ -92,11 +92,11 @@ func (c *chaos) step() {
 	case n < 20:
 		c.acceptSome()
 	case n < 40:
-		o := c.owner()
-		c.take(c.lease(1+c.rand.IntN(3), o), o)
+		o := c.randomOwner()
+		c.recordLeases(c.lease(1+c.rand.IntN(3), o), o)
 	case n < 80:
 		if len(c.held) > 0 {
-			c.act(c.held[c.rand.IntN(len(c.held))])
+			c.stepWorker(c.held[c.rand.IntN(len(c.held))])
 		}
 	case n < 85:
 		c.pass(time.Duration(c.rand.Int64N(int64(leaseFor))))
@@ -121,7 +121,7 @@ func (c *chaos) acceptSome() {
 	}
 	in := c.intent(strconv.Itoa(c.keys), order, 1+c.rand.IntN(2))
 	if c.chance(30) {
-		in.Lease = notifier.FirstLease{Owner: c.owner(), Count: 1}
+		in.Lease = notifier.FirstLease{Owner: c.randomOwner(), Count: 1}
 	}
 	s := c.accept(in)[0]
 	if s.Replayed {
@@ -130,25 +130,25 @@ func (c *chaos) acceptSome() {
 	for i := range in.Deliveries {
 		c.ids = append(c.ids, notifier.DeliveryID{Notification: s.ID, Ordinal: uint16(i)})
 	}
-	c.take(s.Leased, in.Lease.Owner)
+	c.recordLeases(s.Leased, in.Lease.Owner)
 }
 
-// take records new leases, and checks that their fences increase.
-func (c *chaos) take(leased []notifier.Leased, o notifier.Owner) {
+// recordLeases records new leases, and checks that their fences increase.
+func (c *chaos) recordLeases(leased []notifier.Leased, o notifier.Owner) {
 	for _, l := range leased {
 		if l.Fence <= c.fences[l.ID] {
 			c.Errorf("%v was leased under fence %d after %d", l.ID, l.Fence, c.fences[l.ID])
 		}
 		c.fences[l.ID] = l.Fence
-		c.held = append(c.held, &held{Leased: l, owner: o})
+		c.held = append(c.held, &workerLease{Leased: l, owner: o})
 	}
 }
 
-// act takes the next step of a lease's holder. The lease may have expired long ago.
-func (c *chaos) act(h *held) {
+// stepWorker takes the next step of a lease's holder. The lease may have expired long ago.
+func (c *chaos) stepWorker(h *workerLease) {
 	switch {
 	case h.done:
-		c.finish(h) // retries the write
+		c.reportOutcome(h) // retries the write
 	case h.Order == claimFirst && !h.permitted:
 		if c.chance(20) {
 			c.giveBack(h.owner, refused(h.Hold()))
@@ -172,12 +172,12 @@ func (c *chaos) act(h *held) {
 		h.called = true
 		c.received[h.ID]++
 	default:
-		c.finish(h)
+		c.reportOutcome(h)
 	}
 }
 
-// finish records the outcome of a provider call.
-func (c *chaos) finish(h *held) {
+// reportOutcome records the outcome of a provider call.
+func (c *chaos) reportOutcome(h *workerLease) {
 	if !h.called {
 		return
 	}
@@ -193,8 +193,8 @@ func (c *chaos) finish(h *held) {
 	}
 }
 
-// look checks the invariants that must hold after every step.
-func (c *chaos) look() {
+// checkInvariants checks the invariants that must hold after every step.
+func (c *chaos) checkInvariants() {
 	c.Helper()
 	for _, wrong := range c.l.Check(c.ctx) {
 		c.Errorf("check: %s", wrong)
@@ -208,7 +208,7 @@ func (c *chaos) look() {
 		if n.Order == claimFirst && c.received[id] > 1 {
 			c.Errorf("claim-first %v was received %d times", id, c.received[id])
 		}
-		if d.State.Finished() && d.PossibleEffects < c.received[id] && !c.underWay(id) {
+		if d.State.Finished() && d.PossibleEffects < c.received[id] && !c.callInFlight(id) {
 			c.Errorf("%v is %s with %d possible effects and was received %d times", id, d.State, d.PossibleEffects, c.received[id])
 		}
 		if d.State == notifier.StateSent && c.received[id] == 0 {
@@ -224,8 +224,8 @@ func (c *chaos) look() {
 	}
 }
 
-// underWay reports whether a delivery has a provider call whose outcome is not recorded yet.
-func (c *chaos) underWay(id notifier.DeliveryID) bool {
+// callInFlight reports whether a delivery has a provider call whose outcome is not recorded yet.
+func (c *chaos) callInFlight(id notifier.DeliveryID) bool {
 	for _, h := range c.held {
 		if h.ID == id && h.called && !h.done {
 			return true

@@ -78,7 +78,7 @@ var readRows = []row{
 		if _, err := w.l.ByKey(w.ctx, "other", "k"); !notFound(err) {
 			w.Errorf("another tenant's key: got %v", err)
 		}
-		if _, err := w.l.ByKey(w.ctx, tenant, foul); !notFound(err) {
+		if _, err := w.l.ByKey(w.ctx, tenant, invalidText); !notFound(err) {
 			w.Errorf("a key that is no text: got %v", err)
 		}
 		if _, err := w.l.ByKey(w.ctx, tenant, "other"); !notFound(err) {

@@ -82,7 +82,7 @@ var receiptRows = []row{
 		l := w.leased(sendFirst)
 		w.complete(me, w.sent(l.Hold()))
 		for range 3 {
-			w.receive(receipt(l.ID, foul, delivered, noReason)) // even with an invalid message ID
+			w.receive(receipt(l.ID, invalidText, delivered, noReason)) // even with an invalid message ID
 			w.pass(time.Second)
 		}
 		if n := len(w.state(l.ID).Receipts); n != 1 {
@@ -114,14 +114,14 @@ var receiptRows = []row{
 			w.receive(receipt(l.ID, "p-1", tc.says, tc.reason))
 			w.wantState(l.ID, tc.says, tc.reason, 1)
 			w.wantSettled()
-			if n := len(w.unsettled(time.Time{})); n != 0 {
+			if n := len(w.listUnsettled(time.Time{})); n != 0 {
 				w.Errorf("%s: got %d to ask the provider about, want none", tc.says, n)
 			}
 		}
 	}},
 	{"a lookup resolves an unknown outcome", func(w *world) {
 		l := w.lostPermit()
-		w.witness(me, lookedUp(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantSettled()
 	}},
 	{"a receipt that comes before the outcome counts once that is written", func(w *world) {
@@ -159,7 +159,7 @@ var receiptRows = []row{
 		}
 	}},
 	{"a receipt without a delivery is kept, once, and given up after its time", func(w *world) {
-		stray := receipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, foul, delivered, noReason)
+		stray := receipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, invalidText, delivered, noReason)
 		for range 2 {
 			if err := w.l.KeepReceipt(w.ctx, stray); err != nil {
 				w.Fatal(err)

@@ -29,7 +29,7 @@ var regionRows = []row{
 		w.wantTenant("another", false)
 	}},
 	{"a tenant without idempotency keys is found by its tallies", func(w *world) {
-		w.tally(me, 1, tallied(w.clock.Now(), notifier.StateSent, "", 1))
+		w.addTallies(me, 1, newTally(w.clock.Now(), notifier.StateSent, "", 1))
 		w.wantTenant(tenant, true)
 		w.wantTenant("another", false)
 	}},

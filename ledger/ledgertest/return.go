@@ -26,7 +26,7 @@ var returnRows = []row{
 	{"a return is recorded despite invalid provider text", func(w *world) {
 		l := w.leased(sendFirst)
 		b := notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Maybe: true, Record: true,
-			Attempt: notifier.Attempt{ProviderStatus: foul, ProviderID: foul}}
+			Attempt: notifier.Attempt{ProviderStatus: invalidText, ProviderID: invalidText}}
 		if s := w.giveBack(me, b); s.Verdict != notifier.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}
@@ -85,7 +85,7 @@ var returnRows = []row{
 		if l.Tries != 1 || l.Maybe != 0 || l.Fails != 1 {
 			w.Errorf("got %d tries, %d maybe, %d fails; want 1, 0, 1", l.Tries, l.Maybe, l.Fails)
 		}
-		w.wantSpent(time.Time{}, unit(&l, 1, w.clock.Now()))
+		w.wantSpent(time.Time{}, spentUnit(&l, 1, w.clock.Now()))
 		for range maxAttempts - 2 {
 			w.giveBack(me, no(l.Hold()))
 			w.pass(time.Second)
@@ -103,7 +103,7 @@ var returnRows = []row{
 		b.Record = false
 		w.giveBack(me, b)
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
-		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
+		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"a retry is recognized, even after another owner's lease", func(w *world) {
 		l := w.leased(sendFirst)

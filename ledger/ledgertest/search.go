@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// page returns one page of search results.
-func (w *world) page(s notifier.Search) notifier.Page {
+// searchPage returns one page of search results.
+func (w *world) searchPage(s notifier.Search) notifier.Page {
 	w.Helper()
 	if s.Tenant == "" {
 		s.Tenant = tenant
@@ -26,12 +26,12 @@ func (w *world) page(s notifier.Search) notifier.Page {
 	return got
 }
 
-// pages returns all pages of search results.
-func (w *world) pages(s notifier.Search) []notifier.ID {
+// searchAllPages returns all pages of search results.
+func (w *world) searchAllPages(s notifier.Search) []notifier.ID {
 	w.Helper()
 	var all []notifier.ID
 	for {
-		got := w.page(s)
+		got := w.searchPage(s)
 		all = append(all, got.IDs...)
 		if got.Next.IsZero() {
 			return all
@@ -47,12 +47,12 @@ func (w *world) pages(s notifier.Search) []notifier.ID {
 func (w *world) wantFound(f notifier.Filter, want ...notifier.ID) {
 	w.Helper()
 	for _, limit := range []int{1, 100} {
-		diff(w, "found", w.pages(notifier.Search{Filter: f, Limit: limit}), want)
+		diff(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), want)
 	}
 }
 
-// several accepts n notifications one at a time and returns their IDs, newest first.
-func (w *world) several(n int) []notifier.ID {
+// acceptMany accepts n notifications one at a time and returns their IDs, newest first.
+func (w *world) acceptMany(n int) []notifier.ID {
 	w.Helper()
 	ids := make([]notifier.ID, n)
 	for i := range ids {
@@ -61,9 +61,9 @@ func (w *world) several(n int) []notifier.ID {
 	return ids
 }
 
-// listedAfter is long enough for a sweep to add notifications to the directory, after which searches
+// indexedAfter is long enough for a sweep to add notifications to the directory, after which searches
 // take another path.
-const listedAfter = 2 * time.Hour
+const indexedAfter = 2 * time.Hour
 
 var searchRows = []row{
 	{"each field finds what it names, and all of them one delivery", func(w *world) {
@@ -72,7 +72,7 @@ var searchRows = []row{
 		in.Deliveries[0].Lane.Channel, in.Deliveries[0].Address.Value = notifier.ChannelEmail, "Ann@Example.com"
 		in.Deliveries[1].Lane.Channel, in.Deliveries[1].Address.Value = notifier.ChannelSMS, "+15555550100"
 		other, plain := w.accept(in)[0].ID, w.pending(sendFirst).Notification
-		w.pass(listedAfter)
+		w.pass(indexedAfter)
 		w.sweep(false)
 		for range 2 { // the second round adds a newer notification
 			for _, f := range []notifier.Filter{
@@ -83,11 +83,11 @@ var searchRows = []row{
 			}
 			for _, f := range []notifier.Filter{
 				{Type: "none"}, {Type: "invoice", Recipient: "u_42"}, {Recipient: "U_7"}, {Channel: notifier.ChannelWebhook}, {Address: "ann"}, {Address: "ann@example.co"},
-				{Channel: notifier.ChannelSMS, Address: "ann@example.com"}, {State: notifier.StateRejected}, {Reason: notifier.ReasonRefused}, {Recipient: foul}, {Address: foul}, {State: "none"},
+				{Channel: notifier.ChannelSMS, Address: "ann@example.com"}, {State: notifier.StateRejected}, {Reason: notifier.ReasonRefused}, {Recipient: invalidText}, {Address: invalidText}, {State: "none"},
 			} {
 				w.wantFound(f)
 			}
-			if got := w.pages(notifier.Search{Limit: 10}); !slices.Contains(got, plain) || !slices.Contains(got, other) {
+			if got := w.searchAllPages(notifier.Search{Limit: 10}); !slices.Contains(got, plain) || !slices.Contains(got, other) {
 				w.Errorf("got %v, want %v and %v among them", got, plain, other)
 			}
 			w.accept(w.intent("newer", sendFirst, 1))
@@ -144,7 +144,7 @@ var searchRows = []row{
 		var at []time.Time
 		for i := range 3 {
 			w.pending(sendFirst) // an unfinished one must not match
-			ids, at = append(ids, w.ends(strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut).ID.Notification), append(at, w.clock.Now())
+			ids, at = append(ids, w.acceptAndComplete(strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut).ID.Notification), append(at, w.clock.Now())
 			w.pass(time.Hour)
 		}
 		w.wantFound(notifier.Filter{EndedSince: at[1]}, ids[2], ids[1])
@@ -155,7 +155,7 @@ var searchRows = []row{
 	}},
 	{"resolved and redriven deliveries can be excluded", func(w *world) {
 		unknown := func(key string) notifier.DeliveryID {
-			return w.ends(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
+			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
 		}
 		open, not, again := unknown("open"), unknown("not"), unknown("again")
 		w.pass(ledger.SettleAfter)
@@ -169,12 +169,12 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown, Unhandled: true}, open.Notification)
 	}},
 	{"new notifications do not shift pages", func(w *world) {
-		ids := w.several(5)
+		ids := w.acceptMany(5)
 		s := notifier.Search{Limit: 2}
 		for from := 0; from < len(ids); from += 2 {
-			got := w.page(s)
+			got := w.searchPage(s)
 			diff(w, "page", got.IDs, ids[from:min(from+2, len(ids))])
-			w.several(3)
+			w.acceptMany(3)
 			s.Before = got.Next
 		}
 	}},
@@ -191,10 +191,10 @@ var searchRows = []row{
 		for range 2 {
 			for _, f := range []notifier.Filter{{}, {Recipient: "u_42"}, {State: notifier.StatePending}, {Channel: lane.Channel}} {
 				for _, limit := range []int{1, 3, 19, 20, 21} {
-					diff(w, "found", w.pages(notifier.Search{Filter: f, Limit: limit}), ids)
+					diff(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), ids)
 				}
 			}
-			w.pass(listedAfter)
+			w.pass(indexedAfter)
 			w.sweep(false)
 		}
 	}},
@@ -203,7 +203,7 @@ var searchRows = []row{
 		var at []time.Time
 		for range 3 {
 			at = append(at, w.clock.Now())
-			ids = append(w.several(1), ids...)
+			ids = append(w.acceptMany(1), ids...)
 			w.pass(time.Microsecond)
 		}
 		for range 2 {
@@ -215,7 +215,7 @@ var searchRows = []row{
 				w.wantFound(notifier.Filter{Recipient: who, Since: at[1], Until: at[2]}, ids[1])
 				w.wantFound(notifier.Filter{Recipient: who, Since: at[1], Until: at[1]})
 			}
-			w.pass(listedAfter)
+			w.pass(indexedAfter)
 			w.sweep(false)
 		}
 	}},
@@ -225,22 +225,22 @@ var searchRows = []row{
 		id := w.accept(in)[0].ID
 		for _, f := range []notifier.Filter{{}, {Recipient: in.Recipient}, {Address: in.Deliveries[0].Address.Value}, {State: notifier.StatePending}, {Type: in.Type}} {
 			w.wantFound(f)
-			diff(w, "found by its own tenant", w.pages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
+			diff(w, "found by its own tenant", w.searchAllPages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
 		}
 	}},
 	{"types may be narrowed by patterns", func(w *world) {
 		invoice := w.intent("k", sendFirst, 1)
 		invoice.Type = "invoice"
-		shipped, id := w.several(1), w.accept(invoice)[0].ID
+		shipped, id := w.acceptMany(1), w.accept(invoice)[0].ID
 		for pattern, want := range map[string][]notifier.ID{"order_*": shipped, "inv*": {id}, "none_*": nil} {
-			diff(w, pattern, w.pages(notifier.Search{Types: []string{pattern}, Limit: 5}), want)
+			diff(w, pattern, w.searchAllPages(notifier.Search{Types: []string{pattern}, Limit: 5}), want)
 		}
-		diff(w, "one type of others", w.pages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
+		diff(w, "one type of others", w.searchAllPages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
 	}},
 	{"reason filters use the reason that callers see", func(w *world) {
 		id := w.pending(sendFirst).Notification
 		s := notifier.Search{Filter: notifier.Filter{Reason: notifier.ReasonPaused}, Limit: 5}
-		diff(w, "found", w.pages(s), nil)
+		diff(w, "found", w.searchAllPages(s), nil)
 		s.Show = func(n *notifier.Notification) {
 			for i := range n.Deliveries {
 				if d := &n.Deliveries[i]; n.Type == "order_shipped" && n.Order == sendFirst && n.Tenant == tenant && d.Account == lane.Account && d.Reason == notifier.ReasonDue {
@@ -248,8 +248,8 @@ var searchRows = []row{
 				}
 			}
 		}
-		diff(w, "found as it is shown", w.pages(s), []notifier.ID{id})
+		diff(w, "found as it is shown", w.searchAllPages(s), []notifier.ID{id})
 		s.Reason = notifier.ReasonDue
-		diff(w, "found as it is stored", w.pages(s), nil)
+		diff(w, "found as it is stored", w.searchAllPages(s), nil)
 	}},
 }

@@ -37,8 +37,8 @@ func SearchRows(t *testing.T) int {
 	return n
 }
 
-// measured is a search to measure. found is true if it must have results.
-type measured struct {
+// measuredSearch is a search to measure. found is true if it must have results.
+type measuredSearch struct {
 	name string
 	notifier.Filter
 	found bool
@@ -48,7 +48,7 @@ type measured struct {
 // times the data. It logs the time for one page and for all pages.
 func MeasureSearches(t *testing.T, small, large Filled) {
 	const most = 3.0
-	for _, c := range []measured{
+	for _, c := range []measuredSearch{
 		{"everything", notifier.Filter{}, true},
 		{"type", notifier.Filter{Type: "order_shipped"}, true},
 		{"type, hardly any", notifier.Filter{Type: "digest"}, false},
@@ -67,17 +67,17 @@ func MeasureSearches(t *testing.T, small, large Filled) {
 		{"channel, none", notifier.Filter{Channel: notifier.ChannelSMS}, false},
 		{"since, until", notifier.Filter{Since: time.Now().Add(-6 * time.Hour), Until: time.Now().Add(-5 * time.Hour)}, true},
 	} {
-		took := c.fastest(t, small, large)
+		took := c.fastestTimes(t, small, large)
 		few, many := took[0], took[1]
-		t.Logf("%-20s %8.1f ms of %d, %8.1f ms of %d, all pages %s", c.name, few, small.Rows, many, large.Rows, allPages(t, large, c.Filter))
+		t.Logf("%-20s %8.1f ms of %d, %8.1f ms of %d, all pages %s", c.name, few, small.Rows, many, large.Rows, timeAllPages(t, large, c.Filter))
 		if many > most*few {
 			t.Errorf("%s: %.1f times as long with ten times the notifications, want at most %.0f", c.name, many/few, most)
 		}
 	}
 }
 
-// fastest returns a search's fastest time in each ledger, in milliseconds. The minimum excludes background load.
-func (c *measured) fastest(t *testing.T, of ...Filled) []float64 {
+// fastestTimes returns a search's fastest time in each ledger, in milliseconds. The minimum excludes background load.
+func (c *measuredSearch) fastestTimes(t *testing.T, of ...Filled) []float64 {
 	least := make([]float64, len(of))
 	for round := range 15 {
 		for i, l := range of {
@@ -97,8 +97,8 @@ func (c *measured) fastest(t *testing.T, of ...Filled) []float64 {
 	return least
 }
 
-// allPages times reading all pages of a search, up to 10,000 results.
-func allPages(t *testing.T, l Filled, f notifier.Filter) string {
+// timeAllPages times reading all pages of a search, up to 10,000 results.
+func timeAllPages(t *testing.T, l Filled, f notifier.Filter) string {
 	began, s, found, pages := time.Now(), notifier.Search{Tenant: tenant, Filter: f, Limit: 500}, 0, 0
 	for pages == 0 || !s.Before.IsZero() && found < 10_000 {
 		page, err := l.Ledger.(ledger.Searcher).Search(t.Context(), s)

@@ -19,8 +19,8 @@ func searchSeeds(n int) []row {
 		rows = append(rows, row{fmt.Sprintf("a search finds what a look at each finds, seed %d", seed), func(w *world) {
 			h := &history{world: w, rand: rand.New(rand.NewPCG(uint64(seed), 2)), addresses: map[notifier.ID][]string{}}
 			for range 3 {
-				h.happen(30)
-				h.compare(25)
+				h.generateNotifications(30)
+				h.compareSearches(25)
 				h.compareBatchRead()
 			}
 		}})
@@ -41,31 +41,31 @@ type history struct {
 
 func pick[T any](h *history, of ...T) T { return of[h.rand.IntN(len(of))] }
 
-func (h *history) channel() notifier.Channel {
+func (h *history) randomChannel() notifier.Channel {
 	return pick(h, notifier.ChannelAPNs, notifier.ChannelEmail, notifier.ChannelSMS)
 }
 
-func (h *history) address() string {
+func (h *history) randomAddress() string {
 	return pick(h, "ann@example.com", "Ann@example.com", "bob@example.com", "https://x.example/?a=1&b=%22", "https://x.example/?a=1&b=2", "é@example.com", "+15555550100", "aB")
 }
 
-func (h *history) person() string { return pick(h, "u_1", "u_2", "u_3", "U_3") }
+func (h *history) randomRecipient() string { return pick(h, "u_1", "u_2", "u_3", "U_3") }
 
-func (h *history) account() string { return pick(h, lane.Account, lane.Account, "blog") }
+func (h *history) randomAccount() string { return pick(h, lane.Account, lane.Account, "blog") }
 
-func (h *history) kind() string { return pick(h, "order_shipped", "invoice", "digest") }
+func (h *history) randomType() string { return pick(h, "order_shipped", "invoice", "digest") }
 
-// happen accepts n notifications and gives most of their deliveries a random outcome.
-func (h *history) happen(n int) {
+// generateNotifications accepts n notifications and gives most of their deliveries a random outcome.
+func (h *history) generateNotifications(n int) {
 	for range n {
 		h.n++
 		in := h.intent(strconv.Itoa(h.n), sendFirst, 1+h.rand.IntN(3))
-		in.Tenant, in.Type, in.Recipient = pick(h, tenant, tenant, "other"), h.kind(), h.person()
+		in.Tenant, in.Type, in.Recipient = pick(h, tenant, tenant, "other"), h.randomType(), h.randomRecipient()
 		var whole []string
 		for i := range in.Deliveries {
 			d := &in.Deliveries[i]
-			d.Lane.Account = h.account()
-			if d.Lane.Channel, d.Address.Value = h.channel(), h.address(); h.rand.IntN(2) == 0 {
+			d.Lane.Account = h.randomAccount()
+			if d.Lane.Channel, d.Address.Value = h.randomChannel(), h.randomAddress(); h.rand.IntN(2) == 0 {
 				d.Address = notifier.Address{Value: d.Address.Value}
 			}
 			whole = append(whole, d.Address.Value)
@@ -81,18 +81,18 @@ func (h *history) happen(n int) {
 			h.ids = append(h.ids, s.ID)
 		}
 		for i := range s.Leased {
-			h.end(&s.Leased[i])
+			h.endRandomly(&s.Leased[i])
 		}
 		h.pass(pick(h, 0, time.Microsecond, time.Millisecond, time.Second, time.Minute))
 	}
 	if h.rand.IntN(2) == 0 {
-		h.pass(listedAfter)
+		h.pass(indexedAfter)
 		h.sweep(false)
 		h.expire()
 	}
 }
 
-func (h *history) end(l *notifier.Leased) {
+func (h *history) endRandomly(l *notifier.Leased) {
 	done := notifier.Completion{Hold: l.Hold()}
 	switch h.rand.IntN(7) {
 	case 0:
@@ -123,8 +123,8 @@ func (h *history) end(l *notifier.Leased) {
 	}
 }
 
-// compare runs n random searches and compares each with a scan of all notifications.
-func (h *history) compare(n int) {
+// compareSearches runs n random searches and compares each with a scan of all notifications.
+func (h *history) compareSearches(n int) {
 	h.Helper()
 	var all []*notifier.Notification
 	for _, id := range h.ids {
@@ -132,14 +132,14 @@ func (h *history) compare(n int) {
 	}
 	slices.SortFunc(all, func(a, b *notifier.Notification) int { return slices.Compare(b.ID[:], a.ID[:]) })
 	for range n {
-		f := h.filter()
+		f := h.randomFilter()
 		var want []notifier.ID
 		for _, n := range all {
-			if h.fits(&f, n) {
+			if h.matchesFilter(&f, n) {
 				want = append(want, n.ID)
 			}
 		}
-		diff(h.world, fmt.Sprintf("%+v", f), h.pages(notifier.Search{Filter: f, Limit: pick(h, 1, 2, 7, 500)}), want)
+		diff(h.world, fmt.Sprintf("%+v", f), h.searchAllPages(notifier.Search{Filter: f, Limit: pick(h, 1, 2, 7, 500)}), want)
 	}
 }
 
@@ -166,31 +166,31 @@ func (h *history) compareBatchRead() {
 	}
 }
 
-func (h *history) filter() (f notifier.Filter) {
+func (h *history) randomFilter() (f notifier.Filter) {
 	maybe := func(percent int, set func()) {
 		if h.rand.IntN(100) < percent {
 			set()
 		}
 	}
-	maybe(20, func() { f.Type = h.kind() })
-	maybe(25, func() { f.Channel = h.channel() })
+	maybe(20, func() { f.Type = h.randomType() })
+	maybe(25, func() { f.Channel = h.randomChannel() })
 	maybe(50, func() { f.State = pick(h, notifier.States[:]...) })
 	maybe(25, func() {
 		f.Reason = pick(h, notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonScheduled, refusedBy, notifier.ReasonInvalidAddress, notifier.ReasonReplyLost, notifier.ReasonTooLate)
 	})
-	maybe(25, func() { f.Recipient = h.person() })
-	maybe(25, func() { f.Address = h.address() })
+	maybe(25, func() { f.Recipient = h.randomRecipient() })
+	maybe(25, func() { f.Address = h.randomAddress() })
 	maybe(15, func() { f.Since = pick(h, h.times...) })
 	maybe(15, func() { f.Until = pick(h, h.times...) })
-	maybe(15, func() { f.Account = h.account() })
+	maybe(15, func() { f.Account = h.randomAccount() })
 	maybe(15, func() { f.EndedSince = pick(h, h.times...) })
 	maybe(15, func() { f.EndedUntil = pick(h, h.times...) })
 	maybe(20, func() { f.Unfinished = true })
 	return f
 }
 
-// fits is the reference implementation of a filter.
-func (h *history) fits(f *notifier.Filter, n *notifier.Notification) bool {
+// matchesFilter is the reference implementation of a filter.
+func (h *history) matchesFilter(f *notifier.Filter, n *notifier.Notification) bool {
 	if f.Type != "" && f.Type != n.Type || f.Recipient != "" && f.Recipient != n.Recipient ||
 		n.AcceptedAt.Before(f.Since) || !f.Until.IsZero() && !n.AcceptedAt.Before(f.Until) {
 		return false

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// unit returns the cap unit that the nth possibly delivered attempt spends.
-func unit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
+// spentUnit returns the cap unit that the nth possibly delivered attempt spends.
+func spentUnit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
 	return notifier.Spent{
 		Cap: l.Terms.Caps[0], Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
 	}
@@ -44,8 +44,8 @@ var spentRows = []row{
 		w.pass(time.Second)
 		c := w.sent(l.Hold())
 		w.complete(me, c)
-		w.wantSpent(first, unit(&l, 1, started), unit(&l, 2, c.Attempt.StartedAt))
-		w.wantSpent(started.Add(time.Microsecond), unit(&l, 2, c.Attempt.StartedAt))
+		w.wantSpent(first, spentUnit(&l, 1, started), spentUnit(&l, 2, c.Attempt.StartedAt))
+		w.wantSpent(started.Add(time.Microsecond), spentUnit(&l, 2, c.Attempt.StartedAt))
 		w.wantSpent(w.clock.Now().Add(time.Second))
 	}},
 	{"a lapsed send-first lease and a lost permit, at the time of the lease", func(w *world) {
@@ -55,17 +55,17 @@ var spentRows = []row{
 		w.permit(me, l[1].Hold())
 		w.pass(leaseFor)
 		w.sweep(false)
-		w.wantSpent(at, unit(&l[0], 1, at), unit(&l[1], 1, at))
+		w.wantSpent(at, spentUnit(&l[0], 1, at), spentUnit(&l[1], 1, at))
 	}},
 	{"a send_first call in flight", func(w *world) {
 		l := w.leased(sendFirst)
-		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
+		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"claim_first only with a permit", func(w *world) {
 		l := w.leased(claimFirst)
 		w.wantSpent(w.clock.Now()) // if it were counted now, it would later pass a full cap
 		w.permit(me, l.Hold())
-		w.wantSpent(w.clock.Now(), unit(&l, 1, w.clock.Now()))
+		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"not attempts that provably sent nothing", func(w *world) {
 		l := w.leased(claimFirst)

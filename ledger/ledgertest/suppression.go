@@ -47,16 +47,16 @@ func (w *world) wantSuppressions(f notifier.SuppressionFilter, want ...notifier.
 	diff(w, "suppressions", got, want)
 }
 
-// to returns an intent for one address.
-func (w *world) to(key, address string) notifier.Intent {
+// intentTo returns an intent for one address.
+func (w *world) intentTo(key, address string) notifier.Intent {
 	in := w.intent(key, sendFirst, 1)
 	in.Deliveries[0].Address = notifier.Address{Value: address}
 	return in
 }
 
-// wantHeld checks that the suppression with ID want, or none if it is empty, applies to an intent,
+// wantSuppressedBy checks that the suppression with ID want, or none if it is empty, applies to an intent,
 // whether Accept or Lease leases it.
-func (w *world) wantHeld(in notifier.Intent, want string) {
+func (w *world) wantSuppressedBy(in notifier.Intent, want string) {
 	w.Helper()
 	first := in
 	first.Key, first.Lease = in.Key+"/first", notifier.FirstLease{Owner: me, Count: 1}
@@ -77,18 +77,18 @@ func suppressedBy(leased []notifier.Leased) string {
 	return leased[0].Suppressed
 }
 
-// dead returns the completion of a delivery whose address the provider reported as invalid.
-func (w *world) dead(h notifier.Hold, address string, since time.Time) notifier.Completion {
+// invalidAddressCompletion returns the completion of a delivery whose address the provider reported as invalid.
+func (w *world) invalidAddressCompletion(h notifier.Hold, address string, since time.Time) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, Called: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, ProviderStatus: "410"},
 		Suppress: &notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Channel: lane.Channel,
-			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + foul, By: notifier.ByProvider, Since: since}}
+			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + invalidText, By: notifier.ByProvider, Since: since}}
 }
 
 // leasedTo accepts and leases a delivery to an address.
 func (w *world) leasedTo(key, address string) notifier.Leased {
 	w.Helper()
-	in := w.to(key, address)
+	in := w.intentTo(key, address)
 	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 	return w.accept(in)[0].Leased[0]
 }
@@ -97,20 +97,20 @@ var suppressionRows = []row{
 	{"ignoring complaints does not hide other suppressions", func(w *world) {
 		address := notifier.Address{Value: "a@example.com"}
 		exempt := func(key string) notifier.Intent {
-			in := w.to(key, address.Value)
+			in := w.intentTo(key, address.Value)
 			in.Deliveries[0].Terms.IgnoreComplaints = true
 			return in
 		}
 		complaint := w.suppress(notifier.Suppression{Address: address, Cause: notifier.CauseComplaint})
-		w.wantHeld(w.to("default", address.Value), complaint.ID)
-		w.wantHeld(exempt("exempt"), "")
+		w.wantSuppressedBy(w.intentTo("default", address.Value), complaint.ID)
+		w.wantSuppressedBy(exempt("exempt"), "")
 		for _, cause := range notifier.SuppressionCauses {
 			in, s := exempt(string(cause)), notifier.Suppression{Address: address, Cause: cause}
 			if cause == notifier.CauseComplaint {
 				s.Type = in.Type
 			}
 			s = w.suppress(s)
-			w.wantHeld(in, s.ID)
+			w.wantSuppressedBy(in, s.ID)
 			w.unsuppress(s.ID)
 		}
 	}},
@@ -154,7 +154,7 @@ var suppressionRows = []row{
 			w.pass(time.Minute)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
-		w.wantHeld(w.intent("k", sendFirst, 1), "")
+		w.wantSuppressedBy(w.intent("k", sendFirst, 1), "")
 		recreated := w.suppress(notifier.Suppression{Recipient: "u_42"})
 		if recreated.ID == s.ID {
 			w.Error("the new suppression has the ID of the removed one")
@@ -191,21 +191,21 @@ var suppressionRows = []row{
 		}
 	}},
 	{"a lease reports the matching suppression", func(w *world) {
-		free := w.to("free", "free")
+		free := w.intentTo("free", "free")
 		for _, s := range []notifier.Suppression{
 			{Tenant: "other", Recipient: free.Recipient}, {Address: notifier.Address{Value: free.Recipient}}, {Recipient: "free"},
 			{Address: notifier.Address{Value: "free"}, Channel: notifier.ChannelFCM}, {Recipient: free.Recipient, Type: "digest"},
 		} {
 			w.suppress(s)
 		}
-		w.wantHeld(free, "")
-		w.wantHeld(w.to("address", "a"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}}).ID)
-		w.wantHeld(w.to("channel", "b"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "b"}, Channel: lane.Channel}).ID)
-		w.wantHeld(w.to("type", "c"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "c"}, Type: free.Type}).ID)
-		w.wantHeld(w.to("mailbox", "Ann@Example.com"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "ann@example.COM"}}).ID)
-		other := w.to("recipient", "d")
+		w.wantSuppressedBy(free, "")
+		w.wantSuppressedBy(w.intentTo("address", "a"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}}).ID)
+		w.wantSuppressedBy(w.intentTo("channel", "b"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "b"}, Channel: lane.Channel}).ID)
+		w.wantSuppressedBy(w.intentTo("type", "c"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "c"}, Type: free.Type}).ID)
+		w.wantSuppressedBy(w.intentTo("mailbox", "Ann@Example.com"), w.suppress(notifier.Suppression{Address: notifier.Address{Value: "ann@example.COM"}}).ID)
+		other := w.intentTo("recipient", "d")
 		other.Recipient = "u_7"
-		w.wantHeld(other, w.suppress(notifier.Suppression{Recipient: "u_7"}).ID)
+		w.wantSuppressedBy(other, w.suppress(notifier.Suppression{Recipient: "u_7"}).ID)
 	}},
 	{"a device token matches in either case", func(w *world) {
 		small := strings.Repeat("0a", 32)
@@ -213,10 +213,10 @@ var suppressionRows = []row{
 		for placed, asked := range map[string]string{small: capitals, capitals: small} {
 			s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: placed}})
 			w.wantSuppressions(notifier.SuppressionFilter{Address: asked}, s)
-			w.wantHeld(w.to(placed+"/same", placed), s.ID)
-			w.wantHeld(w.to(placed+"/other", asked), s.ID)
+			w.wantSuppressedBy(w.intentTo(placed+"/same", placed), s.ID)
+			w.wantSuppressedBy(w.intentTo(placed+"/other", asked), s.ID)
 			w.unsuppress(s.ID)
-			w.wantHeld(w.to(placed+"/free", asked), "")
+			w.wantSuppressedBy(w.intentTo(placed+"/free", asked), "")
 		}
 	}},
 	{"only the matching delivery of a batch is suppressed", func(w *world) {
@@ -237,19 +237,19 @@ var suppressionRows = []row{
 		}{
 			"not known": {time.Time{}, s.ID}, "before": {died.Add(-time.Second), s.ID}, "just then": {died, s.ID}, "after": {died.Add(time.Second), ""},
 		} {
-			in := w.to(key, "a")
+			in := w.intentTo(key, "a")
 			in.Deliveries[0].Address.RegisteredAt = c.registered
-			w.wantHeld(in, c.want)
+			w.wantSuppressedBy(in, c.want)
 		}
 		stop := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseStop, Since: died})
-		in := w.to("stopped", "a")
+		in := w.intentTo("stopped", "a")
 		in.Deliveries[0].Address.RegisteredAt = died.Add(time.Second)
-		w.wantHeld(in, stop.ID)
+		w.wantSuppressedBy(in, stop.ID)
 	}},
 	{"it is placed with an outcome, once", func(w *world) {
 		l := w.leasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
-		c := w.dead(l.Hold(), "a", died)
+		c := w.invalidAddressCompletion(l.Hold(), "a", died)
 		if v := w.complete(me, c).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
@@ -259,7 +259,7 @@ var suppressionRows = []row{
 			!got[0].At.Equal(w.clock.Now()) || got[0].By != notifier.ByProvider || !strings.HasPrefix(got[0].Evidence, "410 ") {
 			w.Fatalf("got %+v, %v; want the one of the outcome", got, err)
 		}
-		w.wantHeld(w.to("next", "a"), got[0].ID)
+		w.wantSuppressedBy(w.intentTo("next", "a"), got[0].ID)
 		// Retrying the completion must not restore the suppression.
 		w.unsuppress(got[0].ID)
 		if v := w.complete(me, c).Verdict; v != notifier.VerdictAlready {
@@ -269,7 +269,7 @@ var suppressionRows = []row{
 	}},
 	{"a fenced completion creates no suppression", func(w *world) {
 		l := w.leasedTo("k", "a")
-		if v := w.complete(you, w.dead(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
@@ -278,7 +278,7 @@ var suppressionRows = []row{
 		a, b, c := w.leasedTo("a", "x"), w.leasedTo("b", "x"), w.leasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
-			w.dead(a.Hold(), "x", later), w.sent(c.Hold()), w.dead(b.Hold(), "x", later.Add(-time.Hour))})
+			w.invalidAddressCompletion(a.Hold(), "x", later), w.sent(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})
 		if err != nil {
 			w.Fatal(err)
 		}
@@ -295,17 +295,17 @@ var suppressionRows = []row{
 	{"a later invalid-address report advances Since, and an earlier one does not", func(w *world) {
 		first := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Channel: lane.Channel, Evidence: "first"})
 		w.pass(time.Hour)
-		in := w.to("registered", "a")
+		in := w.intentTo("registered", "a")
 		in.Deliveries[0].Address.RegisteredAt = w.clock.Now()
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		l := w.accept(in)[0].Leased[0]
 		w.pass(time.Minute)
-		w.complete(me, w.dead(l.Hold(), "a", w.clock.Now()))
-		again := w.to("again", "a")
+		w.complete(me, w.invalidAddressCompletion(l.Hold(), "a", w.clock.Now()))
+		again := w.intentTo("again", "a")
 		again.Deliveries[0].Address.RegisteredAt = in.Deliveries[0].Address.RegisteredAt
-		w.wantHeld(again, first.ID)
+		w.wantSuppressedBy(again, first.ID)
 		w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Channel: lane.Channel, Since: first.Since})
 		again.Key = "still"
-		w.wantHeld(again, first.ID)
+		w.wantSuppressedBy(again, first.ID)
 	}},
 }

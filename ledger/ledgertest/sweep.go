@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// swept returns the expected sweep result for a delivery. maybe counts its attempts that may have arrived.
-func swept(l *notifier.Leased, state notifier.State, reason notifier.Reason, maybe int) notifier.Swept {
+// sweptResult returns the expected sweep result for a delivery. maybe counts its attempts that may have arrived.
+func sweptResult(l *notifier.Leased, state notifier.State, reason notifier.Reason, maybe int) notifier.Swept {
 	return notifier.Swept{
 		ID: l.ID, Tenant: l.Tenant, Type: l.Type, Order: l.Order, Lane: l.Lane, Fence: l.Fence, EffectKey: l.EffectKey,
 		Tombstone: l.Terms.Tombstone, State: state, Reason: reason, Maybe: maybe,
@@ -26,7 +26,7 @@ var sweepRows = []row{
 	{"a lapsed claim-first lease is due again, with nothing sent", func(w *world) {
 		l := w.leased(claimFirst)
 		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StatePending, notifier.ReasonDue, 0)})
+		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		at := w.clock.Now()
 		diff(w, "attempts", w.state(l.ID).Attempts, []notifier.AttemptView{{
@@ -39,7 +39,7 @@ var sweepRows = []row{
 	{"a lapsed send-first lease is due again, and may have arrived", func(w *world) {
 		l := w.leased(sendFirst)
 		w.pass(leaseFor)
-		want := swept(&l, notifier.StatePending, notifier.ReasonDue, 1)
+		want := sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 1)
 		want.Repeats = true
 		diff(w, "swept", w.sweep(false), []notifier.Swept{want})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
@@ -56,7 +56,7 @@ var sweepRows = []row{
 		w.accept(in)
 		l := w.again(me)
 		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"a second sweep finds nothing", func(w *world) {
@@ -76,7 +76,7 @@ var sweepRows = []row{
 			w.pass(leaseFor)
 			got = w.sweep(false)
 		}
-		diff(w, "swept", got, []notifier.Swept{swept(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
+		diff(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 	}},
 	{"send-first unknowns that are used up by lapsing end unknown", func(w *world) {
@@ -88,7 +88,7 @@ var sweepRows = []row{
 			w.pass(leaseFor)
 			got = w.sweep(false)
 		}
-		diff(w, "swept", got, []notifier.Swept{swept(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
+		diff(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"send-first tries that are used up by lapsing end dead", func(w *world) {
@@ -99,13 +99,13 @@ var sweepRows = []row{
 			l = w.again(me)
 		}
 		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
+		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)
 	}},
 	{"a lapsed permit ends unknown and is never due again", func(w *world) {
 		l := w.permitted()
 		w.pass(permitFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 		if got := w.state(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonWorkerLost {
 			w.Errorf("got %+v, want one unknown attempt, worker_lost", got)
@@ -118,7 +118,7 @@ var sweepRows = []row{
 		l := w.leased(sendFirst)
 		w.cancel(l.ID)
 		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{swept(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
+		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled permit that lapses is unknown all the same", func(w *world) {

@@ -7,13 +7,13 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// tallied returns a tally of n deliveries at the given time.
-func tallied(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {
+// newTally returns a tally of n deliveries at the given time.
+func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {
 	return notifier.Tally{From: at, Type: "order_shipped", Channel: lane.Channel, State: s, Reason: r, Count: n}
 }
 
-// tally adds a process's batch of counts for the default tenant.
-func (w *world) tally(by notifier.Owner, number int64, add ...notifier.Tally) {
+// addTallies adds a process's batch of counts for the default tenant.
+func (w *world) addTallies(by notifier.Owner, number int64, add ...notifier.Tally) {
 	w.Helper()
 	of := make([]ledger.TenantTally, len(add))
 	for i := range add {
@@ -37,39 +37,39 @@ var tallyRows = []row{
 	{"counts of several processes are summed by minute and hour", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		repeat := notifier.Tally{From: at, Type: "order_shipped", Count: 2}
-		w.tally(me, 1, tallied(at.Add(59*time.Second), notifier.StatePending, "", 3), tallied(at, notifier.StatePending, "", 1), repeat)
-		w.tally(you, 1, tallied(at, notifier.StatePending, "", 10), tallied(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonTimeOut, 1))
-		w.tally(me, 2, tallied(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonReplyLost, 1), tallied(at.Add(time.Hour), notifier.StateSent, "", 7))
-		w.wantTallies(at, time.Minute, repeat, tallied(at, notifier.StatePending, "", 14),
-			tallied(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonReplyLost, 1), tallied(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonTimeOut, 1),
-			tallied(at.Add(time.Hour), notifier.StateSent, "", 7))
-		w.wantTallies(at, time.Hour, repeat, tallied(at, notifier.StatePending, "", 14),
-			tallied(at, notifier.StateUnknown, notifier.ReasonReplyLost, 1), tallied(at, notifier.StateUnknown, notifier.ReasonTimeOut, 1),
-			tallied(at.Add(time.Hour), notifier.StateSent, "", 7))
+		w.addTallies(me, 1, newTally(at.Add(59*time.Second), notifier.StatePending, "", 3), newTally(at, notifier.StatePending, "", 1), repeat)
+		w.addTallies(you, 1, newTally(at, notifier.StatePending, "", 10), newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonTimeOut, 1))
+		w.addTallies(me, 2, newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at.Add(time.Hour), notifier.StateSent, "", 7))
+		w.wantTallies(at, time.Minute, repeat, newTally(at, notifier.StatePending, "", 14),
+			newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at.Add(time.Minute), notifier.StateUnknown, notifier.ReasonTimeOut, 1),
+			newTally(at.Add(time.Hour), notifier.StateSent, "", 7))
+		w.wantTallies(at, time.Hour, repeat, newTally(at, notifier.StatePending, "", 14),
+			newTally(at, notifier.StateUnknown, notifier.ReasonReplyLost, 1), newTally(at, notifier.StateUnknown, notifier.ReasonTimeOut, 1),
+			newTally(at.Add(time.Hour), notifier.StateSent, "", 7))
 	}},
 	{"the first span is whole", func(w *world) {
 		at := w.clock.Now().Truncate(time.Hour)
 		for i := range 4 {
-			w.tally(me, int64(i+1), tallied(at.Add(time.Duration(i)*5*time.Minute), notifier.StateSent, "", 1))
+			w.addTallies(me, int64(i+1), newTally(at.Add(time.Duration(i)*5*time.Minute), notifier.StateSent, "", 1))
 		}
-		w.wantTallies(at.Add(14*time.Minute+59*time.Second), 10*time.Minute, tallied(at.Add(10*time.Minute), notifier.StateSent, "", 2))
-		w.wantTallies(time.Time{}, 24*time.Hour, tallied(at.Truncate(24*time.Hour), notifier.StateSent, "", 4))
+		w.wantTallies(at.Add(14*time.Minute+59*time.Second), 10*time.Minute, newTally(at.Add(10*time.Minute), notifier.StateSent, "", 2))
+		w.wantTallies(time.Time{}, 24*time.Hour, newTally(at.Truncate(24*time.Hour), notifier.StateSent, "", 4))
 		w.wantTallies(at.Add(time.Hour), time.Minute)
 	}},
 	{"a retried batch is counted once", func(w *world) {
-		sent := tallied(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
+		sent := newTally(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
 		for range 2 {
-			w.tally(me, 7, sent)
+			w.addTallies(me, 7, sent)
 		}
-		w.tally(you, 7, sent)
-		w.tally(me, 7, sent)
-		w.tally(me, 8, sent)
+		w.addTallies(you, 7, sent)
+		w.addTallies(me, 7, sent)
+		w.addTallies(me, 8, sent)
 		sent.Count = 3
 		w.wantTallies(sent.From, time.Minute, sent)
 	}},
 	{"each tenant has its own", func(w *world) {
-		sent := tallied(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
-		if err := w.l.(ledger.Tallier).AddTallies(w.ctx, me, 1, []ledger.TenantTally{{Tenant: "other", Tally: sent}, {Tenant: foul, Tally: sent}}); err != nil {
+		sent := newTally(w.clock.Now().Truncate(time.Minute), notifier.StateSent, "", 1)
+		if err := w.l.(ledger.Tallier).AddTallies(w.ctx, me, 1, []ledger.TenantTally{{Tenant: "other", Tally: sent}, {Tenant: invalidText, Tally: sent}}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantTallies(sent.From, time.Minute)

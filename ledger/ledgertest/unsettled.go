@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func (w *world) unsettled(since time.Time) []notifier.Unsettled {
+func (w *world) listUnsettled(since time.Time) []notifier.Unsettled {
 	w.Helper()
 	got, err := w.l.Unsettled(w.ctx, since, 10)
 	if err != nil {
@@ -15,8 +15,8 @@ func (w *world) unsettled(since time.Time) []notifier.Unsettled {
 	return got
 }
 
-// lostWith accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
-func (w *world) lostWith(rule notifier.UnknownRule) notifier.Leased {
+// losePermitWithRule accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
+func (w *world) losePermitWithRule(rule notifier.UnknownRule) notifier.Leased {
 	w.Helper()
 	in := w.intent("k", claimFirst, 1)
 	in.Deliveries[0].Terms.Unknown = rule
@@ -30,45 +30,45 @@ func (w *world) lostWith(rule notifier.UnknownRule) notifier.Leased {
 	return l
 }
 
-func lookedUp(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.Outcome) notifier.Evidence {
+func lookupEvidence(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.Outcome) notifier.Evidence {
 	return notifier.Evidence{Hold: l.Hold(), Kind: kind, Attempt: notifier.Attempt{Outcome: o, ProviderID: "p-1"}}
 }
 
 var unsettledRows = []row{
 	{"an unknown outcome with UnknownLookup is listed", func(w *world) {
-		l := w.lostWith(notifier.UnknownLookup)
+		l := w.losePermitWithRule(notifier.UnknownLookup)
 		at := w.clock.Now()
-		got := w.unsettled(at)
+		got := w.listUnsettled(at)
 		if len(got) != 1 {
 			w.Fatalf("got %d, want 1", len(got))
 		}
 		want := notifier.Unsettled{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
 		want.ExpiresAt = got[0].ExpiresAt // lookups do not use it
 		diff(w, "unsettled", got[0], want)
-		if n := len(w.unsettled(at.Add(time.Microsecond))); n != 0 {
+		if n := len(w.listUnsettled(at.Add(time.Microsecond))); n != 0 {
 			w.Errorf("got %d that ended before, want none", n)
 		}
 	}},
 	{"another rule is left alone", func(w *world) {
-		w.lostWith(notifier.UnknownStop)
-		if n := len(w.unsettled(time.Time{})); n != 0 {
+		w.losePermitWithRule(notifier.UnknownStop)
+		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 	}},
 	{"a successful lookup marks the delivery as sent", func(w *world) {
-		l := w.lostWith(notifier.UnknownLookup)
-		w.witness(me, lookedUp(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		l := w.losePermitWithRule(notifier.UnknownLookup)
+		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
-		if n := len(w.unsettled(time.Time{})); n != 0 {
+		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 	}},
 	{"a lookup without a result is not repeated", func(w *world) {
-		l := w.lostWith(notifier.UnknownLookup)
+		l := w.losePermitWithRule(notifier.UnknownLookup)
 		before := len(w.state(l.ID).Attempts)
-		w.witness(me, lookedUp(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
-		if n := len(w.unsettled(time.Time{})); n != 0 {
+		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 		if n := len(w.state(l.ID).Attempts); n != before {
@@ -76,9 +76,9 @@ var unsettledRows = []row{
 		}
 	}},
 	{"a late outcome makes the lookup unnecessary", func(w *world) {
-		l := w.lostWith(notifier.UnknownLookup)
+		l := w.losePermitWithRule(notifier.UnknownLookup)
 		w.witness(me, lateSent(&l, w.clock.Now()))
-		if n := len(w.unsettled(time.Time{})); n != 0 {
+		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 	}},

@@ -33,13 +33,13 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	if len(intents) == 0 {
 		return nil, nil
 	}
-	extra, err := again(func() (*extension, error) { return l.extend(ctx, intents) })
+	extra, err := retryRead(func() (*extension, error) { return l.buildExtension(ctx, intents) })
 	if err != nil {
 		return nil, acceptError(err)
 	}
-	a := accepting{l: l, extra: extra, intents: intents, out: make([]notifier.Stored, len(intents))}
-	a.floor, a.tails = l.minter.tails(len(intents))
-	a.noteFirst()
+	a := acceptCall{l: l, extra: extra, intents: intents, out: make([]notifier.Stored, len(intents))}
+	a.floor, a.tails = l.ids.nextSuffixes(len(intents))
+	a.collectFirstLeases()
 	for i := range intents {
 		a.open = append(a.open, i)
 	}
@@ -49,7 +49,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	})
 	failed := 0
 	for len(a.open) > 0 {
-		err := a.turn(ctx)
+		err := a.runRound(ctx)
 		if err == nil {
 			continue
 		}
@@ -63,7 +63,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 			}
 			continue
 		}
-		if !aborted(err) && !ambiguous(err) || failed == acceptTries || !pause(ctx, failed) {
+		if !aborted(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
 			return nil, acceptError(err)
 		}
 		a.findSuppressions(ctx) // the lost response would have reported whether any exist
@@ -73,8 +73,8 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 
 const acceptTries = 4
 
-// pause waits longer after each failure. It returns false if ctx ends first.
-func pause(ctx context.Context, failed int) bool {
+// waitBeforeRetry waits longer after each failure. It returns false if ctx ends first.
+func waitBeforeRetry(ctx context.Context, failed int) bool {
 	select {
 	case <-time.After(time.Duration(failed*failed) * 20 * time.Millisecond):
 		return true
@@ -100,8 +100,8 @@ func compareKeys(a, b *notifier.Intent) int {
 	return bytes.Compare([]byte(a.Key), []byte(b.Key))
 }
 
-// accepting holds the state of one Accept call.
-type accepting struct {
+// acceptCall holds the state of one Accept call.
+type acceptCall struct {
 	l       *Ledger
 	intents []notifier.Intent
 	out     []notifier.Stored
@@ -118,8 +118,8 @@ type accepting struct {
 	open []int
 }
 
-// turn inserts the first open intent of each idempotency key, and treats those that conflict as replays.
-func (a *accepting) turn(ctx context.Context) error {
+// runRound inserts the first open intent of each idempotency key, and treats those that conflict as replays.
+func (a *acceptCall) runRound(ctx context.Context) error {
 	var insert, wait []int
 	for n, i := range a.open {
 		if n > 0 && compareKeys(&a.intents[a.open[n-1]], &a.intents[i]) == 0 {
@@ -128,7 +128,7 @@ func (a *accepting) turn(ctx context.Context) error {
 		}
 		insert = append(insert, i)
 	}
-	stored, err := a.insert(ctx, insert)
+	stored, err := a.insertIntents(ctx, insert)
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (a *accepting) turn(ctx context.Context) error {
 			look = append(look, i)
 		}
 	}
-	left, err := a.replay(ctx, look)
+	left, err := a.resolveReplays(ctx, look)
 	if err != nil {
 		return err
 	}
@@ -194,8 +194,8 @@ const acceptQueue = `
 		FROM y WHERE due > ` + sqlNow + `)
 	SELECT idx, nid, ` + sqlNow + `, (SELECT EXISTS (SELECT 1 FROM unnest($29::text[])` + activeBySubject + `)) FROM w`
 
-// insert stores the intents whose idempotency keys are unused, and returns their indexes.
-func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]bool, err error) {
+// insertIntents stores the intents whose idempotency keys are unused, and returns their indexes.
+func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map[int]bool, err error) {
 	var in intentColumns
 	var de deliveryColumns
 	var owner notifier.Owner
@@ -222,7 +222,7 @@ func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]boo
 	}
 	defer conn.Release()
 	if a.l.trust.check() != nil {
-		a.leaseNone(de.first)
+		a.cancelFirstLeases(de.first)
 	}
 	statement, args := acceptSQL, []any{a.l.now(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
 		in.policy, in.fingerprint, in.parts, in.sendAt, in.expiresAt, in.keep, in.deliveries,
@@ -242,7 +242,7 @@ func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]boo
 	var suppressed bool
 	_, err = pgx.ForEachRow(rows, []any{&i, &nid, &now, &suppressed}, func() error {
 		stored[i], ids[i] = true, nid
-		a.l.minter.saw(nid)
+		a.l.ids.observeID(nid)
 		return nil
 	})
 	conn.Release()
@@ -254,15 +254,15 @@ func (a *accepting) insert(ctx context.Context, which []int) (stored map[int]boo
 		a.findSuppressions(ctx)
 	}
 	for i := range stored {
-		if a.out[i], err = a.fresh(i, ids[i], now.UTC()); err != nil {
+		if a.out[i], err = a.newResult(i, ids[i], now.UTC()); err != nil {
 			return nil, err
 		}
 	}
 	return stored, nil
 }
 
-// fresh builds the result for an intent that this call stored, possibly in a round whose response was lost.
-func (a *accepting) fresh(i int, nid notifier.ID, now time.Time) (notifier.Stored, error) {
+// newResult builds the result for an intent that this call stored, possibly in a round whose response was lost.
+func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.Stored, error) {
 	in := &a.intents[i]
 	s := notifier.Stored{ID: nid, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: now}
 	for ch := range in.Deliveries {
@@ -270,7 +270,7 @@ func (a *accepting) fresh(i int, nid notifier.ID, now time.Time) (notifier.Store
 			break
 		}
 		d := ledger.Accepted(in, ch, nid, now)
-		if d.SendAt.After(now) || !d.ExpiresAt.IsZero() && !d.ExpiresAt.After(now) || a.extra != nil && a.extra.defers(in, ch) {
+		if d.SendAt.After(now) || !d.ExpiresAt.IsZero() && !d.ExpiresAt.After(now) || a.extra != nil && a.extra.isDeferred(in, ch) {
 			continue
 		}
 		lane, err := a.l.words.laneID(context.Background(), a.l.hot, d.Lane) // cached by the insert
@@ -294,7 +294,7 @@ type intentColumns struct {
 }
 
 func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, in *notifier.Intent) error {
-	policy, err := l.words.policyID(ctx, l.hot, policyWords{in.Type, in.Order, in.PolicyVersion})
+	policy, err := l.words.policyID(ctx, l.hot, policyRow{in.Type, in.Order, in.PolicyVersion})
 	if err != nil {
 		return err
 	}
@@ -354,16 +354,16 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 
 var errMissing = errors.New("an expected ledger row is missing")
 
-// leaseNone withdraws all requests to lease deliveries in the accepting commit.
-func (a *accepting) leaseNone(first []bool) {
+// cancelFirstLeases withdraws all requests to lease deliveries in the accepting commit.
+func (a *acceptCall) cancelFirstLeases(first []bool) {
 	clear(first)
 	for i := range a.intents {
 		a.intents[i].Lease = notifier.FirstLease{}
 	}
 }
 
-// noteFirst collects the deliveries to lease in the accepting commit, and their suppression subjects.
-func (a *accepting) noteFirst() {
+// collectFirstLeases collects the deliveries to lease in the accepting commit, and their suppression subjects.
+func (a *acceptCall) collectFirstLeases() {
 	for i := range a.intents {
 		in := &a.intents[i]
 		if in.Lease.Owner == "" {
@@ -379,14 +379,14 @@ func (a *accepting) noteFirst() {
 
 // findSuppressions loads the suppressions for the deliveries leased by this call. If that fails, none
 // is returned as leased: the sweep requeues them, and Lease checks again.
-func (a *accepting) findSuppressions(ctx context.Context) {
+func (a *acceptCall) findSuppressions(ctx context.Context) {
 	var err error
-	if a.held, err = again(func() (suppressions, error) { return a.l.findSuppressions(ctx, a.first) }); err != nil {
-		a.leaseNone(nil)
+	if a.held, err = retryRead(func() (suppressions, error) { return a.l.findSuppressions(ctx, a.first) }); err != nil {
+		a.cancelFirstLeases(nil)
 	}
 }
 
-// mine reports whether this call generated nid for intent i.
-func (a *accepting) mine(i int, nid notifier.ID) bool {
+// generatedID reports whether this call generated nid for intent i.
+func (a *acceptCall) generatedID(i int, nid notifier.ID) bool {
 	return hex.EncodeToString(nid[6:]) == a.tails[i]
 }

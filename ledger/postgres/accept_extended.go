@@ -49,8 +49,8 @@ type extension struct {
 	fileList, fileData [][]byte
 }
 
-// extend returns nil if acceptSQL is sufficient for the intents.
-func (l *Ledger) extend(ctx context.Context, intents []notifier.Intent) (x *extension, err error) {
+// buildExtension returns nil if acceptSQL is sufficient for the intents.
+func (l *Ledger) buildExtension(ctx context.Context, intents []notifier.Intent) (x *extension, err error) {
 	for i := range intents {
 		if !intents[i].NeedsUpgrade() {
 			continue
@@ -94,8 +94,8 @@ func (x *extension) add(i int, in *notifier.Intent) {
 	}
 }
 
-// defers reports whether a delivery is stored as waiting, so that it is not leased.
-func (x *extension) defers(in *notifier.Intent, ch int) bool {
+// isDeferred reports whether a delivery is stored as waiting, so that it is not leased.
+func (x *extension) isDeferred(in *notifier.Intent, ch int) bool {
 	d := ledger.Accepted(in, ch, notifier.ID{}, x.now)
 	_, reason := d.FirstDue(x.now)
 	return isDeferral(reason)

@@ -11,11 +11,11 @@ import (
 )
 
 // A ledger from before operator actions keeps its data when migrated, and then supports redrives.
-func TestMigrate_TheSchemaBefore(t *testing.T) {
+func TestMigrate_FromBeforeOperatorActions(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l := open(t, url)
-	stored, err := l.Accept(t.Context(), intents("a", 2, notifier.OrderSendFirst))
+	stored, err := l.Accept(t.Context(), newIntents("a", 2, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,8 +24,8 @@ func TestMigrate_TheSchemaBefore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, formerSchema)
-	run(t, url, `ALTER TABLE delivery DROP COLUMN redrive_of; ALTER TABLE evidence DROP COLUMN person, DROP COLUMN why;
+	execSQL(t, url, revertSearchSchemaSQL)
+	execSQL(t, url, `ALTER TABLE delivery DROP COLUMN redrive_of; ALTER TABLE evidence DROP COLUMN person, DROP COLUMN why;
 		DELETE FROM schema_version WHERE version = 10`)
 	all, err := filepath.Glob("schema/*.sql")
 	if err != nil {
@@ -54,5 +54,5 @@ func TestMigrate_TheSchemaBefore(t *testing.T) {
 	if made, err := l.Redrive(t.Context(), "shop", notifier.Redrive{ID: id, By: "ann"}); err != nil || made.ID.Ordinal != 1 {
 		t.Errorf("redrive: got %+v, %v, want the second delivery", made, err)
 	}
-	wantSound(t, l)
+	checkInvariants(t, l)
 }

@@ -58,9 +58,9 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 	return lanes, now.UTC(), nil
 }
 
-// gauges caches the last backlog count, because counting scans the whole queue. For a large queue, the
+// backlogCache caches the last backlog count, because counting scans the whole queue. For a large queue, the
 // count is reused for backlogCacheFactor times as long as it took, up to maxBacklogAge.
-type gauges struct {
+type backlogCache struct {
 	mu   sync.Mutex
 	last []notifier.Backlog
 	took time.Duration
@@ -68,8 +68,8 @@ type gauges struct {
 }
 
 const (
-	restLong = 200
-	restMost = time.Minute
+	backlogCacheFactor = 200
+	maxBacklogAge      = time.Minute
 	// longQueue is the queue size in bytes from which counts are cached. A slow count of a smaller
 	// queue is due to load, not size.
 	longQueue = 4 << 20
@@ -79,17 +79,17 @@ const (
 // set only on the entry with each channel's oldest due delivery. Counts of a large
 // queue can be up to a minute old.
 func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
-	l.gauges.mu.Lock()
-	defer l.gauges.mu.Unlock()
-	if time.Since(l.gauges.at) < min(restLong*l.gauges.took, restMost) {
-		return l.gauges.last, nil
+	l.backlog.mu.Lock()
+	defer l.backlog.mu.Unlock()
+	if time.Since(l.backlog.at) < min(backlogCacheFactor*l.backlog.took, maxBacklogAge) {
+		return l.backlog.last, nil
 	}
 	began := time.Now()
-	got, err := l.count(ctx)
+	got, err := l.countBacklog(ctx)
 	took := time.Since(began)
 	if err != nil {
 		// Delay the next count too, because it would probably also time out.
-		l.gauges.took, l.gauges.at = took, time.Now()
+		l.backlog.took, l.backlog.at = took, time.Now()
 		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
 	var size int64
@@ -99,11 +99,11 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 	if size < longQueue {
 		took = 0
 	}
-	l.gauges.last, l.gauges.took, l.gauges.at = got, took, time.Now()
+	l.backlog.last, l.backlog.took, l.backlog.at = got, took, time.Now()
 	return got, nil
 }
 
-func (l *Ledger) count(ctx context.Context) ([]notifier.Backlog, error) {
+func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	const count = `SELECT lane, state, reason, n, oldest FROM (
 		SELECT lane, CASE status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE status WHEN 0 THEN 'due' ELSE '' END AS reason,
 			n, CASE status WHEN 0 THEN first END AS oldest FROM (SELECT lane, status, count(*) AS n, min(due) AS first FROM q GROUP BY 1, 2) g
@@ -207,7 +207,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		of      *uint16
 	)
 	// Rebuilding caps can read a whole day, and runs only as fast as yield returns.
-	err := l.unhurried(ctx, func(tx pgx.Tx) error {
+	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, spent, since)
 		if err != nil {
 			return err

@@ -54,23 +54,23 @@ func benchLedger(b *testing.B, order notifier.Order, days int) {
 		}
 		return n
 	}
-	pass(b, l, order, "warm", 500)
+	deliverInBatches(b, l, order, "warm", 500)
 	before, cpu := wal(), processorTime(b, server.Pid())
 	b.ResetTimer()
-	pass(b, l, order, "k", b.N)
+	deliverInBatches(b, l, order, "k", b.N)
 	b.StopTimer()
 	b.ReportMetric(float64(wal()-before)/float64(b.N), "WAL-B/delivery")
 	b.ReportMetric(float64((processorTime(b, server.Pid())-cpu).Microseconds())/float64(b.N), "server-µs/delivery")
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "deliveries/s")
 }
 
-// pass accepts and completes n deliveries in batches of 100.
-func pass(b testing.TB, l *postgres.Ledger, order notifier.Order, prefix string, n int) {
+// deliverInBatches accepts and completes n deliveries in batches of 100.
+func deliverInBatches(b testing.TB, l *postgres.Ledger, order notifier.Order, prefix string, n int) {
 	b.Helper()
 	ctx := context.Background()
 	for at := 0; at < n; at += 100 {
 		size := min(100, n-at)
-		if _, err := l.Accept(ctx, intents(prefix+strconv.Itoa(at), size, order)); err != nil {
+		if _, err := l.Accept(ctx, newIntents(prefix+strconv.Itoa(at), size, order)); err != nil {
 			b.Fatal(err)
 		}
 		got, err := l.Lease(ctx, busyLane, size, "me")

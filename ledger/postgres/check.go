@@ -5,23 +5,23 @@ import (
 	"fmt"
 )
 
-// assertion is a query that counts the violations of one invariant, with their description.
-type assertion struct{ wrong, count string }
+// invariant is a query that counts the violations of one invariant, with their description.
+type invariant struct{ wrong, count string }
 
-// open selects all unfinished deliveries.
-const open = `(SELECT nid, ch, ord, status, fence, permit_fence, maybe, cancel FROM q
+// unfinishedSQL selects all unfinished deliveries.
+const unfinishedSQL = `(SELECT nid, ch, ord, status, fence, permit_fence, maybe, cancel FROM q
 	UNION ALL SELECT nid, ch, ord, 0::smallint, fence, NULL, maybe, cancel FROM later)`
 
-func assertions() []assertion {
-	return []assertion{
+func listInvariants() []invariant {
+	return []invariant{
 		{"deliveries are queued twice",
-			`SELECT count(*) FROM (SELECT 1 FROM ` + open + ` x GROUP BY nid, ch HAVING count(*) > 1) y`},
-		{"deliveries are both in the queue and finished; a finished delivery must leave the queue", `SELECT count(*) FROM ` + open + ` q JOIN outcome o ON o.nid = q.nid AND o.ch = q.ch`},
+			`SELECT count(*) FROM (SELECT 1 FROM ` + unfinishedSQL + ` x GROUP BY nid, ch HAVING count(*) > 1) y`},
+		{"deliveries are both in the queue and finished; a finished delivery must leave the queue", `SELECT count(*) FROM ` + unfinishedSQL + ` q JOIN outcome o ON o.nid = q.nid AND o.ch = q.ch`},
 		{"accepted deliveries are neither in the queue nor finished", `SELECT count(*) FROM delivery d
-			LEFT JOIN ` + open + ` q ON q.nid = d.nid AND q.ch = d.ch LEFT JOIN outcome o ON o.nid = d.nid AND o.ch = d.ch
+			LEFT JOIN ` + unfinishedSQL + ` q ON q.nid = d.nid AND q.ch = d.ch LEFT JOIN outcome o ON o.nid = d.nid AND o.ch = d.ch
 			WHERE q.nid IS NULL AND o.nid IS NULL`},
 		{"deliveries are missing or extra: the number queued or finished differs from the number accepted or redriven", `SELECT abs((SELECT coalesce(sum(deliveries), 0) FROM notification)
-			+ (SELECT count(*) FROM delivery WHERE redrive_of IS NOT NULL) - (SELECT count(*) FROM ` + open + ` x) - (SELECT count(*) FROM outcome))`},
+			+ (SELECT count(*) FROM delivery WHERE redrive_of IS NOT NULL) - (SELECT count(*) FROM ` + unfinishedSQL + ` x) - (SELECT count(*) FROM outcome))`},
 		{"delivery rows are missing or belong to no accepted notification",
 			`SELECT abs((SELECT coalesce(sum(deliveries), 0) FROM notification) - (SELECT count(*) FROM delivery WHERE redrive_of IS NULL))`},
 		{"redriven deliveries have no valid original: the original delivery must have failed or ended as unknown, and must record the redrive", `SELECT count(*) FROM delivery d WHERE d.redrive_of IS NOT NULL
@@ -42,16 +42,16 @@ func assertions() []assertion {
 			`SELECT count(*) FROM q WHERE (status = 2) <> (permit_fence IS NOT NULL) OR permit_fence <> fence`},
 		{"deliveries wait for a route that is closed", `SELECT count(*) FROM later q
 			WHERE q.reason = 'next_channel' AND NOT EXISTS (SELECT 1 FROM route r WHERE r.nid = q.nid)`},
-		{"cancelled deliveries are still waiting in the queue", `SELECT count(*) FROM ` + open + ` q WHERE status = 0 AND cancel <> ''`},
+		{"cancelled deliveries are still waiting in the queue", `SELECT count(*) FROM ` + unfinishedSQL + ` q WHERE status = 0 AND cancel <> ''`},
 		{"attempts have a higher fence (lease number) than any issued for their delivery", `SELECT count(*) FROM attempt_end a
-			LEFT JOIN ` + open + ` q ON q.nid = a.nid AND q.ch = a.ch LEFT JOIN outcome o ON o.nid = a.nid AND o.ch = a.ch
+			LEFT JOIN ` + unfinishedSQL + ` q ON q.nid = a.nid AND q.ch = a.ch LEFT JOIN outcome o ON o.nid = a.nid AND o.ch = a.ch
 			WHERE a.fence > coalesce(q.fence, o.fence, -1)`},
 		{"attempts are recorded as finished although their worker still holds the lease", `SELECT count(*) FROM attempt_end a
 			JOIN q ON q.nid = a.nid AND q.ch = a.ch WHERE q.status <> 0 AND a.fence >= q.fence`},
 		{"final attempts are stored twice, in the delivery's outcome and among its earlier attempts", `SELECT count(*) FROM attempt_end a
 			JOIN outcome o ON o.nid = a.nid AND o.ch = a.ch WHERE o.called AND a.fence >= o.fence`},
 		{"deliveries have a possible_effects count that differs from the number of recorded attempts that may have arrived", `SELECT count(*) FROM (
-				SELECT nid, ch, maybe FROM ` + open + ` q UNION ALL SELECT nid, ch, maybe FROM outcome) x
+				SELECT nid, ch, maybe FROM ` + unfinishedSQL + ` q UNION ALL SELECT nid, ch, maybe FROM outcome) x
 			WHERE x.maybe <> (SELECT count(*) FROM attempt_end a WHERE a.nid = x.nid AND a.ch = x.ch AND a.maybe)`},
 		{"idempotency keys point to the wrong notification", `SELECT count(*) FROM idem i LEFT JOIN notification n ON n.nid = i.nid
 			WHERE n.tenant IS DISTINCT FROM i.tenant OR n.key IS DISTINCT FROM i.key`},
@@ -62,7 +62,7 @@ func assertions() []assertion {
 // ledger and is meant for tests and reconciliation.
 func (l *Ledger) Check(ctx context.Context) []string {
 	var wrong []string
-	for _, a := range assertions() {
+	for _, a := range listInvariants() {
 		var n int64
 		err := l.reads.QueryRow(ctx, a.count).Scan(&n)
 		switch {

@@ -15,11 +15,11 @@ import (
 // completeSQL deletes queue rows and inserts outcomes in one statement, so a crash cannot separate the
 // two. completeSuppressSQL also inserts suppressions.
 const (
-	completeSQL         = completeTakes + completeEnds
-	completeSuppressSQL = completeTakes + completePlaces + completeEnds
+	completeSQL         = completeDeleteSQL + completeInsertSQL
+	completeSuppressSQL = completeDeleteSQL + completeSuppressionsSQL + completeInsertSQL
 )
 
-const completeTakes = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
+const completeDeleteSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 	s AS MATERIALIZED (SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence,
 		unnest($7::text[]) AS state, unnest($8::text[]) AS reason, unnest($9::bool[]) AS called, unnest($10::text[]) AS outcome,
 		unnest($11::text[]) AS attempt_reason, unnest($12::text[]) AS provider_status, unnest($13::text[]) AS provider_id,
@@ -28,7 +28,7 @@ const completeTakes = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 			WHERE q2.lane = s.lane AND q2.nid = s.nid AND q2.ch = s.ch AND q2.fence = s.fence AND q2.owner = $6 AND q2.status IN (1, 2) FOR UPDATE) x))
 		RETURNING *)`
 
-const completeEnds = `
+const completeInsertSQL = `
 	INSERT INTO outcome (nid, ch, lane, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe, finished_at, called, outcome,
 		attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
 	SELECT d.nid, d.ch, d.lane, d.ord, s.state, s.reason, d.fence, d.permit_fence, d.owner, 'complete', d.tries, d.maybe, t.now, s.called, s.outcome,
@@ -55,9 +55,9 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	if len(done) == 0 {
 		return nil, nil
 	}
-	written, err := l.guarded(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
-		var e ends
-		var p placings
+	written, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+		var e completionColumns
+		var p suppressionColumnArrays
 		for i := range c.nid {
 			id := notifier.DeliveryID{Notification: c.nid[i], Ordinal: uint16(c.ch[i])}
 			end := byHold[notifier.Hold{ID: id, Fence: c.fence[i]}]
@@ -77,19 +77,19 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 		return nil, fmt.Errorf("complete: %w", err)
 	}
 	l.commits.Add(1)
-	return l.settled(ctx, owner, done, written)
+	return l.completionVerdicts(ctx, owner, done, written)
 }
 
-// settled returns a verdict for each completion. One that was not written is either a retry or fenced.
+// completionVerdicts returns a verdict for each completion. One that was not written is either a retry or fenced.
 // If the caller still holds its lease, the row changed during the statement, for example by a
 // cancellation, and the error makes the caller retry.
-func (l *Ledger) settled(ctx context.Context, owner notifier.Owner, done []notifier.Completion, written []bool) ([]notifier.Settled, error) {
+func (l *Ledger) completionVerdicts(ctx context.Context, owner notifier.Owner, done []notifier.Completion, written []bool) ([]notifier.Settled, error) {
 	out := make([]notifier.Settled, len(done))
 	seen := make(map[notifier.Hold]bool, len(done))
 	for i := range done {
 		c := &done[i]
 		if written[i] {
-			l.lanes.forget(c.ID)
+			l.lanes.remove(c.ID)
 			out[i] = notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason}
 			if seen[c.Hold] {
 				out[i].Verdict = notifier.VerdictAlready
@@ -98,13 +98,13 @@ func (l *Ledger) settled(ctx context.Context, owner notifier.Owner, done []notif
 			continue
 		}
 		var err error
-		if out[i], err = l.settledBefore(ctx, l.hot, owner, c.Hold, ledger.ClosedComplete); err != nil {
+		if out[i], err = l.findEarlierOutcome(ctx, l.hot, owner, c.Hold, ledger.ClosedComplete); err != nil {
 			return nil, fmt.Errorf("complete %v: %w", c.ID, err)
 		}
 		if out[i].Verdict != notifier.VerdictFenced {
 			continue
 		}
-		mine, err := l.stillMine(ctx, owner, c.Hold)
+		mine, err := l.holdsLease(ctx, owner, c.Hold)
 		if err != nil {
 			return nil, fmt.Errorf("complete %v: %w", c.ID, err)
 		}
@@ -115,17 +115,17 @@ func (l *Ledger) settled(ctx context.Context, owner notifier.Owner, done []notif
 	return out, nil
 }
 
-const stillMineSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + queued + `
+const holdsLeaseSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + queued + `
 	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
 
-func (l *Ledger) stillMine(ctx context.Context, owner notifier.Owner, h notifier.Hold) (mine bool, err error) {
-	err = l.hot.QueryRow(ctx, onDay(stillMineSQL, dayOf(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
+func (l *Ledger) holdsLease(ctx context.Context, owner notifier.Owner, h notifier.Hold) (mine bool, err error) {
+	err = l.hot.QueryRow(ctx, onDay(holdsLeaseSQL, dayOf(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
 	return mine, err
 }
 
-// settledBefore returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
+// findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
 // and otherwise VerdictFenced.
-func (l *Ledger) settledBefore(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
+func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
 	s := notifier.Settled{Verdict: notifier.VerdictAlready}
 	rows, err := db.Query(ctx, onDay(find, dayOf(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed)
@@ -142,14 +142,14 @@ func (l *Ledger) settledBefore(ctx context.Context, db querier, owner notifier.O
 	return s, nil
 }
 
-// ends holds completions as one array per column.
-type ends struct {
+// completionColumns holds completions as one array per column.
+type completionColumns struct {
 	state, reason, outcome, attemptReason, status, ref []string
 	called, arrived                                    []bool
 	started                                            []*time.Time
 }
 
-func (e *ends) add(c *notifier.Completion) {
+func (e *completionColumns) add(c *notifier.Completion) {
 	a, outcome, arrived := ledger.CallOf(c)
 	e.state, e.reason = append(e.state, string(c.State)), append(e.reason, string(c.Reason))
 	e.outcome, e.attemptReason = append(e.outcome, outcome), append(e.attemptReason, string(a.Reason))

@@ -53,9 +53,9 @@ var readSettings = map[string]string{
 	"timezone":                            "UTC",
 }
 
-// connect opens a pool. Parameters in the URL override settings, except synchronous_commit, which the
+// openPool opens a pool. Parameters in the URL override settings, except synchronous_commit, which the
 // delivery guarantees require.
-func connect(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
+func openPool(ctx context.Context, address string, by pooler, settings map[string]string, connections int32,
 	met func(context.Context, *pgx.Conn) error) (*pgxpool.Pool, error) {
 	cfg, err := parseURL(address)
 	if err != nil {
@@ -73,25 +73,25 @@ func connect(ctx context.Context, address string, by pooler, settings map[string
 	if !named.Has("pool_max_conns") {
 		cfg.MaxConns = connections
 	}
-	hurry(cfg.ConnConfig)
+	configureDial(cfg.ConnConfig)
 	cfg.MinIdleConns = 1
 	cfg.AfterConnect = met
 	cfg.HealthCheckPeriod = 5 * time.Second
-	by.through(cfg, named.Has("default_query_exec_mode"))
+	by.configurePool(cfg, named.Has("default_query_exec_mode"))
 	pool, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("ledger: %w", err)
 	}
 	if err := pool.Ping(ctx); err != nil {
 		pool.Close()
-		return nil, unreached(cfg.ConnConfig, err)
+		return nil, connectError(cfg.ConnConfig, err)
 	}
 	return pool, nil
 }
 
-// unhurried runs do in a transaction without a statement timeout. A session-level setting could leak
+// withoutTimeout runs do in a transaction without a statement timeout. A session-level setting could leak
 // to other users of the connection.
-func (l *Ledger) unhurried(ctx context.Context, do func(pgx.Tx) error) error {
+func (l *Ledger) withoutTimeout(ctx context.Context, do func(pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, l.reads, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL statement_timeout = 0`); err != nil {
 			return err
@@ -104,13 +104,13 @@ func (l *Ledger) unhurried(ctx context.Context, do func(pgx.Tx) error) error {
 func parseURL(address string) (*pgxpool.Config, error) {
 	cfg, err := pgxpool.ParseConfig(serverurl.Encoded(address))
 	if err != nil {
-		return nil, fmt.Errorf("ledger: %w", redacted(err))
+		return nil, fmt.Errorf("ledger: %w", redactParseError(err))
 	}
 	return cfg, nil
 }
 
-// redacted replaces a parse error, which would contain the URL and its password.
-func redacted(err error) error {
+// redactParseError replaces a parse error, which would contain the URL and its password.
+func redactParseError(err error) error {
 	if parse := (*pgconn.ParseConfigError)(nil); errors.As(err, &parse) {
 		// PGPORT applies if the URL has no port.
 		if port := os.Getenv("PGPORT"); !serverurl.PortExists(port) && !strings.Contains(port, ",") {
@@ -124,7 +124,7 @@ func redacted(err error) error {
 // CheckURL validates a connection URL without connecting.
 func CheckURL(url string) error {
 	if _, err := pgxpool.ParseConfig(serverurl.Encoded(url)); err != nil {
-		return redacted(err)
+		return redactParseError(err)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 // Queries must not hang.
 func TestOpen_HostThatVanishes(t *testing.T) {
 	t.Parallel()
-	l, _, proxy := proxied(t)
+	l, _, proxy := openWithProxy(t)
 	if err := proxy.Vanish(); err != nil {
 		t.Fatal(err)
 	}

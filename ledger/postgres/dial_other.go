@@ -4,5 +4,5 @@ package postgres
 
 import "syscall"
 
-// unacknowledged is nil, because only Linux has TCP_USER_TIMEOUT.
-var unacknowledged func(network, address string, c syscall.RawConn) error
+// setUserTimeout is nil, because only Linux has TCP_USER_TIMEOUT.
+var setUserTimeout func(network, address string, c syscall.RawConn) error

@@ -19,18 +19,18 @@ const (
 	directoryStretches = 40
 )
 
-// listed returns the first millisecond that the directory does not cover.
-func listed(ctx context.Context, db querier) (end int64, err error) {
+// directoryEnd returns the first millisecond that the directory does not cover.
+func directoryEnd(ctx context.Context, db querier) (end int64, err error) {
 	const last = `SELECT coalesce((SELECT until FROM directory WHERE page = 0 ORDER BY page DESC, since DESC LIMIT 1), 0)`
 	err = db.QueryRow(ctx, last).Scan(&end)
 	return end, err
 }
 
-// list adds recently accepted notifications to the directory, the search index of recipients and
+// extendDirectory adds recently accepted notifications to the directory, the search index of recipients and
 // addresses. Only one node does so at a time.
-func (l *Ledger) list(ctx context.Context) error {
+func (l *Ledger) extendDirectory(ctx context.Context) error {
 	for range directoryStretches {
-		more, err := l.listStretch(ctx)
+		more, err := l.appendStretch(ctx)
 		if err != nil {
 			return fmt.Errorf("update search index: %w", err)
 		}
@@ -41,14 +41,14 @@ func (l *Ledger) list(ctx context.Context) error {
 	return nil
 }
 
-func (l *Ledger) listStretch(ctx context.Context) (more bool, err error) {
+func (l *Ledger) appendStretch(ctx context.Context) (more bool, err error) {
 	const (
 		turn   = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier directory', 0))`
 		insert = `INSERT INTO directory (page, since, until, entries)
 			SELECT ordinality - 1, $1, $2, coalesce(entries, '') FROM unnest($3::bytea[]) WITH ORDINALITY AS p(entries)`
 	)
 	// With READ COMMITTED, the node that takes the lock sees the previous holder's stretch.
-	err = l.searching(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx, now time.Time, directory bool) error {
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx, now time.Time, directory bool) error {
 		if !directory {
 			return nil
 		}
@@ -56,11 +56,11 @@ func (l *Ledger) listStretch(ctx context.Context) (more bool, err error) {
 		if err := tx.QueryRow(ctx, turn).Scan(&mine); err != nil || !mine {
 			return err
 		}
-		end, err := listed(ctx, tx)
+		end, err := directoryEnd(ctx, tx)
 		if err != nil {
 			return err
 		}
-		s, err := l.stretch(ctx, tx, end, now)
+		s, err := l.readNextStretch(ctx, tx, end, now)
 		if err != nil || s == nil {
 			return err
 		}
@@ -71,9 +71,9 @@ func (l *Ledger) listStretch(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-// stretch reads the notifications that follow the directory's end, or returns nil if there are too
+// readNextStretch reads the notifications that follow the directory's end, or returns nil if there are too
 // few. It skips those newer than lateCommit, because an accept with an earlier ID may still commit.
-func (l *Ledger) stretch(ctx context.Context, tx pgx.Tx, end int64, now time.Time) (*ledger.Stretch, error) {
+func (l *Ledger) readNextStretch(ctx context.Context, tx pgx.Tx, end int64, now time.Time) (*ledger.Stretch, error) {
 	// A merge join reads both tables in ID order.
 	const sideBySide = `SELECT set_config('enable_mergejoin', 'on', true), set_config('enable_nestloop', 'off', true)`
 	if _, err := tx.Exec(ctx, sideBySide); err != nil {
@@ -81,7 +81,7 @@ func (l *Ledger) stretch(ctx context.Context, tx pgx.Tx, end int64, now time.Tim
 	}
 	final := now.Add(-lateCommit).UnixMilli()
 	for n := ledger.DirectoryStretch; ; n *= 2 {
-		s, got, err := enter(ctx, tx, ledger.Range{From: ledger.Lowest(end), To: ledger.Lowest(final)}, n)
+		s, got, err := buildStretch(ctx, tx, ledger.Range{From: ledger.Lowest(end), To: ledger.Lowest(final)}, n)
 		switch {
 		case err != nil:
 			return nil, err
@@ -96,14 +96,14 @@ func (l *Ledger) stretch(ctx context.Context, tx pgx.Tx, end int64, now time.Tim
 	}
 }
 
-// enter builds a stretch from up to n notifications and their deliveries. It decodes raw rows, because
+// buildStretch builds a stretch from up to n notifications and their deliveries. It decodes raw rows, because
 // it processes every accepted notification. The last millisecond may be incomplete, so the next
 // stretch starts with it.
-func enter(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
+func buildStretch(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
 	const read = `SELECT n.nid, n.tenant, n.recipient, d.address, n.policy
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= $1 AND nid < $2 ORDER BY nid LIMIT $3) n
 		JOIN delivery d ON d.nid = n.nid WHERE d.nid >= $1 AND d.nid < $2 ORDER BY n.nid`
-	types, err := typesOf(ctx, tx)
+	types, err := readPolicyTypes(ctx, tx)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -133,8 +133,8 @@ func enter(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.St
 	return s, got, rows.Err()
 }
 
-// typesOf returns the notification type of each policy ID.
-func typesOf(ctx context.Context, db querier) (map[int32]string, error) {
+// readPolicyTypes returns the notification type of each policy ID.
+func readPolicyTypes(ctx context.Context, db querier) (map[int32]string, error) {
 	rows, err := db.Query(ctx, `SELECT id, type FROM policy`)
 	if err != nil {
 		return nil, err
@@ -149,8 +149,8 @@ func typesOf(ctx context.Context, db querier) (map[int32]string, error) {
 	return all, err
 }
 
-// unlist deletes the directory pages of dropped days.
-func unlist(ctx context.Context, db querier) error {
+// trimDirectory deletes the directory pages of dropped days.
+func trimDirectory(ctx context.Context, db querier) error {
 	const (
 		first  = `SELECT nid, has_table_privilege('directory', 'DELETE') FROM notification ORDER BY nid LIMIT 1`
 		remove = `WITH gone AS (DELETE FROM directory WHERE until <= $1 RETURNING 1) SELECT count(*) FROM gone`

@@ -28,7 +28,7 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 		kept, err = queryRows[struct{ ID [16]byte }](ctx, tx, erase, nids)
 		return err
 	})
-	if sqlState(err) == notGranted {
+	if sqlState(err) == permissionDenied {
 		return nil, &notifier.Error{Code: notifier.CodeLedgerUnavailable, Err: err, Message: "the database role may not erase data: run deploy/roles.sql again, then retry"}
 	}
 	if err != nil {

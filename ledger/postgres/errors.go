@@ -13,7 +13,7 @@ const (
 	lockUnavailable   = "55P03"
 	undefinedTable    = "42P01"
 	sequenceExhausted = "2200H"
-	notGranted        = "42501"
+	permissionDenied  = "42501"
 	checkViolation    = "23514" // also returned if a row has no partition
 )
 
@@ -26,8 +26,8 @@ func aborted(err error) bool {
 	return false
 }
 
-// ambiguous reports whether a write may have committed despite the error.
-func ambiguous(err error) bool {
+// mayHaveCommitted reports whether a write may have committed despite the error.
+func mayHaveCommitted(err error) bool {
 	if pgconn.SafeToRetry(err) {
 		return false
 	}

@@ -36,7 +36,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close(context.WithoutCancel(ctx))) }()
-	turn, err := takeTurn(ctx, url)
+	turn, err := lockMigrations(ctx, url)
 	if err != nil {
 		return fmt.Errorf("wait for another migration: %w", err)
 	}

@@ -16,11 +16,11 @@ func captureEvents(t *testing.T, url string, enable bool) {
 
 func TestCaptureEvents(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l := open(t, url)
 	wantCaptured := func(when string, want int) {
 		t.Helper()
-		endAs(t, l, when, notifier.StateSent)
+		acceptAndComplete(t, l, when, notifier.StateSent)
 		if got, err := l.PublishEvents(t.Context(), 10); err != nil || got != want {
 			t.Fatalf("%s: got %d inbox rows, %v; want %d", when, got, err, want)
 		}
@@ -39,7 +39,7 @@ func TestCaptureEvents(t *testing.T) {
 		t.Errorf("without triggers: got %+v, %v", s, err)
 	}
 
-	run(t, url, `UPDATE event SET reason = 'invalid_address'; DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome`)
+	execSQL(t, url, `UPDATE event SET reason = 'invalid_address'; DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome`)
 	page, err := l.Events(t.Context(), "shop", "", 10)
 	if err != nil || len(page.Events) != 1 || page.Events[0].Key+page.Events[0].Recipient+page.Events[0].Address != "" {
 		t.Errorf("after retention: got %+v, %v; want one event without personal data", page, err)

@@ -11,12 +11,12 @@ import (
 
 func TestOpen_RestartConsumesNoIDs(t *testing.T) {
 	t.Parallel()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	var sequences [2]string
 	for i := range sequences {
 		sendAll(t, open(t, url), fmt.Sprint("start", i), 1, notifier.OrderSendFirst)
 		const positions = `SELECT string_agg(sequencename || '=' || last_value, ' ' ORDER BY sequencename) FROM pg_sequences`
-		if err := connected(t, url).QueryRow(t.Context(), positions).Scan(&sequences[i]); err != nil {
+		if err := connectDirectly(t, url).QueryRow(t.Context(), positions).Scan(&sequences[i]); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -28,16 +28,16 @@ func TestOpen_RestartConsumesNoIDs(t *testing.T) {
 // With the nodes' role, existing lanes keep working and concurrent new lanes get distinct IDs.
 func TestAccept_LaneSequenceExhausted(t *testing.T) {
 	t.Parallel()
-	owner := own(t)
+	owner := privateDatabase(t)
 	node := asNode(t, owner)
-	run(t, owner, `SELECT setval(pg_get_serial_sequence('lane', 'id'), 32766)`)
+	execSQL(t, owner, `SELECT setval(pg_get_serial_sequence('lane', 'id'), 32766)`)
 	sendAll(t, open(t, node), "last-id", 1, notifier.OrderSendFirst)
 	l := open(t, node)
 	sendAll(t, l, "after-restart", 1, notifier.OrderSendFirst)
 	var accounts sync.WaitGroup
 	for i := range 6 {
 		accounts.Go(func() {
-			in := intents(fmt.Sprint("new", i), 1, notifier.OrderSendFirst)
+			in := newIntents(fmt.Sprint("new", i), 1, notifier.OrderSendFirst)
 			lane := &in[0].Deliveries[0].Lane
 			lane.Account = fmt.Sprint("account", i)
 			if _, err := l.Accept(t.Context(), in); err != nil {
@@ -52,17 +52,17 @@ func TestAccept_LaneSequenceExhausted(t *testing.T) {
 	if lanes, _, err := l.TimedLanes(t.Context()); err != nil {
 		t.Errorf("got the lanes %v, %v", lanes, err)
 	}
-	wantSound(t, l)
+	checkInvariants(t, l)
 }
 
 func TestAccept_ReplayCountSaturates(t *testing.T) {
 	t.Parallel()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	l := open(t, url)
 	for range 2 {
-		if _, err := l.Accept(t.Context(), intents("key", 1, notifier.OrderSendFirst)); err != nil {
+		if _, err := l.Accept(t.Context(), newIntents("key", 1, notifier.OrderSendFirst)); err != nil {
 			t.Fatal(err)
 		}
-		run(t, url, fmt.Sprint(`UPDATE notification SET repeats = `, math.MaxInt32))
+		execSQL(t, url, fmt.Sprint(`UPDATE notification SET repeats = `, math.MaxInt32))
 	}
 }

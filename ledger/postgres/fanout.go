@@ -45,7 +45,7 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) error {
 	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = $1 AND id = $2), '')`
 	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
-		return again(func() (reason notifier.Reason, err error) {
+		return retryRead(func() (reason notifier.Reason, err error) {
 			err = l.hot.QueryRow(ctx, find, tenant, id).Scan(&reason)
 			return reason, err
 		})
@@ -85,7 +85,7 @@ func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) ([]
 func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
 	const find = `SELECT key, nid FROM idem WHERE tenant = $1 AND key > $2 AND key < $3 ORDER BY tenant, key LIMIT $4`
 	low, high := fanout.KeyRange(id)
-	err = l.searching(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, _ bool) error {
 		var ids []notifier.ID
 		var nid [16]byte
 		rows, _ := tx.Query(ctx, find, tenant, max(low, after), high, limit) // ForEachRow returns the error
@@ -96,7 +96,7 @@ func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, li
 		if err != nil || len(ids) == 0 {
 			return err
 		}
-		k := &looker{l: l, tx: tx, s: fanout.StateSearch(tenant), now: now}
+		k := &searchReader{l: l, tx: tx, s: fanout.StateSearch(tenant), now: now}
 		seen, err := k.Read(ctx, ids)
 		page.States = fanout.States(seen)
 		return err

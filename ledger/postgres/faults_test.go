@@ -27,25 +27,25 @@ func open(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger
 	return l
 }
 
-// proxied opens one database twice: through a proxy that can drop responses, and directly.
-func proxied(t *testing.T) (lossy, direct *postgres.Ledger, proxy *servertest.Proxy) {
+// openWithProxy opens one database twice: through a proxy that can drop responses, and directly.
+func openWithProxy(t *testing.T) (lossy, direct *postgres.Ledger, proxy *servertest.Proxy) {
 	t.Helper()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	proxy = servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
 	return open(t, proxy.URL(url)), open(t, url), proxy
 }
 
-func wantSound(t *testing.T, l *postgres.Ledger) {
+func checkInvariants(t *testing.T, l *postgres.Ledger) {
 	t.Helper()
 	for _, wrong := range l.Check(context.Background()) {
 		t.Errorf("check: %s", wrong)
 	}
 }
 
-func TestAccept_LostReplyIsNoRepeat(t *testing.T) {
+func TestAccept_LostResponseIsNotAReplay(t *testing.T) {
 	t.Parallel()
-	lossy, direct, proxy := proxied(t)
-	in := intents("a", 3, notifier.OrderSendFirst)
+	lossy, direct, proxy := openWithProxy(t)
+	in := newIntents("a", 3, notifier.OrderSendFirst)
 	in[0].Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	held, err := direct.Suppress(t.Context(), notifier.Suppression{Tenant: in[0].Tenant, Address: in[0].Deliveries[0].Address, Cause: notifier.CauseOperator})
 	if err != nil {
@@ -65,7 +65,7 @@ func TestAccept_LostReplyIsNoRepeat(t *testing.T) {
 	if len(got[0].Leased) != 1 || got[0].Leased[0].Fence != 1 || got[0].Leased[0].Suppressed != held.ID {
 		t.Errorf("got the lease %+v, want the one that the lost commit made, held by %s", got[0].Leased, held.ID)
 	}
-	again, err := direct.Accept(t.Context(), intents("a", 3, notifier.OrderSendFirst))
+	again, err := direct.Accept(t.Context(), newIntents("a", 3, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestAccept_LostReplyIsNoRepeat(t *testing.T) {
 			t.Errorf("copy %d: got %+v, want a repeat of %v", i, s, got[i].ID)
 		}
 	}
-	wantSound(t, direct)
+	checkInvariants(t, direct)
 }
 
 // Leased deliveries are returned even if the response to a read after the commit is lost.
@@ -83,8 +83,8 @@ func TestLease_LostReplyAfterTheCommit(t *testing.T) {
 	for name, request := range map[string]string{"facts": "FROM delivery f", "suppressions": "SELECT DISTINCT unnest"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			lossy, direct, proxy := proxied(t)
-			in := intents("a", 2, notifier.OrderSendFirst)
+			lossy, direct, proxy := openWithProxy(t)
+			in := newIntents("a", 2, notifier.OrderSendFirst)
 			held, err := direct.Suppress(t.Context(), notifier.Suppression{Tenant: in[0].Tenant, Address: in[0].Deliveries[0].Address, Cause: notifier.CauseOperator})
 			if err != nil {
 				t.Fatal(err)
@@ -102,15 +102,15 @@ func TestLease_LostReplyAfterTheCommit(t *testing.T) {
 				t.Errorf("lease: got %+v, %v; want the second", leased, err)
 			}
 			<-lost
-			wantSound(t, direct)
+			checkInvariants(t, direct)
 		})
 	}
 }
 
 func TestPermit_LostReplyIsAnError(t *testing.T) {
 	t.Parallel()
-	lossy, direct, proxy := proxied(t)
-	if _, err := lossy.Accept(t.Context(), intents("a", 1, notifier.OrderClaimFirst)); err != nil {
+	lossy, direct, proxy := openWithProxy(t)
+	if _, err := lossy.Accept(t.Context(), newIntents("a", 1, notifier.OrderClaimFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := lossy.Lease(t.Context(), busyLane, 1, "me")
@@ -128,13 +128,13 @@ func TestPermit_LostReplyIsAnError(t *testing.T) {
 	if err != nil || back[0].Verdict != notifier.VerdictDone || back[0].State != notifier.StatePending {
 		t.Errorf("return: got %+v, %v; want it due again", back, err)
 	}
-	wantSound(t, direct)
+	checkInvariants(t, direct)
 }
 
-func TestComplete_AndReturnAreDoneOnceWhenTheCommitsAnswerIsLost(t *testing.T) {
+func TestCompleteAndReturn_RetryAfterLostResponse(t *testing.T) {
 	t.Parallel()
-	lossy, direct, proxy := proxied(t)
-	if _, err := lossy.Accept(t.Context(), intents("a", 2, notifier.OrderSendFirst)); err != nil {
+	lossy, direct, proxy := openWithProxy(t)
+	if _, err := lossy.Accept(t.Context(), newIntents("a", 2, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := lossy.Lease(t.Context(), busyLane, 2, "me")
@@ -164,10 +164,10 @@ func TestComplete_AndReturnAreDoneOnceWhenTheCommitsAnswerIsLost(t *testing.T) {
 	if err != nil || len(n.Deliveries[0].Attempts) != 1 || n.Deliveries[0].PossibleEffects != 1 {
 		t.Errorf("got %+v, %v; want one attempt that may have arrived", n, err)
 	}
-	wantSound(t, direct)
+	checkInvariants(t, direct)
 }
 
-func TestMigrate_ManyAtOnceMakeOne(t *testing.T) {
+func TestMigrate_Concurrent(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)
 	if _, err := postgres.Open(t.Context(), url); err == nil || !strings.Contains(err.Error(), `run "notifier migrate"`) {
@@ -196,11 +196,11 @@ func TestMigrate_ManyAtOnceMakeOne(t *testing.T) {
 	open(t, url)
 }
 
-func TestSweep_ManyAtOnceCloseEachOnce(t *testing.T) {
+func TestSweep_Concurrent(t *testing.T) {
 	t.Parallel()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	l := open(t, url)
-	in := intents("a", 200, notifier.OrderSendFirst)
+	in := newIntents("a", 200, notifier.OrderSendFirst)
 	for i := range in {
 		in[i].Deliveries[0].Terms.Lease = time.Millisecond
 	}
@@ -237,16 +237,16 @@ func TestSweep_ManyAtOnceCloseEachOnce(t *testing.T) {
 			t.Errorf("%v was swept %d times", id, n)
 		}
 	}
-	wantSound(t, l)
+	checkInvariants(t, l)
 }
 
-func TestAudit_SaysWhatWeakensThePromise(t *testing.T) {
+func TestAudit_ReportsUnsafeSettings(t *testing.T) {
 	t.Parallel()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	if got, err := open(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("got %v, %v; want nothing about a server that is set right", got, err)
 	}
-	bad := migrate(t, servertest.NewPostgres(t, "fsync=off", "full_page_writes=off"))
+	bad := createMigratedDatabase(t, servertest.NewPostgres(t, "fsync=off", "full_page_writes=off"))
 	got, err := open(t, bad).Audit(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -263,8 +263,8 @@ func TestAudit_SaysWhatWeakensThePromise(t *testing.T) {
 // Nodes commit synchronously even if the database's default is off.
 func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	run(t, url, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET synchronous_commit = off', current_database()); END $$`)
+	url := privateDatabase(t)
+	execSQL(t, url, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET synchronous_commit = off', current_database()); END $$`)
 	if got, err := open(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("got %v, %v; want nothing: our own connections set it", got, err)
 	}
@@ -280,15 +280,15 @@ func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 }
 
 // Two nodes that sweep concurrently release every delivery of an ended pause.
-func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
+func TestRelease_Concurrent(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	nodes := []*postgres.Ledger{open(t, url), open(t, url)}
 	pause, err := nodes[0].Pause(t.Context(), notifier.Pause{Type: "order_shipped", Cause: notifier.PauseOperator})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nodes[0].Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := nodes[0].Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := nodes[0].Lease(t.Context(), busyLane, 1, "me")
@@ -299,7 +299,7 @@ func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	const n = 6000 // more than one sweep releases
-	run(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
+	execSQL(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT m.nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM notification n JOIN more m ON m.old = n.nid;
 		INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, effect_key)
@@ -327,10 +327,10 @@ func TestRelease_ManyAtOnceLeaveNothing(t *testing.T) {
 }
 
 // A retried delivery has an ID far below the watermark. If its lease expires, it must still be leased again.
-func TestSweep_WhatIsOldIsFoundAgain(t *testing.T) {
+func TestSweep_RequeuesBelowWatermark(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := open(t, migrated(t), postgres.WithClock(clock.Now))
+	l := open(t, pooledDatabase(t), postgres.WithClock(clock.Now))
 	lease := func() (got []notifier.Leased) {
 		t.Helper()
 		got, err := l.Lease(t.Context(), busyLane, 10, "me")
@@ -341,7 +341,7 @@ func TestSweep_WhatIsOldIsFoundAgain(t *testing.T) {
 	}
 	accept := func(key string) {
 		t.Helper()
-		in := intents(key, 1, notifier.OrderSendFirst)
+		in := newIntents(key, 1, notifier.OrderSendFirst)
 		in[0].ExpiresAt = time.Time{}
 		if _, err := l.Accept(t.Context(), in); err != nil {
 			t.Fatal(err)

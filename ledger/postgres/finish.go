@@ -21,7 +21,7 @@ type endings struct {
 
 // finish ends a delivery without a provider call.
 func (c *changes) finish(h *held, closed string, state notifier.State, reason notifier.Reason) {
-	c.l.lanes.forget(h.id)
+	c.l.lanes.remove(h.id)
 	e := &c.endings
 	e.lane, e.nid, e.ch, e.later = append(e.lane, h.lane), append(e.nid, h.id.Notification), append(e.ch, int32(h.id.Ordinal)), append(e.later, h.later)
 	e.order, e.state, e.reason = append(e.order, string(h.Order)), append(e.state, string(state)), append(e.reason, string(reason))

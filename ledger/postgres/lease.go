@@ -51,14 +51,14 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	if err != nil {
 		return nil, err
 	}
-	from, move, back := l.marks.from(id)
+	from, move, back := l.watermarks.leaseStart(id)
 	if move {
-		if err := l.move(ctx, id, from); err != nil {
+		if err := l.updateWatermark(ctx, id, from); err != nil {
 			return nil, fmt.Errorf("update the scan position of account queue %v: %w", lane, err)
 		}
 	}
 	if began := time.Now(); back {
-		defer func() { l.marks.lookedBack(id, time.Since(began)) }()
+		defer func() { l.watermarks.recordLookback(id, time.Since(began)) }()
 	}
 	var out []notifier.Leased
 	for len(out) < limit {
@@ -77,7 +77,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 // leaseOnce runs leaseSQL once. more reports whether the later table had due rows.
 func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, from notifier.ID, limit int, owner notifier.Owner) (
 	out []notifier.Leased, more bool, err error) {
-	conn, err := l.trusted(ctx)
+	conn, err := l.acquireChecked(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -87,9 +87,9 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 		return nil, false, err
 	}
 	var (
-		all     []dueRow
+		all     []leasedRow
 		ids     []notifier.DeliveryID
-		r       dueRow
+		r       leasedRow
 		nid     [16]byte
 		expires pgtype.Timestamptz
 		now     time.Time
@@ -108,17 +108,17 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	}
 	l.commits.Add(1)
 	if head != nil {
-		l.marks.set(id, *head) // no pending row precedes the head
+		l.watermarks.advanceTo(id, *head) // no pending row precedes the head
 	}
-	slices.SortFunc(all, func(a, b dueRow) int {
+	slices.SortFunc(all, func(a, b leasedRow) int {
 		return cmp.Or(a.at.Compare(b.at), slices.Compare(a.ID.Notification[:], b.ID.Notification[:]), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
-	facts, err := again(func() (map[notifier.DeliveryID]fact, error) { return l.facts(ctx, l.hot, ids) })
+	facts, err := retryRead(func() (map[notifier.DeliveryID]fact, error) { return l.readDeliveries(ctx, l.hot, ids) })
 	if err != nil {
 		return nil, false, err
 	}
 	for i := range all {
-		d := all[i].with(facts[all[i].ID])
+		d := all[i].withDelivery(facts[all[i].ID])
 		if d.Terms, err = l.words.termsFor(ctx, l.hot, all[i].terms, facts[d.ID].caps); err != nil {
 			return nil, false, err
 		}
@@ -131,9 +131,9 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	return out, more, l.markCancelled(ctx, out)
 }
 
-// again tries a read up to three times. It is for reads after a commit that leased deliveries: if one
+// retryRead tries a read up to three times. It is for reads after a commit that leased deliveries: if one
 // failed, they would wait for their leases to expire, and send_first would count an attempt.
-func again[T any](read func() (T, error)) (out T, err error) {
+func retryRead[T any](read func() (T, error)) (out T, err error) {
 	for range 3 {
 		if out, err = read(); err == nil {
 			break
@@ -142,15 +142,15 @@ func again[T any](read func() (T, error)) (out T, err error) {
 	return out, err
 }
 
-// dueRow is a row returned by leaseSQL.
-type dueRow struct {
+// leasedRow is a row returned by leaseSQL.
+type leasedRow struct {
 	notifier.Leased
 	at    time.Time
 	terms int32
 }
 
-// with combines the queue row with the delivery's immutable fields.
-func (r *dueRow) with(f fact) notifier.Leased {
+// withDelivery combines the queue row with the delivery's immutable fields.
+func (r *leasedRow) withDelivery(f fact) notifier.Leased {
 	d := r.Leased
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Address, d.Content = f.Tenant, f.Key, f.Type, f.Recipient, f.Address, f.Content
 	d.CollapseID, d.EffectKey, d.RedriveOf, d.SendAt, d.AcceptedAt = f.CollapseID, f.EffectKey, f.RedriveOf, f.SendAt, f.AcceptedAt
@@ -168,7 +168,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 	if len(holds) == 0 {
 		return nil, nil
 	}
-	got, err := l.guarded(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+	got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
 		return l.hot.Query(ctx, renew, l.now(), c.lane, c.nid, c.ch, c.fence, owner)
 	})
 	if err != nil {
@@ -178,14 +178,14 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 	return got, nil
 }
 
-// guarded runs a conditional statement over holds, sorted by the queue's primary key. The statement
+// updateHolds runs a conditional statement over holds, sorted by the queue's primary key. The statement
 // returns the holds that met its condition. The result is in the order of holds.
-func (l *Ledger) guarded(ctx context.Context, holds []notifier.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
+func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run func(*holdColumns) (pgx.Rows, error)) ([]bool, error) {
 	ids := make([]notifier.DeliveryID, len(holds))
 	for i, h := range holds {
 		ids[i] = h.ID
 	}
-	lanes, err := l.lookup(ctx, l.hot, ids)
+	lanes, err := l.findLanes(ctx, l.hot, ids)
 	if err != nil {
 		return nil, err
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// load sends deliveries through a ledger at a fixed rate, with gaps that empty the queue, and records
+// loadGenerator sends deliveries through a ledger at a fixed rate, with gaps that empty the queue, and records
 // lease latency and backlog.
-type load struct {
+type loadGenerator struct {
 	l *postgres.Ledger
 	// steady disables the gaps.
 	steady bool
@@ -31,7 +31,7 @@ type load struct {
 	leases   []time.Duration
 }
 
-func (b *load) run(ctx context.Context, t *testing.T, rate int) {
+func (b *loadGenerator) run(ctx context.Context, t *testing.T, rate int) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() {
@@ -51,7 +51,7 @@ func (b *load) run(ctx context.Context, t *testing.T, rate int) {
 			if b.steady { // catch up after a late tick
 				size = min(200, max(1, int(time.Since(began).Seconds()*float64(rate))-int(b.accepted.Load())))
 			}
-			batch := intents(fmt.Sprint(n), size, notifier.OrderClaimFirst)
+			batch := newIntents(fmt.Sprint(n), size, notifier.OrderClaimFirst)
 			if _, err := b.l.Accept(context.Background(), batch); err != nil {
 				t.Errorf("accept: %v", err)
 			}
@@ -59,12 +59,12 @@ func (b *load) run(ctx context.Context, t *testing.T, rate int) {
 		}
 	})
 	for i := range b.workers {
-		all.Go(func() { b.work(ctx, t, notifier.Owner(strconv.Itoa(i))) })
+		all.Go(func() { b.runWorker(ctx, t, notifier.Owner(strconv.Itoa(i))) })
 	}
 }
 
-// work leases, permits and completes until ctx ends.
-func (b *load) work(ctx context.Context, t *testing.T, owner notifier.Owner) {
+// runWorker leases, permits and completes until ctx ends.
+func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner notifier.Owner) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		got, err := b.l.Lease(context.Background(), busyLane, 100, owner)

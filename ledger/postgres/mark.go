@@ -48,21 +48,21 @@ func parseMark(s string) (m mark, err error) {
 	return m, nil
 }
 
-// given records the last mark issued to this process, and the process's commit count at that time.
-type given struct {
+// issuedMark records the last mark issued to this process, and the process's commit count at that time.
+type issuedMark struct {
 	mu      sync.Mutex
 	n       int64
 	commits int64
 }
 
-// covers reports whether m is newer than all of this process's commits.
-func (g *given) covers(m mark, commits int64) bool {
+// isCoveredBy reports whether m is newer than all of this process's commits.
+func (g *issuedMark) isCoveredBy(m mark, commits int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return m.n >= g.n && g.n > 0 && commits == g.commits
 }
 
-func (g *given) take(m mark, commits int64) {
+func (g *issuedMark) set(m mark, commits int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.n, g.commits = m.n, commits
@@ -88,7 +88,7 @@ func (l *Ledger) Mark(ctx context.Context, was string) (is string, known bool, e
 		}
 	}
 	commits, fresh := l.commits.Load(), mark{token: rand.Int64(), timeline: l.trust.timeline.Load()}
-	if was != "" && l.given.covers(old, commits) {
+	if was != "" && l.lastMark.isCoveredBy(old, commits) {
 		is = was
 		err = l.hot.QueryRow(ctx, look, old.resumed, old.n, old.token, recentMarks).Scan(new(int64))
 	} else {
@@ -102,7 +102,7 @@ func (l *Ledger) Mark(ctx context.Context, was string) (is string, known bool, e
 		return "", false, fmt.Errorf("write the marker that detects lost commits: %w", err)
 	}
 	if is != was {
-		l.given.take(fresh, commits)
+		l.lastMark.set(fresh, commits)
 	}
 	return is, true, nil
 }

@@ -36,19 +36,19 @@ var fillSQL = []string{
 	`VACUUM (ANALYZE) idem, notification, delivery, outcome`,
 }
 
-// sized is a ledger with a given number of sent deliveries, and its measurements.
-type sized struct {
+// filledLedger is a ledger with a given number of sent deliveries, and its measurements.
+type filledLedger struct {
 	rows  int
 	l     *postgres.Ledger
 	rates []float64
 	cpu   []float64
 }
 
-func newSized(t *testing.T, server *servertest.Postgres, rows int) *sized {
+func newFilledLedger(t *testing.T, server *servertest.Postgres, rows int) *filledLedger {
 	t.Helper()
-	url := migrate(t, server)
+	url := createMigratedDatabase(t, server)
 	l := open(t, url)
-	pass(t, l, notifier.OrderClaimFirst, "first", 1000) // creates the lookup rows that fillSQL refers to
+	deliverInBatches(t, l, notifier.OrderClaimFirst, "first", 1000) // creates the lookup rows that fillSQL refers to
 	c, err := pgx.Connect(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func newSized(t *testing.T, server *servertest.Postgres, rows int) *sized {
 		}
 	}
 	t.Logf("%d rows filled in after %s", rows, time.Since(began).Round(time.Second))
-	return &sized{rows: rows, l: l}
+	return &filledLedger{rows: rows, l: l}
 }
 
 // The cost of a delivery does not grow with the ledger. The two ledgers alternate, so that background
@@ -73,7 +73,7 @@ func newSized(t *testing.T, server *servertest.Postgres, rows int) *sized {
 func TestMeasure_LargeLedger(t *testing.T) {
 	const rounds, size, fewer = 10, 20_000, 1_000_000
 	server := servertest.NewPostgres(t, "max_wal_size=16GB", "checkpoint_timeout=30min", "wal_compression=lz4", "shared_buffers=1GB")
-	ledgers := []*sized{newSized(t, server, fewer), newSized(t, server, 10*fewer)}
+	ledgers := []*filledLedger{newFilledLedger(t, server, fewer), newFilledLedger(t, server, 10*fewer)}
 	maintenance, err := pgx.Connect(t.Context(), server.URL())
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestMeasure_LargeLedger(t *testing.T) {
 	for round := range rounds + 1 {
 		for _, s := range ledgers {
 			cpu, began := processorTime(t, server.Pid()), time.Now()
-			pass(t, s.l, notifier.OrderClaimFirst, "round"+strconv.Itoa(round)+"-", size)
+			deliverInBatches(t, s.l, notifier.OrderClaimFirst, "round"+strconv.Itoa(round)+"-", size)
 			if round == 0 {
 				continue // to warm up
 			}
@@ -104,16 +104,16 @@ func TestMeasure_LargeLedger(t *testing.T) {
 	}
 	for _, s := range ledgers {
 		t.Logf("%8d delivered rows: accept to sent %6.0f a second, %.0f µs of Postgres CPU a delivery (medians of %d rounds of %d)",
-			s.rows, middle(s.rates), middle(s.cpu), rounds, size)
+			s.rows, median(s.rates), median(s.cpu), rounds, size)
 	}
-	ratio := middle(ratios)
+	ratio := median(ratios)
 	t.Logf("ten times the rows: %+.1f %% of the rate (goal: within 10 %%)", 100*(ratio-1))
 	if ratio < 0.9 {
 		t.Errorf("the rate falls to %.2f of what it is with a tenth of the rows, want 0.9 or more", ratio)
 	}
 }
 
-func middle(all []float64) float64 {
+func median(all []float64) float64 {
 	s := slices.Sorted(slices.Values(all))
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
@@ -122,12 +122,12 @@ func middle(all []float64) float64 {
 func TestMeasure_HeldTransaction(t *testing.T) {
 	const rate, lasts = 5000, time.Minute
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "wal_compression=lz4", "shared_buffers=512MB")
-	url := migrate(t, server)
+	url := createMigratedDatabase(t, server)
 	l := open(t, url)
 	holdTransaction(t, url)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts)
 	defer cancel()
-	b := load{l: l, steady: true, workers: 8} // the concurrency of a few nodes
+	b := loadGenerator{l: l, steady: true, workers: 8} // the concurrency of a few nodes
 	cpu := processorTime(t, server.Pid())
 	b.run(ctx, t, rate)
 	cpu = processorTime(t, server.Pid()) - cpu
@@ -150,13 +150,13 @@ func TestMeasure_HeldTransaction(t *testing.T) {
 func TestMeasure_EmptyStatistics(t *testing.T) {
 	const rate, lasts = 2000, 15 * time.Second
 	server := servertest.NewPostgres(t)
-	url := migrate(t, server)
+	url := createMigratedDatabase(t, server)
 	l := open(t, url)
 	holdTransaction(t, url)
-	other := connected(t, url)
+	other := connectDirectly(t, url)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts)
 	defer cancel()
-	b := load{l: l, workers: 2}
+	b := loadGenerator{l: l, workers: 2}
 	var all sync.WaitGroup
 	all.Go(func() {
 		for ctx.Err() == nil {

@@ -48,7 +48,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, c.Close(context.WithoutCancel(ctx))) }()
-	turn, err := takeTurn(ctx, url)
+	turn, err := lockMigrations(ctx, url)
 	if err != nil {
 		return nil, fmt.Errorf("wait for another migration: %w", err)
 	}
@@ -62,7 +62,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	case err != nil:
 		return nil, err
 	case seen > len(names):
-		return nil, tooNew(seen, len(names))
+		return nil, schemaTooNewError(seen, len(names))
 	case seen == len(names):
 		return nil, addIndexes(ctx, c) // needs no privileges unless an index is missing
 	}
@@ -83,12 +83,12 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	return applied, addIndexes(ctx, c)
 }
 
-// takeTurn waits for the migration lock, which is held until the returned connection closes.
+// lockMigrations waits for the migration lock, which is held until the returned connection closes.
 //
 // The lock belongs to an otherwise idle transaction, so a pooler pins the server connection and cannot
 // reuse it with the lock held. The lock is polled, because the holder's CREATE INDEX CONCURRENTLY
 // would deadlock with a statement that blocks on it.
-func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
+func lockMigrations(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	const (
 		try = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier migrations', 0))`
 		// Earlier releases took a session lock, which could remain on an idle pooled connection.
@@ -96,7 +96,7 @@ func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 			WHERE l.locktype = 'advisory' AND l.granted AND l.objsubid = 1 AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
 				AND (l.classid::bigint << 32 | l.objid::bigint) = key AND a.state = 'idle' AND a.state_change < clock_timestamp() - $1 * interval '1 second'`
 	)
-	c, err := plainly(ctx, url, "notifier migrate")
+	c, err := connectWithoutSettings(ctx, url, "notifier migrate")
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 			return c, nil
 		}
 		var holder int
-		switch err := c.QueryRow(ctx, left, leftBehind.Seconds()).Scan(&holder); {
+		switch err := c.QueryRow(ctx, left, abandonedLockAge.Seconds()).Scan(&holder); {
 		case err == nil:
 			return nil, fmt.Errorf("a pooled connection still holds the lock of an earlier migration: run SELECT pg_terminate_backend(%d), then retry", holder)
 		case !errors.Is(err, pgx.ErrNoRows):
@@ -132,8 +132,8 @@ func takeTurn(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	}
 }
 
-// leftBehind is how long the lock's holder must be idle, outside a transaction, to count as abandoned.
-const leftBehind = 5 * time.Second
+// abandonedLockAge is how long the lock's holder must be idle, outside a transaction, to count as abandoned.
+const abandonedLockAge = 5 * time.Second
 
 // apply runs and records the nth migration in one transaction.
 func apply(ctx context.Context, c *pgx.Conn, n int, name string) error {
@@ -179,11 +179,11 @@ func checkSchema(ctx context.Context, db querier) error {
 	case seen < len(names):
 		return fmt.Errorf(`%w: it is at version %d and this notifier needs %d: run "notifier migrate"`, ErrSchema, seen, len(names))
 	case highest > own+1:
-		return tooNew(seen, len(names))
+		return schemaTooNewError(seen, len(names))
 	}
 	return nil
 }
 
-func tooNew(have, know int) error {
+func schemaTooNewError(have, know int) error {
 	return fmt.Errorf("%w: it is at version %d, but this notifier supports up to %d: upgrade notifier", ErrSchema, have, know)
 }

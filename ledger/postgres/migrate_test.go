@@ -12,21 +12,21 @@ import (
 func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	t.Parallel()
 	const lastRelease = 11 // the schema version of a1eb76e, which also opens the next one
-	url := own(t)
+	url := privateDatabase(t)
 	var highest int
-	if err := connected(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 1000`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {
+	if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT max(version) FROM schema_version WHERE version < 1000`).Scan(&highest); err != nil || highest < lastRelease || highest > lastRelease+1 {
 		t.Errorf("got version %d, %v; want %d or %d, on which the last release runs", highest, err, lastRelease, lastRelease+1)
 	}
-	run(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the next'), (-99, 'second of the next')`, highest+1))
+	execSQL(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the next'), (-99, 'second of the next')`, highest+1))
 	open(t, url)
-	run(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the one after')`, highest+2))
+	execSQL(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the one after')`, highest+2))
 	if l, err := postgres.Open(t.Context(), url); !errors.Is(err, postgres.ErrSchema) {
 		if err == nil {
 			l.Close()
 		}
 		t.Errorf("got %v, want it refused: it is two releases ahead", err)
 	}
-	run(t, url, `DELETE FROM schema_version WHERE version > 10 OR version < -11`)
+	execSQL(t, url, `DELETE FROM schema_version WHERE version > 10 OR version < -11`)
 	if l, err := postgres.Open(t.Context(), url); !errors.Is(err, postgres.ErrSchema) {
 		if err == nil {
 			l.Close()

@@ -23,10 +23,10 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 				AND n.tenant = @tenant AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
 		newest = `) ORDER BY o.state DESC, o.nid DESC LIMIT @most) s JOIN lane l ON l.id = s.lane JOIN policy p ON p.id = s.policy GROUP BY 1, 2, 3, 4, 5`
 	)
-	err = l.searching(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
 		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
 			rows, err := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": text(tenant), "state": state, "most": most,
-				"first": [16]byte{}, "last": lastSpot.nid})
+				"first": [16]byte{}, "last": maxDeliveryKey.nid})
 			if err != nil {
 				return nil, err
 			}

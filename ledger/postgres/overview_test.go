@@ -14,13 +14,13 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// counted returns a tally of n deliveries sent at the given time.
-func counted(at time.Time, n int64) []ledger.TenantTally {
+// sentTally returns a tally of n deliveries sent at the given time.
+func sentTally(at time.Time, n int64) []ledger.TenantTally {
 	return []ledger.TenantTally{{Tenant: "shop", Tally: notifier.Tally{From: at, Type: "order_shipped", State: notifier.StateSent, Count: n}}}
 }
 
-// sumOf returns the sum of all tallies.
-func sumOf(t *testing.T, l *postgres.Ledger) (sum int64) {
+// sumTallies returns the sum of all tallies.
+func sumTallies(t *testing.T, l *postgres.Ledger) (sum int64) {
 	t.Helper()
 	got, err := l.Tallies(t.Context(), "shop", time.Time{}, time.Minute)
 	if err != nil {
@@ -36,13 +36,13 @@ func sumOf(t *testing.T, l *postgres.Ledger) (sum int64) {
 func TestTallies_ManyNodes(t *testing.T) {
 	t.Parallel()
 	const nodes, calls, kinds = 4, 10, 50
-	url, now := migrated(t), time.Now()
+	url, now := pooledDatabase(t), time.Now()
 	errs := make(chan error, nodes)
 	for i := range nodes {
 		l := open(t, url)
 		var all []ledger.TenantTally
 		for kind := range kinds {
-			one := counted(now, 1)[0]
+			one := sentTally(now, 1)[0]
 			one.Type = strconv.Itoa((kind*7 + i*13) % kinds) // a different order on each node
 			all = append(all, one)
 		}
@@ -61,7 +61,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if got := sumOf(t, open(t, url)); got != nodes*calls*kinds {
+	if got := sumTallies(t, open(t, url)); got != nodes*calls*kinds {
 		t.Errorf("got %d, want %d", got, nodes*calls*kinds)
 	}
 }
@@ -69,11 +69,11 @@ func TestTallies_ManyNodes(t *testing.T) {
 // Migrating a ledger from before tallies adds them and keeps its data.
 func TestMigrate_Tallies(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l := open(t, url)
-	endAs(t, l, "ann", notifier.StateDead)
-	run(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
-	endAs(t, l, "bob", notifier.StateDead) // like a node of the previous release
+	acceptAndComplete(t, l, "ann", notifier.StateDead)
+	execSQL(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
+	acceptAndComplete(t, l, "bob", notifier.StateDead) // like a node of the previous release
 	all, err := filepath.Glob("schema/*.sql")
 	if err != nil {
 		t.Fatal(err)
@@ -81,8 +81,8 @@ func TestMigrate_Tallies(t *testing.T) {
 	if applied, err := postgres.Migrate(t.Context(), url); err != nil || !slices.Equal(applied, all[11:]) {
 		t.Fatalf("got %q, %v; want every migration from the twelfth", applied, err)
 	}
-	if err := l.AddTallies(t.Context(), "me", 1, counted(time.Now(), 3)); err != nil || sumOf(t, l) != 3 {
-		t.Errorf("got %d, %v; want 3", sumOf(t, l), err)
+	if err := l.AddTallies(t.Context(), "me", 1, sentTally(time.Now(), 3)); err != nil || sumTallies(t, l) != 3 {
+		t.Errorf("got %d, %v; want 3", sumTallies(t, l), err)
 	}
 	if got, err := l.ToSettle(t.Context(), "shop"); err != nil || len(got) == 0 || got[0].State != notifier.StateDead {
 		t.Errorf("got %+v, %v; want what had ended dead before", got, err)
@@ -90,17 +90,17 @@ func TestMigrate_Tallies(t *testing.T) {
 }
 
 // A node works before its role is granted access to the tally tables.
-func TestTallies_WithoutTheRights(t *testing.T) {
+func TestTallies_WithoutPrivileges(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	node := asNode(t, url)
-	run(t, url, `REVOKE ALL ON tally, tally_added FROM notifier_node`)
+	execSQL(t, url, `REVOKE ALL ON tally, tally_added FROM notifier_node`)
 	l := open(t, node)
-	endAs(t, l, "ann", notifier.StateSent)
-	if err := l.AddTallies(t.Context(), "me", 1, counted(time.Now(), 1)); !denied(err) {
+	acceptAndComplete(t, l, "ann", notifier.StateSent)
+	if err := l.AddTallies(t.Context(), "me", 1, sentTally(time.Now(), 1)); !isPermissionDenied(err) {
 		t.Errorf("got %v, want it refused, so that it is kept for later", err)
 	}
-	if got := sumOf(t, l); got != 0 {
+	if got := sumTallies(t, l); got != 0 {
 		t.Errorf("got %d, want nothing", got)
 	}
 	if _, err := l.Drop(t.Context(), 24*time.Hour); err != nil {
@@ -111,24 +111,24 @@ func TestTallies_WithoutTheRights(t *testing.T) {
 // Tallies are deleted along with their day's partitions.
 func TestTallies_EndWithTheRecords(t *testing.T) {
 	t.Parallel()
-	url, clock := own(t), &moved{-100 * 24 * time.Hour}
+	url, clock := privateDatabase(t), &skewedClock{-100 * 24 * time.Hour}
 	old := open(t, url, postgres.WithClock(clock.now))
-	endAs(t, old, "ann", notifier.StateSent)
-	if err := old.AddTallies(t.Context(), "me", 1, counted(clock.now(), 5)); err != nil {
+	acceptAndComplete(t, old, "ann", notifier.StateSent)
+	if err := old.AddTallies(t.Context(), "me", 1, sentTally(clock.now(), 5)); err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, `DELETE FROM idem`) // as if the keys had expired
+	execSQL(t, url, `DELETE FROM idem`) // as if the keys had expired
 	l := open(t, asNode(t, url))
-	if err := l.AddTallies(t.Context(), "me", 2, counted(time.Now(), 7)); err != nil {
+	if err := l.AddTallies(t.Context(), "me", 2, sentTally(time.Now(), 7)); err != nil {
 		t.Fatal(err)
 	}
-	if got := sumOf(t, l); got != 12 {
+	if got := sumTallies(t, l); got != 12 {
 		t.Errorf("got %d, want 12", got)
 	}
 	if dropped, err := l.Drop(t.Context(), 90*24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
-	if got := sumOf(t, l); got != 7 {
+	if got := sumTallies(t, l); got != 7 {
 		t.Errorf("got %d after the day was dropped, want 7", got)
 	}
 }
@@ -136,13 +136,13 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 // ToSettle uses its index even if statistics show empty tables, and counts only the newest 10,000 deliveries.
 func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	logPlans(t, url)
 	l := open(t, url)
-	if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
-	c := connected(t, url)
+	c := connectDirectly(t, url)
 	for _, statement := range slices.Concat([]string{`SET auto_explain.log_min_duration = -1`}, searchRowsSQL, []string{
 		`UPDATE outcome SET state = 'unknown', reason = 'time_out' WHERE state = 'rejected'`,
 		`DELETE FROM evidence e USING outcome o WHERE o.nid = e.nid AND o.state = 'unknown'`,

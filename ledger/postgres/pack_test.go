@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func TestPack_GivesBackWhatWasPacked(t *testing.T) {
+func TestPack_RoundTrip(t *testing.T) {
 	t.Parallel()
 	digest := strings.Repeat("0aF", 22)
 	for _, s := range []string{"", "t", "x", "{", "0", "00", "0a", "0A", strings.ToLower(digest), digest, "token-of-k", "ü\x00\xff"} {

@@ -14,9 +14,9 @@ import (
 
 const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
 
-// inForce matches the pauses p that are active at time $1. A pause that the sweep has released stays
+// pauseActiveSQL matches the pauses p that are active at time $1. A pause that the sweep has released stays
 // ended, even if the clock is set back.
-const inForce = `NOT p.released AND p.resumed_at IS NULL AND (p.until IS NULL OR p.until > $1)`
+const pauseActiveSQL = `NOT p.released AND p.resumed_at IS NULL AND (p.until IS NULL OR p.until > $1)`
 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
 // returns that one, so retries and concurrent calls are safe.
@@ -24,7 +24,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 	const (
 		turn = `SELECT pg_advisory_xact_lock(hashtextextended('notifier pauses', 0))`
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = $2 AND p.channel = $3 AND p.account = $4 AND p.tenant = $5
-			AND p.ord = $6 AND p.cause = $7 AND p.until IS NOT DISTINCT FROM $8 AND ` + inForce + ` ORDER BY p.since, p.id LIMIT 1`
+			AND p.ord = $6 AND p.cause = $7 AND p.until IS NOT DISTINCT FROM $8 AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
 		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until)
 			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`
 	)
@@ -41,7 +41,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 			p = first[0]
 			return nil
 		}
-		p.ID, p.Since = notifier.PauseID(l.minter.now(now)), now
+		p.ID, p.Since = notifier.PauseID(l.ids.newID(now)), now
 		if !p.Until.IsZero() {
 			p.Until = p.Until.UTC()
 		}
@@ -79,7 +79,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 	const (
 		// Only the call that ends the pause records who did so. A repeated call makes the sweep look for
 		// paused deliveries again.
-		end   = `UPDATE pause p SET resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + inForce
+		end   = `UPDATE pause p SET resumed_at = $1, resumed_by = $3, resume_why = $4 WHERE p.id = $2 AND ` + pauseActiveSQL
 		again = `UPDATE pause p SET resumed_at = coalesce(resumed_at, $1), released = false WHERE id = $2 RETURNING ` + pauseColumns
 	)
 	var got []notifier.Pause
@@ -101,18 +101,18 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 	return got[0], ended, nil
 }
 
-// endedPauses limits the result of PausesEnded.
-const endedPauses = 200
+// maxEndedPauses limits the result of PausesEnded.
+const maxEndedPauses = 200
 
 // PausesEnded returns a limited number of pauses that ended since the given time,
 // newest first.
 func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error) {
-	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + inForce + `) AND least(p.until, p.resumed_at) >= $2
+	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + pauseActiveSQL + `) AND least(p.until, p.resumed_at) >= $2
 		ORDER BY least(p.until, p.resumed_at) DESC, p.id LIMIT $3`
 	now, err := l.readNow(ctx)
 	if err == nil {
 		var out []notifier.Pause
-		if out, err = readPauses(ctx, l.reads, now, list, now, since, endedPauses); err == nil {
+		if out, err = readPauses(ctx, l.reads, now, list, now, since, maxEndedPauses); err == nil {
 			return out, nil
 		}
 	}
@@ -121,7 +121,7 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
-	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + inForce + ` ORDER BY p.since, p.id`
+	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`
 	now, err := l.readNow(ctx)
 	if err == nil {
 		var out []notifier.Pause

@@ -30,16 +30,16 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 				AND q2.cancel = '' AND q2.expires_at > ` + sqlNow + ` AND q2.lease_until > ` + sqlNow + ` OFFSET 0) x`
 	)
 	out := make([]bool, len(permits))
-	for lasts, which := range byDuration(permits) {
+	for lasts, which := range groupByDuration(permits) {
 		holds := make([]notifier.Hold, len(which))
 		for n, i := range which {
 			holds[n] = permits[i].Hold
 		}
-		conn, err := l.trusted(ctx)
+		conn, err := l.acquireChecked(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("permit: %w", err)
 		}
-		got, err := l.guarded(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+		got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
 			return conn.Query(ctx, grant, l.now(), c.lane, c.nid, c.ch, c.fence, owner, lasts.Microseconds())
 		})
 		conn.Release()
@@ -48,22 +48,22 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 		}
 		l.commits.Add(1)
 		if allTrue(got) {
-			set(out, which, got)
+			scatterResults(out, which, got)
 			continue
 		}
-		before, err := l.guarded(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
+		before, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
 			return l.hot.Query(ctx, granted, l.now(), c.lane, c.nid, c.ch, c.fence, owner)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("permit: %w", err)
 		}
-		set(out, which, before)
+		scatterResults(out, which, before)
 	}
 	return out, nil
 }
 
-// byDuration groups the indexes of permits by duration. There is usually one group.
-func byDuration(permits []notifier.Permit) map[time.Duration][]int {
+// groupByDuration groups the indexes of permits by duration. There is usually one group.
+func groupByDuration(permits []notifier.Permit) map[time.Duration][]int {
 	groups := make(map[time.Duration][]int)
 	for i := range permits {
 		groups[permits[i].For] = append(groups[permits[i].For], i)
@@ -80,7 +80,7 @@ func allTrue(b []bool) bool {
 	return true
 }
 
-func set(out []bool, which []int, got []bool) {
+func scatterResults(out []bool, which []int, got []bool) {
 	for n, i := range which {
 		out[i] = got[n]
 	}

@@ -18,8 +18,8 @@ import (
 
 var busyLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-// intents returns n intents with distinct idempotency keys.
-func intents(prefix string, n int, order notifier.Order) []notifier.Intent {
+// newIntents returns n intents with distinct idempotency keys.
+func newIntents(prefix string, n int, order notifier.Order) []notifier.Intent {
 	out := make([]notifier.Intent, n)
 	for i := range out {
 		key := prefix + "-" + strconv.Itoa(i)
@@ -43,16 +43,16 @@ func intents(prefix string, n int, order notifier.Order) []notifier.Intent {
 func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	const rounds, size = 40, 50
-	url := own(t)
+	url := privateDatabase(t)
 	// Log plans only for this database of the shared server.
-	run(t, url, `DO $$ DECLARE setting text; BEGIN
+	execSQL(t, url, `DO $$ DECLARE setting text; BEGIN
 		FOREACH setting IN ARRAY ARRAY['session_preload_libraries = auto_explain', 'auto_explain.log_min_duration = 0',
 			'auto_explain.log_nested_statements = on', 'auto_explain.log_analyze = on', 'auto_explain.log_buffers = on', 'auto_explain.log_timing = off'] LOOP
 			EXECUTE format('ALTER DATABASE %I SET ', current_database()) || setting;
 		END LOOP; END $$`)
 	l := open(t, url)
 	holdTransaction(t, url)
-	other := connected(t, url)
+	other := connectDirectly(t, url)
 	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) q `)
 	plans := func() []string { // of statements that write to q
 		t.Helper()

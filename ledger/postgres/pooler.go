@@ -30,26 +30,26 @@ const (
 // whereas a pooler reports a fake one. If two open connections use the same backend, the pooler is in
 // transaction mode.
 func findPooler(ctx context.Context, address string) (pooler, error) {
-	first, err := plainly(ctx, address, applicationName)
+	first, err := connectWithoutSettings(ctx, address, applicationName)
 	if err != nil {
 		return noPooler, err
 	}
 	defer first.Close(context.WithoutCancel(ctx))
-	served, err := servedBy(ctx, first)
+	served, err := backendPID(ctx, first)
 	if err != nil || served == first.PgConn().PID() {
 		return noPooler, err
 	}
 	// If the second connection blocks, the pool is exhausted and does not share connections.
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	second, err := plainly(ctx, address, applicationName)
+	second, err := connectWithoutSettings(ctx, address, applicationName)
 	if err != nil {
 		return poolsSessions, nil
 	}
 	defer second.Close(context.WithoutCancel(ctx))
 	for range 5 { // other clients can take the backend between the two queries
-		one, err := servedBy(ctx, first)
-		other, also := servedBy(ctx, second)
+		one, err := backendPID(ctx, first)
+		other, also := backendPID(ctx, second)
 		if errors.Join(err, also) != nil {
 			return poolsSessions, nil
 		}
@@ -60,29 +60,29 @@ func findPooler(ctx context.Context, address string) (pooler, error) {
 	return poolsSessions, nil
 }
 
-func servedBy(ctx context.Context, c *pgx.Conn) (process uint32, err error) {
+func backendPID(ctx context.Context, c *pgx.Conn) (process uint32, err error) {
 	if err := c.QueryRow(ctx, `SELECT pg_backend_pid()`).Scan(&process); err != nil {
 		return 0, fmt.Errorf("read backend process id: %w", err)
 	}
 	return process, nil
 }
 
-// plainly connects without session settings or prepared statements, which works with every pooler.
+// connectWithoutSettings connects without session settings or prepared statements, which works with every pooler.
 // Unlike the extended protocol, the simple protocol leaves no snapshot open in a transaction, which
 // would block CREATE INDEX CONCURRENTLY.
-func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
+func connectWithoutSettings(ctx context.Context, address, name string) (*pgx.Conn, error) {
 	cfg, err := parseURL(address)
 	if err != nil {
 		return nil, err
 	}
 	c := cfg.ConnConfig
-	withoutSettings(c)
+	removeSettings(c)
 	c.RuntimeParams["application_name"] = name
 	c.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
-	hurry(c)
+	configureDial(c)
 	conn, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {
-		return nil, unreached(c, err)
+		return nil, connectError(c, err)
 	}
 	// The driver requires UTF-8 clients, and the client encoding defaults to the database's.
 	if status := conn.PgConn().ParameterStatus; status("client_encoding") != "UTF8" && status("server_encoding") != "UTF8" {
@@ -92,8 +92,8 @@ func plainly(ctx context.Context, address, name string) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// withoutSettings removes and returns the startup parameters, except those that poolers support.
-func withoutSettings(c *pgx.ConnConfig) map[string]string {
+// removeSettings removes and returns the startup parameters, except those that poolers support.
+func removeSettings(c *pgx.ConnConfig) map[string]string {
 	settings := c.RuntimeParams
 	c.RuntimeParams = map[string]string{}
 	for _, name := range []string{"application_name", "timezone", "options"} {
@@ -105,13 +105,13 @@ func withoutSettings(c *pgx.ConnConfig) map[string]string {
 	return settings
 }
 
-// through adapts a pool's configuration to the pooler. mode is true if the URL sets
+// configurePool adapts a pool's configuration to the pooler. mode is true if the URL sets
 // default_query_exec_mode, as it may for a pooler that tracks prepared statements.
-func (p pooler) through(cfg *pgxpool.Config, mode bool) {
+func (p pooler) configurePool(cfg *pgxpool.Config, mode bool) {
 	switch p {
 	case noPooler:
 	case poolsSessions:
-		settings, met := withoutSettings(cfg.ConnConfig), cfg.AfterConnect
+		settings, met := removeSettings(cfg.ConnConfig), cfg.AfterConnect
 		cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 			for name, value := range settings {
 				if _, err := c.Exec(ctx, `SELECT set_config($1, $2, false)`, pgx.QueryExecModeExec, name, value); err != nil {
@@ -124,16 +124,16 @@ func (p pooler) through(cfg *pgxpool.Config, mode bool) {
 			return met(ctx, c)
 		}
 	case poolsTransactions:
-		withoutSettings(cfg.ConnConfig)
+		removeSettings(cfg.ConnConfig)
 		if !mode {
 			cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		}
 	}
 }
 
-// hurry sets the connect timeout and TCP options, and requires a writable server, which selects the
+// configureDial sets the connect timeout and TCP options, and requires a writable server, which selects the
 // primary among several hosts.
-func hurry(c *pgx.ConnConfig) {
+func configureDial(c *pgx.ConnConfig) {
 	if c.ConnectTimeout == 0 || c.ConnectTimeout > connectTimeout {
 		c.ConnectTimeout = connectTimeout
 	}
@@ -146,8 +146,8 @@ func hurry(c *pgx.ConnConfig) {
 // connectTimeout limits one connection attempt.
 const connectTimeout = 3 * time.Second
 
-// unreached adds the server's address to a connection error, and explains a read-only server.
-func unreached(c *pgx.ConnConfig, err error) error {
+// connectError adds the server's address to a connection error, and explains a read-only server.
+func connectError(c *pgx.ConnConfig, err error) error {
 	if strings.Contains(err.Error(), "read only connection") { // pgx has no type for it
 		return fmt.Errorf("the ledger at %s:%d is read-only (a standby, or default_transaction_read_only is on): connect to a writable primary", c.Host, c.Port)
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// drops makes PgBouncer ignore the nodes' startup parameters, the usual fix when it rejects them.
-const drops = "ignore_startup_parameters = statement_timeout, lock_timeout, idle_in_transaction_session_timeout, synchronous_commit, " +
+// ignoreParameters makes PgBouncer ignore the nodes' startup parameters, the usual fix when it rejects them.
+const ignoreParameters = "ignore_startup_parameters = statement_timeout, lock_timeout, idle_in_transaction_session_timeout, synchronous_commit, " +
 	"enable_seqscan, enable_bitmapscan, enable_mergejoin, plan_cache_mode, jit, max_parallel_workers_per_gather"
 
 // The ledger can be migrated repeatedly and used with every pooling mode. Audit reports each resulting
 // weakness by its name in accepted_settings.
-func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
+func TestPooler_Modes(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
-	run(t, server.URL(), `CREATE ROLE test_node LOGIN`)
+	execSQL(t, server.URL(), `CREATE ROLE test_node LOGIN`)
 	for name, c := range map[string]struct {
 		settings  []string
 		role, url string
@@ -28,9 +28,9 @@ func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 	}{
 		"none":                              {url: "?"},
 		"by session":                        {settings: []string{"pool_mode = session"}, url: "?"},
-		"by session, dropping settings":     {settings: []string{"pool_mode = session", drops}, url: "?"},
+		"by session, dropping settings":     {settings: []string{"pool_mode = session", ignoreParameters}, url: "?"},
 		"by transaction":                    {settings: []string{"pool_mode = transaction"}, url: "?", want: "statement_timeout pooler"},
-		"by transaction, dropping settings": {settings: []string{"pool_mode = transaction", drops}, url: "?", want: "statement_timeout pooler"},
+		"by transaction, dropping settings": {settings: []string{"pool_mode = transaction", ignoreParameters}, url: "?", want: "statement_timeout pooler"},
 		"by transaction, with node.sql": {settings: []string{"pool_mode = transaction"}, url: "?", want: "pooler",
 			role: `ALTER ROLE test_node SET statement_timeout = '1min'; ALTER ROLE test_node SET lock_timeout = '1min'; ALTER ROLE test_node SET idle_in_transaction_session_timeout = '1min'`},
 		"parameters of the pool": {url: "?pool_max_conns=3&pool_min_conns=1&pool_max_conn_lifetime=1h&pool_max_conn_idle_time=1m&pool_health_check_period=1m&"},
@@ -52,15 +52,15 @@ func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 					t.Fatalf("migrate: got %q, %v, want it done the first time", applied, err)
 				}
 			}
-			run(t, owner, `GRANT ALL ON ALL TABLES IN SCHEMA public TO test_node`)
-			run(t, server.URL(), `ALTER ROLE test_node RESET ALL; `+c.role)
-			l, err := postgres.Open(t.Context(), through(as(t, "test_node", owner)))
+			execSQL(t, owner, `GRANT ALL ON ALL TABLES IN SCHEMA public TO test_node`)
+			execSQL(t, server.URL(), `ALTER ROLE test_node RESET ALL; `+c.role)
+			l, err := postgres.Open(t.Context(), through(withUser(t, "test_node", owner)))
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer l.Close()
 			for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
-				deliver(t, l, string(order), order)
+				deliverBatches(t, l, string(order), order)
 			}
 			if err := l.Spent(t.Context(), time.Now().Add(-time.Hour), func(notifier.Spent) error { return nil }); err != nil {
 				t.Error(err)
@@ -68,7 +68,7 @@ func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 			if _, err := l.Drop(t.Context(), 24*time.Hour); err != nil {
 				t.Error(err)
 			}
-			wantSound(t, l)
+			checkInvariants(t, l)
 			weak, err := l.Audit(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -84,8 +84,8 @@ func TestPooler_WorksOrSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// deliver sends three batches of deliveries, so that prepared statements are reused.
-func deliver(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Order) {
+// deliverBatches sends three batches of deliveries, so that prepared statements are reused.
+func deliverBatches(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Order) {
 	t.Helper()
 	for round := range 3 {
 		sent := sendAll(t, l, prefix+string(rune('a'+round)), 5, order)
@@ -98,7 +98,7 @@ func deliver(t *testing.T, l *postgres.Ledger, prefix string, order notifier.Ord
 // sendAll accepts n deliveries and completes them as sent.
 func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notifier.Order) []notifier.Leased {
 	t.Helper()
-	if _, err := l.Accept(t.Context(), intents(prefix, n, order)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents(prefix, n, order)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, n, "me")
@@ -125,8 +125,8 @@ func sendAll(t *testing.T, l *postgres.Ledger, prefix string, n int, order notif
 // Earlier releases could leave the migration lock on a pooled connection. The error identifies that connection.
 func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	c := connected(t, url)
+	url := privateDatabase(t)
+	c := connectDirectly(t, url)
 	if _, err := c.Exec(t.Context(), `SELECT pg_advisory_lock(hashtextextended('notifier migrations', 0))`); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
 
 // Managed servers may reject queries about the WAL: Aurora without logical replication, and those that
 // restrict them to superusers.
-func TestOpen_ServersThatDoNotTellOfTheirLog(t *testing.T) {
+func TestOpen_WALFunctionsUnavailable(t *testing.T) {
 	t.Parallel()
 	const raise = `SET allow_system_table_mods = on;
 		CREATE OR REPLACE FUNCTION pg_catalog.pg_current_wal_lsn() RETURNS pg_lsn LANGUAGE plpgsql AS $$ BEGIN RAISE 'wal_level must be set to logical' USING ERRCODE = '%s'; END $$;
@@ -156,13 +156,13 @@ func TestOpen_ServersThatDoNotTellOfTheirLog(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			owner := own(t)
+			owner := privateDatabase(t)
 			node := asNode(t, owner)
-			run(t, owner, forbid)
+			execSQL(t, owner, forbid)
 			l := open(t, node)
-			first := marks(t, l, "")
-			accepts(t, l, "a")
-			if next := marks(t, l, first); next == first || next == "" {
+			first := wantKnownMark(t, l, "")
+			acceptOne(t, l, "a")
+			if next := wantKnownMark(t, l, first); next == first || next == "" {
 				t.Errorf("got the mark %q after %q, want it moved on", next, first)
 			}
 		})
@@ -172,8 +172,8 @@ func TestOpen_ServersThatDoNotTellOfTheirLog(t *testing.T) {
 // Migrate and Open both explain that the server is read-only.
 func TestOpen_ReadOnly(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	run(t, url, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END $$`)
+	url := privateDatabase(t)
+	execSQL(t, url, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()); END $$`)
 	_, migrating := postgres.Migrate(t.Context(), url)
 	l, opening := postgres.Open(t.Context(), url)
 	if opening == nil {

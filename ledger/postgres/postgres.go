@@ -30,20 +30,20 @@ type Ledger struct {
 	// clock replaces the database clock in tests, and is otherwise nil.
 	clock func() time.Time
 
-	words  words
-	minter minter
-	lanes  laneMemory
-	marks  watermarks
-	gauges gauges
+	words      idCache
+	ids        idGenerator
+	lanes      laneCache
+	watermarks watermarks
+	backlog    backlogCache
 	// lapses and expiries track the scans for expired leases and expired deliveries.
-	lapses, expiries looks
+	lapses, expiries tableScan
 	// trims tracks the scan for expired idempotency keys.
-	trims   looks
-	passes  passes
-	commits atomic.Int64
-	jobs    jobs
-	given   given
-	trust   trust
+	trims       tableScan
+	releaseScan releaseScan
+	commits     atomic.Int64
+	jobs        jobs
+	lastMark    issuedMark
+	trust       failoverGuard
 	// finishedOn is Changes()+1 as of when the upgrade was last seen finished.
 	finishedOn atomic.Int64
 }
@@ -58,7 +58,7 @@ func WithClock(now func() time.Time) Option { return func(l *Ledger) { l.clock =
 // Open connects to the ledger at a postgres:// URL. It does not migrate: the error
 // wraps ErrSchema if the schema is incompatible.
 func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err error) {
-	l := &Ledger{words: newWords(), lanes: newLaneMemory(), marks: newWatermarks(), trims: looks{pages: trimPages}}
+	l := &Ledger{words: newIDCache(), lanes: newLaneCache(), watermarks: newWatermarks(), trims: tableScan{pages: trimPages}}
 	for _, o := range options {
 		o(l)
 	}
@@ -68,7 +68,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if _, err := resolveSearchPath(ctx, url); err != nil {
 		return nil, err
 	}
-	if l.hot, err = connect(ctx, url, l.pooler, hotSettings, hotConnections, l.trust.meet); err != nil {
+	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.trust.identifyServer); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -76,7 +76,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 			l.Close()
 		}
 	}()
-	if l.reads, err = connect(ctx, url, l.pooler, readSettings, readConnections, nil); err != nil {
+	if l.reads, err = openPool(ctx, url, l.pooler, readSettings, readConnections, nil); err != nil {
 		return nil, err
 	}
 	if err := checkSchema(ctx, l.hot); err != nil {

@@ -21,14 +21,14 @@ const probeSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 // notification, undoes the insert and commits, which still waits for the WAL and any
 // synchronous standby. Commits does not count it.
 func (l *Ledger) Probe(ctx context.Context) error {
-	_, tails := l.minter.tails(1)
-	err := l.probe(ctx, tails[0])
+	_, tails := l.ids.nextSuffixes(1)
+	err := l.writeProbe(ctx, tails[0])
 	if sqlState(err) == checkViolation {
 		// Today's partition is missing, for example because the host was suspended.
 		if err := l.makePartitions(ctx); err != nil {
 			return err
 		}
-		err = l.probe(ctx, tails[0])
+		err = l.writeProbe(ctx, tails[0])
 	}
 	if err != nil {
 		return fmt.Errorf("check that the ledger is writable: %w", err)
@@ -36,18 +36,18 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	return nil
 }
 
-var errTakenBack = errors.New("probe rolled back")
+var errProbeRolledBack = errors.New("probe rolled back")
 
-func (l *Ledger) probe(ctx context.Context, tail string) error {
+func (l *Ledger) writeProbe(ctx context.Context, tail string) error {
 	return pgx.BeginFunc(ctx, l.hot, func(tx pgx.Tx) error {
 		// Roll back only a savepoint, because a full rollback would not wait for the WAL or a standby.
 		err := pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, probeSQL, l.now(), tail); err != nil {
 				return err
 			}
-			return errTakenBack
+			return errProbeRolledBack
 		})
-		if errors.Is(err, errTakenBack) {
+		if errors.Is(err, errProbeRolledBack) {
 			return nil
 		}
 		return err

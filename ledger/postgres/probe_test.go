@@ -14,49 +14,49 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// noRoom makes every insert of a notification fail as if the disk were full.
-const noRoom = `CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
+// diskFullSQL makes every insert of a notification fail as if the disk were full.
+const diskFullSQL = `CREATE FUNCTION no_room() RETURNS trigger LANGUAGE plpgsql AS $$
 	BEGIN RAISE EXCEPTION 'could not extend file' USING ERRCODE = '53100'; END $$;
 	CREATE TRIGGER no_room BEFORE INSERT ON notification FOR EACH ROW EXECUTE FUNCTION no_room()`
 
 // With the nodes' role, Probe fails under the same conditions as Accept, and recovers with it.
-func TestProbe_RefusedAsAnAcceptIs(t *testing.T) {
+func TestProbe_FailsLikeAccept(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ refuse, allow, state string }{
-		"a full disk":       {noRoom, `DROP TRIGGER no_room ON notification`, "53100"},
+		"a full disk":       {diskFullSQL, `DROP TRIGGER no_room ON notification`, "53100"},
 		"no right to keys":  {`REVOKE INSERT ON idem FROM notifier_node`, `GRANT INSERT ON idem TO notifier_node`, insufficientPrivilege},
 		"no right to facts": {`REVOKE INSERT ON delivery FROM notifier_node`, `GRANT INSERT ON delivery TO notifier_node`, insufficientPrivilege},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			owner := own(t)
+			owner := privateDatabase(t)
 			l := open(t, asNode(t, owner))
 			if err := l.Probe(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			run(t, owner, c.refuse)
+			execSQL(t, owner, c.refuse)
 			var said *pgconn.PgError
-			if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); !errors.As(err, &said) || said.Code != c.state {
+			if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); !errors.As(err, &said) || said.Code != c.state {
 				t.Errorf("accept: got %v, want %s", err, c.state)
 			}
 			if err := l.Probe(t.Context()); !errors.As(err, &said) || said.Code != c.state {
 				t.Errorf("probe: got %v, want %s", err, c.state)
 			}
-			run(t, owner, c.allow)
+			execSQL(t, owner, c.allow)
 			if err := l.Probe(t.Context()); err != nil {
 				t.Error(err)
 			}
-			accepts(t, l, "b")
-			wantSound(t, l)
+			acceptOne(t, l, "b")
+			checkInvariants(t, l)
 		})
 	}
 }
 
 // A host may be suspended for longer than partitions are created in advance.
-func TestProbe_MakesTheDayThatIsMissing(t *testing.T) {
+func TestProbe_CreatesMissingPartition(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := open(t, asNode(t, own(t)), postgres.WithClock(clock.Now))
+	l := open(t, asNode(t, privateDatabase(t)), postgres.WithClock(clock.Now))
 	clock.Add(5000 * 24 * time.Hour)
 	if err := l.Probe(t.Context()); err != nil {
 		t.Error(err)
@@ -68,15 +68,15 @@ func TestProbe_MakesTheDayThatIsMissing(t *testing.T) {
 func TestProbe_WaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
-	l := open(t, migrate(t, server))
+	l := open(t, createMigratedDatabase(t, server))
 	if err := l.Probe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	run(t, server.URL(), `ALTER SYSTEM SET synchronous_standby_names = 'nobody'`)
-	run(t, server.URL(), `SELECT pg_reload_conf()`)
+	execSQL(t, server.URL(), `ALTER SYSTEM SET synchronous_standby_names = 'nobody'`)
+	execSQL(t, server.URL(), `SELECT pg_reload_conf()`)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	conn := connected(t, server.URL())
+	conn := connectDirectly(t, server.URL())
 	probed := make(chan error, 1)
 	probe := func() { probed <- l.Probe(ctx) }
 	go probe()

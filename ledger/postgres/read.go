@@ -14,7 +14,7 @@ import (
 // Notification returns a tenant's notification with all its deliveries and
 // attempts, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
-	return l.read(ctx, id, &tenant)
+	return l.readNotification(ctx, id, &tenant)
 }
 
 // ByKey returns the newest notification with the given idempotency key, while the key
@@ -31,27 +31,27 @@ func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 	if err != nil {
 		return nil, fmt.Errorf("find notification by idempotency key: %w", err)
 	}
-	return l.read(ctx, nid, &tenant)
+	return l.readNotification(ctx, nid, &tenant)
 }
 
 // Notifications is like Notification for many distinct IDs, with a fixed number of queries
 // per day of acceptance. IDs that are not found are omitted.
 func (l *Ledger) Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error) {
-	return l.readAll(ctx, ids, &tenant)
+	return l.readNotifications(ctx, ids, &tenant)
 }
 
-// read returns one notification. A nil tenant matches any tenant.
-func (l *Ledger) read(ctx context.Context, id notifier.ID, tenant *string) (*notifier.Notification, error) {
-	found, err := l.readAll(ctx, []notifier.ID{id}, tenant)
+// readNotification returns one notification. A nil tenant matches any tenant.
+func (l *Ledger) readNotification(ctx context.Context, id notifier.ID, tenant *string) (*notifier.Notification, error) {
+	found, err := l.readNotifications(ctx, []notifier.ID{id}, tenant)
 	if err == nil && found[id] == nil {
 		err = ledger.NoSuch("notification")
 	}
 	return found[id], err
 }
 
-// readAll reads notifications in one snapshot. It uses the primary, because a standby may lack
+// readNotifications reads notifications in one snapshot. It uses the primary, because a standby may lack
 // a notification that was just accepted.
-func (l *Ledger) readAll(ctx context.Context, ids []notifier.ID, tenant *string) (_ map[notifier.ID]*notifier.Notification, err error) {
+func (l *Ledger) readNotifications(ctx context.Context, ids []notifier.ID, tenant *string) (_ map[notifier.ID]*notifier.Notification, err error) {
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return nil, err

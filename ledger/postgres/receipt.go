@@ -16,7 +16,7 @@ import (
 // or terms, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
 	const facts = `SELECT d.address, l.priority FROM delivery d JOIN lane l ON l.id = d.lane WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`
-	n, err := l.read(ctx, id.Notification, nil)
+	n, err := l.readNotification(ctx, id.Notification, nil)
 	if err != nil {
 		return nil, nil, err
 	}

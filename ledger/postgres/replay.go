@@ -12,9 +12,9 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// keyWaits is true if the idem row i has an unfinished delivery. LIMIT keeps the planner from turning
+// keyInUseSQL is true if the idem row i has an unfinished delivery. LIMIT keeps the planner from turning
 // the subqueries into joins, which could scan the whole queue.
-const keyWaits = `((SELECT true FROM later r WHERE r.nid = i.nid LIMIT 1) IS NOT NULL
+const keyInUseSQL = `((SELECT true FROM later r WHERE r.nid = i.nid LIMIT 1) IS NOT NULL
 	OR (SELECT true FROM delivery d` + queued + ` WHERE d.nid = i.nid LIMIT 1) IS NOT NULL)`
 
 // keysSQL finds the notification of each idempotency key, and whether the key has expired.
@@ -22,27 +22,27 @@ const keysSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
 	SELECT s.idx, i.nid, t.now, i.keep_until <= t.now FROM t, unnest($2::int[], $3::text[], $4::text[]) AS s(idx, tenant, key)
 	JOIN idem i ON i.tenant = s.tenant AND i.key = s.key`
 
-// freeSQL selects the notifications that have no unfinished delivery, so that their expired keys can be reused.
-const freeSQL = `SELECT i.nid FROM unnest($1::uuid[]) AS i(nid) WHERE NOT ` + keyWaits
+// reusableKeysSQL selects the notifications that have no unfinished delivery, so that their expired keys can be reused.
+const reusableKeysSQL = `SELECT i.nid FROM unnest($1::uuid[]) AS i(nid) WHERE NOT ` + keyInUseSQL
 
-// copiesSQL reads the fingerprints of one day's notifications.
-const copiesSQL = `SELECT n.nid, n.fingerprint, n.parts, n.accepted_at FROM notification n WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
+// originalsSQL reads the fingerprints of one day's notifications.
+const originalsSQL = `SELECT n.nid, n.fingerprint, n.parts, n.accepted_at FROM notification n WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`
 
-// replay sets the results of intents whose idempotency keys exist. It returns the intents that must be
+// resolveReplays sets the results of intents whose idempotency keys exist. It returns the intents that must be
 // inserted again, because their keys have expired or been deleted.
-func (a *accepting) replay(ctx context.Context, which []int) (left []int, err error) {
+func (a *acceptCall) resolveReplays(ctx context.Context, which []int) (left []int, err error) {
 	if len(which) == 0 {
 		return nil, nil
 	}
-	taken, now, err := a.taken(ctx, which)
+	taken, now, err := a.findExistingKeys(ctx, which)
 	if err != nil {
 		return nil, err
 	}
-	free, err := a.free(ctx, taken)
+	free, err := a.findReusableKeys(ctx, taken)
 	if err != nil {
 		return nil, err
 	}
-	copies, err := a.copies(ctx, taken)
+	copies, err := a.readOriginals(ctx, taken)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (a *accepting) replay(ctx context.Context, which []int) (left []int, err er
 			continue
 		}
 		found[k.i] = true
-		repeats, err := a.answer(k, copies, now)
+		repeats, err := a.setReplayResult(k, copies, now)
 		if err != nil {
 			return nil, err
 		}
@@ -66,17 +66,17 @@ func (a *accepting) replay(ctx context.Context, which []int) (left []int, err er
 			left = append(left, i)
 		}
 	}
-	return left, a.l.afterReplay(ctx, counted, free)
+	return left, a.l.recordReplays(ctx, counted, free)
 }
 
-// takenKey is the stored idempotency key of intent i. over is true if it has expired.
-type takenKey struct {
+// existingKey is the stored idempotency key of intent i. over is true if it has expired.
+type existingKey struct {
 	i    int
 	nid  [16]byte
 	over bool
 }
 
-func (a *accepting) taken(ctx context.Context, which []int) (keys []takenKey, now time.Time, err error) {
+func (a *acceptCall) findExistingKeys(ctx context.Context, which []int) (keys []existingKey, now time.Time, err error) {
 	var idx []int32
 	var tenants, names []string
 	for _, i := range which {
@@ -87,7 +87,7 @@ func (a *accepting) taken(ctx context.Context, which []int) (keys []takenKey, no
 	if err != nil {
 		return nil, now, err
 	}
-	var k takenKey
+	var k existingKey
 	_, err = pgx.ForEachRow(rows, []any{&k.i, &k.nid, &now, &k.over}, func() error {
 		keys = append(keys, k)
 		return nil
@@ -95,8 +95,8 @@ func (a *accepting) taken(ctx context.Context, which []int) (keys []takenKey, no
 	return keys, now, err
 }
 
-// free returns the notifications whose keys have expired and whose deliveries have all finished.
-func (a *accepting) free(ctx context.Context, keys []takenKey) (nids [][16]byte, err error) {
+// findReusableKeys returns the notifications whose keys have expired and whose deliveries have all finished.
+func (a *acceptCall) findReusableKeys(ctx context.Context, keys []existingKey) (nids [][16]byte, err error) {
 	for _, k := range keys {
 		if k.over {
 			nids = append(nids, k.nid)
@@ -105,35 +105,35 @@ func (a *accepting) free(ctx context.Context, keys []takenKey) (nids [][16]byte,
 	if len(nids) == 0 {
 		return nil, nil
 	}
-	rows, err := a.l.hot.Query(ctx, freeSQL, nids)
+	rows, err := a.l.hot.Query(ctx, reusableKeysSQL, nids)
 	if err != nil {
 		return nil, err
 	}
 	return pgx.CollectRows(rows, pgx.RowTo[[16]byte])
 }
 
-// firstCopy holds the fields of a stored notification that a replay needs.
-type firstCopy struct {
+// original holds the fields of a stored notification that a replay needs.
+type original struct {
 	fingerprint, parts []byte
 	acceptedAt         time.Time
 }
 
-// copies reads the notifications of the given keys, one day at a time.
-func (a *accepting) copies(ctx context.Context, keys []takenKey) (map[[16]byte]firstCopy, error) {
+// readOriginals reads the notifications of the given keys, one day at a time.
+func (a *acceptCall) readOriginals(ctx context.Context, keys []existingKey) (map[[16]byte]original, error) {
 	var nids [][16]byte
 	for _, k := range keys {
 		nids = append(nids, k.nid)
 	}
-	copies := make(map[[16]byte]firstCopy, len(nids))
+	copies := make(map[[16]byte]original, len(nids))
 	for day, its := range nidsByDay(nids) {
-		rows, err := a.l.hot.Query(ctx, onDay(copiesSQL, day), its)
+		rows, err := a.l.hot.Query(ctx, onDay(originalsSQL, day), its)
 		if err != nil {
 			return nil, err
 		}
 		var nid [16]byte
-		var c firstCopy
+		var c original
 		if _, err := pgx.ForEachRow(rows, []any{&nid, &c.fingerprint, &c.parts, &c.acceptedAt}, func() error {
-			copies[nid] = firstCopy{slices.Clone(c.fingerprint), slices.Clone(c.parts), c.acceptedAt}
+			copies[nid] = original{slices.Clone(c.fingerprint), slices.Clone(c.parts), c.acceptedAt}
 			return nil
 		}); err != nil {
 			return nil, err
@@ -142,15 +142,15 @@ func (a *accepting) copies(ctx context.Context, keys []takenKey) (map[[16]byte]f
 	return copies, nil
 }
 
-// answer sets an intent's result from the notification that has its key, and reports whether the
+// setReplayResult sets an intent's result from the notification that has its key, and reports whether the
 // intent is a replay with the same content.
-func (a *accepting) answer(k takenKey, copies map[[16]byte]firstCopy, now time.Time) (repeats bool, err error) {
+func (a *acceptCall) setReplayResult(k existingKey, copies map[[16]byte]original, now time.Time) (repeats bool, err error) {
 	first, ok := copies[k.nid]
 	if !ok {
 		return false, fmt.Errorf("find the notification for idempotency key %q: %w", a.intents[k.i].Key, errMissing)
 	}
-	if a.mine(k.i, k.nid) {
-		a.out[k.i], err = a.fresh(k.i, k.nid, first.acceptedAt.UTC())
+	if a.generatedID(k.i, k.nid) {
+		a.out[k.i], err = a.newResult(k.i, k.nid, first.acceptedAt.UTC())
 		return false, err
 	}
 	s := notifier.Stored{ID: k.nid, Replayed: true, AcceptedAt: first.acceptedAt.UTC(), FirstAge: max(0, now.Sub(first.acceptedAt))}
@@ -162,8 +162,8 @@ func (a *accepting) answer(k takenKey, copies map[[16]byte]firstCopy, now time.T
 	return a.intents[k.i].Repeats(s.Fingerprint), nil
 }
 
-// afterReplay increments the replay counts of counted, and deletes the expired idempotency keys of free.
-func (l *Ledger) afterReplay(ctx context.Context, counted, free [][16]byte) error {
+// recordReplays increments the replay counts of counted, and deletes the expired idempotency keys of free.
+func (l *Ledger) recordReplays(ctx context.Context, counted, free [][16]byte) error {
 	const (
 		// Rows are updated in index order, which avoids deadlocks. The count saturates, because an
 		// overflow would fail every further replay.

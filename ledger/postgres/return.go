@@ -39,7 +39,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 		c := changes{l: l, now: now}
 		for i := range back {
 			h := rows[back[i].ID]
-			if out[i], err = l.giveBack(ctx, tx, &c, owner, &back[i], h); err != nil {
+			if out[i], err = l.returnDelivery(ctx, tx, &c, owner, &back[i], h); err != nil {
 				return fmt.Errorf("return %v: %w", back[i].ID, err)
 			}
 			if out[i].Verdict != notifier.VerdictFenced && out[i].Verdict != notifier.VerdictAlready {
@@ -60,7 +60,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 
 // lock locks the deliveries' rows in q, in primary key order.
 func (l *Ledger) lock(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID) (map[notifier.DeliveryID]*held, error) {
-	lanes, err := l.lookup(ctx, tx, ids)
+	lanes, err := l.findLanes(ctx, tx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +78,10 @@ func (l *Ledger) lock(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID)
 	return out, collectHeld(rows, func(h *held) { out[h.id] = h })
 }
 
-func (l *Ledger) giveBack(ctx context.Context, tx pgx.Tx, c *changes, owner notifier.Owner, b *notifier.Return, h *held) (notifier.Settled, error) {
+func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *changes, owner notifier.Owner, b *notifier.Return, h *held) (notifier.Settled, error) {
 	mine := h != nil && h.fence == b.Fence && h.owner == owner
 	if !mine || h.status != statusLeased && (h.status != statusSending || !b.Unsent) {
-		return l.returnedBefore(ctx, tx, owner, b.Hold, h)
+		return l.findEarlierReturn(ctx, tx, owner, b.Hold, h)
 	}
 	t, err := l.words.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
@@ -89,7 +89,7 @@ func (l *Ledger) giveBack(ctx context.Context, tx pgx.Tx, c *changes, owner noti
 	}
 	state, reason := h.Return(b, t.Retry)
 	if ledger.Recorded(b) {
-		c.record(h, ledger.EndedReturned, b.Attempt, b.Maybe)
+		c.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe)
 	}
 	if state != notifier.StatePending {
 		c.finish(h, ledger.ClosedReturn, state, reason)
@@ -98,13 +98,13 @@ func (l *Ledger) giveBack(ctx context.Context, tx pgx.Tx, c *changes, owner noti
 	if route.Postpones(reason) {
 		c.wakeRoute(h, &t)
 	}
-	c.requeue(h, ledger.EndedReturned, reason, b.After)
+	c.requeueDelivery(h, ledger.EndedReturned, reason, b.After)
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, nil
 }
 
-// returnedBefore distinguishes a retried Return (VerdictAlready) from one whose lease was lost
+// findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's row in q, or nil.
-func (l *Ledger) returnedBefore(ctx context.Context, tx pgx.Tx, owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
+func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
 	const (
 		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ch = $2`
 		recorded = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND ended = 'returned')`
@@ -122,7 +122,7 @@ func (l *Ledger) returnedBefore(ctx context.Context, tx pgx.Tx, owner notifier.O
 		}
 	}
 	if h == nil {
-		return l.settledBefore(ctx, tx, owner, b, ledger.ClosedReturn)
+		return l.findEarlierOutcome(ctx, tx, owner, b, ledger.ClosedReturn)
 	}
 	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
 	if h.status != statusPending {

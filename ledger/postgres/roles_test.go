@@ -36,17 +36,17 @@ func asNode(t *testing.T, owner string) string {
 	}
 	if _, done := withRoles.Load(owner); !done {
 		for range 2 {
-			run(t, owner, string(roles))
+			execSQL(t, owner, string(roles))
 		}
-		run(t, servertest.SharedPostgres(t).URL(), makeRole("test_node", "LOGIN IN ROLE notifier_node"))
+		execSQL(t, servertest.SharedPostgres(t).URL(), createRoleSQL("test_node", "LOGIN IN ROLE notifier_node"))
 		withRoles.Store(owner, true)
 	}
-	return as(t, "test_node", owner)
+	return withUser(t, "test_node", owner)
 }
 
-// makeRole returns SQL that creates a role if it is missing. It takes a lock, because parallel tests
+// createRoleSQL returns SQL that creates a role if it is missing. It takes a lock, because parallel tests
 // share the server's roles.
-func makeRole(name, options string) string {
+func createRoleSQL(name, options string) string {
 	return fmt.Sprintf(`DO $$ BEGIN
 		PERFORM pg_advisory_xact_lock(hashtextextended('test roles', 0));
 		IF NOT EXISTS (SELECT 1 FROM pg_roles WHERE rolname = '%[1]s') THEN
@@ -55,15 +55,15 @@ func makeRole(name, options string) string {
 	END $$`, name, options)
 }
 
-func run(t *testing.T, url, statements string) {
+func execSQL(t *testing.T, url, statements string) {
 	t.Helper()
-	if _, err := connected(t, url).Exec(t.Context(), statements); err != nil {
+	if _, err := connectDirectly(t, url).Exec(t.Context(), statements); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// as replaces the user in a URL.
-func as(t *testing.T, login, address string) string {
+// withUser replaces the user in a URL.
+func withUser(t *testing.T, login, address string) string {
 	t.Helper()
 	u, err := url.Parse(address)
 	if err != nil {
@@ -73,8 +73,8 @@ func as(t *testing.T, login, address string) string {
 	return u.String()
 }
 
-// connected opens a connection that is closed when the test ends.
-func connected(t *testing.T, url string) *pgx.Conn {
+// connectDirectly opens a connection that is closed when the test ends.
+func connectDirectly(t *testing.T, url string) *pgx.Conn {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -87,10 +87,10 @@ func connected(t *testing.T, url string) *pgx.Conn {
 // The nodes' role suffices for every transition (see TestLedger), but cannot modify history.
 func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	t.Parallel()
-	owner := migrated(t)
+	owner := pooledDatabase(t)
 	node := asNode(t, owner)
 	l := open(t, node)
-	if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, 1, "me")
@@ -102,7 +102,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	if got, err := l.Complete(t.Context(), "me", done); err != nil || got[0].Verdict != notifier.VerdictDone {
 		t.Fatalf("complete: got %+v, %v", got, err)
 	}
-	c := connected(t, node)
+	c := connectDirectly(t, node)
 	for _, statement := range []string{
 		`UPDATE outcome SET state = 'expired'`, `DELETE FROM outcome`, `TRUNCATE outcome`, `SELECT 1 FROM outcome FOR UPDATE`,
 		`UPDATE attempt_end SET maybe = false`, `DELETE FROM attempt_end`,
@@ -116,11 +116,11 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 		`CREATE TABLE mine (a int)`, `CREATE TEMPORARY TABLE q (nid uuid)`, `CREATE SCHEMA mine`, `DROP TABLE evidence`, `ALTER TABLE q ADD x int`,
 		`DELETE FROM outcome_` + time.Now().UTC().Format("20060102"),
 	} {
-		if _, err := c.Exec(t.Context(), statement); !denied(err) {
+		if _, err := c.Exec(t.Context(), statement); !isPermissionDenied(err) {
 			t.Errorf("%s: got %v, want it refused for want of a right", statement, err)
 		}
 	}
-	wantSound(t, l)
+	checkInvariants(t, l)
 	if _, err := l.Audit(t.Context()); err != nil {
 		t.Errorf("audit: %v", err)
 	}
@@ -129,7 +129,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 // A node can revoke dashboard sessions and prune outdated revocations.
 func TestRoles_NodeRevokesSessions(t *testing.T) {
 	t.Parallel()
-	l := open(t, asNode(t, migrated(t)))
+	l := open(t, asNode(t, pooledDatabase(t)))
 	outdated, revoked, active := [32]byte{1}, [32]byte{2}, [32]byte{3}
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	ctx := t.Context()
@@ -143,7 +143,7 @@ func TestRoles_NodeRevokesSessions(t *testing.T) {
 	}
 }
 
-func denied(err error) bool {
+func isPermissionDenied(err error) bool {
 	var e *pgconn.PgError
 	// "must be owner" errors have this code too.
 	return errors.As(err, &e) && e.Code == insufficientPrivilege
@@ -153,17 +153,17 @@ func denied(err error) bool {
 // could forge links.
 func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 	t.Parallel()
-	server, owner := servertest.SharedPostgres(t), migrated(t)
-	first, second, other := open(t, owner).LinkSecret(), open(t, asNode(t, owner)).LinkSecret(), open(t, migrate(t, server)).LinkSecret()
+	server, owner := servertest.SharedPostgres(t), pooledDatabase(t)
+	first, second, other := open(t, owner).LinkSecret(), open(t, asNode(t, owner)).LinkSecret(), open(t, createMigratedDatabase(t, server)).LinkSecret()
 	if len(first) != 32 || !bytes.Equal(first, second) || bytes.Equal(first, other) {
 		t.Errorf("got %x, on another node %x, in another ledger %x; want 32 bytes, the same, and others", first, second, other)
 	}
-	run(t, server.URL(), makeRole("test_reader", "LOGIN IN ROLE notifier_reader"))
-	c := connected(t, as(t, "test_reader", owner))
+	execSQL(t, server.URL(), createRoleSQL("test_reader", "LOGIN IN ROLE notifier_reader"))
+	c := connectDirectly(t, withUser(t, "test_reader", owner))
 	if _, err := c.Exec(t.Context(), `SELECT 1 FROM suppression`); err != nil {
 		t.Errorf("a reader looks at suppressions: %v", err)
 	}
-	if _, err := c.Exec(t.Context(), `SELECT secret FROM link_secret`); !denied(err) {
+	if _, err := c.Exec(t.Context(), `SELECT secret FROM link_secret`); !isPermissionDenied(err) {
 		t.Errorf("a reader looks at the secret: got %v, want it refused", err)
 	}
 }
@@ -172,9 +172,9 @@ func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	t.Parallel()
 	database := servertest.SharedPostgres(t).Database(t)
-	run(t, database, makeRole("test_owner", "LOGIN CREATEROLE"))
-	run(t, database, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I OWNER TO test_owner', current_database()); END $$`)
-	owner := as(t, "test_owner", database)
+	execSQL(t, database, createRoleSQL("test_owner", "LOGIN CREATEROLE"))
+	execSQL(t, database, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I OWNER TO test_owner', current_database()); END $$`)
+	owner := withUser(t, "test_owner", database)
 	if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // the sweep creates partitions
 		t.Fatal(err)
 	}
-	got, err := l.Accept(t.Context(), intents("later", 1, notifier.OrderSendFirst))
+	got, err := l.Accept(t.Context(), newIntents("later", 1, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,26 +201,26 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 }
 
 // With any argument, drop_partitions keeps days that ended less than a day ago or have unfinished deliveries.
-func TestRoles_ANodeCannotDropTheDaysThatCount(t *testing.T) {
+func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	t.Parallel()
-	owner := own(t)
+	owner := privateDatabase(t)
 	node := asNode(t, owner)
 	clock := ledgertest.NewClock()
 	clock.Add(time.Now().AddDate(0, 0, -30).Sub(clock.Now()))
 	old := open(t, node, postgres.WithClock(clock.Now))
-	waiting, err := old.Accept(t.Context(), intents("waits", 1, notifier.OrderSendFirst))
+	waiting, err := old.Accept(t.Context(), newIntents("waits", 1, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := open(t, node)
-	done, err := l.Accept(t.Context(), intents("new", 1, notifier.OrderSendFirst))
+	done, err := l.Accept(t.Context(), newIntents("new", 1, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, owner, `DELETE FROM q; DELETE FROM idem WHERE key LIKE 'new%'`)
-	run(t, owner, `INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
+	execSQL(t, owner, `DELETE FROM q; DELETE FROM idem WHERE key LIKE 'new%'`)
+	execSQL(t, owner, `INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 		SELECT lane, nid, ch, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+uuidOf(waiting[0].ID)+`'`)
-	c := connected(t, node)
+	c := connectDirectly(t, node)
 	for range 40 {
 		if _, err := c.Exec(t.Context(), `SELECT drop_partitions('2999-01-01')`); err != nil {
 			t.Fatal(err)
@@ -242,7 +242,7 @@ func uuidOf(id notifier.ID) string {
 func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 	t.Parallel()
 	const settings = `SELECT proname, array_to_string(proconfig, ' ') FROM pg_proc WHERE prosecdef AND pronamespace = 'public'::regnamespace`
-	rows, err := connected(t, own(t)).Query(t.Context(), settings)
+	rows, err := connectDirectly(t, privateDatabase(t)).Query(t.Context(), settings)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 // The nodes' role can run Migrate if the schema is current.
 func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 	t.Parallel()
-	node := asNode(t, migrated(t))
+	node := asNode(t, pooledDatabase(t))
 	if applied, err := postgres.Migrate(t.Context(), node); err != nil || len(applied) != 0 {
 		t.Errorf("got %q, %v, want nothing to do", applied, err)
 	}
@@ -271,12 +271,12 @@ func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 // PUBLIC cannot execute the SECURITY DEFINER functions.
 func TestRoles_FunctionsAreNotForEverybody(t *testing.T) {
 	t.Parallel()
-	owner := migrated(t)
+	owner := pooledDatabase(t)
 	asNode(t, owner)
 	const callable = `SELECT count(*) FROM pg_proc p, aclexplode(p.proacl) a
 		WHERE p.proname IN ('make_partitions', 'drop_partitions', 'erase_notifications') AND a.grantee = 0`
 	var n int
-	if err := connected(t, owner).QueryRow(t.Context(), callable).Scan(&n); err != nil || n != 0 {
+	if err := connectDirectly(t, owner).QueryRow(t.Context(), callable).Scan(&n); err != nil || n != 0 {
 		t.Errorf("got %d functions that everybody may call, %v; want none", n, err)
 	}
 }

@@ -16,8 +16,8 @@ import (
 // rows.
 func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.Page, err error) {
 	s.Tenant, s.Recipient, s.Address = text(s.Tenant), text(s.Recipient), text(s.Address)
-	err = l.searching(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, directory bool) error {
-		k := &looker{l: l, tx: tx, s: &s, now: now, directory: directory, from: ledger.SourcesOf(&s)}
+	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, directory bool) error {
+		k := &searchReader{l: l, tx: tx, s: &s, now: now, directory: directory, from: ledger.SourcesOf(&s)}
 		if none, err := k.words(ctx); none || err != nil {
 			return err
 		}
@@ -30,10 +30,10 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 	return page, nil
 }
 
-// searching runs a transaction that forces index scans, regardless of statistics, and custom plans,
+// inSearchTransaction runs a transaction that forces index scans, regardless of statistics, and custom plans,
 // which skip irrelevant partitions. directory is false if the node's role has not yet been granted
 // access to that table.
-func (l *Ledger) searching(ctx context.Context, options pgx.TxOptions, each func(tx pgx.Tx, now time.Time, directory bool) error) (err error) {
+func (l *Ledger) inSearchTransaction(ctx context.Context, options pgx.TxOptions, each func(tx pgx.Tx, now time.Time, directory bool) error) (err error) {
 	const begin = `SELECT ` + sqlNow + `, has_table_privilege('directory', 'INSERT') FROM (
 		SELECT set_config(name, value, true) FROM (VALUES ('enable_seqscan', 'off'), ('enable_bitmapscan', 'off'), ('enable_hashjoin', 'off'),
 			('enable_mergejoin', 'off'), ('enable_sort', 'off'), ('plan_cache_mode', 'force_custom_plan')) v(name, value) OFFSET 0) s`
@@ -61,8 +61,8 @@ func (l *Ledger) searching(ctx context.Context, options pgx.TxOptions, each func
 	return tx.Commit(ctx)
 }
 
-// looker reads the ledger for one search.
-type looker struct {
+// searchReader reads the ledger for one search.
+type searchReader struct {
 	l    *Ledger
 	tx   pgx.Tx
 	s    *notifier.Search
@@ -76,7 +76,7 @@ type looker struct {
 }
 
 // words resolves the search's types, channel and account to IDs. none is true if nothing can match.
-func (k *looker) words(ctx context.Context) (none bool, err error) {
+func (k *searchReader) words(ctx context.Context) (none bool, err error) {
 	if k.s.Type != "" || len(k.s.Types) > 0 {
 		rows, err := k.tx.Query(ctx, `SELECT id, type FROM policy`)
 		if err != nil {
@@ -120,7 +120,7 @@ const (
 		ORDER BY q.lane DESC, q.nid DESC LIMIT @n) q WHERE @lanes::smallint[] IS NULL OR l.id = ANY (@lanes))`
 	olderEnded = `(SELECT nid, true AS fits FROM outcome WHERE (state, nid) >= (@ended::text, @from::uuid) AND (state, nid) < (@ended::text, @to::uuid)
 		AND state <> 'sent' AND nid >= @from AND nid < @to ORDER BY state DESC, nid DESC LIMIT @n)`
-	olderSaid = `(SELECT e.nid, true AS fits FROM unnest(@said::text[]) s(kind) CROSS JOIN LATERAL (SELECT nid FROM evidence e
+	olderEvidence = `(SELECT e.nid, true AS fits FROM unnest(@said::text[]) s(kind) CROSS JOIN LATERAL (SELECT nid FROM evidence e
 		WHERE (e.kind, e.nid) >= (s.kind, @from::uuid) AND (e.kind, e.nid) < (s.kind, @to::uuid) AND e.nid >= @from AND e.nid < @to
 		ORDER BY e.kind DESC, e.nid DESC LIMIT @n) e)`
 	olderReason = `(SELECT nid, true AS fits FROM outcome WHERE (reason, nid) >= (@reason::text, @from::uuid) AND (reason, nid) < (@reason::text, @to::uuid)
@@ -131,13 +131,13 @@ const (
 )
 
 // Older lists candidate notifications in a range, newest first, reading up to n rows.
-func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
+func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
 	args := pgx.NamedArgs{"from": [16]byte(in.From), "to": [16]byte(in.To), "n": n, "waiting": k.from.Waiting, "sending": k.from.Sending, "lanes": k.lanes,
 		"reason": k.from.Reason, "ended": k.from.Ended, "said": k.from.Said, "tenant": k.s.Tenant, "recipient": k.s.Recipient, "policies": k.policies}
 	var parts string
 	switch {
 	case k.from.All && k.s.Address != "":
-		return k.addressed(ctx, args, n)
+		return k.olderByAddress(ctx, args, n)
 	case k.from.All:
 		parts = olderAll
 	case k.from.Waiting:
@@ -149,9 +149,9 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 	case k.from.Said == nil:
 		parts = olderEnded
 	case k.from.Ended == "":
-		parts = olderSaid
+		parts = olderEvidence
 	default:
-		parts = olderEnded + union + olderSaid
+		parts = olderEnded + union + olderEvidence
 	}
 	rows, err := k.tx.Query(ctx, `SELECT nid, fits FROM (`+parts+`) o ORDER BY nid DESC LIMIT @n`, args)
 	if err != nil {
@@ -172,8 +172,8 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 	return out, err
 }
 
-// addressed is Older for a search by address, which scans the delivery table.
-func (k *looker) addressed(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
+// olderByAddress is Older for a search by address, which scans the delivery table.
+func (k *searchReader) olderByAddress(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
 	const older = `SELECT nid, address FROM delivery WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n`
 	rows, err := k.tx.Query(ctx, older, args)
 	if err != nil {
@@ -196,16 +196,16 @@ func (k *looker) addressed(ctx context.Context, args pgx.NamedArgs, n int) (out 
 }
 
 // Listed returns the range of milliseconds that the directory covers.
-func (k *looker) Listed(ctx context.Context) (from, to int64, err error) {
+func (k *searchReader) Listed(ctx context.Context) (from, to int64, err error) {
 	if !k.directory {
 		return 0, 0, nil
 	}
-	to, err = listed(ctx, k.tx)
+	to, err = directoryEnd(ctx, k.tx)
 	return 0, to, err
 }
 
 // Pages reads up to n directory pages with the given number, newest first.
-func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
+func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
 	const (
 		named = `SELECT since, entries FROM directory WHERE page = @page AND since <= @to AND until > @from ORDER BY since DESC LIMIT @n`
 		typed = `SELECT d.since, coalesce(t.entries, '') FROM directory d LEFT JOIN directory t ON t.page = @page AND t.since = d.since
@@ -223,7 +223,7 @@ func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) 
 }
 
 // Accepted returns the notifications accepted in the given milliseconds.
-func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
+func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
 	const find = `SELECT n.nid FROM unnest(@from::uuid[], @to::uuid[]) s(low, high) CROSS JOIN LATERAL (
 		SELECT nid FROM notification n WHERE n.nid >= s.low AND n.nid < s.high AND n.nid >= @first AND n.nid < @last OFFSET 0) n`
 	var from, to [][16]byte

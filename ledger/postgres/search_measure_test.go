@@ -33,13 +33,13 @@ var searchFillSQL = []string{
 	`DROP TABLE filled`,
 }
 
-// skewed is a running clock that can be advanced, to make periodic jobs due.
-type skewed struct{ by atomic.Int64 }
+// offsetClock is a running clock that can be advanced, to make periodic jobs due.
+type offsetClock struct{ by atomic.Int64 }
 
-func (s *skewed) now() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }
+func (s *offsetClock) now() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }
 
-// list sweeps until the directory covers all notifications.
-func (s *skewed) list(t *testing.T, l *postgres.Ledger, c *pgx.Conn) {
+// fillDirectory sweeps until the directory covers all notifications.
+func (s *offsetClock) fillDirectory(t *testing.T, l *postgres.Ledger, c *pgx.Conn) {
 	t.Helper()
 	for before := -1; ; {
 		s.by.Add(int64(10 * time.Second))
@@ -57,18 +57,18 @@ func (s *skewed) list(t *testing.T, l *postgres.Ledger, c *pgx.Conn) {
 	}
 }
 
-func filled(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Filled {
+func newSearchLedger(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Filled {
 	t.Helper()
-	url := migrate(t, server)
-	clock := new(skewed)
+	url := createMigratedDatabase(t, server)
+	clock := new(offsetClock)
 	l := open(t, url, postgres.WithClock(clock.now))
-	pass(t, l, notifier.OrderClaimFirst, "first", 100) // creates the lookup rows that searchFillSQL refers to
-	digest := intents("digest", 1, notifier.OrderSendFirst)
+	deliverInBatches(t, l, notifier.OrderClaimFirst, "first", 100) // creates the lookup rows that searchFillSQL refers to
+	digest := newIntents("digest", 1, notifier.OrderSendFirst)
 	digest[0].Type = "digest"
 	if _, err := l.Accept(t.Context(), digest); err != nil {
 		t.Fatal(err)
 	}
-	c := connected(t, url)
+	c := connectDirectly(t, url)
 	began := time.Now()
 	for i, sql := range searchFillSQL {
 		var args []any
@@ -80,7 +80,7 @@ func filled(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Fill
 		}
 	}
 	inserted := time.Since(began)
-	clock.list(t, l, c)
+	clock.fillDirectory(t, l, c)
 	var size string
 	if err := c.QueryRow(t.Context(), `SELECT pg_size_pretty(pg_total_relation_size('directory'))`).Scan(&size); err != nil {
 		t.Fatal(err)
@@ -93,7 +93,7 @@ func filled(t *testing.T, server *servertest.Postgres, rows int) ledgertest.Fill
 func TestMeasure_Search(t *testing.T) {
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "checkpoint_timeout=30min", "shared_buffers=1GB", "autovacuum=off")
 	rows := ledgertest.SearchRows(t)
-	ledgertest.MeasureSearches(t, filled(t, server, rows/10), filled(t, server, rows))
+	ledgertest.MeasureSearches(t, newSearchLedger(t, server, rows/10), newSearchLedger(t, server, rows))
 }
 
 // The search directory adds at most 10% to the CPU time of an accept, in the server and this process
@@ -104,11 +104,11 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "checkpoint_timeout=30min", "shared_buffers=1GB", "autovacuum=off")
 	used := func() time.Duration { return processorTime(t, server.Pid()) + ledgertest.ProcessorTime(t) }
 	var ledgers [2]*postgres.Ledger
-	var clocks [2]skewed
+	var clocks [2]offsetClock
 	for i := range ledgers {
-		url := migrate(t, server)
+		url := createMigratedDatabase(t, server)
 		if i == 0 { // a directory that ends in the far future is never extended
-			run(t, url, `INSERT INTO directory (page, since, until, entries) VALUES (0, 0, 1::bigint << 47, '')`)
+			execSQL(t, url, `INSERT INTO directory (page, since, until, entries) VALUES (0, 0, 1::bigint << 47, '')`)
 		}
 		ledgers[i] = open(t, url, postgres.WithClock(clocks[i].now))
 	}
@@ -118,7 +118,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 		for i, l := range ledgers {
 			began := used()
 			for at := 0; at < size; at += 100 {
-				if _, err := l.Accept(t.Context(), strangers(strconv.Itoa(round)+"-"+strconv.Itoa(at), 100)); err != nil {
+				if _, err := l.Accept(t.Context(), intentsWithDistinctRecipients(strconv.Itoa(round)+"-"+strconv.Itoa(at), 100)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -133,16 +133,16 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 			}
 		}
 	}
-	accept, directory := middle(accepts), middle(sweeps[1])-middle(sweeps[0])
+	accept, directory := median(accepts), median(sweeps[1])-median(sweeps[0])
 	t.Logf("an acceptance takes %.0f µs of processor time, and the directory %.1f: %+.1f %% (goal: within 10 %%)", accept, directory, 100*directory/accept)
 	if directory > accept/10 {
 		t.Errorf("the directory takes %.1f µs of an acceptance, want at most a tenth of %.0f", directory, accept)
 	}
 }
 
-// strangers returns n intents, each with a different recipient and address.
-func strangers(prefix string, n int) []notifier.Intent {
-	all := intents(prefix, n, notifier.OrderSendFirst)
+// intentsWithDistinctRecipients returns n intents, each with a different recipient and address.
+func intentsWithDistinctRecipients(prefix string, n int) []notifier.Intent {
+	all := newIntents(prefix, n, notifier.OrderSendFirst)
 	for i := range all {
 		all[i].Recipient = notifier.Child(all[i].Key)[:24]
 		all[i].Deliveries[0].Address.Value = all[i].Recipient + "@example.com"

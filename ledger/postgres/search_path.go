@@ -19,7 +19,7 @@ func connectForMigration(ctx context.Context, url string) (_ *pgx.Conn, err erro
 	if err != nil {
 		return nil, err
 	}
-	c, err := plainly(ctx, url, "notifier migrate")
+	c, err := connectWithoutSettings(ctx, url, "notifier migrate")
 	if err != nil || schema == "" {
 		return c, err
 	}
@@ -44,7 +44,7 @@ func resolveSearchPath(ctx context.Context, url string) (schema string, err erro
 	if err != nil {
 		return "", err
 	}
-	c, err := plainly(ctx, url, applicationName)
+	c, err := connectWithoutSettings(ctx, url, applicationName)
 	if err != nil {
 		return "", err
 	}

@@ -33,7 +33,7 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	database := server.Database(t)
 	owner := database + parameter
 	wantErrorContaining(t, owner, "CREATE SCHEMA")
-	run(t, database, `CREATE SCHEMA "My-Ledger"`)
+	execSQL(t, database, `CREATE SCHEMA "My-Ledger"`)
 	if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}
@@ -44,8 +44,8 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	captureEvents(t, database+"&search_path=public,%22My-Ledger%22", true)
 	node := asNode(t, database) + parameter
 	l := open(t, node) // creates partitions
-	deliver(t, l, "direct", notifier.OrderClaimFirst)
-	wantSound(t, l)
+	deliverBatches(t, l, "direct", notifier.OrderClaimFirst)
+	checkInvariants(t, l)
 	if weak, err := l.Audit(t.Context()); err != nil || len(weak) > 0 {
 		t.Errorf("audit: got %v, %v; want no weaknesses", weak, err)
 	}
@@ -54,15 +54,15 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	if applied, err := postgres.Migrate(t.Context(), session.URL(owner)); err != nil || len(applied) > 0 {
 		t.Errorf("migrate with session pooling: got %q, %v; want nothing to do", applied, err)
 	}
-	deliver(t, open(t, session.URL(node)), "session", notifier.OrderClaimFirst)
+	deliverBatches(t, open(t, session.URL(node)), "session", notifier.OrderClaimFirst)
 	wantErrorContaining(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(owner), "ALTER ROLE")
-	run(t, database, `DO $$ BEGIN EXECUTE format('ALTER ROLE test_node IN DATABASE %I SET search_path = "My-Ledger"', current_database()); END $$`)
-	deliver(t, open(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(node)), "transaction", notifier.OrderClaimFirst)
+	execSQL(t, database, `DO $$ BEGIN EXECUTE format('ALTER ROLE test_node IN DATABASE %I SET search_path = "My-Ledger"', current_database()); END $$`)
+	deliverBatches(t, open(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(node)), "transaction", notifier.OrderClaimFirst)
 
 	const inPublic = `SELECT (SELECT count(*) FROM pg_class WHERE relnamespace = 'public'::regnamespace)
 		+ (SELECT count(*) FROM pg_proc WHERE pronamespace = 'public'::regnamespace)`
 	var n int
-	if err := connected(t, database).QueryRow(t.Context(), inPublic).Scan(&n); err != nil || n > 0 {
+	if err := connectDirectly(t, database).QueryRow(t.Context(), inPublic).Scan(&n); err != nil || n > 0 {
 		t.Errorf("got %d objects in public, %v; want none", n, err)
 	}
 }
@@ -76,19 +76,19 @@ func TestRoles_RequireOneLedger(t *testing.T) {
 	database := servertest.SharedPostgres(t).Database(t)
 	wantError := func(want string) {
 		t.Helper()
-		if _, err := connected(t, database).Exec(t.Context(), string(roles)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := connectDirectly(t, database).Exec(t.Context(), string(roles)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error containing %q", err, want)
 		}
 	}
 	wantError("notifier migrate")
 	for _, schema := range []string{"a", "b"} {
-		run(t, database, "CREATE SCHEMA "+schema)
+		execSQL(t, database, "CREATE SCHEMA "+schema)
 		if _, err := postgres.Migrate(t.Context(), database+"&options=-csearch_path%3D"+schema); err != nil {
 			t.Fatal(err)
 		}
 	}
 	wantError("schemas a, b")
-	accepts(t, open(t, asNode(t, database+"&options=-csearch_path%3Db")), "key")
+	acceptOne(t, open(t, asNode(t, database+"&options=-csearch_path%3Db")), "key")
 }
 
 func TestOpen_RequiresUTF8(t *testing.T) {
@@ -96,8 +96,8 @@ func TestOpen_RequiresUTF8(t *testing.T) {
 	server := servertest.SharedPostgres(t)
 	for _, encoding := range []string{"LATIN1", "SQL_ASCII"} {
 		name := strings.ToLower(encoding)
-		run(t, server.URL(), "DROP DATABASE IF EXISTS "+name)
-		run(t, server.URL(), "CREATE DATABASE "+name+" ENCODING '"+encoding+"' LOCALE 'C' TEMPLATE template0")
+		execSQL(t, server.URL(), "DROP DATABASE IF EXISTS "+name)
+		execSQL(t, server.URL(), "CREATE DATABASE "+name+" ENCODING '"+encoding+"' LOCALE 'C' TEMPLATE template0")
 		wantErrorContaining(t, strings.Replace(server.URL(), "/postgres?", "/"+name+"?", 1), encoding+", but must be UTF8")
 	}
 }

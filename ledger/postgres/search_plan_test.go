@@ -29,7 +29,7 @@ var searchRowsSQL = []string{
 // logPlans makes a database log every statement's plan and page count.
 func logPlans(t *testing.T, url string) {
 	t.Helper()
-	run(t, url, `DO $$ DECLARE setting text; BEGIN
+	execSQL(t, url, `DO $$ DECLARE setting text; BEGIN
 		FOREACH setting IN ARRAY ARRAY['session_preload_libraries = auto_explain', 'auto_explain.log_min_duration = 0',
 			'auto_explain.log_analyze = on', 'auto_explain.log_buffers = on', 'auto_explain.log_timing = off'] LOOP
 			EXECUTE format('ALTER DATABASE %I SET ', current_database()) || setting;
@@ -40,13 +40,13 @@ func logPlans(t *testing.T, url string) {
 func TestPlans_SearchesWithEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	const most = 400 // pages, enough for about 50 rows; the smallest table or index has twice as many
-	url := own(t)
+	url := privateDatabase(t)
 	logPlans(t, url)
 	l := open(t, url)
-	if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
-	c := connected(t, url)
+	c := connectDirectly(t, url)
 	for _, statement := range append([]string{`SET auto_explain.log_min_duration = -1`}, searchRowsSQL...) {
 		if _, err := c.Exec(t.Context(), statement); err != nil {
 			t.Fatalf("%s: %v", statement, err)

@@ -13,7 +13,7 @@ import (
 )
 
 // Read loads the candidates that match the search's notification-level filters.
-func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
+func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.policy FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT nid, policy, tenant, recipient, key, accepted_at FROM notification n WHERE n.nid = s.nid AND n.nid >= @low AND n.nid <= @high OFFSET 0) n
 		WHERE n.tenant = @tenant AND @recipient IN ('', n.recipient) AND (@policies::int[] IS NULL OR n.policy = ANY (@policies))
@@ -44,12 +44,12 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 		}
 		seen[i].Type, seen[i].Order = p.typ, p.order
 	}
-	return seen, k.deliveries(ctx, seen)
+	return seen, k.addDeliveries(ctx, seen)
 }
 
 // rangeOf returns the arguments for a query about ids, including their lowest and highest value for
 // partition pruning.
-func (k *looker) rangeOf(ids []notifier.ID) pgx.NamedArgs {
+func (k *searchReader) rangeOf(ids []notifier.ID) pgx.NamedArgs {
 	low, high := ids[0], ids[0]
 	all := make([][16]byte, len(ids))
 	for i, id := range ids {
@@ -79,8 +79,8 @@ const (
 			FROM later r WHERE o.state IS NULL AND r.nid = d.nid AND r.ch = d.ch OFFSET 0) w ON true`
 )
 
-// deliveries adds the deliveries in the searched lanes to seen.
-func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
+// addDeliveries adds the deliveries in the searched lanes to seen.
+func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	lanes, err := k.l.allLanes(ctx, k.tx)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	said := map[notifier.DeliveryID][]ledger.Word{}
 	if ledger.WantsState(k.s) {
 		statement = searchDeliveries + states
-		if said, err = k.said(ctx, ids); err != nil {
+		if said, err = k.readEvidence(ctx, ids); err != nil {
 			return err
 		}
 	}
@@ -130,8 +130,8 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	return err
 }
 
-// said reads the evidence about the notifications' deliveries, such as receipts and resolutions.
-func (k *looker) said(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
+// readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
+func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map[notifier.DeliveryID][]ledger.Word, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`

@@ -11,12 +11,12 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// formerSchema reverts the search migration and those after it.
-const formerSchema = `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason; DROP TABLE directory, tally, tally_added;
+// revertSearchSchemaSQL reverts the search migration and those after it.
+const revertSearchSchemaSQL = `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason; DROP TABLE directory, tally, tally_added;
 	DELETE FROM schema_version WHERE name >= 'schema/0011'`
 
-// recipients returns the recipients of the notifications that match f.
-func recipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []string) {
+// searchRecipients returns the recipients of the notifications that match f.
+func searchRecipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []string) {
 	t.Helper()
 	page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: f, Limit: 100})
 	if err != nil {
@@ -32,10 +32,10 @@ func recipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []strin
 	return to
 }
 
-// endAs accepts a notification for a recipient and completes its delivery in state s.
-func endAs(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
+// acceptAndComplete accepts a notification for a recipient and completes its delivery in state s.
+func acceptAndComplete(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 	t.Helper()
-	in := intents(who+string(s), 1, notifier.OrderSendFirst)
+	in := newIntents(who+string(s), 1, notifier.OrderSendFirst)
 	in[0].Recipient, in[0].Lease, in[0].ExpiresAt = who, notifier.FirstLease{Owner: "me", Count: 1}, time.Time{}
 	stored, err := l.Accept(t.Context(), in)
 	if err != nil {
@@ -48,19 +48,19 @@ func endAs(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 
 // Migration adds the search indexes to existing partitions without blocking writes, and later
 // partitions get them too.
-func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
+func TestMigrate_IndexesExistingPartitions(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l := open(t, url)
-	endAs(t, l, "ann", notifier.StateDead)
-	endAs(t, l, "bob", notifier.StateSent)
-	run(t, url, formerSchema)
+	acceptAndComplete(t, l, "ann", notifier.StateDead)
+	acceptAndComplete(t, l, "bob", notifier.StateSent)
+	execSQL(t, url, revertSearchSchemaSQL)
 	// Simulate the index that an interrupted migration leaves.
 	day := time.Now().UTC().Format("20060102")
-	run(t, url, `CREATE INDEX outcome_`+day+`_outcome_state ON outcome_`+day+` (state)`)
+	execSQL(t, url, `CREATE INDEX outcome_`+day+`_outcome_state ON outcome_`+day+` (state)`)
 
 	// Building the indexes waits for this reader, but writes do not wait for the build.
-	other := connected(t, url)
+	other := connectDirectly(t, url)
 	tx, err := other.Begin(t.Context())
 	if err == nil {
 		_, err = tx.Exec(t.Context(), `SELECT count(*) FROM outcome`)
@@ -73,19 +73,19 @@ func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 		_, err := postgres.Migrate(t.Context(), url)
 		migrated <- err
 	}()
-	endAs(t, l, "eve", notifier.StateDead)
+	acceptAndComplete(t, l, "eve", notifier.StateDead)
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-migrated; err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, `SELECT make_partitions(current_date + 30, current_date + 30)`)
+	execSQL(t, url, `SELECT make_partitions(current_date + 30, current_date + 30)`)
 	var invalid int // a parent index is invalid until every partition has one
 	if err := other.QueryRow(t.Context(), `SELECT count(*) FROM pg_index WHERE NOT indisvalid`).Scan(&invalid); err != nil || invalid != 0 {
 		t.Errorf("got %d indexes that are not whole, %v", invalid, err)
 	}
-	if diff := cmp.Diff([]string{"eve", "ann"}, recipients(t, l, notifier.Filter{State: notifier.StateDead})); diff != "" {
+	if diff := cmp.Diff([]string{"eve", "ann"}, searchRecipients(t, l, notifier.Filter{State: notifier.StateDead})); diff != "" {
 		t.Errorf("found (-want +got):\n%s", diff)
 	}
 	if again, err := postgres.Migrate(t.Context(), url); err != nil || len(again) != 0 {
@@ -96,12 +96,12 @@ func TestMigrate_SearchesFindWhatWasThere(t *testing.T) {
 // Concurrent nodes add each stretch once and without overlap. Searches then rely on the directory alone.
 func TestDirectory(t *testing.T) {
 	t.Parallel()
-	url, clock := own(t), new(moved)
+	url, clock := privateDatabase(t), new(skewedClock)
 	nodes := [2]*postgres.Ledger{open(t, url, postgres.WithClock(clock.now)), open(t, url, postgres.WithClock(clock.now))}
 	want := []string{}
 	for round := range 3 {
 		who := "u_" + strconv.Itoa(round)
-		endAs(t, nodes[0], who, notifier.StateSent)
+		acceptAndComplete(t, nodes[0], who, notifier.StateSent)
 		want = append(want, who)
 		clock.add(2 * time.Hour)
 		errs := make(chan error)
@@ -117,36 +117,36 @@ func TestDirectory(t *testing.T) {
 			}
 		}
 	}
-	c := connected(t, url)
+	c := connectDirectly(t, url)
 	var stretches, overlapping int
 	if err := c.QueryRow(t.Context(), `SELECT count(*), count(*) FILTER (WHERE EXISTS (SELECT 1 FROM directory o WHERE o.page = 0 AND o.since > d.since AND o.since < d.until))
 		FROM directory d WHERE page = 0`).Scan(&stretches, &overlapping); err != nil || stretches != len(want) || overlapping != 0 {
 		t.Errorf("got %d stretches, %d of them overlapping, %v; want %d", stretches, overlapping, err, len(want))
 	}
 	for _, who := range want {
-		if diff := cmp.Diff([]string{who}, recipients(t, nodes[1], notifier.Filter{Recipient: who})); diff != "" {
+		if diff := cmp.Diff([]string{who}, searchRecipients(t, nodes[1], notifier.Filter{Recipient: who})); diff != "" {
 			t.Errorf("found (-want +got):\n%s", diff)
 		}
 	}
-	run(t, url, `UPDATE directory SET entries = ''`)
-	if got := recipients(t, nodes[0], notifier.Filter{Recipient: want[0]}); got != nil {
+	execSQL(t, url, `UPDATE directory SET entries = ''`)
+	if got := searchRecipients(t, nodes[0], notifier.Filter{Recipient: want[0]}); got != nil {
 		t.Errorf("got %v from an empty directory, want nothing: it is not what was looked at", got)
 	}
 }
 
 // A node can search before its role is granted access to the directory.
-func TestDirectory_WithoutTheRights(t *testing.T) {
+func TestDirectory_WithoutPrivileges(t *testing.T) {
 	t.Parallel()
-	url, clock := own(t), new(moved)
+	url, clock := privateDatabase(t), new(skewedClock)
 	node := asNode(t, url)
-	run(t, url, `REVOKE ALL ON directory FROM notifier_node`)
+	execSQL(t, url, `REVOKE ALL ON directory FROM notifier_node`)
 	l := open(t, node, postgres.WithClock(clock.now))
-	endAs(t, l, "ann", notifier.StateSent)
+	acceptAndComplete(t, l, "ann", notifier.StateSent)
 	clock.add(2 * time.Hour)
 	if _, err := l.Sweep(t.Context(), 10, false); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff([]string{"ann"}, recipients(t, l, notifier.Filter{Recipient: "ann"})); diff != "" {
+	if diff := cmp.Diff([]string{"ann"}, searchRecipients(t, l, notifier.Filter{Recipient: "ann"})); diff != "" {
 		t.Errorf("found (-want +got):\n%s", diff)
 	}
 }
@@ -154,37 +154,37 @@ func TestDirectory_WithoutTheRights(t *testing.T) {
 // Directory pages are deleted along with their day's partitions.
 func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	t.Parallel()
-	url, clock := own(t), &moved{-100 * 24 * time.Hour}
+	url, clock := privateDatabase(t), &skewedClock{-100 * 24 * time.Hour}
 	l := open(t, url, postgres.WithClock(clock.now))
 	listed := func() (n int) {
 		if _, err := l.Sweep(t.Context(), 10, false); err != nil {
 			t.Fatal(err)
 		}
-		if err := connected(t, url).QueryRow(t.Context(), `SELECT count(*) FROM directory WHERE page = 0`).Scan(&n); err != nil {
+		if err := connectDirectly(t, url).QueryRow(t.Context(), `SELECT count(*) FROM directory WHERE page = 0`).Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 		return n
 	}
-	endAs(t, l, "ann", notifier.StateSent)
+	acceptAndComplete(t, l, "ann", notifier.StateSent)
 	clock.add(48 * time.Hour) // also expires the idempotency key
 	if n := listed(); n != 1 {
 		t.Fatalf("got %d stretches, want 1", n)
 	}
 	clock.skew = 0
-	endAs(t, l, "bob", notifier.StateSent)
+	acceptAndComplete(t, l, "bob", notifier.StateSent)
 	if dropped, err := l.Drop(t.Context(), 24*time.Hour); err != nil || len(dropped) == 0 {
 		t.Fatalf("drop: got %v, %v; want the day of the first", dropped, err)
 	}
 	if n := listed(); n != 0 {
 		t.Errorf("got %d stretches after their day was dropped, want none", n)
 	}
-	if diff := cmp.Diff([]string{"bob"}, recipients(t, l, notifier.Filter{})); diff != "" {
+	if diff := cmp.Diff([]string{"bob"}, searchRecipients(t, l, notifier.Filter{})); diff != "" {
 		t.Errorf("found (-want +got):\n%s", diff)
 	}
 }
 
-// moved is a running clock with an adjustable offset.
-type moved struct{ skew time.Duration }
+// skewedClock is a running clock with an adjustable offset.
+type skewedClock struct{ skew time.Duration }
 
-func (m *moved) now() time.Time      { return time.Now().Add(m.skew) }
-func (m *moved) add(d time.Duration) { m.skew += d }
+func (m *skewedClock) now() time.Time      { return time.Now().Add(m.skew) }
+func (m *skewedClock) add(d time.Duration) { m.skew += d }

@@ -20,11 +20,11 @@ func TestLedger(t *testing.T) {
 	t.Parallel()
 	// The suite has its own databases, because its clock needs other partitions, and each partition
 	// makes statements slower.
-	pool := emptied{make: func(t *testing.T) string {
-		url := migrate(t, servertest.SharedPostgres(t))
+	pool := databasePool{make: func(t *testing.T) string {
+		url := createMigratedDatabase(t, servertest.SharedPostgres(t))
 		captureEvents(t, url, true)
 		// Empty placeholder tables keep nodes from creating partitions that the suite never uses.
-		run(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
+		execSQL(t, url, `SELECT make_partitions('2026-11-30', '2026-12-03');
 			DO $$ DECLARE name text; BEGIN
 				FOR name IN SELECT base || to_char(day, '_YYYYMMDD') FROM generate_series('2026-12-04'::date, '2026-12-08', '1 day') AS day,
 					unnest(ARRAY['notification', 'delivery', 'outcome', 'attempt_end', 'evidence']) AS base LOOP
@@ -38,23 +38,23 @@ func TestLedger(t *testing.T) {
 	})
 }
 
-// migrated returns an empty, migrated database that later tests reuse. The test must not change its schema.
-func migrated(t *testing.T) string {
+// pooledDatabase returns an empty, migrated database that later tests reuse. The test must not change its schema.
+func pooledDatabase(t *testing.T) string {
 	t.Helper()
 	return reused.take(t)
 }
 
-var reused = emptied{make: own}
+var reused = databasePool{make: privateDatabase}
 
-// emptied is a pool of reusable databases. Creating one takes almost a second of CPU time, and
+// databasePool is a pool of reusable databases. Creating one takes almost a second of CPU time, and
 // emptying one about 10 ms.
-type emptied struct {
+type databasePool struct {
 	make func(*testing.T) string
 	mu   sync.Mutex
 	free []*pgx.Conn // one connection to each unused database
 }
 
-func (p *emptied) take(t *testing.T) string {
+func (p *databasePool) take(t *testing.T) string {
 	t.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,11 +67,11 @@ func (p *emptied) take(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	t.Cleanup(func() { p.give(t, c) })
+	t.Cleanup(func() { p.release(t, c) })
 	return c.Config().ConnString()
 }
 
-func (p *emptied) give(t *testing.T, c *pgx.Conn) {
+func (p *databasePool) release(t *testing.T, c *pgx.Conn) {
 	// Truncate q, because sweeps scan a physically large queue only in slices, even if it is empty.
 	const empty = `TRUNCATE q; DELETE FROM fanout; DELETE FROM entity; DELETE FROM route;
 		DELETE FROM retention_deferred; UPDATE retention_cursor SET nid = DEFAULT;
@@ -96,16 +96,16 @@ var template struct {
 	url string
 }
 
-// own returns a private database, for tests that change the schema, privileges or partitions, or that
+// privateDatabase returns a private database, for tests that change the schema, privileges or partitions, or that
 // measure a large table. It is a copy of the template, so its ledger ID and link secret are not
 // unique.
-func own(t *testing.T) string {
+func privateDatabase(t *testing.T) string {
 	t.Helper()
 	template.Lock()
 	defer template.Unlock()
 	server := servertest.SharedPostgres(t)
 	if template.url == "" {
-		url := migrate(t, server)
+		url := createMigratedDatabase(t, server)
 		c, err := pgx.Connect(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)
@@ -123,8 +123,8 @@ func own(t *testing.T) string {
 	return url
 }
 
-// migrate creates and migrates a database.
-func migrate(t *testing.T, server *servertest.Postgres) string {
+// createMigratedDatabase creates and migrates a database.
+func createMigratedDatabase(t *testing.T, server *servertest.Postgres) string {
 	t.Helper()
 	url, err := server.CreateDatabase()
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 const suppressionColumns = `s.id, s.tenant, s.subject, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
 	s.ended_at, s.ended_by, s.ended_why`
 
-// sameSuppression handles an insert that conflicts with an active suppression. If an address was
+// onSuppressionConflictSQL handles an insert that conflicts with an active suppression. If an address was
 // registered again and then reported invalid again, it advances since.
-const sameSuppression = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
+const onSuppressionConflictSQL = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
 	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
 		WHERE s.cause = 'invalid_address' AND excluded.since > s.since`
 
@@ -29,15 +29,15 @@ const sameSuppression = ` ON CONFLICT (subject, channel, type, cause) WHERE ende
 const activeBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM suppression s WHERE s.subject = wanted.name AND s.ended_at IS NULL
 	ORDER BY s.channel, s.type, s.cause OFFSET 0) s`
 
-// placedBefore is the subject under which an earlier release stored the suppression x, if
+// formerSubjectSQL is the subject under which an earlier release stored the suppression x, if
 // any. Inserting x under that subject makes it conflict with the existing row.
-const placedBefore = `(SELECT s.subject FROM unnest(string_to_array(x.former, ' '))` + activeBySubject + `
+const formerSubjectSQL = `(SELECT s.subject FROM unnest(string_to_array(x.former, ' '))` + activeBySubject + `
 	WHERE s.channel = x.channel AND s.type = x.type AND s.cause = x.cause LIMIT 1)`
 
 // suppressTries limits the retries when the conflicting suppression is removed between the insert and the read.
 const suppressTries = 3
 
-var errEnded = errors.New("the suppression was repeatedly removed by concurrent requests")
+var errSuppressionRemoved = errors.New("the suppression was repeatedly removed by concurrent requests")
 
 // Suppress creates a suppression and sets its ID, At and, if zero, Since. If one with
 // the same subject, channel, type and cause is active, it returns that one. A later
@@ -57,7 +57,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 			return got[0].Suppression, nil
 		}
 	}
-	return notifier.Suppression{}, fmt.Errorf("suppress: %w", errEnded)
+	return notifier.Suppression{}, fmt.Errorf("suppress: %w", errSuppressionRemoved)
 }
 
 // SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
@@ -72,16 +72,16 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 
 // suppressSQL inserts in key order, so that concurrent statements cannot deadlock.
 const suppressSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
-	x AS MATERIALIZED (SELECT x.*, coalesce(` + placedBefore + `, x.current) AS subject
+	x AS MATERIALIZED (SELECT x.*, coalesce(` + formerSubjectSQL + `, x.current) AS subject
 		FROM unnest($2::text[], $3::text[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::text[], $10::text[], $11::text[], $12::timestamptz[], $13::text[])
 		AS x(id, tenant, current, address, recipient, channel, type, cause, evidence, placed_by, since, former))
 	INSERT INTO suppression AS s (id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, at, since)
 	SELECT DISTINCT ON (x.subject, x.channel, x.type, x.cause)
 		x.id, x.tenant, x.subject, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, t.now, coalesce(x.since, t.now)
-	FROM x CROSS JOIN t ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + sameSuppression
+	FROM x CROSS JOIN t ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + onSuppressionConflictSQL
 
 func (l *Ledger) suppressArgs(list ...notifier.Suppression) []any {
-	var p placings
+	var p suppressionColumnArrays
 	for i := range list {
 		p.add(notifier.Hold{}, l.suppressionID(), &list[i])
 	}
@@ -95,21 +95,21 @@ func (l *Ledger) suppressionID() string {
 	if set := l.now(); set != nil {
 		now = *set
 	}
-	return notifier.SuppressionID(l.minter.now(now))
+	return notifier.SuppressionID(l.ids.newID(now))
 }
 
-// subjected is a suppression with the subject under which it is stored.
-type subjected struct {
+// suppressionRow is a suppression with the subject under which it is stored.
+type suppressionRow struct {
 	notifier.Suppression
 	subject string
 }
 
-func readSuppressions(ctx context.Context, db querier, text string, args ...any) (out []subjected, err error) {
+func readSuppressions(ctx context.Context, db querier, text string, args ...any) (out []suppressionRow, err error) {
 	rows, err := db.Query(ctx, text, args...)
 	if err != nil {
 		return nil, err
 	}
-	var s subjected
+	var s suppressionRow
 	var at, since time.Time
 	var ended pgtype.Timestamptz
 	_, err = pgx.ForEachRow(rows, []any{&s.ID, &s.Tenant, &s.subject, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By,
@@ -172,7 +172,7 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) e
 	for i := range leased {
 		of[i] = &leased[i].Delivery
 	}
-	found, err := again(func() (suppressions, error) { return l.findSuppressions(ctx, of) })
+	found, err := retryRead(func() (suppressions, error) { return l.findSuppressions(ctx, of) })
 	if err != nil {
 		return err
 	}
@@ -182,11 +182,11 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) e
 	return nil
 }
 
-// completePlaces inserts the suppressions of those completions that were not fenced. A batch may
+// completeSuppressionsSQL inserts the suppressions of those completions that were not fenced. A batch may
 // contain an address twice.
-const completePlaces = `,
+const completeSuppressionsSQL = `,
 	x AS MATERIALIZED (SELECT x.nid, x.ch, x.fence, x.id, x.tenant, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, x.since,
-			coalesce(` + placedBefore + `, x.subject) AS subject
+			coalesce(` + formerSubjectSQL + `, x.subject) AS subject
 		FROM unnest($16::uuid[], $17::int[], $18::bigint[], $19::text[], $20::text[], $21::text[], $22::text[], $23::text[],
 			$24::text[], $25::text[], $26::text[], $27::text[], $28::text[], $29::timestamptz[], $30::text[])
 		AS x(nid, ch, fence, id, tenant, subject, address, recipient, channel, type, cause, evidence, placed_by, since, former)),
@@ -194,10 +194,10 @@ const completePlaces = `,
 		SELECT DISTINCT ON (x.subject, x.channel, x.type, x.cause)
 			x.id, x.tenant, x.subject, x.address, x.recipient, x.channel, x.type, x.cause, x.evidence, x.placed_by, t.now, coalesce(x.since, t.now)
 		FROM x JOIN d USING (nid, ch, fence) CROSS JOIN t
-		ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + sameSuppression + `)`
+		ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + onSuppressionConflictSQL + `)`
 
-// placings holds new suppressions as one array per column.
-type placings struct {
+// suppressionColumnArrays holds new suppressions as one array per column.
+type suppressionColumnArrays struct {
 	nid                                                                              [][16]byte
 	ch                                                                               []int32
 	fence                                                                            []int64
@@ -207,7 +207,7 @@ type placings struct {
 	former []string
 }
 
-func (p *placings) add(h notifier.Hold, id string, s *notifier.Suppression) {
+func (p *suppressionColumnArrays) add(h notifier.Hold, id string, s *notifier.Suppression) {
 	p.nid, p.ch, p.fence = append(p.nid, h.ID.Notification), append(p.ch, int32(h.ID.Ordinal)), append(p.fence, h.Fence)
 	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
 	p.address, p.recipient = append(p.address, text(s.Address.Value)), append(p.recipient, text(s.Recipient))
@@ -216,7 +216,7 @@ func (p *placings) add(h notifier.Hold, id string, s *notifier.Suppression) {
 	p.former = append(p.former, strings.Join(s.FormerSubjects(), " "))
 }
 
-func (p *placings) args() []any {
+func (p *suppressionColumnArrays) args() []any {
 	return []any{p.nid, p.ch, p.fence, p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 

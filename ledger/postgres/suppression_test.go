@@ -12,7 +12,7 @@ import (
 // both update that row instead of adding another.
 func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
-	url := migrated(t)
+	url := pooledDatabase(t)
 	l := open(t, url)
 	small, day := strings.Repeat("0a", 32), time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 	capitals := strings.ToUpper(small)
@@ -24,7 +24,7 @@ func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, `UPDATE suppression SET subject = '`+notifier.Child("shop", "address", capitals)+`'`)
+	execSQL(t, url, `UPDATE suppression SET subject = '`+notifier.Child("shop", "address", capitals)+`'`)
 	again, err := l.Suppress(t.Context(), dead(small, day.Add(time.Hour)))
 	if err != nil || again.ID != first.ID || !again.Since.Equal(day.Add(time.Hour)) {
 		t.Errorf("placed again: got %s since %v, %v; want %s, an hour later", again.ID, again.Since, err, first.ID)
@@ -32,7 +32,7 @@ func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 	if same, err := l.Suppress(t.Context(), dead(small, day)); err != nil || same.ID != first.ID {
 		t.Errorf("placed again as of before: got %s, %v; want %s", same.ID, err, first.ID)
 	}
-	if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, 1, "me")

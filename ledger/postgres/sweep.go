@@ -16,11 +16,11 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// looks tracks an incremental scan of a table. The queue has no index on lease or expiry times, so
+// tableScan tracks an incremental scan of a table. The queue has no index on lease or expiry times, so
 // sweeps must scan it. A long queue is scanned one slice of pages at a time, which keeps each
 // statement to a few milliseconds. Expired rows are usually at the head of a lane, so sweeps check
 // there first.
-type looks struct {
+type tableScan struct {
 	mu sync.Mutex
 	// page is where the next slice starts, and pages is its length. Zero pages means slicePages.
 	page, pages uint32
@@ -33,30 +33,30 @@ type looks struct {
 const (
 	// slicePages is the largest slice, 2 MB, which covers a short queue. Every node scans a slice twice
 	// a second. Slices shrink if they take longer than sliceTime, as when pages are not cached.
-	slicePages = 256
-	leastPages = 64
-	sliceTime  = 5 * time.Millisecond
+	slicePages    = 256
+	minSlicePages = 64
+	sliceTime     = 5 * time.Millisecond
 	// headRows is how many rows at the head of each lane are checked first.
 	headRows = 1000
-	// restShort is the minimum interval between expensive scans, as a multiple of the last one's duration.
-	restShort = 20
+	// scanIntervalFactor is the minimum interval between expensive scans, as a multiple of the last one's duration.
+	scanIntervalFactor = 20
 )
 
-// tired reports whether it is too soon for another scan of the lane heads.
-func (s *looks) tired() bool {
+// headsThrottled reports whether it is too soon for another scan of the lane heads.
+func (s *tableScan) headsThrottled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Since(s.at) < restShort*s.took
+	return time.Since(s.at) < scanIntervalFactor*s.took
 }
 
-func (s *looks) note(took time.Duration) {
+func (s *tableScan) note(took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took, s.at = took, time.Now()
 }
 
-// slice returns the next range to scan in a table with the given number of pages.
-func (s *looks) slice(pages int64) (from, to uint32) {
+// nextSlice returns the next range to scan in a table with the given number of pages.
+func (s *tableScan) nextSlice(pages int64) (from, to uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if int64(s.page) >= pages {
@@ -68,28 +68,28 @@ func (s *looks) slice(pages int64) (from, to uint32) {
 	return s.page, s.page + s.pages
 }
 
-// fit resizes the next slice to take about sliceTime, given the duration of the last one.
-func (s *looks) fit(took time.Duration) {
+// resizeSlice resizes the next slice to take about sliceTime, given the duration of the last one.
+func (s *tableScan) resizeSlice(took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fits := float64(s.pages) * float64(sliceTime) / float64(max(took, 1))
-	s.pages = uint32(min(max(fits, leastPages), slicePages))
+	s.pages = uint32(min(max(fits, minSlicePages), slicePages))
 }
 
-// passed records that the scan is complete up to page.
-func (s *looks) passed(page uint32) {
+// advanceTo records that the scan is complete up to page.
+func (s *tableScan) advanceTo(page uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.page = page
 }
 
-// search holds three queries that lock the rows of q that meet a condition: in the whole table, at the
+// sweepQueries holds three queries that lock the rows of q that meet a condition: in the whole table, at the
 // lane heads, and in a range of pages.
-type search struct{ whole, heads, slice string }
+type sweepQueries struct{ whole, heads, slice string }
 
-func find(guard, order string) search {
+func find(guard, order string) sweepQueries {
 	const locked = ` LIMIT $2 FOR UPDATE SKIP LOCKED) q`
-	return search{
+	return sweepQueries{
 		whole: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ` + guard + ` ORDER BY ` + order + locked,
 		heads: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ctid = ANY (ARRAY (
 			SELECT h.place FROM lane l CROSS JOIN LATERAL (SELECT ctid AS place, status, lease_until, expires_at FROM q
@@ -100,8 +100,8 @@ func find(guard, order string) search {
 }
 
 var (
-	lapsed  = find(`status IN (1, 2) AND lease_until <= $1`, `lease_until`)
-	expired = find(`status = 0 AND expires_at <= $1`, `expires_at`)
+	expiredLeases = find(`status IN (1, 2) AND lease_until <= $1`, `lease_until`)
+	expired       = find(`status = 0 AND expires_at <= $1`, `expires_at`)
 )
 
 // Sweep recovers up to limit expired leases (T8) and permits (T8'); see
@@ -110,17 +110,17 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	var out []notifier.Swept
 	var err error
 	if all {
-		out, _, err = l.sweep(ctx, limit, (*changes).sweepOne, lapsed.slice, true, page(0), page(math.MaxUint32))
+		out, _, err = l.sweepRows(ctx, limit, (*changes).recoverLease, expiredLeases.slice, true, pageStart(0), pageStart(math.MaxUint32))
 	} else {
-		out, err = l.look(ctx, &l.lapses, limit, (*changes).sweepOne, &lapsed)
+		out, err = l.sweepQueue(ctx, &l.lapses, limit, (*changes).recoverLease, &expiredLeases)
 	}
 	// Housekeeping runs last, so that it cannot delay the recovery of leases.
-	return closed("sweep", out, errors.Join(err, l.housekeep(ctx)))
+	return sweepResult("sweep", out, errors.Join(err, l.runHousekeeping(ctx)))
 }
 
-// closed drops err if any deliveries were swept, because this is the only report of them. A persistent
+// sweepResult drops err if any deliveries were swept, because this is the only report of them. A persistent
 // error recurs in the next sweep.
-func closed(doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
+func sweepResult(doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
 	if err != nil && len(out) == 0 {
 		return nil, fmt.Errorf("%s: %w", doing, err)
 	}
@@ -131,30 +131,30 @@ func closed(doing string, out []notifier.Swept, err error) ([]notifier.Swept, er
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	const waiting = `SELECT ` + laterColumns + `
 		FROM (SELECT * FROM later WHERE expires_at <= $1 ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED) q`
-	out, _, err := l.sweep(ctx, limit, (*changes).expireOne, waiting, false)
+	out, _, err := l.sweepRows(ctx, limit, (*changes).expireDelivery, waiting, false)
 	if err != nil {
 		return nil, fmt.Errorf("expire: %w", err)
 	}
-	queue, err := l.look(ctx, &l.expiries, limit-len(out), (*changes).expireOne, &expired)
-	return closed("expire", append(out, queue...), err)
+	queue, err := l.sweepQueue(ctx, &l.expiries, limit-len(out), (*changes).expireDelivery, &expired)
+	return sweepResult("expire", append(out, queue...), err)
 }
 
-// look sweeps all of a short queue, or the lane heads and the next slice of a long one.
-func (l *Ledger) look(ctx context.Context, s *looks, limit int, one closer, of *search) (out []notifier.Swept, err error) {
+// sweepQueue sweeps all of a short queue, or the lane heads and the next slice of a long one.
+func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sweepFunc, of *sweepQueries) (out []notifier.Swept, err error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	pages, err := l.pages(ctx, "q")
+	pages, err := l.countPages(ctx, "q")
 	if err != nil {
 		return nil, err
 	}
 	if pages <= slicePages {
-		out, _, err = l.sweep(ctx, limit, one, of.whole, false)
+		out, _, err = l.sweepRows(ctx, limit, one, of.whole, false)
 		return out, err
 	}
 	var took time.Duration
-	if !s.tired() {
-		if out, took, err = l.sweep(ctx, limit, one, of.heads, false); err != nil {
+	if !s.headsThrottled() {
+		if out, took, err = l.sweepRows(ctx, limit, one, of.heads, false); err != nil {
 			return nil, err
 		}
 		s.note(took)
@@ -162,20 +162,20 @@ func (l *Ledger) look(ctx context.Context, s *looks, limit int, one closer, of *
 	if len(out) >= limit {
 		return out, nil
 	}
-	from, to := s.slice(pages)
-	more, took, err := l.sweep(ctx, limit-len(out), one, of.slice, false, page(from), page(to))
+	from, to := s.nextSlice(pages)
+	more, took, err := l.sweepRows(ctx, limit-len(out), one, of.slice, false, pageStart(from), pageStart(to))
 	if err != nil {
 		return out, err
 	}
-	s.fit(took)
+	s.resizeSlice(took)
 	if out = append(out, more...); len(out) < limit {
-		s.passed(to)
+		s.advanceTo(to)
 	}
 	return out, nil
 }
 
-// pages returns the size of a table in pages.
-func (l *Ledger) pages(ctx context.Context, table string) (n int64, err error) {
+// countPages returns the size of a table in pages.
+func (l *Ledger) countPages(ctx context.Context, table string) (n int64, err error) {
 	const ask = `SELECT pg_relation_size($1::regclass) / current_setting('block_size')::int`
 	if err := l.reads.QueryRow(ctx, ask, table).Scan(&n); err != nil {
 		return 0, fmt.Errorf("read the size of %s: %w", table, err)
@@ -183,15 +183,15 @@ func (l *Ledger) pages(ctx context.Context, table string) (n int64, err error) {
 	return n, nil
 }
 
-// page returns the lowest ctid of a page.
-func page(number uint32) pgtype.TID { return pgtype.TID{BlockNumber: number, Valid: true} }
+// pageStart returns the lowest ctid of a page.
+func pageStart(number uint32) pgtype.TID { return pgtype.TID{BlockNumber: number, Valid: true} }
 
-// closer decides a swept row's new state and buffers the writes in c.
-type closer func(c *changes, h *held, t *notifier.Terms) (notifier.State, notifier.Reason)
+// sweepFunc decides a swept row's new state and buffers the writes in c.
+type sweepFunc func(c *changes, h *held, t *notifier.Terms) (notifier.State, notifier.Reason)
 
-// sweep locks the rows of a query and applies one to each, in one transaction. $1 is the current time,
+// sweepRows locks the rows of a query and applies one to each, in one transaction. $1 is the current time,
 // or infinity if all is set, and $2 is the limit. took is the duration of the query.
-func (l *Ledger) sweep(ctx context.Context, limit int, one closer, text string, all bool, more ...any) (
+func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text string, all bool, more ...any) (
 	out []notifier.Swept, took time.Duration, err error) {
 	if limit <= 0 {
 		return nil, 0, nil
@@ -213,7 +213,7 @@ func (l *Ledger) sweep(ctx context.Context, limit int, one closer, text string, 
 			return err
 		}
 		took = time.Since(began)
-		facts, err := l.facts(ctx, tx, ids)
+		facts, err := l.readDeliveries(ctx, tx, ids)
 		if err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func (l *Ledger) sweep(ctx context.Context, limit int, one closer, text string, 
 		}
 		c := changes{l: l, now: now}
 		for i, h := range found {
-			if err := l.sweepInto(ctx, tx, &c, &out[i], h, one); err != nil {
+			if err := l.sweepRow(ctx, tx, &c, &out[i], h, one); err != nil {
 				return fmt.Errorf("close %v: %w", h.id, err)
 			}
 		}
@@ -234,7 +234,7 @@ func (l *Ledger) sweep(ctx context.Context, limit int, one closer, text string, 
 	return out, took, nil
 }
 
-func (l *Ledger) sweepInto(ctx context.Context, tx pgx.Tx, c *changes, s *notifier.Swept, h *held, one closer) error {
+func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *changes, s *notifier.Swept, h *held, one sweepFunc) error {
 	t, err := l.words.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
 		return err
@@ -249,18 +249,18 @@ func (l *Ledger) sweepInto(ctx context.Context, tx pgx.Tx, c *changes, s *notifi
 	return nil
 }
 
-func (c *changes) sweepOne(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
+func (c *changes) recoverLease(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
 	l := h.Lapse(h.status == statusSending, t)
-	c.record(h, ledger.EndedLapsed, l.Attempt, l.Maybe)
+	c.recordAttempt(h, ledger.EndedLapsed, l.Attempt, l.Maybe)
 	if l.State == notifier.StatePending {
-		c.requeue(h, ledger.EndedLapsed, l.Reason, 0)
+		c.requeueDelivery(h, ledger.EndedLapsed, l.Reason, 0)
 	} else {
 		c.finish(h, ledger.ClosedSweep, l.State, l.Reason)
 	}
 	return l.State, l.Reason
 }
 
-func (c *changes) expireOne(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
+func (c *changes) expireDelivery(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
 	state, reason := h.Expire(t)
 	c.finish(h, ledger.ClosedExpire, state, reason)
 	return state, reason

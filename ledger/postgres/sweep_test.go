@@ -33,9 +33,9 @@ func TestSweep_LongQueue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			url := own(t)
+			url := privateDatabase(t)
 			l := open(t, url)
-			stored, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderClaimFirst))
+			stored, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderClaimFirst))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -80,11 +80,11 @@ func TestSweep_LongQueue(t *testing.T) {
 }
 
 // Expired leases are recovered even if housekeeping fails.
-func TestSweep_HousekeepingHoldsUpNothing(t *testing.T) {
+func TestSweep_SurvivesHousekeepingFailure(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l := open(t, url)
-	in := intents("a", 1, notifier.OrderClaimFirst)
+	in := newIntents("a", 1, notifier.OrderClaimFirst)
 	in[0].Deliveries[0].Terms.Lease = time.Millisecond
 	if _, err := l.Accept(t.Context(), in); err != nil {
 		t.Fatal(err)

@@ -27,12 +27,12 @@ type timeline struct {
 
 // read returns the notifications that exist and, unless tenant is nil, belong to it.
 func (t *timeline) read(ctx context.Context, tenant *string) ([]*notifier.Notification, error) {
-	found, err := t.notifications(ctx, tenant)
+	found, err := t.readNotifications(ctx, tenant)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
 	t.records = make(map[notifier.ID]ledger.Records, len(found))
-	for _, table := range []func(context.Context) error{t.facts, t.evidence, t.tried, t.outcomes, t.waiting, t.queue} {
+	for _, table := range []func(context.Context) error{t.readDeliveries, t.readEvidence, t.readEarlierAttempts, t.readOutcomes, t.readWaiting, t.readQueued} {
 		if err := table(ctx); err != nil {
 			return nil, err
 		}
@@ -45,7 +45,7 @@ func (t *timeline) read(ctx context.Context, tenant *string) ([]*notifier.Notifi
 	return found, nil
 }
 
-func (t *timeline) notifications(ctx context.Context, tenant *string) (found []*notifier.Notification, err error) {
+func (t *timeline) readNotifications(ctx context.Context, tenant *string) (found []*notifier.Notification, err error) {
 	const find = `SELECT n.tenant, n.key, p.type, n.recipient, p.ord, p.version, n.accepted_at, n.send_at, n.expires_at, n.repeats, n.attachments
 		FROM notification n JOIN policy p ON p.id = n.policy
 		WHERE n.nid = s.id AND n.nid BETWEEN $day AND ($2::text IS NULL OR n.tenant = $2)`
@@ -77,7 +77,7 @@ func (t *timeline) each(ctx context.Context, text string, into []any, row func()
 	return err
 }
 
-func (t *timeline) facts(ctx context.Context) error {
+func (t *timeline) readDeliveries(ctx context.Context) error {
 	const facts = `SELECT l.channel, l.account, d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
 			coalesce((SELECT (t.body::json ->> 'hop')::int FROM terms t WHERE t.id = d.terms), 0)
 		FROM delivery d JOIN lane l ON l.id = d.lane
@@ -88,7 +88,7 @@ func (t *timeline) facts(ctx context.Context) error {
 	var hop int
 	return t.each(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop}, func() error {
 		var f fact
-		if err := f.unpack(address, collapse, effect); err != nil {
+		if err := f.unpackColumns(address, collapse, effect); err != nil {
 			return err
 		}
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
@@ -99,9 +99,9 @@ func (t *timeline) facts(ctx context.Context) error {
 	})
 }
 
-// attempts runs a query whose first columns describe an attempt, and calls add for each row. The
+// forEachAttempt runs a query whose first columns describe an attempt, and calls add for each row. The
 // remaining columns are scanned into more.
-func (t *timeline) attempts(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
+func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
 	var (
 		ch                int
 		a                 notifier.AttemptView
@@ -119,35 +119,35 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 	})
 }
 
-func (t *timeline) evidence(ctx context.Context) error {
+func (t *timeline) readEvidence(ctx context.Context) error {
 	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why FROM evidence WHERE nid = s.id AND nid BETWEEN $day ORDER BY at`
 	var l ledger.Learned
-	return t.attempts(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a
 		r.Learned = append(r.Learned, l)
 	})
 }
 
-func (t *timeline) tried(ctx context.Context) error {
+func (t *timeline) readEarlierAttempts(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
 		FROM attempt_end WHERE nid = s.id AND nid BETWEEN $day ORDER BY ch, fence`
 	var maybe bool
-	return t.attempts(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: maybe})
 	})
 }
 
-func (t *timeline) outcomes(ctx context.Context) error {
+func (t *timeline) readOutcomes(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called
 		FROM outcome WHERE nid = s.id AND nid BETWEEN $day`
 	var end ledger.End
-	return t.attempts(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.End = &ledger.End{State: end.State, Reason: end.Reason, Called: end.Called, Attempt: a}
 	})
 }
 
-// waiting reads the deliveries' rows in the later table.
-func (t *timeline) waiting(ctx context.Context) error {
+// readWaiting reads the deliveries' rows in the later table.
+func (t *timeline) readWaiting(ctx context.Context) error {
 	const wait = `SELECT ch, due, CASE WHEN due <= $2 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END FROM later WHERE nid = s.id`
 	var ch int
 	var due time.Time
@@ -163,11 +163,11 @@ func (t *timeline) waiting(ctx context.Context) error {
 	}, t.now)
 }
 
-// queue reads the deliveries that are due or in flight.
+// readQueued reads the deliveries that are due or in flight.
 //
 // OFFSET 0 keeps the planner from starting with q, where it would scan the whole primary key for the
 // notification ID, because the key starts with the lane.
-func (t *timeline) queue(ctx context.Context) error {
+func (t *timeline) readQueued(ctx context.Context) error {
 	const open = `SELECT q.* FROM delivery d CROSS JOIN LATERAL (SELECT q.ch, q.fence, q.owner, q.status, q.due, q.leased_at FROM q
 		WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q WHERE d.nid = s.id AND d.nid BETWEEN $day`
 	var (

@@ -44,7 +44,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	if err != nil {
 		return nil, fmt.Errorf("find unknown outcomes: %w", err)
 	}
-	facts, err := l.facts(ctx, l.reads, ids)
+	facts, err := l.readDeliveries(ctx, l.reads, ids)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 func TestFinishUpgrade(t *testing.T) {
 	t.Parallel()
 	const earlierLease = `UPDATE q SET status = 1, fence = 1, owner = 'old', ended = '', leased_at = now(), lease_until = now() WHERE status = 0`
-	ctx, url := t.Context(), own(t)
+	ctx, url := t.Context(), privateDatabase(t)
 	wantError := func(err error, text string) {
 		t.Helper()
 		if text == "" && err != nil || text != "" && (err == nil || !strings.Contains(err.Error(), text)) {
@@ -22,7 +22,7 @@ func TestFinishUpgrade(t *testing.T) {
 	if already, err := postgres.FinishUpgrade(ctx, url, false); err != nil || !already {
 		t.Fatalf("new ledger: got %t, %v; want it finished", already, err)
 	}
-	run(t, url, `ALTER TABLE q DROP CONSTRAINT upgrade_this_node; ALTER TABLE later DROP CONSTRAINT upgrade_this_node;
+	execSQL(t, url, `ALTER TABLE q DROP CONSTRAINT upgrade_this_node; ALTER TABLE later DROP CONSTRAINT upgrade_this_node;
 		DROP TABLE entity, route; DELETE FROM schema_version WHERE version > 1000 OR name >= 'schema/0014'`)
 	_, err := postgres.FinishUpgrade(ctx, url, false)
 	wantError(err, `run "notifier migrate"`)
@@ -30,14 +30,14 @@ func TestFinishUpgrade(t *testing.T) {
 	wantError(err, "")
 
 	l := open(t, asNode(t, url))
-	versioned := intents("new", 1, notifier.OrderSendFirst)
+	versioned := newIntents("new", 1, notifier.OrderSendFirst)
 	versioned[0].Version, versioned[0].Deliveries[0].Terms.Versioned = 1, true
 	_, err = l.Accept(ctx, versioned)
 	wantError(err, "migrate -finish")
-	stored, err := l.Accept(ctx, intents("plain", 1, notifier.OrderSendFirst))
+	stored, err := l.Accept(ctx, newIntents("plain", 1, notifier.OrderSendFirst))
 	wantError(err, "")
 
-	old := connected(t, url)
+	old := connectDirectly(t, url)
 	_, err = old.Exec(ctx, `SET application_name = 'notifier'; `+earlierLease)
 	wantError(err, "")
 	_, err = postgres.FinishUpgrade(ctx, url, false)
@@ -58,5 +58,5 @@ func TestFinishUpgrade(t *testing.T) {
 	if leased, err := l.Lease(ctx, busyLane, 10, "any owner name"); err != nil || len(leased) != 1 || leased[0].Fence != 1 {
 		t.Errorf("lease: got %v, %v; want one first lease", leased, err)
 	}
-	wantSound(t, l)
+	checkInvariants(t, l)
 }

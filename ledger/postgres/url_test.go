@@ -31,7 +31,7 @@ func TestURL_Passwords(t *testing.T) {
 }
 
 // The error names PGPORT if that is invalid and the URL has no port.
-func TestCheckURL_PortOfTheEnvironment(t *testing.T) {
+func TestCheckURL_InvalidPGPORT(t *testing.T) {
 	t.Setenv("PGPORT", "65536")
 	for url, want := range map[string]string{"postgres://h/db": "PGPORT", "postgres://h:5432/db": ""} {
 		if err := CheckURL(url); (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {

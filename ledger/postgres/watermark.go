@@ -41,9 +41,9 @@ const (
 
 func newWatermarks() watermarks { return watermarks{of: make(map[int16]*watermark)} }
 
-// from returns the ID at which the lane's next lease starts. move is true if the watermark is due for
+// leaseStart returns the ID at which the lane's next lease starts. move is true if the watermark is due for
 // an update, and back if the lease starts below it.
-func (w *watermarks) from(lane int16) (from notifier.ID, move, back bool) {
+func (w *watermarks) leaseStart(lane int16) (from notifier.ID, move, back bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m, now := w.of[lane], time.Now()
@@ -58,15 +58,15 @@ func (w *watermarks) from(lane int16) (from notifier.ID, move, back bool) {
 	case now.Sub(m.full) >= fullEvery:
 		m.full = now
 		return from, move, true
-	case now.Sub(m.near) >= max(nearEvery, restShort*m.took) && !m.low.IsZero():
+	case now.Sub(m.near) >= max(nearEvery, scanIntervalFactor*m.took) && !m.low.IsZero():
 		m.near = now
-		return lowest(m.low.Time().Add(-lateCommit)), move, true
+		return lowestID(m.low.Time().Add(-lateCommit)), move, true
 	}
 	return m.low, move, false
 }
 
-// lookedBack records the duration of a lease that started below the watermark.
-func (w *watermarks) lookedBack(lane int16, took time.Duration) {
+// recordLookback records the duration of a lease that started below the watermark.
+func (w *watermarks) recordLookback(lane int16, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if m := w.of[lane]; m != nil {
@@ -74,7 +74,7 @@ func (w *watermarks) lookedBack(lane int16, took time.Duration) {
 	}
 }
 
-func (w *watermarks) set(lane int16, low notifier.ID) {
+func (w *watermarks) advanceTo(lane int16, low notifier.ID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if m := w.of[lane]; m != nil && string(low[:]) > string(m.low[:]) {
@@ -82,16 +82,16 @@ func (w *watermarks) set(lane int16, low notifier.ID) {
 	}
 }
 
-// lowest returns the smallest ID with the given timestamp.
-func lowest(t time.Time) notifier.ID {
+// lowestID returns the smallest ID with the given timestamp.
+func lowestID(t time.Time) notifier.ID {
 	id := notifier.NewID(t, 0, [8]byte{})
 	id[6], id[8] = 0, 0
 	return id
 }
 
-// move advances a lane's watermark to its first row or, if it is empty, to the lowest ID that an
+// updateWatermark advances a lane's watermark to its first row or, if it is empty, to the lowest ID that an
 // accept in flight could still commit.
-func (l *Ledger) move(ctx context.Context, lane int16, from notifier.ID) error {
+func (l *Ledger) updateWatermark(ctx context.Context, lane int16, from notifier.ID) error {
 	const (
 		first = `SELECT nid FROM q WHERE lane = $1 AND nid >= $2 ORDER BY nid, ch LIMIT 1`
 		now   = `SELECT ` + sqlNow
@@ -101,12 +101,12 @@ func (l *Ledger) move(ctx context.Context, lane int16, from notifier.ID) error {
 	if errors.Is(err, pgx.ErrNoRows) {
 		var at time.Time
 		if err = l.hot.QueryRow(ctx, now, l.now()).Scan(&at); err == nil {
-			low = lowest(at.Add(-lateCommit))
+			low = lowestID(at.Add(-lateCommit))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	l.marks.set(lane, low)
+	l.watermarks.advanceTo(lane, low)
 	return nil
 }

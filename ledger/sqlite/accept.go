@@ -29,7 +29,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	err := l.write(ctx, func(w *writer) error {
 		for i := range intents {
 			var err error
-			if out[i], err = w.accept(&intents[i]); err != nil {
+			if out[i], err = w.acceptIntent(&intents[i]); err != nil {
 				return fmt.Errorf("accept key %q: %w", intents[i].Key, err)
 			}
 		}
@@ -41,12 +41,12 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	return out, nil
 }
 
-// accept creates queue rows only for a new or expired idempotency key, because an existing key's
+// acceptIntent creates queue rows only for a new or expired idempotency key, because an existing key's
 // deliveries may have been sent.
-func (w *writer) accept(in *notifier.Intent) (notifier.Stored, error) {
+func (w *writer) acceptIntent(in *notifier.Intent) (notifier.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
-		return w.replayOnly(in)
+		return w.findReplay(in)
 	}
 	keep := in.SendAt
 	if in.ExpiresAt.After(keep) {
@@ -62,7 +62,7 @@ func (w *writer) accept(in *notifier.Intent) (notifier.Stored, error) {
 		return notifier.Stored{}, fmt.Errorf("insert idempotency key: %w", err)
 	}
 	if won == 0 {
-		first, err := w.replay(in)
+		first, err := w.recordReplay(in)
 		if err != nil || first != nil {
 			return orZero(first), err
 		}
@@ -72,17 +72,17 @@ func (w *writer) accept(in *notifier.Intent) (notifier.Stored, error) {
 		}
 	}
 	w.next += int64(len(in.Deliveries))
-	return w.insert(in, n)
+	return w.insertNotification(in, n)
 }
 
-// replayOnly returns the notification that has the intent's idempotency key, if any. It creates nothing.
-func (w *writer) replayOnly(in *notifier.Intent) (notifier.Stored, error) {
+// findReplay returns the notification that has the intent's idempotency key, if any. It creates nothing.
+func (w *writer) findReplay(in *notifier.Intent) (notifier.Stored, error) {
 	const known = `SELECT 1 FROM idem WHERE tenant = ? AND key = ?`
 	r, err := w.first(known, in.Tenant, in.Key)
 	if err != nil || r == nil {
 		return notifier.Stored{}, err
 	}
-	first, err := w.replay(in)
+	first, err := w.recordReplay(in)
 	return orZero(first), err
 }
 
@@ -93,9 +93,9 @@ func orZero(s *notifier.Stored) notifier.Stored {
 	return *s
 }
 
-// replay returns the notification that has the intent's idempotency key. It returns nil if the key is
+// recordReplay returns the notification that has the intent's idempotency key. It returns nil if the key is
 // unused, or has expired and has no unfinished deliveries.
-func (w *writer) replay(in *notifier.Intent) (*notifier.Stored, error) {
+func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 	const (
 		find = `SELECT i.keep_until, n.n, n.nid, n.fingerprint, n.parts, n.accepted_at
 			FROM idem i LEFT JOIN notification n ON n.n = i.n WHERE i.tenant = ? AND i.key = ?`
@@ -135,10 +135,10 @@ func (w *writer) replay(in *notifier.Intent) (*notifier.Stored, error) {
 	return s, nil
 }
 
-func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
+func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stored, error) {
 	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, ord, policy_version,
 		fingerprint, parts, accepted_at, send_at, expires_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
-	s := notifier.Stored{ID: w.minter.mint(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
+	s := notifier.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
 	if _, err := w.exec(insert, n, s.ID[:], int64(len(in.Deliveries)), in.Tenant, in.Key, in.Type, in.Recipient,
 		string(in.Order), in.PolicyVersion, in.Fingerprint[:], ledger.EncodeParts(in.Parts),
 		micros(w.now), micros(in.SendAt), micros(in.ExpiresAt)); err != nil {
@@ -154,13 +154,13 @@ func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
 			return s, err
 		}
 	}
-	w.listing.begin(s.ID)
-	w.listing.open.AddType(s.ID, in.Tenant, in.Type)
+	w.directory.startNotification(s.ID)
+	w.directory.open.AddType(s.ID, in.Tenant, in.Type)
 	recipient := ledger.RecipientEntry(in.Tenant, in.Recipient)
 	for i := range in.Deliveries {
 		d := ledger.Accepted(in, i, s.ID, w.now)
 		address := ledger.AddressEntry(in.Tenant, d.Address.Value)
-		w.listing.open.Enter(s.ID, recipient, address)
+		w.directory.open.Enter(s.ID, recipient, address)
 		due, reason := d.FirstDue(w.now)
 		if i == 0 && d.Terms.Hop > 0 {
 			if err := w.storeRoute(s.ID, route.Begin(&d, due)); err != nil {
@@ -168,7 +168,7 @@ func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
 			}
 		}
 		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && orNever(d.ExpiresAt) > micros(w.now)
-		if err := w.enqueue(&d, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
+		if err := w.enqueueDelivery(&d, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
 			return s, err
 		}
 		if leased {
@@ -182,8 +182,8 @@ func (w *writer) insert(in *notifier.Intent, n int64) (notifier.Stored, error) {
 	return s, nil
 }
 
-// enqueue stores a delivery and its queue row. Leasing it at once saves a commit when a worker is free.
-func (w *writer) enqueue(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner notifier.Owner, leased bool) error {
+// enqueueDelivery stores a delivery and its queue row. Leasing it at once saves a commit when a worker is free.
+func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time, reason notifier.Reason, owner notifier.Owner, leased bool) error {
 	const (
 		fact = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`
@@ -222,6 +222,6 @@ func (w *writer) enqueue(d *notifier.Delivery, row int64, due time.Time, reason 
 	if err != nil {
 		return fmt.Errorf("queue a delivery: %w", err)
 	}
-	w.moved[queueGroup{lane, shown(state), reason}]++
+	w.moved[queueGroup{lane, apiState(state), reason}]++
 	return nil
 }

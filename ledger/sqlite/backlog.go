@@ -76,15 +76,15 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		args []any
 	}{
 		{lanes, b.lane, nil},
-		{overdue, func(scan func(...any) error) error { return b.overdue(scan, counts) }, []any{now}},
-		{unknown, func(scan func(...any) error) error { return b.unknown(scan, counts) }, nil},
-		{oldest, b.oldest, []any{now, now}},
+		{overdue, func(scan func(...any) error) error { return b.scanOverdue(scan, counts) }, []any{now}},
+		{unknown, func(scan func(...any) error) error { return b.scanUnknown(scan, counts) }, nil},
+		{oldest, b.scanOldest, []any{now, now}},
 	} {
 		if err := query(ctx, l.reads, step.text, step.each, step.args...); err != nil {
 			return nil, fmt.Errorf("count the backlog: %w", err)
 		}
 	}
-	return b.sum(counts), nil
+	return b.sumByChannel(counts), nil
 }
 
 // backlog aggregates per-lane counts by channel.
@@ -101,9 +101,9 @@ func (b *backlog) lane(scan func(...any) error) error {
 	return err
 }
 
-// overdue moves deliveries whose wait has passed to the reason "due". counts is slightly older than
+// scanOverdue moves deliveries whose wait has passed to the reason "due". counts is slightly older than
 // the query, so it may be lower.
-func (b *backlog) overdue(scan func(...any) error, counts map[queueGroup]int64) error {
+func (b *backlog) scanOverdue(scan func(...any) error, counts map[queueGroup]int64) error {
 	k, n := queueGroup{state: notifier.StatePending}, int64(0)
 	if err := scan(&k.lane, &k.reason, &n); err != nil {
 		return err
@@ -115,21 +115,21 @@ func (b *backlog) overdue(scan func(...any) error, counts map[queueGroup]int64) 
 	return nil
 }
 
-func (b *backlog) unknown(scan func(...any) error, counts map[queueGroup]int64) error {
+func (b *backlog) scanUnknown(scan func(...any) error, counts map[queueGroup]int64) error {
 	k, n := queueGroup{state: notifier.StateUnknown}, int64(0)
 	err := scan(&k.lane, &k.reason, &n)
 	counts[k] += n
 	return err
 }
 
-func (b *backlog) oldest(scan func(...any) error) error {
+func (b *backlog) scanOldest(scan func(...any) error) error {
 	k, due := queueGroup{state: notifier.StatePending}, int64(0)
 	err := scan(&k.lane, &due, &k.reason)
 	b.due[k] = due
 	return err
 }
 
-func (b *backlog) sum(counts map[queueGroup]int64) []notifier.Backlog {
+func (b *backlog) sumByChannel(counts map[queueGroup]int64) []notifier.Backlog {
 	type key struct {
 		channel notifier.Channel
 		state   notifier.State

@@ -43,12 +43,14 @@ type bench struct {
 
 // BenchmarkAcceptLeased measures the path with a free worker: one commit to accept and lease 50
 // deliveries, and one to complete them.
-func BenchmarkAcceptLeased(b *testing.B) { cycle(b, notifier.FirstLease{Owner: "w", Count: 1}) }
+func BenchmarkAcceptLeased(b *testing.B) {
+	benchmarkLifecycle(b, notifier.FirstLease{Owner: "w", Count: 1})
+}
 
 // BenchmarkAcceptLeaseComplete measures the path through the queue, with three commits.
-func BenchmarkAcceptLeaseComplete(b *testing.B) { cycle(b, notifier.FirstLease{}) }
+func BenchmarkAcceptLeaseComplete(b *testing.B) { benchmarkLifecycle(b, notifier.FirstLease{}) }
 
-func cycle(tb *testing.B, lease notifier.FirstLease) {
+func benchmarkLifecycle(tb *testing.B, lease notifier.FirstLease) {
 	b := &bench{B: tb, l: benchLedger(tb)}
 	ctx, n := context.Background(), 0
 	b.commits = b.l.Commits()
@@ -75,7 +77,7 @@ func cycle(tb *testing.B, lease notifier.FirstLease) {
 		if len(leased) != benchBatch {
 			b.Fatalf("got %d leased, want %d", len(leased), benchBatch)
 		}
-		if _, err := b.l.Complete(ctx, "w", completions(leased)); err != nil {
+		if _, err := b.l.Complete(ctx, "w", sentCompletions(leased)); err != nil {
 			b.Fatal(err)
 		}
 		n += benchBatch
@@ -109,7 +111,7 @@ func BenchmarkClaimFirst(tb *testing.B) {
 		if granted, err := b.l.Permit(ctx, "w", permits); err != nil || slices.Contains(granted, false) {
 			b.Fatal(granted, err)
 		}
-		if _, err := b.l.Complete(ctx, "w", completions(leased)); err != nil {
+		if _, err := b.l.Complete(ctx, "w", sentCompletions(leased)); err != nil {
 			b.Fatal(err)
 		}
 		n += batch
@@ -126,7 +128,7 @@ func BenchmarkSingle(tb *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if _, err := b.l.Complete(ctx, "w", completions(stored[0].Leased)); err != nil {
+		if _, err := b.l.Complete(ctx, "w", sentCompletions(stored[0].Leased)); err != nil {
 			b.Fatal(err)
 		}
 		n++

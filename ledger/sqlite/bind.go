@@ -10,9 +10,9 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// bind binds all arguments of a statement.
-func (c *conn) bind(s *stmt, args []any) error {
-	if err := c.makeRoom(args); err != nil {
+// bindArgs binds all arguments of a statement.
+func (c *conn) bindArgs(s *stmt, args []any) error {
+	if err := c.growArgBuffer(args); err != nil {
 		return err
 	}
 	at := c.texts
@@ -24,9 +24,9 @@ func (c *conn) bind(s *stmt, args []any) error {
 		case int64:
 			rc = sqlite3.Xsqlite3_bind_int64(c.tls, s.p, n, a)
 		case bool:
-			rc = sqlite3.Xsqlite3_bind_int64(c.tls, s.p, n, int64(count(a)))
+			rc = sqlite3.Xsqlite3_bind_int64(c.tls, s.p, n, int64(boolToInt(a)))
 		case string:
-			copy(memory(at, len(a)), a)
+			copy(bytesAt(at, len(a)), a)
 			rc = sqlite3.Xsqlite3_bind_text(c.tls, s.p, n, at, int32(len(a)), sqlite3.SQLITE_STATIC)
 			at += uintptr(len(a))
 		case []byte:
@@ -34,7 +34,7 @@ func (c *conn) bind(s *stmt, args []any) error {
 				rc = sqlite3.Xsqlite3_bind_null(c.tls, s.p, n)
 				break
 			}
-			copy(memory(at, len(a)), a)
+			copy(bytesAt(at, len(a)), a)
 			rc = sqlite3.Xsqlite3_bind_blob(c.tls, s.p, n, at, int32(len(a)), sqlite3.SQLITE_STATIC)
 			at += uintptr(len(a))
 		default:
@@ -42,14 +42,14 @@ func (c *conn) bind(s *stmt, args []any) error {
 			return fmt.Errorf("argument %d has an unsupported type", n)
 		}
 		if rc != sqlite3.SQLITE_OK {
-			return c.failed(rc)
+			return c.resultError(rc)
 		}
 	}
 	return nil
 }
 
-// makeRoom grows c.texts to fit the string and blob arguments.
-func (c *conn) makeRoom(args []any) error {
+// growArgBuffer grows c.texts to fit the string and blob arguments.
+func (c *conn) growArgBuffer(args []any) error {
 	const least, most = 16 << 10, 1 << 30 // SQLite's size limit for a value
 	need := 0
 	for _, a := range args {
@@ -76,8 +76,8 @@ func (c *conn) makeRoom(args []any) error {
 	return nil
 }
 
-// read copies the statement's current row into r.
-func (c *conn) read(s *stmt, r row) {
+// readRow copies the statement's current row into r.
+func (c *conn) readRow(s *stmt, r row) {
 	for i := range r {
 		n := int32(i)
 		switch sqlite3.Xsqlite3_column_type(c.tls, s.p, n) {
@@ -85,10 +85,10 @@ func (c *conn) read(s *stmt, r row) {
 			r[i] = value{i: sqlite3.Xsqlite3_column_int64(c.tls, s.p, n)}
 		case sqlite3.SQLITE_TEXT:
 			p := sqlite3.Xsqlite3_column_text(c.tls, s.p, n)
-			r[i] = value{s: string(memory(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n))))}
+			r[i] = value{s: string(bytesAt(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n))))}
 		case sqlite3.SQLITE_BLOB:
 			p := sqlite3.Xsqlite3_column_blob(c.tls, s.p, n)
-			r[i] = value{b: append([]byte{}, memory(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n)))...)}
+			r[i] = value{b: append([]byte{}, bytesAt(p, int(sqlite3.Xsqlite3_column_bytes(c.tls, s.p, n)))...)}
 		default:
 			r[i] = value{}
 		}
@@ -112,22 +112,22 @@ func (c *conn) cString(s string) (uintptr, error) {
 	if err != nil {
 		return 0, err
 	}
-	b := memory(p, len(s)+1)
+	b := bytesAt(p, len(s)+1)
 	b[copy(b, s)] = 0
 	return p, nil
 }
 
-// memory returns a view of n bytes on SQLite's heap, which the garbage collector does not manage.
-func memory(address uintptr, n int) []byte {
+// bytesAt returns a view of n bytes on SQLite's heap, which the garbage collector does not manage.
+func bytesAt(address uintptr, n int) []byte {
 	if n == 0 {
 		return nil
 	}
-	return unsafe.Slice(pointed[byte](address), n)
+	return unsafe.Slice(pointerAt[byte](address), n)
 }
 
-func pointed[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
+func pointerAt[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
 
-func count(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// assertion is a query that counts the violations of one invariant, with their description.
-type assertion struct{ wrong, count string }
+// invariant is a query that counts the violations of one invariant, with their description.
+type invariant struct{ wrong, count string }
 
-func assertions() []assertion {
-	return []assertion{
+func listInvariants() []invariant {
+	return []invariant{
 		{"deliveries are both in the queue and finished; a finished delivery must leave the queue",
 			`SELECT count(*) FROM queue q JOIN outcome o ON o.nid = q.nid AND o.ch = q.ch`},
 		{"accepted deliveries are neither in the queue nor finished", `SELECT count(*) FROM notification n JOIN delivery d
@@ -59,7 +59,7 @@ func assertions() []assertion {
 // ledger and is meant for tests and reconciliation.
 func (l *Ledger) Check(ctx context.Context) []string {
 	var wrong []string
-	for _, a := range assertions() {
+	for _, a := range listInvariants() {
 		var n int64
 		err := l.reads.QueryRowContext(ctx, a.count).Scan(&n)
 		switch {

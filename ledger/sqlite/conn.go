@@ -31,8 +31,8 @@ type stmt struct {
 	columns int
 }
 
-// connect opens a database file with the named VFS, or the default one if vfs is empty.
-func connect(path, vfs string) (*conn, error) {
+// openConn opens a database file with the named VFS, or the default one if vfs is empty.
+func openConn(path, vfs string) (*conn, error) {
 	// No mutex is needed, because only one goroutine uses the connection.
 	const flags = sqlite3.SQLITE_OPEN_READWRITE | sqlite3.SQLITE_OPEN_CREATE | sqlite3.SQLITE_OPEN_NOMUTEX
 	c := &conn{tls: libc.NewTLS(), stmts: make(map[string]*stmt)}
@@ -54,35 +54,35 @@ func connect(path, vfs string) (*conn, error) {
 	}
 	defer libc.Xfree(c.tls, out)
 	rc := sqlite3.Xsqlite3_open_v2(c.tls, name, out, flags, layer)
-	c.db = *pointed[uintptr](out) // most failures also return a handle, which has the error message
+	c.db = *pointerAt[uintptr](out) // most failures also return a handle, which has the error message
 	if rc == sqlite3.SQLITE_OK {
 		rc = sqlite3.Xsqlite3_extended_result_codes(c.tls, c.db, 1)
 	}
 	if rc == sqlite3.SQLITE_OK {
-		rc = c.reserve()
+		rc = c.configureLookaside()
 	}
 	if rc == sqlite3.SQLITE_OK {
-		rc = c.keepPlans()
+		rc = c.enableStablePlans()
 	}
 	if rc != sqlite3.SQLITE_OK {
-		return nil, errors.Join(c.failed(rc), c.close())
+		return nil, errors.Join(c.resultError(rc), c.close())
 	}
 	return c, nil
 }
 
-// reserve enlarges the connection's lookaside allocator. Each execution makes about a dozen small
+// configureLookaside enlarges the connection's lookaside allocator. Each execution makes about a dozen small
 // allocations. Cached statements use up the default lookaside, and the general allocator is several
 // times slower.
-func (c *conn) reserve() int32 {
+func (c *conn) configureLookaside() int32 {
 	const size, pieces = 1200, 1000
 	args := libc.NewVaList(uintptr(0), int32(size), int32(pieces))
 	defer libc.Xfree(c.tls, args)
 	return sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_LOOKASIDE, args)
 }
 
-// keepPlans makes query plans independent of argument values. Otherwise, SQLite would prepare a
+// enableStablePlans makes query plans independent of argument values. Otherwise, SQLite would prepare a
 // statement again whenever its LIMIT is bound.
-func (c *conn) keepPlans() int32 {
+func (c *conn) enableStablePlans() int32 {
 	args := libc.NewVaList(int32(1), uintptr(0))
 	defer libc.Xfree(c.tls, args)
 	return sqlite3.Xsqlite3_db_config(c.tls, c.db, sqlite3.SQLITE_DBCONFIG_ENABLE_QPSG, args)
@@ -98,7 +98,7 @@ func (c *conn) prepare(query string) (*stmt, error) {
 		return nil, err
 	}
 	defer libc.Xfree(c.tls, text)
-	s, rest, err := c.compile(text)
+	s, rest, err := c.compileFirst(text)
 	if err == nil && rest != text+uintptr(len(query)) {
 		err = errors.Join(errors.New("the query contains more than one statement"), c.finalize(s))
 	}
@@ -109,9 +109,9 @@ func (c *conn) prepare(query string) (*stmt, error) {
 	return s, nil
 }
 
-// compile prepares the first statement in text and returns the address of the remainder. If there is
+// compileFirst prepares the first statement in text and returns the address of the remainder. If there is
 // no statement, s.p is zero.
-func (c *conn) compile(text uintptr) (s *stmt, rest uintptr, err error) {
+func (c *conn) compileFirst(text uintptr) (s *stmt, rest uintptr, err error) {
 	const pointer = unsafe.Sizeof(text)
 	out, err := c.malloc(2 * int(pointer))
 	if err != nil {
@@ -119,26 +119,26 @@ func (c *conn) compile(text uintptr) (s *stmt, rest uintptr, err error) {
 	}
 	defer libc.Xfree(c.tls, out)
 	if rc := sqlite3.Xsqlite3_prepare_v2(c.tls, c.db, text, -1, out, out+pointer); rc != sqlite3.SQLITE_OK {
-		return nil, 0, c.failed(rc)
+		return nil, 0, c.resultError(rc)
 	}
-	s = &stmt{p: *pointed[uintptr](out)}
+	s = &stmt{p: *pointerAt[uintptr](out)}
 	s.columns = int(sqlite3.Xsqlite3_column_count(c.tls, s.p))
-	return s, *pointed[uintptr](out + pointer), nil
+	return s, *pointerAt[uintptr](out + pointer), nil
 }
 
-// script runs a sequence of statements without caching them.
-func (c *conn) script(text string) error {
+// execScript runs a sequence of statements without caching them.
+func (c *conn) execScript(text string) error {
 	at, err := c.cString(text)
 	if err != nil {
 		return err
 	}
 	defer libc.Xfree(c.tls, at)
 	for end := at + uintptr(len(text)); at < end; {
-		s, rest, err := c.compile(at)
+		s, rest, err := c.compileFirst(at)
 		if err != nil || s.p == 0 {
 			return err
 		}
-		err = c.run(s, func(row) error { return nil })
+		err = c.stepRows(s, func(row) error { return nil })
 		if err := errors.Join(err, c.finalize(s)); err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := c.bind(s, args); err != nil {
+	if err := c.bindArgs(s, args); err != nil {
 		return 0, err
 	}
 	rc := sqlite3.Xsqlite3_step(c.tls, s.p)
@@ -162,14 +162,14 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 		rc = sqlite3.Xsqlite3_step(c.tls, s.p)
 	}
 	if rc != sqlite3.SQLITE_DONE {
-		err := c.failed(rc)
+		err := c.resultError(rc)
 		sqlite3.Xsqlite3_reset(c.tls, s.p) // returns the same error
 		return 0, err
 	}
 	n := int64(sqlite3.Xsqlite3_changes(c.tls, c.db))
 	c.changed = c.changed || n > 0
 	if rc := sqlite3.Xsqlite3_reset(c.tls, s.p); rc != sqlite3.SQLITE_OK {
-		return 0, c.failed(rc)
+		return 0, c.resultError(rc)
 	}
 	return n, nil
 }
@@ -181,13 +181,13 @@ func (c *conn) rows(query string, each func(row) error, args ...any) error {
 	if err != nil {
 		return err
 	}
-	if err := c.bind(s, args); err != nil {
+	if err := c.bindArgs(s, args); err != nil {
 		return err
 	}
-	return c.run(s, each)
+	return c.stepRows(s, each)
 }
 
-func (c *conn) run(s *stmt, each func(row) error) error {
+func (c *conn) stepRows(s *stmt, each func(row) error) error {
 	var r row
 	for {
 		switch rc := sqlite3.Xsqlite3_step(c.tls, s.p); rc {
@@ -195,18 +195,18 @@ func (c *conn) run(s *stmt, each func(row) error) error {
 			if r == nil {
 				r = make(row, s.columns)
 			}
-			c.read(s, r)
+			c.readRow(s, r)
 			if err := each(r); err != nil {
 				sqlite3.Xsqlite3_reset(c.tls, s.p)
 				return err
 			}
 		case sqlite3.SQLITE_DONE:
 			if rc := sqlite3.Xsqlite3_reset(c.tls, s.p); rc != sqlite3.SQLITE_OK {
-				return c.failed(rc)
+				return c.resultError(rc)
 			}
 			return nil
 		default:
-			err := c.failed(rc)
+			err := c.resultError(rc)
 			sqlite3.Xsqlite3_reset(c.tls, s.p) // returns the same error
 			return err
 		}
@@ -231,7 +231,7 @@ func (c *conn) close() error {
 	}
 	clear(c.stmts)
 	if rc := sqlite3.Xsqlite3_close_v2(c.tls, c.db); rc != sqlite3.SQLITE_OK {
-		errs = append(errs, c.failed(rc))
+		errs = append(errs, c.resultError(rc))
 	}
 	libc.Xfree(c.tls, c.texts)
 	c.tls.Close()
@@ -240,13 +240,13 @@ func (c *conn) close() error {
 
 func (c *conn) finalize(s *stmt) error {
 	if rc := sqlite3.Xsqlite3_finalize(c.tls, s.p); rc != sqlite3.SQLITE_OK {
-		return c.failed(rc)
+		return c.resultError(rc)
 	}
 	return nil
 }
 
-// failed converts a result code to an error with SQLite's message.
-func (c *conn) failed(rc int32) error {
+// resultError converts a result code to an error with SQLite's message.
+func (c *conn) resultError(rc int32) error {
 	general := libc.GoString(sqlite3.Xsqlite3_errstr(c.tls, rc))
 	if c.db != 0 {
 		if said := libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)); said != general {

@@ -11,7 +11,7 @@ import (
 // connectMemory opens an in-memory database that is closed when the test ends.
 func connectMemory(t *testing.T) *conn {
 	t.Helper()
-	c, err := connect(":memory:", "")
+	c, err := openConn(":memory:", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,10 +24,10 @@ func connectMemory(t *testing.T) *conn {
 }
 
 // The lookaside allocator does not run out with many cached statements.
-func TestConn_StockOfMemory(t *testing.T) {
+func TestConn_LookasideSuffices(t *testing.T) {
 	t.Parallel()
 	c := connectMemory(t)
-	if err := c.script(`CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT NOT NULL); CREATE INDEX t_b ON t (b)`); err != nil {
+	if err := c.execScript(`CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT NOT NULL); CREATE INDEX t_b ON t (b)`); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 100 {
@@ -41,9 +41,9 @@ func TestConn_StockOfMemory(t *testing.T) {
 	}
 	defer libc.Xfree(c.tls, out)
 	if rc := sqlite3.Xsqlite3_db_status(c.tls, c.db, sqlite3.SQLITE_DBSTATUS_LOOKASIDE_MISS_FULL, out, out+4, 0); rc != sqlite3.SQLITE_OK {
-		t.Fatal(c.failed(rc))
+		t.Fatal(c.resultError(rc))
 	}
-	if missed := *pointed[int32](out + 4); missed != 0 {
+	if missed := *pointerAt[int32](out + 4); missed != 0 {
 		t.Errorf("%d pieces came from elsewhere, since the stock was used up", missed)
 	}
 }
@@ -52,7 +52,7 @@ func TestConn_StockOfMemory(t *testing.T) {
 func TestConn_PreparedOnce(t *testing.T) {
 	t.Parallel()
 	c := connectMemory(t)
-	if err := c.script(`CREATE TABLE t (a INTEGER PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3)`); err != nil {
+	if err := c.execScript(`CREATE TABLE t (a INTEGER PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3)`); err != nil {
 		t.Fatal(err)
 	}
 	const some = `SELECT a FROM t ORDER BY a LIMIT ?`

@@ -10,10 +10,10 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// listing buffers the newest entries of the directory, the search index of recipients and addresses.
+// directoryBuffer buffers the newest entries of the directory, the search index of recipients and addresses.
 // The writer adds them during Accept, because reading them back later would cost half as much as
 // accepting. Entries of rolled-back transactions are harmless.
-type listing struct {
+type directoryBuffer struct {
 	open ledger.Stretch
 	// notifications counts the notifications in the open stretch.
 	notifications int
@@ -21,16 +21,16 @@ type listing struct {
 	closed *ledger.Stretch
 }
 
-// begin counts a notification, and opens a new stretch if it is the first.
-func (l *listing) begin(id notifier.ID) {
+// startNotification counts a notification, and opens a new stretch if it is the first.
+func (l *directoryBuffer) startNotification(id notifier.ID) {
 	if l.notifications == 0 {
 		l.open = ledger.Stretch{From: id.Time().UnixMilli()}
 	}
 	l.notifications++
 }
 
-// list writes the open stretch to the directory if it is full.
-func (l *Ledger) list(ctx context.Context) error {
+// flushDirectory writes the open stretch to the directory if it is full.
+func (l *Ledger) flushDirectory(ctx context.Context) error {
 	written := false
 	err := l.write(ctx, func(w *writer) (err error) {
 		written, err = w.writeStretch()
@@ -39,7 +39,7 @@ func (l *Ledger) list(ctx context.Context) error {
 	if err == nil && written {
 		// Discard the stretch only after its commit.
 		err = l.write(ctx, func(w *writer) error {
-			w.listing.closed = nil
+			w.directory.closed = nil
 			return nil
 		})
 	}
@@ -51,13 +51,13 @@ func (l *Ledger) list(ctx context.Context) error {
 
 func (w *writer) writeStretch() (written bool, err error) {
 	const insert = `INSERT INTO directory (page, since, until, entries) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
-	l := &w.listing
+	l := &w.directory
 	if l.closed == nil {
 		if !l.open.Full(l.notifications, w.now) {
 			return false, nil
 		}
 		closed := l.open
-		closed.To = w.minter.pass()
+		closed.To = w.ids.nextMillisecond()
 		l.closed, l.notifications = &closed, 0
 	}
 	for i, entries := range l.closed.Pages {
@@ -68,30 +68,30 @@ func (w *writer) writeStretch() (written bool, err error) {
 	return true, nil
 }
 
-// listedSQL selects the range of milliseconds that the directory covers.
-const listedSQL = `SELECT (SELECT since FROM directory WHERE page = 0 ORDER BY since LIMIT 1), (SELECT until FROM directory WHERE page = 0 ORDER BY since DESC LIMIT 1)`
+// directoryRangeSQL selects the range of milliseconds that the directory covers.
+const directoryRangeSQL = `SELECT (SELECT since FROM directory WHERE page = 0 ORDER BY since LIMIT 1), (SELECT until FROM directory WHERE page = 0 ORDER BY since DESC LIMIT 1)`
 
 // numberSQL selects the row number of the first notification at or after an ID, or a default. Row
 // numbers increase with IDs, but only queue and outcome are indexed by ID.
-const numberSQL = `SELECT min(coalesce((SELECT ` + numbered + ` FROM queue WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?),
-	coalesce((SELECT ` + numbered + ` FROM outcome WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?))`
+const numberSQL = `SELECT min(coalesce((SELECT ` + parentSQL + ` FROM queue WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?),
+	coalesce((SELECT ` + parentSQL + ` FROM outcome WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?))`
 
-// beginListing rebuilds the open stretch from the notifications after the directory's end.
+// loadDirectoryBuffer rebuilds the open stretch from the notifications after the directory's end.
 // Notifications from before the directory existed are not added; searches scan them.
-func (w *writer) beginListing() error {
+func (w *writer) loadDirectoryBuffer() error {
 	const (
 		begin = `INSERT INTO directory (page, since, until, entries) SELECT 0, ?, ?, x'' WHERE NOT EXISTS (SELECT 1 FROM directory WHERE page = 0)`
 		read  = `SELECT n.nid, n.tenant, n.recipient, d.address, n.type FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
 			WHERE n.n >= ? ORDER BY n.n`
 	)
 	first := int64(0)
-	if w.minter.ms > 0 {
-		first = w.minter.ms + 1
+	if w.ids.ms > 0 {
+		first = w.ids.ms + 1
 	}
 	if _, err := w.exec(begin, first, first); err != nil {
 		return err
 	}
-	r, err := w.first(listedSQL)
+	r, err := w.first(directoryRangeSQL)
 	if err != nil {
 		return err
 	}
@@ -105,9 +105,9 @@ func (w *writer) beginListing() error {
 			return fmt.Errorf("decode an address: %w", err)
 		}
 		id := idOf(r.bytes(0))
-		w.listing.begin(id)
-		w.listing.open.AddType(id, r.str(1), r.str(4))
-		w.listing.open.Add(id, r.str(1), r.str(2), a.Value)
+		w.directory.startNotification(id)
+		w.directory.open.AddType(id, r.str(1), r.str(4))
+		w.directory.open.Add(id, r.str(1), r.str(2), a.Value)
 		return nil
 	}, r.int(0))
 }

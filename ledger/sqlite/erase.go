@@ -11,7 +11,7 @@ import (
 
 // Fragments of statements about the finished notification whose ID is ?1.
 const (
-	itsNumber     = `(SELECT ` + numbered + ` FROM outcome WHERE nid = ?1 LIMIT 1)`
+	itsNumber     = `(SELECT ` + parentSQL + ` FROM outcome WHERE nid = ?1 LIMIT 1)`
 	itsDeliveries = `(SELECT d FROM outcome WHERE nid = ?1)`
 	// Receipts are matched by provider_id, so it stays unless it is a URL, which may contain the address.
 	noProviderText = `provider_status = '', provider_id = iif(instr(provider_id, '://'), '', provider_id)`
@@ -29,7 +29,7 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 			case open != nil:
 				unfinished = append(unfinished, id)
 			default:
-				if err := w.erase(id); err != nil {
+				if err := w.eraseNotification(id); err != nil {
 					return err
 				}
 			}
@@ -42,7 +42,7 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 	return unfinished, nil
 }
 
-func (w *writer) erase(id notifier.ID) error {
+func (w *writer) eraseNotification(id notifier.ID) error {
 	if err := w.eraseContent(id); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ const scrubWait = 100 * time.Millisecond
 func (l *Ledger) Scrub(ctx context.Context) error {
 	for {
 		var result row
-		err := l.hand(ctx, l.direct, func(w *writer) (err error) {
+		err := l.submitTo(ctx, l.direct, func(w *writer) (err error) {
 			if err = w.setBusyTimeout(scrubWait); err == nil {
 				result, err = w.first(`PRAGMA wal_checkpoint(TRUNCATE)`)
 			}
@@ -100,5 +100,5 @@ func (l *Ledger) Scrub(ctx context.Context) error {
 }
 
 func (w *writer) setBusyTimeout(d time.Duration) error {
-	return w.script(fmt.Sprintf("PRAGMA busy_timeout(%d)", d.Milliseconds()))
+	return w.execScript(fmt.Sprintf("PRAGMA busy_timeout(%d)", d.Milliseconds()))
 }

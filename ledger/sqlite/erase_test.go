@@ -45,7 +45,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 	defer l.Close()
 	intents := make([]notifier.Intent, 3000)
 	for i := range intents {
-		in := intent(strconv.Itoa(i))
+		in := newIntent(strconv.Itoa(i))
 		in.Recipient, in.Deliveries[0].Address.Value = fmt.Sprintf("PRIVATE-r%d.", i), fmt.Sprintf("PRIVATE-a%d.", i)
 		in.Deliveries[0].Content = []byte(strings.Repeat(fmt.Sprintf("PRIVATE-c%d.", i)+strings.Repeat(" ", 80), 1+random.IntN(1<<random.IntN(8))))
 		intents[i] = in
@@ -83,7 +83,7 @@ func TestScrub_FailsWhileAReaderNeedsTheLog(t *testing.T) {
 	tx, err := l.reads.BeginTx(t.Context(), nil)
 	must(t, err)
 	must(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
-	storeSent(t, l, intent("k"))
+	storeSent(t, l, newIntent("k"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*scrubWait)
 	defer cancel()
 	if l.Scrub(ctx) == nil {
@@ -108,7 +108,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 		var err error
 		l, err = Open(t.Context(), path, WithClock(func() time.Time { return now }))
 		must(t, err)
-		must(t, l.list(t.Context()))
+		must(t, l.flushDirectory(t.Context()))
 		for more := true; more; {
 			more, err = l.ExpireRecords(t.Context(), day)
 			must(t, err)
@@ -119,7 +119,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 		}
 	}
 	keyed := func(key string, window time.Duration) notifier.Intent {
-		in := intent(key)
+		in := newIntent(key)
 		in.Recipient, in.KeepFor = "u_1", window
 		in.Attachments = []notifier.Attachment{{Content: make([]byte, retentionBytes+1)}}
 		return in

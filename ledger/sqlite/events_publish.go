@@ -26,7 +26,7 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 				return err
 			}
 		}
-		return w.script(triggers)
+		return w.execScript(triggers)
 	})
 	if err != nil {
 		return fmt.Errorf("register event feeds: %w", err)

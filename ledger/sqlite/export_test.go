@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// CheckTally describes each difference between the in-memory queue counts and the queue table.
-func (l *Ledger) CheckTally(ctx context.Context) []string {
+// CheckQueueCounts describes each difference between the in-memory queue counts and the queue table.
+func (l *Ledger) CheckQueueCounts(ctx context.Context) []string {
 	var wrong []string
 	err := l.write(ctx, func(w *writer) error {
 		counts, err := l.queued.now(ctx)
@@ -17,7 +17,7 @@ func (l *Ledger) CheckTally(ctx context.Context) []string {
 		}
 		wrong = nil
 		err = w.rows(`SELECT lane, state, reason, count(*) FROM queue GROUP BY lane, state, reason`, func(r row) error {
-			counts[queueGroup{r.int(0), shown(r.str(1)), notifier.Reason(r.str(2))}] -= r.int(3)
+			counts[queueGroup{r.int(0), apiState(r.str(1)), notifier.Reason(r.str(2))}] -= r.int(3)
 			return nil
 		})
 		for k, n := range counts {

@@ -92,7 +92,7 @@ func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, li
 		return page, fmt.Errorf("read fan-out members: %w", err)
 	}
 	defer func() { err = errors.Join(err, tx.Rollback()) }()
-	k := &looker{tx: tx, s: fanout.StateSearch(tenant), now: micros(l.now()), rows: map[notifier.ID]int64{}}
+	k := &searchReader{tx: tx, s: fanout.StateSearch(tenant), now: micros(l.now()), rows: map[notifier.ID]int64{}}
 	low, high := fanout.KeyRange(id)
 	err = query(ctx, tx, find, func(scan func(...any) error) error {
 		var nid []byte

@@ -18,7 +18,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	}
 	var out []notifier.Leased
 	err := l.write(ctx, func(w *writer) (err error) {
-		out, err = w.lease(lane, limit, owner)
+		out, err = w.leaseDue(lane, limit, owner)
 		return err
 	})
 	if err != nil {
@@ -27,7 +27,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	return out, nil
 }
 
-func (w *writer) lease(lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	const (
 		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
@@ -102,7 +102,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 	out := make([]bool, len(holds))
 	err := l.write(ctx, func(w *writer) (err error) {
 		for i, h := range holds {
-			if out[i], err = w.renew(owner, h); err != nil {
+			if out[i], err = w.renewLease(owner, h); err != nil {
 				return fmt.Errorf("renew the lease of %v: %w", h.ID, err)
 			}
 		}
@@ -114,7 +114,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 	return out, nil
 }
 
-func (w *writer) renew(owner notifier.Owner, h notifier.Hold) (bool, error) {
+func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error) {
 	const (
 		mine = `SELECT d.terms FROM queue q CROSS JOIN delivery d ON d.d = q.d
 			WHERE q.nid = ? AND q.ch = ? AND q.fence = ? AND q.owner = ? AND q.state = 'leased'`
@@ -142,9 +142,9 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 		return nil, nil
 	}
 	out := make([]bool, len(permits))
-	err := l.hand(ctx, l.permits, func(w *writer) (err error) {
+	err := l.submitTo(ctx, l.permits, func(w *writer) (err error) {
 		for i := range permits {
-			if out[i], err = w.permit(owner, &permits[i]); err != nil {
+			if out[i], err = w.grantPermit(owner, &permits[i]); err != nil {
 				return fmt.Errorf("permit %v: %w", permits[i].ID, err)
 			}
 		}
@@ -156,7 +156,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 	return out, nil
 }
 
-func (w *writer) permit(owner notifier.Owner, p *notifier.Permit) (bool, error) {
+func (w *writer) grantPermit(owner notifier.Owner, p *notifier.Permit) (bool, error) {
 	const (
 		grant = `UPDATE queue SET state = 'sending', permit_fence = fence, lease_until = ?
 			WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state = 'leased' AND ord = 'claim_first'

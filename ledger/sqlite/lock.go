@@ -27,7 +27,7 @@ const lockable = runtime.GOOS == "linux" || runtime.GOOS == "windows"
 // process exit. Call unlock only after closing SQLite, because closing any descriptor of the file
 // would drop SQLite's POSIX locks.
 func lockLedger(path string) (k locks, err error) {
-	if k.beside, err = lock(path); err != nil {
+	if k.beside, err = lockSidecar(path); err != nil {
 		return k, err
 	}
 	defer func() {
@@ -53,20 +53,20 @@ func lockLedger(path string) (k locks, err error) {
 	return k, nil
 }
 
-// place identifies the file that was opened at path. Only the writer uses it.
-type place struct {
+// ledgerFile identifies the file that was opened at path. Only the writer uses it.
+type ledgerFile struct {
 	path   string
 	file   os.FileInfo
 	looked time.Time
 }
 
-// lookEvery is the interval between checks that the file is still at its path.
-const lookEvery = time.Second
+// moveCheckInterval is the interval between checks that the file is still at its path.
+const moveCheckInterval = time.Second
 
-// left returns an error if the file was moved, removed or replaced, because further writes would be
+// checkNotMoved returns an error if the file was moved, removed or replaced, because further writes would be
 // lost at the next restart.
-func (p *place) left() error {
-	if time.Since(p.looked) < lookEvery {
+func (p *ledgerFile) checkNotMoved() error {
+	if time.Since(p.looked) < moveCheckInterval {
 		return nil
 	}
 	now, err := os.Stat(p.path)
@@ -100,8 +100,8 @@ const (
 	lockedPast = 1 << 62
 )
 
-// lock locks the .lock file of the ledger at path.
-func lock(path string) (*os.File, error) {
+// lockSidecar locks the .lock file of the ledger at path.
+func lockSidecar(path string) (*os.File, error) {
 	f, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open the lock file of ledger %q: %w", path, err)

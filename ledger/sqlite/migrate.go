@@ -46,7 +46,7 @@ func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error)
 		if err != nil {
 			return "", err
 		}
-		if err := c.script(string(text)); err != nil {
+		if err := c.execScript(string(text)); err != nil {
 			return "", fmt.Errorf("apply migration %s: %w", name, err)
 		}
 	}

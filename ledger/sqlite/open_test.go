@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func TestOpen_FilesAreTheOwnersAlone(t *testing.T) {
+func TestOpen_FilesArePrivate(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		return // Windows has no Unix file modes
@@ -25,7 +25,7 @@ func TestOpen_FilesAreTheOwnersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if _, err := l.Accept(t.Context(), []notifier.Intent{intent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
 		t.Fatal(err)
 	}
 	files, err := os.ReadDir(dir)
@@ -57,13 +57,13 @@ func TestLinkSecret_IsTheLedgersOwn(t *testing.T) {
 	}
 }
 
-func TestOpen_PathsThatAreHard(t *testing.T) {
+func TestOpen_SpecialCharactersInPath(t *testing.T) {
 	t.Parallel()
 	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "a b?c#d%20&mode=ro.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{intent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
 		t.Error(err)
 	}
 	if _, err := l.ByKey(t.Context(), "shop", "k"); err != nil {
@@ -95,7 +95,7 @@ func TestOpen_Refusals(t *testing.T) {
 			}
 		}, "is a directory"},
 		{"another kind of file", "notes.txt", write("notes.txt", strings.Repeat("not a ledger\n", 100)), "not a database"},
-		{"a newer schema", "notifier.db", newerSchema, "upgrade notifier"},
+		{"a newer schema", "notifier.db", createNewerSchema, "upgrade notifier"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -109,7 +109,7 @@ func TestOpen_Refusals(t *testing.T) {
 	}
 }
 
-func newerSchema(t *testing.T, dir string) {
+func createNewerSchema(t *testing.T, dir string) {
 	t.Helper()
 	l, err := Open(t.Context(), filepath.Join(dir, "notifier.db"))
 	if err != nil {
@@ -137,7 +137,7 @@ func TestOpen_Again(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := l.Accept(t.Context(), []notifier.Intent{intent(key), intent("a")})
+		s, err := l.Accept(t.Context(), []notifier.Intent{newIntent(key), newIntent("a")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func TestOpen_Again(t *testing.T) {
 				t.Errorf("after %q: %v: %v", key, id, err)
 			}
 		}
-		for _, wrong := range append(l.Check(t.Context()), l.CheckTally(t.Context())...) {
+		for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 			t.Errorf("check: %s", wrong)
 		}
 		if err := l.Close(); err != nil {
@@ -159,12 +159,12 @@ func TestOpen_Again(t *testing.T) {
 	}
 }
 
-// walk runs every transition once, so that all their statements are prepared.
-func walk(t *testing.T, l *Ledger) {
+// runAllTransitions runs every transition once, so that all their statements are prepared.
+func runAllTransitions(t *testing.T, l *Ledger) {
 	t.Helper()
-	in := intent("k")
+	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	s, err := l.Accept(t.Context(), []notifier.Intent{in, in, intent("other")})
+	s, err := l.Accept(t.Context(), []notifier.Intent{in, in, newIntent("other")})
 	must(t, err)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
 	must(t, err)
@@ -184,17 +184,17 @@ func walk(t *testing.T, l *Ledger) {
 	_, err = l.Expire(t.Context(), 10)
 	must(t, err)
 	must(t, l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: first}}))
-	walkAgain(t, l)
+	runOperatorActions(t, l)
 }
 
-// walkAgain resolves an unknown delivery, redrives a dead one and cancels the redrive.
-func walkAgain(t *testing.T, l *Ledger) notifier.Redriven {
+// runOperatorActions resolves an unknown delivery, redrives a dead one and cancels the redrive.
+func runOperatorActions(t *testing.T, l *Ledger) notifier.Redriven {
 	t.Helper()
-	dead := intent("dead")
+	dead := newIntent("dead")
 	dead.Deliveries[0].Content = notifier.Content(`{}`)
-	s, err := l.Accept(t.Context(), []notifier.Intent{dead, intent("unknown")})
+	s, err := l.Accept(t.Context(), []notifier.Intent{dead, newIntent("unknown")})
 	must(t, err)
-	leased, err := l.Lease(t.Context(), intent("").Deliveries[0].Lane, 10, "me")
+	leased, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me")
 	must(t, err)
 	for i := range leased {
 		end := notifier.Completion{Hold: leased[i].Hold(), State: notifier.StateDead}
@@ -215,12 +215,12 @@ func walkAgain(t *testing.T, l *Ledger) notifier.Redriven {
 }
 
 // A ledger from before operator actions keeps its data when migrated, and then supports them.
-func TestOpen_TheSchemaBefore(t *testing.T) {
+func TestOpen_MigratesOperatorActions(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	must(t, err)
-	stored, err := l.Accept(t.Context(), []notifier.Intent{intent("a"), intent("b")})
+	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("a"), newIntent("b")})
 	must(t, err)
 	before, err := l.Notification(t.Context(), "shop", stored[0].ID)
 	must(t, err)
@@ -242,10 +242,10 @@ func TestOpen_TheSchemaBefore(t *testing.T) {
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("read after the migration (-before +after):\n%s", diff)
 	}
-	if made := walkAgain(t, l); made.ID.Ordinal != 1 {
+	if made := runOperatorActions(t, l); made.ID.Ordinal != 1 {
 		t.Errorf("got %+v, want the second delivery", made)
 	}
-	for _, wrong := range append(l.Check(t.Context()), l.CheckTally(t.Context())...) {
+	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
 	}
 	must(t, l.Close())
@@ -255,7 +255,7 @@ func TestOpen_TheSchemaBefore(t *testing.T) {
 func TestStatements_NoneScansATable(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	walk(t, l)
+	runAllTransitions(t, l)
 	plans := 0
 	err := l.write(t.Context(), func(w *writer) error {
 		var texts []string
@@ -263,7 +263,7 @@ func TestStatements_NoneScansATable(t *testing.T) {
 			texts = append(texts, text)
 		}
 		for _, text := range texts {
-			err := w.unbound("EXPLAIN QUERY PLAN "+text, func(r row) {
+			err := w.queryWithNulls("EXPLAIN QUERY PLAN "+text, func(r row) {
 				plans++
 				if d := r.str(3); strings.HasPrefix(d, "SCAN") && !strings.Contains(d, "CONSTANT") && !strings.HasSuffix(d, "INDEX queue_open") {
 					t.Errorf("%s\n%s", d, text)
@@ -288,8 +288,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// unbound runs a statement with NULL for all parameters.
-func (w *writer) unbound(text string, each func(row)) error {
+// queryWithNulls runs a statement with NULL for all parameters.
+func (w *writer) queryWithNulls(text string, each func(row)) error {
 	count := 0
 	for _, rest := range strings.Split(text, "?")[1:] {
 		digits := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]

@@ -11,15 +11,15 @@ import (
 
 const pauseColumns = `p.id, p.type, p.channel, p.account, p.tenant, p.ord, p.cause, p.why, p.placed_by, p.since, p.until, p.resumed_at, p.resumed_by, p.resume_why`
 
-// inForce matches the pauses p that are active at a given time. A pause that the sweep has released
+// pauseActiveSQL matches the pauses p that are active at a given time. A pause that the sweep has released
 // stays ended, even if the clock is set back.
-const inForce = `p.released = 0 AND p.resumed_at = 0 AND (p.until = 0 OR p.until > ?)`
+const pauseActiveSQL = `p.released = 0 AND p.resumed_at = 0 AND (p.until = 0 OR p.until > ?)`
 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
 // returns that one, so retries and concurrent calls are safe.
 func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
 	err := l.write(ctx, func(w *writer) (err error) {
-		p, err = w.pause(p)
+		p, err = w.insertPause(p)
 		return err
 	})
 	if err != nil {
@@ -28,10 +28,10 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 	return p, nil
 }
 
-func (w *writer) pause(p notifier.Pause) (notifier.Pause, error) {
+func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 	const (
 		same = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.type = ? AND p.channel = ? AND p.account = ? AND p.tenant = ?
-			AND p.ord = ? AND p.cause = ? AND p.until = ? AND ` + inForce + ` ORDER BY p.since, p.id LIMIT 1`
+			AND p.ord = ? AND p.cause = ? AND p.until = ? AND ` + pauseActiveSQL + ` ORDER BY p.since, p.id LIMIT 1`
 		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0)`
 	)
@@ -41,14 +41,14 @@ func (w *writer) pause(p notifier.Pause) (notifier.Pause, error) {
 		return p, fmt.Errorf("check for an existing entry: %w", err)
 	}
 	if r != nil {
-		return w.pauseOf(r), nil
+		return w.scanPause(r), nil
 	}
-	p.ID, p.Since, p.Until = notifier.PauseID(w.minter.mint(w.now)), w.now, fromMicros(until)
+	p.ID, p.Since, p.Until = notifier.PauseID(w.ids.nextID(w.now)), w.now, fromMicros(until)
 	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, micros(w.now), until)
 	return p, err
 }
 
-func (w *writer) pauseOf(r row) notifier.Pause {
+func (w *writer) scanPause(r row) notifier.Pause {
 	return notifier.Pause{
 		ID: r.str(0), Type: r.str(1), Channel: notifier.Channel(r.str(2)), Account: r.str(3), Tenant: r.str(4), Order: notifier.Order(r.str(5)),
 		Cause: notifier.PauseCause(r.str(6)), Why: r.str(7), By: r.str(8), Since: r.time(9), Until: r.time(10),
@@ -63,11 +63,11 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		find = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.id = ?`
 		// Only the call that ends the pause records who did so. A repeated call makes the sweep look for
 		// paused deliveries again.
-		end   = `UPDATE pause AS p SET resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + inForce
+		end   = `UPDATE pause AS p SET resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
 		again = `UPDATE pause SET resumed_at = CASE resumed_at WHEN 0 THEN ? ELSE resumed_at END, released = 0 WHERE id = ?`
 	)
 	err = l.write(ctx, func(w *writer) error {
-		l.passes.resumes.Add(1)
+		l.releaseScan.resumes.Add(1)
 		n, err := w.exec(end, micros(w.now), by, why, id, micros(w.now))
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		case r == nil:
 			return ledger.NoSuch("pause")
 		}
-		p = w.pauseOf(r)
+		p = w.scanPause(r)
 		return nil
 	})
 	if err != nil {
@@ -94,21 +94,21 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
-	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + inForce + ` ORDER BY p.since, p.id`
+	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`
 	return l.listPauses(ctx, list, micros(l.now()))
 }
 
-// endedPauses limits the result of PausesEnded.
-const endedPauses = 200
+// maxEndedPauses limits the result of PausesEnded.
+const maxEndedPauses = 200
 
 // PausesEnded returns a limited number of pauses that ended since the given time,
 // newest first.
 func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.Pause, error) {
 	const (
 		over = `CASE WHEN p.until > 0 AND (p.resumed_at = 0 OR p.until < p.resumed_at) THEN p.until ELSE p.resumed_at END`
-		list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + inForce + `) AND ` + over + ` >= ? ORDER BY ` + over + ` DESC, p.id LIMIT ?`
+		list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + pauseActiveSQL + `) AND ` + over + ` >= ? ORDER BY ` + over + ` DESC, p.id LIMIT ?`
 	)
-	return l.listPauses(ctx, list, micros(l.now()), micros(since), int64(endedPauses))
+	return l.listPauses(ctx, list, micros(l.now()), micros(since), int64(maxEndedPauses))
 }
 
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {

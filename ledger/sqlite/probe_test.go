@@ -26,7 +26,7 @@ func TestProbe_FullDisk(t *testing.T) {
 	grow("1") // SQLite raises this to the current size
 	full := error(nil)
 	for i := 0; full == nil && i < 1000; i++ {
-		in := intent("k-" + strconv.Itoa(i))
+		in := newIntent("k-" + strconv.Itoa(i))
 		in.Deliveries[0].Content = make([]byte, 8<<10)
 		_, full = l.Accept(t.Context(), []notifier.Intent{in})
 	}
@@ -40,9 +40,9 @@ func TestProbe_FullDisk(t *testing.T) {
 	}
 	grow("1000000")
 	must(t, l.Probe(t.Context()))
-	_, err := l.Accept(t.Context(), []notifier.Intent{intent("after")})
+	_, err := l.Accept(t.Context(), []notifier.Intent{newIntent("after")})
 	must(t, err)
-	for _, wrong := range append(l.Check(t.Context()), l.CheckTally(t.Context())...) {
+	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
 	}
 }
@@ -95,7 +95,7 @@ func TestProbe_FileMoved(t *testing.T) {
 		must(t, os.Rename(path, path+".old"))
 		replace()
 		await(name+": no writes", refused)
-		if _, err := l.Accept(t.Context(), []notifier.Intent{intent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed") {
+		if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed") {
 			t.Errorf("%s: got %v, want that the ledger was moved", name, err)
 		}
 		must(t, os.Rename(path+".old", path))

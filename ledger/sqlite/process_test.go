@@ -18,13 +18,13 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// childOf is the environment variable that makes the test binary run as a child process. Its value is
+// childLedgerEnv is the environment variable that makes the test binary run as a child process. Its value is
 // the ledger's path.
-const childOf = "LEDGER_TEST_CHILD"
+const childLedgerEnv = "LEDGER_TEST_CHILD"
 
 func TestMain(m *testing.M) {
-	if path := os.Getenv(childOf); path != "" {
-		if err := child(path); err != nil {
+	if path := os.Getenv(childLedgerEnv); path != "" {
+		if err := runChild(path); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// child sends deliveries until it is killed, and prints each acknowledged write.
-func child(path string) error {
+// runChild sends deliveries until it is killed, and prints each acknowledged write.
+func runChild(path string) error {
 	ctx := context.Background()
 	l, err := sqlite.Open(ctx, path)
 	if err != nil {
@@ -56,18 +56,18 @@ func child(path string) error {
 				return err
 			}
 		}
-		if _, err := l.Complete(ctx, "child", completions(leased)); err != nil {
+		if _, err := l.Complete(ctx, "child", sentCompletions(leased)); err != nil {
 			return err
 		}
 		fmt.Println("completed", stored[0].ID)
 	}
 }
 
-// start starts a child process on a ledger, and returns its standard output and error.
-func start(t *testing.T, path string) (*exec.Cmd, *bufio.Scanner, *strings.Builder) {
+// startChild starts a child process on a ledger, and returns its standard output and error.
+func startChild(t *testing.T, path string) (*exec.Cmd, *bufio.Scanner, *strings.Builder) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), childOf+"="+path)
+	cmd.Env = append(os.Environ(), childLedgerEnv+"="+path)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()
@@ -83,7 +83,7 @@ func start(t *testing.T, path string) (*exec.Cmd, *bufio.Scanner, *strings.Build
 func TestOpen_SecondProcess(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
-	cmd, lines, _ := start(t, path)
+	cmd, lines, _ := startChild(t, path)
 	if !lines.Scan() || lines.Text() != "open" {
 		t.Fatalf("the child said %q", lines.Text())
 	}
@@ -104,7 +104,7 @@ func TestOpen_SecondProcess(t *testing.T) {
 	if err != nil {
 		t.Fatalf("after the other was killed: %v", err)
 	}
-	second, other, stderr := start(t, path)
+	second, other, stderr := startChild(t, path)
 	for other.Scan() {
 		t.Errorf("the second process opened it: %s", other.Text())
 	}
@@ -166,7 +166,7 @@ func TestOpen_HardLinkIsTheSameLedger(t *testing.T) {
 	if err := os.Link(path, link); err != nil {
 		t.Fatal(err)
 	}
-	second, lines, stderr := start(t, link)
+	second, lines, stderr := startChild(t, link)
 	for lines.Scan() {
 		t.Errorf("a second process opened it by another name: %s", lines.Text())
 		_ = second.Process.Kill()
@@ -220,15 +220,15 @@ func TestLedger_KilledProcess(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	want := map[string]notifier.State{}
 	for kill := range 5 {
-		cmd, lines, stderr := start(t, path)
+		cmd, lines, stderr := startChild(t, path)
 		for n := 0; n < 20+7*kill && lines.Scan(); n++ {
-			told(want, lines.Text())
+			recordAcknowledged(want, lines.Text())
 		}
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
 		for lines.Scan() {
-			told(want, lines.Text())
+			recordAcknowledged(want, lines.Text())
 		}
 		_ = cmd.Wait() // killed
 		if stderr.Len() > 0 {
@@ -265,8 +265,8 @@ func TestLedger_KilledProcess(t *testing.T) {
 	}
 }
 
-// told adds the acknowledged write in a line of the child's output to want.
-func told(want map[string]notifier.State, line string) {
+// recordAcknowledged adds the acknowledged write in a line of the child's output to want.
+func recordAcknowledged(want map[string]notifier.State, line string) {
 	words := strings.Fields(line)
 	switch words[0] {
 	case "accepted":
@@ -304,7 +304,7 @@ func benchIntent(i int, lease notifier.FirstLease) notifier.Intent {
 	}
 }
 
-func completions(leased []notifier.Leased) []notifier.Completion {
+func sentCompletions(leased []notifier.Leased) []notifier.Completion {
 	done := make([]notifier.Completion, len(leased))
 	for i := range leased {
 		done[i] = notifier.Completion{

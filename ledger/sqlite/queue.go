@@ -16,8 +16,8 @@ const (
 // isOpen matches leased and permitted rows. It is the predicate of the index queue_open.
 const isOpen = `fence > 0 AND ended = ''`
 
-// shown converts queue.state to the state that the API shows.
-func shown(state string) notifier.State {
+// apiState converts queue.state to the state that the API shows.
+func apiState(state string) notifier.State {
 	if state == statePending {
 		return notifier.StatePending
 	}

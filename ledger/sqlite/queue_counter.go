@@ -45,17 +45,17 @@ func (c *queueCounter) start(db *sql.DB) error {
 		return fmt.Errorf("scan queue: %w", err)
 	}
 	c.stop = stop
-	go c.count(ctx, tx)
+	go c.countRows(ctx, tx)
 	return nil
 }
 
-// end cancels the initial count and waits for it to return.
-func (c *queueCounter) end() {
+// stopCounting cancels the initial count and waits for it to return.
+func (c *queueCounter) stopCounting() {
 	c.stop()
 	<-c.counted
 }
 
-func (c *queueCounter) count(ctx context.Context, tx *sql.Tx) {
+func (c *queueCounter) countRows(ctx context.Context, tx *sql.Tx) {
 	const count = `SELECT lane, CASE state WHEN 'pending' THEN 'pending' ELSE 'sending' END, reason, count(*) FROM queue GROUP BY 1, 2, 3`
 	defer close(c.counted)
 	c.err = query(ctx, tx, count, func(scan func(...any) error) error {

@@ -12,13 +12,13 @@ import (
 
 // After the migration of the lease index, the sweep recovers earlier leases and permits, and leaves
 // waiting deliveries alone.
-func TestOpen_LeasesOfTheSchemaBefore(t *testing.T) {
+func TestOpen_MigratesLeaseIndex(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	must(t, err)
 	accept := func(key string, leases int) notifier.Stored {
-		in := intent(key)
+		in := newIntent(key)
 		in.Order, in.Lease = notifier.OrderClaimFirst, notifier.FirstLease{Owner: "me", Count: leases}
 		stored, err := l.Accept(t.Context(), []notifier.Intent{in})
 		must(t, err)
@@ -32,12 +32,12 @@ func TestOpen_LeasesOfTheSchemaBefore(t *testing.T) {
 	_, err = l.Permit(t.Context(), "me", []notifier.Permit{{Hold: permitted.Leased[0].Hold(), For: time.Minute}})
 	must(t, err)
 	giveBack(again, 0)
-	_, err = l.Lease(t.Context(), intent("").Deliveries[0].Lane, 1, "me")
+	_, err = l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 1, "me")
 	must(t, err)
 	giveBack(accept("returned", 1), time.Hour)
 	accept("waiting", 0)
 	must(t, l.write(t.Context(), func(w *writer) error {
-		return w.script(`DROP INDEX queue_open; CREATE INDEX queue_open ON queue (lease_until) WHERE state <> 'pending'; PRAGMA user_version = 9`)
+		return w.execScript(`DROP INDEX queue_open; CREATE INDEX queue_open ON queue (lease_until) WHERE state <> 'pending'; PRAGMA user_version = 9`)
 	}))
 	must(t, l.Close())
 

@@ -16,17 +16,17 @@ import (
 func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	const where = `n.n = coalesce((SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = ? LIMIT 1), (SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = ? LIMIT 1))
 		AND n.tenant = ?`
-	return l.read(ctx, where, id[:], id[:], tenant)
+	return l.readNotification(ctx, where, id[:], id[:], tenant)
 }
 
 // ByKey returns the newest notification with the given idempotency key, while the key
 // is retained. Errors are as for Notification.
 func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
-	return l.read(ctx, "n.n = (SELECT n FROM idem WHERE tenant = ? AND key = ?)", tenant, key)
+	return l.readNotification(ctx, "n.n = (SELECT n FROM idem WHERE tenant = ? AND key = ?)", tenant, key)
 }
 
-// read reads a notification in one snapshot.
-func (l *Ledger) read(ctx context.Context, where string, args ...any) (n *notifier.Notification, err error) {
+// readNotification reads a notification in one snapshot.
+func (l *Ledger) readNotification(ctx context.Context, where string, args ...any) (n *notifier.Notification, err error) {
 	const find = `SELECT n.n, n.nid, n.deliveries, n.tenant, n.key, n.type, n.recipient, n.ord, n.policy_version,
 		n.accepted_at, n.send_at, n.expires_at, n.repeats, (SELECT a.list FROM attachment a WHERE a.nid = n.nid) FROM notification n WHERE `
 	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})

@@ -21,7 +21,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 			WHERE d.d = coalesce((SELECT d FROM queue WHERE nid = ? AND ch = ?), (SELECT d FROM outcome WHERE nid = ? AND ch = ?))`
 	)
 	args := []any{id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal}
-	n, err := l.read(ctx, where, args...)
+	n, err := l.readNotification(ctx, where, args...)
 	if err != nil {
 		return nil, nil, err
 	}

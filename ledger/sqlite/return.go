@@ -19,7 +19,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 	out := make([]notifier.Settled, len(back))
 	err := l.write(ctx, func(w *writer) (err error) {
 		for i := range back {
-			if out[i], err = w.giveBack(owner, &back[i]); err != nil {
+			if out[i], err = w.returnDelivery(owner, &back[i]); err != nil {
 				return fmt.Errorf("return %v: %w", back[i].ID, err)
 			}
 		}
@@ -31,14 +31,14 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 	return out, nil
 }
 
-func (w *writer) giveBack(owner notifier.Owner, b *notifier.Return) (notifier.Settled, error) {
+func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notifier.Settled, error) {
 	h, err := w.find(b.ID)
 	if err != nil {
 		return notifier.Settled{}, err
 	}
 	mine := h != nil && h.fence == b.Fence && h.owner == string(owner)
 	if !mine || h.state != stateLeased && !(h.state == stateSending && b.Unsent) {
-		return w.returnedBefore(owner, b.Hold, h)
+		return w.findEarlierReturn(owner, b.Hold, h)
 	}
 	t, err := w.termsFor(h.terms, "")
 	if err != nil {
@@ -46,7 +46,7 @@ func (w *writer) giveBack(owner notifier.Owner, b *notifier.Return) (notifier.Se
 	}
 	state, reason := h.Return(b, t.Retry)
 	if ledger.Recorded(b) {
-		if err := w.record(h, ledger.EndedReturned, b.Attempt, b.Maybe); err != nil {
+		if err := w.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe); err != nil {
 			return notifier.Settled{}, err
 		}
 	}
@@ -63,13 +63,13 @@ func (w *writer) giveBack(owner notifier.Owner, b *notifier.Return) (notifier.Se
 	return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, err
 }
 
-// returnedBefore distinguishes a retried Return (VerdictAlready) from one whose lease was lost
+// findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
-func (w *writer) returnedBefore(owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
+func (w *writer) findEarlierReturn(owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
 	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
 	fenced := notifier.Settled{Verdict: notifier.VerdictFenced}
 	if h == nil {
-		return w.settledBefore(owner, b, ledger.ClosedReturn)
+		return w.findEarlierOutcome(owner, b, ledger.ClosedReturn)
 	}
 	already := notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending}
 	if h.state != statePending {

@@ -28,15 +28,15 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 			return page, err
 		}
 	}
-	k := &looker{tx: tx, s: &s, now: micros(l.now()), from: ledger.SourcesOf(&s), rows: make(map[notifier.ID]int64)}
+	k := &searchReader{tx: tx, s: &s, now: micros(l.now()), from: ledger.SourcesOf(&s), rows: make(map[notifier.ID]int64)}
 	if page, err = ledger.Search(ctx, &s, k); err != nil {
 		return notifier.Page{}, fmt.Errorf("search: %w", err)
 	}
 	return page, nil
 }
 
-// looker reads the ledger for one search.
-type looker struct {
+// searchReader reads the ledger for one search.
+type searchReader struct {
 	tx   *sql.Tx
 	s    *notifier.Search
 	now  int64
@@ -59,23 +59,23 @@ const (
 	// olderAddress returns each address, for comparison with notifier.Folded.
 	olderAddress = `SELECT n.nid, n.n, d.address ->> '$.value' FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
 		WHERE n.n >= ? AND n.n < ? ORDER BY n.n DESC LIMIT ?`
-	olderWaiting = `SELECT nid, ` + numbered + `, state = 'pending' OR ? FROM queue WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	olderSending = `SELECT nid, ` + numbered + `, true FROM queue INDEXED BY queue_open WHERE ` + isOpen + ` AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	olderEnded   = `SELECT nid, ` + numbered + `, true FROM outcome INDEXED BY outcome_state
+	olderWaiting = `SELECT nid, ` + parentSQL + `, state = 'pending' OR ? FROM queue WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
+	olderSending = `SELECT nid, ` + parentSQL + `, true FROM queue INDEXED BY queue_open WHERE ` + isOpen + ` AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
+	olderEnded   = `SELECT nid, ` + parentSQL + `, true FROM outcome INDEXED BY outcome_state
 		WHERE state = ? AND state <> 'sent' AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	olderReason = `SELECT nid, ` + numbered + `, true FROM outcome INDEXED BY outcome_reason
+	olderReason = `SELECT nid, ` + parentSQL + `, true FROM outcome INDEXED BY outcome_reason
 		WHERE reason = ? AND state <> 'sent' AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	olderSaid = `SELECT nid, ` + numberOf + `, true FROM evidence e INDEXED BY evidence_kind
+	olderEvidence = `SELECT nid, ` + evidenceParentSQL + `, true FROM evidence e INDEXED BY evidence_kind
 		WHERE kind = ? AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	olderSaidWhy = `SELECT nid, ` + numberOf + `, true FROM evidence e INDEXED BY evidence_reason
+	olderEvidenceReason = `SELECT nid, ` + evidenceParentSQL + `, true FROM evidence e INDEXED BY evidence_reason
 		WHERE reason = ? AND reason <> '' AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
-	// numberOf is notification.n for the evidence row e.
-	numberOf = `coalesce((SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = e.nid LIMIT 1), (SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = e.nid LIMIT 1), 0)`
+	// evidenceParentSQL is notification.n for the evidence row e.
+	evidenceParentSQL = `coalesce((SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = e.nid LIMIT 1), (SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = e.nid LIMIT 1), 0)`
 )
 
 // Older lists candidate notifications in a range, newest first, reading up to n rows.
-func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
-	all, err := k.sources(ctx, in, n)
+func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out ledger.Older, err error) {
+	all, err := k.listCandidates(ctx, in, n)
 	if err != nil {
 		return out, err
 	}
@@ -94,19 +94,19 @@ func (k *looker) Older(ctx context.Context, in ledger.Range, n int) (out ledger.
 	return out, nil
 }
 
-// sources returns the newest n candidates from each table or index that the search needs.
-func (k *looker) sources(ctx context.Context, in ledger.Range, n int) (all []candidate, err error) {
+// listCandidates returns the newest n candidates from each table or index that the search needs.
+func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n int) (all []candidate, err error) {
 	add := func(text string, args ...any) {
 		if err == nil {
-			err = k.candidates(ctx, &all, text, append(args, n)...)
+			err = k.appendCandidates(ctx, &all, text, append(args, n)...)
 		}
 	}
 	from, to := in.From[:], in.To[:]
 	switch {
 	case k.from.All:
 		var first, last int64
-		if first, err = k.number(ctx, in.From); err == nil {
-			last, err = k.number(ctx, in.To)
+		if first, err = k.firstRowNumber(ctx, in.From); err == nil {
+			last, err = k.firstRowNumber(ctx, in.To)
 		}
 		if k.s.Address != "" {
 			add(olderAddress, first, last)
@@ -119,17 +119,17 @@ func (k *looker) sources(ctx context.Context, in ledger.Range, n int) (all []can
 		add(olderSending, from, to)
 	case k.from.Reason != "":
 		add(olderReason, k.from.Reason, from, to)
-		add(olderSaidWhy, k.from.Reason, from, to)
+		add(olderEvidenceReason, k.from.Reason, from, to)
 	case k.from.Ended != "":
 		add(olderEnded, k.from.Ended, from, to)
 	}
 	for _, kind := range k.from.Said {
-		add(olderSaid, kind, from, to)
+		add(olderEvidence, kind, from, to)
 	}
 	return all, err
 }
 
-func (k *looker) candidates(ctx context.Context, all *[]candidate, text string, args ...any) error {
+func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, text string, args ...any) error {
 	address := notifier.Folded(k.s.Address)
 	return query(ctx, k.tx, text, func(scan func(...any) error) error {
 		var nid []byte
@@ -145,20 +145,20 @@ func (k *looker) candidates(ctx context.Context, all *[]candidate, text string, 
 	}, args...)
 }
 
-// number returns the row number of the first notification at or after id.
-func (k *looker) number(ctx context.Context, id notifier.ID) (n int64, err error) {
+// firstRowNumber returns the row number of the first notification at or after id.
+func (k *searchReader) firstRowNumber(ctx context.Context, id notifier.ID) (n int64, err error) {
 	err = k.tx.QueryRowContext(ctx, numberSQL, id[:], int64(math.MaxInt64), id[:], int64(math.MaxInt64)).Scan(&n)
 	return n, err
 }
 
 // Listed returns the range of milliseconds that the directory covers.
-func (k *looker) Listed(ctx context.Context) (from, to int64, err error) {
-	err = k.tx.QueryRowContext(ctx, listedSQL).Scan(&from, &to)
+func (k *searchReader) Listed(ctx context.Context) (from, to int64, err error) {
+	err = k.tx.QueryRowContext(ctx, directoryRangeSQL).Scan(&from, &to)
 	return from, to, err
 }
 
 // Pages reads up to n directory pages with the given number, newest first.
-func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
+func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
 	const (
 		named = `SELECT since, entries FROM directory WHERE page = ? AND since <= ? AND until > ? ORDER BY since DESC LIMIT ?`
 		typed = `SELECT d.since, coalesce(t.entries, x'') FROM directory d LEFT JOIN directory t ON t.page = ? AND t.since = d.since
@@ -178,12 +178,12 @@ func (k *looker) Pages(ctx context.Context, number int, in ledger.Range, n int) 
 }
 
 // Accepted returns the notifications accepted in the given milliseconds.
-func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
-	const find = `SELECT nid, ` + numbered + `, true FROM queue WHERE nid >= ? AND nid < ? UNION SELECT nid, ` + numbered + `, true FROM outcome WHERE nid >= ? AND nid < ?`
+func (k *searchReader) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, err error) {
+	const find = `SELECT nid, ` + parentSQL + `, true FROM queue WHERE nid >= ? AND nid < ? UNION SELECT nid, ` + parentSQL + `, true FROM outcome WHERE nid >= ? AND nid < ?`
 	for _, ms := range slices.Compact(at) {
 		low, high := ledger.Lowest(ms), ledger.Lowest(ms+1)
 		var all []candidate
-		if err := k.candidates(ctx, &all, find, low[:], high[:], low[:], high[:]); err != nil {
+		if err := k.appendCandidates(ctx, &all, find, low[:], high[:], low[:], high[:]); err != nil {
 			return nil, err
 		}
 		for _, c := range all {
@@ -194,8 +194,8 @@ func (k *looker) Accepted(ctx context.Context, at []int64) (ids []notifier.ID, e
 	return ids, nil
 }
 
-// numbers returns the row numbers of candidates as a JSON array.
-func (k *looker) numbers(ids []notifier.ID) (string, error) {
+// rowNumbersJSON returns the row numbers of candidates as a JSON array.
+func (k *searchReader) rowNumbersJSON(ids []notifier.ID) (string, error) {
 	all := make([]int64, len(ids))
 	for i, id := range ids {
 		all[i] = k.rows[id]

@@ -28,15 +28,15 @@ const searchFill = `CREATE TEMP TABLE filled AS WITH RECURSIVE i(i) AS (SELECT 0
 		CASE i % 1000 WHEN 2 THEN '' ELSE 'invalid_address' END, '', 'p', 0, ms * 1000 FROM filled WHERE i % 1000 IN (2, 3);
 	DROP TABLE filled;`
 
-// skewed is a ledger whose clock can be advanced, to make periodic jobs due.
-type skewed struct {
+// skewedLedger is a ledger whose clock can be advanced, to make periodic jobs due.
+type skewedLedger struct {
 	*Ledger
 	by atomic.Int64
 }
 
-func openSkewed(t *testing.T, by time.Duration) *skewed {
+func openSkewed(t *testing.T, by time.Duration) *skewedLedger {
 	t.Helper()
-	s := new(skewed)
+	s := new(skewedLedger)
 	s.by.Store(int64(by))
 	var err error
 	s.Ledger, err = Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"), WithClock(func() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }))
@@ -45,8 +45,8 @@ func openSkewed(t *testing.T, by time.Duration) *skewed {
 	return s
 }
 
-// listFilled adds the rows of searchFill to the directory, as Accept would have.
-func listFilled(w *writer) error {
+// indexFilledRows adds the rows of searchFill to the directory, as Accept would have.
+func indexFilledRows(w *writer) error {
 	type person struct {
 		id        notifier.ID
 		recipient string
@@ -56,43 +56,43 @@ func listFilled(w *writer) error {
 		all = append(all, person{idOf(r.bytes(0)), r.str(1)})
 		return nil
 	})
-	now := w.minter
+	now := w.ids
 	for some := range slices.Chunk(all, ledger.DirectoryStretch) {
 		for i := range some {
-			w.listing.begin(some[i].id)
-			w.listing.open.AddType(some[i].id, "shop", "order_shipped")
-			w.listing.open.Add(some[i].id, "shop", some[i].recipient, some[i].recipient+"@example.com")
+			w.directory.startNotification(some[i].id)
+			w.directory.open.AddType(some[i].id, "shop", "order_shipped")
+			w.directory.open.Add(some[i].id, "shop", some[i].recipient, some[i].recipient+"@example.com")
 		}
 		if len(some) < ledger.DirectoryStretch {
 			break // the last stretch stays open
 		}
-		w.minter.ms = some[len(some)-1].id.Time().UnixMilli()
+		w.ids.ms = some[len(some)-1].id.Time().UnixMilli()
 		if _, err := w.writeStretch(); err != nil {
 			return err
 		}
-		w.listing.closed = nil
+		w.directory.closed = nil
 	}
-	w.minter = now
+	w.ids = now
 	return err
 }
 
-func filled(t *testing.T, rows int) ledgertest.Filled {
+func newSearchLedger(t *testing.T, rows int) ledgertest.Filled {
 	t.Helper()
 	s := openSkewed(t, -13*time.Hour)
-	first := intent("first") // creates the lookup rows that searchFill refers to
+	first := newIntent("first") // creates the lookup rows that searchFill refers to
 	first.Type = "digest"
 	_, err := s.Accept(t.Context(), []notifier.Intent{first})
 	must(t, err)
 	s.by.Store(0)
 	began := time.Now()
 	must(t, s.write(t.Context(), func(w *writer) error {
-		w.listing.notifications = 0
+		w.directory.notifications = 0
 		text := strings.NewReplacer("%rows", strconv.Itoa(rows), "%last", strconv.FormatInt(w.next, 10), "%now", strconv.FormatInt(time.Now().UnixMilli(), 10)).Replace(searchFill)
 		w.next += int64(rows) + 1
-		if err := w.script(text); err != nil {
+		if err := w.execScript(text); err != nil {
 			return err
 		}
-		return listFilled(w)
+		return indexFilledRows(w)
 	}))
 	t.Logf("%d rows filled in and listed after %s", rows, time.Since(began).Round(time.Second))
 	return ledgertest.Filled{Ledger: s.Ledger, Rows: rows}
@@ -101,7 +101,7 @@ func filled(t *testing.T, rows int) ledgertest.Filled {
 // Search time does not grow with the ledger.
 func TestMeasure_Search(t *testing.T) {
 	rows := ledgertest.SearchRows(t)
-	ledgertest.MeasureSearches(t, filled(t, rows/10), filled(t, rows))
+	ledgertest.MeasureSearches(t, newSearchLedger(t, rows/10), newSearchLedger(t, rows))
 }
 
 // The search directory adds at most 10% to the CPU time of an accept. The other search indexes are
@@ -112,24 +112,24 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	s := openSkewed(t, 0)
 	var whole, directory []float64
 	for round := range rounds + 1 {
-		all := strangers(strconv.Itoa(round), size)
+		all := intentsWithDistinctRecipients(strconv.Itoa(round), size)
 		began := ledgertest.ProcessorTime(t)
 		for batch := range slices.Chunk(all, 50) {
 			_, err := s.Accept(t.Context(), batch)
 			must(t, err)
 		}
-		must(t, s.list(t.Context()))
+		must(t, s.flushDirectory(t.Context()))
 		accepted := ledgertest.ProcessorTime(t)
 		must(t, s.write(t.Context(), func(w *writer) error {
 			for i := range all {
-				id := w.minter.mint(w.now)
-				w.listing.begin(id)
-				w.listing.open.AddType(id, all[i].Tenant, all[i].Type)
-				w.listing.open.Add(id, all[i].Tenant, all[i].Recipient, all[i].Deliveries[0].Address.Value)
+				id := w.ids.nextID(w.now)
+				w.directory.startNotification(id)
+				w.directory.open.AddType(id, all[i].Tenant, all[i].Type)
+				w.directory.open.Add(id, all[i].Tenant, all[i].Recipient, all[i].Deliveries[0].Address.Value)
 			}
 			return nil
 		}))
-		must(t, s.list(t.Context()))
+		must(t, s.flushDirectory(t.Context()))
 		if round > 0 { // the first round warms up
 			whole = append(whole, float64((accepted-began).Microseconds())/size)
 			directory = append(directory, float64((ledgertest.ProcessorTime(t)-accepted).Microseconds())/size)
@@ -144,11 +144,11 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	}
 }
 
-// strangers returns n intents, each with a different recipient and address.
-func strangers(prefix string, n int) []notifier.Intent {
+// intentsWithDistinctRecipients returns n intents, each with a different recipient and address.
+func intentsWithDistinctRecipients(prefix string, n int) []notifier.Intent {
 	all := make([]notifier.Intent, n)
 	for i := range all {
-		all[i] = intent(prefix + "-" + strconv.Itoa(i))
+		all[i] = newIntent(prefix + "-" + strconv.Itoa(i))
 		all[i].Recipient = notifier.Child(all[i].Key)[:24]
 		all[i].Deliveries[0].Address.Value = all[i].Recipient + "@example.com"
 	}

@@ -9,11 +9,11 @@ import (
 )
 
 // Read loads the candidates that match the search's notification-level filters.
-func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
+func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.Seen, err error) {
 	const find = `SELECT n.nid, n.type, n.ord FROM json_each(?) s CROSS JOIN notification n ON n.n = s.value
 		WHERE n.tenant = ? AND ? IN ('', n.recipient) AND n.accepted_at >= ? AND n.accepted_at < ?
 			AND (? = '' OR instr(n.key, ? || '/') = 1)`
-	numbers, err := k.numbers(ids)
+	numbers, err := k.rowNumbersJSON(ids)
 	if err != nil {
 		return nil, err
 	}
@@ -29,11 +29,11 @@ func (k *looker) Read(ctx context.Context, ids []notifier.ID) (seen []ledger.See
 	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
 		return seen, err
 	}
-	return seen, k.deliveries(ctx, seen)
+	return seen, k.addDeliveries(ctx, seen)
 }
 
-// deliveries adds the deliveries on the searched channel to seen.
-func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
+// addDeliveries adds the deliveries on the searched channel to seen.
+func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
 		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
@@ -46,13 +46,13 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	for i := range seen {
 		of[seen[i].ID], ids[i] = &seen[i], seen[i].ID
 	}
-	numbers, err := k.numbers(ids)
+	numbers, err := k.rowNumbersJSON(ids)
 	if err != nil {
 		return err
 	}
 	said := map[notifier.DeliveryID][]ledger.Word{}
 	if ledger.WantsState(k.s) {
-		if said, err = k.said(ctx, numbers); err != nil {
+		if said, err = k.readEvidence(ctx, numbers); err != nil {
 			return err
 		}
 	}
@@ -81,8 +81,8 @@ func (k *looker) deliveries(ctx context.Context, seen []ledger.Seen) error {
 	return query(ctx, k.tx, open, add, k.now, numbers, channel)
 }
 
-// said reads the evidence about the notifications' deliveries, such as receipts and resolutions.
-func (k *looker) said(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
+// readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
+func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[notifier.DeliveryID][]ledger.Word, error) {
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.Word)

@@ -10,19 +10,19 @@ import (
 )
 
 // After migration, searches find notifications from before the search indexes.
-func TestOpen_SearchesFindWhatWasThere(t *testing.T) {
+func TestOpen_MigratesSearch(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	must(t, err)
-	in := intent("k")
+	in := newIntent("k")
 	in.Recipient, in.Lease = "u_1", notifier.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
 	must(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
 	must(t, err)
 	must(t, l.write(t.Context(), func(w *writer) error {
-		return w.script(`DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
+		return w.execScript(`DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
 			DROP TABLE directory; DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 7`)
 	}))
 	must(t, l.Close())
@@ -39,14 +39,14 @@ func TestOpen_SearchesFindWhatWasThere(t *testing.T) {
 }
 
 // Searches page by ID, so IDs must increase across restarts even if the clock was set back.
-func TestOpen_IDsGrowWhateverTheClockSays(t *testing.T) {
+func TestOpen_IDsIncreaseAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	path, now := filepath.Join(t.TempDir(), "notifier.db"), time.Now()
 	var last notifier.ID
 	for range 3 {
 		l, err := Open(t.Context(), path, WithClock(func() time.Time { return now }))
 		must(t, err)
-		stored, err := l.Accept(t.Context(), []notifier.Intent{intent(now.String())})
+		stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent(now.String())})
 		must(t, err)
 		must(t, l.Close())
 		if id := stored[0].ID; slices.Compare(id[:], last[:]) <= 0 {

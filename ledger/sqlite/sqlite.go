@@ -45,13 +45,13 @@ const (
 
 // Ledger is an open ledger. It is safe for concurrent use.
 type Ledger struct {
-	id     string
-	secret []byte
-	now    func() time.Time
-	locks  locks
-	place  place
-	passes passes
-	reads  *sql.DB
+	id          string
+	secret      []byte
+	now         func() time.Time
+	locks       locks
+	file        ledgerFile
+	releaseScan releaseScan
+	reads       *sql.DB
 	// ops queues operations for a group commit. permits queues those that are committed at once.
 	ops     chan *op
 	permits chan *op
@@ -101,14 +101,14 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	}
 	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter()}
 	var w *writer
-	l.place.path = path
-	if l.place.file, err = locked.itself.Stat(); err == nil {
-		w, err = l.open(ctx, path, s.vfs)
+	l.file.path = path
+	if l.file.file, err = locked.itself.Stat(); err == nil {
+		w, err = l.openConnections(ctx, path, s.vfs)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open ledger %q: %w", path, err), locked.unlock())
 	}
-	go l.loop(w)
+	go l.runWriter(w)
 	return l, nil
 }
 
@@ -128,12 +128,12 @@ func realPath(path string) (string, error) {
 	return real, err
 }
 
-// open migrates the schema and opens the connections.
-func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
+// openConnections migrates the schema and opens the connections.
+func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer, error) {
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return nil, err
 	}
-	c, err := connect(path, vfs)
+	c, err := openConn(path, vfs)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
 		"temp_store(MEMORY)",
 		"secure_delete(ON)", // always, because rows leave copies when they move between pages
 	} {
-		if err := c.script("PRAGMA " + setting); err != nil {
+		if err := c.execScript("PRAGMA " + setting); err != nil {
 			return nil, errors.Join(fmt.Errorf("set %s: %w", setting, err), c.close())
 		}
 	}
@@ -175,7 +175,7 @@ func (l *Ledger) open(ctx context.Context, path, vfs string) (*writer, error) {
 	if err := l.queued.start(l.reads); err != nil {
 		return nil, errors.Join(err, l.reads.Close(), c.close())
 	}
-	w.suppressions.start(l.reads, l.queued.counted)
+	w.suppressions.startLoading(l.reads, l.queued.counted)
 	return w, nil
 }
 
@@ -191,7 +191,7 @@ func dsn(path, vfs string, q url.Values) string {
 func (l *Ledger) Close() error {
 	l.close.Do(func() {
 		close(l.closing)
-		l.queued.end() // it uses a connection that is about to be closed
+		l.queued.stopCounting() // it uses a connection that is about to be closed
 		<-l.ended
 	})
 	return l.closed

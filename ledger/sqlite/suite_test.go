@@ -10,11 +10,11 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// checked extends Check to the in-memory queue counts.
-type checked struct{ *sqlite.Ledger }
+// countCheckingLedger extends Check to the in-memory queue counts.
+type countCheckingLedger struct{ *sqlite.Ledger }
 
-func (c checked) Check(ctx context.Context) []string {
-	return append(c.Ledger.Check(ctx), c.CheckTally(ctx)...)
+func (c countCheckingLedger) Check(ctx context.Context) []string {
+	return append(c.Ledger.Check(ctx), c.CheckQueueCounts(ctx)...)
 }
 
 func TestLedger(t *testing.T) {
@@ -29,6 +29,6 @@ func TestLedger(t *testing.T) {
 				t.Errorf("close: %v", err)
 			}
 		})
-		return checked{l}
+		return countCheckingLedger{l}
 	})
 }

@@ -17,7 +17,7 @@ const suppressionColumns = `s.id, s.tenant, s.address, s.recipient, s.channel, s
 // invalid-address report advances its Since.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	err := l.write(ctx, func(w *writer) (err error) {
-		s, err = w.suppress(s)
+		s, err = w.insertSuppression(s)
 		return err
 	})
 	if err != nil {
@@ -31,7 +31,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
 	return l.write(ctx, func(w *writer) error {
 		for i := range list {
-			if _, err := w.suppress(list[i]); err != nil {
+			if _, err := w.insertSuppression(list[i]); err != nil {
 				return fmt.Errorf("suppress: %w", err)
 			}
 		}
@@ -39,7 +39,7 @@ func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) 
 	})
 }
 
-func (w *writer) suppress(s notifier.Suppression) (notifier.Suppression, error) {
+func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression, error) {
 	const (
 		same = `SELECT ` + suppressionColumns + ` FROM suppression s
 			WHERE s.subject = ? AND s.channel = ? AND s.type = ? AND s.cause = ? AND s.ended_at = 0`
@@ -64,7 +64,7 @@ func (w *writer) suppress(s notifier.Suppression) (notifier.Suppression, error) 
 		}
 	}
 	if r == nil {
-		s.ID = notifier.SuppressionID(w.minter.mint(w.now))
+		s.ID = notifier.SuppressionID(w.ids.nextID(w.now))
 		w.suppressions.add(s.Tenant, s.Recipient, s.Address.Value)
 		_, err := w.exec(insert, s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, micros(s.At), micros(s.Since))
 		return s, err

@@ -45,7 +45,7 @@ func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 }
 
 // The filter matches only names that were suppressed: before or after Open, or in a rolled-back transaction.
-func TestSuppressedNames(t *testing.T) {
+func TestSuppressionFilter(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
@@ -66,7 +66,7 @@ func TestSuppressedNames(t *testing.T) {
 	place(notifier.Suppression{Address: notifier.Address{Value: "+1 (555) 555-0100"}})
 	undone := errors.New("undone")
 	err = l.write(t.Context(), func(w *writer) error {
-		_, err := w.suppress(notifier.Suppression{Tenant: "shop", Recipient: "undone"})
+		_, err := w.insertSuppression(notifier.Suppression{Tenant: "shop", Recipient: "undone"})
 		return errors.Join(err, undone)
 	})
 	if !errors.Is(err, undone) {

@@ -12,16 +12,16 @@ import (
 // [ledger.Course.Lapse]. It first releases the deliveries of ended pauses and updates
 // the search directory.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
-	const lapsed = `SELECT ` + heldColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
+	const lapsed = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
 		WHERE ` + isOpen + ` AND q.lease_until <= ? ORDER BY q.lease_until LIMIT ?`
-	if err := l.release(ctx); err != nil {
+	if err := l.releasePaused(ctx); err != nil {
 		return nil, fmt.Errorf("release paused deliveries: %w", err)
 	}
-	if err := l.list(ctx); err != nil {
+	if err := l.flushDirectory(ctx); err != nil {
 		return nil, err
 	}
-	return l.sweep(ctx, "sweep", limit, (*writer).sweepOne, func(w *writer) (string, []any) {
+	return l.sweepRows(ctx, "sweep", limit, (*writer).recoverLease, func(w *writer) (string, []any) {
 		before := micros(w.now)
 		if all {
 			before = never
@@ -32,20 +32,20 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 
 // Expire ends up to limit waiting deliveries whose expiry has passed (T10).
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
-	const expired = `SELECT ` + heldColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
+	const expired = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
 		WHERE q.state = 'pending' AND q.expires_at <= ? ORDER BY q.expires_at LIMIT ?`
-	return l.sweep(ctx, "expire", limit, (*writer).expireOne, func(w *writer) (string, []any) {
+	return l.sweepRows(ctx, "expire", limit, (*writer).expireDelivery, func(w *writer) (string, []any) {
 		return expired, []any{micros(w.now), int64(limit)}
 	})
 }
 
-// closer decides a swept row's new state and writes it.
-type closer func(w *writer, h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error)
+// sweepFunc decides a swept row's new state and writes it.
+type sweepFunc func(w *writer, h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error)
 
-// sweep applies one to each row of a query, in one transaction.
-func (l *Ledger) sweep(ctx context.Context, verb string, limit int,
-	one closer, query func(*writer) (string, []any)) ([]notifier.Swept, error) {
+// sweepRows applies one to each row of a query, in one transaction.
+func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
+	one sweepFunc, query func(*writer) (string, []any)) ([]notifier.Swept, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
@@ -55,7 +55,7 @@ func (l *Ledger) sweep(ctx context.Context, verb string, limit int,
 		var rows []held
 		text, args := query(w)
 		err := w.rows(text, func(r row) error {
-			rows = append(rows, heldOf(r))
+			rows = append(rows, scanQueueRow(r))
 			out = append(out, notifier.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: redriveOf(rows[len(rows)-1].id, r.int(20))})
 			return nil
 		}, args...)
@@ -63,7 +63,7 @@ func (l *Ledger) sweep(ctx context.Context, verb string, limit int,
 			return err
 		}
 		for i := range rows {
-			if err := w.sweepInto(&out[i], &rows[i], one); err != nil {
+			if err := w.sweepRow(&out[i], &rows[i], one); err != nil {
 				return fmt.Errorf("close %v: %w", rows[i].id, err)
 			}
 		}
@@ -75,7 +75,7 @@ func (l *Ledger) sweep(ctx context.Context, verb string, limit int,
 	return out, nil
 }
 
-func (w *writer) sweepInto(s *notifier.Swept, h *held, one closer) error {
+func (w *writer) sweepRow(s *notifier.Swept, h *held, one sweepFunc) error {
 	t, err := w.termsFor(h.terms, "")
 	if err != nil {
 		return err
@@ -91,9 +91,9 @@ func (w *writer) sweepInto(s *notifier.Swept, h *held, one closer) error {
 	return w.wakeRoute(h)
 }
 
-func (w *writer) sweepOne(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
+func (w *writer) recoverLease(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
 	l := h.Lapse(h.state == stateSending, t)
-	if err := w.record(h, ledger.EndedLapsed, l.Attempt, l.Maybe); err != nil {
+	if err := w.recordAttempt(h, ledger.EndedLapsed, l.Attempt, l.Maybe); err != nil {
 		return "", "", err
 	}
 	if l.State == notifier.StatePending {
@@ -102,7 +102,7 @@ func (w *writer) sweepOne(h *held, t *notifier.Terms) (notifier.State, notifier.
 	return l.State, l.Reason, w.finish(h, ledger.ClosedSweep, l.State, l.Reason)
 }
 
-func (w *writer) expireOne(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
+func (w *writer) expireDelivery(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
 	state, reason := h.Expire(t)
 	return state, reason, w.finish(h, ledger.ClosedExpire, state, reason)
 }

@@ -23,7 +23,7 @@ func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
 	if err := t.facts(ctx, first, deliveries); err != nil {
 		return err
 	}
-	for _, table := range []func(context.Context) error{t.evidence, t.tried, t.outcomes, t.queue} {
+	for _, table := range []func(context.Context) error{t.readEvidence, t.readEarlierAttempts, t.readOutcomes, t.readQueued} {
 		if err := table(ctx); err != nil {
 			return err
 		}
@@ -60,9 +60,9 @@ func (t *timeline) facts(ctx context.Context, first, deliveries int64) error {
 	}, first, first, first+deliveries, t.id[:], t.id[:])
 }
 
-// attempts runs a query whose first columns describe an attempt, and calls add for each row. The
+// forEachAttempt runs a query whose first columns describe an attempt, and calls add for each row. The
 // remaining columns are scanned into more.
-func (t *timeline) attempts(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
+func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, add func(*ledger.Record, notifier.AttemptView)) error {
 	var (
 		ch                int
 		a                 notifier.AttemptView
@@ -83,36 +83,36 @@ func (t *timeline) attempts(ctx context.Context, text string, more []any, add fu
 	}, t.id[:])
 }
 
-func (t *timeline) evidence(ctx context.Context) error {
+func (t *timeline) readEvidence(ctx context.Context) error {
 	const late = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, at, kind, person, why
 		FROM evidence WHERE nid = ? ORDER BY at`
 	var l ledger.Learned
-	return t.attempts(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, late, []any{&l.Kind, &l.By, &l.Why}, func(r *ledger.Record, a notifier.AttemptView) {
 		l.Attempt = a
 		r.Learned = append(r.Learned, l)
 	})
 }
 
-func (t *timeline) tried(ctx context.Context) error {
+func (t *timeline) readEarlierAttempts(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, reason, provider_status, provider_id, started_at, finished_at, maybe
 		FROM attempt WHERE nid = ? ORDER BY ch, fence`
 	var maybe bool
-	return t.attempts(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, ends, []any{&maybe}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.Tried = append(r.Tried, ledger.Tried{Attempt: a, Maybe: maybe})
 	})
 }
 
-func (t *timeline) outcomes(ctx context.Context) error {
+func (t *timeline) readOutcomes(ctx context.Context) error {
 	const ends = `SELECT ch, fence, owner, outcome, attempt_reason, provider_status, provider_id, started_at, finished_at, state, reason, called
 		FROM outcome WHERE nid = ?`
 	var end ledger.End
-	return t.attempts(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
+	return t.forEachAttempt(ctx, ends, []any{&end.State, &end.Reason, &end.Called}, func(r *ledger.Record, a notifier.AttemptView) {
 		r.End = &ledger.End{State: end.State, Reason: end.Reason, Called: end.Called, Attempt: a}
 	})
 }
 
-// queue reads the unfinished deliveries.
-func (t *timeline) queue(ctx context.Context) error {
+// readQueued reads the unfinished deliveries.
+func (t *timeline) readQueued(ctx context.Context) error {
 	const open = `SELECT ch, fence, owner, state, ` + waitReason + `, due, leased_at FROM queue WHERE nid = ?`
 	return query(ctx, t.tx, open, func(scan func(...any) error) error {
 		var (

@@ -26,19 +26,19 @@ type writer struct {
 	*conn
 	clock func() time.Time
 	// now is the time of the current operation.
-	now    time.Time
-	minter minter
+	now time.Time
+	ids idGenerator
 	// next is the next free notification.n and delivery.d. A transaction that
 	// is rolled back leaves a gap.
-	next  int64
-	words words
+	next    int64
+	lookups idCache
 	// leases caches the lanes of leased deliveries. Entries cannot go stale, because a delivery's lane never changes.
 	leases map[notifier.DeliveryID]int64
 	// moved holds the current transaction's changes to the queue counts.
 	moved        map[queueGroup]int64
-	trim         trimmer
-	listing      listing
-	suppressions suppressedNames
+	trim         keyCursor
+	directory    directoryBuffer
+	suppressions suppressionFilter
 }
 
 func newWriter(c *conn, clock func() time.Time) (*writer, error) {
@@ -50,14 +50,14 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the newest delivery: %w", err)
 	}
-	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, words: newWords(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
+	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
 	if r, err = c.first(newest); err != nil {
 		return nil, fmt.Errorf("find the newest id: %w", err)
 	}
 	if r != nil {
-		w.minter = minter{ms: idOf(r.bytes(0)).Time().UnixMilli(), seq: maxSeq}
+		w.ids = idGenerator{ms: idOf(r.bytes(0)).Time().UnixMilli(), seq: maxSeq}
 	}
-	if err := w.beginListing(); err != nil {
+	if err := w.loadDirectoryBuffer(); err != nil {
 		return nil, fmt.Errorf("load search index: %w", err)
 	}
 	return w, nil
@@ -66,11 +66,11 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 // write queues an operation and waits for its commit. If ctx ends before the writer takes it, nothing
 // is written. After that, ctx is ignored, so that the caller always gets the result.
 func (l *Ledger) write(ctx context.Context, run func(w *writer) error) error {
-	return l.hand(ctx, l.ops, run)
+	return l.submitTo(ctx, l.ops, run)
 }
 
-// hand is like write, but uses the given queue.
-func (l *Ledger) hand(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
+// submitTo is like write, but uses the given queue.
+func (l *Ledger) submitTo(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -86,47 +86,47 @@ func (l *Ledger) hand(ctx context.Context, to chan<- *op, run func(w *writer) er
 	}
 }
 
-// loop is the writer goroutine.
-func (l *Ledger) loop(w *writer) {
+// runWriter is the writer goroutine.
+func (l *Ledger) runWriter(w *writer) {
 	defer close(l.ended)
 	group := make([]*op, 0, maxGroup)
 	for {
 		select {
 		case o := <-l.permits:
-			l.commit(w, []*op{o})
+			l.commitGroup(w, []*op{o})
 		case o := <-l.direct:
 			o.err = o.run(w)
 			close(o.done)
 		case o := <-l.ops:
-			group = l.gather(w, append(group[:0], o))
-			l.commit(w, group)
+			group = l.gatherGroup(w, append(group[:0], o))
+			l.commitGroup(w, group)
 		case <-l.closing:
-			w.suppressions.end() // it uses a connection that is about to be closed
+			w.suppressions.stopLoading() // it uses a connection that is about to be closed
 			l.closed = errors.Join(l.reads.Close(), w.conn.close(), l.locks.unlock())
 			return
 		}
 	}
 }
 
-// gather yields to other goroutines for as long as that adds operations to the group, because a commit
+// gatherGroup yields to other goroutines for as long as that adds operations to the group, because a commit
 // costs as much as a dozen deliveries. Permits are committed at once: only a few may be granted ahead
 // of their provider calls, which then overlap with the group's commit.
-func (l *Ledger) gather(w *writer, group []*op) []*op {
+func (l *Ledger) gatherGroup(w *writer, group []*op) []*op {
 	for before := 0; before < len(group) && len(group) < maxGroup; {
 		before = len(group)
 		runtime.Gosched()
 		select {
 		case o := <-l.permits:
-			l.commit(w, []*op{o})
+			l.commitGroup(w, []*op{o})
 		default:
 		}
-		group = l.waiting(group)
+		group = l.takeQueued(group)
 	}
 	return group
 }
 
-// waiting appends the operations that are already queued.
-func (l *Ledger) waiting(group []*op) []*op {
+// takeQueued appends the operations that are already queued.
+func (l *Ledger) takeQueued(group []*op) []*op {
 	for len(group) < maxGroup {
 		select {
 		case o := <-l.ops:
@@ -138,10 +138,10 @@ func (l *Ledger) waiting(group []*op) []*op {
 	return group
 }
 
-// commit runs a group in one transaction. If that fails, it retries the operations singly, so that one
+// commitGroup runs a group in one transaction. If that fails, it retries the operations singly, so that one
 // bad operation does not fail the others.
-func (l *Ledger) commit(w *writer, group []*op) {
-	err := l.transact(w, group)
+func (l *Ledger) commitGroup(w *writer, group []*op) {
+	err := l.runTransaction(w, group)
 	if err == nil || len(group) == 1 {
 		for _, o := range group {
 			o.err = err
@@ -150,16 +150,16 @@ func (l *Ledger) commit(w *writer, group []*op) {
 		return
 	}
 	for _, o := range group {
-		o.err = l.transact(w, []*op{o})
+		o.err = l.runTransaction(w, []*op{o})
 		close(o.done)
 	}
 }
 
-// transact runs a group atomically. If COMMIT fails, the group is rolled back, but recovery from a
+// runTransaction runs a group atomically. If COMMIT fails, the group is rolled back, but recovery from a
 // crash before the next commit may still find it in the WAL. That is safe, because callers retry and
 // writes are conditional.
-func (l *Ledger) transact(w *writer, group []*op) error {
-	if err := l.place.left(); err != nil {
+func (l *Ledger) runTransaction(w *writer, group []*op) error {
+	if err := l.file.checkNotMoved(); err != nil {
 		return err
 	}
 	if err := w.begin(); err != nil {
@@ -205,7 +205,7 @@ func (w *writer) begin() error {
 // if the transaction has already ended, as after a full disk. If it is still open, the next
 // transaction ends it.
 func (w *writer) rollback() {
-	w.words = newWords()
+	w.lookups = newIDCache()
 	clear(w.leases) // misses are looked up
 	_, _ = w.exec("ROLLBACK")
 }

@@ -27,15 +27,15 @@ func open(t *testing.T) *Ledger {
 	return l
 }
 
-func intent(key string) notifier.Intent {
+func newIntent(key string) notifier.Intent {
 	return notifier.Intent{
 		Tenant: "shop", Key: key, Type: "t", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelEmail, Account: "main", Priority: notifier.PriorityNormal}}},
 	}
 }
 
-// hold blocks the writer until release is called.
-func hold(t *testing.T, l *Ledger) (release func()) {
+// blockWriter blocks the writer until release is called.
+func blockWriter(t *testing.T, l *Ledger) (release func()) {
 	t.Helper()
 	started, free := make(chan struct{}), make(chan struct{})
 	ended := make(chan error, 1)
@@ -84,7 +84,7 @@ func TestWriter_OperationsThatWaitShareACommit(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
-			if _, err := l.Accept(t.Context(), []notifier.Intent{intent(strconv.Itoa(i))}); err != nil {
+			if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(strconv.Itoa(i))}); err != nil {
 				t.Errorf("accept: %v", err)
 			}
 		})
@@ -99,12 +99,12 @@ func TestWriter_ReadingCommitsNothing(t *testing.T) {
 	t.Parallel()
 	l := open(t)
 	before := l.Commits()
-	if _, err := l.Lease(t.Context(), intent("").Deliveries[0].Lane, 10, "me"); err != nil {
+	if _, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me"); err != nil {
 		t.Fatal(err)
 	}
 	first := l.Commits() // the lane is new
 	for range 3 {
-		if _, err := l.Lease(t.Context(), intent("").Deliveries[0].Lane, 10, "me"); err != nil {
+		if _, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me"); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := l.Sweep(t.Context(), 10, false); err != nil {
@@ -116,7 +116,7 @@ func TestWriter_ReadingCommitsNothing(t *testing.T) {
 	}
 }
 
-func TestWriter_ABadOperationStandsAlone(t *testing.T) {
+func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 	t.Parallel()
 	l := open(t)
 	bad := errors.New("bad")
@@ -124,8 +124,8 @@ func TestWriter_ABadOperationStandsAlone(t *testing.T) {
 	for i := range group {
 		key := strconv.Itoa(i)
 		group[i] = &op{done: make(chan struct{}), run: func(w *writer) error {
-			in := intent(key)
-			_, err := w.accept(&in)
+			in := newIntent(key)
+			_, err := w.acceptIntent(&in)
 			if err == nil && key == "2" {
 				err = bad // fail after writing
 			}
@@ -137,7 +137,7 @@ func TestWriter_ABadOperationStandsAlone(t *testing.T) {
 		if _, err := w.exec("COMMIT"); err != nil {
 			return err
 		}
-		l.commit(w, group)
+		l.commitGroup(w, group)
 		return w.begin()
 	})
 	if err != nil {
@@ -153,7 +153,7 @@ func TestWriter_ABadOperationStandsAlone(t *testing.T) {
 			t.Errorf("operation %d: stored %v", i, stored)
 		}
 	}
-	for _, wrong := range append(l.Check(t.Context()), l.CheckTally(t.Context())...) {
+	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
 	}
 }
@@ -161,9 +161,9 @@ func TestWriter_ABadOperationStandsAlone(t *testing.T) {
 func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	in := intent("k")
+	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
-	s, err := l.Accept(t.Context(), []notifier.Intent{in, intent("other")})
+	s, err := l.Accept(t.Context(), []notifier.Intent{in, newIntent("other")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,11 +192,11 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 func TestWriter_ContextEndsWhileQueued(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	release := hold(t, l)
+	release := blockWriter(t, l)
 	ctx, cancel := context.WithCancel(t.Context())
 	answered := make(chan error, 1)
 	go func() {
-		_, err := l.Accept(ctx, []notifier.Intent{intent("k")})
+		_, err := l.Accept(ctx, []notifier.Intent{newIntent("k")})
 		answered <- err
 	}()
 	cancel()
@@ -215,8 +215,8 @@ func TestWriter_ContextEndsWhileItWrites(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err := l.write(ctx, func(w *writer) error {
 		cancel()
-		in := intent("k")
-		_, err := w.accept(&in)
+		in := newIntent("k")
+		_, err := w.acceptIntent(&in)
 		return err
 	})
 	if err != nil {
@@ -238,7 +238,7 @@ func TestClose_LaterOperationsAreRefused(t *testing.T) {
 			t.Errorf("close: %v", err)
 		}
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{intent("k")}); !errors.Is(err, ErrClosed) {
+	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); !errors.Is(err, ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}
 }
@@ -252,7 +252,7 @@ func TestWriter_EndsATransactionThatWasLeftOpen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Accept(t.Context(), []notifier.Intent{intent("k")}); err != nil {
+	if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent("k")}); err != nil {
 		t.Error(err)
 	}
 }

@@ -11,19 +11,19 @@ import (
 
 // A ledger from before tallies starts counting after migration, and still lists its earlier dead
 // deliveries. Both survive a restart.
-func TestOpen_CountsFromNowOn(t *testing.T) {
+func TestOpen_MigratesTallies(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
 	must(t, err)
-	in := intent("k")
+	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
 	must(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
 	must(t, err)
 	must(t, l.write(t.Context(), func(w *writer) error {
-		return w.script(`DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
+		return w.execScript(`DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
 	}))
 	must(t, l.Close())
 

@@ -23,9 +23,9 @@ const (
 	trimSlices = 10
 )
 
-// housekeep runs with each sweep. It creates partitions, deletes expired idempotency keys, extends the
+// runHousekeeping runs with each sweep. It creates partitions, deletes expired idempotency keys, extends the
 // search directory and releases deliveries whose pause has ended.
-func (l *Ledger) housekeep(ctx context.Context) error {
+func (l *Ledger) runHousekeeping(ctx context.Context) error {
 	now := time.Now()
 	if l.clock != nil {
 		now = l.clock()
@@ -41,11 +41,11 @@ func (l *Ledger) housekeep(ctx context.Context) error {
 		}
 	}
 	if l.jobs.due("directory", now, directoryEvery) {
-		if err := l.list(ctx); err != nil {
+		if err := l.extendDirectory(ctx); err != nil {
 			return err
 		}
 	}
-	return l.release(ctx)
+	return l.releasePaused(ctx)
 }
 
 // makePartitions creates the partitions for the coming week, and for yesterday, whose accepts may
@@ -82,7 +82,7 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 	before := now.Add(-keep).UTC().Truncate(24 * time.Hour)
 	for {
 		var names []string
-		err := l.unhurried(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
+		err := l.withoutTimeout(ctx, func(tx pgx.Tx) error { // scans all idempotency keys
 			rows, err := tx.Query(ctx, day, before)
 			if err == nil {
 				names, err = pgx.CollectRows(rows, pgx.RowTo[string])
@@ -95,7 +95,7 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 		case err != nil:
 			return dropped, fmt.Errorf("drop old partitions: %w", err)
 		case len(names) == 0 && len(dropped) > 0:
-			return dropped, errors.Join(l.unhurried(ctx, func(tx pgx.Tx) error { return unlist(ctx, tx) }), l.dropMinutes(ctx, before))
+			return dropped, errors.Join(l.withoutTimeout(ctx, func(tx pgx.Tx) error { return trimDirectory(ctx, tx) }), l.deleteOldTallies(ctx, before))
 		case len(names) == 0:
 			return dropped, nil
 		}
@@ -104,7 +104,7 @@ func (l *Ledger) Drop(ctx context.Context, keep time.Duration) (dropped []string
 }
 
 const trimSQL = `DELETE FROM idem WHERE (tenant, key, nid) IN (
-	SELECT i.tenant, i.key, i.nid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyWaits + `
+	SELECT i.tenant, i.key, i.nid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyInUseSQL + `
 	LIMIT $2 FOR UPDATE OF i SKIP LOCKED)`
 
 // trimKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
@@ -115,18 +115,18 @@ func (l *Ledger) trimKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pages, err := l.pages(ctx, "idem")
+	pages, err := l.countPages(ctx, "idem")
 	if err != nil {
 		return err
 	}
-	from, to := l.trims.slice(pages)
+	from, to := l.trims.nextSlice(pages)
 	for range trimSlices {
-		tag, err := l.reads.Exec(ctx, trimSQL, now, trimSlice, page(from), page(to))
+		tag, err := l.reads.Exec(ctx, trimSQL, now, trimSlice, pageStart(from), pageStart(to))
 		if err != nil {
 			return fmt.Errorf("delete expired idempotency keys: %w", err)
 		}
 		if tag.RowsAffected() < trimSlice {
-			l.trims.passed(to)
+			l.trims.advanceTo(to)
 			return nil
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// addedFor is how long a process's last batch number is kept to detect retries.
-const addedFor = 24 * time.Hour
+// tallyRetryWindow is how long a process's last batch number is kept to detect retries.
+const tallyRetryWindow = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry.
 func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64, add []ledger.TenantTally) error {
@@ -25,7 +25,7 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		if n, err := w.exec(first, string(by), number, micros(w.now)); err != nil || n == 0 {
 			return err
 		}
-		if _, err := w.exec(forget, micros(w.now.Add(-addedFor))); err != nil {
+		if _, err := w.exec(forget, micros(w.now.Add(-tallyRetryWindow))); err != nil {
 			return err
 		}
 		for i := range add {

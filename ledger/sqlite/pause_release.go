@@ -20,8 +20,8 @@ const (
 	releaseTime   = 500 * time.Millisecond
 )
 
-// passes tracks the scan of paused deliveries, in key order, after a pause has ended.
-type passes struct {
+// releaseScan tracks the scan of paused deliveries, in key order, after a pause has ended.
+type releaseScan struct {
 	mu sync.Mutex
 	// ended lists the pauses that had ended when the scan began. It is nil between scans.
 	ended []string
@@ -33,17 +33,17 @@ type passes struct {
 	began   int64
 }
 
-// waiting is a paused delivery that no active pause matches.
-type waiting struct {
+// releasable is a paused delivery that no active pause matches.
+type releasable struct {
 	nid      []byte
 	ch, lane int64
 }
 
-// release makes some of the paused deliveries due that no active pause matches. If no pause has ended
+// releasePaused makes some of the paused deliveries due that no active pause matches. If no pause has ended
 // since the last complete scan, it reads only the pause table.
-func (l *Ledger) release(ctx context.Context) error {
-	const over = `SELECT p.id FROM pause p WHERE p.released = 0 AND NOT (` + inForce + `)`
-	p := &l.passes
+func (l *Ledger) releasePaused(ctx context.Context) error {
+	const over = `SELECT p.id FROM pause p WHERE p.released = 0 AND NOT (` + pauseActiveSQL + `)`
+	p := &l.releaseScan
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	resumes := p.resumes.Load()
@@ -62,22 +62,22 @@ func (l *Ledger) release(ctx context.Context) error {
 		p.ended, p.began, p.nid, p.ch = ended, resumes, []byte{0}, 0
 	}
 	for start := time.Now(); p.ended != nil && time.Since(start) < releaseTime; {
-		if full, err := l.releaseSome(ctx, p); err != nil || full {
+		if full, err := l.releaseNextWindow(ctx, p); err != nil || full {
 			return err
 		}
 	}
 	return nil
 }
 
-// releaseSome scans the next releaseWindow rows. full is true if it released releaseSlice deliveries.
-func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err error) {
+// releaseNextWindow scans the next releaseWindow rows. full is true if it released releaseSlice deliveries.
+func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bool, err error) {
 	const (
 		paused = `queue q INDEXED BY queue_paused`
 		within = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
 		end    = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
 		find   = `SELECT q.nid, q.ch, q.lane
 			FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` CROSS JOIN lane l ON l.id = q.lane
-			WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ? AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + inForce + `
+			WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ? AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
 				AND p.type IN ('', n.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
 				AND p.tenant IN ('', n.tenant) AND p.ord IN ('', n.ord))
 			LIMIT ?`
@@ -90,10 +90,10 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err err
 	if err != nil {
 		return false, fmt.Errorf("scan paused deliveries: %w", err)
 	}
-	var free []waiting
+	var free []releasable
 	now := micros(l.now())
 	err = query(ctx, l.reads, find, func(scan func(...any) error) error {
-		var w waiting
+		var w releasable
 		err := scan(&w.nid, &w.ch, &w.lane)
 		free = append(free, w)
 		return err
@@ -106,7 +106,7 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err err
 			if err := w.makeDue(free); err != nil || !last || len(free) == releaseSlice {
 				return err
 			}
-			return w.released(p)
+			return w.markReleased(p)
 		})
 	}
 	switch {
@@ -123,7 +123,7 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (full bool, err err
 }
 
 // makeDue releases the given deliveries, if they are still paused.
-func (w *writer) makeDue(free []waiting) error {
+func (w *writer) makeDue(free []releasable) error {
 	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND timed AND reason = 'paused'`
 	for _, f := range free {
 		n, err := w.exec(due, micros(w.now), f.nid, f.ch)
@@ -136,9 +136,9 @@ func (w *writer) makeDue(free []waiting) error {
 	return nil
 }
 
-// released records that the scan is complete for its pauses. If Resume was called meanwhile, it does
+// markReleased records that the scan is complete for its pauses. If Resume was called meanwhile, it does
 // nothing, so that the next sweep scans again.
-func (w *writer) released(p *passes) error {
+func (w *writer) markReleased(p *releaseScan) error {
 	if p.resumes.Load() != p.began {
 		return nil
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// minter generates notification IDs except for their timestamp, which the database adds on insert. A
+// idGenerator generates notification IDs except for their timestamp, which the database adds on insert. A
 // process's IDs increase even if the clock is set back, and no node's clock determines a row's
 // partition.
-type minter struct {
+type idGenerator struct {
 	mu sync.Mutex
 	// floor is the earliest timestamp, in Unix milliseconds, that the next IDs may have.
 	floor int64
@@ -22,8 +22,8 @@ type minter struct {
 // maxSeq is the largest sequence number that fits in an ID.
 const maxSeq = 0x0fff
 
-// tails returns the earliest allowed timestamp and, for n IDs, the hexadecimal digits that follow the timestamp.
-func (m *minter) tails(n int) (floor int64, tails []string) {
+// nextSuffixes returns the earliest allowed timestamp and, for n IDs, the hexadecimal digits that follow the timestamp.
+func (m *idGenerator) nextSuffixes(n int) (floor int64, tails []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.seq+n > maxSeq+1 {
@@ -41,15 +41,15 @@ func (m *minter) tails(n int) (floor int64, tails []string) {
 	return m.floor, tails
 }
 
-// saw raises the floor to the timestamp of a stored ID.
-func (m *minter) saw(id notifier.ID) {
+// observeID raises the floor to the timestamp of a stored ID.
+func (m *idGenerator) observeID(id notifier.ID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.floor = max(m.floor, id.Time().UnixMilli())
 }
 
-// now returns a complete ID with the given timestamp, for pauses and suppressions.
-func (m *minter) now(at time.Time) notifier.ID {
+// newID returns a complete ID with the given timestamp, for pauses and suppressions.
+func (m *idGenerator) newID(at time.Time) notifier.ID {
 	var r [8]byte
 	rand.Read(r[:])
 	return notifier.NewID(at, 0, r)

@@ -12,10 +12,10 @@ import (
 )
 
 // TimedLanes returns the ledger's time even without lanes, because nodes synchronize their clocks with it.
-func TestTimedLanes_SayTheLedgersTime(t *testing.T) {
+func TestTimedLanes_ReturnsLedgerTime(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := open(t, migrated(t), postgres.WithClock(clock.Now))
+	l := open(t, pooledDatabase(t), postgres.WithClock(clock.Now))
 	look := func(want map[notifier.Lane]time.Time) {
 		t.Helper()
 		lanes, now, err := l.TimedLanes(t.Context())
@@ -31,7 +31,7 @@ func TestTimedLanes_SayTheLedgersTime(t *testing.T) {
 	}
 	look(map[notifier.Lane]time.Time{})
 	due := clock.Now()
-	if _, err := l.Accept(t.Context(), intents("k", 1, notifier.OrderSendFirst)); err != nil {
+	if _, err := l.Accept(t.Context(), newIntents("k", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
 	clock.Add(time.Second)

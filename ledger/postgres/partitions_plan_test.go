@@ -11,12 +11,12 @@ import (
 
 // Plans are made while a day's partitions are empty, and stay cached as they fill. None may scan a
 // whole partition for a few IDs.
-func TestPlans_OfADayThatBegins(t *testing.T) {
+func TestPlans_EmptyPartitions(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "auto_explain.log_min_duration=0", "autovacuum=off")
-	url := migrate(t, server)
+	url := createMigratedDatabase(t, server)
 	l, other := open(t, url), open(t, url)
-	in := intents("k", 3, notifier.OrderSendFirst)
+	in := newIntents("k", 3, notifier.OrderSendFirst)
 	if _, err := l.Accept(t.Context(), in); err != nil {
 		t.Fatal(err)
 	}

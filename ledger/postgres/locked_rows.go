@@ -94,9 +94,9 @@ func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
 	return results.Close()
 }
 
-// record records an attempt that did not finish the delivery. The counters of h already include the
+// recordAttempt records an attempt that did not finish the delivery. The counters of h already include the
 // attempt, so h.Maybe is the number of its cap unit.
-func (c *changes) record(h *held, ended string, a notifier.Attempt, maybe bool) {
+func (c *changes) recordAttempt(h *held, ended string, a notifier.Attempt, maybe bool) {
 	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`
 	var spentAt *time.Time
@@ -109,13 +109,13 @@ func (c *changes) record(h *held, ended string, a notifier.Attempt, maybe bool) 
 		orNull(a.StartedAt), c.now, h.Maybe, spentAt)
 }
 
-// requeue moves a delivery to the later table, even if it is due now: in q, an old ID would be below
+// requeueDelivery moves a delivery to the later table, even if it is due now: in q, an old ID would be below
 // the watermark, where leases do not look. It keeps the fence and owner, so that a retried Return is
 // recognized.
-func (c *changes) requeue(h *held, ended string, reason notifier.Reason, after time.Duration) {
+func (c *changes) requeueDelivery(h *held, ended string, reason notifier.Reason, after time.Duration) {
 	const wait = `WITH d AS (DELETE FROM q WHERE lane = $1 AND nid = $2 AND ch = $3 RETURNING *)
 			INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 			SELECT lane, nid, ch, ord, capped, $9, fence, owner, $4, leased_at, $5, expires_at, lease_ms, terms, $6, $7, $8, cancel FROM d`
-	c.l.lanes.forget(h.id)
+	c.l.lanes.remove(h.id)
 	c.batch.Queue(wait, h.lane, [16]byte(h.id.Notification), h.id.Ordinal, ended, c.now.Add(after), h.Tries, h.Maybe, h.Fails, reason)
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// factsSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
+// deliveriesSQL reads the immutable fields of one day's deliveries. It is a separate statement because a
 // join from the queue would open every day's partitions.
-const factsSQL = `SELECT d.nid, d.ch, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
+const deliveriesSQL = `SELECT d.nid, d.ch, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at, d.redrive_of,
 		n.tenant, n.key, n.policy, n.recipient, n.accepted_at
 	FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 	CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d
 	CROSS JOIN LATERAL (SELECT * FROM notification g WHERE g.nid = s.nid AND g.nid BETWEEN $day OFFSET 0) n`
 
-// facts reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms.
-func (l *Ledger) facts(ctx context.Context, db querier, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
+// readDeliveries reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms.
+func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
 	out := make(map[notifier.DeliveryID]fact, len(ids))
 	for day, its := range byDay(ids) {
-		if err := readFacts(ctx, db, day, its, out); err != nil {
+		if err := readDeliveriesOfDay(ctx, db, day, its, out); err != nil {
 			return nil, fmt.Errorf("read deliveries: %w", err)
 		}
 	}
@@ -42,10 +42,10 @@ func (l *Ledger) facts(ctx context.Context, db querier, ids []notifier.DeliveryI
 	return out, nil
 }
 
-// readFacts adds the immutable fields of one day's deliveries to out.
-func readFacts(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
+// readDeliveriesOfDay adds the immutable fields of one day's deliveries to out.
+func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
 	nids, chs := split(ids)
-	rows, err := db.Query(ctx, onDay(factsSQL, day), nids, chs)
+	rows, err := db.Query(ctx, onDay(deliveriesSQL, day), nids, chs)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func readFacts(ctx context.Context, db querier, day int64, ids []notifier.Delive
 		f.ID.Notification, f.SendAt, f.AcceptedAt = nid, sendAt.UTC(), acceptedAt.UTC()
 		f.RedriveOf = redriveOf(f.ID, of)
 		f.Content = slices.Clone(content)
-		if err := f.unpack(address, collapse, effect); err != nil {
+		if err := f.unpackColumns(address, collapse, effect); err != nil {
 			return fmt.Errorf("read delivery %v: %w", f.ID, err)
 		}
 		out[f.ID] = f
@@ -77,7 +77,7 @@ type fact struct {
 	caps   string
 }
 
-func (f *fact) unpack(address, collapse, effect []byte) (err error) {
+func (f *fact) unpackColumns(address, collapse, effect []byte) (err error) {
 	if f.Address, err = unpackAddress(address); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	out := make([]notifier.Settled, len(done))
 	err := l.write(ctx, func(w *writer) (err error) {
 		for i := range done {
-			if out[i], err = w.complete(owner, &done[i]); err != nil {
+			if out[i], err = w.completeDelivery(owner, &done[i]); err != nil {
 				return fmt.Errorf("complete %v: %w", done[i].ID, err)
 			}
 		}
@@ -35,7 +35,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	return out, nil
 }
 
-func (w *writer) complete(owner notifier.Owner, c *notifier.Completion) (notifier.Settled, error) {
+func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) (notifier.Settled, error) {
 	// The statement avoids SQL functions. They can fail, so SQLite would journal every page that it changes.
 	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
@@ -51,25 +51,25 @@ func (w *writer) complete(owner notifier.Owner, c *notifier.Completion) (notifie
 		return notifier.Settled{}, fmt.Errorf("write the outcome: %w", err)
 	}
 	if n == 0 {
-		return w.settledBefore(owner, c.Hold, ledger.ClosedComplete)
+		return w.findEarlierOutcome(owner, c.Hold, ledger.ClosedComplete)
 	}
 	lane, err := w.laneOf(c.ID)
 	if err != nil {
 		return notifier.Settled{}, err
 	}
-	if err := w.dequeue(c.ID, queueGroup{lane, notifier.StateSending, notifier.ReasonNone}); err != nil {
+	if err := w.deleteQueueRow(c.ID, queueGroup{lane, notifier.StateSending, notifier.ReasonNone}); err != nil {
 		return notifier.Settled{}, err
 	}
 	if c.Suppress != nil {
-		if _, err := w.suppress(*c.Suppress); err != nil {
+		if _, err := w.insertSuppression(*c.Suppress); err != nil {
 			return notifier.Settled{}, fmt.Errorf("suppress: %w", err)
 		}
 	}
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason}, nil
 }
 
-// dequeue deletes a finished delivery's queue row.
-func (w *writer) dequeue(id notifier.DeliveryID, counted queueGroup) error {
+// deleteQueueRow deletes a finished delivery's queue row.
+func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) error {
 	const out = `DELETE FROM queue WHERE nid = ? AND ch = ?`
 	n, err := w.exec(out, id.Notification[:], int64(id.Ordinal))
 	if err != nil || n != 1 {
@@ -93,9 +93,9 @@ func (w *writer) laneOf(id notifier.DeliveryID) (int64, error) {
 	return r.int(0), nil
 }
 
-// settledBefore returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
+// findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
 // and otherwise VerdictFenced.
-func (w *writer) settledBefore(owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
+func (w *writer) findEarlierOutcome(owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
 	r, err := w.first(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)
 	if err != nil {

@@ -10,8 +10,8 @@ const redrivenStep = 1 << 40
 const (
 	homeOfQueue   = `((q.d - q.ch) & 1099511627775)`
 	homeOfOutcome = `((o.d - o.ch) & 1099511627775)`
-	// numbered does the same in a statement that reads only one of the two tables.
-	numbered = `((d - ch) & 1099511627775)`
+	// parentSQL does the same in a statement that reads only one of the two tables.
+	parentSQL = `((d - ch) & 1099511627775)`
 )
 
 // home returns notification.n for the delivery with row number d and ordinal ch.

@@ -8,10 +8,10 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// suppressedNames is a bitmap of the hashes of suppressed recipients and addresses, which saves the
+// suppressionFilter is a bitmap of the hashes of suppressed recipients and addresses, which saves the
 // lookup for most deliveries. Bits are never cleared. A hash collision, or an ended or rolled-back
 // suppression, only costs a lookup.
-type suppressedNames struct {
+type suppressionFilter struct {
 	bits [1 << ledger.EntryBits / 32]atomic.Uint32
 	// whole is true once the suppressions that existed at startup are loaded.
 	whole  atomic.Bool
@@ -19,9 +19,9 @@ type suppressedNames struct {
 	loaded chan struct{}
 }
 
-// start loads the existing suppressions in the background, once after is closed. The writer adds new
+// startLoading loads the existing suppressions in the background, once after is closed. The writer adds new
 // ones. If loading fails, every delivery is looked up.
-func (s *suppressedNames) start(db *sql.DB, after <-chan struct{}) {
+func (s *suppressionFilter) startLoading(db *sql.DB, after <-chan struct{}) {
 	const all = `SELECT tenant, recipient, address FROM suppression NOT INDEXED WHERE ended_at = 0`
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop, s.loaded = stop, make(chan struct{})
@@ -38,14 +38,14 @@ func (s *suppressedNames) start(db *sql.DB, after <-chan struct{}) {
 	}()
 }
 
-// end cancels the loading and waits for it to return.
-func (s *suppressedNames) end() {
+// stopLoading cancels the loading and waits for it to return.
+func (s *suppressionFilter) stopLoading() {
 	s.stop()
 	<-s.loaded
 }
 
 // add sets the bit of a suppression's recipient or, if it has none, its address.
-func (s *suppressedNames) add(tenant, recipient, address string) {
+func (s *suppressionFilter) add(tenant, recipient, address string) {
 	name := ledger.AddressEntry(tenant, address)
 	if recipient != "" {
 		name = ledger.RecipientEntry(tenant, recipient)
@@ -54,7 +54,7 @@ func (s *suppressedNames) add(tenant, recipient, address string) {
 }
 
 // none reports whether none of the names can have a suppression.
-func (s *suppressedNames) none(names ...ledger.Entry) bool {
+func (s *suppressionFilter) none(names ...ledger.Entry) bool {
 	if !s.whole.Load() {
 		return false
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// minter generates increasing IDs, even across restarts and if the clock is set back. Only the writer uses it.
-type minter struct {
+// idGenerator generates increasing IDs, even across restarts and if the clock is set back. Only the writer uses it.
+type idGenerator struct {
 	ms  int64
 	seq uint16
 }
@@ -16,7 +16,7 @@ type minter struct {
 // maxSeq is the largest sequence number that fits in an ID.
 const maxSeq = 0x0fff
 
-func (m *minter) mint(now time.Time) notifier.ID {
+func (m *idGenerator) nextID(now time.Time) notifier.ID {
 	ms := now.UnixMilli()
 	switch {
 	case ms > m.ms:
@@ -31,8 +31,8 @@ func (m *minter) mint(now time.Time) notifier.ID {
 	return notifier.NewID(time.UnixMilli(m.ms), m.seq, r)
 }
 
-// pass advances to the next millisecond and returns it. All earlier IDs precede it, and no later one does.
-func (m *minter) pass() int64 {
+// nextMillisecond advances to the next millisecond and returns it. All earlier IDs precede it, and no later one does.
+func (m *idGenerator) nextMillisecond() int64 {
 	m.ms, m.seq = m.ms+1, 0
 	return m.ms
 }

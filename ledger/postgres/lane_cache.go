@@ -9,36 +9,36 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// laneMemory caches the lanes of deliveries that this process has leased. The queue's primary key
+// laneCache caches the lanes of deliveries that this process has leased. The queue's primary key
 // starts with the lane, but a Hold does not include it. Entries can be evicted at any time, because a
 // miss is looked up.
-type laneMemory struct {
+type laneCache struct {
 	mu sync.Mutex
 	of map[notifier.DeliveryID]int16
 }
 
-// laneMemorySize limits the cache, because leases that other nodes end are never removed from it.
-const laneMemorySize = 100_000
+// laneCacheSize limits the cache, because leases that other nodes end are never removed from it.
+const laneCacheSize = 100_000
 
-func newLaneMemory() laneMemory { return laneMemory{of: make(map[notifier.DeliveryID]int16)} }
+func newLaneCache() laneCache { return laneCache{of: make(map[notifier.DeliveryID]int16)} }
 
-func (m *laneMemory) note(id notifier.DeliveryID, lane int16) {
+func (m *laneCache) note(id notifier.DeliveryID, lane int16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.of) >= laneMemorySize {
+	if len(m.of) >= laneCacheSize {
 		clear(m.of)
 	}
 	m.of[id] = lane
 }
 
-func (m *laneMemory) forget(id notifier.DeliveryID) {
+func (m *laneCache) remove(id notifier.DeliveryID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.of, id)
 }
 
-// lookup returns the lanes of ids, with -1 for deliveries that do not exist.
-func (l *Ledger) lookup(ctx context.Context, db querier, ids []notifier.DeliveryID) ([]int16, error) {
+// findLanes returns the lanes of ids, with -1 for deliveries that do not exist.
+func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.DeliveryID) ([]int16, error) {
 	const find = `SELECT d.nid, d.ch, d.lane FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.ch = s.ch AND f.nid BETWEEN $day OFFSET 0) d`
 	out := make([]int16, len(ids))

@@ -5,9 +5,9 @@ import "fmt"
 // trimSlice is how many idempotency keys one sweep examines.
 const trimSlice = 100
 
-// trimmer is the position of a cyclic scan for expired idempotency keys, which advances one slice per
+// keyCursor is the position of a cyclic scan for expired idempotency keys, which advances one slice per
 // sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
-type trimmer struct{ tenant, key string }
+type keyCursor struct{ tenant, key string }
 
 // trimKeys deletes the expired keys in the next slice that have no unfinished deliveries.
 func (w *writer) trimKeys() error {
@@ -17,9 +17,9 @@ func (w *writer) trimKeys() error {
 			FROM idem i WHERE (i.tenant, i.key) > (?, ?) ORDER BY i.tenant, i.key LIMIT ?`
 		forget = `DELETE FROM idem WHERE tenant = ? AND key = ?`
 	)
-	var at, over []trimmer
+	var at, over []keyCursor
 	err := w.rows(slice, func(r row) error {
-		k := trimmer{r.str(0), r.str(1)}
+		k := keyCursor{r.str(0), r.str(1)}
 		at = append(at, k)
 		if r.int(2) != 0 {
 			over = append(over, k)
@@ -34,7 +34,7 @@ func (w *writer) trimKeys() error {
 			return fmt.Errorf("delete expired idempotency key: %w", err)
 		}
 	}
-	w.trim = trimmer{}
+	w.trim = keyCursor{}
 	if len(at) == trimSlice {
 		w.trim = at[len(at)-1]
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // The queue may hold millions of rows, so it must be read by its full key even if the planner avoids nested loops.
-func TestPlans_LookTheQueueUp(t *testing.T) {
+func TestPlans_QueueIsReadByKey(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)
 	if _, err := Migrate(t.Context(), url); err != nil {
@@ -38,8 +38,8 @@ func TestPlans_LookTheQueueUp(t *testing.T) {
 		args []any
 	}{
 		"old keys":     {trimSQL, []any{time.Now(), trimSlice, "(0,0)", "(9,0)"}},
-		"repeated key": {freeSQL, []any{[]string{today}}},
-		"whose lease":  {onDay(stillMineSQL, time.Now().UnixMilli()/dayLength), []any{today, 0, 1, "me"}},
+		"repeated key": {reusableKeysSQL, []any{[]string{today}}},
+		"whose lease":  {onDay(holdsLeaseSQL, time.Now().UnixMilli()/dayLength), []any{today, 0, 1, "me"}},
 	} {
 		rows, err := conn.Query(t.Context(), "EXPLAIN "+c.text, append([]any{pgx.QueryExecModeSimpleProtocol}, c.args...)...)
 		if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// addedFor is how long a node's last batch number is kept to detect retries.
-const addedFor = 24 * time.Hour
+// tallyRetryWindow is how long a node's last batch number is kept to detect retries.
+const tallyRetryWindow = 24 * time.Hour
 
 // AddTallies adds to the per-minute counts. It is safe to retry. All nodes update rows
 // in the same order to avoid deadlocks.
@@ -41,7 +41,7 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		if tag, err := tx.Exec(ctx, first, by, number, now); err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
-		if _, err := tx.Exec(ctx, forget, now.Add(-addedFor)); err != nil {
+		if _, err := tx.Exec(ctx, forget, now.Add(-tallyRetryWindow)); err != nil {
 			return err
 		}
 		_, err := tx.Exec(ctx, sum, words[0], minutes, words[1], words[2], words[3], words[4], counts, ledger.TallySpans[:])
@@ -72,7 +72,7 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 			return nil
 		})
 	}
-	if sqlState(err) == notGranted {
+	if sqlState(err) == permissionDenied {
 		return nil, nil
 	}
 	if err != nil {
@@ -81,14 +81,14 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	return out, nil
 }
 
-// dropMinutes deletes the per-minute counts that precede a time.
-func (l *Ledger) dropMinutes(ctx context.Context, before time.Time) error {
+// deleteOldTallies deletes the per-minute counts that precede a time.
+func (l *Ledger) deleteOldTallies(ctx context.Context, before time.Time) error {
 	const old = `DELETE FROM tally WHERE minute < $1`
-	err := l.unhurried(ctx, func(tx pgx.Tx) error {
+	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, old, ledger.MinuteOf(before))
 		return err
 	})
-	if err != nil && sqlState(err) != notGranted {
+	if err != nil && sqlState(err) != permissionDenied {
 		return fmt.Errorf("delete old delivery statistics: %w", err)
 	}
 	return nil

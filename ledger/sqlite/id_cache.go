@@ -8,17 +8,17 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// words caches the lookup tables lane and terms in both directions. Their rows are few, and every
+// idCache caches the lookup tables lane and terms in both directions. Their rows are few, and every
 // delivery refers to them by ID.
-type words struct {
+type idCache struct {
 	lanes   map[notifier.Lane]int64
 	laneOf  map[int64]notifier.Lane
 	terms   map[ledger.TermsKey]int64
 	termsOf map[int64]notifier.Terms
 }
 
-func newWords() words {
-	return words{
+func newIDCache() idCache {
+	return idCache{
 		lanes: make(map[notifier.Lane]int64), laneOf: make(map[int64]notifier.Lane),
 		terms: make(map[ledger.TermsKey]int64), termsOf: make(map[int64]notifier.Terms),
 	}
@@ -29,7 +29,7 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 		insert = `INSERT INTO lane (channel, account, priority) VALUES (?, ?, ?) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM lane WHERE channel = ? AND account = ? AND priority = ?`
 	)
-	if id, ok := w.words.lanes[l]; ok {
+	if id, ok := w.lookups.lanes[l]; ok {
 		return id, nil
 	}
 	channel, priority := string(l.Channel), string(l.Priority)
@@ -40,13 +40,13 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("find account queue %v: %w", l, err)
 	}
-	w.words.lanes[l], w.words.laneOf[r.int(0)] = r.int(0), l
+	w.lookups.lanes[l], w.lookups.laneOf[r.int(0)] = r.int(0), l
 	return r.int(0), nil
 }
 
 func (w *writer) lane(id int64) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = ?`
-	if l, ok := w.words.laneOf[id]; ok {
+	if l, ok := w.lookups.laneOf[id]; ok {
 		return l, nil
 	}
 	r, err := w.first(find, id)
@@ -54,7 +54,7 @@ func (w *writer) lane(id int64) (notifier.Lane, error) {
 		return notifier.Lane{}, fmt.Errorf("find account queue %d: %w", id, orMissing(err))
 	}
 	l := notifier.Lane{Channel: notifier.Channel(r.str(0)), Account: r.str(1), Priority: notifier.Priority(r.str(2))}
-	w.words.lanes[l], w.words.laneOf[id] = id, l
+	w.lookups.lanes[l], w.lookups.laneOf[id] = id, l
 	return l, nil
 }
 
@@ -64,7 +64,7 @@ func (w *writer) termsID(t notifier.Terms) (int64, error) {
 		find   = `SELECT id FROM terms WHERE json = ?`
 	)
 	k := ledger.KeyOfTerms(&t)
-	if id, ok := w.words.terms[k]; ok {
+	if id, ok := w.lookups.terms[k]; ok {
 		return id, nil
 	}
 	t.Caps = nil
@@ -79,14 +79,14 @@ func (w *writer) termsID(t notifier.Terms) (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("find delivery policy settings: %w", err)
 	}
-	w.words.terms[k], w.words.termsOf[r.int(0)] = r.int(0), t
+	w.lookups.terms[k], w.lookups.termsOf[r.int(0)] = r.int(0), t
 	return r.int(0), nil
 }
 
 // termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
 func (w *writer) termsFor(id int64, caps string) (notifier.Terms, error) {
 	const find = `SELECT json FROM terms WHERE id = ?`
-	t, ok := w.words.termsOf[id]
+	t, ok := w.lookups.termsOf[id]
 	if !ok {
 		r, err := w.first(find, id)
 		if err != nil || r == nil {
@@ -95,7 +95,7 @@ func (w *writer) termsFor(id int64, caps string) (notifier.Terms, error) {
 		if err := json.Unmarshal([]byte(r.str(0)), &t); err != nil {
 			return t, fmt.Errorf("decode delivery policy settings %d: %w", id, err)
 		}
-		w.words.termsOf[id] = t
+		w.lookups.termsOf[id] = t
 	}
 	var err error
 	t.Caps, err = ledger.DecodeCaps(caps)

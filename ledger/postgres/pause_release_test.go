@@ -8,11 +8,11 @@ import (
 )
 
 // A paused delivery is released within a few sweeps, even behind many other waiting rows.
-func TestRelease_BehindALongLine(t *testing.T) {
+func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	l, conn := open(t, url), connected(t, url)
-	if _, err := l.Accept(t.Context(), intents("a", 1, notifier.OrderClaimFirst)); err != nil {
+	url := privateDatabase(t)
+	l, conn := open(t, url), connectDirectly(t, url)
+	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderClaimFirst)); err != nil {
 		t.Fatal(err)
 	}
 	leased, err := l.Lease(t.Context(), busyLane, 1, "me")
@@ -26,7 +26,7 @@ func TestRelease_BehindALongLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, url, `INSERT INTO later SELECT lane, ('0' || lpad(to_hex(i), 31, '0'))::uuid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at,
+	execSQL(t, url, `INSERT INTO later SELECT lane, ('0' || lpad(to_hex(i), 31, '0'))::uuid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at,
 		lease_ms, terms, tries, maybe, fails, cancel FROM later, generate_series(1, 25000) AS i`)
 	if _, _, err := l.Resume(t.Context(), p.ID, "ann", ""); err != nil {
 		t.Fatal(err)

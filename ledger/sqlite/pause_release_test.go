@@ -11,11 +11,11 @@ import (
 func TestRelease_BesideALargePause(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	lane := intent("").Deliveries[0].Lane
+	lane := newIntent("").Deliveries[0].Lane
 	var ids []notifier.DeliveryID
 	var pauses []notifier.Pause
 	for _, typ := range []string{"digest", "code"} {
-		in := intent(typ)
+		in := newIntent(typ)
 		in.Type = typ
 		_, err := l.Accept(t.Context(), []notifier.Intent{in})
 		must(t, err)
@@ -59,7 +59,7 @@ func TestRelease_BesideALargePause(t *testing.T) {
 	for range 100 { // the scan must also finish
 		_, err := l.Sweep(t.Context(), 100, false)
 		must(t, err)
-		if l.passes.ended == nil {
+		if l.releaseScan.ended == nil {
 			return
 		}
 	}

@@ -12,17 +12,17 @@ import (
 
 // Queries about one notification open only its day's partitions. There may be hundreds of others, each
 // as costly to open as the read itself. The test locks them, as dropping them would.
-func TestDays_OthersAreNotOpened(t *testing.T) {
+func TestPartitions_OtherDaysAreNotOpened(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	l, err := postgres.Open(t.Context(), url+"&lock_timeout=2s&statement_timeout=1min")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.Close)
-	deliver(t, l, "before", notifier.OrderClaimFirst) // prepares the statements
+	deliverBatches(t, l, "before", notifier.OrderClaimFirst) // prepares the statements
 
-	tx, err := connected(t, url).Begin(t.Context())
+	tx, err := connectDirectly(t, url).Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestDays_OthersAreNotOpened(t *testing.T) {
 			}
 		}
 	}
-	stored, err := l.Accept(t.Context(), intents("a", 4, notifier.OrderClaimFirst))
+	stored, err := l.Accept(t.Context(), newIntents("a", 4, notifier.OrderClaimFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,10 @@ func TestDays_OthersAreNotOpened(t *testing.T) {
 		}},
 		{"read", func() error { _, err := l.Notification(t.Context(), "shop", id); return err }},
 		{"read by key", func() error { _, err := l.ByKey(t.Context(), "shop", "a-0"); return err }},
-		{"accept again", func() error { _, err := l.Accept(t.Context(), intents("a", 2, notifier.OrderClaimFirst)); return err }},
+		{"accept again", func() error {
+			_, err := l.Accept(t.Context(), newIntents("a", 2, notifier.OrderClaimFirst))
+			return err
+		}},
 		{"read what is not there", func() error {
 			_, err := l.Notification(t.Context(), "shop", notifier.ID{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0x80})
 			if e := (*notifier.Error)(nil); errors.As(err, &e) && e.Code == notifier.CodeNotFound {

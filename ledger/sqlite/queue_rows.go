@@ -23,10 +23,10 @@ type held struct {
 	terms    int64
 }
 
-const heldColumns = `q.nid, q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.fence, q.owner, q.ended, q.leased_at,
+const queueRowColumns = `q.nid, q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.fence, q.owner, q.ended, q.leased_at,
 	q.tries, q.maybe, q.fails, q.cancel, d.terms, q.reason`
 
-func heldOf(r row) held {
+func scanQueueRow(r row) held {
 	return held{
 		id: deliveryID(r.bytes(0), r.int(1)), d: r.int(2), lane: r.int(3), capped: r.int(5) != 0,
 		state: r.str(6), fence: r.int(7), owner: r.str(8), ended: r.str(9), leasedAt: r.int(10), terms: r.int(15), reason: notifier.Reason(r.str(16)),
@@ -36,12 +36,12 @@ func heldOf(r row) held {
 
 // find returns a delivery's queue row, or nil if the delivery is finished or does not exist.
 func (w *writer) find(id notifier.DeliveryID) (*held, error) {
-	const find = `SELECT ` + heldColumns + ` FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.ch = ?`
+	const find = `SELECT ` + queueRowColumns + ` FROM queue q CROSS JOIN delivery d ON d.d = q.d WHERE q.nid = ? AND q.ch = ?`
 	r, err := w.first(find, id.Notification[:], int64(id.Ordinal))
 	if err != nil || r == nil {
 		return nil, err
 	}
-	h := heldOf(r)
+	h := scanQueueRow(r)
 	return &h, nil
 }
 
@@ -56,12 +56,12 @@ func (w *writer) finish(h *held, closed string, state notifier.State, reason not
 	if err != nil || n != 1 {
 		return fmt.Errorf("write the outcome: %w", orMissing(err))
 	}
-	return w.dequeue(h.id, queueGroup{h.lane, shown(h.state), h.reason})
+	return w.deleteQueueRow(h.id, queueGroup{h.lane, apiState(h.state), h.reason})
 }
 
-// record records an attempt that did not finish the delivery. The counters of h already include the
+// recordAttempt records an attempt that did not finish the delivery. The counters of h already include the
 // attempt, so h.Maybe is the number of its cap unit.
-func (w *writer) record(h *held, ended string, a notifier.Attempt, maybe bool) error {
+func (w *writer) recordAttempt(h *held, ended string, a notifier.Attempt, maybe bool) error {
 	const insert = `INSERT INTO attempt (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
 		started_at, finished_at, d, unit, spent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 	var spentAt any
@@ -89,7 +89,7 @@ func (w *writer) requeue(h *held, ended string, reason notifier.Reason, due int6
 		return fmt.Errorf("requeue: %w", orMissing(err))
 	}
 	delete(w.leases, h.id)
-	w.moved[queueGroup{h.lane, shown(h.state), h.reason}]--
+	w.moved[queueGroup{h.lane, apiState(h.state), h.reason}]--
 	w.moved[queueGroup{h.lane, notifier.StatePending, reason}]++
 	return nil
 }

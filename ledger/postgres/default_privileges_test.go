@@ -12,7 +12,7 @@ import (
 
 // Default privileges can give other roles access to every new table. roles.sql revokes it for the
 // ledger's existing tables and future partitions, but not for unrelated tables.
-func TestRoles_CloseTheLedgerToDefaultRights(t *testing.T) {
+func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 	t.Parallel()
 	const nothing = `SELECT 1`
 	for name, c := range map[string]struct{ role, give string }{
@@ -28,19 +28,19 @@ func TestRoles_CloseTheLedgerToDefaultRights(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			database := servertest.SharedPostgres(t).Database(t)
-			run(t, database, makeRole("test_host", "LOGIN CREATEROLE"))
-			run(t, database, makeRole("test_anon", "LOGIN"))
-			run(t, database, makeRole("test_other", "LOGIN"))
-			run(t, database, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I OWNER TO test_host', current_database()); END $$`)
-			run(t, database, `GRANT USAGE ON SCHEMA public TO test_anon, test_other`)
-			run(t, database, c.give)
-			owner, other := as(t, "test_host", database), connected(t, as(t, c.role, database))
-			run(t, owner, `CREATE TABLE shop (a int); GRANT SELECT ON shop TO test_anon, test_other`)
+			execSQL(t, database, createRoleSQL("test_host", "LOGIN CREATEROLE"))
+			execSQL(t, database, createRoleSQL("test_anon", "LOGIN"))
+			execSQL(t, database, createRoleSQL("test_other", "LOGIN"))
+			execSQL(t, database, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I OWNER TO test_host', current_database()); END $$`)
+			execSQL(t, database, `GRANT USAGE ON SCHEMA public TO test_anon, test_other`)
+			execSQL(t, database, c.give)
+			owner, other := withUser(t, "test_host", database), connectDirectly(t, withUser(t, c.role, database))
+			execSQL(t, owner, `CREATE TABLE shop (a int); GRANT SELECT ON shop TO test_anon, test_other`)
 			if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 				t.Fatal(err)
 			}
-			run(t, owner, `SELECT make_partitions(current_date, current_date)`)
-			if _, err := other.Exec(t.Context(), `SELECT 1 FROM notification`); denied(err) == (c.give != nothing) {
+			execSQL(t, owner, `SELECT make_partitions(current_date, current_date)`)
+			if _, err := other.Exec(t.Context(), `SELECT 1 FROM notification`); isPermissionDenied(err) == (c.give != nothing) {
 				t.Fatalf("before the roles are made: got %v", err)
 			}
 			audited := func(url string) string {
@@ -57,7 +57,7 @@ func TestRoles_CloseTheLedgerToDefaultRights(t *testing.T) {
 			if got := audited(owner) + audited(node); got != "[][]" {
 				t.Errorf("after the roles are made: got %s, want nothing to be wrong", got)
 			}
-			run(t, node, `SELECT make_partitions(current_date + 1, current_date + 1)`)
+			execSQL(t, node, `SELECT make_partitions(current_date + 1, current_date + 1)`)
 
 			const exposed = `SELECT count(*), coalesce(min(c.relname), '') FROM pg_class c WHERE c.relnamespace = 'public'::regnamespace AND c.relname <> 'shop'
 				AND CASE c.relkind WHEN 'S' THEN has_sequence_privilege(c.oid, 'USAGE, SELECT, UPDATE')
@@ -72,14 +72,14 @@ func TestRoles_CloseTheLedgerToDefaultRights(t *testing.T) {
 				`SELECT drop_partitions('2999-01-01')`, `SELECT make_partitions('2999-01-01', '2999-01-01')`, `SELECT secret FROM link_secret`,
 				fmt.Sprintf(`SELECT 1 FROM notification_%s`, time.Now().UTC().AddDate(0, 0, 1).Format("20060102")),
 			} {
-				if _, err := other.Exec(t.Context(), statement); !denied(err) {
+				if _, err := other.Exec(t.Context(), statement); !isPermissionDenied(err) {
 					t.Errorf("%s: got %v, want it refused for want of a right", statement, err)
 				}
 			}
 			if _, err := other.Exec(t.Context(), `SELECT 1 FROM shop`); err != nil {
 				t.Errorf("a table of somebody else's in the schema: %v", err)
 			}
-			accepts(t, open(t, node), "a")
+			acceptOne(t, open(t, node), "a")
 		})
 	}
 }

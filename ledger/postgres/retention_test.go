@@ -15,10 +15,10 @@ import (
 // Two nodes race to accept the same request, one just before midnight and one just after, while old
 // keys and partitions are being deleted. Exactly one creates the notification, and the other returns a
 // replay.
-func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
+func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	t.Parallel()
 	const midnights, callers, batch = 10, 4, 10
-	url := own(t)
+	url := privateDatabase(t)
 	midnight := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -200) // old enough to be dropped
 	var at atomic.Int64
 	at.Store(midnight.UnixNano())
@@ -50,11 +50,11 @@ func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
 		}
 		for caller := range callers {
 			all.Go(func() {
-				in := intents(fmt.Sprint(day, "-", caller), batch, notifier.OrderSendFirst)
+				in := newIntents(fmt.Sprint(day, "-", caller), batch, notifier.OrderSendFirst)
 				for i := range in {
 					in[i].ExpiresAt, in[i].KeepFor = time.Time{}, 24*time.Hour
 				}
-				for i, n := range race(t, nodes, in) {
+				for i, n := range acceptOnBothNodes(t, nodes, in) {
 					firsts[i].Add(int64(n))
 				}
 			})
@@ -63,15 +63,15 @@ func TestAccept_CopiesThatRaceOverMidnight(t *testing.T) {
 		if t.Failed() {
 			return
 		}
-		finish(t, nodes[1], callers*batch)
+		leaseAndComplete(t, nodes[1], callers*batch)
 	}
 	t.Logf("%d pairs over %d midnights: the copy before it was first %d times, the one after it %d times; %d partitions were dropped meanwhile",
 		day*callers*batch, day, firsts[0].Load(), firsts[1].Load(), dropped.Load())
-	wantSound(t, nodes[1])
+	checkInvariants(t, nodes[1])
 }
 
-// race accepts the same intents on both nodes at once, and returns how many notifications each created.
-func race(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [2]int) {
+// acceptOnBothNodes accepts the same intents on both nodes at once, and returns how many notifications each created.
+func acceptOnBothNodes(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [2]int) {
 	var got [2][]notifier.Stored
 	var both sync.WaitGroup
 	for i, l := range nodes {
@@ -102,9 +102,9 @@ func race(t *testing.T, nodes [2]*postgres.Ledger, in []notifier.Intent) (made [
 
 // An idempotency key yields replays until it expires, even while nodes drop partitions and delete
 // keys, and its day has ended.
-func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
+func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	clock := &struct {
 		sync.Mutex
 		now time.Time
@@ -118,7 +118,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 		if round == 6 {
 			pass(10 * 24 * time.Hour) // an idle period after which all keys have expired
 		}
-		batch := intents(fmt.Sprint(round), 20, notifier.OrderSendFirst)
+		batch := newIntents(fmt.Sprint(round), 20, notifier.OrderSendFirst)
 		for i := range batch {
 			batch[i].ExpiresAt, batch[i].KeepFor = time.Time{}, window
 		}
@@ -126,7 +126,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		finish(t, nodes[0], len(batch))
+		leaseAndComplete(t, nodes[0], len(batch))
 		repeat := func(n *postgres.Ledger) {
 			again, err := n.Accept(t.Context(), batch)
 			if err != nil {
@@ -162,7 +162,7 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 		if err != nil || later[0].Replayed || later[0].ID == first[0].ID {
 			t.Errorf("round %d: a key past its time: got %+v, %v; want a new notification", round, later, err)
 		}
-		finish(t, nodes[1], 1)
+		leaseAndComplete(t, nodes[1], 1)
 	}
 	last, err := nodes[0].Drop(t.Context(), 0)
 	if err != nil {
@@ -171,16 +171,16 @@ func TestDrop_KeysOutliveTheSwitch(t *testing.T) {
 	if len(last) == 0 && dropped.Load() == 0 {
 		t.Error("nothing was dropped")
 	}
-	wantSound(t, nodes[0])
+	checkInvariants(t, nodes[0])
 }
 
 // drop_partitions keeps a day into which an accept commits while the function waits for its lock.
-func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
+func TestDrop_KeepsConcurrentAccept(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	caller, dropper := connected(t, url), connected(t, url)
+	url := privateDatabase(t)
+	caller, dropper := connectDirectly(t, url), connectDirectly(t, url)
 	day := time.Now().UTC().AddDate(0, 0, -200).Format(time.DateOnly)
-	run(t, url, fmt.Sprintf(`SELECT make_partitions('%s', '%[1]s')`, day))
+	execSQL(t, url, fmt.Sprintf(`SELECT make_partitions('%s', '%[1]s')`, day))
 	for try := 0; ; try++ {
 		// Hold the same locks as an uncommitted accept.
 		tx, err := caller.Begin(t.Context())
@@ -211,7 +211,7 @@ func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 		} else if try == 20 {
 			t.Fatal(err) // earlier lock timeouts are retried
 		}
-		run(t, url, `DELETE FROM idem`)
+		execSQL(t, url, `DELETE FROM idem`)
 	}
 	var left int
 	if err := caller.QueryRow(t.Context(), `SELECT count(*) FROM pg_class WHERE relkind = 'r' AND relname LIKE '%\_' || replace($1, '-', '')`, day).Scan(&left); err != nil {
@@ -225,8 +225,8 @@ func TestDrop_KeepsWhatIsAcceptedMeanwhile(t *testing.T) {
 // Partitions can be created while a backup holds a share lock on every table.
 func TestPartitions_AreMadeDuringABackup(t *testing.T) {
 	t.Parallel()
-	url := own(t)
-	backup, node := connected(t, url), connected(t, url)
+	url := privateDatabase(t)
+	backup, node := connectDirectly(t, url), connectDirectly(t, url)
 	tx, err := backup.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -258,16 +258,16 @@ func TestPartitions_AreMadeDuringABackup(t *testing.T) {
 }
 
 // The incremental scan reaches expired keys at the end of a table that is larger than one slice.
-func TestSweep_ForgetsKeysOfALongTable(t *testing.T) {
+func TestSweep_DeletesExpiredKeysOfLargeTable(t *testing.T) {
 	t.Parallel()
-	url := own(t)
+	url := privateDatabase(t)
 	now := time.Now()
 	l := open(t, url, postgres.WithClock(func() time.Time { return now }))
 	// Each key takes one page, and the expired ones come last.
-	run(t, url, `ALTER TABLE idem SET (fillfactor = 10);
+	execSQL(t, url, `ALTER TABLE idem SET (fillfactor = 10);
 		INSERT INTO idem SELECT 'shop', 'key-' || lpad(i::text, 450, '0'), day_bound(current_date),
 		now() + CASE WHEN i > 4990 THEN interval '-1 hour' ELSE interval '1 day' END FROM generate_series(1, 5000) AS i`)
-	conn := connected(t, url)
+	conn := connectDirectly(t, url)
 	for looks := 1; ; looks++ {
 		if _, err := l.Sweep(t.Context(), 100, false); err != nil {
 			t.Fatal(err)
@@ -289,7 +289,7 @@ func TestSweep_ForgetsKeysOfALongTable(t *testing.T) {
 	}
 }
 
-func finish(t *testing.T, l *postgres.Ledger, n int) {
+func leaseAndComplete(t *testing.T, l *postgres.Ledger, n int) {
 	t.Helper()
 	leased, err := l.Lease(t.Context(), busyLane, n, "me")
 	if err != nil || len(leased) != n {

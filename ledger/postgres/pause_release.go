@@ -22,29 +22,29 @@ const (
 	releaseTime   = 500 * time.Millisecond
 )
 
-// passes tracks this node's scan of the later table, in key order, after a pause has ended.
-type passes struct {
+// releaseScan tracks this node's scan of the later table, in key order, after a pause has ended.
+type releaseScan struct {
 	mu sync.Mutex
 	// ended lists the pauses that had ended when the scan began, and versions their rows' xmin. A pause
 	// that is resumed again meanwhile needs another scan, because a delivery may have been paused
 	// behind the scan's position.
 	ended, words []string
-	behind       spot
+	position     deliveryKey
 }
 
-// spot is a position in delivery ID order.
-type spot struct {
+// deliveryKey is a position in delivery ID order.
+type deliveryKey struct {
 	nid [16]byte
 	ch  int
 }
 
-var lastSpot = spot{[16]byte(slices.Repeat([]byte{0xff}, 16)), math.MaxInt32}
+var maxDeliveryKey = deliveryKey{[16]byte(slices.Repeat([]byte{0xff}, 16)), math.MaxInt32}
 
-// release makes some of the paused deliveries due that no active pause matches. If no pause has ended
+// releasePaused makes some of the paused deliveries due that no active pause matches. If no pause has ended
 // since the last complete scan, it reads only the pause table.
-func (l *Ledger) release(ctx context.Context) error {
-	const over = `SELECT p.id, p.xmin::text FROM pause p WHERE NOT p.released AND NOT (` + inForce + `)`
-	p := &l.passes
+func (l *Ledger) releasePaused(ctx context.Context) error {
+	const over = `SELECT p.id, p.xmin::text FROM pause p WHERE NOT p.released AND NOT (` + pauseActiveSQL + `)`
+	p := &l.releaseScan
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now, err := l.readNow(ctx)
@@ -68,19 +68,19 @@ func (l *Ledger) release(ctx context.Context) error {
 	case len(ended) == 0:
 		p.ended = nil
 	case p.ended == nil:
-		p.ended, p.words, p.behind = ended, words, spot{}
+		p.ended, p.words, p.position = ended, words, deliveryKey{}
 	}
 	for start := time.Now(); p.ended != nil && time.Since(start) < releaseTime; {
-		if rest, err := l.releaseSome(ctx, p); err != nil || rest {
+		if rest, err := l.releaseNextWindow(ctx, p); err != nil || rest {
 			return err
 		}
 	}
 	return nil
 }
 
-// releaseSome scans the next releaseWindow rows. rest is true if this sweep should stop, because it
+// releaseNextWindow scans the next releaseWindow rows. rest is true if this sweep should stop, because it
 // has reached releaseSlice or another node is scanning.
-func (l *Ledger) releaseSome(ctx context.Context, p *passes) (rest bool, err error) {
+func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bool, err error) {
 	const (
 		turn = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier release', 0))`
 		end  = `SELECT r.nid, r.ch FROM later r WHERE (r.nid, r.ch) > ($1, $2) ORDER BY r.nid, r.ch OFFSET $3 LIMIT 1`
@@ -88,24 +88,24 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (rest bool, err err
 			SELECT r.ctid FROM later r JOIN lane l ON l.id = r.lane
 				CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = r.nid OFFSET 0) n JOIN policy w ON w.id = n.policy
 			WHERE (r.nid, r.ch) > ($3, $4) AND (r.nid, r.ch) <= ($5, $6)
-				AND r.reason = 'paused' AND r.due > $1 AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + inForce + `
+				AND r.reason = 'paused' AND r.due > $1 AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
 					AND p.type IN ('', w.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
 					AND p.tenant IN ('', n.tenant) AND p.ord IN ('', w.ord))
 			LIMIT $2 FOR UPDATE OF r))`
 		done = `UPDATE pause SET released = true WHERE (id, xmin::text) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
 	)
-	to, last := lastSpot, false
+	to, last := maxDeliveryKey, false
 	err = l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
 		var mine bool
 		if err := tx.QueryRow(ctx, turn).Scan(&mine); err != nil || !mine {
 			rest = true
 			return err
 		}
-		err := tx.QueryRow(ctx, end, p.behind.nid, p.behind.ch, releaseWindow-1).Scan(&to.nid, &to.ch)
+		err := tx.QueryRow(ctx, end, p.position.nid, p.position.ch, releaseWindow-1).Scan(&to.nid, &to.ch)
 		if last = errors.Is(err, pgx.ErrNoRows); err != nil && !last {
 			return fmt.Errorf("scan waiting deliveries: %w", err)
 		}
-		tag, err := tx.Exec(ctx, due, now, releaseSlice, p.behind.nid, p.behind.ch, to.nid, to.ch)
+		tag, err := tx.Exec(ctx, due, now, releaseSlice, p.position.nid, p.position.ch, to.nid, to.ch)
 		if err != nil {
 			return fmt.Errorf("release paused deliveries: %w", err)
 		}
@@ -120,7 +120,7 @@ func (l *Ledger) releaseSome(ctx context.Context, p *passes) (rest bool, err err
 	case last:
 		p.ended = nil
 	default:
-		p.behind = to
+		p.position = to
 	}
 	return rest, err
 }

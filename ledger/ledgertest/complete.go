@@ -17,14 +17,14 @@ func bothOrders(test func(*world, notifier.Order)) func(*world) {
 	}
 }
 
-// foul is a provider response with invalid UTF-8 and a NUL byte.
-const foul = "550 \xff\x00 no"
+// invalidText is a provider response with invalid UTF-8 and a NUL byte.
+const invalidText = "550 \xff\x00 no"
 
 var completeRows = []row{
 	{"an outcome is recorded despite invalid provider text", func(w *world) {
 		l := w.leased(sendFirst)
 		c := w.sent(l.Hold())
-		c.Attempt.ProviderStatus, c.Attempt.ProviderID = foul, foul
+		c.Attempt.ProviderStatus, c.Attempt.ProviderID = invalidText, invalidText
 		if s := w.complete(me, c); s.Verdict != notifier.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}

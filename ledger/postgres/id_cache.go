@@ -18,25 +18,25 @@ import (
 // epoch is the placeholder timestamp of IDs that the database completes.
 var epoch = time.Unix(0, 0)
 
-// words caches the lookup tables lane, terms and policy in both directions. Their rows are few and
+// idCache caches the lookup tables lane, terms and policy in both directions. Their rows are few and
 // immutable, and every delivery refers to them by ID.
-type words struct {
+type idCache struct {
 	mu         sync.Mutex
 	lanes      map[notifier.Lane]int16
 	laneOf     map[int16]notifier.Lane
 	terms      map[string]int32
 	termsOf    map[int32]notifier.Terms
-	policies   map[policyWords]int32
-	policiesOf map[int32]policyWords
+	policies   map[policyRow]int32
+	policiesOf map[int32]policyRow
 	// bodies caches the JSON of terms, so that Accept need not encode them.
 	bodies map[ledger.TermsKey]string
 }
 
-func newWords() words {
-	return words{
+func newIDCache() idCache {
+	return idCache{
 		lanes: make(map[notifier.Lane]int16), laneOf: make(map[int16]notifier.Lane),
 		terms: make(map[string]int32), termsOf: make(map[int32]notifier.Terms), bodies: make(map[ledger.TermsKey]string),
-		policies: make(map[policyWords]int32), policiesOf: make(map[int32]policyWords),
+		policies: make(map[policyRow]int32), policiesOf: make(map[int32]policyRow),
 	}
 }
 
@@ -54,7 +54,7 @@ func findOrInsert[ID int16 | int32](ctx context.Context, db *pgxpool.Pool, find,
 }
 
 // laneID returns a lane's ID, and inserts the lane if it is new.
-func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
+func (w *idCache) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM lane WHERE channel = $1 AND account = $2 AND priority = $3`
@@ -83,7 +83,7 @@ func (w *words) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (
 }
 
 // termsID returns the ID of t without its caps, and inserts a row if it is new.
-func (w *words) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms) (int32, error) {
+func (w *idCache) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms) (int32, error) {
 	const (
 		insert = `INSERT INTO terms (body) VALUES ($1) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM terms WHERE body = $1`
@@ -110,15 +110,15 @@ func (w *words) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Terms)
 	return id, nil
 }
 
-// policyWords is a row of the policy table.
-type policyWords struct {
+// policyRow is a row of the policy table.
+type policyRow struct {
 	typ     string
 	order   notifier.Order
 	version string
 }
 
 // policyID returns a policy's ID, and inserts the policy if it is new.
-func (w *words) policyID(ctx context.Context, db *pgxpool.Pool, p policyWords) (id int32, err error) {
+func (w *idCache) policyID(ctx context.Context, db *pgxpool.Pool, p policyRow) (id int32, err error) {
 	const (
 		insert = `INSERT INTO policy (type, ord, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM policy WHERE type = $1 AND ord = $2 AND version = $3`
@@ -139,7 +139,7 @@ func (w *words) policyID(ctx context.Context, db *pgxpool.Pool, p policyWords) (
 }
 
 // policyFor returns the policy with the given ID.
-func (w *words) policyFor(ctx context.Context, db querier, id int32) (policyWords, error) {
+func (w *idCache) policyFor(ctx context.Context, db querier, id int32) (policyRow, error) {
 	const find = `SELECT type, ord, version FROM policy WHERE id = $1`
 	w.mu.Lock()
 	p, ok := w.policiesOf[id]
@@ -163,7 +163,7 @@ type querier interface {
 }
 
 // lane returns the lane with the given ID.
-func (w *words) lane(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
+func (w *idCache) lane(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = $1`
 	w.mu.Lock()
 	l, ok := w.laneOf[id]
@@ -181,7 +181,7 @@ func (w *words) lane(ctx context.Context, db querier, id int16) (notifier.Lane, 
 }
 
 // termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
-func (w *words) termsFor(ctx context.Context, db querier, id int32, caps string) (t notifier.Terms, err error) {
+func (w *idCache) termsFor(ctx context.Context, db querier, id int32, caps string) (t notifier.Terms, err error) {
 	const find = `SELECT body FROM terms WHERE id = $1`
 	w.mu.Lock()
 	t, ok := w.termsOf[id]

@@ -13,13 +13,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// errSuspect is returned for leases and permits after a server change, until Trust is called.
-var errSuspect = errors.New("the database restarted or failed over and has not been checked for lost commits yet")
+// errServerUnchecked is returned for leases and permits after a server change, until Trust is called.
+var errServerUnchecked = errors.New("the database restarted or failed over and has not been checked for lost commits yet")
 
-// trust detects that the server has changed since Open: it restarted, a standby was promoted or a
+// failoverGuard detects that the server has changed since Open: it restarted, a standby was promoted or a
 // backup was restored. The last two can lose acknowledged commits, so leases and permits are rejected
 // until the engine has checked for that.
-type trust struct {
+type failoverGuard struct {
 	mu     sync.Mutex
 	server string
 	// timeline is the WAL timeline of the most recently connected server.
@@ -30,14 +30,14 @@ type trust struct {
 	watched atomic.Bool
 }
 
-// meet records the identity of the server that a new connection has reached.
-func (t *trust) meet(ctx context.Context, c *pgx.Conn) error {
+// identifyServer records the identity of the server that a new connection has reached.
+func (t *failoverGuard) identifyServer(ctx context.Context, c *pgx.Conn) error {
 	const which = `SELECT pg_postmaster_start_time()::text || ' ' || coalesce(inet_server_addr()::text, '')`
 	var server string
 	if err := c.QueryRow(ctx, which).Scan(&server); err != nil {
 		return fmt.Errorf("identify the Postgres server: %w", err)
 	}
-	timeline, err := timelineOf(ctx, c)
+	timeline, err := readWALTimeline(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -52,13 +52,13 @@ func (t *trust) meet(ctx context.Context, c *pgx.Conn) error {
 	return nil
 }
 
-// timelineOf returns the server's WAL timeline, which increases with each promotion. It returns 0 if
+// readWALTimeline returns the server's WAL timeline, which increases with each promotion. It returns 0 if
 // the server rejects the query, as Aurora and some managed services do. A failover is then detected by
 // the server's start time.
-func timelineOf(ctx context.Context, c *pgx.Conn) (timeline int64, err error) {
+func readWALTimeline(ctx context.Context, c *pgx.Conn) (timeline int64, err error) {
 	err = c.QueryRow(ctx, `SELECT timeline_id FROM pg_control_checkpoint()`).Scan(&timeline)
 	var refused *pgconn.PgError
-	if errors.As(err, &refused) && !ambiguous(err) {
+	if errors.As(err, &refused) && !mayHaveCommitted(err) {
 		return 0, nil
 	}
 	if err != nil {
@@ -68,16 +68,16 @@ func timelineOf(ctx context.Context, c *pgx.Conn) (timeline int64, err error) {
 }
 
 // check returns an error if the server has changed since the last call to Trust.
-func (t *trust) check() error {
+func (t *failoverGuard) check() error {
 	if t.watched.Load() && t.trusted.Load() < t.changes.Load() {
-		return errSuspect
+		return errServerUnchecked
 	}
 	return nil
 }
 
-// trusted acquires a connection to a server that was checked for lost commits. A later restart or
+// acquireChecked acquires a connection to a server that was checked for lost commits. A later restart or
 // failover breaks the connection.
-func (l *Ledger) trusted(ctx context.Context) (*pgxpool.Conn, error) {
+func (l *Ledger) acquireChecked(ctx context.Context) (*pgxpool.Conn, error) {
 	c, err := l.hot.Acquire(ctx)
 	if err != nil {
 		return nil, err

@@ -79,9 +79,9 @@ func startReportNode(t *testing.T, ledger string) *server {
 	})
 	if ledger == "postgres" {
 		database := servertest.SharedPostgres(t).Database(t)
-		return newCluster(t, buildBinary(t), dir, 1, database, database, servertest.NewRedis(t).URL()).nodes[0]
+		return newCluster(t, testkit.Binary(t), dir, 1, database, database, servertest.NewRedis(t).URL()).nodes[0]
 	}
-	node := newServer(t, buildBinary(t), dir)
+	node := newServer(t, testkit.Binary(t), dir)
 	node.start()
 	return node
 }

@@ -27,7 +27,7 @@ func TestStandby_Promotion(t *testing.T) {
 	for _, mode := range []string{"sync", "async"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			sim, bin := startProviders(t), buildBinary(t)
+			sim, bin := startProviders(t), testkit.Binary(t)
 			primary := servertest.NewPostgres(t)
 			migrateWithNodeRole(t, primary.URL())
 			standby := startStandby(t, primary, mode)

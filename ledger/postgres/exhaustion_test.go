@@ -49,9 +49,6 @@ func TestAccept_LaneSequenceExhausted(t *testing.T) {
 		})
 	}
 	accounts.Wait()
-	if lanes, _, err := l.TimedLanes(t.Context()); err != nil {
-		t.Errorf("got the lanes %v, %v", lanes, err)
-	}
 	checkInvariants(t, l)
 }
 

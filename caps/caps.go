@@ -49,7 +49,7 @@ type Decision struct {
 	After time.Duration
 }
 
-func check(unit, holder string, caps []Cap) error {
+func checkUnit(unit, holder string, caps []Cap) error {
 	if unit == "" {
 		return errors.New("the unit (the ID of the message to count) is empty")
 	}

@@ -21,7 +21,7 @@ func ExampleMemory() {
 		fmt.Println(unit, d.Granted, d.Denied, d.After.Round(time.Minute))
 	}
 
-	// The message about the delay provably never left: its unit is free again.
+	// The "delayed" message was provably not sent, so it should not count.
 	if err := m.Refund(ctx, "delayed", "phone", on); err != nil {
 		fmt.Println(err)
 	}

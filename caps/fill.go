@@ -40,8 +40,8 @@ const (
 // Spend can run concurrently. After an error, only some records may have been applied,
 // and retrying is safe.
 func (r *Redis) FillAll(ctx context.Context, records []Spent) error {
-	calls, err := r.fills(records)
-	if err := begin(ctx, err); err != nil {
+	calls, err := r.groupFills(records)
+	if err := checkCall(ctx, err); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
@@ -78,26 +78,26 @@ type fillCall struct {
 	args []any
 }
 
-// fills groups records of past sends by counter, into as few Lua script calls as
+// groupFills groups records of past sends by counter, into as few Lua script calls as
 // possible.
-func (r *Redis) fills(records []Spent) ([]*fillCall, error) {
+func (r *Redis) groupFills(records []Spent) ([]*fillCall, error) {
 	var calls []*fillCall
 	open := make(map[string]*fillCall, len(records))
 	for i := range records {
 		s := &records[i]
 		on := []Cap{s.Cap}
-		if err := check(s.Unit, s.Holder, on); err != nil {
+		if err := checkUnit(s.Unit, s.Holder, on); err != nil {
 			return nil, err
 		}
-		key := r.keys(on)[0]
+		key := r.counterKeys(on)[0]
 		c := open[key]
 		if c == nil || len(c.args) == 4*fillsPerCall {
 			c = &fillCall{key: key}
 			open[key] = c
 			calls = append(calls, c)
 		}
-		u, share := members(s.Unit, s.Holder)
-		c.args = append(c.args, u, share, micros(s.Cap.Window), s.At.UnixMicro())
+		u, share := encodeMembers(s.Unit, s.Holder)
+		c.args = append(c.args, u, share, ceilMicros(s.Cap.Window), s.At.UnixMicro())
 	}
 	return calls, nil
 }

@@ -57,20 +57,20 @@ func NewMemory() *Memory {
 // such as a device. A unit that is already counted is not counted twice: Spend adds the
 // holder and updates the unit's time to now. After an error, nothing was counted.
 func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (Decision, error) {
-	if err := begin(ctx, check(unit, holder, caps)); err != nil {
+	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
 		return Decision{}, fmt.Errorf("spend: %w", err)
 	}
-	u, h := m.nameOf(unit), m.nameOf(holder)
+	u, h := m.hashName(unit), m.hashName(holder)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
+	now := m.evictExpired()
 	d := Decision{Granted: true}
 	for _, c := range caps {
-		s := m.scopes[m.nameOf(c.Key)]
+		s := m.scopes[m.hashName(c.Key)]
 		if s == nil {
 			continue
 		}
-		after := s.room(u, now, c.Limit, c.Window)
+		after := s.delayUntilRoom(u, now, c.Limit, c.Window)
 		if after > 0 && d.Granted {
 			d = Decision{Denied: c.Name}
 		}
@@ -88,17 +88,17 @@ func (m *Memory) Spend(ctx context.Context, unit, holder string, caps []Cap) (De
 // stops counting against the caps once all of its holders are refunded. Call Refund only
 // if it is certain that the attempt delivered nothing.
 func (m *Memory) Refund(ctx context.Context, unit, holder string, caps []Cap) error {
-	if err := begin(ctx, check(unit, holder, caps)); err != nil {
+	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
 		return fmt.Errorf("refund: %w", err)
 	}
-	u, h := m.nameOf(unit), m.nameOf(holder)
+	u, h := m.hashName(unit), m.hashName(holder)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.tick()
+	m.evictExpired()
 	for _, c := range caps {
-		if s := m.scopes[m.nameOf(c.Key)]; s != nil {
+		if s := m.scopes[m.hashName(c.Key)]; s != nil {
 			s.refund(u, h)
-			m.settle(s)
+			m.rescheduleExpiry(s)
 		}
 	}
 	return nil
@@ -109,36 +109,36 @@ func (m *Memory) Refund(ctx context.Context, unit, holder string, caps []Cap) er
 // than the cap's window, or if the same unit and holder are already recorded with a
 // later time.
 func (m *Memory) Fill(ctx context.Context, c Cap, unit, holder string, at time.Time) error {
-	if err := begin(ctx, check(unit, holder, []Cap{c})); err != nil {
+	if err := checkCall(ctx, checkUnit(unit, holder, []Cap{c})); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
+	now := m.evictExpired()
 	then := now - max(0, time.Since(at))
-	if within(then, now, c.Window) {
-		m.spend(c, m.nameOf(unit), m.nameOf(holder), then, now)
+	if inWindow(then, now, c.Window) {
+		m.spend(c, m.hashName(unit), m.hashName(holder), then, now)
 	}
 	return nil
 }
 
-// begin returns the validation error, if any, or else the context's error.
-func begin(ctx context.Context, fault error) error {
+// checkCall returns the validation error, if any, or else the context's error.
+func checkCall(ctx context.Context, fault error) error {
 	if fault != nil {
 		return fault
 	}
 	return ctx.Err()
 }
 
-// tick evicts up to dropsPerCall expired entries and returns the current time.
-func (m *Memory) tick() time.Duration {
+// evictExpired evicts up to dropsPerCall expired entries and returns the current time.
+func (m *Memory) evictExpired() time.Duration {
 	now := time.Since(m.start)
 	for range dropsPerCall {
 		if len(m.ends) == 0 || m.ends[0].due > now {
 			break
 		}
 		m.ends[0].prune(now)
-		m.settle(m.ends[0])
+		m.rescheduleExpiry(m.ends[0])
 	}
 	if len(m.ends) == 0 && cap(m.ends) >= worthFreeing {
 		// Maps and slices do not shrink, so replace them.
@@ -148,7 +148,7 @@ func (m *Memory) tick() time.Duration {
 }
 
 func (m *Memory) spend(c Cap, u, h name, at, now time.Duration) {
-	key := m.nameOf(c.Key)
+	key := m.hashName(c.Key)
 	s := m.scopes[key]
 	if s == nil {
 		s = &scope{key: key, due: at + c.Window}
@@ -159,19 +159,19 @@ func (m *Memory) spend(c Cap, u, h name, at, now time.Duration) {
 	s.spend(u, h, at, c.Window) // only delays expiry, so tick can update the heap later
 }
 
-// settle reschedules a counter's expiry check, or deletes the counter if it holds no
+// rescheduleExpiry reschedules a counter's expiry check, or deletes the counter if it holds no
 // sends.
-func (m *Memory) settle(s *scope) {
+func (m *Memory) rescheduleExpiry(s *scope) {
 	if len(s.units) == 0 {
 		heap.Remove(&m.ends, s.at)
 		delete(m.scopes, s.key)
 		return
 	}
-	s.due = s.window.ends()
+	s.due = s.window.expiresAt()
 	heap.Fix(&m.ends, s.at)
 }
 
-func (m *Memory) nameOf(s string) name {
+func (m *Memory) hashName(s string) name {
 	return name{maphash.String(m.seeds[0], s), maphash.String(m.seeds[1], s)}
 }
 

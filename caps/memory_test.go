@@ -21,8 +21,7 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// After is to be relied on: a nanosecond earlier there is no room, and at it
-// there is.
+// Decision.After is exact to the nanosecond.
 func TestMemory_AfterIsExact(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -52,9 +52,9 @@ var (
 	fillScript   = redisscript.Named("caps/fill.lua", fillSource)
 )
 
-// longest is the maximum cap window passed to Redis. Lua uses floating-point numbers,
+// maxWindow is the maximum cap window passed to Redis. Lua uses floating-point numbers,
 // which would lose precision on very large microsecond values.
-const longest = 10 * 365 * 24 * time.Hour
+const maxWindow = 10 * 365 * 24 * time.Hour
 
 // Spend counts one send against the caps, like [Memory.Spend]. If it returns an error,
 // Redis may still have counted the send. It is then safe to retry or to call Refund.
@@ -66,26 +66,26 @@ func (r *Redis) Spend(ctx context.Context, unit, holder string, caps []Cap) (Dec
 // spend implements Spend. It also returns the Redis server's time of the decision, in
 // microseconds.
 func (r *Redis) spend(ctx context.Context, unit, holder string, caps []Cap) (Decision, int64, error) {
-	if err := begin(ctx, check(unit, holder, caps)); err != nil {
+	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
 		return Decision{}, 0, fmt.Errorf("spend: %w", err)
 	}
 	if len(caps) == 0 {
 		return Decision{Granted: true}, 0, nil
 	}
-	u, share := members(unit, holder)
+	u, share := encodeMembers(unit, holder)
 	args := make([]any, 0, 3+2*len(caps))
 	args = append(args, u, share, len(caps))
 	for _, c := range caps {
-		args = append(args, c.Limit, micros(c.Window))
+		args = append(args, c.Limit, ceilMicros(c.Window))
 	}
-	reply, err := r.run.Run(ctx, spendScript, r.keys(caps), args...)
+	reply, err := r.run.Run(ctx, spendScript, r.counterKeys(caps), args...)
 	if err != nil {
 		return Decision{}, 0, fmt.Errorf("spend: %w", err)
 	}
 	if at, ok := reply.(int64); ok {
 		return Decision{Granted: true}, at, nil
 	}
-	n, err := integers(reply, 3)
+	n, err := parseIntegers(reply, 3)
 	switch {
 	case err != nil:
 		return Decision{}, 0, fmt.Errorf("spend: %w", err)
@@ -104,14 +104,14 @@ func (r *Redis) Refund(ctx context.Context, unit, holder string, caps []Cap) err
 }
 
 func (r *Redis) refund(ctx context.Context, unit, holder string, caps []Cap) (int64, error) {
-	if err := begin(ctx, check(unit, holder, caps)); err != nil {
+	if err := checkCall(ctx, checkUnit(unit, holder, caps)); err != nil {
 		return 0, fmt.Errorf("refund: %w", err)
 	}
 	if len(caps) == 0 {
 		return 0, nil
 	}
-	u, share := members(unit, holder)
-	keys := r.keys(caps)
+	u, share := encodeMembers(unit, holder)
+	keys := r.counterKeys(caps)
 	reply, err := r.run.Run(ctx, sharesScript, keys, share)
 	if err != nil {
 		return 0, fmt.Errorf("refund: read frequency cap usage: %w", err)
@@ -134,10 +134,10 @@ func (r *Redis) Fill(ctx context.Context, c Cap, unit, holder string, at time.Ti
 	return r.FillAll(ctx, []Spent{{Cap: c, Unit: unit, Holder: holder, At: at}})
 }
 
-// keys returns the Redis key of each cap's counter. A key contains a 24-bit hash of
+// counterKeys returns the Redis key of each cap's counter. A key contains a 24-bit hash of
 // Cap.Slot, which selects the Redis Cluster node, and a 96-bit hash of Cap.Key, which
 // identifies the counter.
-func (r *Redis) keys(caps []Cap) []string {
+func (r *Redis) counterKeys(caps []Cap) []string {
 	keys := make([]string, len(caps))
 	tag := append(make([]byte, 0, 128), r.head...)
 	tag = append(appendDigest(tag, caps[0].Slot, 3), '}')
@@ -153,23 +153,23 @@ func appendDigest(to []byte, name string, size int) []byte {
 	return base64.RawURLEncoding.AppendEncode(to, sum[:size])
 }
 
-// members returns the two Redis sorted set members that record a send. u is a 96-bit
+// encodeMembers returns the two Redis sorted set members that record a send. u is a 96-bit
 // hash of the send's ID (unit). share is u followed by a 64-bit hash of the destination
 // (holder).
-func members(unit, holder string) (u, share string) {
+func encodeMembers(unit, holder string) (u, share string) {
 	us, hs := sha256.Sum256([]byte(unit)), sha256.Sum256([]byte(holder))
 	share = string(append(us[:12], hs[:8]...))
 	return share[:12], share
 }
 
-// micros converts a cap window to microseconds. It rounds up so that a send never stops
+// ceilMicros converts a cap window to microseconds. It rounds up so that a send never stops
 // counting early.
-func micros(window time.Duration) int64 {
-	return (min(window, longest) + time.Microsecond - 1).Microseconds()
+func ceilMicros(window time.Duration) int64 {
+	return (min(window, maxWindow) + time.Microsecond - 1).Microseconds()
 }
 
-// integers parses a script reply as n integers.
-func integers(reply any, n int) ([]int64, error) {
+// parseIntegers parses a script reply as n integers.
+func parseIntegers(reply any, n int) ([]int64, error) {
 	list, ok := reply.([]any)
 	if !ok || len(list) != n {
 		return nil, fmt.Errorf("unexpected Redis reply %v, want %d integers", reply, n)

@@ -14,8 +14,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// README quotes what a cap costs in Redis; this keeps the figures honest. The
-// prefix is as long as the id of a ledger.
+// This verifies the Redis memory figures in README.md. The prefix is as long as a ledger ID.
 func TestRedis_BytesPerScopeAndUnit(t *testing.T) {
 	t.Parallel()
 	const n, units, mostScope, mostUnit = 20_000, 9, 300, 80
@@ -49,7 +48,7 @@ func TestRedis_BytesPerScopeAndUnit(t *testing.T) {
 	}
 }
 
-// memoryOf returns what a server's data takes, its tables of keys included.
+// memoryOf returns the memory used by a server's data, including its hash tables.
 func memoryOf(t *testing.T, client redis.UniversalClient) int64 {
 	t.Helper()
 	is := infoOf(t, client, "memory")
@@ -60,14 +59,14 @@ func memoryOf(t *testing.T, client redis.UniversalClient) int64 {
 	return int64(all - others)
 }
 
-// processorTime is how long a server has computed.
-func processorTime(b *testing.B, client redis.UniversalClient) time.Duration {
+// cpuTime returns the CPU time that the server has used.
+func cpuTime(b *testing.B, client redis.UniversalClient) time.Duration {
 	b.Helper()
 	is := infoOf(b, client, "cpu")
 	return time.Duration(1e9 * (is["used_cpu_user"] + is["used_cpu_sys"]))
 }
 
-// infoOf reads the numbers in a part of a server's INFO.
+// infoOf returns the numeric fields of an INFO section.
 func infoOf(tb testing.TB, client redis.UniversalClient, part string) map[string]float64 {
 	tb.Helper()
 	text, err := client.Info(tb.Context(), part).Result()
@@ -95,11 +94,10 @@ func benchRunner(b *testing.B) (redis.UniversalClient, *redisscript.Runner, *Red
 	return client, run, NewRedis(run, "0197f3a1-c9b0-7d8e-a5f2-3c1b6d4e8f90")
 }
 
-// Two caps decided together, over ten thousand recipients, by as many
-// callers as an account has slots.
+// Each call checks two caps, for one of 10,000 recipients. The concurrency is that of one provider account.
 func BenchmarkRedis_Spend(b *testing.B) {
 	client, run, r := benchRunner(b)
-	busy := processorTime(b, client)
+	busy := cpuTime(b, client)
 	var next atomic.Int64
 	b.SetParallelism(50)
 	b.RunParallel(func(pb *testing.PB) {
@@ -118,11 +116,10 @@ func BenchmarkRedis_Spend(b *testing.B) {
 	})
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "spends/s")
 	b.ReportMetric(float64(run.RoundTrips())/float64(b.N), "trips/spend")
-	b.ReportMetric((processorTime(b, client)-busy).Seconds()*1e6/float64(b.N), "redis-µs/spend")
+	b.ReportMetric((cpuTime(b, client)-busy).Seconds()*1e6/float64(b.N), "redis-µs/spend")
 }
 
-// Caps rebuilt from a ledger: four units of each recipient, in the order of
-// their times.
+// This simulates a rebuild from the ledger, with four sends per recipient in time order.
 func BenchmarkRedis_FillAll(b *testing.B) {
 	_, _, r := benchRunner(b)
 	const batch = 10_000

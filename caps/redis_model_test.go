@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// event is what one call came to, and when by the server's clock.
+// event is one call with its result and its time on the server's clock.
 type event struct {
 	at           int64 // microseconds
 	refund       bool
@@ -22,13 +22,13 @@ type event struct {
 	got          Decision
 }
 
-// history is the rule written down naively: all shares that were granted and
-// not refunded, by the scope's key, the unit and the holder.
+// history is a naive reference model. It holds the time of every unrefunded spend, by counter key, unit and
+// holder.
 type history map[string]map[string]map[string]int64
 
-// counted returns the times of the units that count, the oldest first, and
-// whether one of them is the unit.
-func (h history) counted(c Cap, unit string, now int64) (times []int64, known bool) {
+// countedUnits returns the times of the units in the cap's window, oldest first, and whether unit is among
+// them.
+func (h history) countedUnits(c Cap, unit string, now int64) (times []int64, known bool) {
 	for u, shares := range h[c.Key] {
 		latest := int64(0)
 		for _, at := range shares {
@@ -43,11 +43,11 @@ func (h history) counted(c Cap, unit string, now int64) (times []int64, known bo
 	return times, known
 }
 
-// decide says what a spend must come to.
-func (h history) decide(e event) Decision {
+// expectedDecision returns the correct result of a spend.
+func (h history) expectedDecision(e event) Decision {
 	d := Decision{Granted: true}
 	for _, c := range e.on {
-		times, known := h.counted(c, e.unit, e.at)
+		times, known := h.countedUnits(c, e.unit, e.at)
 		if known || len(times) < c.Limit {
 			continue
 		}
@@ -60,7 +60,7 @@ func (h history) decide(e event) Decision {
 	return d
 }
 
-func (h history) apply(e event) {
+func (h history) applyEvent(e event) {
 	for _, c := range e.on {
 		if h[c.Key] == nil {
 			h[c.Key] = map[string]map[string]int64{}
@@ -76,11 +76,9 @@ func (h history) apply(e event) {
 	}
 }
 
-// testRedisAgreesWithTheModel has many callers spend and refund at once, over
-// connections of their own, and then goes through what they were told in the
-// order of the server's clock: every answer is the naive rule's to the
-// microsecond, and no window ever holds more units than its limit. Some of the callers
-// may be nodes of an older release.
+// testRedisAgreesWithTheModel spends and refunds concurrently over separate connections, then replays the
+// calls on the model in server time order. Every result must match to the microsecond, and no window may
+// exceed its limit. The first older callers use an earlier release's script.
 func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 	const callers, calls = 16, 250
 	prefix := crand.Text()
@@ -127,16 +125,16 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 			if i > 0 && events[i-1].at == e.at {
 				t.Fatalf("%s: two calls at %d: the order is not known", slot, e.at)
 			}
-			if want := h.decide(e); !e.refund && e.got != want {
+			if want := h.expectedDecision(e); !e.refund && e.got != want {
 				t.Fatalf("%s: call %d of %d: got %+v, want %+v for %+v", slot, i, len(events), e.got, want, e)
 			}
 			switch {
 			case e.refund:
-				h.apply(e)
+				h.applyEvent(e)
 			case e.got.Granted:
 				granted++
-				h.apply(e)
-				h.within(t, e)
+				h.applyEvent(e)
+				h.checkLimits(t, e)
 			default:
 				denied++
 			}
@@ -147,22 +145,21 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 	}
 }
 
-// within wants no scope of a spend over its limit. Where two caps share a key,
-// a spend on one of them alone is not held to the other's limit.
-func (h history) within(t *testing.T, e event) {
+// checkLimits checks that a spend left none of its caps over the limit. It skips the two caps that share a
+// key, because a spend on one of them ignores the other's limit.
+func (h history) checkLimits(t *testing.T, e event) {
 	t.Helper()
 	for _, c := range e.on {
 		if c.Name == "c" || c.Name == "d" {
 			continue
 		}
-		if times, _ := h.counted(c, "", e.at); len(times) > c.Limit {
+		if times, _ := h.countedUnits(c, "", e.at); len(times) > c.Limit {
 			t.Fatalf("%d units of %q within %v, want at most %d", len(times), c.Name, c.Window, c.Limit)
 		}
 	}
 }
 
-// randomCall makes a call on one of three recipients. Units are shared between
-// callers, holders are not.
+// randomCall returns a call for one of three recipients. Callers share units but not holders.
 func randomCall(random *rand.Rand, caller string) (slot string, e event) {
 	slot = "recipient " + strconv.Itoa(random.IntN(3))
 	all := []Cap{

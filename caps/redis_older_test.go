@@ -13,19 +13,18 @@ var olderSpendSource string
 
 var olderSpendScript = redisscript.New(olderSpendSource)
 
-// olderSpend spends as nodes of the release aa7d601 do, which may share a Redis with newer
-// ones while these take their places.
+// olderSpend spends like release aa7d601, whose nodes can share a Redis with newer ones during an upgrade.
 func (r *Redis) olderSpend(ctx context.Context, unit, holder string, on []Cap) (Decision, int64, error) {
-	u, share := members(unit, holder)
+	u, share := encodeMembers(unit, holder)
 	args := []any{u, share}
 	for _, c := range on {
-		args = append(args, c.Limit, micros(c.Window))
+		args = append(args, c.Limit, ceilMicros(c.Window))
 	}
-	reply, err := r.run.Run(ctx, olderSpendScript, r.keys(on), args...)
+	reply, err := r.run.Run(ctx, olderSpendScript, r.counterKeys(on), args...)
 	if err != nil {
 		return Decision{}, 0, err
 	}
-	n, err := integers(reply, 3)
+	n, err := parseIntegers(reply, 3)
 	switch {
 	case err != nil:
 		return Decision{}, 0, err

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// lossy is a store behind a network that loses what it is told to lose.
+// lossy is a store behind a proxy that can drop requests and replies.
 type lossy struct {
 	*testing.T
 	*Redis
@@ -30,16 +30,16 @@ func newLossy(t *testing.T) *lossy {
 	}
 	t.Cleanup(func() { _ = client.Close() })
 	l := &lossy{t, NewRedis(redisscript.NewRunner(client).Patient(time.Minute), rand.Text()), p, time.Now()}
-	// The server learns the scripts, so that what is lost is their execution.
+	// Load the scripts first, so that a lost reply is that of an execution.
 	warm := Cap{Name: "warm", Key: "warm", Limit: 9, Window: time.Minute}
-	l.spends("warm", "h", Decision{Granted: true}, warm)
-	l.refunds("warm", "h", warm)
-	l.fills(warm, time.Now())
+	l.wantSpend("warm", "h", Decision{Granted: true}, warm)
+	l.mustRefund("warm", "h", warm)
+	l.mustFill(warm, time.Now())
 	return l
 }
 
-// losing loses the reply of the next execution of a script during a call.
-func (l *lossy) losing(source string, call func()) {
+// withLostReply runs call and drops the reply to the script's first execution.
+func (l *lossy) withLostReply(source string, call func()) {
 	l.Helper()
 	sum := sha1.Sum([]byte(source))
 	lost := l.proxy.DropReply(servertest.Contains(hex.EncodeToString(sum[:])), 1)
@@ -51,10 +51,10 @@ func (l *lossy) losing(source string, call func()) {
 	}
 }
 
-func (l *lossy) spends(unit, holder string, want Decision, on ...Cap) {
+func (l *lossy) wantSpend(unit, holder string, want Decision, on ...Cap) {
 	l.Helper()
 	got, err := l.Spend(l.Context(), unit, holder, on)
-	// By as much as the test has taken the wait may be shorter.
+	// Allow for the time that the test has taken so far.
 	if after := want.After - got.After; after >= 0 && after <= time.Since(l.start) {
 		got.After = want.After
 	}
@@ -63,14 +63,14 @@ func (l *lossy) spends(unit, holder string, want Decision, on ...Cap) {
 	}
 }
 
-func (l *lossy) refunds(unit, holder string, on ...Cap) {
+func (l *lossy) mustRefund(unit, holder string, on ...Cap) {
 	l.Helper()
 	if err := l.Refund(l.Context(), unit, holder, on); err != nil {
 		l.Fatalf("refund %s by %s: %v", unit, holder, err)
 	}
 }
 
-func (l *lossy) fills(c Cap, at time.Time) {
+func (l *lossy) mustFill(c Cap, at time.Time) {
 	l.Helper()
 	if err := l.Fill(l.Context(), c, "filled", "h", at); err != nil {
 		l.Fatalf("fill: %v", err)
@@ -86,64 +86,63 @@ var (
 
 func TestRedis_LostReplyOfSpend(t *testing.T) {
 	l := newLossy(t)
-	// The last room is taken by the execution whose reply is lost: the repeat
-	// must find that it is ours.
-	l.losing(spendSource, func() { l.spends("u1", "h", granted, once, twice) })
-	l.losing(spendSource, func() { l.spends("u1", "h2", granted, once, twice) })
-	l.losing(spendSource, func() { l.spends("u2", "h", denied, twice, once) })
-	l.spends("u2", "h", granted, twice) // the denials have spent nothing
-	l.spends("u3", "h", Decision{Denied: "twice", After: time.Minute}, twice)
+	// The execution whose reply is lost fills the cap, so its retry must recognize the unit.
+	l.withLostReply(spendSource, func() { l.wantSpend("u1", "h", granted, once, twice) })
+	l.withLostReply(spendSource, func() { l.wantSpend("u1", "h2", granted, once, twice) })
+	l.withLostReply(spendSource, func() { l.wantSpend("u2", "h", denied, twice, once) })
+	l.wantSpend("u2", "h", granted, twice) // the denied calls counted nothing
+	l.wantSpend("u3", "h", Decision{Denied: "twice", After: time.Minute}, twice)
 }
 
 func TestRedis_LostReplyOfRefund(t *testing.T) {
 	for name, source := range map[string]string{"look": sharesSource, "refund": refundSource} {
 		t.Run(name, func(t *testing.T) {
 			l := newLossy(t)
-			l.spends("u1", "h", granted, once, twice)
-			l.spends("u1", "h2", granted, once, twice)
-			l.losing(source, func() { l.refunds("u1", "h", once, twice) })
-			l.spends("u2", "h", denied, once, twice) // h2 still has its share
-			l.losing(source, func() { l.refunds("u1", "h2", once, twice) })
-			l.spends("u2", "h", granted, once, twice)
-			l.spends("u3", "h", denied, once)
-			l.spends("u3", "h", granted, twice)
+			l.wantSpend("u1", "h", granted, once, twice)
+			l.wantSpend("u1", "h2", granted, once, twice)
+			l.withLostReply(source, func() { l.mustRefund("u1", "h", once, twice) })
+			l.wantSpend("u2", "h", denied, once, twice) // h2 still has its share
+			l.withLostReply(source, func() { l.mustRefund("u1", "h2", once, twice) })
+			l.wantSpend("u2", "h", granted, once, twice)
+			l.wantSpend("u3", "h", denied, once)
+			l.wantSpend("u3", "h", granted, twice)
 		})
 	}
 }
 
 func TestRedis_LostReplyOfFill(t *testing.T) {
 	l := newLossy(t)
-	l.losing(fillSource, func() { l.fills(once, time.Now().Add(-20*time.Second)) })
-	l.spends("u1", "h", Decision{Denied: "once", After: 40 * time.Second}, once)
-	l.refunds("filled", "h", once)
-	l.spends("u1", "h", granted, once)
+	l.withLostReply(fillSource, func() { l.mustFill(once, time.Now().Add(-20*time.Second)) })
+	l.wantSpend("u1", "h", Decision{Denied: "once", After: 40 * time.Second}, once)
+	l.mustRefund("filled", "h", once)
+	l.wantSpend("u1", "h", granted, once)
 }
 
-// A request that is lost on its way was not executed, and is made again.
+// A lost request is retried.
 func TestRedis_LostRequest(t *testing.T) {
 	l := newLossy(t)
 	sum := sha1.Sum([]byte(spendSource))
 	lost := l.proxy.DropRequest(servertest.Contains(hex.EncodeToString(sum[:])), 1)
-	l.spends("u1", "h", granted, once)
+	l.wantSpend("u1", "h", granted, once)
 	<-lost
-	l.spends("u2", "h", denied, once)
+	l.wantSpend("u2", "h", denied, once)
 }
 
-// A copy of a refund that arrives when its unit has been spent anew, by the
-// next attempt, takes nothing away: the cap would be exceeded.
+// A delayed duplicate of a refund must not undo the next attempt's spend, which would let the cap be
+// exceeded.
 func TestRedis_DelayedCopyOfRefund(t *testing.T) {
 	l := newLossy(t)
-	l.spends("u1", "h", granted, once)
-	u, share := members("u1", "h")
-	keys := l.keys([]Cap{once})
+	l.wantSpend("u1", "h", granted, once)
+	u, share := encodeMembers("u1", "h")
+	keys := l.counterKeys([]Cap{once})
 	seen, err := l.run.Run(t.Context(), sharesScript, keys, share)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.refunds("u1", "h", once)
-	l.spends("u1", "h", granted, once)
+	l.mustRefund("u1", "h", once)
+	l.wantSpend("u1", "h", granted, once)
 	if _, err := l.run.Run(t.Context(), refundScript, keys, append([]any{u, share}, seen.([]any)...)...); err != nil {
 		t.Fatal(err)
 	}
-	l.spends("u2", "h", denied, once)
+	l.wantSpend("u2", "h", denied, once)
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// The suite waits for a real clock and computes little: more of it goes on at
-// once than there are processors.
+// The suite mostly waits, so more tests can run in parallel than there are CPUs.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := flag.Set("test.parallel", "32"); err != nil {
@@ -22,8 +21,8 @@ func TestMain(m *testing.M) {
 	servertest.Main(m)
 }
 
-// open returns caps of their own on a server, and the client behind them.
-func open(tb testing.TB, url string) *caps.Redis {
+// openStore returns a store with its own client and a random prefix.
+func openStore(tb testing.TB, url string) *caps.Redis {
 	tb.Helper()
 	client, err := redisscript.Open(url)
 	if err != nil {
@@ -33,27 +32,26 @@ func open(tb testing.TB, url string) *caps.Redis {
 	return caps.NewRedis(redisscript.NewRunner(client).Patient(time.Minute), rand.Text())
 }
 
-// conform holds a server to the rules, each under a prefix of its own. Its
-// clock is real: the suite waits.
-func conform(t *testing.T, url string) {
+// runSuite runs the conformance suite against a real server.
+func runSuite(t *testing.T, url string) {
 	capstest.Run(t, func(t *testing.T, test func(*testing.T, capstest.Subject)) {
 		test(t, capstest.Subject{
-			Caps: open(t, url),
-			Pass: func(d time.Duration) { <-time.After(d + 2*time.Millisecond) }, // the server rounds
+			Caps: openStore(t, url),
+			Pass: func(d time.Duration) { <-time.After(d + 2*time.Millisecond) }, // Redis rounds to milliseconds
 		})
 	})
 }
 
-// The suite runs as the user that a node is in production.
+// The suite runs as the production ACL user.
 func TestRedis(t *testing.T) {
 	t.Parallel()
 	const conf = "../deploy/redis.conf"
 	t.Run("standalone", func(t *testing.T) {
 		t.Parallel()
-		conform(t, servertest.SharedRedis(t).AsNode(t, conf))
+		runSuite(t, servertest.SharedRedis(t).AsNode(t, conf))
 	})
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
-		conform(t, servertest.NewRedisCluster(t).AsNode(t, conf))
+		runSuite(t, servertest.NewRedisCluster(t).AsNode(t, conf))
 	})
 }

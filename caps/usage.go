@@ -23,19 +23,19 @@ type Usage struct {
 // Usage returns the current count of each cap, in the order given, without changing it.
 // All caps must have the same sharding key (Cap.Slot).
 func (m *Memory) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
-	if err := begin(ctx, checkCaps(caps)); err != nil {
+	if err := checkCall(ctx, checkCaps(caps)); err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
+	now := m.evictExpired()
 	usage := make([]Usage, len(caps))
 	for i, c := range caps {
-		s := m.scopes[m.nameOf(c.Key)]
+		s := m.scopes[m.hashName(c.Key)]
 		if s == nil {
 			continue
 		}
-		if units := s.counted(now, c.Window); len(units) > 0 {
+		if units := s.countedUnits(now, c.Window); len(units) > 0 {
 			next := units[max(0, len(units)-c.Limit)]
 			usage[i] = Usage{Count: len(units), FreesAfter: next.at + c.Window - now}
 		}
@@ -51,7 +51,7 @@ var (
 
 // Usage returns the current count of each cap without changing it, like [Memory.Usage].
 func (r *Redis) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
-	if err := begin(ctx, checkCaps(caps)); err != nil {
+	if err := checkCall(ctx, checkCaps(caps)); err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}
 	usage := make([]Usage, len(caps))
@@ -60,13 +60,13 @@ func (r *Redis) Usage(ctx context.Context, caps []Cap) ([]Usage, error) {
 	}
 	args := make([]any, 0, 2*len(caps))
 	for _, c := range caps {
-		args = append(args, c.Limit, micros(c.Window))
+		args = append(args, c.Limit, ceilMicros(c.Window))
 	}
-	reply, err := r.run.Run(ctx, usageScript, r.keys(caps), args...)
+	reply, err := r.run.Run(ctx, usageScript, r.counterKeys(caps), args...)
 	if err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}
-	n, err := integers(reply, 2*len(caps))
+	n, err := parseIntegers(reply, 2*len(caps))
 	if err != nil {
 		return nil, fmt.Errorf("read usage: %w", err)
 	}

@@ -15,7 +15,7 @@ func TestUsage(t *testing.T) {
 	t.Parallel()
 	t.Run("memory", func(t *testing.T) { testUsage(t, caps.NewMemory()) })
 	t.Run("redis", func(t *testing.T) {
-		testUsage(t, open(t, servertest.SharedRedis(t).AsNode(t, "../deploy/redis.conf")))
+		testUsage(t, openStore(t, servertest.SharedRedis(t).AsNode(t, "../deploy/redis.conf")))
 	})
 }
 

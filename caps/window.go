@@ -37,26 +37,26 @@ type holding struct {
 	at     time.Duration
 }
 
-// within reports whether a timestamp is inside the window that ends now. The window's start
+// inWindow reports whether a timestamp is inside the window that ends now. The window's start
 // is exclusive.
-func within(at, now, span time.Duration) bool { return at > now-span }
+func inWindow(at, now, span time.Duration) bool { return at > now-span }
 
-// counted returns the units inside the window ending now, oldest first.
-func (w *window) counted(now, span time.Duration) []unit {
+// countedUnits returns the units inside the window ending now, oldest first.
+func (w *window) countedUnits(now, span time.Duration) []unit {
 	old := 0
-	for old < len(w.units) && !within(w.units[old].at, now, span) {
+	for old < len(w.units) && !inWindow(w.units[old].at, now, span) {
 		old++
 	}
 	return w.units[old:]
 }
 
-// room returns how long the send named u must wait to fit under the limit, or zero if it
+// delayUntilRoom returns how long the send named u must wait to fit under the limit, or zero if it
 // fits now or is already counted. Several earlier sends may have to leave the window
 // first, for example after the limit was lowered.
-func (w *window) room(u name, now time.Duration, limit int, span time.Duration) time.Duration {
-	counted := w.counted(now, span)
+func (w *window) delayUntilRoom(u name, now time.Duration, limit int, span time.Duration) time.Duration {
+	counted := w.countedUnits(now, span)
 	excess := len(counted) - limit
-	if excess < 0 || find(counted, u) >= 0 {
+	if excess < 0 || findUnit(counted, u) >= 0 {
 		return 0
 	}
 	return counted[excess].at + span - now
@@ -67,11 +67,11 @@ func (w *window) room(u name, now time.Duration, limit int, span time.Duration) 
 func (w *window) spend(u, holder name, at, span time.Duration) {
 	w.span = max(w.span, span)
 	x := unit{name: u, at: at}
-	if i := find(w.units, u); i >= 0 {
+	if i := findUnit(w.units, u); i >= 0 {
 		x = w.units[i]
 		w.units = slices.Delete(w.units, i, i+1)
 	}
-	if i := x.find(holder); i >= 0 {
+	if i := x.findHolder(holder); i >= 0 {
 		x.holdings[i].at = max(x.holdings[i].at, at)
 	} else {
 		x.holdings = append(x.holdings, holding{holder: holder, at: at})
@@ -82,12 +82,12 @@ func (w *window) spend(u, holder name, at, span time.Duration) {
 // refund removes the destination holder from send u. It removes the send itself if no
 // destinations remain.
 func (w *window) refund(u, holder name) {
-	i := find(w.units, u)
+	i := findUnit(w.units, u)
 	if i < 0 {
 		return
 	}
 	x := w.units[i]
-	j := x.find(holder)
+	j := x.findHolder(holder)
 	if j < 0 {
 		return
 	}
@@ -116,23 +116,23 @@ func (w *window) insert(x unit) {
 // prune removes expired units.
 func (w *window) prune(now time.Duration) {
 	i := 0
-	for i < len(w.units) && !within(w.units[i].at, now, w.span) {
+	for i < len(w.units) && !inWindow(w.units[i].at, now, w.span) {
 		i++
 	}
 	w.units = slices.Delete(w.units, 0, i)
 }
 
-// ends returns when the last unit leaves the window.
-func (w *window) ends() time.Duration {
+// expiresAt returns when the last unit leaves the window.
+func (w *window) expiresAt() time.Duration {
 	if len(w.units) == 0 {
 		return 0
 	}
 	return w.units[len(w.units)-1].at + w.span
 }
 
-// find returns the index of u, or -1. It searches backwards because retries are
+// findUnit returns the index of u, or -1. It searches backwards because retries are
 // usually recent.
-func find(units []unit, u name) int {
+func findUnit(units []unit, u name) int {
 	for i := len(units) - 1; i >= 0; i-- {
 		if units[i].name == u {
 			return i
@@ -141,6 +141,6 @@ func find(units []unit, u name) int {
 	return -1
 }
 
-func (x *unit) find(holder name) int {
+func (x *unit) findHolder(holder name) int {
 	return slices.IndexFunc(x.holdings, func(h holding) bool { return h.holder == holder })
 }

@@ -15,25 +15,23 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// What one delivery of a hundred in flight asks of Redis: claim, caps (for
-// which another claim stands in), the claim again at the permit, tombstone.
-// Between the calls it waits for its ledger and its provider, or not at all.
-// The calls are four; what is reported is how many round trips they cost, and
-// how much of the server's processor.
+// This measures the round trips and Redis CPU time per delivery with 100 in flight. A delivery makes four
+// calls: acquire, spend caps (simulated by another claim), renew and settle. wait is the mean latency of the
+// ledger and the provider.
 func BenchmarkRedis_Delivery(b *testing.B) {
 	for _, wait := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 25 * time.Millisecond} {
 		b.Run("wait="+wait.String(), func(b *testing.B) {
 			server := servertest.SharedRedis(b)
-			busy := processorTime(b, server.Client())
+			busy := cpuTime(b, server.Client())
 			trips := deliverMany(b, server.URL(), b.N, wait)
-			busy = processorTime(b, server.Client()) - busy
+			busy = cpuTime(b, server.Client()) - busy
 			b.ReportMetric(trips, "roundtrips/op")
 			b.ReportMetric(busy.Seconds()*1e6/float64(b.N), "redis-µs/op")
 		})
 	}
 }
 
-// deliverMany makes n deliveries, and returns the round trips for each.
+// deliverMany simulates n deliveries and returns the mean round trips per delivery.
 func deliverMany(tb testing.TB, url string, n int, wait time.Duration) float64 {
 	tb.Helper()
 	r := newRunner(tb, url)
@@ -45,7 +43,7 @@ func deliverMany(tb testing.TB, url string, n int, wait time.Duration) float64 {
 	for range inFlight {
 		all.Go(func() {
 			for i := next.Add(1); i <= int64(n); i = next.Add(1) {
-				deliver(tb, s, run+strconv.FormatInt(i, 10), wait)
+				simulateDelivery(tb, s, run+strconv.FormatInt(i, 10), wait)
 			}
 		})
 	}
@@ -53,11 +51,11 @@ func deliverMany(tb testing.TB, url string, n int, wait time.Duration) float64 {
 	return float64(r.RoundTrips()) / float64(n)
 }
 
-func deliver(tb testing.TB, s *claims.Redis, key string, wait time.Duration) {
+func simulateDelivery(tb testing.TB, s *claims.Redis, key string, wait time.Duration) {
 	c := claims.Claim{Key: key, Fence: 1, Owner: owner}
 	pause := func() {
 		if wait > 0 {
-			<-time.After(mrand.N(2 * wait)) // out of step with the others
+			<-time.After(mrand.N(2 * wait)) // jitter keeps the workers out of step
 		}
 	}
 	if a, err := s.Acquire(tb.Context(), c, 10*time.Second); err != nil || a.Status != claims.StatusGranted {
@@ -77,9 +75,9 @@ func deliver(tb testing.TB, s *claims.Redis, key string, wait time.Duration) {
 	}
 }
 
-// processorTime is how long the server has computed.
-func processorTime(tb testing.TB, client *redis.Client) time.Duration {
+// cpuTime returns the CPU time that the server has used.
+func cpuTime(tb testing.TB, client *redis.Client) time.Duration {
 	tb.Helper()
-	all := info(tb, client)
-	return time.Duration(1e9 * (number(tb, all, "used_cpu_user:") + number(tb, all, "used_cpu_sys:")))
+	all := readInfo(tb, client)
+	return time.Duration(1e9 * (infoNumber(tb, all, "used_cpu_user:") + infoNumber(tb, all, "used_cpu_sys:")))
 }

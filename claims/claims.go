@@ -79,7 +79,7 @@ type Answer struct {
 	Age     time.Duration
 }
 
-func (c Claim) check() error {
+func (c Claim) validate() error {
 	switch {
 	case c.Key == "":
 		return errors.New("claim: the key is empty")
@@ -91,8 +91,8 @@ func (c Claim) check() error {
 	return nil
 }
 
-func (c Claim) checkFor(ttl time.Duration) error {
-	if err := c.check(); err != nil {
+func (c Claim) validateWithTTL(ttl time.Duration) error {
+	if err := c.validate(); err != nil {
 		return err
 	}
 	if ttl <= 0 {
@@ -101,8 +101,8 @@ func (c Claim) checkFor(ttl time.Duration) error {
 	return nil
 }
 
-func (c Claim) checkSettle(outcome string, ttl time.Duration) error {
-	if err := c.checkFor(ttl); err != nil {
+func (c Claim) validateSettle(outcome string, ttl time.Duration) error {
+	if err := c.validateWithTTL(ttl); err != nil {
 		return err
 	}
 	if outcome == "" {

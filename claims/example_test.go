@@ -18,13 +18,12 @@ func ExampleMemory() {
 	a, err := m.Acquire(ctx, first, time.Minute)
 	fmt.Println(a.Status, err)
 
-	// Another worker is told to wait while the first one is at it.
+	// A second worker must wait while the first holds the claim.
 	second := claims.Claim{Key: "order-42/shipped", Fence: 2, Owner: "worker-b"}
 	a, err = m.Acquire(ctx, second, time.Minute)
 	fmt.Println(a.Status, a.By, err)
 
-	// The effect has taken place: whoever asks within the quarter of an hour
-	// learns how it came out.
+	// The message was sent. For the next 15 minutes, Acquire returns that outcome.
 	if err := m.Settle(ctx, first, "sent", 15*time.Minute); err != nil {
 		fmt.Println(err)
 	}
@@ -51,8 +50,7 @@ func ExampleMemory_Release() {
 	// granted <nil>
 }
 
-// Any number of processes share the claims of one prefix. The fence comes from
-// the ledger that they share as well.
+// Processes that use the same prefix share claims. They get their fences from a shared ledger.
 func ExampleRedis() {
 	client, err := redisscript.Open("redis+sentinel://10.0.0.1,10.0.0.2,10.0.0.3/main")
 	if err != nil {
@@ -67,21 +65,21 @@ func ExampleRedis() {
 	a, err := store.Acquire(ctx, c, time.Minute)
 	switch {
 	case errors.Is(err, redisscript.ErrUnreachable):
-		fmt.Println("wait, or go on with the ledger alone")
+		fmt.Println("Redis is unavailable: wait, or rely on the ledger alone")
 	case err != nil:
 		fmt.Println(err)
 	case a.Status == claims.StatusGranted:
-		fmt.Println("ask the ledger, then act")
+		fmt.Println("get a permit from the ledger, then send")
 	case a.Status == claims.StatusDone:
-		fmt.Println("it came out as", a.Outcome)
+		fmt.Println("already finished as", a.Outcome)
 	}
 }
 
-// Without a ledger the store numbers the attempts. The owner names the attempt,
-// not the process, and what is acted upon keeps the highest fence.
+// Without a ledger, the store generates the fences. The owner identifies the attempt, not the process, and
+// the target of the write rejects outdated fences.
 func ExampleMemory_AcquireNext() {
 	ctx := context.Background()
-	m := claims.NewMemory() // or a Redis
+	m := claims.NewMemory() // or claims.NewRedis
 	var row struct {
 		text  string
 		fence int64
@@ -97,7 +95,7 @@ func ExampleMemory_AcquireNext() {
 
 	slow, err := m.AcquireNext(ctx, "order-42", "worker-a/attempt-1", time.Millisecond)
 	fmt.Println(slow.Status, err)
-	<-time.After(5 * time.Millisecond) // worker-a is held up past the end of its claim
+	<-time.After(5 * time.Millisecond) // worker-a stalls until its claim has expired
 
 	quick, err := m.AcquireNext(ctx, "order-42", "worker-b/attempt-1", time.Minute)
 	fmt.Println(quick.Status, err)

@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// With a hundred in flight that keep Redis busy, a delivery costs less than two
-// round trips, although it makes four calls one after the other.
+// With 100 deliveries in flight, pipelining reduces four sequential calls to at most two round trips per
+// delivery.
 func TestRedis_RoundTripsPerDelivery(t *testing.T) {
 	t.Parallel()
 	trips := deliverMany(t, servertest.SharedRedis(t).URL(), 5000, 0)

@@ -62,21 +62,21 @@ func NewMemory() *Memory {
 // claim, that is reported in Answer.Status, not as an error. After an error, nothing has
 // changed.
 func (m *Memory) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer, error) {
-	if err := begin(ctx, c.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
-	e := m.find(c.Key, now)
-	status := e.meets(c)
+	now := m.evictExpired()
+	e := m.findEntry(c.Key, now)
+	status := e.statusFor(c)
 	if status == StatusGranted {
 		if e == nil {
-			e = m.add(c, now+ttl)
+			e = m.addEntry(c, now+ttl)
 		}
-		m.prolong(e, now+ttl)
+		m.extendExpiry(e, now+ttl)
 	}
-	return e.answer(status, now), nil
+	return e.toAnswer(status, now), nil
 }
 
 // AcquireNext is like Acquire but generates the fence, for programs that have no ledger
@@ -93,52 +93,52 @@ func (m *Memory) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answe
 // write.
 func (m *Memory) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (Answer, error) {
 	c := Claim{Key: key, Fence: 1, Owner: owner}
-	if err := begin(ctx, c.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
-	e := m.find(key, now)
+	now := m.evictExpired()
+	e := m.findEntry(key, now)
 	switch {
 	case e == nil:
 		m.minted = max(m.minted+1, time.Now().UnixMicro())
 		c.Fence = m.minted
-		e = m.add(c, now+ttl)
-	case e.done():
-		return e.answer(StatusDone, now), nil
+		e = m.addEntry(c, now+ttl)
+	case e.isTombstone():
+		return e.toAnswer(StatusDone, now), nil
 	case e.owner.Value() != owner:
-		return e.answer(StatusHeld, now), nil
+		return e.toAnswer(StatusHeld, now), nil
 	}
-	m.prolong(e, now+ttl)
-	return e.answer(StatusGranted, now), nil
+	m.extendExpiry(e, now+ttl)
+	return e.toAnswer(StatusGranted, now), nil
 }
 
 // Renew extends the claim to at least ttl from now and reports whether the caller still
 // holds it. A claim that has expired or was replaced by a tombstone is not renewed.
 func (m *Memory) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, error) {
-	if err := begin(ctx, c.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
-	e := m.find(c.Key, now)
+	now := m.evictExpired()
+	e := m.findEntry(c.Key, now)
 	if !e.heldBy(c) {
 		return false, nil
 	}
-	m.prolong(e, now+ttl)
+	m.extendExpiry(e, now+ttl)
 	return true, nil
 }
 
 // Release deletes the claim if the caller holds it. It never deletes a tombstone.
 func (m *Memory) Release(ctx context.Context, c Claim) error {
-	if err := begin(ctx, c.check()); err != nil {
+	if err := checkCall(ctx, c.validate()); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if e := m.find(c.Key, m.tick()); e.heldBy(c) {
+	if e := m.findEntry(c.Key, m.evictExpired()); e.heldBy(c) {
 		heap.Remove(&m.ends, e.at)
 		delete(m.entries, e.key)
 	}
@@ -153,34 +153,34 @@ func (m *Memory) Release(ctx context.Context, c Claim) error {
 // outcome if the fences are equal. The later of the two expiry times applies. Repeating
 // a call does not reset the tombstone's age.
 func (m *Memory) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := begin(ctx, c.checkSettle(outcome, ttl)); err != nil {
+	if err := checkCall(ctx, c.validateSettle(outcome, ttl)); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.tick()
-	e := m.find(c.Key, now)
+	now := m.evictExpired()
+	e := m.findEntry(c.Key, now)
 	if e == nil {
-		e = m.add(c, now+ttl)
+		e = m.addEntry(c, now+ttl)
 	}
 	word := unique.Make(outcome)
-	if !e.done() || c.Fence > e.fence || c.Fence == e.fence && word != e.outcome {
+	if !e.isTombstone() || c.Fence > e.fence || c.Fence == e.fence && word != e.outcome {
 		e.fence, e.owner, e.outcome, e.settled = c.Fence, unique.Make(c.Owner), word, now
 	}
-	m.prolong(e, now+ttl)
+	m.extendExpiry(e, now+ttl)
 	return nil
 }
 
-// begin returns the validation error, if any, or else the context's error.
-func begin(ctx context.Context, fault error) error {
+// checkCall returns the validation error, if any, or else the context's error.
+func checkCall(ctx context.Context, fault error) error {
 	if fault != nil {
 		return fault
 	}
 	return ctx.Err()
 }
 
-// tick evicts up to dropsPerCall expired entries and returns the current time.
-func (m *Memory) tick() time.Duration {
+// evictExpired evicts up to dropsPerCall expired entries and returns the current time.
+func (m *Memory) evictExpired() time.Duration {
 	now := time.Since(m.start)
 	for range dropsPerCall {
 		if len(m.ends) == 0 || m.ends[0].ends > now {
@@ -195,8 +195,8 @@ func (m *Memory) tick() time.Duration {
 	return now
 }
 
-// find returns the unexpired entry for key, or nil.
-func (m *Memory) find(key string, now time.Duration) *entry {
+// findEntry returns the unexpired entry for key, or nil.
+func (m *Memory) findEntry(key string, now time.Duration) *entry {
 	e := m.entries[m.digestOf(key)]
 	if e == nil || e.ends > now {
 		return e
@@ -206,14 +206,14 @@ func (m *Memory) find(key string, now time.Duration) *entry {
 	return nil
 }
 
-func (m *Memory) add(c Claim, ends time.Duration) *entry {
+func (m *Memory) addEntry(c Claim, ends time.Duration) *entry {
 	e := &entry{key: m.digestOf(c.Key), fence: c.Fence, owner: unique.Make(c.Owner), ends: ends}
 	m.entries[e.key] = e
 	heap.Push(&m.ends, e)
 	return e
 }
 
-func (m *Memory) prolong(e *entry, ends time.Duration) {
+func (m *Memory) extendExpiry(e *entry, ends time.Duration) {
 	if ends > e.ends {
 		e.ends = ends
 		heap.Fix(&m.ends, e.at)
@@ -224,29 +224,29 @@ func (m *Memory) digestOf(key string) digest {
 	return digest{maphash.String(m.seeds[0], key), maphash.String(m.seeds[1], key)}
 }
 
-func (e *entry) answer(status Status, now time.Duration) Answer {
+func (e *entry) toAnswer(status Status, now time.Duration) Answer {
 	a := Answer{Status: status, By: e.owner.Value(), Fence: e.fence, Left: e.ends - now}
-	if e.done() {
+	if e.isTombstone() {
 		a.Outcome, a.Age = e.outcome.Value(), now-e.settled
 	}
 	return a
 }
 
-// done reports whether the entry is a tombstone.
-func (e *entry) done() bool { return e.outcome != unique.Handle[string]{} }
+// isTombstone reports whether the entry is a tombstone.
+func (e *entry) isTombstone() bool { return e.outcome != unique.Handle[string]{} }
 
 // heldBy reports whether e is a claim, not a tombstone, with c's fence and owner.
 func (e *entry) heldBy(c Claim) bool {
-	return e != nil && !e.done() && e.fence == c.Fence && e.owner.Value() == c.Owner
+	return e != nil && !e.isTombstone() && e.fence == c.Fence && e.owner.Value() == c.Owner
 }
 
-// meets returns the status of acquiring c when the current entry is e, which may be
+// statusFor returns the status of acquiring c when the current entry is e, which may be
 // nil.
-func (e *entry) meets(c Claim) Status {
+func (e *entry) statusFor(c Claim) Status {
 	switch {
 	case e == nil || e.heldBy(c):
 		return StatusGranted
-	case e.done():
+	case e.isTombstone():
 		return StatusDone
 	case e.fence > c.Fence:
 		return StatusStale

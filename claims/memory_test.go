@@ -21,8 +21,7 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// A claim lives until exactly its end.
-func TestMemory_EndsOnTheNanosecond(t *testing.T) {
+func TestMemory_ExpiryIsExact(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := claims.NewMemory()

@@ -57,20 +57,20 @@ var (
 // claim, that is reported in Answer.Status, not as an error. After an error, the claim
 // may or may not have been acquired.
 func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer, error) {
-	if err := begin(ctx, c.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
-	keys := []string{r.key(c.Key)}
+	keys := []string{r.redisKey(c.Key)}
 	// Fast path: the key is almost always free.
-	set, err := r.run.Run(ctx, setCommand, keys, held(c), "nx", "px", millis(ttl))
+	set, err := r.run.Run(ctx, setCommand, keys, encodeClaim(c), "nx", "px", ceilMillis(ttl))
 	if err == nil && set != nil {
 		return Answer{Status: StatusGranted, Fence: c.Fence, By: c.Owner, Left: ttl}, nil
 	}
 	if err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
-	reply, err := r.run.Run(ctx, acquireScript, keys, c.Fence, c.Owner, millis(ttl))
-	return answerOf("acquire", reply, err)
+	reply, err := r.run.Run(ctx, acquireScript, keys, c.Fence, c.Owner, ceilMillis(ttl))
+	return parseAnswer("acquire", reply, err)
 }
 
 // AcquireNext takes the claim for ttl with a new fence; see [Memory.AcquireNext]. Redis
@@ -79,21 +79,21 @@ func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer
 // higher than the last fence, unless the clock was set back to before that fence was
 // issued.
 func (r *Redis) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (Answer, error) {
-	if err := begin(ctx, Claim{Key: key, Fence: 1, Owner: owner}.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, Claim{Key: key, Fence: 1, Owner: owner}.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
-	k := r.key(key)
-	reply, err := r.run.Run(ctx, acquireNextScript, []string{k, k + ":f"}, owner, millis(ttl), millis(ttl+fenceKept))
-	return answerOf("acquire", reply, err)
+	k := r.redisKey(key)
+	reply, err := r.run.Run(ctx, acquireNextScript, []string{k, k + ":f"}, owner, ceilMillis(ttl), ceilMillis(ttl+fenceKept))
+	return parseAnswer("acquire", reply, err)
 }
 
 // Renew extends the claim to at least ttl from now and reports whether the caller still
 // holds it. A claim that has expired or was replaced by a tombstone is not renewed.
 func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, error) {
-	if err := begin(ctx, c.checkFor(ttl)); err != nil {
+	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
-	reply, err := r.run.Run(ctx, renewScript, []string{r.key(c.Key)}, held(c), millis(ttl))
+	reply, err := r.run.Run(ctx, renewScript, []string{r.redisKey(c.Key)}, encodeClaim(c), ceilMillis(ttl))
 	if err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
@@ -102,10 +102,10 @@ func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, er
 
 // Release deletes the claim if the caller holds it. It never deletes a tombstone.
 func (r *Redis) Release(ctx context.Context, c Claim) error {
-	if err := begin(ctx, c.check()); err != nil {
+	if err := checkCall(ctx, c.validate()); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
-	if _, err := r.run.Run(ctx, releaseScript, []string{r.key(c.Key)}, held(c)); err != nil {
+	if _, err := r.run.Run(ctx, releaseScript, []string{r.redisKey(c.Key)}, encodeClaim(c)); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
 	return nil
@@ -113,21 +113,21 @@ func (r *Redis) Release(ctx context.Context, c Claim) error {
 
 // Settle writes a tombstone with the given outcome and TTL; see [Memory.Settle].
 func (r *Redis) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := begin(ctx, c.checkSettle(outcome, ttl)); err != nil {
+	if err := checkCall(ctx, c.validateSettle(outcome, ttl)); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
-	before, after := tombstone(c, outcome)
-	if _, err := r.run.Run(ctx, settleScript, []string{r.key(c.Key)}, held(c), before, after, millis(ttl)); err != nil {
+	before, after := encodeTombstone(c, outcome)
+	if _, err := r.run.Run(ctx, settleScript, []string{r.redisKey(c.Key)}, encodeClaim(c), before, after, ceilMillis(ttl)); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
 	return nil
 }
 
-// held returns the Redis value of a claim that is not yet a tombstone; see entry.lua.
-func held(c Claim) string { return "c" + strconv.FormatInt(c.Fence, 10) + " " + c.Owner }
+// encodeClaim returns the Redis value of a claim that is not yet a tombstone; see entry.lua.
+func encodeClaim(c Claim) string { return "c" + strconv.FormatInt(c.Fence, 10) + " " + c.Owner }
 
-// tombstone returns the parts of an encoded tombstone before and after its timestamp.
-func tombstone(c Claim, outcome string) (before, after string) {
+// encodeTombstone returns the parts of an encoded tombstone before and after its timestamp.
+func encodeTombstone(c Claim, outcome string) (before, after string) {
 	return "d" + strconv.FormatInt(c.Fence, 10) + " ", " " + strconv.Itoa(len(outcome)) + ":" + outcome + c.Owner
 }
 
@@ -139,22 +139,22 @@ const fenceKept = time.Hour
 // more bytes for a longer key.
 const digestBytes = 15
 
-// key returns the Redis key of a claim. The claim's name is the hash tag, so Redis Cluster
+// redisKey returns the Redis key of a claim. The claim's name is the hash tag, so Redis Cluster
 // spreads claims across nodes but keeps the keys of one claim together.
-func (r *Redis) key(key string) string {
+func (r *Redis) redisKey(key string) string {
 	sum := sha256.Sum256([]byte(key))
 	var name [digestBytes * 8 / 6]byte
 	base64.RawURLEncoding.Encode(name[:], sum[:digestBytes])
 	return "{" + r.prefix + "/" + string(name[:]) + "}"
 }
 
-// millis converts d to milliseconds, rounding up so that a claim never expires early.
-func millis(d time.Duration) int64 {
+// ceilMillis converts d to milliseconds, rounding up so that a claim never expires early.
+func ceilMillis(d time.Duration) int64 {
 	return int64((d + time.Millisecond - 1) / time.Millisecond)
 }
 
-// answerOf parses the reply of an acquire script.
-func answerOf(verb string, reply any, err error) (Answer, error) {
+// parseAnswer parses the reply of an acquire script.
+func parseAnswer(verb string, reply any, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, fmt.Errorf("%s: %w", verb, err)
 	}

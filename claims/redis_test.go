@@ -17,8 +17,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Most of these tests wait for a real clock: more of them at once than there
-// are processors are no load.
+// Most of these tests only wait, so more of them can run in parallel than there are CPUs.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "16"); err != nil {
 		panic(err)
@@ -26,7 +25,7 @@ func TestMain(m *testing.M) {
 	servertest.Main(m)
 }
 
-// conf has the user that a node is in production, and that the suite runs as.
+// conf defines the production ACL user, which the suite runs as.
 const conf = "../deploy/redis.conf"
 
 func TestRedis(t *testing.T) {
@@ -41,14 +40,13 @@ func TestRedis_Cluster(t *testing.T) {
 	runSuite(t, func(*testing.T) *redisscript.Runner { return r })
 }
 
-// Whatever the store promises, it promises over a network that loses every
-// seventh answer, and the request instead now and then. Each rule has a network
-// of its own: a loss cuts the connection, and with it all that is under way.
+// The suite passes although every seventh reply or request is lost. Each test has its own proxy, because a
+// loss closes the connection and fails all calls on it.
 func TestRedis_LossyNetwork(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	var losses atomic.Int64
-	t.Cleanup(func() { // after the rules, which are parallel
+	t.Cleanup(func() { // runs after the parallel subtests
 		t.Logf("%d losses", losses.Load())
 		if losses.Load() < 100 {
 			t.Errorf("only %d losses", losses.Load())
@@ -65,7 +63,7 @@ func TestRedis_LossyNetwork(t *testing.T) {
 					lose = proxy.DropRequest
 				}
 				select {
-				case <-lose(asks, 7):
+				case <-lose(isClaimCall, 7):
 					losses.Add(1)
 				case <-stop:
 					return
@@ -77,50 +75,48 @@ func TestRedis_LossyNetwork(t *testing.T) {
 	})
 }
 
-// asks reports whether a request is a call of a claim, by a script or without one.
-func asks(request []byte) bool {
+// isClaimCall reports whether a request is a claim script or the SET of Acquire's fast path.
+func isClaimCall(request []byte) bool {
 	return bytes.Contains(request, []byte("evalsha\r\n")) || bytes.Contains(request, []byte("\r\nset\r\n"))
 }
 
 func runSuite(t *testing.T, runner func(*testing.T) *redisscript.Runner) {
 	claimstest.Run(t, func(t *testing.T, test func(*testing.T, claimstest.Subject)) {
 		test(t, claimstest.Subject{
-			Claims: insistent{claims.NewRedis(runner(t), rand.Text())},
-			Pass:   func(d time.Duration) { <-time.After(d + 2*time.Millisecond) }, // the server rounds
+			Claims: retryingStore{claims.NewRedis(runner(t), rand.Text())},
+			Pass:   func(d time.Duration) { <-time.After(d + 2*time.Millisecond) }, // Redis rounds to milliseconds
 		})
 	})
 }
 
-// insistent calls again when Redis was unreachable for as long as a call tries: on
-// a busy machine that may happen to a server that is well. Every call may be
-// repeated.
-type insistent struct{ *claims.Redis }
+// retryingStore retries calls that time out, which can happen to a healthy Redis on a busy machine.
+type retryingStore struct{ *claims.Redis }
 
-func (s insistent) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (a claims.Answer, err error) {
-	err = insist(func() error { a, err = s.Redis.Acquire(ctx, c, ttl); return err })
+func (s retryingStore) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (a claims.Answer, err error) {
+	err = retryUnreachable(func() error { a, err = s.Redis.Acquire(ctx, c, ttl); return err })
 	return a, err
 }
 
-func (s insistent) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (a claims.Answer, err error) {
-	err = insist(func() error { a, err = s.Redis.AcquireNext(ctx, key, owner, ttl); return err })
+func (s retryingStore) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (a claims.Answer, err error) {
+	err = retryUnreachable(func() error { a, err = s.Redis.AcquireNext(ctx, key, owner, ttl); return err })
 	return a, err
 }
 
-func (s insistent) Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (ours bool, err error) {
-	err = insist(func() error { ours, err = s.Redis.Renew(ctx, c, ttl); return err })
+func (s retryingStore) Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (ours bool, err error) {
+	err = retryUnreachable(func() error { ours, err = s.Redis.Renew(ctx, c, ttl); return err })
 	return ours, err
 }
 
-func (s insistent) Release(ctx context.Context, c claims.Claim) error {
-	return insist(func() error { return s.Redis.Release(ctx, c) })
+func (s retryingStore) Release(ctx context.Context, c claims.Claim) error {
+	return retryUnreachable(func() error { return s.Redis.Release(ctx, c) })
 }
 
-func (s insistent) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
-	return insist(func() error { return s.Redis.Settle(ctx, c, outcome, ttl) })
+func (s retryingStore) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+	return retryUnreachable(func() error { return s.Redis.Settle(ctx, c, outcome, ttl) })
 }
 
-// insist repeats a call until Redis has answered it, or has not for a minute.
-func insist(call func() error) error {
+// retryUnreachable retries call for up to a minute while Redis is unreachable.
+func retryUnreachable(call func() error) error {
 	for start := time.Now(); ; <-time.After(20 * time.Millisecond) {
 		err := call()
 		away := errors.Is(err, redisscript.ErrUnreachable) && !errors.Is(err, redisscript.ErrRefused)
@@ -130,7 +126,7 @@ func insist(call func() error) error {
 	}
 }
 
-// newRunner returns a runner over a client of its own.
+// newRunner returns a runner with its own client.
 func newRunner(tb testing.TB, url string) *redisscript.Runner {
 	tb.Helper()
 	client, err := redisscript.Open(url)
@@ -145,8 +141,7 @@ func newRunner(tb testing.TB, url string) *redisscript.Runner {
 	return redisscript.NewRunner(client)
 }
 
-// Each script, its reply lost: the repeat gives the answer that was lost and
-// leaves behind what one call leaves.
+// After a lost reply, each script's retry returns the same result and leaves the same state as a single call.
 func TestRedis_LostReplyOfEach(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
@@ -170,8 +165,8 @@ func TestRedis_LostReplyOfEach(t *testing.T) {
 					}
 				}
 			}
-			// What is there afterwards, to a newer attempt.
-			return append(answers, acquire(claim(9, "z"))(t, s))
+			// Read the final state through a newer attempt.
+			return append(answers, acquireStep(newClaim(9, "z"))(t, s))
 		}
 		want, got := run(near, false), run(far, true)
 		for i := range want {
@@ -182,62 +177,62 @@ func TestRedis_LostReplyOfEach(t *testing.T) {
 	}
 }
 
-// lossCases are calls of which the last one loses its reply.
+// lossCases returns call sequences whose last call loses its reply.
 func lossCases() map[string][]step {
-	first, second := claim(1, "a"), claim(2, "b")
+	first, second := newClaim(1, "a"), newClaim(2, "b")
 	return map[string][]step{
-		"acquire":       {acquire(first)},
-		"acquire held":  {acquire(first), acquire(second)},
-		"acquire stale": {acquire(second), acquire(first)},
-		"acquire done":  {settle(first, "sent"), acquire(second)},
-		"next":          {next("a")},
-		"next held":     {acquire(first), next("b")},
-		"renew":         {acquire(first), renew(first)},
-		"renew lost":    {acquire(second), renew(first)},
-		"release":       {acquire(first), release(first)},
-		"release other": {acquire(second), release(first)},
-		"settle":        {acquire(first), settle(first, "sent")},
-		"settle over":   {settle(first, "unknown"), settle(second, "sent")},
-		"settle under":  {settle(second, "sent"), settle(first, "unknown")},
+		"acquire":       {acquireStep(first)},
+		"acquire held":  {acquireStep(first), acquireStep(second)},
+		"acquire stale": {acquireStep(second), acquireStep(first)},
+		"acquire done":  {settleStep(first, "sent"), acquireStep(second)},
+		"next":          {acquireNextStep("a")},
+		"next held":     {acquireStep(first), acquireNextStep("b")},
+		"renew":         {acquireStep(first), renewStep(first)},
+		"renew lost":    {acquireStep(second), renewStep(first)},
+		"release":       {acquireStep(first), releaseStep(first)},
+		"release other": {acquireStep(second), releaseStep(first)},
+		"settle":        {acquireStep(first), settleStep(first, "sent")},
+		"settle over":   {settleStep(first, "unknown"), settleStep(second, "sent")},
+		"settle under":  {settleStep(second, "sent"), settleStep(first, "unknown")},
 	}
 }
 
-// step makes one call, and returns what can be compared of its answer.
+// step makes one call and returns the deterministic part of its result.
 type step func(t *testing.T, s *claims.Redis) any
 
-func claim(fence int64, owner string) claims.Claim {
+func newClaim(fence int64, owner string) claims.Claim {
 	return claims.Claim{Key: "effect", Fence: fence, Owner: owner}
 }
 
-func rounded(t *testing.T, a claims.Answer, err error) any {
+func normalizeAnswer(t *testing.T, a claims.Answer, err error) any {
 	t.Helper()
 	if err != nil {
 		t.Error(err)
 	}
 	if a.Fence > 1e12 {
-		a.Fence = 0 // of a clock
+		a.Fence = 0 // derived from the clock
 	}
 	a.Left, a.Age = a.Left.Round(time.Minute), a.Age.Round(time.Minute)
 	return a
 }
 
-func acquire(c claims.Claim) step {
+func acquireStep(c claims.Claim) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
 		a, err := s.Acquire(t.Context(), c, time.Hour)
-		return rounded(t, a, err)
+		return normalizeAnswer(t, a, err)
 	}
 }
 
-func next(owner string) step {
+func acquireNextStep(owner string) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
 		a, err := s.AcquireNext(t.Context(), "effect", owner, time.Hour)
-		return rounded(t, a, err)
+		return normalizeAnswer(t, a, err)
 	}
 }
 
-func renew(c claims.Claim) step {
+func renewStep(c claims.Claim) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
 		ours, err := s.Renew(t.Context(), c, 2*time.Hour)
@@ -248,7 +243,7 @@ func renew(c claims.Claim) step {
 	}
 }
 
-func release(c claims.Claim) step {
+func releaseStep(c claims.Claim) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
 		if err := s.Release(t.Context(), c); err != nil {
@@ -258,7 +253,7 @@ func release(c claims.Claim) step {
 	}
 }
 
-func settle(c claims.Claim, outcome string) step {
+func settleStep(c claims.Claim, outcome string) step {
 	return func(t *testing.T, s *claims.Redis) any {
 		t.Helper()
 		if err := s.Settle(t.Context(), c, outcome, 3*time.Hour); err != nil {
@@ -268,12 +263,12 @@ func settle(c claims.Claim, outcome string) step {
 	}
 }
 
-// Every key belongs to the prefix, is one hash tag, and ends.
+// Every key has the prefix, a hash tag and an expiry.
 func TestRedis_Keys(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	s := claims.NewRedis(newRunner(t, server.URL()), "ledger")
-	for _, do := range []step{acquire(claim(1, "a")), renew(claim(1, "a")), settle(claim(1, "a"), "sent")} {
+	for _, do := range []step{acquireStep(newClaim(1, "a")), renewStep(newClaim(1, "a")), settleStep(newClaim(1, "a"), "sent")} {
 		do(t, s)
 	}
 	if _, err := s.AcquireNext(t.Context(), "another", "a", time.Hour); err != nil {
@@ -298,13 +293,13 @@ func TestRedis_Keys(t *testing.T) {
 	}
 }
 
-// A server whose clock is behind the last fence counts on from it.
+// Fences keep increasing if the server's clock is behind the last one.
 func TestRedis_AcquireNextOverAClockThatIsBehind(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	prefix := rand.Text()
 	s := claims.NewRedis(newRunner(t, server.URL()), prefix)
-	next("a")(t, s)
+	acquireNextStep("a")(t, s)
 	keys, err := server.Client().Keys(t.Context(), "{"+prefix+"/*:f").Result()
 	if err != nil || len(keys) != 1 {
 		t.Fatalf("the last fence is in %q, %v", keys, err)
@@ -313,7 +308,7 @@ func TestRedis_AcquireNextOverAClockThatIsBehind(t *testing.T) {
 	if err := server.Client().Set(t.Context(), keys[0], ahead, time.Hour).Err(); err != nil {
 		t.Fatal(err)
 	}
-	// The claim ends.
+	// Simulate the claim's expiry.
 	if err := server.Client().Del(t.Context(), strings.TrimSuffix(keys[0], ":f")).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -327,15 +322,15 @@ func TestRedis_Unreachable(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	s := claims.NewRedis(newRunner(t, server.URL()), "ledger")
-	acquire(claim(1, "a"))(t, s)
+	acquireStep(newClaim(1, "a"))(t, s)
 	if err := server.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_, acquired := s.Acquire(t.Context(), claim(2, "b"), time.Hour)
+	_, acquired := s.Acquire(t.Context(), newClaim(2, "b"), time.Hour)
 	_, next := s.AcquireNext(t.Context(), "effect", "b", time.Hour)
-	_, renewed := s.Renew(t.Context(), claim(1, "a"), time.Hour)
+	_, renewed := s.Renew(t.Context(), newClaim(1, "a"), time.Hour)
 	for _, err := range []error{
-		acquired, next, renewed, s.Release(t.Context(), claim(1, "a")), s.Settle(t.Context(), claim(1, "a"), "sent", time.Hour),
+		acquired, next, renewed, s.Release(t.Context(), newClaim(1, "a")), s.Settle(t.Context(), newClaim(1, "a"), "sent", time.Hour),
 	} {
 		if !errors.Is(err, redisscript.ErrUnreachable) {
 			t.Errorf("got %v, want %v", err, redisscript.ErrUnreachable)
@@ -344,24 +339,24 @@ func TestRedis_Unreachable(t *testing.T) {
 	if err := server.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	awaitAnswer(t, s)
-	a, err := s.Acquire(t.Context(), claim(2, "b"), time.Hour)
+	awaitRecovery(t, s)
+	a, err := s.Acquire(t.Context(), newClaim(2, "b"), time.Hour)
 	if err != nil || a.Status != claims.StatusHeld {
 		t.Errorf("after a restart with its data: got %+v, %v, want it held", a, err)
 	}
 	if err := server.RestartEmpty(); err != nil {
 		t.Fatal(err)
 	}
-	awaitAnswer(t, s)
-	if a, err = s.Acquire(t.Context(), claim(2, "b"), time.Hour); err != nil || a.Status != claims.StatusGranted {
+	awaitRecovery(t, s)
+	if a, err = s.Acquire(t.Context(), newClaim(2, "b"), time.Hour); err != nil || a.Status != claims.StatusGranted {
 		t.Errorf("after a restart without its data: got %+v, %v, want it granted", a, err)
 	}
 }
 
-// awaitAnswer wants the store to find by itself that its server is back.
-func awaitAnswer(t *testing.T, s *claims.Redis) {
+// awaitRecovery waits until the store reaches its server again.
+func awaitRecovery(t *testing.T, s *claims.Redis) {
 	t.Helper()
-	if _, err := (insistent{s}).Renew(t.Context(), claim(7, "nobody"), time.Second); err != nil {
+	if _, err := (retryingStore{s}).Renew(t.Context(), newClaim(7, "nobody"), time.Second); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// burst counts how many come in at once.
-func burst(t *testing.T, l *rates.Limit) (n int, wait time.Duration) {
+// admitUntilFull returns the number of requests admitted in one burst, and the delay before the next.
+func admitUntilFull(t *testing.T, l *rates.Limit) (n int, wait time.Duration) {
 	t.Helper()
 	for ; wait == 0; n++ {
 		var err error
@@ -29,14 +29,14 @@ func TestLimit_Burst(t *testing.T) {
 	for _, tc := range []struct {
 		perSecond float64
 		want      int
-		wait      time.Duration // at most, for the next
+		wait      time.Duration // maximum delay after the burst
 	}{
 		{500, 500, 20 * time.Millisecond}, {3, 3, 334 * time.Millisecond}, {1, 1, time.Second}, {2.5, 2, 400 * time.Millisecond}, {0.1, 1, 10 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := rates.NewLimit(rates.NewMemory(), "tenant/shop", tc.perSecond)
 			for range 3 {
-				got, wait := burst(t, l)
+				got, wait := admitUntilFull(t, l)
 				if got != tc.want || wait > tc.wait {
 					t.Errorf("%v a second: got %d at once, then a wait of %v; want %d and at most %v", tc.perSecond, got, wait, tc.want, tc.wait)
 				}
@@ -46,8 +46,7 @@ func TestLimit_Burst(t *testing.T) {
 	}
 }
 
-// Whoever comes as often as it can gets the rate, and a caller below it is never
-// turned away.
+// A caller above the limit is held to the rate, and a caller below it is never rejected.
 func TestLimit_OverTime(t *testing.T) {
 	t.Parallel()
 	const rate, lasts = 200, 20 * time.Second
@@ -59,7 +58,7 @@ func TestLimit_OverTime(t *testing.T) {
 		{6 * time.Millisecond, int(lasts / (6 * time.Millisecond)), int(lasts/(6*time.Millisecond)) + 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			// Two parts of an installation take turns.
+			// Two limiters share the store and alternate.
 			store := rates.NewMemory()
 			both := [2]*rates.Limit{rates.NewLimit(store, "k", rate), rates.NewLimit(store, "k", rate)}
 			got, began := 0, time.Now()
@@ -78,10 +77,10 @@ func TestLimit_OverTime(t *testing.T) {
 	}
 }
 
-// hanging is a store that answers as Redis does: when the time is over, with a share.
-type hanging struct{ *rates.Memory }
+// hangingStore behaves like an unresponsive Redis: it returns slots only when the call times out.
+type hangingStore struct{ *rates.Memory }
 
-func (h hanging) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots, error) {
+func (h hangingStore) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots, error) {
 	<-ctx.Done()
 	return h.Memory.Take(context.WithoutCancel(ctx), p, n)
 }
@@ -89,7 +88,7 @@ func (h hanging) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots, er
 func TestLimit_StoreHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := rates.NewLimit(hanging{rates.NewMemory()}, "k", 100)
+		l := rates.NewLimit(hangingStore{rates.NewMemory()}, "k", 100)
 		gone, leave := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		for i := range 20 {
@@ -121,14 +120,14 @@ func TestLimit_StoreFails(t *testing.T) {
 	}
 }
 
-// Two nodes let in together what one would.
+// Two nodes together admit no more than one would.
 func TestLimit_OverRedis(t *testing.T) {
 	t.Parallel()
 	const rate = 50
 	server := servertest.SharedRedis(t)
 	began, total := time.Now(), 0
 	for range 2 {
-		n, _ := burst(t, rates.NewLimit(open(t, server.URL(), t.Name()), "tenant/shop", rate))
+		n, _ := admitUntilFull(t, rates.NewLimit(openStore(t, server.URL(), t.Name()), "tenant/shop", rate))
 		total += n
 	}
 	if most := int((time.Since(began) + time.Second) * rate / time.Second); total < rate || total > most {

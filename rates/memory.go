@@ -8,7 +8,7 @@ import (
 
 // Memory is a rate limit store for a single process.
 type Memory struct {
-	// start is what times are counted from, on the monotonic clock.
+	// start is the epoch for all times. It uses the monotonic clock.
 	start time.Time
 
 	mu    sync.Mutex
@@ -20,15 +20,15 @@ func NewMemory() *Memory { return &Memory{start: time.Now(), paces: map[string]*
 
 // Take reserves up to n slots. If none are available, Slots.First is the retry delay.
 func (m *Memory) Take(ctx context.Context, p Pace, n int) (Slots, error) {
-	if err := begin(ctx, p, n); err != nil {
+	if err := checkRequest(ctx, p, n); err != nil {
 		return Slots{}, err
 	}
-	return m.take(&p, micros(p.Every), n), nil
+	return m.reserveSlots(&p, ceilMicros(p.Every), n), nil
 }
 
-// take goes by every and not by the pace's own, which another part of the
-// installation may have a share in.
-func (m *Memory) take(p *Pace, every int64, n int) Slots {
+// reserveSlots uses the interval every instead of p.Every, so that Redis can pass its local share of the
+// rate.
+func (m *Memory) reserveSlots(p *Pace, every int64, n int) Slots {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.paces[p.Key]
@@ -36,6 +36,6 @@ func (m *Memory) take(p *Pace, every int64, n int) Slots {
 		s = new(schedule)
 		m.paces[p.Key] = s
 	}
-	granted, from := s.take(time.Since(m.start).Microseconds(), every, p.ahead(), n)
-	return slots(granted, from, every)
+	granted, from := s.reserveSlots(time.Since(m.start).Microseconds(), every, p.lookaheadMicros(), n)
+	return newSlots(granted, from, every)
 }

@@ -19,7 +19,7 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// Whoever takes, and however many: no two slots are closer than they should be.
+// Slots are never closer together than Every, whatever the timing and size of the reservations.
 func TestMemory_SlotsAreApart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

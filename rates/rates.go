@@ -33,7 +33,7 @@ type Pace struct {
 	Ahead time.Duration
 }
 
-func (p *Pace) ahead() int64 { return cmp.Or(p.Ahead, Ahead).Microseconds() }
+func (p *Pace) lookaheadMicros() int64 { return cmp.Or(p.Ahead, Ahead).Microseconds() }
 
 // Slots is a reservation of evenly spaced start times, one per call.
 type Slots struct {
@@ -47,33 +47,33 @@ type Slots struct {
 	Every time.Duration
 }
 
-// longest bounds Every and Ahead, so that the arithmetic stays exact.
-const longest = 24 * time.Hour
+// maxInterval limits Every and Ahead, so that the arithmetic stays exact.
+const maxInterval = 24 * time.Hour
 
-// begin refuses what no caller means, and ended contexts.
-func begin(ctx context.Context, p Pace, n int) error {
+// checkRequest returns an error if the arguments are invalid or ctx is done.
+func checkRequest(ctx context.Context, p Pace, n int) error {
 	switch {
 	case p.Key == "":
 		return errors.New("reserve rate limit capacity: the key in Pace.Key is empty")
-	case p.Every < time.Microsecond || p.Every > longest:
-		return fmt.Errorf("reserve capacity under rate limit %q: invalid interval %s: requests must be between %s and %s apart", p.Key, p.Every, time.Microsecond, longest)
-	case p.Ahead < 0 || p.Ahead > longest:
-		return fmt.Errorf("reserve capacity under rate limit %q: invalid lookahead %s: must be between 0 and %s", p.Key, p.Ahead, longest)
+	case p.Every < time.Microsecond || p.Every > maxInterval:
+		return fmt.Errorf("reserve capacity under rate limit %q: invalid interval %s: requests must be between %s and %s apart", p.Key, p.Every, time.Microsecond, maxInterval)
+	case p.Ahead < 0 || p.Ahead > maxInterval:
+		return fmt.Errorf("reserve capacity under rate limit %q: invalid lookahead %s: must be between 0 and %s", p.Key, p.Ahead, maxInterval)
 	case n < 1:
 		return fmt.Errorf("reserve capacity under rate limit %q: invalid count %d: must be 1 or more", p.Key, n)
 	}
 	return ctx.Err()
 }
 
-// schedule is when the next slot of a pace is, in microseconds of some clock.
+// schedule is the time of a rate limit's next free slot, in microseconds.
 type schedule int64
 
-// take hands out up to n slots that are not further than so far ahead. With none
-// it returns how long until there is one.
-func (s *schedule) take(now, every, ahead int64, n int) (granted int, from int64) {
+// reserveSlots reserves up to n slots within the lookahead, and returns the delay until the first. If none is
+// available, it returns the delay until one is.
+func (s *schedule) reserveSlots(now, every, ahead int64, n int) (granted int, from int64) {
 	next := max(int64(*s), now)
 	if next > now+ahead+every {
-		next = now + ahead // the clock was set back, or slots were further apart
+		next = now + ahead // the clock was set back, or the interval was longer
 	}
 	if next > now+ahead {
 		return 0, next - now - ahead
@@ -83,8 +83,8 @@ func (s *schedule) take(now, every, ahead int64, n int) (granted int, from int64
 	return granted, next - now
 }
 
-func micros(d time.Duration) int64 { return (d + time.Microsecond - 1).Microseconds() }
+func ceilMicros(d time.Duration) int64 { return (d + time.Microsecond - 1).Microseconds() }
 
-func slots(granted int, from, every int64) Slots {
+func newSlots(granted int, from, every int64) Slots {
 	return Slots{N: granted, First: time.Duration(from) * time.Microsecond, Every: time.Duration(every) * time.Microsecond}
 }

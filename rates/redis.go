@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// nodeLife is how long a node counts that has not asked again.
+	// nodeLife is how long after its last call a node still counts as active.
 	nodeLife = 30 * time.Second
-	// strangers is how many nodes are assumed where none was ever counted.
-	strangers = 4
+	// assumedNodes is the number of nodes to assume if Redis has never reported one.
+	assumedNodes = 4
 )
 
 // Redis is a rate limit store shared by multiple processes. Each call runs one script
@@ -31,11 +31,11 @@ const (
 // when Redis fails or recovers.
 type Redis struct {
 	run *redisscript.Runner
-	// head is what all keys start with, within the hash tag.
-	head string
-	node string
-	turn atomic.Int64
-	own  *Memory
+	// head is the common key prefix, including the "{" that opens the hash tag.
+	head       string
+	node       string
+	callNumber atomic.Int64
+	local      *Memory
 
 	mu    sync.Mutex
 	nodes map[string]int64
@@ -44,10 +44,10 @@ type Redis struct {
 // NewRedis returns a store that namespaces its keys with prefix. Use one store per
 // process and one prefix per ledger.
 func NewRedis(r *redisscript.Runner, prefix string) *Redis {
-	return &Redis{run: r, head: "{" + untagged.Replace(prefix) + "/rate/", node: rand.Text(), own: NewMemory(), nodes: map[string]int64{}}
+	return &Redis{run: r, head: "{" + untagged.Replace(prefix) + "/rate/", node: rand.Text(), local: NewMemory(), nodes: map[string]int64{}}
 }
 
-// untagged keeps a prefix, or a key, from closing the hash tag.
+// untagged replaces braces, which would break the Redis Cluster hash tag.
 var untagged = strings.NewReplacer("{", "(", "}", ")")
 
 //go:embed take.lua
@@ -59,40 +59,39 @@ var takeScript = redisscript.Named("rates/take.lua", takeSource)
 // If Redis is unavailable or rejects the script, Take uses the local share and returns
 // no error.
 func (r *Redis) Take(ctx context.Context, p Pace, n int) (Slots, error) {
-	if err := begin(ctx, p, n); err != nil {
+	if err := checkRequest(ctx, p, n); err != nil {
 		return Slots{}, err
 	}
-	every := micros(p.Every)
+	every := ceilMicros(p.Every)
 	reply, err := r.run.Run(ctx, takeScript, []string{r.head + untagged.Replace(p.Key) + "}"},
-		r.node, r.turn.Add(1), every, n, p.ahead(), nodeLife.Microseconds())
+		r.node, r.callNumber.Add(1), every, n, p.lookaheadMicros(), nodeLife.Microseconds())
 	switch {
 	case errors.Is(err, redisscript.ErrUnreachable), errors.Is(err, redisscript.ErrRefused):
-		return r.own.take(&p, every*r.share(p.Key), n), nil
+		return r.local.reserveSlots(&p, every*r.nodeCount(p.Key), n), nil
 	case err != nil:
 		return Slots{}, fmt.Errorf("reserve capacity under rate limit %q: %w", p.Key, err)
 	}
-	granted, from, nodes, err := read(reply)
+	granted, from, nodes, err := parseReply(reply)
 	if err != nil {
 		return Slots{}, fmt.Errorf("reserve capacity under rate limit %q: %w", p.Key, err)
 	}
 	r.mu.Lock()
 	r.nodes[p.Key] = nodes
 	r.mu.Unlock()
-	return slots(granted, from, every), nil
+	return newSlots(granted, from, every), nil
 }
 
-// share is by how many the pace is divided without Redis.
-func (r *Redis) share(key string) int64 {
+// nodeCount returns the number of nodes among which the rate is divided while Redis is unavailable.
+func (r *Redis) nodeCount(key string) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := r.nodes[key]; n > 0 {
 		return n
 	}
-	return strangers
+	return assumedNodes
 }
 
-// read takes the script's reply apart.
-func read(reply any) (granted int, from, nodes int64, err error) {
+func parseReply(reply any) (granted int, from, nodes int64, err error) {
 	list, ok := reply.([]any)
 	var n [3]int64
 	for i := 0; ok && i < len(n); i++ {

@@ -14,8 +14,8 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-// open returns a process's way to the paces under a prefix.
-func open(tb testing.TB, url, prefix string) *rates.Redis {
+// openStore returns a store with its own client, like a separate process.
+func openStore(tb testing.TB, url, prefix string) *rates.Redis {
 	tb.Helper()
 	r, _ := openRunner(tb, url, prefix)
 	return r
@@ -32,47 +32,46 @@ func openRunner(tb testing.TB, url, prefix string) (*rates.Redis, *redisscript.R
 	return rates.NewRedis(run, prefix), run
 }
 
-func conform(t *testing.T, url string) {
+func runSuite(t *testing.T, url string) {
 	ratestest.Run(t, func(t *testing.T, test func(*testing.T, ratestest.Subject)) {
 		prefix := rand.Text()
 		r, run := openRunner(t, url, prefix)
-		test(t, ratestest.Subject{Rates: r, Other: open(t, url, prefix), Pass: func(d time.Duration) { <-time.After(d) }})
-		// To Take a refusal is no error.
+		test(t, ratestest.Subject{Rates: r, Other: openStore(t, url, prefix), Pass: func(d time.Duration) { <-time.After(d) }})
+		// Take hides rejected scripts, so check for them here.
 		if refused := run.Refused(); len(refused) > 0 {
 			t.Error(refused)
 		}
 	})
 }
 
-// conf has the user that a node is in production, and that the suite runs as.
+// conf defines the production ACL user, which the suite runs as.
 const conf = "../deploy/redis.conf"
 
 func TestRedis(t *testing.T) {
 	t.Parallel()
 	t.Run("standalone", func(t *testing.T) {
 		t.Parallel()
-		conform(t, servertest.SharedRedis(t).AsNode(t, conf))
+		runSuite(t, servertest.SharedRedis(t).AsNode(t, conf))
 	})
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
-		conform(t, servertest.NewRedisCluster(t).AsNode(t, conf))
+		runSuite(t, servertest.NewRedisCluster(t).AsNode(t, conf))
 	})
 }
 
-// A call whose reply was lost is answered what it was given then: nothing is
-// taken a second time.
+// The retry after a lost reply returns the same slots and reserves no more.
 func TestRedis_LostReplyTakesOnce(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	proxy := servertest.NewProxy(t, server.Addr())
 	prefix := rand.Text()
 	p := rates.Pace{Key: "k", Every: time.Hour}
-	// The script is known to the server, so that the loss meets the call itself.
-	if _, err := open(t, server.URL(), "another").Take(t.Context(), p, 1); err != nil {
+	// Load the script first, so that the lost reply is that of its execution.
+	if _, err := openStore(t, server.URL(), "another").Take(t.Context(), p, 1); err != nil {
 		t.Fatal(err)
 	}
 	lost := proxy.DropReply(servertest.Contains(prefix), 1)
-	got, err := open(t, proxy.URL(server.URL()), prefix).Take(t.Context(), p, 1)
+	got, err := openStore(t, proxy.URL(server.URL()), prefix).Take(t.Context(), p, 1)
 	if err != nil || got.N != 1 {
 		t.Fatalf("got %+v, %v, want the one slot", got, err)
 	}
@@ -81,22 +80,22 @@ func TestRedis_LostReplyTakesOnce(t *testing.T) {
 	default:
 		t.Fatal("no reply was lost")
 	}
-	if got, err := open(t, server.URL(), prefix).Take(t.Context(), p, 1); err != nil || got.N != 0 {
+	if got, err := openStore(t, server.URL(), prefix).Take(t.Context(), p, 1); err != nil || got.N != 0 {
 		t.Errorf("another process: got %+v, %v, want none", got, err)
 	}
 }
 
-// Without Redis each process goes by its share, and none by more.
+// While Redis is unavailable, each process is limited to its share of the rate.
 func TestRedis_SharesWithoutRedis(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	p := rates.Pace{Key: "k", Every: 10 * time.Millisecond}
 	var nodes []*rates.Redis
 	for range 3 {
-		nodes = append(nodes, open(t, server.URL(), "ledger"))
+		nodes = append(nodes, openStore(t, server.URL(), "ledger"))
 	}
-	newcomer := open(t, server.URL(), "ledger")
-	for range 2 { // by the second round the first has heard of all
+	newcomer := openStore(t, server.URL(), "ledger")
+	for range 2 { // after the second round, every node has counted the others
 		for _, n := range nodes {
 			if _, err := n.Take(t.Context(), p, 1); err != nil {
 				t.Fatal(err)
@@ -117,8 +116,7 @@ func TestRedis_SharesWithoutRedis(t *testing.T) {
 	}
 }
 
-// A Redis that refuses the script counts as away: each process goes by its share,
-// until the user has its rights again.
+// While Redis rejects the script, each process falls back to its share of the rate.
 func TestRedis_SharesWhenRefused(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
@@ -140,11 +138,11 @@ func TestRedis_SharesWhenRefused(t *testing.T) {
 	}
 }
 
-// What is kept is one key for each pace, and it goes when nobody asks any more.
+// Each rate limit is stored in one key, which expires.
 func TestRedis_KeysExpire(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
-	if _, err := open(t, server.URL(), "ledger}").Take(t.Context(), rates.Pace{Key: "apns/{shop}", Every: 40 * time.Second}, 1); err != nil {
+	if _, err := openStore(t, server.URL(), "ledger}").Take(t.Context(), rates.Pace{Key: "apns/{shop}", Every: 40 * time.Second}, 1); err != nil {
 		t.Fatal(err)
 	}
 	client := server.Client()

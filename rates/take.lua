@@ -1,13 +1,12 @@
--- Hands out the next slots of a pace.
+-- Reserves the next slots of a rate limit.
 --
--- KEYS  the pace
--- ARGV  node, turn, every, n, ahead, life: the last four in microseconds but n
--- gives {slots, when the first is from now on, or with none when to ask again, nodes}
+--   KEYS     the rate limit
+--   ARGV     node, call number, interval, slot count, lookahead, node lifetime
+--   returns  {slots, delay until the first slot or until a retry, active nodes}
 --
--- A pace is a hash: 'next' is the time of the next slot; each node has a field
--- with its last turn, what that was given, and when it asked. The answer to a
--- turn is kept, so that a call whose reply was lost is answered the same, and one
--- that comes late, after a newer turn, takes nothing and is told to ask again.
+-- Times are in microseconds. The key is a hash: 'next' is the time of the next free slot, and
+-- each node has a field with its last call's number, result and time. A retry after a lost reply
+-- gets the same result. A delayed older call reserves nothing and gets a short retry delay.
 local time = redis.call('TIME')
 local now = time[1] * 1e6 + time[2]
 local key, node, turn = KEYS[1], ARGV[1], tonumber(ARGV[2])
@@ -33,7 +32,7 @@ end
 if turn < last then return {0, 1000, nodes} end
 if turn > last then
   if next < now then next = now end
-  -- The clock was set back, or slots were further apart before.
+  -- The clock was set back, or the interval was longer.
   if next > now + ahead + every then next = now + ahead end
   given, start = 0, next
   if next <= now + ahead then

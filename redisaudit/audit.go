@@ -23,17 +23,17 @@ import (
 type Audit struct {
 	client redis.UniversalClient
 	run    *redisscript.Runner
-	// watched are the runners whose refusals are told: run is the first.
+	// watched holds the runners whose rejections are reported, starting with run.
 	watched []*redisscript.Runner
 	ledger  string
-	// accepted are the settings that are as somebody wants them.
+	// accepted lists the settings whose warnings are suppressed.
 	accepted []string
-	// markers are the keys of the markers.
+	// markers holds the keys of the data-loss markers.
 	markers []string
 
 	mu sync.Mutex
-	// seen is the marker, by its key, that this process takes for whole, and
-	// missed the one that it met at the last Intact instead.
+	// seen maps each marker's key to the ID that it had when the data was last known to be complete. missed
+	// holds the IDs of the markers that failed the last Intact.
 	seen, missed map[string]string
 }
 
@@ -68,7 +68,7 @@ func (a *Audit) Audit(ctx context.Context) ([]string, error) {
 	var mu sync.Mutex
 	var faults []string
 	one := func(ctx context.Context, c *redis.Client) error {
-		found, err := a.ask(ctx, c)
+		found, err := a.auditServer(ctx, c)
 		if err != nil {
 			return fmt.Errorf("read the settings of Redis at %s: %w", c.Options().Addr, err)
 		}
@@ -86,8 +86,8 @@ func (a *Audit) Audit(ctx context.Context) ([]string, error) {
 	default:
 		err = fmt.Errorf("cannot check Redis settings with a client of type %T", c)
 	}
-	if misnamed := a.misnamed(err); misnamed != "" {
-		return []string{misnamed}, nil
+	if advice := a.explainWrongScheme(err); advice != "" {
+		return []string{advice}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -96,28 +96,28 @@ func (a *Audit) Audit(ctx context.Context) ([]string, error) {
 	return slices.Compact(faults), nil
 }
 
-// ask asks one server. INFO has all that matters, and is allowed where CONFIG GET is
-// not. Where it is not either, the greeting still tells what kind of server it is.
-func (a *Audit) ask(ctx context.Context, c *redis.Client) ([]string, error) {
+// auditServer checks one server. It uses INFO, which is often allowed where CONFIG GET is not. If INFO is
+// denied too, HELLO still reveals the kind of server.
+func (a *Audit) auditServer(ctx context.Context, c *redis.Client) ([]string, error) {
 	text, err := c.Info(ctx).Result()
 	if err == nil {
-		is := info(text)
-		if faults := a.kind(is); len(faults) > 0 {
+		info := parseInfo(text)
+		if faults := a.checkKind(info); len(faults) > 0 {
 			return faults, nil
 		}
-		return a.settings(is), nil
+		return a.checkSettings(info), nil
 	}
-	// What wraps a server's word is about the way to this one.
-	if _, itsWord := err.(redis.Error); !itsWord || !redisscript.Refuses(err) {
+	// A wrapped Redis error comes from setting up the connection, not from INFO.
+	if _, isReply := err.(redis.Error); !isReply || !redisscript.Refuses(err) {
 		return nil, err
 	}
 	greeting, err := c.Do(ctx, "hello").Result()
 	if err != nil && !redisscript.Refuses(err) {
 		return nil, err
 	}
-	faults := a.kind(hello(greeting))
-	if !a.accepts(SettingInfo) {
-		faults = append(faults, "cannot check the settings because INFO is denied: grant it to the Redis user, as deploy/redis.conf does"+orAccept(SettingInfo))
+	faults := a.checkKind(parseHello(greeting))
+	if !a.isAccepted(SettingInfo) {
+		faults = append(faults, "cannot check the settings because INFO is denied: grant it to the Redis user, as deploy/redis.conf does"+acceptHint(SettingInfo))
 	}
 	return faults, nil
 }

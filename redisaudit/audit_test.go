@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { servertest.Main(m) }
 
 const ledger = "7c1b6f0e-4a53-4b43-9d0a-1f4f5d4f7a11"
 
-func client(t *testing.T, url string) redis.UniversalClient {
+func openClient(t *testing.T, url string) redis.UniversalClient {
 	t.Helper()
 	c, err := redisscript.Open(url)
 	if err != nil {
@@ -29,17 +29,17 @@ func client(t *testing.T, url string) redis.UniversalClient {
 
 func newAudit(t *testing.T, url string) *Audit {
 	t.Helper()
-	return New(client(t, url), ledger)
+	return New(openClient(t, url), ledger)
 }
 
-func order(t *testing.T, c redis.UniversalClient, words ...any) {
+func mustDo(t *testing.T, c redis.UniversalClient, words ...any) {
 	t.Helper()
 	if err := c.Do(t.Context(), words...).Err(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// wantFaults wants as many faults, each with a word in it.
+// wantFaults checks that the audit reports exactly one fault containing each word.
 func wantFaults(t *testing.T, a *Audit, words ...string) {
 	t.Helper()
 	got, err := a.Audit(t.Context())
@@ -61,34 +61,34 @@ func TestAudit_Settings(t *testing.T) {
 	server := servertest.NewRedis(t)
 	a := newAudit(t, server.URL())
 	wantFaults(t, a)
-	order(t, server.Client(), "config", "set", "maxmemory-policy", "allkeys-lru")
+	mustDo(t, server.Client(), "config", "set", "maxmemory-policy", "allkeys-lru")
 	wantFaults(t, a, "allkeys-lru")
-	order(t, server.Client(), "config", "set", "appendonly", "no")
+	mustDo(t, server.Client(), "config", "set", "appendonly", "no")
 	wantFaults(t, a, "allkeys-lru", "appendonly")
-	order(t, server.Client(), "config", "set", "maxmemory-policy", "noeviction")
-	order(t, server.Client(), "config", "set", "appendonly", "yes")
+	mustDo(t, server.Client(), "config", "set", "maxmemory-policy", "noeviction")
+	mustDo(t, server.Client(), "config", "set", "appendonly", "yes")
 	wantFaults(t, a)
 }
 
-// A replica is seen as one, and so is a user who may not look.
+// The audit detects a replica, and a user that may not read the settings.
 func TestAudit_RoleAndRights(t *testing.T) {
 	t.Parallel()
 	primary, replica := servertest.NewRedis(t), servertest.NewRedis(t)
 	host, port, _ := strings.Cut(primary.Addr(), ":")
-	order(t, replica.Client(), "replicaof", host, port)
+	mustDo(t, replica.Client(), "replicaof", host, port)
 	wantFaults(t, newAudit(t, replica.URL()), "replica")
 
-	order(t, primary.Client(), "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-info", "-config")
+	mustDo(t, primary.Client(), "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-info", "-config")
 	wantFaults(t, newAudit(t, "redis://node:secret@"+primary.Addr()), "cannot check the settings")
 }
 
 func TestCluster_EveryPrimary(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.NewRedisCluster(t)
-	t.Run("has its markers", func(t *testing.T) { noticesEachThatIsEmptied(t, cluster) })
+	t.Run("has its markers", func(t *testing.T) { testFlushOfEachPrimary(t, cluster) })
 	a := newAudit(t, cluster.URL())
 	wantFaults(t, a)
-	order(t, cluster.Nodes()[2].Client(), "config", "set", "maxmemory-policy", "volatile-ttl")
+	mustDo(t, cluster.Nodes()[2].Client(), "config", "set", "maxmemory-policy", "volatile-ttl")
 	wantFaults(t, a, "volatile-ttl")
 }
 
@@ -109,8 +109,8 @@ func TestAudit_ServerAway(t *testing.T) {
 	}
 }
 
-// The rights that deploy/ gives a node are enough, and not more: it cannot
-// empty the server, nor look around in it.
+// The ACL user in deploy/ has the permissions that a node needs, but cannot flush, configure or browse the
+// server.
 func TestAudit_AsANode(t *testing.T) {
 	t.Parallel()
 	for name, open := range map[string]func(*testing.T) string{
@@ -123,13 +123,13 @@ func TestAudit_AsANode(t *testing.T) {
 			a := newAudit(t, url)
 			wantFaults(t, a)
 			wantIntact(t, a, false)
-			fill(t, a)
+			markFilled(t, a)
 			wantIntact(t, a, true)
 			wantMark(t, a, "", "1", "1")
 			if _, err := a.Lost(t.Context(), time.Minute); err != nil {
 				t.Error(err)
 			}
-			c := client(t, url)
+			c := openClient(t, url)
 			for _, words := range [][]any{
 				{"flushall"}, {"flushdb"}, {"config", "get", "maxmemory"}, {"config", "set", "maxmemory-policy", "allkeys-lru"},
 				{"keys", "*"}, {"scan", "0"}, {"get", "another"}, {"set", "another", "1"}, {"replicaof", "no", "one"},

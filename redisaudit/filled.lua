@@ -1,5 +1,5 @@
--- Turns the marker KEYS[1] from ARGV[1] into ARGV[2], and returns whether that
--- is what it is: 1 also when it was already, 0 when it is another one or gone.
+-- Changes marker KEYS[1] from ARGV[1] to ARGV[2]. Returns 1 if it now has that value, and 0 if it is missing
+-- or has another.
 local marker = redis.call('GET', KEYS[1])
 if marker == ARGV[1] then
   redis.call('SET', KEYS[1], ARGV[2])

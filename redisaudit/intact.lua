@@ -1,5 +1,4 @@
--- Returns the marker KEYS[1], and makes it with the value ARGV[1] when there is
--- none. Repeated, it finds what it made.
+-- Returns marker KEYS[1], first creating it with the value ARGV[1] if it is missing.
 local marker = redis.call('GET', KEYS[1])
 if not marker then
   marker = ARGV[1]

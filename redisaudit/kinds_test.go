@@ -12,15 +12,14 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// What servers say of themselves: Redis and those that speak its language, as people run
-// them and as providers do.
-func TestKinds_SaidByInfo(t *testing.T) {
+// The audit interprets the INFO output of Redis, compatible servers and managed services.
+func TestKinds_FromInfo(t *testing.T) {
 	t.Parallel()
 	const well = "role:master\r\nmaxmemory_policy:noeviction\r\naof_enabled:1\r\naof_last_write_status:ok\r\n"
 	for name, c := range map[string]struct {
 		info   string
 		accept []string
-		want   []string // words of the faults
+		want   []string // substrings of the faults
 	}{
 		"Redis 7":                   {info: "redis_version:7.0.15\r\nredis_mode:standalone\r\ncluster_enabled:0\r\n" + well},
 		"Redis 8":                   {info: "redis_version:8.2.1\r\n" + well},
@@ -43,17 +42,17 @@ func TestKinds_SaidByInfo(t *testing.T) {
 			t.Parallel()
 			a := &Audit{client: &redis.Client{}}
 			a.Accept(c.accept...)
-			is := info(c.info)
-			got := a.kind(is)
+			is := parseInfo(c.info)
+			got := a.checkKind(is)
 			if len(got) == 0 {
-				got = a.settings(is)
+				got = a.checkSettings(is)
 			}
-			sameFaults(t, got, c.want)
+			compareFaults(t, got, c.want)
 		})
 	}
 }
 
-func sameFaults(t *testing.T, got, words []string) {
+func compareFaults(t *testing.T, got, words []string) {
 	t.Helper()
 	if len(got) != len(words) {
 		t.Fatalf("got %d faults, want %d: %q", len(got), len(words), got)
@@ -65,14 +64,13 @@ func sameFaults(t *testing.T, got, words []string) {
 	}
 }
 
-// However INFO is taken away, it is said that it is, and by its greeting what kind of
-// server it is.
+// Every way of denying INFO is reported, and HELLO still identifies the kind of server.
 func TestKinds_InfoIsRefused(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		args   []string
 		user   []any
-		says   string // what INFO is answered, by those that do not know it
+		says   string // the error reply to INFO, if the ACL does not deny it
 		accept []string
 		want   []string
 	}{
@@ -87,7 +85,7 @@ func TestKinds_InfoIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := servertest.NewRedis(t, c.args...)
-			order(t, server.Client(), append([]any{"acl", "setuser", "node", "on", ">secret", "~*"}, c.user...)...)
+			mustDo(t, server.Client(), append([]any{"acl", "setuser", "node", "on", ">secret", "~*"}, c.user...)...)
 			url := "redis://node:secret@" + server.Addr()
 			if c.says != "" {
 				proxy := servertest.NewProxy(t, server.Addr())
@@ -101,8 +99,8 @@ func TestKinds_InfoIsRefused(t *testing.T) {
 	}
 }
 
-// The URL names servers of one kind, and there are others at that address.
-func TestKinds_OtherThanTheURLSays(t *testing.T) {
+// The audit reports a URL scheme that does not match the kind of server.
+func TestKinds_WrongURLScheme(t *testing.T) {
 	t.Parallel()
 	server, cluster, pair := servertest.SharedRedis(t), servertest.SharedRedisCluster(t), servertest.NewRedisSentinel(t)
 	sentinels := strings.TrimSuffix(strings.TrimPrefix(pair.URL(), "redis+sentinel://"), "/"+pair.URL()[strings.LastIndex(pair.URL(), "/")+1:])
@@ -121,13 +119,13 @@ func TestKinds_OtherThanTheURLSays(t *testing.T) {
 	}
 }
 
-// A call whose key is on another node is answered at once: nobody moves it back.
+// A standalone client of a cluster node fails at once for another node's key, because retrying cannot help.
 func TestKinds_NodeOfAClusterRefusesAtOnce(t *testing.T) {
 	t.Parallel()
 	node := servertest.SharedRedisCluster(t).Nodes()[0]
-	r := redisscript.NewRunner(client(t, node.URL()))
+	r := redisscript.NewRunner(openClient(t, node.URL()))
 	var err error
-	for _, key := range []string{"a", "b", "c", "d", "e", "f"} { // of three nodes' slots
+	for _, key := range []string{"a", "b", "c", "d", "e", "f"} { // spread over the three nodes
 		if _, e := r.Run(t.Context(), redisscript.New(`return 1`), []string{key}); e != nil {
 			err = e
 		}
@@ -137,7 +135,7 @@ func TestKinds_NodeOfAClusterRefusesAtOnce(t *testing.T) {
 	}
 }
 
-// A real server that says it is of an older version is refused for that by name.
+// An old server is reported with its version.
 func TestKinds_OlderServer(t *testing.T) {
 	t.Parallel()
 	proxy := servertest.NewProxy(t, servertest.SharedRedis(t).Addr())

@@ -1,5 +1,5 @@
--- Puts ARGV[2] in the place of the mark KEYS[1] if that is ARGV[1], or if there
--- is none, and returns the mark that is there then. An empty ARGV[2] only reads.
+-- Sets KEYS[1] to ARGV[2] if it is missing or equals ARGV[1], and returns the resulting value. If ARGV[2] is
+-- empty, the script only reads.
 local mark = redis.call('GET', KEYS[1])
 if ARGV[2] ~= '' and (not mark or mark == ARGV[1]) then
   redis.call('SET', KEYS[1], ARGV[2])

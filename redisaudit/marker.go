@@ -13,9 +13,8 @@ import (
 	"github.com/notifier/notifier/redisscript"
 )
 
-// A marker is a key with a random value, and the one kind besides the mark that
-// never expires: that it is gone is what it says. Its value is prefixed with
-// whether what it stands for has been filled since the marker was made.
+// A marker is a key that never expires, so its absence proves that Redis lost its data. Its value is a random
+// ID, with a prefix that shows whether the data has been rebuilt since the marker was created.
 const (
 	filling = "filling:"
 	filled  = "filled:"

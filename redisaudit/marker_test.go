@@ -21,15 +21,14 @@ func wantIntact(t *testing.T, a *Audit, want bool) {
 	}
 }
 
-func fill(t *testing.T, a *Audit) {
+func markFilled(t *testing.T, a *Audit) {
 	t.Helper()
 	if err := a.Filled(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// The ways to lose everything: each is noticed by all that look, also when
-// somebody else has filled it before they did, and by none again after that.
+// Every process detects a complete loss of data once, even if another has already rebuilt the data.
 func TestIntact_LostData(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(*servertest.Redis) error{
@@ -41,28 +40,28 @@ func TestIntact_LostData(t *testing.T) {
 			server := servertest.NewRedis(t)
 			a, b := newAudit(t, server.URL()), newAudit(t, server.URL())
 			wantIntact(t, a, false) // never filled
-			fill(t, a)
+			markFilled(t, a)
 			wantIntact(t, a, true)
 			wantIntact(t, b, true)
 			if err := lose(server); err != nil {
 				t.Fatal(err)
 			}
-			awaitAnswer(t, a)
+			awaitRecovery(t, a)
 			wantIntact(t, a, false)
 			wantIntact(t, a, false)
-			fill(t, a)
+			markFilled(t, a)
 			wantIntact(t, a, true)
-			awaitAnswer(t, b)
+			awaitRecovery(t, b)
 			wantIntact(t, b, false)
-			fill(t, b)
+			markFilled(t, b)
 			wantIntact(t, b, true)
 			wantIntact(t, a, true)
 		})
 	}
 }
 
-// awaitAnswer waits until the way to a server that was restarted is open again.
-func awaitAnswer(t *testing.T, a *Audit) {
+// awaitRecovery waits until a restarted server is reachable again.
+func awaitRecovery(t *testing.T, a *Audit) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -85,17 +84,16 @@ func TestIntact_RestartedWithItsData(t *testing.T) {
 	server := servertest.NewRedis(t)
 	a := newAudit(t, server.URL())
 	wantIntact(t, a, false)
-	fill(t, a)
+	markFilled(t, a)
 	if err := server.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	awaitAnswer(t, a)
+	awaitRecovery(t, a)
 	wantIntact(t, a, true)
 }
 
-// Who fills may die on the way, and the data may go once more meanwhile: it is
-// not taken for filled.
-func TestIntact_FillingThatDoesNotEnd(t *testing.T) {
+// The data does not count as rebuilt if the rebuilding process dies, or if it is lost again meanwhile.
+func TestIntact_UnfinishedRebuild(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	dead, next := newAudit(t, server.URL()), newAudit(t, server.URL())
@@ -104,17 +102,17 @@ func TestIntact_FillingThatDoesNotEnd(t *testing.T) {
 	if err := server.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	fill(t, next)
+	markFilled(t, next)
 	wantIntact(t, next, false)
-	fill(t, next)
+	markFilled(t, next)
 	wantIntact(t, next, true)
 	wantIntact(t, newAudit(t, server.URL()), true)
 }
 
-func noticesEachThatIsEmptied(t *testing.T, cluster *servertest.Cluster) {
+func testFlushOfEachPrimary(t *testing.T, cluster *servertest.Cluster) {
 	a := newAudit(t, cluster.URL())
 	wantIntact(t, a, false)
-	fill(t, a)
+	markFilled(t, a)
 	for i, node := range cluster.Nodes() {
 		wantIntact(t, a, true)
 		if err := node.Flush(); err != nil {
@@ -124,11 +122,11 @@ func noticesEachThatIsEmptied(t *testing.T, cluster *servertest.Cluster) {
 		if err != nil || got {
 			t.Errorf("node %d was emptied: got intact %v, %v, want it noticed", i, got, err)
 		}
-		fill(t, a)
+		markFilled(t, a)
 	}
 }
 
-func TestSlot_AsTheServerHasIt(t *testing.T) {
+func TestHashSlot_MatchesServer(t *testing.T) {
 	t.Parallel()
 	c := servertest.SharedRedisCluster(t).Nodes()[0].Client()
 	for i := range 50 {
@@ -137,13 +135,13 @@ func TestSlot_AsTheServerHasIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := slot(tag); int64(got) != want {
+		if got := hashSlot(tag); int64(got) != want {
 			t.Errorf("slot of %s: got %d, want %d", tag, got, want)
 		}
 	}
 }
 
-// What one noticed is known to the next, for the longest of what was said.
+// A recorded loss is visible to other processes for the longest duration that any of them requested.
 func TestLost_IsKeptForALimitedTime(t *testing.T) {
 	t.Parallel()
 	for name, open := range map[string]func(*testing.T) string{
@@ -153,7 +151,7 @@ func TestLost_IsKeptForALimitedTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			url := open(t)
-			a, b := New(client(t, url), t.Name()), New(client(t, url), t.Name())
+			a, b := New(openClient(t, url), t.Name()), New(openClient(t, url), t.Name())
 			want := func(a *Audit, lasts, atLeast, atMost time.Duration) {
 				t.Helper()
 				left, err := a.Lost(t.Context(), lasts)
@@ -166,7 +164,7 @@ func TestLost_IsKeptForALimitedTime(t *testing.T) {
 			want(b, 0, time.Minute+1, time.Hour)
 			want(b, time.Minute, time.Minute+1, time.Hour)
 			want(b, 2*time.Hour, 2*time.Hour, 2*time.Hour)
-			want(New(client(t, url), "another"), 0, 0, 0)
+			want(New(openClient(t, url), "another"), 0, 0, 0)
 		})
 	}
 }
@@ -182,18 +180,18 @@ func wantMark(t *testing.T, a *Audit, was, is, want string) {
 	}
 }
 
-func TestMark_OnlyInThePlaceOfTheOneBefore(t *testing.T) {
+func TestMark_CompareAndSwap(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
 	a, b := newAudit(t, server.URL()), newAudit(t, server.URL())
 	wantMark(t, a, "", "", "")
 	wantMark(t, a, "", "1", "1")
 	wantMark(t, a, "1", "2", "2")
-	wantMark(t, a, "1", "2", "2") // its reply was lost
+	wantMark(t, a, "1", "2", "2") // a retry after a lost reply
 	wantMark(t, b, "1", "3", "2")
 	wantMark(t, b, "", "3", "2")
 	wantMark(t, b, "", "", "2")
-	wantMark(t, New(client(t, server.URL()), "another"), "", "", "")
+	wantMark(t, New(openClient(t, server.URL()), "another"), "", "", "")
 	if ttl := server.Client().TTL(t.Context(), "{"+ledger+"}:mark").Val(); ttl != -1 {
 		t.Errorf("the mark ends in %v, want never", ttl)
 	}
@@ -203,11 +201,11 @@ func TestMark_OnlyInThePlaceOfTheOneBefore(t *testing.T) {
 	wantMark(t, b, "2", "3", "3")
 }
 
-// Of many that move the mark on at once one does.
-func TestMark_AtOnce(t *testing.T) {
+// Exactly one of many concurrent swaps succeeds.
+func TestMark_ConcurrentSwaps(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
-	a := New(client(t, server.URL()), t.Name())
+	a := New(openClient(t, server.URL()), t.Name())
 	wantMark(t, a, "", "0", "0")
 	var all sync.WaitGroup
 	got := make([]string, 20)
@@ -228,13 +226,13 @@ func TestMark_AtOnce(t *testing.T) {
 	}
 }
 
-// A replica that takes over brings marker and mark along.
+// The marker and the ledger's mark survive a failover.
 func TestSentinel_Failover(t *testing.T) {
 	t.Parallel()
 	pair := servertest.NewRedisSentinel(t)
 	a := newAudit(t, pair.URL())
 	wantIntact(t, a, false)
-	fill(t, a)
+	markFilled(t, a)
 	wantMark(t, a, "", "1", "1")
 	if n, err := pair.Primary().Client().Wait(t.Context(), 1, time.Minute).Result(); n != 1 {
 		t.Fatalf("the replica did not get the marker: %d, %v", n, err)
@@ -247,7 +245,7 @@ func TestSentinel_Failover(t *testing.T) {
 	if err := pair.WaitPromoted(ctx); err != nil {
 		t.Fatal(err)
 	}
-	awaitAnswer(t, a)
+	awaitRecovery(t, a)
 	wantIntact(t, a, true)
 	wantMark(t, a, "", "", "1")
 	wantFaults(t, a)

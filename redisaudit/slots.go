@@ -3,15 +3,14 @@ package redisaudit
 import "strconv"
 
 const (
-	// slots is how many slots a cluster has.
+	// slots is the number of hash slots in a cluster.
 	slots = 16384
-	// clusterMarkers is how many markers a cluster has, evenly over its slots:
-	// each of its primaries has one, as long as its share of the slots is not
-	// far below a sixteenth.
+	// clusterMarkers is the number of markers in a cluster. They are spread evenly over the slots, so every
+	// primary has one unless it serves much less than a sixteenth of them.
 	clusterMarkers = 16
 )
 
-// markerKeys names the markers: one, or those of a cluster.
+// markerKeys returns the keys of the data-loss markers.
 func markerKeys(ledgerID string, cluster bool) []string {
 	if !cluster {
 		return []string{"{" + ledgerID + "}:marker"}
@@ -19,7 +18,7 @@ func markerKeys(ledgerID string, cluster bool) []string {
 	keys := make([]string, clusterMarkers)
 	for i, left := 0, clusterMarkers; left > 0; i++ {
 		tag := ledgerID + "/" + strconv.Itoa(i)
-		if n := slot(tag) / (slots / clusterMarkers); keys[n] == "" {
+		if n := hashSlot(tag) / (slots / clusterMarkers); keys[n] == "" {
 			keys[n] = "{" + tag + "}:marker"
 			left--
 		}
@@ -27,9 +26,8 @@ func markerKeys(ledgerID string, cluster bool) []string {
 	return keys
 }
 
-// slot is the slot of a hash tag: CRC16 (XMODEM) modulo their number, as the
-// cluster specification has it.
-func slot(tag string) int {
+// hashSlot returns the cluster slot of a hash tag: its CRC16 (XMODEM) modulo the number of slots.
+func hashSlot(tag string) int {
 	crc := uint16(0)
 	for i := range len(tag) {
 		crc ^= uint16(tag[i]) << 8

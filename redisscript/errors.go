@@ -14,7 +14,7 @@ import (
 // until Run timed out. The call may have been executed any number of times.
 var ErrUnreachable = errors.New("redis is unreachable")
 
-func unreachable(cause error) error {
+func wrapUnreachable(cause error) error {
 	return fmt.Errorf("%w: %w", ErrUnreachable, cause)
 }
 
@@ -23,47 +23,45 @@ func unreachable(cause error) error {
 // the server is fixed, but other calls may work.
 var ErrRefused = errors.New("redis rejected a call")
 
-// refusal is a server's refusal of one script or command.
+// refusal is the server's rejection of one script or command.
 type refusal struct {
-	name string
-	said error
-	at   time.Time
+	name  string
+	cause error
+	at    time.Time
 }
 
-func (r *refusal) Error() string { return fmt.Sprintf("redis rejected %s: %v", r.name, r.said) }
-func (r *refusal) Unwrap() error { return r.said }
+func (r *refusal) Error() string { return fmt.Sprintf("redis rejected %s: %v", r.name, r.cause) }
+func (r *refusal) Unwrap() error { return r.cause }
 
-// Is makes a missing right count as ErrUnreachable too: whoever has a way to go
-// on without Redis takes it then.
+// Is also matches ErrUnreachable if permission was denied, so that callers use their fallback for an outage.
 func (r *refusal) Is(target error) bool {
-	return target == ErrRefused || target == ErrUnreachable && strings.HasPrefix(r.said.Error(), "NOPERM")
+	return target == ErrRefused || target == ErrUnreachable && strings.HasPrefix(r.cause.Error(), "NOPERM")
 }
 
-// errNoReply is for a command that go-redis left without a reply and without an
-// error: when a connection is refused by a server in words, it tells the
-// pipeline and not the commands.
+// errNoReply marks a command that has neither a reply nor an error. If the server rejects a connection,
+// go-redis reports that on the pipeline but not on its commands.
 var errNoReply = errors.New("no reply received")
 
-// refusals begin the replies of a server that cannot decide anything at the
-// moment, whatever it is asked. None of them means that the script is at fault.
-var refusals = [...]string{
-	"LOADING", "BUSY ", "MASTERDOWN", "READONLY", // it starts, it is busy, it is a replica
-	"CLUSTERDOWN", "TRYAGAIN", "MOVED ", "ASK ", // the cluster is changing
-	"OOM ", "MISCONF", "NOREPLICAS", // it takes no writes
-	"NOAUTH", "WRONGPASS", // it does not take us
+// transientPrefixes start the errors of a server that temporarily rejects all commands. None of them
+// indicates a faulty script.
+var transientPrefixes = [...]string{
+	"LOADING", "BUSY ", "MASTERDOWN", "READONLY", // starting, busy or a replica
+	"CLUSTERDOWN", "TRYAGAIN", "MOVED ", "ASK ", // cluster reconfiguration
+	"OOM ", "MISCONF", "NOREPLICAS", // writes are disabled
+	"NOAUTH", "WRONGPASS", // authentication failed
 	"ERR max number of clients", "ERR max daily request",
 	"UNKILLABLE",
 }
 
-// undecided reports whether an error leaves open what a call came to, so that
-// it is to be made again: everything but a server's word on the script itself.
-func undecided(err error) bool {
-	var said redis.Error
-	if !errors.As(err, &said) {
+// isRetryable reports whether a failed call should be retried, which is true unless the server rejected the
+// script itself.
+func isRetryable(err error) bool {
+	var serverErr redis.Error
+	if !errors.As(err, &serverErr) {
 		return true
 	}
-	for _, prefix := range refusals {
-		if strings.HasPrefix(said.Error(), prefix) {
+	for _, prefix := range transientPrefixes {
+		if strings.HasPrefix(serverErr.Error(), prefix) {
 			return true
 		}
 	}
@@ -72,27 +70,25 @@ func undecided(err error) bool {
 
 // Refuses reports whether err is a permanent rejection by the server, rather than a
 // transient or network error.
-func Refuses(err error) bool { return err != nil && !undecided(err) }
+func Refuses(err error) bool { return err != nil && !isRetryable(err) }
 
-// misled reports whether a single server has sent a call elsewhere: it is a node of a
-// cluster, and has some of the keys only.
-func (r *Runner) misled(err error) bool {
-	var said redis.Error
-	return r.cluster == nil && errors.As(err, &said) && strings.HasPrefix(said.Error(), "MOVED ")
+// isMisdirected reports whether a standalone client got a redirect, which means that the URL points at a
+// cluster node.
+func (r *Runner) isMisdirected(err error) bool {
+	var serverErr redis.Error
+	return r.cluster == nil && errors.As(err, &serverErr) && strings.HasPrefix(serverErr.Error(), "MOVED ")
 }
 
-// moving reports whether keys are on their way from one server to another, both
-// of which are well.
-func moving(err error) bool {
-	var said redis.Error
-	return errors.As(err, &said) && slices.ContainsFunc([]string{"TRYAGAIN", "MOVED ", "ASK "}, func(prefix string) bool {
-		return strings.HasPrefix(said.Error(), prefix)
+// isSlotMigration reports whether err is caused by keys moving between two healthy cluster nodes.
+func isSlotMigration(err error) bool {
+	var serverErr redis.Error
+	return errors.As(err, &serverErr) && slices.ContainsFunc([]string{"TRYAGAIN", "MOVED ", "ASK "}, func(prefix string) bool {
+		return strings.HasPrefix(serverErr.Error(), prefix)
 	})
 }
 
-// unknownScript reports whether the server does not have the script, and so has
-// executed nothing.
-func unknownScript(err error) bool {
-	var said redis.Error
-	return errors.As(err, &said) && strings.HasPrefix(said.Error(), "NOSCRIPT")
+// isUnknownScript reports whether the server has not cached the script, and so executed nothing.
+func isUnknownScript(err error) bool {
+	var serverErr redis.Error
+	return errors.As(err, &serverErr) && strings.HasPrefix(serverErr.Error(), "NOSCRIPT")
 }

@@ -5,19 +5,18 @@ import (
 	"fmt"
 )
 
-// callsPerGroup bounds for how long one execution keeps others from Redis.
+// callsPerGroup limits how long one script execution blocks other Redis clients.
 const callsPerGroup = 32
 
-// group is one command of a pipeline, for one call or for several of one script.
+// group is one command in a pipeline. It serves one call, or several calls of the same script.
 type group []*call
 
-// errTogether says that a script failed that was run for several calls. It may have
-// been executed for some of them, and each is to be made alone.
-var errTogether = errors.New("the script failed for one call in a batch")
+// errGroupFailed reports that a script failed while serving several calls. Some of them may have been
+// executed, and each must be retried alone.
+var errGroupFailed = errors.New("the script failed for one call in a batch")
 
-// groups puts those calls together that one execution can answer, in the order of
-// the first of each.
-func (r *Runner) groups(batch []*call) []group {
+// groupCalls combines the calls that can share one script execution. Groups are ordered by their first call.
+func (r *Runner) groupCalls(batch []*call) []group {
 	type kind struct {
 		script     *Script
 		withSource bool
@@ -25,11 +24,11 @@ func (r *Runner) groups(batch []*call) []group {
 	groups := make([]group, 0, len(batch))
 	open := map[kind]int{}
 	for _, c := range batch {
-		if !c.script.together || c.how.alone || r.cluster != nil {
+		if !c.script.together || c.mode.alone || r.cluster != nil {
 			groups = append(groups, group{c})
 			continue
 		}
-		k := kind{c.script, c.how.withSource}
+		k := kind{c.script, c.mode.withSource}
 		if i, ok := open[k]; ok && len(groups[i]) < callsPerGroup {
 			groups[i] = append(groups[i], c)
 			continue
@@ -40,52 +39,51 @@ func (r *Runner) groups(batch []*call) []group {
 	return groups
 }
 
-// words are those of the command: the script by its digest, which most servers know most
-// of the time, or with its source, which teaches it to the server; then the keys and the
-// arguments of one call after the other.
-func (g group) words() []any {
+// commandArgs returns the group's command: the script, then the keys of all calls, then their arguments. The
+// script is sent as a digest unless the server has to load its source.
+func (g group) commandArgs() []any {
 	script, keys, args := g[0].script, 0, 0
 	for _, c := range g {
 		keys, args = keys+len(c.keys), args+len(c.args)
 	}
-	words := make([]any, 0, 3+keys+args)
+	cmd := make([]any, 0, 3+keys+args)
 	switch {
 	case script.digest == "":
-		words = append(words, script.name)
-	case g[0].how.withSource:
-		words = append(words, "eval", script.source, keys)
+		cmd = append(cmd, script.name)
+	case g[0].mode.withSource:
+		cmd = append(cmd, "eval", script.source, keys)
 	default:
-		words = append(words, "evalsha", script.digest, keys)
+		cmd = append(cmd, "evalsha", script.digest, keys)
 	}
 	for _, c := range g {
 		for _, k := range c.keys {
-			words = append(words, k)
+			cmd = append(cmd, k)
 		}
 	}
 	for _, c := range g {
-		words = append(words, c.args...)
+		cmd = append(cmd, c.args...)
 	}
-	return words
+	return cmd
 }
 
-// hand gives each call its part of the answer.
-func (g group) hand(a answer) {
+// distributeResult gives each call its part of the result.
+func (g group) distributeResult(a result) {
 	if !g[0].script.together {
-		g[0].hand(a)
+		g[0].setResult(a)
 		return
 	}
 	parts, ok := a.value.([]any)
 	switch {
-	case a.err != nil && len(g) > 1 && !undecided(a.err) && !unknownScript(a.err):
-		a.err = errTogether
+	case a.err != nil && len(g) > 1 && !isRetryable(a.err) && !isUnknownScript(a.err):
+		a.err = errGroupFailed
 	case a.err == nil && (!ok || len(parts) != len(g)):
 		a.err = fmt.Errorf("unexpected reply from script %s for %d calls: %v", g[0].script.name, len(g), a.value)
 	}
 	for i, c := range g {
 		if a.err != nil {
-			c.hand(answer{err: a.err})
+			c.setResult(result{err: a.err})
 			continue
 		}
-		c.hand(answer{value: parts[i]})
+		c.setResult(result{value: parts[i]})
 	}
 }

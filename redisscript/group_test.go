@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// echo answers each of several calls with its own word, and fails for "bad".
+// echo returns each call's argument, and fails if one is "bad".
 var echo = Together("echo.lua", `
 local answers = {}
 for i, key in ipairs(KEYS) do
@@ -23,12 +23,12 @@ for i, key in ipairs(KEYS) do
 end
 return answers`)
 
-// batchOf is a call of echo for each word, with a key of its own.
-func batchOf(ctx context.Context, name string, words ...string) []*call {
+// echoCalls returns one call of echo per word, each with its own key.
+func echoCalls(ctx context.Context, name string, words ...string) []*call {
 	batch := make([]*call, len(words))
 	for i, w := range words {
 		batch[i] = &call{ctx: ctx, until: time.Now().Add(time.Minute), script: echo, keys: []string{name + strconv.Itoa(i)},
-			args: []any{w}, how: how{withSource: true}, answered: make(chan struct{})}
+			args: []any{w}, mode: retryMode{withSource: true}, done: make(chan struct{})}
 	}
 	return batch
 }
@@ -46,24 +46,24 @@ func TestTogether_EachGetsItsOwn(t *testing.T) {
 		"one":                  {server, []string{"a"}, 1, []any{"a"}, nil},
 		"several":              {server, []string{"a", "", "c"}, 1, []any{"a", nil, "c"}, nil},
 		"more than a group":    {server, make([]string, callsPerGroup+1), 2, make([]any, callsPerGroup+1), nil},
-		"one of several fails": {server, []string{"a", "bad"}, 1, []any{nil, nil}, errTogether},
+		"one of several fails": {server, []string{"a", "bad"}, 1, []any{nil, nil}, errGroupFailed},
 		"slots of a cluster":   {cluster, []string{"a", "b", "c"}, 3, []any{"a", "b", "c"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRunner(t, c.url)
-			batch := batchOf(t.Context(), t.Name(), c.words...)
-			if n := len(r.groups(batch)); n != c.groups {
+			batch := echoCalls(t.Context(), t.Name(), c.words...)
+			if n := len(r.groupCalls(batch)); n != c.groups {
 				t.Errorf("%d commands, want %d", n, c.groups)
 			}
-			r.trip(batch)
+			r.sendPipeline(batch)
 			var got []any
 			for _, call := range batch {
-				<-call.answered
-				if a := call.answer; !errors.Is(a.err, c.err) {
+				<-call.done
+				if a := call.result; !errors.Is(a.err, c.err) {
 					t.Errorf("got the error %v, want %v", a.err, c.err)
 				}
-				got = append(got, call.answer.value)
+				got = append(got, call.result.value)
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("answers (-want +got):\n%s", diff)
@@ -72,12 +72,12 @@ func TestTogether_EachGetsItsOwn(t *testing.T) {
 	}
 }
 
-// A call that fails is told so, and those that it was run together with are answered.
+// A failing call does not fail the other calls of its group.
 func TestTogether_OneFails(t *testing.T) {
 	t.Parallel()
 	r := newRunner(t, servertest.SharedRedis(t).URL())
-	l := r.home
-	l.trips = tripsAtOnce // nothing leaves until all have come
+	l := r.defaultLane
+	l.pipelines = maxPipelines // send nothing until all calls are queued
 	words := []string{"a", "bad", "c"}
 	type said struct {
 		word string
@@ -97,7 +97,7 @@ func TestTogether_OneFails(t *testing.T) {
 		l.mu.Unlock()
 		runtime.Gosched()
 	}
-	go r.carry(l)
+	go r.runPipelines(l)
 	for range words {
 		s := <-all
 		switch {

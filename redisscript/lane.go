@@ -11,143 +11,138 @@ import (
 )
 
 const (
-	// tripsAtOnce is how many pipelines of a lane are under way together. The
-	// second one lets work go on while a slow reply is awaited; each further one
-	// would make all of them smaller, and a pipeline costs more than a call.
-	tripsAtOnce = 2
-	// callsPerTrip bounds what one lost connection makes to be repeated.
-	callsPerTrip = 512
-	// probeEvery is how often a server that is out is asked whether it is back.
+	// maxPipelines is the number of concurrent pipelines per server. A second one keeps work moving during a
+	// slow reply. More would make each smaller, and a pipeline costs more than a call.
+	maxPipelines = 2
+	// callsPerPipeline limits the calls that must be retried when a connection is lost.
+	callsPerPipeline = 512
+	// probeEvery is how often an unavailable server is probed.
 	probeEvery = 250 * time.Millisecond
-	// misledEvery is how often one is that has some keys and refuses others: it would
-	// seem to come back each time.
-	misledEvery = 10 * time.Second
+	// misdirectedProbeEvery is the probe interval for a cluster node that is addressed as a standalone
+	// server. It serves some keys, so it would seem to recover at every probe.
+	misdirectedProbeEvery = 10 * time.Second
 
-	// refusedAtLeast is how long a refusal is told after the last one, also when
-	// the script has worked since: which commands a script runs, and so whether
-	// it is refused, may differ from call to call. refusedAtMost is how long it
-	// is told of a script that nobody has run since.
+	// refusedAtLeast is how long a rejection is reported even if the script has succeeded since, because a
+	// script can run different commands on each call. refusedAtMost is how long it is reported if the script
+	// is not run again.
 	refusedAtLeast = 5 * time.Second
 	refusedAtMost  = 10 * time.Minute
 )
 
-// lane is the way to one server: what waits for a pipeline to it, and whether
-// it is out. The nodes of a cluster have a lane each, so that one that is dead
-// does not hold up the calls to the others.
+// lane holds the queued calls and the health of one server. Each cluster node has its own, so that a dead
+// node does not delay calls to the others.
 type lane struct {
-	mu    sync.Mutex
-	queue []*call
-	trips int
+	mu        sync.Mutex
+	queue     []*call
+	pipelines int
 
-	// out is why the server is taken to be out: nil when it is not.
-	out     error
+	// outage is the error that marked the server as unavailable, or nil.
+	outage  error
 	probeAt time.Time
 	probing bool
-	// silent is when the first call was made that nobody waited for to its end, since the
-	// server last answered; zero: there was none.
-	silent time.Time
+	// silentSince is the start of the first call that timed out since the server's last reply, or zero.
+	silentSince time.Time
 
-	// refused has the server's last refusal of each script, by the script's name.
+	// refused holds the latest rejection of each script, by name.
 	refused map[string]*refusal
 }
 
-// call is one try of a script.
+// call is one attempt to run a script.
 type call struct {
 	ctx    context.Context
 	until  time.Time
 	script *Script
 	keys   []string
 	args   []any
-	how    how
+	mode   retryMode
 
-	answered chan struct{} // closed once answer is there
-	answer   answer
+	done   chan struct{} // closed once result is set
+	result result
 }
 
-// hand gives the caller the answer; he may have given up.
-func (c *call) hand(a answer) {
-	c.answer = a
-	close(c.answered)
+// setResult completes the call. The caller may have stopped waiting.
+func (c *call) setResult(a result) {
+	c.result = a
+	close(c.done)
 }
 
-// how is what earlier tries have taught about a call.
-type how struct {
-	withSource bool // the server does not know the script
-	alone      bool // the script failed on it, or on another that it was run together with
+// retryMode holds the adjustments that earlier attempts of a call showed to be necessary.
+type retryMode struct {
+	withSource bool // the server has not cached the script
+	alone      bool // the script failed for the call's group
 }
 
-type answer struct {
+type result struct {
 	value any
 	err   error
 }
 
-// admit reports whether a call may be tried: when the server is out, one at a
-// time, and each only after a while. The caller of a probe ends it.
-func (l *lane) admit(now time.Time) (probe bool, err error) {
+// admitCall returns an error if the call must fail fast. While the server is unavailable, it periodically
+// admits one call as a probe, whose caller must then call endProbe.
+func (l *lane) admitCall(now time.Time) (probe bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.out == nil:
+	case l.outage == nil:
 		return false, nil
 	case l.probing || now.Before(l.probeAt):
-		return false, l.out
+		return false, l.outage
 	}
 	l.probing = true
 	return true, nil
 }
 
-// endProbe lets the next one probe.
 func (l *lane) endProbe() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.probing = false
 }
 
-// note remembers why the server is taken to be out.
-func (l *lane) note(out error, probeAfter time.Duration) {
+// markUnavailable makes calls fail fast with the given error until the next probe.
+func (l *lane) markUnavailable(out error, probeAfter time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.out, l.probeAt = out, time.Now().Add(probeAfter)
+	l.outage, l.probeAt = out, time.Now().Add(probeAfter)
 }
 
-// missed remembers that a caller had no more time for a call that was made at a given
-// moment. The server is out when it has answered nobody for as long as Run tries: callers
-// that are all in a hurry would otherwise each wait for it.
-func (l *lane) missed(made time.Time, tries time.Duration, err error) {
+// recordTimeout records that the deadline of a call started at made has passed. Once the server has not
+// replied for Run's whole timeout, it is marked as unavailable. Otherwise calls with shorter deadlines would
+// never detect an outage, and each would wait.
+func (l *lane) recordTimeout(made time.Time, tries time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.silent.IsZero() {
-		l.silent = made
+	if l.silentSince.IsZero() {
+		l.silentSince = made
 	}
-	if now := time.Now(); now.Sub(l.silent) >= tries {
-		l.out, l.probeAt = err, now.Add(probeEvery)
+	if now := time.Now(); now.Sub(l.silentSince) >= tries {
+		l.outage, l.probeAt = err, now.Add(probeEvery)
 	}
 }
 
-// works remembers that the server ran a script.
-func (l *lane) works(name string) {
+// recordSuccess records that the server ran a script.
+func (l *lane) recordSuccess(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.out, l.silent = nil, time.Time{}
+	l.outage, l.silentSince = nil, time.Time{}
 	if was := l.refused[name]; was != nil && time.Since(was.at) > refusedAtLeast {
 		delete(l.refused, name)
 	}
 }
 
-// refuses remembers that the server refused a script. It is not out: others may
-// work.
-func (l *lane) refuses(r *refusal) {
+// recordRefusal records that the server rejected a script. The server counts as available, because other
+// scripts may work.
+func (l *lane) recordRefusal(r *refusal) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.out, l.silent = nil, time.Time{}
+	l.outage, l.silentSince = nil, time.Time{}
 	if l.refused == nil {
 		l.refused = map[string]*refusal{}
 	}
 	l.refused[r.name] = r
 }
 
-// refusals adds what the server refuses to what others do.
-func (l *lane) refusals(all map[string]error) {
+// collectRefusals adds the server's recent rejections to all.
+func (l *lane) collectRefusals(all map[string]error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name, r := range l.refused {
@@ -159,81 +154,81 @@ func (l *lane) refusals(all map[string]error) {
 	}
 }
 
-// enqueue adds a call, and reports whether another pipeline is to be started.
-func (l *lane) enqueue(c *call) (start bool) {
+// enqueueCall queues a call and reports whether the caller must start another pipeline.
+func (l *lane) enqueueCall(c *call) (start bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.queue = append(l.queue, c)
-	if l.trips == tripsAtOnce {
+	if l.pipelines == maxPipelines {
 		return false
 	}
-	l.trips++
+	l.pipelines++
 	return true
 }
 
-// take returns what the next pipeline carries: what has gathered meanwhile and
-// is still wanted. When there is nothing, the pipeline's place is given up.
-func (l *lane) take() []*call {
-	// Whoever is about to call comes along: this costs nothing when nobody is.
+// takeBatch dequeues the calls for the next pipeline, dropping those that were abandoned. If it returns nil,
+// the pipeline's goroutine must exit.
+func (l *lane) takeBatch() []*call {
+	// Yield so that goroutines about to make a call can join this batch.
 	runtime.Gosched()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	var batch []*call
 	n := 0
-	for ; n < len(l.queue) && len(batch) < callsPerTrip; n++ {
+	for ; n < len(l.queue) && len(batch) < callsPerPipeline; n++ {
 		if c := l.queue[n]; c.ctx.Err() == nil && now.Before(c.until) {
 			batch = append(batch, c)
 		}
 	}
 	l.queue = l.queue[n:]
 	if len(l.queue) == 0 {
-		l.queue = nil // with the room of its largest moment
+		l.queue = nil // release the backing array
 	}
 	if batch == nil {
-		l.trips--
+		l.pipelines--
 	}
 	return batch
 }
 
-// carry sends pipelines for as long as there are calls.
-func (r *Runner) carry(l *lane) {
-	for batch := l.take(); batch != nil; batch = l.take() {
-		r.trip(batch)
+// runPipelines sends pipelines until the queue is empty.
+func (r *Runner) runPipelines(l *lane) {
+	for batch := l.takeBatch(); batch != nil; batch = l.takeBatch() {
+		r.sendPipeline(batch)
 	}
 }
 
-// trip sends one pipeline and hands out its replies. Its context is nobody's:
-// one caller who gives up does not disturb the others.
-func (r *Runner) trip(batch []*call) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// sendPipeline sends a batch and distributes the results. It uses its own context, so that one cancelled call
+// does not affect the others.
+func (r *Runner) sendPipeline(batch []*call) {
+	ctx, cancel := context.WithTimeout(context.Background(), defaultTimeout)
 	defer cancel()
 	pipe := r.client.Pipeline()
-	groups := r.groups(batch)
-	cmds := make([]sentOnce, len(groups))
+	groups := r.groupCalls(batch)
+	cmds := make([]noRetryCmd, len(groups))
 	for i, g := range groups {
-		cmds[i] = sentOnce{redis.NewCmd(ctx, g.words()...)}
-		_ = pipe.Process(ctx, cmds[i]) // only queues
+		cmds[i] = noRetryCmd{redis.NewCmd(ctx, g.commandArgs()...)}
+		_ = pipe.Process(ctx, cmds[i]) // only queues the command
 	}
 	r.trips.Add(1)
 	_, fault := pipe.Exec(ctx)
 	for i, g := range groups {
-		g.hand(reply(cmds[i], fault))
+		g.distributeResult(resultOf(cmds[i], fault))
 	}
 }
 
-// reply tells what came of a command in a pipeline that had a fault, or none.
-func reply(cmd sentOnce, fault error) answer {
+// resultOf returns a command's result. fault is the error of its pipeline, if any.
+func resultOf(cmd noRetryCmd, fault error) result {
 	value, err := cmd.Result()
 	switch {
 	case errors.Is(err, redis.Nil):
-		return answer{}
+		return result{}
 	case err != nil:
-		return answer{err: err}
+		return result{err: err}
 	case value == nil && fault != nil:
-		return answer{err: fault}
+		return result{err: fault}
 	case value == nil:
-		return answer{err: errNoReply}
+		return result{err: errNoReply}
 	}
-	return answer{value: value}
+	return result{value: value}
 }

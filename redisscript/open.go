@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-// The time-outs of one dial, one write and one read. They fit twice into the
-// patience of Run, so that a lost reply is made good within it.
+// ioTimeout limits one dial, write or read. It fits twice into Run's timeout, which leaves time to retry
+// after a lost reply.
 const ioTimeout = 900 * time.Millisecond
 
 // Open returns a client for a URL in one of these forms:
@@ -40,7 +40,7 @@ const ioTimeout = 900 * time.Millisecond
 // they extend timeouts. go-redis logging is discarded because it duplicates the
 // returned errors.
 func Open(rawURL string) (redis.UniversalClient, error) {
-	o, err := options(rawURL)
+	o, err := parseOptions(rawURL)
 	if err != nil {
 		return nil, fmt.Errorf("redis URL: %w", err)
 	}
@@ -48,7 +48,7 @@ func Open(rawURL string) (redis.UniversalClient, error) {
 	return redis.NewUniversalClient(o), nil
 }
 
-func defaults() *redis.UniversalOptions {
+func defaultOptions() *redis.UniversalOptions {
 	return &redis.UniversalOptions{
 		MaxRetries:            -1,
 		ContextTimeoutEnabled: true,
@@ -67,12 +67,12 @@ func defaults() *redis.UniversalOptions {
 	}
 }
 
-func options(rawURL string) (*redis.UniversalOptions, error) {
-	scheme, hosts, u, err := split(rawURL)
+func parseOptions(rawURL string) (*redis.UniversalOptions, error) {
+	scheme, hosts, u, err := splitURL(rawURL)
 	if err != nil {
 		return nil, err
 	}
-	o := defaults()
+	o := defaultOptions()
 	kind, encrypted := strings.CutPrefix(scheme, "rediss")
 	if encrypted {
 		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12}
@@ -84,7 +84,7 @@ func options(rawURL string) (*redis.UniversalOptions, error) {
 	path := strings.Trim(u.Path, "/")
 	query := u.Query()
 	if encrypted {
-		if o.TLSConfig.RootCAs, err = authorities(take(query, "ca_file")); err != nil {
+		if o.TLSConfig.RootCAs, err = loadCAFile(popParam(query, "ca_file")); err != nil {
 			return nil, err
 		}
 	}
@@ -94,14 +94,14 @@ func options(rawURL string) (*redis.UniversalOptions, error) {
 		if len(hosts) != 1 {
 			return nil, errors.New("expected exactly one host")
 		}
-		o.DB, err = number(path)
+		o.DB, err = parseDatabase(path)
 	case "+sentinel":
 		if path == "" {
 			return nil, errors.New("missing master name: expected redis+sentinel://host/master")
 		}
 		port, o.MasterName = "26379", path
-		o.SentinelUsername, o.SentinelPassword = take(query, "sentinel_username"), take(query, "sentinel_password")
-		o.DB, err = number(take(query, "db"))
+		o.SentinelUsername, o.SentinelPassword = popParam(query, "sentinel_username"), popParam(query, "sentinel_password")
+		o.DB, err = parseDatabase(popParam(query, "db"))
 	case "+cluster":
 		if path != "" {
 			return nil, errors.New("a cluster has one database: remove the path after the hosts")
@@ -114,12 +114,12 @@ func options(rawURL string) (*redis.UniversalOptions, error) {
 	if len(query) > 0 {
 		return nil, errors.New("unsupported query parameter")
 	}
-	o.Addrs, err = addresses(hosts, port)
+	o.Addrs, err = addDefaultPort(hosts, port)
 	return o, err
 }
 
-// split takes a URL apart, with any number of hosts.
-func split(rawURL string) (scheme string, hosts []string, rest *url.URL, err error) {
+// splitURL parses a URL that may list several hosts.
+func splitURL(rawURL string) (scheme string, hosts []string, rest *url.URL, err error) {
 	scheme, _, _ = strings.Cut(rawURL, "://")
 	switch scheme {
 	case "redis", "rediss", "redis+sentinel", "rediss+sentinel", "redis+cluster", "rediss+cluster":
@@ -133,8 +133,8 @@ func split(rawURL string) (scheme string, hosts []string, rest *url.URL, err err
 	return scheme, u.Hosts, &url.URL{User: u.User, Path: u.Path, RawQuery: u.Query.Encode()}, nil
 }
 
-// addresses completes hosts with the default port.
-func addresses(hosts []string, port string) ([]string, error) {
+// addDefaultPort validates hosts and adds port to those that have none.
+func addDefaultPort(hosts []string, port string) ([]string, error) {
 	addrs := make([]string, len(hosts))
 	for i, h := range hosts {
 		name, own := h, port
@@ -151,8 +151,8 @@ func addresses(hosts []string, port string) ([]string, error) {
 	return addrs, nil
 }
 
-// authorities reads the certificates in a file; nil stands for the system's.
-func authorities(file string) (*x509.CertPool, error) {
+// loadCAFile reads CA certificates. Without a file it returns nil, which selects the system's.
+func loadCAFile(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -167,7 +167,7 @@ func authorities(file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-func number(s string) (int, error) {
+func parseDatabase(s string) (int, error) {
 	if s == "" {
 		return 0, nil
 	}
@@ -178,8 +178,8 @@ func number(s string) (int, error) {
 	return int(n), nil
 }
 
-// take removes a parameter and returns its value.
-func take(q url.Values, name string) string {
+// popParam removes a query parameter and returns its value.
+func popParam(q url.Values, name string) string {
 	v := q.Get(name)
 	q.Del(name)
 	return v

@@ -30,7 +30,7 @@ func TestOpen_URLs(t *testing.T) {
 		{url: "redis+cluster://u:p@a:1,b", addrs: []string{"a:1", "b:6379"}, user: "u", password: "p", cluster: true},
 		{url: "rediss+cluster://a", addrs: []string{"a:6379"}, cluster: true, encrypted: true},
 	} {
-		o, err := options(c.url)
+		o, err := parseOptions(c.url)
 		if err != nil {
 			t.Errorf("%s: %v", c.url, err)
 			continue
@@ -56,8 +56,8 @@ func TestOpen_URLs(t *testing.T) {
 	}
 }
 
-// What is at fault is told without a word of the URL.
-func TestOpen_FaultsKeepThePassword(t *testing.T) {
+// Errors do not quote the URL, which may contain a password.
+func TestOpen_ErrorsHidePassword(t *testing.T) {
 	t.Parallel()
 	for _, url := range []string{
 		"", "hunter2", "hunter2://h", "user:hunter2@h:6379", "http://u:hunter2@h",
@@ -81,7 +81,7 @@ func TestOpen_FaultsKeepThePassword(t *testing.T) {
 
 func TestOpen_SentinelsOwnPassword(t *testing.T) {
 	t.Parallel()
-	o, err := options("redis+sentinel://u:p@a/m?sentinel_username=s&sentinel_password=q%26&db=1")
+	o, err := parseOptions("redis+sentinel://u:p@a/m?sentinel_username=s&sentinel_password=q%26&db=1")
 	if err != nil {
 		t.Fatal(err)
 	}

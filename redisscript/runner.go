@@ -32,9 +32,9 @@ import (
 )
 
 const (
-	// patience is how long Run tries.
-	patience = 2 * time.Second
-	// shortestWait and longestWait bound the waits between two tries.
+	// defaultTimeout is how long Run retries.
+	defaultTimeout = 2 * time.Second
+	// shortestWait and longestWait are the limits of the backoff between retries.
 	shortestWait = 5 * time.Millisecond
 	longestWait  = 200 * time.Millisecond
 )
@@ -42,29 +42,29 @@ const (
 // Runner runs scripts on one Redis. Its methods may be called concurrently.
 type Runner struct {
 	client  redis.UniversalClient
-	cluster *redis.ClusterClient // nil when client is none
+	cluster *redis.ClusterClient // nil unless client is a cluster client
 	trips   atomic.Int64
-	tries   time.Duration // how long Run tries
+	timeout time.Duration // how long Run retries
 
-	// home is the lane of a single server, and that of a cluster of which nothing
-	// is known yet. Once a server has answered, a cluster's slots are known.
-	home  *lane
-	known atomic.Bool
-	mu    sync.Mutex
-	nodes map[string]*lane
+	// defaultLane serves a single server, or a cluster until its slots are known. They are known once any
+	// server has replied.
+	defaultLane *lane
+	slotsKnown  atomic.Bool
+	mu          sync.Mutex
+	nodes       map[string]*lane
 }
 
 // NewRunner returns a runner for a client created by Open. The caller must close the
 // client.
 func NewRunner(client redis.UniversalClient) *Runner {
 	cluster, _ := client.(*redis.ClusterClient)
-	return &Runner{client: client, cluster: cluster, tries: patience, home: &lane{}, nodes: make(map[string]*lane)}
+	return &Runner{client: client, cluster: cluster, timeout: defaultTimeout, defaultLane: &lane{}, nodes: make(map[string]*lane)}
 }
 
 // Patient replaces Run's two-second timeout and returns the runner. Call it before the
 // first Run.
 func (r *Runner) Patient(tries time.Duration) *Runner {
-	r.tries = tries
+	r.timeout = tries
 	return r
 }
 
@@ -81,71 +81,71 @@ func (r *Runner) Run(ctx context.Context, s *Script, keys []string, args ...any)
 		return nil, err
 	}
 	l := r.laneOf(ctx, keys)
-	probe, out := l.admit(time.Now())
+	probe, out := l.admitCall(time.Now())
 	if out != nil {
-		return nil, unreachable(out)
+		return nil, wrapUnreachable(out)
 	}
 	if probe {
 		defer l.endProbe()
 	}
 	made := time.Now()
-	until := made.Add(r.tries)
-	var how how
+	until := made.Add(r.timeout)
+	var mode retryMode
 	for wait := shortestWait; ; wait = min(2*wait, longestWait) {
-		value, err := r.try(ctx, l, &call{until: until, script: s, keys: keys, args: args, how: how})
+		value, err := r.tryOnce(ctx, l, &call{until: until, script: s, keys: keys, args: args, mode: mode})
 		switch {
 		case err != nil && ctx.Err() != nil:
-			return nil, r.ended(ctx, l, made, err)
-		case err != nil && unknownScript(err) && !how.withSource:
-			how.withSource = true // nothing was executed
+			return nil, r.contextError(ctx, l, made, err)
+		case err != nil && isUnknownScript(err) && !mode.withSource:
+			mode.withSource = true // nothing was executed
 			continue
-		case errors.Is(err, errTogether):
-			how.alone = true
+		case errors.Is(err, errGroupFailed):
+			mode.alone = true
 			continue
 		case err == nil:
-			l.works(s.name)
-			r.known.Store(true)
+			l.recordSuccess(s.name)
+			r.slotsKnown.Store(true)
 			return value, nil
-		case r.misled(err):
+		case r.isMisdirected(err):
 			err = fmt.Errorf("the Redis server is a cluster node: use redis+cluster://host:6379: %w", err)
-			l.note(err, misledEvery)
-			return nil, unreachable(err)
-		case !undecided(err):
+			l.markUnavailable(err, misdirectedProbeEvery)
+			return nil, wrapUnreachable(err)
+		case !isRetryable(err):
 			refused := &refusal{s.name, err, time.Now()}
-			l.refuses(refused)
-			r.known.Store(true)
+			l.recordRefusal(refused)
+			r.slotsKnown.Store(true)
 			return nil, refused
 		}
 		pause := wait/2 + rand.N(wait/2)
 		if errors.Is(err, redis.ErrClosed) || time.Now().Add(pause).After(until) {
-			if !moving(err) {
-				l.note(err, probeEvery)
+			if !isSlotMigration(err) {
+				l.markUnavailable(err, probeEvery)
 			}
-			return nil, unreachable(err)
+			return nil, wrapUnreachable(err)
 		}
-		r.lookAgain(ctx)
+		r.reloadSlots(ctx)
 		if !sleep(ctx, pause) {
-			return nil, r.ended(ctx, l, made, err)
+			return nil, r.contextError(ctx, l, made, err)
 		}
 		l = r.laneOf(ctx, keys) // the slot may have moved meanwhile
 	}
 }
 
-// try makes one call, in a pipeline with others.
-func (r *Runner) try(ctx context.Context, l *lane, c *call) (any, error) {
-	c.ctx, c.answered = ctx, make(chan struct{})
-	if l.enqueue(c) {
-		go r.carry(l)
+// tryOnce queues one attempt for a pipeline and waits for its result.
+func (r *Runner) tryOnce(ctx context.Context, l *lane, c *call) (any, error) {
+	c.ctx, c.done = ctx, make(chan struct{})
+	if l.enqueueCall(c) {
+		go r.runPipelines(l)
 	}
 	var over <-chan time.Time
-	if ends, ok := ctx.Deadline(); !ok || ends.After(c.until) { // or the caller's own timer does
+	if ends, ok := ctx.Deadline(); !ok || ends.After(c.until) { // otherwise ctx expires first
 		t := time.NewTimer(time.Until(c.until))
 		defer t.Stop()
 		over = t.C
 	}
 	select {
-	case <-c.answered:
-		return c.answer.value, c.answer.err
+	case <-c.done:
+		return c.result.value, c.result.err
 	case <-ctx.Done():
 		return nil, errNoReply
 	case <-over:
@@ -153,15 +153,14 @@ func (r *Runner) try(ctx context.Context, l *lane, c *call) (any, error) {
 	}
 }
 
-// laneOf returns the way to the server that has the keys, as far as is known
-// without asking.
+// laneOf returns the lane of the server that has the keys, according to the cached slot map.
 func (r *Runner) laneOf(ctx context.Context, keys []string) *lane {
-	if r.cluster == nil || len(keys) == 0 || !r.known.Load() {
-		return r.home
+	if r.cluster == nil || len(keys) == 0 || !r.slotsKnown.Load() {
+		return r.defaultLane
 	}
 	node, err := r.cluster.MasterForKey(ctx, keys[0])
 	if err != nil {
-		return r.home
+		return r.defaultLane
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -179,11 +178,11 @@ func (r *Runner) laneOf(ctx context.Context, keys []string) *lane {
 // minutes without a call.
 func (r *Runner) Refused() []error {
 	all := map[string]error{}
-	r.home.refusals(all)
+	r.defaultLane.collectRefusals(all)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.nodes {
-		l.refusals(all)
+		l.collectRefusals(all)
 	}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -192,27 +191,26 @@ func (r *Runner) Refused() []error {
 	return errs
 }
 
-// lookAgain has a cluster's slots looked up anew, in the background: a dead
-// node does not say who has taken its slots.
-func (r *Runner) lookAgain(ctx context.Context) {
+// reloadSlots refreshes a cluster's slot map in the background, because a dead node sends no redirects.
+func (r *Runner) reloadSlots(ctx context.Context) {
 	if r.cluster != nil {
 		r.cluster.ReloadState(ctx)
 	}
 }
 
-// ended is the error of a call whose context ended after it had met cause. A
-// deadline that passed for want of an answer is a sign of Redis, too.
-func (r *Runner) ended(ctx context.Context, l *lane, made time.Time, cause error) error {
+// contextError returns the error for a call whose context ended after it failed with cause. An expired
+// deadline also counts as evidence that Redis is unavailable.
+func (r *Runner) contextError(ctx context.Context, l *lane, made time.Time, cause error) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		if !moving(cause) {
-			l.missed(made, r.tries, cause)
+		if !isSlotMigration(cause) {
+			l.recordTimeout(made, r.timeout, cause)
 		}
 		return fmt.Errorf("%w: %w (%w)", ErrUnreachable, ctx.Err(), cause)
 	}
 	return ctx.Err()
 }
 
-// sleep waits, and reports whether ctx lasted.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

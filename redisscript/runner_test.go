@@ -20,8 +20,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Most of these tests wait: more of them at once than there are processors are
-// no load.
+// Most of these tests only wait, so more of them can run in parallel than there are CPUs.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "16"); err != nil {
 		panic(err)
@@ -29,7 +28,7 @@ func TestMain(m *testing.M) {
 	servertest.Main(m)
 }
 
-// count notes every time it is executed, and is safe to repeat but for that.
+// count increments its key on every execution and returns its argument.
 var count = New(`redis.call('INCR', KEYS[1]) return ARGV[1]`)
 
 func newRunner(tb testing.TB, url string) *Runner {
@@ -42,8 +41,8 @@ func newRunner(tb testing.TB, url string) *Runner {
 	return NewRunner(client)
 }
 
-// runs executes count and wants its answer.
-func runs(t *testing.T, r *Runner, key, word string) {
+// mustRun runs count and checks that it returns word.
+func mustRun(t *testing.T, r *Runner, key, word string) {
 	t.Helper()
 	got, err := r.Run(t.Context(), count, []string{key}, word)
 	if err != nil || got != word {
@@ -51,7 +50,7 @@ func runs(t *testing.T, r *Runner, key, word string) {
 	}
 }
 
-func executions(t *testing.T, client redis.Cmdable, key string) int64 {
+func countExecutions(t *testing.T, client redis.Cmdable, key string) int64 {
 	t.Helper()
 	n, err := client.Get(t.Context(), key).Int64()
 	if err != nil {
@@ -86,27 +85,26 @@ func TestRun_ScriptsOwnErrorAtOnce(t *testing.T) {
 		if !errors.Is(err, ErrRefused) || errors.Is(err, ErrUnreachable) {
 			t.Errorf("%s: got %v, want the script's error as %v", source, err, ErrRefused)
 		}
-		if trips := r.RoundTrips() - before; trips > 2 { // by the digest, then with the source
+		if trips := r.RoundTrips() - before; trips > 2 { // by digest, then by source
 			t.Errorf("%s: %d round trips", source, trips)
 		}
 	}
 }
 
-// A lost reply is made good by one more call, which Run makes and go-redis
-// does not.
+// Run retries a lost reply, and go-redis adds no retries of its own.
 func TestRun_LostReply(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	proxy := servertest.NewProxy(t, server.Addr())
 	r := newRunner(t, proxy.URL(server.URL()))
-	runs(t, r, t.Name()+"/warm", "w")
+	mustRun(t, r, t.Name()+"/warm", "w")
 	for i, lose := range []func(func([]byte) bool, int) <-chan struct{}{proxy.DropReply, proxy.DropRequest} {
 		key := t.Name() + "/" + strconv.Itoa(i)
 		lost := []<-chan struct{}{
 			lose(servertest.Contains(key), 1), lose(servertest.Contains(key), 2), lose(servertest.Contains(key), 3),
 		}
 		before := r.RoundTrips()
-		runs(t, r, key, "word")
+		mustRun(t, r, key, "word")
 		for _, l := range lost {
 			select {
 			case <-l:
@@ -115,7 +113,7 @@ func TestRun_LostReply(t *testing.T) {
 			}
 		}
 		want := []int64{4, 1}[i]
-		if n := executions(t, server.Client(), key); n != want {
+		if n := countExecutions(t, server.Client(), key); n != want {
 			t.Errorf("%d executions, want %d", n, want)
 		}
 		if trips := r.RoundTrips() - before; trips != 4 {
@@ -124,19 +122,19 @@ func TestRun_LostReply(t *testing.T) {
 	}
 }
 
-// A server that is away is said to be within the patience of a call, and then at
-// once; one caller at a time looks whether it is back.
+// The first call to an unavailable server fails within the timeout, and later calls fail at once. One call at
+// a time probes for recovery.
 func TestRun_DeadUntilItIsBack(t *testing.T) {
 	t.Parallel()
 	first, second := servertest.SharedRedis(t), servertest.NewRedis(t)
 	for name, c := range map[string]struct {
-		fault lead
+		fault dialFunc
 		back  *servertest.Redis
 	}{
-		"silent": {silent, first},
-		"killed": {refusing, second}, // comes back empty: it knows no script
+		"silent": {dialSilent, first},
+		"killed": {dialRefused, second}, // restarts with an empty script cache
 	} {
-		inBubble(t, first.URL(), func(t *testing.T, r *Runner, w *way) {
+		inBubble(t, first.URL(), func(t *testing.T, r *Runner, w *testDialer) {
 			away := func() time.Duration {
 				start := time.Now()
 				if _, err := r.Run(t.Context(), count, []string{t.Name()}, "x"); !errors.Is(err, ErrUnreachable) {
@@ -144,10 +142,10 @@ func TestRun_DeadUntilItIsBack(t *testing.T) {
 				}
 				return time.Since(start)
 			}
-			runs(t, r, t.Name(), "before")
-			w.leads(c.fault)
-			if took := away(); took > patience || w.tries() < 2 {
-				t.Errorf("%s: said after %v and %d tries, want several within %v", name, took, w.tries(), patience)
+			mustRun(t, r, t.Name(), "before")
+			w.redirectTo(c.fault)
+			if took := away(); took > defaultTimeout || w.dialCount() < 2 {
+				t.Errorf("%s: said after %v and %d tries, want several within %v", name, took, w.dialCount(), defaultTimeout)
 			}
 			for range 100 {
 				if took := away(); took != 0 {
@@ -168,15 +166,15 @@ func TestRun_DeadUntilItIsBack(t *testing.T) {
 			if slow.Load() != 1 {
 				t.Errorf("%s: %d of 50 callers waited to see whether it is back, want 1", name, slow.Load())
 			}
-			w.leads(another(c.back.Addr()))
+			w.redirectTo(dialInstead(c.back.Addr()))
 			<-time.After(probeEvery)
-			runs(t, r, t.Name(), "after")
+			mustRun(t, r, t.Name(), "after")
 		})
 	}
 }
 
-// awaitAnswer wants a runner to find by itself that its server is back.
-func awaitAnswer(t *testing.T, r *Runner, key string) {
+// awaitRecovery waits until the runner reaches its server again.
+func awaitRecovery(t *testing.T, r *Runner, key string) {
 	t.Helper()
 	retry := time.NewTicker(20 * time.Millisecond)
 	defer retry.Stop()
@@ -191,31 +189,30 @@ func awaitAnswer(t *testing.T, r *Runner, key string) {
 	}
 }
 
-// A short interruption is within the patience: no caller hears of it, nor that
-// the server has forgotten the script meanwhile.
+// A restart within the timeout is invisible to callers, although it empties the script cache.
 func TestRun_OverARestart(t *testing.T) {
 	t.Parallel()
 	before, after := servertest.SharedRedis(t), servertest.NewRedis(t)
-	inBubble(t, before.URL(), func(t *testing.T, r *Runner, w *way) {
-		runs(t, r, "a", "before")
-		w.leads(refusing)
+	inBubble(t, before.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+		mustRun(t, r, "a", "before")
+		w.redirectTo(dialRefused)
 		done := make(chan error, 1)
 		go func() {
 			_, err := r.Run(t.Context(), count, []string{"a"}, "x")
 			done <- err
 		}()
 		<-time.After(longestWait / 2)
-		if w.tries() < 2 {
-			t.Errorf("%d tries while it was away, want several", w.tries())
+		if w.dialCount() < 2 {
+			t.Errorf("%d tries while it was away, want several", w.dialCount())
 		}
-		w.leads(another(after.Addr()))
+		w.redirectTo(dialInstead(after.Addr()))
 		if err := <-done; err != nil {
 			t.Errorf("got %v, want the interruption bridged", err)
 		}
 	})
 }
 
-// Servers that answer everything with a refusal decide nothing.
+// A server that rejects every command counts as unreachable.
 func TestRun_Refusals(t *testing.T) {
 	t.Parallel()
 	secret := servertest.NewRedis(t)
@@ -239,13 +236,13 @@ func TestRun_Refusals(t *testing.T) {
 	}
 }
 
-// Who gives up gets the context's error at once, and the others their answers.
-func TestRun_OneGivesUp(t *testing.T) {
+// A cancelled call returns the context's error at once, and other calls still succeed.
+func TestRun_OneCallCancelled(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	proxy := servertest.NewProxy(t, server.Addr())
 	r := newRunner(t, proxy.URL(server.URL()))
-	runs(t, r, t.Name(), "warm")
+	mustRun(t, r, t.Name(), "warm")
 	proxy.Blackhole(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
@@ -274,15 +271,15 @@ func TestRun_OneGivesUp(t *testing.T) {
 	}
 }
 
-// While replies are awaited, calls gather: what comes meanwhile shares one trip.
+// Calls that are made while all pipelines are busy share one round trip.
 func TestRun_ManyCallsShareRoundTrips(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	key := rand.Text()
-	inBubble(t, server.URL(), func(t *testing.T, r *Runner, w *way) {
-		runs(t, r, key, "warm")
+	inBubble(t, server.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+		mustRun(t, r, key, "warm")
 		held := make(chan struct{})
-		w.leads(func(addr string) (net.Conn, error) { <-held; return home(addr) })
+		w.redirectTo(func(addr string) (net.Conn, error) { <-held; return dialDirect(addr) })
 		var all sync.WaitGroup
 		call := func(i int) {
 			all.Go(func() {
@@ -294,23 +291,23 @@ func TestRun_ManyCallsShareRoundTrips(t *testing.T) {
 			synctest.Wait()
 		}
 		before := r.RoundTrips()
-		for i := range tripsAtOnce {
+		for i := range maxPipelines {
 			call(i)
 		}
-		if trips := r.RoundTrips() - before; trips != tripsAtOnce {
-			t.Fatalf("%d trips are under way, want %d", trips, tripsAtOnce)
+		if trips := r.RoundTrips() - before; trips != maxPipelines {
+			t.Fatalf("%d trips are under way, want %d", trips, maxPipelines)
 		}
-		for i := range callsPerTrip {
-			call(tripsAtOnce + i)
+		for i := range callsPerPipeline {
+			call(maxPipelines + i)
 		}
 		close(held)
 		all.Wait()
-		if trips := r.RoundTrips() - before; trips != tripsAtOnce+1 {
+		if trips := r.RoundTrips() - before; trips != maxPipelines+1 {
 			t.Errorf("%d round trips, want one for the %d calls that came while %d were under way",
-				trips-tripsAtOnce, callsPerTrip, tripsAtOnce)
+				trips-maxPipelines, callsPerPipeline, maxPipelines)
 		}
 	})
-	if n := executions(t, server.Client(), key); n != 1+tripsAtOnce+callsPerTrip {
-		t.Errorf("%d executions, want %d", n, 1+tripsAtOnce+callsPerTrip)
+	if n := countExecutions(t, server.Client(), key); n != 1+maxPipelines+callsPerPipeline {
+		t.Errorf("%d executions, want %d", n, 1+maxPipelines+callsPerPipeline)
 	}
 }

@@ -9,12 +9,12 @@ import (
 
 // Script is an idempotent Lua script or built-in Redis command.
 type Script struct {
-	// name is a command's own, or what people call the script.
+	// name is the command's name, or the script's name in errors.
 	name   string
 	source string
-	// digest is the name that a server knows the source by; a command has none.
+	// digest is the SHA-1 of source. It is empty for a command.
 	digest string
-	// together says that the source answers several calls at once.
+	// together is true if the script serves several calls in one execution.
 	together bool
 }
 
@@ -45,10 +45,9 @@ func Together(name, source string) *Script {
 // cheaper than Lua.
 func Command(name string) *Script { return &Script{name: name} }
 
-// sentOnce is a command that go-redis does not send again by itself. One of
-// them in a pipeline is enough to say it for all: on a cluster client this is
-// the only way, because there MaxRetries bounds nothing.
-type sentOnce struct{ *redis.Cmd }
+// noRetryCmd is a command that go-redis never resends, which also applies to the rest of its pipeline. A
+// cluster client ignores MaxRetries, so there is no other way to disable its retries.
+type noRetryCmd struct{ *redis.Cmd }
 
 // NoRetry disables go-redis retries.
-func (sentOnce) NoRetry() bool { return true }
+func (noRetryCmd) NoRetry() bool { return true }

@@ -21,14 +21,14 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// authority is a certificate authority of a test's own.
+// authority is a certificate authority for tests.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 	file string
 }
 
-func write(t *testing.T, name, kind string, der []byte) string {
+func writePEM(t *testing.T, name, kind string, der []byte) string {
 	t.Helper()
 	if err := os.WriteFile(name, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func write(t *testing.T, name, kind string, der []byte) string {
 	return name
 }
 
-func certify(t *testing.T, of *x509.Certificate, by *authority) (der []byte, key *ecdsa.PrivateKey) {
+func issueCertificate(t *testing.T, of *x509.Certificate, by *authority) (der []byte, key *ecdsa.PrivateKey) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -55,24 +55,24 @@ func certify(t *testing.T, of *x509.Certificate, by *authority) (der []byte, key
 
 func newAuthority(t *testing.T, dir, name string) *authority {
 	t.Helper()
-	der, key := certify(t, &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil)
+	der, key := issueCertificate(t, &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil)
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &authority{cert, key, write(t, filepath.Join(dir, name+".pem"), "CERTIFICATE", der)}
+	return &authority{cert, key, writePEM(t, filepath.Join(dir, name+".pem"), "CERTIFICATE", der)}
 }
 
-// encrypted starts a server that speaks TLS, and returns its host and port.
-func encrypted(t *testing.T, dir string, by *authority) string {
+// startTLSRedis starts a server that uses TLS and returns its address.
+func startTLSRedis(t *testing.T, dir string, by *authority) string {
 	t.Helper()
-	der, key := certify(t, &x509.Certificate{Subject: pkix.Name{CommonName: "redis"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}, by)
+	der, key := issueCertificate(t, &x509.Certificate{Subject: pkix.Name{CommonName: "redis"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}, by)
 	private, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	certFile, keyFile := write(t, filepath.Join(dir, "redis.pem"), "CERTIFICATE", der), write(t, filepath.Join(dir, "redis.key"), "EC PRIVATE KEY", private)
-	for range 5 { // the port may be taken before the server has it
+	certFile, keyFile := writePEM(t, filepath.Join(dir, "redis.pem"), "CERTIFICATE", der), writePEM(t, filepath.Join(dir, "redis.key"), "EC PRIVATE KEY", private)
+	for range 5 { // another process may take the port first
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -90,13 +90,12 @@ func encrypted(t *testing.T, dir string, by *authority) string {
 	return ""
 }
 
-// Over TLS scripts run, with a server whose certificate is one of an authority
-// that the URL names, and with no other.
-func TestTLS_ServersAreHeldToTheirAuthority(t *testing.T) {
+// A TLS server is accepted only if the CA in the URL signed its certificate.
+func TestTLS_VerifiesServerCertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ours, others := newAuthority(t, dir, "ours"), newAuthority(t, dir, "others")
-	addr := encrypted(t, dir, ours)
+	addr := startTLSRedis(t, dir, ours)
 	script := redisscript.New(`return redis.call('SET', KEYS[1], ARGV[1]) and redis.call('GET', KEYS[1])`)
 	for name, c := range map[string]struct {
 		url string

@@ -32,8 +32,7 @@ type Subject struct {
 // Frame creates a Subject, runs a test with it and cleans up.
 type Frame func(t *testing.T, test func(t *testing.T, s Subject))
 
-// The unit of time of the suite: long enough to be told apart on a real
-// server, short enough to be waited for.
+// second is the suite's unit of time: long enough to measure on a real server, and short enough to wait for.
 const second = 3 * time.Second
 
 // Run runs every test in the suite, each with a new Subject.
@@ -51,57 +50,57 @@ var rules = [...]struct {
 	test func(*script)
 }{
 	{"Spend_UpToTheLimit", spendUpToTheLimit},
-	{"Spend_Slides", spendSlides},
+	{"Spend_WindowSlides", spendWindowSlides},
 	{"Spend_AllOrNone", spendAllOrNone},
-	{"Spend_LongestWaitOfTheFull", spendLongestWaitOfTheFull},
-	{"Spend_RepeatTakesNoRoom", spendRepeatTakesNoRoom},
-	{"Spend_RepeatMovesToNow", spendRepeatMovesToNow},
+	{"Spend_ReportsLongestDelay", spendReportsLongestDelay},
+	{"Spend_RetryCountsOnce", spendRetryCountsOnce},
+	{"Spend_RetryUpdatesTime", spendRetryUpdatesTime},
 	{"Spend_HoldersShareAUnit", spendHoldersShareAUnit},
-	{"Spend_UnitThatLeftIsNew", spendUnitThatLeftIsNew},
-	{"Spend_ScopesAreApart", spendScopesAreApart},
+	{"Spend_ExpiredUnitIsNew", spendExpiredUnitIsNew},
+	{"Spend_IndependentCounters", spendIndependentCounters},
 	{"Spend_LoweredLimit", spendLoweredLimit},
 	{"Spend_TwoWindowsOfOneScope", spendTwoWindowsOfOneScope},
 	{"Spend_TwoWindowsInOneCall", spendTwoWindowsInOneCall},
 	{"Spend_NoCaps", spendNoCaps},
-	{"Spend_NeverBeyondTheLimitAtOnce", spendNeverBeyondTheLimitAtOnce},
+	{"Spend_Concurrently", spendConcurrently},
 	{"Refund_FreesTheUnit", refundFreesTheUnit},
 	{"Refund_LastHolderFrees", refundLastHolderFrees},
 	{"Refund_UndoesASpend", refundUndoesASpend},
-	{"Refund_Strangers", refundStrangers},
+	{"Refund_UnknownUnitOrHolder", refundUnknownUnitOrHolder},
 	{"Refund_OnlyItsCaps", refundOnlyItsCaps},
 	{"Fill_CountsFromItsTime", fillCountsFromItsTime},
 	{"Fill_BeyondTheLimit", fillBeyondTheLimit},
 	{"Fill_AnyOrder", fillAnyOrder},
 	{"Fill_Idempotent", fillIdempotent},
-	{"Fill_TooOldOrToCome", fillTooOldOrToCome},
+	{"Fill_ExpiredOrFuture", fillExpiredOrFuture},
 	{"Fill_NeverMovesBack", fillNeverMovesBack},
 	{"Fill_NeverMovesAShareBack", fillNeverMovesAShareBack},
 	{"Fill_Many", fillMany},
-	{"Fill_ManyWithAFault", fillManyWithAFault},
+	{"Fill_ManyWithInvalidRecord", fillManyWithInvalidRecord},
 	{"Random_AgreesWithTheModel", randomAgreesWithTheModel},
-	{"Faults", faults},
-	{"EndedContext", endedContext},
+	{"RejectsInvalidArguments", rejectsInvalidArguments},
+	{"RejectsCancelledContext", rejectsCancelledContext},
 }
 
-// script is a test in the words of the rules.
+// script provides the operations and assertions of one conformance test.
 type script struct {
 	*testing.T
 	Caps
 	*storeclock.Clock
 }
 
-// limit returns the cap of the suite's usual scope.
-func limit(n int, window time.Duration) caps.Cap {
+// newCap returns a cap on the suite's default counter.
+func newCap(n int, window time.Duration) caps.Cap {
 	return caps.Cap{Name: "usual", Key: "recipient", Slot: "slot", Limit: n, Window: window}
 }
 
-// as returns the cap under another name, which is another scope too.
-func as(name string, c caps.Cap) caps.Cap {
+// renameCap returns c with another name and a separate counter.
+func renameCap(name string, c caps.Cap) caps.Cap {
 	c.Name, c.Key = name, c.Key+"/"+name
 	return c
 }
 
-func (s *script) spend(unit, holder string, on ...caps.Cap) caps.Decision {
+func (s *script) mustSpend(unit, holder string, on ...caps.Cap) caps.Decision {
 	s.Helper()
 	d, err := s.Caps.Spend(s.Context(), unit, holder, on)
 	if err != nil {
@@ -110,44 +109,44 @@ func (s *script) spend(unit, holder string, on ...caps.Cap) caps.Decision {
 	return d
 }
 
-func (s *script) granted(unit, holder string, on ...caps.Cap) {
+func (s *script) wantGranted(unit, holder string, on ...caps.Cap) {
 	s.Helper()
-	if d := s.spend(unit, holder, on...); d != (caps.Decision{Granted: true}) {
+	if d := s.mustSpend(unit, holder, on...); d != (caps.Decision{Granted: true}) {
 		s.Fatalf("spend %s by %s: got %+v, want it granted", unit, holder, d)
 	}
 }
 
-// denied spends a unit of its own and wants it denied.
-func (s *script) denied(by string, after time.Duration, on ...caps.Cap) {
+// wantDenied checks that the cap named by denies a new unit, with the given delay.
+func (s *script) wantDenied(by string, after time.Duration, on ...caps.Cap) {
 	s.Helper()
-	d := s.spend("denied", "h", on...)
+	d := s.mustSpend("denied", "h", on...)
 	if beside := s.Beside(); d.Granted || d.Denied != by || d.After > after || d.After < after-beside {
 		s.Fatalf("got %+v, want it denied by %q for %v (less at most %v)", d, by, after, beside)
 	}
 }
 
-func (s *script) refund(unit, holder string, on ...caps.Cap) {
+func (s *script) mustRefund(unit, holder string, on ...caps.Cap) {
 	s.Helper()
 	if err := s.Caps.Refund(s.Context(), unit, holder, on); err != nil {
 		s.Fatalf("refund %s by %s: %v", unit, holder, err)
 	}
 }
 
-// fill fills a unit that was spent some time ago.
-func (s *script) fill(c caps.Cap, unit, holder string, ago time.Duration) {
+// mustFill restores a unit that was spent ago.
+func (s *script) mustFill(c caps.Cap, unit, holder string, ago time.Duration) {
 	s.Helper()
 	if err := s.Caps.Fill(s.Context(), c, unit, holder, time.Now().Add(-ago)); err != nil {
 		s.Fatalf("fill %s by %s: %v", unit, holder, err)
 	}
 }
 
-// room wants that exactly n more units can be spent, and spends them.
-func (s *script) room(n int, on caps.Cap) {
+// wantRoom checks that exactly n more units can be spent, and spends them.
+func (s *script) wantRoom(n int, on caps.Cap) {
 	s.Helper()
 	for i := range n {
-		s.granted("room"+strconv.Itoa(i), "h", on)
+		s.wantGranted("room"+strconv.Itoa(i), "h", on)
 	}
-	if d := s.spend("room"+strconv.Itoa(n), "h", on); d.Granted {
+	if d := s.mustSpend("room"+strconv.Itoa(n), "h", on); d.Granted {
 		s.Fatalf("there is room for more than %d", n)
 	}
 }

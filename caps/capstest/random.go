@@ -8,19 +8,17 @@ import (
 	"github.com/notifier/notifier/caps"
 )
 
-// model is the rule written down naively: every share that was granted and not
-// refunded, by scope, unit and holder. It forgets nothing and is asked by
-// going through all of it.
+// model is a naive reference implementation. It holds the time of every unrefunded spend, by counter, unit
+// and holder.
 type model map[share]moment
 
 type share struct{ scope, unit, holder string }
 
-// moment is when something happened: at some time from first to last, since a
-// real clock goes on while it does.
+// moment is the interval in which a call was executed. With a real clock, the exact time is unknown.
 type moment struct{ first, last time.Duration }
 
-// times returns when each unit of a scope was spent last.
-func (m model) times(scope string) map[string]moment {
+// lastSpends returns the time of each unit's latest spend on a counter.
+func (m model) lastSpends(scope string) map[string]moment {
 	units := map[string]moment{}
 	for s, at := range m {
 		if s.scope == scope {
@@ -31,13 +29,13 @@ func (m model) times(scope string) map[string]moment {
 	return units
 }
 
-// admits says whether a unit may be spent now: yes, no, or either, when one of
-// the others leaves its window about now.
-func (m model) admits(unit string, now moment, on []caps.Cap) (yes, no bool) {
+// predictSpend reports whether a spend must be granted (yes) or denied (no). Neither is true if another unit
+// leaves the window at about that time.
+func (m model) predictSpend(unit string, now moment, on []caps.Cap) (yes, no bool) {
 	yes = true
 	for _, c := range on {
 		surely, perhaps := 0, 0
-		for u, at := range m.times(c.Key) {
+		for u, at := range m.lastSpends(c.Key) {
 			if u == unit {
 				continue
 			}
@@ -48,29 +46,28 @@ func (m model) admits(unit string, now moment, on []caps.Cap) (yes, no bool) {
 				perhaps++
 			}
 		}
-		at, ok := m.times(c.Key)[unit]
+		at, ok := m.lastSpends(c.Key)[unit]
 		yes = yes && (perhaps < c.Limit || ok && at.first+c.Window > now.last)
 		no = no || surely >= c.Limit && (!ok || at.last+c.Window <= now.first)
 	}
 	return yes, no
 }
 
-// Random spends, repeats, refunds and pauses give exactly what the model says,
-// so that no window ever holds more than its limit and no unit is held back
-// without need. The pauses are whole steps of a few seconds, to hit boundaries.
+// Random spends, retries, refunds and pauses agree with the model: no window exceeds its limit, and no unit
+// is denied needlessly. Pauses are whole units of time, so that they hit window boundaries.
 func randomAgreesWithTheModel(s *script) {
 	steps, pauses := 3000, 3000
 	clock := func() time.Duration { return 0 }
 	real := s.Beside() > 0
 	if real {
-		// A real clock: boundaries cannot be hit, and every pause is waited for.
+		// A real clock cannot hit boundaries, and makes pauses slow.
 		steps, pauses = 400, 6
 		began := time.Now()
 		clock = func() time.Duration { return time.Since(began) }
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	m := model{}
-	var passed time.Duration // on a clock that stands still
+	var passed time.Duration // the fake clock
 	all := []caps.Cap{
 		{Name: "a", Key: "a", Slot: "slot", Limit: 2, Window: 3 * second},
 		{Name: "b", Key: "b", Slot: "slot", Limit: 3, Window: 5 * second},
@@ -84,7 +81,7 @@ func randomAgreesWithTheModel(s *script) {
 		unit, holder := strconv.Itoa(random.IntN(9)), strconv.Itoa(random.IntN(2))
 		switch random.IntN(8) {
 		case 0, 1:
-			s.refund(unit, holder, on...)
+			s.mustRefund(unit, holder, on...)
 			for _, c := range on {
 				delete(m, share{c.Key, unit, holder})
 			}
@@ -98,9 +95,9 @@ func randomAgreesWithTheModel(s *script) {
 			}
 		default:
 			before := passed + clock()
-			d := s.spend(unit, holder, on...)
+			d := s.mustSpend(unit, holder, on...)
 			now := moment{before, passed + clock()}
-			if yes, no := m.admits(unit, now, on); d.Granted && no || !d.Granted && yes {
+			if yes, no := m.predictSpend(unit, now, on); d.Granted && no || !d.Granted && yes {
 				s.Fatalf("step %d: unit %s by %s on %v: got %+v, want granted %v; spent: %v", step, unit, holder, on, d, yes, m)
 			}
 			for _, c := range on {

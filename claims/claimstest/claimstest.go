@@ -32,8 +32,8 @@ type Subject struct {
 // Frame creates a Subject, runs a test with it and cleans up.
 type Frame func(t *testing.T, test func(t *testing.T, s Subject))
 
-// The unit of time of the suite, short enough to be waited for on a real server.
-// What has to end lasts one; what must not end during a test lasts ten or more.
+// second is the suite's unit of time, short enough to wait for on a real server. Entries that must expire
+// last one unit, and the others ten or more.
 const second = time.Second
 
 // Run runs every test in the suite, each with a new Subject.
@@ -51,51 +51,51 @@ var rules = [...]struct {
 	test func(*script)
 }{
 	{"Acquire_Absent", acquireAbsent},
-	{"Acquire_RepeatIsMine", acquireRepeatIsMine},
-	{"Acquire_RepeatNeverShortens", acquireRepeatNeverShortens},
+	{"Acquire_RetryIsGranted", acquireRetryIsGranted},
+	{"Acquire_RetryNeverShortens", acquireRetryNeverShortens},
 	{"Acquire_HeldByOlderFence", acquireHeldByOlderFence},
 	{"Acquire_StaleUnderNewerFence", acquireStaleUnderNewerFence},
 	{"Acquire_ConflictOfOwners", acquireConflictOfOwners},
-	{"Acquire_AfterTheEnd", acquireAfterTheEnd},
-	{"Acquire_KeysAreApart", acquireKeysAreApart},
+	{"Acquire_AfterExpiry", acquireAfterExpiry},
+	{"Acquire_IndependentKeys", acquireIndependentKeys},
 	{"Acquire_OneWinnerOfMany", acquireOneWinnerOfMany},
 	{"Acquire_OneHolderPerFence", acquireOneHolderPerFence},
 	{"Renew_Prolongs", renewProlongs},
 	{"Renew_OnlyTheHolder", renewOnlyTheHolder},
-	{"Renew_NothingThere", renewNothingThere},
+	{"Renew_Absent", renewAbsent},
 	{"Release_FreesAtOnce", releaseFreesAtOnce},
 	{"Release_OnlyTheHolder", releaseOnlyTheHolder},
 	{"Release_NeverATombstone", releaseNeverATombstone},
-	{"Settle_AnswersDoneToAll", settleAnswersDoneToAll},
-	{"Settle_Ends", settleEnds},
-	{"Settle_NothingThere", settleNothingThere},
-	{"Settle_ByAnotherForTheLost", settleByAnotherForTheLost},
+	{"Settle_BlocksAllAttempts", settleBlocksAllAttempts},
+	{"Settle_Expires", settleExpires},
+	{"Settle_Absent", settleAbsent},
+	{"Settle_ForDeadOwner", settleForDeadOwner},
 	{"Settle_OlderFenceOverNewerClaim", settleOlderFenceOverNewerClaim},
-	{"Settle_NewerFenceStands", settleNewerFenceStands},
-	{"Settle_RepeatKeepsTheAge", settleRepeatKeepsTheAge},
-	{"Settle_LaterWordOfOneFenceStands", settleLaterWordOfOneFenceStands},
+	{"Settle_NewerFenceWins", settleNewerFenceWins},
+	{"Settle_RetryKeepsAge", settleRetryKeepsAge},
+	{"Settle_LaterOutcomeWins", settleLaterOutcomeWins},
 	{"Settle_NeverShortens", settleNeverShortens},
 	{"Random_AgreesWithTheModel", randomAgreesWithTheModel},
-	{"AcquireNext_Grows", nextGrows},
-	{"AcquireNext_RepeatIsMine", nextRepeatIsMine},
-	{"AcquireNext_Refused", nextRefused},
+	{"AcquireNext_FenceIncreases", nextFenceIncreases},
+	{"AcquireNext_RetryIsGranted", nextRetryIsGranted},
+	{"AcquireNext_IsBlocked", nextIsBlocked},
 	{"AcquireNext_OneHolderPerFence", nextOneHolderPerFence},
-	{"Faults", faults},
-	{"EndedContext", endedContext},
+	{"RejectsInvalidArguments", rejectsInvalidArguments},
+	{"RejectsCancelledContext", rejectsCancelledContext},
 }
 
-// script is a test in the words of the rules.
+// script provides the operations and assertions of one conformance test.
 type script struct {
 	*testing.T
 	Claims
 	*storeclock.Clock
 }
 
-func claim(fence int64, owner string) claims.Claim {
+func newClaim(fence int64, owner string) claims.Claim {
 	return claims.Claim{Key: "effect", Fence: fence, Owner: owner}
 }
 
-func (s *script) acquire(c claims.Claim, ttl time.Duration) claims.Answer {
+func (s *script) mustAcquire(c claims.Claim, ttl time.Duration) claims.Answer {
 	s.Helper()
 	a, err := s.Claims.Acquire(s.Context(), c, ttl)
 	if err != nil {
@@ -104,45 +104,45 @@ func (s *script) acquire(c claims.Claim, ttl time.Duration) claims.Answer {
 	return a
 }
 
-// granted acquires and wants it granted.
-func (s *script) granted(c claims.Claim, ttl time.Duration) {
+// wantGranted checks that Acquire grants the claim.
+func (s *script) wantGranted(c claims.Claim, ttl time.Duration) {
 	s.Helper()
-	a := s.acquire(c, ttl)
+	a := s.mustAcquire(c, ttl)
 	if a.Status != claims.StatusGranted || a.Fence != c.Fence || a.By != c.Owner {
 		s.Fatalf("acquire %+v: got %+v, want it granted", c, a)
 	}
 }
 
-// refused acquires and wants a status, with the claim that stands in the way.
-func (s *script) refused(c claims.Claim, want claims.Status, by claims.Claim, left time.Duration) {
+// wantBlocked checks that Acquire returns the given status and reports by as the holder.
+func (s *script) wantBlocked(c claims.Claim, want claims.Status, by claims.Claim, left time.Duration) {
 	s.Helper()
-	a := s.acquire(c, 1000*second)
+	a := s.mustAcquire(c, 1000*second)
 	if a.Status != want || a.Fence != by.Fence || a.By != by.Owner || a.Outcome != "" || a.Age != 0 {
 		s.Fatalf("acquire %+v: got %+v, want %v by %+v", c, a, want, by)
 	}
-	s.near("left", a.Left, left, -s.Beside(), 0)
+	s.wantNear("left", a.Left, left, -s.Beside(), 0)
 }
 
-// done acquires and wants the tombstone.
-func (s *script) done(c, by claims.Claim, outcome string, age, left time.Duration) {
+// wantTombstone checks that Acquire finds the tombstone written by by.
+func (s *script) wantTombstone(c, by claims.Claim, outcome string, age, left time.Duration) {
 	s.Helper()
-	a := s.acquire(c, 1000*second)
+	a := s.mustAcquire(c, 1000*second)
 	if a.Status != claims.StatusDone || a.Fence != by.Fence || a.By != by.Owner || a.Outcome != outcome {
 		s.Fatalf("acquire %+v: got %+v, want done by %+v with %q", c, a, by, outcome)
 	}
-	s.near("age", a.Age, age, 0, s.Beside())
-	s.near("left", a.Left, left, -s.Beside(), 0)
+	s.wantNear("age", a.Age, age, 0, s.Beside())
+	s.wantNear("left", a.Left, left, -s.Beside(), 0)
 }
 
-// near wants a span within [want+low, want+high].
-func (s *script) near(what string, got, want, low, high time.Duration) {
+// wantNear checks that got is within [want+low, want+high].
+func (s *script) wantNear(what string, got, want, low, high time.Duration) {
 	s.Helper()
 	if got < want+low || got > want+high {
 		s.Fatalf("%s: got %v, want %v within %v and %v", what, got, want, low, high)
 	}
 }
 
-func (s *script) renew(c claims.Claim, ttl time.Duration, want bool) {
+func (s *script) wantRenew(c claims.Claim, ttl time.Duration, want bool) {
 	s.Helper()
 	got, err := s.Claims.Renew(s.Context(), c, ttl)
 	if err != nil || got != want {
@@ -150,14 +150,14 @@ func (s *script) renew(c claims.Claim, ttl time.Duration, want bool) {
 	}
 }
 
-func (s *script) release(c claims.Claim) {
+func (s *script) mustRelease(c claims.Claim) {
 	s.Helper()
 	if err := s.Claims.Release(s.Context(), c); err != nil {
 		s.Fatalf("release %+v: %v", c, err)
 	}
 }
 
-func (s *script) settle(c claims.Claim, outcome string, ttl time.Duration) {
+func (s *script) mustSettle(c claims.Claim, outcome string, ttl time.Duration) {
 	s.Helper()
 	if err := s.Claims.Settle(s.Context(), c, outcome, ttl); err != nil {
 		s.Fatalf("settle %+v: %v", c, err)

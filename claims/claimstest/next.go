@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/claims"
 )
 
-func (s *script) next(owner string, ttl time.Duration) claims.Answer {
+func (s *script) mustAcquireNext(owner string, ttl time.Duration) claims.Answer {
 	s.Helper()
 	a, err := s.AcquireNext(s.Context(), "effect", owner, ttl)
 	if err != nil {
@@ -18,53 +18,53 @@ func (s *script) next(owner string, ttl time.Duration) claims.Answer {
 	return a
 }
 
-// nextGranted acquires under a new fence, and wants it granted above one.
-func (s *script) nextGranted(owner string, above int64) claims.Claim {
+// wantNextGranted checks that AcquireNext grants the claim with a fence greater than above.
+func (s *script) wantNextGranted(owner string, above int64) claims.Claim {
 	s.Helper()
-	a := s.next(owner, 50*second)
+	a := s.mustAcquireNext(owner, 50*second)
 	if a.Status != claims.StatusGranted || a.By != owner || a.Fence <= above {
 		s.Fatalf("acquire next for %s: got %+v, want it granted above fence %d", owner, a, above)
 	}
-	s.near("left", a.Left, 50*second, -s.Beside(), 0)
-	return claim(a.Fence, owner)
+	s.wantNear("left", a.Left, 50*second, -s.Beside(), 0)
+	return newClaim(a.Fence, owner)
 }
 
-func nextGrows(s *script) {
+func nextFenceIncreases(s *script) {
 	var last int64
 	for i := range 20 {
-		c := s.nextGranted(strconv.Itoa(i), last)
+		c := s.wantNextGranted(strconv.Itoa(i), last)
 		last = c.Fence
-		s.release(c)
+		s.mustRelease(c)
 	}
-	a := s.next("short", second/4)
+	a := s.mustAcquireNext("short", second/4)
 	s.Pass(second / 4)
-	s.nextGranted("after the end", a.Fence)
+	s.wantNextGranted("after the end", a.Fence)
 }
 
-func nextRepeatIsMine(s *script) {
-	first := s.nextGranted("a", 0)
+func nextRetryIsGranted(s *script) {
+	first := s.wantNextGranted("a", 0)
 	s.Pass(second / 2)
-	again := s.next("a", 50*second)
+	again := s.mustAcquireNext("a", 50*second)
 	if again.Status != claims.StatusGranted || again.Fence != first.Fence {
 		s.Fatalf("a repeat: got %+v, want fence %d granted again", again, first.Fence)
 	}
-	s.near("left", again.Left, 50*second, -s.Beside(), 0)
-	s.renew(first, 90*second, true)
-	if a := s.next("a", second); a.Left < 90*second-s.Beside() {
+	s.wantNear("left", again.Left, 50*second, -s.Beside(), 0)
+	s.wantRenew(first, 90*second, true)
+	if a := s.mustAcquireNext("a", second); a.Left < 90*second-s.Beside() {
 		s.Errorf("a repeat shortened the claim to %v", a.Left)
 	}
 }
 
-func nextRefused(s *script) {
-	c := s.nextGranted("a", 0)
-	a := s.next("b", 90*second)
+func nextIsBlocked(s *script) {
+	c := s.wantNextGranted("a", 0)
+	a := s.mustAcquireNext("b", 90*second)
 	if a.Status != claims.StatusHeld || a.By != "a" || a.Fence != c.Fence {
 		s.Fatalf("got %+v, want it held by %+v", a, c)
 	}
-	s.near("left", a.Left, 50*second, -s.Beside(), 0)
-	s.settle(c, "sent", 50*second)
+	s.wantNear("left", a.Left, 50*second, -s.Beside(), 0)
+	s.mustSettle(c, "sent", 50*second)
 	for _, owner := range []string{"a", "b"} {
-		a := s.next(owner, 90*second)
+		a := s.mustAcquireNext(owner, 90*second)
 		if a.Status != claims.StatusDone || a.By != "a" || a.Fence != c.Fence || a.Outcome != "sent" {
 			s.Fatalf("for %s: got %+v, want done by %+v", owner, a, c)
 		}
@@ -72,22 +72,22 @@ func nextRefused(s *script) {
 }
 
 func nextOneHolderPerFence(s *script) {
-	s.oneHolder(func(owner string) (claims.Answer, error) {
+	s.checkExclusive(func(owner string) (claims.Answer, error) {
 		return s.AcquireNext(s.Context(), "effect", owner, 60*second)
 	})
 }
 
-// The fences come from a ledger, which hands out each of them once.
+// The counter simulates a ledger, which issues each fence once.
 func acquireOneHolderPerFence(s *script) {
 	var fence atomic.Int64
-	s.oneHolder(func(owner string) (claims.Answer, error) {
-		return s.Claims.Acquire(s.Context(), claim(fence.Add(1), owner), 60*second)
+	s.checkExclusive(func(owner string) (claims.Answer, error) {
+		return s.Claims.Acquire(s.Context(), newClaim(fence.Add(1), owner), 60*second)
 	})
 }
 
-// oneHolder has many take and give back at once: no fence is granted to two of
-// them, and no two hold the claim together.
-func (s *script) oneHolder(take func(owner string) (claims.Answer, error)) {
+// checkExclusive acquires and releases one claim concurrently. No fence may be granted twice, and no two
+// owners may hold the claim at once.
+func (s *script) checkExclusive(take func(owner string) (claims.Answer, error)) {
 	const owners, rounds = 8, 40
 	var book holders
 	var all sync.WaitGroup
@@ -103,13 +103,13 @@ func (s *script) oneHolder(take func(owner string) (claims.Answer, error)) {
 				if a.Status != claims.StatusGranted {
 					continue
 				}
-				c := claim(a.Fence, owner)
-				book.begin(s, c)
+				c := newClaim(a.Fence, owner)
+				book.recordAcquire(s, c)
 				ours, err := s.Claims.Renew(s.Context(), c, 60*second)
 				if err != nil || !ours {
 					s.Errorf("renew %+v: got %v, %v, want it ours", c, ours, err)
 				}
-				book.end() // before the store is told, so that nobody is early
+				book.recordRelease() // before Release, which lets the next owner in
 				if err := s.Claims.Release(s.Context(), c); err != nil {
 					s.Errorf("release: %v", err)
 				}
@@ -122,14 +122,14 @@ func (s *script) oneHolder(take func(owner string) (claims.Answer, error)) {
 	}
 }
 
-// holders is a book of who holds the claim, and of who ever did.
+// holders tracks the current and past holders of a claim.
 type holders struct {
 	mu     sync.Mutex
 	now    int
 	fences map[int64]string
 }
 
-func (h *holders) begin(s *script, c claims.Claim) {
+func (h *holders) recordAcquire(s *script, c claims.Claim) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.now++; h.now > 1 {
@@ -144,7 +144,7 @@ func (h *holders) begin(s *script, c claims.Claim) {
 	h.fences[c.Fence] = c.Owner
 }
 
-func (h *holders) end() {
+func (h *holders) recordRelease() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.now--

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier/claims"
 )
 
-// model is the table of README, written down for claims that do not end.
+// model implements the operations table in README.md, without expiry.
 type model map[string]held
 
 type held struct {
@@ -33,7 +33,7 @@ func (m model) acquire(c claims.Claim) claims.Status {
 	return claims.StatusGranted
 }
 
-func (m model) holds(c claims.Claim) bool {
+func (m model) isHeldBy(c claims.Claim) bool {
 	return m[c.Key] == held{fence: c.Fence, owner: c.Owner}
 }
 
@@ -43,16 +43,15 @@ func (m model) settle(c claims.Claim, outcome string) {
 	}
 }
 
-// Random calls give what the model says; and each is made once or twice, as
-// after a lost answer, and the copy gives the same and changes nothing.
+// Random calls agree with the model. Some are made twice, like a retry after a lost reply, which must change
+// nothing.
 func randomAgreesWithTheModel(s *script) {
 	steps := 3000
 	if s.Beside() > 0 {
-		steps = 1000 // each of them goes through a network
+		steps = 1000 // each step is a network round trip
 	}
 	random := rand.New(rand.NewPCG(3, 4))
-	// Some fences are those of a clock in nanoseconds, which only integers tell
-	// apart; some owners and outcomes look like parts of a record.
+	// Some fences are too large for a float64, and some owners and outcomes resemble the storage format.
 	fences := []int64{1, 2, 9, 10, 11, 1<<53 - 1, 1 << 53, 1<<53 + 1, 1<<63 - 2, 1<<63 - 1}
 	owners := []string{"a", "b", "a b", "4:sent", " ", "\x00\n|", "ö"}
 	outcomes := []string{"sent", "unknown", "3:x", "\n 1"}
@@ -63,7 +62,7 @@ func randomAgreesWithTheModel(s *script) {
 			Fence: fences[random.IntN(len(fences))], Owner: owners[random.IntN(len(owners))],
 		}
 		if h := m[c.Key]; h.fence > 0 && random.IntN(3) == 0 {
-			c.Fence, c.Owner = h.fence, h.owner // the holder comes back
+			c.Fence, c.Owner = h.fence, h.owner // act as the current holder
 		}
 		outcome := outcomes[random.IntN(len(outcomes))]
 		verb := random.IntN(10)
@@ -82,19 +81,19 @@ func (s *script) randomStep(m model, verb int, c claims.Claim, outcome string) {
 	default:
 		want := m.acquire(c)
 		h := m[c.Key]
-		a := s.acquire(c, ttl)
+		a := s.mustAcquire(c, ttl)
 		if a.Status != want || a.Fence != h.fence || a.By != h.owner || a.Outcome != h.outcome {
 			s.Errorf("acquire %+v: got %+v, want %v by %+v", c, a, want, h)
 		}
 	case 0, 1:
-		s.renew(c, ttl, m.holds(c))
+		s.wantRenew(c, ttl, m.isHeldBy(c))
 	case 2, 3:
-		s.release(c)
-		if m.holds(c) {
+		s.mustRelease(c)
+		if m.isHeldBy(c) {
 			delete(m, c.Key)
 		}
 	case 4:
-		s.settle(c, outcome, ttl)
+		s.mustSettle(c, outcome, ttl)
 		m.settle(c, outcome)
 	}
 }

@@ -46,16 +46,16 @@ var rules = [...]struct {
 	name string
 	test func(script)
 }{
-	{"FirstIsNow", firstIsNow},
-	{"OnlySoFarAhead", onlySoFarAhead},
-	{"FurtherAhead", furtherAhead},
-	{"SlowerThanAhead", slowerThanAhead},
-	{"IdleSavesNothing", idleSavesNothing},
-	{"KeysAreApart", keysAreApart},
-	{"FasterTakesHoldSoon", fasterTakesHoldSoon},
-	{"TogetherNoFaster", togetherNoFaster},
-	{"Faults", faults},
-	{"EndedContext", endedContext},
+	{"FirstSlotIsNow", testFirstSlotIsNow},
+	{"DefaultLookahead", testDefaultLookahead},
+	{"CustomLookahead", testCustomLookahead},
+	{"IntervalBeyondLookahead", testIntervalBeyondLookahead},
+	{"NoBurstAfterIdle", testNoBurstAfterIdle},
+	{"IndependentKeys", testIndependentKeys},
+	{"RaisedRate", testRaisedRate},
+	{"ConcurrentCallers", testConcurrentCallers},
+	{"InvalidArguments", testInvalidArguments},
+	{"CancelledContext", testCancelledContext},
 }
 
 type script struct {
@@ -63,9 +63,9 @@ type script struct {
 	Subject
 }
 
-func pace(every time.Duration) rates.Pace { return rates.Pace{Key: "apns/shop", Every: every} }
+func newPace(every time.Duration) rates.Pace { return rates.Pace{Key: "apns/shop", Every: every} }
 
-func (s script) take(from Rates, p rates.Pace, n int) rates.Slots {
+func (s script) mustTake(from Rates, p rates.Pace, n int) rates.Slots {
 	s.Helper()
 	got, err := from.Take(s.Context(), p, n)
 	if err != nil {
@@ -77,74 +77,74 @@ func (s script) take(from Rates, p rates.Pace, n int) rates.Slots {
 	return got
 }
 
-// want wants slots of which the first is due at first. By a clock that goes on by
-// itself it may be due sooner by then, and a slot more may have come in reach.
-func (s script) want(got rates.Slots, n int, first time.Duration) {
+// wantSlots checks for n slots, the first of which is due after first. With a real clock, the first slot may
+// be due sooner and there may be more slots.
+func (s script) wantSlots(got rates.Slots, n int, first time.Duration) {
 	s.Helper()
 	if s.Exact && (got.N != n || got.First != first) || got.N < n || got.First > first {
 		s.Errorf("got %d slots from %v on, want %d from %v on", got.N, got.First, n, first)
 	}
 }
 
-func firstIsNow(s script) {
-	s.want(s.take(s, pace(time.Minute), 1), 1, 0)
+func testFirstSlotIsNow(s script) {
+	s.wantSlots(s.mustTake(s, newPace(time.Minute), 1), 1, 0)
 }
 
-func onlySoFarAhead(s script) {
-	p := pace(100 * time.Millisecond) // at 0, 100 and 200 ms
-	s.want(s.take(s, p, 50), 3, 0)
+func testDefaultLookahead(s script) {
+	p := newPace(100 * time.Millisecond) // at 0, 100 and 200 ms
+	s.wantSlots(s.mustTake(s, p, 50), 3, 0)
 	if !s.Exact {
-		return // what comes in reach meanwhile depends on the clock
+		return // the rest needs an exact clock
 	}
-	s.want(s.take(s.Other, p, 50), 0, 50*time.Millisecond)
+	s.wantSlots(s.mustTake(s.Other, p, 50), 0, 50*time.Millisecond)
 	s.Pass(60 * time.Millisecond)
-	s.want(s.take(s, p, 50), 1, 240*time.Millisecond)
+	s.wantSlots(s.mustTake(s, p, 50), 1, 240*time.Millisecond)
 }
 
-// A pace may say for itself how far ahead its slots are handed out.
-func furtherAhead(s script) {
-	p := pace(time.Minute)
+// Pace.Ahead overrides the default lookahead.
+func testCustomLookahead(s script) {
+	p := newPace(time.Minute)
 	p.Ahead = 9 * time.Minute
-	s.want(s.take(s, p, 7), 7, 0)
-	s.want(s.take(s.Other, p, 7), 3, 7*time.Minute)
-	if got := s.take(s, p, 7); got.N != 0 {
+	s.wantSlots(s.mustTake(s, p, 7), 7, 0)
+	s.wantSlots(s.mustTake(s.Other, p, 7), 3, 7*time.Minute)
+	if got := s.mustTake(s, p, 7); got.N != 0 {
 		s.Errorf("got %d slots more, want none", got.N)
 	}
 }
 
-func slowerThanAhead(s script) {
-	p := pace(time.Hour)
+func testIntervalBeyondLookahead(s script) {
+	p := newPace(time.Hour)
 	start := time.Now()
-	s.want(s.take(s, p, 5), 1, 0)
-	got := s.take(s.Other, p, 5)
+	s.wantSlots(s.mustTake(s, p, 5), 1, 0)
+	got := s.mustTake(s.Other, p, 5)
 	if most := p.Every - rates.Ahead; got.N != 0 || got.First > most || got.First < most-time.Since(start)-time.Millisecond {
 		s.Errorf("got %+v, want none for %v", got, p.Every-rates.Ahead)
 	}
 }
 
-func idleSavesNothing(s script) {
-	p := pace(50 * time.Millisecond)
-	s.want(s.take(s, p, 1), 1, 0)
+func testNoBurstAfterIdle(s script) {
+	p := newPace(50 * time.Millisecond)
+	s.wantSlots(s.mustTake(s, p, 1), 1, 0)
 	s.Pass(1500 * time.Millisecond)
-	// At 0, 50 … 250 ms, whatever was not taken before.
-	if got := s.take(s, p, 1000); got.N != 6 || got.First != 0 {
+	// The slots are at 0, 50 … 250 ms, regardless of the idle time.
+	if got := s.mustTake(s, p, 1000); got.N != 6 || got.First != 0 {
 		s.Errorf("after an idle time: got %+v, want 6 from now on", got)
 	}
 }
 
-func keysAreApart(s script) {
-	s.want(s.take(s, pace(time.Minute), 1), 1, 0)
-	s.want(s.take(s, rates.Pace{Key: "apns/shop2", Every: time.Minute}, 1), 1, 0)
+func testIndependentKeys(s script) {
+	s.wantSlots(s.mustTake(s, newPace(time.Minute), 1), 1, 0)
+	s.wantSlots(s.mustTake(s, rates.Pace{Key: "apns/shop2", Every: time.Minute}, 1), 1, 0)
 }
 
-// A pace that was slow and is set to be faster does not wait out the old one.
-func fasterTakesHoldSoon(s script) {
-	s.want(s.take(s, pace(time.Hour), 1), 1, 0)
-	s.want(s.take(s, pace(100*time.Millisecond), 1), 1, rates.Ahead)
+// A raised rate applies without waiting for the old interval to pass.
+func testRaisedRate(s script) {
+	s.wantSlots(s.mustTake(s, newPace(time.Hour), 1), 1, 0)
+	s.wantSlots(s.mustTake(s, newPace(100*time.Millisecond), 1), 1, rates.Ahead)
 }
 
-// Many who take as much as they get have no more than one would.
-func togetherNoFaster(s script) {
+// Concurrent callers together get no more slots than the rate allows.
+func testConcurrentCallers(s script) {
 	const every, lasts, least = 5 * time.Millisecond, time.Second, 50
 	var all sync.WaitGroup
 	var mu sync.Mutex
@@ -158,7 +158,7 @@ func togetherNoFaster(s script) {
 		all.Go(func() {
 			enough := false
 			for n := 1; time.Since(began) < lasts || !enough && time.Since(began) < time.Minute; n = n%7 + 1 {
-				got := s.take(from, pace(every), n)
+				got := s.mustTake(from, newPace(every), n)
 				mu.Lock()
 				total += got.N
 				enough = total >= least
@@ -177,7 +177,7 @@ func togetherNoFaster(s script) {
 	}
 }
 
-func faults(s script) {
+func testInvalidArguments(s script) {
 	for _, tc := range []struct {
 		p    rates.Pace
 		n    int
@@ -197,11 +197,11 @@ func faults(s script) {
 	}
 }
 
-func endedContext(s script) {
+func testCancelledContext(s script) {
 	ctx, cancel := context.WithCancel(s.Context())
 	cancel()
-	if _, err := s.Take(ctx, pace(time.Minute), 1); !errors.Is(err, context.Canceled) {
+	if _, err := s.Take(ctx, newPace(time.Minute), 1); !errors.Is(err, context.Canceled) {
 		s.Errorf("got %v, want %v", err, context.Canceled)
 	}
-	s.want(s.take(s, pace(time.Minute), 1), 1, 0)
+	s.wantSlots(s.mustTake(s, newPace(time.Minute), 1), 1, 0)
 }

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Under a steady load of ever new recipients the store holds the scopes whose
-// units count and no more; when the load ends it lets go of everything.
-func TestMemory_HoldsOnlyWhatCounts(t *testing.T) {
+// Under a steady load of new recipients, the store holds only counters with unexpired sends. Afterwards it
+// releases all of them.
+func TestMemory_EvictsExpiredCounters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
@@ -35,7 +35,7 @@ func TestMemory_HoldsOnlyWhatCounts(t *testing.T) {
 			t.Fatalf("%d scopes while units count, want at least %d", len(m.scopes), perSecond)
 		}
 		<-time.After(time.Minute)
-		// Each call takes its share of what is empty.
+		// Each call evicts up to dropsPerCall counters.
 		for range window*perSecond/dropsPerCall + 1 {
 			if _, err := m.Spend(t.Context(), "u", "h", nil); err != nil {
 				t.Fatal(err)
@@ -47,8 +47,8 @@ func TestMemory_HoldsOnlyWhatCounts(t *testing.T) {
 	})
 }
 
-// One scope that is always busy keeps no more units than count.
-func TestMemory_BusyScopeKeepsWhatCounts(t *testing.T) {
+// A counter in constant use drops its expired sends.
+func TestMemory_BusyCounterDropsExpiredUnits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
@@ -57,7 +57,7 @@ func TestMemory_BusyScopeKeepsWhatCounts(t *testing.T) {
 			if _, err := m.Spend(t.Context(), strconv.Itoa(i), "h", on); err != nil {
 				t.Fatal(err)
 			}
-			if n := len(m.scopes[m.nameOf("k")].units); n > 5 {
+			if n := len(m.scopes[m.hashName("k")].units); n > 5 {
 				t.Fatalf("after %d: %d units are kept, want at most 5", i, n)
 			}
 			<-time.After(100 * time.Millisecond)
@@ -65,8 +65,7 @@ func TestMemory_BusyScopeKeepsWhatCounts(t *testing.T) {
 	})
 }
 
-// README quotes what a cap costs; this keeps the figures honest.
-// It measures the heap, so it is not parallel.
+// This verifies the memory figures in README.md. It measures the heap, so it cannot run in parallel.
 func TestMemory_BytesPerScopeAndUnit(t *testing.T) {
 	const n, mostScope, mostUnit = 20_000, 400, 160
 	keys := make([][]Cap, n)
@@ -106,7 +105,7 @@ func heapInUse() uint64 {
 	return s.HeapAlloc
 }
 
-// Two caps decided together, over a hundred thousand recipients.
+// Each call checks two caps, for one of 100,000 recipients.
 func BenchmarkMemory(b *testing.B) {
 	m := NewMemory()
 	for i := range b.N {

@@ -9,14 +9,13 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// What a release has stored is read by the next, and nodes of both may share a Redis:
-// the forms stay.
+// The stored formats must not change, because nodes of different releases can share a Redis.
 func TestRedis_StoredForms(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	for name, c := range map[string]struct {
 		stored string
-		want   claims.Answer // once the attempt 2 of b is settled as sent
+		want   claims.Answer // after b settles fence 2 as sent
 	}{
 		"a claim of ours":         {"c2 b", claims.Answer{Status: claims.StatusDone, Fence: 2, By: "b", Outcome: "sent"}},
 		"an older claim":          {"c1 a", claims.Answer{Status: claims.StatusDone, Fence: 2, By: "b", Outcome: "sent"}},
@@ -28,7 +27,7 @@ func TestRedis_StoredForms(t *testing.T) {
 	} {
 		prefix := rand.Text()
 		s := claims.NewRedis(newRunner(t, server.URL()), prefix)
-		acquire(claim(1, "a"))(t, s)
+		acquireStep(newClaim(1, "a"))(t, s)
 		keys, err := server.Client().Keys(t.Context(), "{"+prefix+"/*").Result()
 		if err != nil || len(keys) != 1 {
 			t.Fatalf("the claim is in %q, %v", keys, err)
@@ -36,8 +35,8 @@ func TestRedis_StoredForms(t *testing.T) {
 		if err := server.Client().Set(t.Context(), keys[0], c.stored, 5*time.Hour).Err(); err != nil {
 			t.Fatal(err)
 		}
-		settle(claim(2, "b"), "sent")(t, s)
-		got, err := s.Acquire(t.Context(), claim(11, "z"), time.Hour)
+		settleStep(newClaim(2, "b"), "sent")(t, s)
+		got, err := s.Acquire(t.Context(), newClaim(11, "z"), time.Hour)
 		if left := got.Left.Round(time.Minute); err != nil || left != 5*time.Hour {
 			t.Errorf("%s: %v are left, %v, want what there was", name, left, err)
 		}

@@ -22,7 +22,7 @@ func TestCluster_LostReply(t *testing.T) {
 	for _, n := range cluster.Nodes() {
 		proxies[n.Addr()] = servertest.NewProxy(t, n.Addr())
 	}
-	o, err := options(cluster.URL())
+	o, err := parseOptions(cluster.URL())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,19 +32,19 @@ func TestCluster_LostReply(t *testing.T) {
 	client := redis.NewUniversalClient(o)
 	t.Cleanup(func() { _ = client.Close() })
 	r := NewRunner(client)
-	for i := range 20 { // all nodes know the script
-		runs(t, r, "warm"+strconv.Itoa(i), "w")
+	for i := range 20 { // load the script on every node
+		mustRun(t, r, "warm"+strconv.Itoa(i), "w")
 	}
 	home := nodeOf(t, r, "key")
 	lost := proxies[home].DropReply(servertest.Contains("key"), 1)
 	before := r.RoundTrips()
-	runs(t, r, "key", "word")
+	mustRun(t, r, "key", "word")
 	select {
 	case <-lost:
 	default:
 		t.Fatal("nothing was lost")
 	}
-	if n := executions(t, client, "key"); n != 2 {
+	if n := countExecutions(t, client, "key"); n != 2 {
 		t.Errorf("%d executions, want 2", n)
 	}
 	if trips := r.RoundTrips() - before; trips != 2 {
@@ -52,7 +52,7 @@ func TestCluster_LostReply(t *testing.T) {
 	}
 }
 
-// nodeOf returns the address of the node that has a key.
+// nodeOf returns the address of the node that serves key.
 func nodeOf(t *testing.T, r *Runner, key string) string {
 	t.Helper()
 	node, err := r.cluster.MasterForKey(t.Context(), key)
@@ -62,12 +62,12 @@ func nodeOf(t *testing.T, r *Runner, key string) string {
 	return node.Options().Addr
 }
 
-// A slot that moves, or is about to, costs no call its answer.
+// Calls succeed during and after a slot migration.
 func TestCluster_SlotMoves(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.SharedRedisCluster(t)
 	r := newRunner(t, cluster.URL())
-	runs(t, r, "moving", "before")
+	mustRun(t, r, "moving", "before")
 	from, to := cluster.Nodes()[0], cluster.Nodes()[1]
 	for _, n := range cluster.Nodes() {
 		if n.Addr() == nodeOf(t, r, "moving") {
@@ -78,27 +78,26 @@ func TestCluster_SlotMoves(t *testing.T) {
 		to = cluster.Nodes()[2]
 	}
 	slot := slotOf(t, from, "moving")
-	fromID, toID := id(t, from), id(t, to)
-	do := func(on *servertest.Redis, words ...any) { order(t, on, words...) }
+	fromID, toID := clusterNodeID(t, from), clusterNodeID(t, to)
+	do := func(on *servertest.Redis, words ...any) { mustDo(t, on, words...) }
 	do(from, "del", "moving")
 	do(to, "cluster", "setslot", slot, "importing", fromID)
 	do(from, "cluster", "setslot", slot, "migrating", toID)
-	runs(t, r, "moving", "asked elsewhere")
+	mustRun(t, r, "moving", "asked elsewhere")
 	for _, n := range []*servertest.Redis{to, from} {
 		do(n, "cluster", "setslot", slot, "node", toID)
 	}
-	runs(t, r, "moving", "moved")
-	if n := executions(t, to.Client(), "moving"); n != 2 {
+	mustRun(t, r, "moving", "moved")
+	if n := countExecutions(t, to.Client(), "moving"); n != 2 {
 		t.Errorf("%d executions at the new place, want 2", n)
 	}
 }
 
-// A key that is on its way for longer than a call waits takes nothing else out:
-// the servers are well.
+// A migration that outlasts a call's timeout does not mark the servers as unavailable.
 func TestCluster_SlotMovesSlowly(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.SharedRedisCluster(t)
-	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, _ *way) {
+	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, _ *testDialer) {
 		both := []string{"{slot}1", "{slot}2"}
 		from, to := cluster.Nodes()[0], cluster.Nodes()[1]
 		for _, n := range cluster.Nodes() {
@@ -110,16 +109,16 @@ func TestCluster_SlotMovesSlowly(t *testing.T) {
 			}
 		}
 		slot := slotOf(t, from, both[0])
-		runs(t, r, both[0], "before")
-		order(t, to, "cluster", "setslot", slot, "importing", id(t, from))
-		order(t, from, "cluster", "setslot", slot, "migrating", id(t, to))
-		// One of the two is still here, and the other is not: neither server has both.
+		mustRun(t, r, both[0], "before")
+		mustDo(t, to, "cluster", "setslot", slot, "importing", clusterNodeID(t, from))
+		mustDo(t, from, "cluster", "setslot", slot, "migrating", clusterNodeID(t, to))
+		// Only one of the two keys is still on the old node, so neither node can run the script.
 		if _, err := r.Run(t.Context(), count, both, "x"); !errors.Is(err, ErrUnreachable) {
 			t.Fatalf("keys in two places: got %v, want %v", err, ErrUnreachable)
 		}
 		for i := 0; ; i++ {
 			if key := "key" + strconv.Itoa(i); nodeOf(t, r, key) == from.Addr() {
-				runs(t, r, key, "x")
+				mustRun(t, r, key, "x")
 				break
 			}
 		}
@@ -135,7 +134,7 @@ func slotOf(t *testing.T, on *servertest.Redis, key string) int64 {
 	return slot
 }
 
-func id(t *testing.T, of *servertest.Redis) string {
+func clusterNodeID(t *testing.T, of *servertest.Redis) string {
 	t.Helper()
 	id, err := of.Client().Do(t.Context(), "cluster", "myid").Text()
 	if err != nil {
@@ -144,20 +143,20 @@ func id(t *testing.T, of *servertest.Redis) string {
 	return id
 }
 
-func order(t *testing.T, on *servertest.Redis, words ...any) {
+func mustDo(t *testing.T, on *servertest.Redis, words ...any) {
 	t.Helper()
 	if err := on.Client().Do(t.Context(), words...).Err(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// A node that is dead tells nobody who has taken its slots: who asks for one is
-// answered by the new owner all the same, long before go-redis looks by itself.
+// A dead node sends no redirects, yet calls reach its slots' new owner long before go-redis would reload
+// them.
 func TestCluster_SlotsOfADeadNode(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.NewRedisCluster(t, "--cluster-require-full-coverage", "no")
 	r := newRunner(t, cluster.URL())
-	runs(t, r, "key", "before")
+	mustRun(t, r, "key", "before")
 	var dead *servertest.Redis
 	var alive []*servertest.Redis
 	for _, n := range cluster.Nodes() {
@@ -167,38 +166,38 @@ func TestCluster_SlotsOfADeadNode(t *testing.T) {
 			alive = append(alive, n)
 		}
 	}
-	slot, heir := slotOf(t, dead, "key"), id(t, alive[0])
+	slot, heir := slotOf(t, dead, "key"), clusterNodeID(t, alive[0])
 	if err := dead.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range alive {
-		order(t, n, "cluster", "setslot", slot, "node", heir)
+		mustDo(t, n, "cluster", "setslot", slot, "node", heir)
 	}
-	runs(t, r, "key", "after")
+	mustRun(t, r, "key", "after")
 }
 
-// A dead node takes its own keys out, and holds up nothing else.
+// A dead node fails the calls for its own keys and delays no others.
 func TestCluster_OneNodeDead(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.SharedRedisCluster(t)
 	dead := cluster.Nodes()[0].Addr()
-	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, w *way) {
-		runs(t, r, "one/warm", "w")
+	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+		mustRun(t, r, "one/warm", "w")
 		var gone, alive []string
 		for i := 0; len(gone) < 10 || len(alive) < 10; i++ {
 			key := "one/" + strconv.Itoa(i)
-			runs(t, r, key, "before")
+			mustRun(t, r, key, "before")
 			if nodeOf(t, r, key) == dead {
 				gone = append(gone, key)
 			} else {
 				alive = append(alive, key)
 			}
 		}
-		w.leads(func(addr string) (net.Conn, error) {
+		w.redirectTo(func(addr string) (net.Conn, error) {
 			if addr == dead {
-				return silent(addr)
+				return dialSilent(addr)
 			}
-			return home(addr)
+			return dialDirect(addr)
 		})
 		var all sync.WaitGroup
 		for _, key := range gone {
@@ -211,38 +210,38 @@ func TestCluster_OneNodeDead(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		for _, key := range alive {
-			runs(t, r, key, "x")
+			mustRun(t, r, key, "x")
 		}
 		if took := time.Since(start); took >= ioTimeout {
 			t.Errorf("%d calls to living nodes waited %v, as long as for the dead one", len(alive), took)
 		}
 		all.Wait()
 		for _, key := range alive {
-			runs(t, r, key, "x")
+			mustRun(t, r, key, "x")
 		}
-		w.leads(home)
+		w.redirectTo(dialDirect)
 		<-time.After(probeEvery)
-		runs(t, r, gone[0], "after")
+		mustRun(t, r, gone[0], "after")
 	})
 }
 
-// A cluster that is dead when the process starts is found once it is there.
+// A cluster that is down at startup is used once it is up.
 func TestCluster_DeadAtFirst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, servertest.SharedRedisCluster(t).URL(), func(t *testing.T, r *Runner, w *way) {
-		w.leads(refusing)
+	inBubble(t, servertest.SharedRedisCluster(t).URL(), func(t *testing.T, r *Runner, w *testDialer) {
+		w.redirectTo(dialRefused)
 		for range 2 {
 			start := time.Now()
 			if _, err := r.Run(t.Context(), count, []string{"first"}, "x"); !errors.Is(err, ErrUnreachable) {
 				t.Fatalf("got %v, want %v", err, ErrUnreachable)
 			}
-			if took := time.Since(start); took > patience {
-				t.Errorf("it took %v to say so, want at most %v", took, patience)
+			if took := time.Since(start); took > defaultTimeout {
+				t.Errorf("it took %v to say so, want at most %v", took, defaultTimeout)
 			}
 		}
-		w.leads(home)
+		w.redirectTo(dialDirect)
 		<-time.After(probeEvery)
-		runs(t, r, "first", "x")
+		mustRun(t, r, "first", "x")
 	})
 }
 
@@ -250,8 +249,8 @@ func TestSentinel_Failover(t *testing.T) {
 	t.Parallel()
 	pair := servertest.NewRedisSentinel(t)
 	r := newRunner(t, pair.URL())
-	runs(t, r, "a", "before")
-	for range 2 { // there and back
+	mustRun(t, r, "a", "before")
+	for range 2 { // fail over and back
 		if err := pair.KillPrimary(); err != nil {
 			t.Fatal(err)
 		}
@@ -263,7 +262,7 @@ func TestSentinel_Failover(t *testing.T) {
 		if err := pair.WaitPromoted(ctx); err != nil {
 			t.Fatal(err)
 		}
-		awaitAnswer(t, r, "a")
+		awaitRecovery(t, r, "a")
 		if err := pair.Rejoin(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -17,14 +17,13 @@ import (
 
 const (
 	ledgerID = "0197f3a1-c9b0-7d8e-9f00-3f5b8a6c1d2e"
-	owner    = "JX5VSBQ4Y2M7KQ6P" // as delivery names its processes
+	owner    = "JX5VSBQ4Y2M7KQ6P" // same format as in package delivery
 )
 
-// README quotes what a claim and a tombstone cost in Redis; this keeps the
-// figures honest.
+// This verifies the Redis memory figures in README.md.
 func TestRedis_BytesPerClaim(t *testing.T) {
 	t.Parallel()
-	const n = 25_000 // fills the tables of a server as a hundred thousand do
+	const n = 25_000 // gives the hash tables the same load factor as 100,000
 	alone := servertest.NewRedis(t, "--appendonly", "no")
 	cluster := servertest.NewRedisCluster(t, "--appendonly", "no")
 	for name, c := range map[string]struct {
@@ -35,14 +34,14 @@ func TestRedis_BytesPerClaim(t *testing.T) {
 		"one server": {alone.URL(), []*servertest.Redis{alone}, 215 * 1.05},
 		"cluster":    {cluster.URL(), cluster.Nodes(), 260 * 1.05},
 	} {
-		s := insistent{claims.NewRedis(newRunner(t, c.url), ledgerID)}
+		s := retryingStore{claims.NewRedis(newRunner(t, c.url), ledgerID)}
 		empty := usedMemory(t, c.nodes)
-		fill(t, n, func(ctx context.Context, c claims.Claim) error {
+		forEachClaim(t, n, func(ctx context.Context, c claims.Claim) error {
 			_, err := s.Acquire(ctx, c, time.Hour)
 			return err
 		})
 		perClaim := (usedMemory(t, c.nodes) - empty) / n
-		fill(t, n, func(ctx context.Context, c claims.Claim) error { return s.Settle(ctx, c, "sent", time.Hour) })
+		forEachClaim(t, n, func(ctx context.Context, c claims.Claim) error { return s.Settle(ctx, c, "sent", time.Hour) })
 		perTombstone := (usedMemory(t, c.nodes) - empty) / n
 		t.Logf("%s: %.0f bytes per claim, %.0f per tombstone", name, perClaim, perTombstone)
 		if perClaim > c.most || perTombstone > c.most {
@@ -58,8 +57,8 @@ func TestRedis_BytesPerClaim(t *testing.T) {
 	}
 }
 
-// fill does something to each of n claims, many at once.
-func fill(t *testing.T, n int, do func(context.Context, claims.Claim) error) {
+// forEachClaim calls do concurrently for n different claims.
+func forEachClaim(t *testing.T, n int, do func(context.Context, claims.Claim) error) {
 	t.Helper()
 	var all sync.WaitGroup
 	const at = 200
@@ -75,18 +74,18 @@ func fill(t *testing.T, n int, do func(context.Context, claims.Claim) error) {
 	all.Wait()
 }
 
-// usedMemory is what the servers' data takes, without what their connections do.
+// usedMemory returns the memory that the servers use, excluding client connections.
 func usedMemory(t *testing.T, nodes []*servertest.Redis) (sum float64) {
 	t.Helper()
 	for _, node := range nodes {
-		// From one answer: what connections take changes all the time.
-		all := info(t, node.Client())
-		sum += number(t, all, "used_memory:") - number(t, all, "mem_clients_normal:")
+		// Read both numbers from one reply, because client memory changes constantly.
+		all := readInfo(t, node.Client())
+		sum += infoNumber(t, all, "used_memory:") - infoNumber(t, all, "mem_clients_normal:")
 	}
 	return sum
 }
 
-func info(tb testing.TB, client *redis.Client) string {
+func readInfo(tb testing.TB, client *redis.Client) string {
 	tb.Helper()
 	all, err := client.Info(tb.Context(), "everything").Result()
 	if err != nil {
@@ -95,8 +94,8 @@ func info(tb testing.TB, client *redis.Client) string {
 	return all
 }
 
-// number reads one number of a server's INFO.
-func number(tb testing.TB, info, name string) float64 {
+// infoNumber extracts a numeric field from an INFO reply.
+func infoNumber(tb testing.TB, info, name string) float64 {
 	tb.Helper()
 	_, rest, _ := strings.Cut(info, name)
 	digits, _, _ := strings.Cut(rest, "\r")

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Under a steady load the store holds what is alive and no more, however the
-// claims end; and when the load ends it lets go of everything.
-func TestMemory_HoldsOnlyWhatIsAlive(t *testing.T) {
+// Under steady load the store holds only live entries, however claims end. Afterwards it releases all of
+// them.
+func TestMemory_EvictsExpiredEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
@@ -40,7 +40,7 @@ func TestMemory_HoldsOnlyWhatIsAlive(t *testing.T) {
 			t.Fatalf("%d entries while claims are alive, want at least %d", len(m.entries), perSecond)
 		}
 		<-time.After(time.Minute)
-		// Each call takes its share of what has ended.
+		// Each call evicts up to dropsPerCall entries.
 		for range most/dropsPerCall + 1 {
 			if err := m.Release(t.Context(), Claim{Key: "none", Fence: 1, Owner: "a"}); err != nil {
 				t.Fatal(err)
@@ -52,9 +52,8 @@ func TestMemory_HoldsOnlyWhatIsAlive(t *testing.T) {
 	})
 }
 
-// More claims end at one instant than one call drops: whichever it leaves has
-// ended all the same.
-func TestMemory_EndedButNotDropped(t *testing.T) {
+// An expired claim is treated as absent even if it has not been evicted yet.
+func TestMemory_ExpiredButNotEvicted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const n = 2 * dropsPerCall
@@ -79,8 +78,7 @@ func TestMemory_EndedButNotDropped(t *testing.T) {
 	})
 }
 
-// README quotes what a claim costs; this keeps the figure honest.
-// It measures the heap, so it is not parallel.
+// This verifies the memory figure in README.md. It measures the heap, so it cannot run in parallel.
 func TestMemory_BytesPerClaim(t *testing.T) {
 	const n, most = 50_000, 200
 	keys := make([]Claim, n)
@@ -113,7 +111,6 @@ func heapInUse() uint64 {
 	return s.HeapAlloc
 }
 
-// One attempt's calls: acquire, then settle.
 func BenchmarkMemory(b *testing.B) {
 	m := NewMemory()
 	for i := range b.N {

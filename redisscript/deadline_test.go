@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Callers that are all in a hurry learn together that a server says nothing: after a while
-// none of them waits for it. They learn as well that it is back.
-func TestRun_CallersInAHurry(t *testing.T) {
+// Calls with short deadlines together detect an unresponsive server, so that later calls fail fast. They also
+// detect its recovery.
+func TestRun_ShortDeadlinesDetectOutage(t *testing.T) {
 	t.Parallel()
 	for name, fall := range map[string]struct{ away, back func(*servertest.Redis) error }{
 		"stopped": {(*servertest.Redis).Pause, (*servertest.Redis).Resume},
@@ -21,20 +21,20 @@ func TestRun_CallersInAHurry(t *testing.T) {
 			t.Parallel()
 			server := servertest.NewRedis(t)
 			r := newRunner(t, server.URL())
-			runs(t, r, "a", "before")
+			mustRun(t, r, "a", "before")
 			if err := fall.away(server); err != nil {
 				t.Fatal(err)
 			}
 			out := func() bool {
-				r.home.mu.Lock()
-				defer r.home.mu.Unlock()
-				return r.home.out != nil
+				r.defaultLane.mu.Lock()
+				defer r.defaultLane.mu.Unlock()
+				return r.defaultLane.outage != nil
 			}
 			for calls := 0; !out(); calls++ {
 				if calls == 1000 {
 					t.Fatalf("%d calls have waited, and the next one would", calls)
 				}
-				ctx, cancel := context.WithTimeout(t.Context(), patience/20)
+				ctx, cancel := context.WithTimeout(t.Context(), defaultTimeout/20)
 				_, err := r.Run(ctx, count, []string{"b"}, "meanwhile")
 				cancel()
 				if !errors.Is(err, ErrUnreachable) {

@@ -20,27 +20,26 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// chaosNodes is how many nodes a cell is played on: one that the fault meets, and
-// one that takes over.
+// chaosNodes is the number of nodes per cell: at least one to fail and one to take over.
 var chaosNodes = sized(2, 3)
 
-// arena is some nodes over a Postgres and a Redis of their own, whose replies can
-// be lost, for one cell of the chaos matrix after the other.
+// arena is a cluster with its own Postgres and Redis, behind proxies that can drop replies. It runs one cell
+// of the chaos matrix at a time.
 type arena struct {
 	*cluster
 	t   *testing.T
 	sim *simulate.Server
-	// faults is the folder that tells the fault points what to do.
+	// faults is the directory from which the nodes read injected faults.
 	faults   string
 	postgres *servertest.Postgres
 	toLedger *servertest.Proxy
-	// redis and toRedis, or with a failover pair, which no proxy can stand
-	// before since its sentinels name the servers.
+	// Either redis and toRedis are set, or pair. A Sentinel pair cannot be proxied, because the sentinels
+	// announce the servers' real addresses.
 	redis   *servertest.Redis
 	toRedis *servertest.Proxy
 	pair    *servertest.Sentinel
 	ledger  *postgres.Ledger
-	// stopping is the fault by which a node stops itself in this cell.
+	// stopping is the fault file that suspends a node in the current cell.
 	stopping string
 }
 
@@ -49,7 +48,7 @@ func newArena(t *testing.T, bin string, sim *simulate.Server, failover bool, env
 	policies := map[string]string{}
 	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
 		policies[string(order)] = chaosPolicy(order, sized("4s", "1s"))
-		// Lease and call outlast the stores that a fault takes away.
+		// This lease and send timeout outlast an outage of Postgres or Redis.
 		policies[string(order)+"_long"] = chaosPolicy(order, "20s")
 		policies[string(order)+"_routed"] = routePolicy(order, "email", 5*time.Second, 20*time.Second)
 	}
@@ -84,11 +83,10 @@ func startArena(t *testing.T, bin, dir string, nodes int, sim *simulate.Server, 
 	return a
 }
 
-// chaosPolicy is a policy with the shortest waits, whose calls may last for as long
-// as its lease. A lease that has to lapse is short; one that must not is longer
-// than a busy machine takes for all that happens under it. The cap shows that no unit
-// is lost or counted twice: claim-first has one and needs it for the attempt
-// that takes a dead one's place; send-first counts what may have arrived.
+// chaosPolicy returns a policy with minimal backoff and a send timeout equal to the lease. Use a short lease
+// if it must expire, and otherwise one that is ample on a busy machine. The frequency cap verifies that no
+// unit leaks or counts twice: claim_first has a limit of one, which the retry needs, and send_first counts
+// every attempt that may have arrived.
 func chaosPolicy(order notifier.Order, lease string) string {
 	limit := 1
 	if order == notifier.OrderSendFirst {
@@ -100,8 +98,9 @@ func chaosPolicy(order notifier.Order, lease string) string {
 		"caps: [{name: hourly-%s-%s, per: [recipient], limit: %d, window: 1h}]\n", order, lease, lease, strings.ReplaceAll(string(order), "_", "-"), lease, limit)
 }
 
-// arm puts a fault at a step of the delivery with a key.
-func (a *arena) arm(key, point, what string) string {
+// armFault injects a fault at a point of the delivery with the given idempotency key, and returns the fault's
+// file name.
+func (a *arena) armFault(key, point, what string) string {
 	a.t.Helper()
 	if point == "lease.before" || strings.HasPrefix(point, "advance.") {
 		key = "any" // these steps have no single delivery
@@ -117,28 +116,28 @@ func (a *arena) arm(key, point, what string) string {
 	return name
 }
 
-func exists(name string) bool {
+func fileExists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil
 }
 
-// struck waits until an armed fault has struck.
-func (a *arena) struck(name string) {
+// awaitFault waits until a node has triggered an armed fault.
+func (a *arena) awaitFault(name string) {
 	a.t.Helper()
-	testkit.Eventually(a.t, name+" strikes", func() bool { return exists(name + ".struck") })
+	testkit.Eventually(a.t, name+" strikes", func() bool { return fileExists(name + ".struck") })
 }
 
-// release lets go of what holds at an armed fault.
-func (a *arena) release(name string) {
+// releaseFault unblocks the goroutine that is held at a fault.
+func (a *arena) releaseFault(name string) {
 	a.t.Helper()
 	if err := os.WriteFile(name+".go", nil, 0o600); err != nil {
 		a.t.Fatal(err)
 	}
 }
 
-// say sends a message, as a client does: with the same key to the next node
-// while there is no answer.
-func (a *arena) say(m message, first int) (id string, err error) {
+// sendWithFailover sends a message like a client: until it gets a response, it retries on the next node with
+// the same idempotency key.
+func (a *arena) sendWithFailover(m message, first int) (id string, err error) {
 	ctx, cancel := context.WithTimeout(a.t.Context(), 2*testkit.Timeout)
 	defer cancel()
 	for n := first; ctx.Err() == nil; n++ {
@@ -154,8 +153,8 @@ func (a *arena) say(m message, first int) (id string, err error) {
 	return "", fmt.Errorf("%s was not answered: %w", m.Key, err)
 }
 
-// ended waits until a notification's only delivery has ended.
-func (a *arena) ended(id string) notifier.Notification {
+// awaitEnd waits until a notification has finished.
+func (a *arena) awaitEnd(id string) notifier.Notification {
 	a.t.Helper()
 	nid, err := notifier.ParseID(id)
 	if err != nil {
@@ -170,8 +169,7 @@ func (a *arena) ended(id string) notifier.Notification {
 	return *n
 }
 
-// restartDead starts the nodes that have died.
-func (a *arena) restartDead() {
+func (a *arena) restartDeadNodes() {
 	a.t.Helper()
 	for _, s := range a.nodes {
 		select {
@@ -182,8 +180,8 @@ func (a *arena) restartDead() {
 	}
 }
 
-// dead waits until a node has died.
-func (a *arena) dead() {
+// awaitNodeDeath waits until any node has exited.
+func (a *arena) awaitNodeDeath() {
 	a.t.Helper()
 	testkit.Eventually(a.t, "a node dies", func() bool {
 		return slices.ContainsFunc(a.nodes, func(s *server) bool {
@@ -197,11 +195,11 @@ func (a *arena) dead() {
 	})
 }
 
-// wake has a stopped node go on, and when it is well again end all that it had
-// begun: it is told to drain, and started anew.
-func (a *arena) wake(s *server) {
+// resumeNode continues a suspended node and waits until it is ready. It then restarts the node gracefully, so
+// that its interrupted attempts finish.
+func (a *arena) resumeNode(s *server) {
 	a.t.Helper()
-	a.release(a.stopping)
+	a.releaseFault(a.stopping)
 	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		a.t.Fatal(err)
 	}
@@ -210,7 +208,7 @@ func (a *arena) wake(s *server) {
 	s.start()
 }
 
-// processState is the letter of a process's state, as ps has it.
+// processState returns a process's state letter, as shown by ps.
 func processState(pid int) string {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

@@ -23,22 +23,20 @@ import (
 
 var update = flag.Bool("update", false, "write the tables that the matrices are compared with")
 
-// crashTable and chaosTable are what comes of every fault, in one process and in
-// many nodes.
+// These files hold the expected results for one process and for several nodes.
 const (
 	crashTable = "testdata/crash.txt"
 	chaosTable = "testdata/chaos.txt"
 )
 
-// arenas is how many cells are played at the same time, each in an arena of its
-// own; those with a failover take turns in one.
+// arenas is the number of cells that run concurrently, each on its own cluster. Cells with a Redis failover
+// share one additional cluster.
 const arenas = 4
 
-// Three nodes over real stores: each order × each step × each fault, asserted
-// from the provider's log.
+// This injects every fault at every step of both orders on a real cluster, and checks the provider's log.
 func TestChaosMatrix(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	cells := chaosCells()
 	got := make([]string, len(cells))
@@ -72,9 +70,9 @@ func TestChaosMatrix(t *testing.T) {
 						a.faults = faults
 					}
 					c := &cells[i]
-					played := a.play(c, i)
+					played := a.runCell(c, i)
 					if got[i] = played.String(); got[i] != c.String() {
-						t.Errorf("not what the matrix says:\n got %s\nwant %s", got[i], c)
+						t.Errorf("the result differs from the matrix:\n got %s\nwant %s", got[i], c)
 					}
 				}
 				if a != nil {
@@ -92,7 +90,7 @@ var optionalSteps = [...]string{"admit", "route", "advance"}
 // No process or ledger failure at an optional step loses or duplicates a message.
 func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	faults := sized([]string{chaosKilledAfter}, []string{chaosKilledBefore, chaosKilledAfter, chaosPaused, chaosPostgresKilled})
 	for _, order := range sized(bothOrders[:1], bothOrders[:]) {
 		t.Run(string(order), func(t *testing.T) {
@@ -106,7 +104,7 @@ func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 				}
 				for j, fault := range faults {
 					want := &chaosCell{order: order, step: step, fault: fault, effects: 1, state: notifier.StateSent}
-					if got := a.play(want, i*len(faults)+j); *got != *want {
+					if got := a.runCell(want, i*len(faults)+j); *got != *want {
 						t.Errorf("got %s\nwant %s", got, want)
 					}
 				}
@@ -116,8 +114,7 @@ func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 	}
 }
 
-// compareTable holds what was played to the table that is kept of it, row by row:
-// none may be missing, be it that its step is not played any more.
+// compareTable compares the observed results with a golden file, which also detects rows that no longer run.
 func compareTable(t *testing.T, name, table string) {
 	t.Helper()
 	t.Logf("\n%s", table)
@@ -132,12 +129,12 @@ func compareTable(t *testing.T, name, table string) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), table); diff != "" {
-		t.Errorf("%s is not what was played (run with -update):\n%s", name, diff)
+		t.Errorf("%s differs from the results (run with -update):\n%s", name, diff)
 	}
 }
 
-// loseProviderReplies has the provider lose the first answer of the cells that
-// want it, and refuse with "later" those whose return is to be committed.
+// loseProviderReplies sets the provider faults that the cells need: a lost first response, or a 429 in the
+// cells that lose the reply to the requeue's commit.
 func loseProviderReplies(sim *simulate.Server, cells []chaosCell) {
 	var faults []simulate.Fault
 	for i := range cells {
@@ -156,11 +153,11 @@ func loseProviderReplies(sim *simulate.Server, cells []chaosCell) {
 	sim.SetFaults(faults)
 }
 
-// play runs a cell to rest and returns what came of it.
-func (a *arena) play(c *chaosCell, n int) *chaosCell {
+// runCell injects the cell's fault and returns the observed row.
+func (a *arena) runCell(c *chaosCell, n int) *chaosCell {
 	t := a.t
 	typ := string(c.order)
-	if held(c.fault) {
+	if holdsDelivery(c.fault) {
 		typ += "_long"
 	}
 	m := message{Key: fmt.Sprintf("%s-%s-%d", c.order, c.step, n), Type: typ, Recipient: fmt.Sprintf("u_%d", n),
@@ -174,13 +171,13 @@ func (a *arena) play(c *chaosCell, n int) *chaosCell {
 		maps.Copy(m.To, to(a.sim, "email", n))
 	}
 	began := time.Now()
-	id := a.strikeAt(c, m, n)
-	note := a.ended(id)
-	if s := a.stoppedNow(); s != nil {
-		a.wake(s)
-		note = a.ended(id) // with the word of the one that woke
+	id := a.sendWithFault(c, m, n)
+	note := a.awaitEnd(id)
+	if s := a.suspendedNode(); s != nil {
+		a.resumeNode(s)
+		note = a.awaitEnd(id) // include the resumed node's late result
 	}
-	a.restartDead()
+	a.restartDeadNodes()
 	entries := effectsOf(a.sim, m.addresses())
 	for _, b := range checkLog(entries, []notifier.Notification{note}) {
 		t.Errorf("%s: %s", c, b)
@@ -192,9 +189,9 @@ func (a *arena) play(c *chaosCell, n int) *chaosCell {
 	return got
 }
 
-// held says that the fault is made while the delivery holds at its step: the
-// lease must outlast that.
-func held(fault string) bool {
+// holdsDelivery reports whether the delivery is blocked at its step while the fault is injected. Its lease
+// must outlast that.
+func holdsDelivery(fault string) bool {
 	switch fault {
 	case chaosRedisFlushed, chaosRedisEmpty, chaosRedisFailover, chaosPostgresKilled:
 		return true
@@ -202,30 +199,30 @@ func held(fault string) bool {
 	return false
 }
 
-// strikeAt sends the message, has the fault meet it at its step, and returns its id.
-func (a *arena) strikeAt(c *chaosCell, m message, n int) string {
+// sendWithFault sends the message, injects the cell's fault at its step, and returns the notification's ID.
+func (a *arena) sendWithFault(c *chaosCell, m message, n int) string {
 	t := a.t
 	var lost <-chan struct{}
 	var armed string
 	switch {
 	case c.fault == chaosKilledBefore:
-		armed = a.arm(m.Key, c.step+".before", "kill")
+		armed = a.armFault(m.Key, c.step+".before", "kill")
 	case c.fault == chaosKilledAfter:
-		armed = a.arm(m.Key, c.step+".after", "kill")
+		armed = a.armFault(m.Key, c.step+".after", "kill")
 	case c.fault == chaosPaused:
-		armed = a.arm(m.Key, c.step+".before", "stop")
+		armed = a.armFault(m.Key, c.step+".before", "stop")
 		a.stopping = armed
 	case c.fault == chaosPostgresLost:
 		lost = a.toLedger.DropReply(servertest.Contains(statementOf[c.step]), 1)
 	case c.fault == chaosCommitLost:
-		// The return of a throttled attempt is a transaction of several statements.
+		// Requeueing a throttled attempt is a transaction with an explicit commit.
 		lost = a.toLedger.DropReply(servertest.Contains("commit"), 1)
 	case c.fault == chaosRedisLost && c.step == "caps":
 		lost = a.toRedis.DropReply(servertest.Contains("/cap/"), 1)
 	case c.fault == chaosRedisLost:
-		lost = a.toRedis.DropReply(servertest.Contains(claimOf(m)), nthWord(c))
-	case held(c.fault):
-		armed = a.arm(m.Key, c.step+".before", "hold")
+		lost = a.toRedis.DropReply(servertest.Contains(claimOf(m)), claimCallNumber(c))
+	case holdsDelivery(c.fault):
+		armed = a.armFault(m.Key, c.step+".before", "hold")
 		if c.fault == chaosRedisFailover {
 			if err := a.pair.HoldReplica(); err != nil {
 				t.Fatal(err)
@@ -236,16 +233,16 @@ func (a *arena) strikeAt(c *chaosCell, m message, n int) string {
 	var id string
 	go func() {
 		var err error
-		id, err = a.say(m, n)
+		id, err = a.sendWithFailover(m, n)
 		answered <- err
 	}()
 	if armed != "" {
-		a.struck(armed)
+		a.awaitFault(armed)
 	}
 	switch c.fault {
 	case chaosKilledBefore, chaosKilledAfter:
-		a.dead()
-		a.restartDead()
+		a.awaitNodeDeath()
+		a.restartDeadNodes()
 	case chaosRedisFlushed:
 		_ = a.redis.Flush()
 	case chaosRedisEmpty:
@@ -258,8 +255,8 @@ func (a *arena) strikeAt(c *chaosCell, m message, n int) string {
 	case chaosPostgresKilled:
 		_, _ = a.postgres.Immediate(), a.postgres.Restart()
 	}
-	if held(c.fault) {
-		a.release(armed)
+	if holdsDelivery(c.fault) {
+		a.releaseFault(armed)
 	}
 	if err := <-answered; err != nil {
 		t.Fatal(err)
@@ -279,13 +276,13 @@ func (a *arena) strikeAt(c *chaosCell, m message, n int) string {
 	return id
 }
 
-// claimOf is how Redis knows the claim of a message.
+// claimOf returns the hash in the Redis key of a message's claim.
 func claimOf(m message) string {
 	sum := sha256.Sum256([]byte(notifier.EffectKey("default", m.Key, notifier.ChannelAPNs, m.address())))
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
-// statementOf is what the statement of a step has in it and no other.
+// statementOf maps each step to text that occurs only in its SQL statement.
 var statementOf = map[string]string{
 	"accept":   "INSERT INTO idem",
 	"lease":    "SET status = 1",
@@ -293,8 +290,8 @@ var statementOf = map[string]string{
 	"complete": "s.attempt_reason",
 }
 
-// nthWord is the how-manieth word to Redis about the claim a step's is.
-func nthWord(c *chaosCell) int {
+// claimCallNumber returns the position of the cell's step among the Redis calls on the claim, counted from 1.
+func claimCallNumber(c *chaosCell) int {
 	switch {
 	case c.step == "claim":
 		return 1
@@ -304,8 +301,8 @@ func nthWord(c *chaosCell) int {
 	return 3
 }
 
-// stoppedNow is a node that has stopped itself, or nil.
-func (a *arena) stoppedNow() *server {
+// suspendedNode returns the node that has suspended itself, or nil.
+func (a *arena) suspendedNode() *server {
 	for _, s := range a.nodes {
 		if processState(s.cmd.Process.Pid) == "T" {
 			return s

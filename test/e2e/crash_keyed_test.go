@@ -15,7 +15,7 @@ import (
 // server with the types "resend_keyed" and "resend".
 func startKeyed(t *testing.T, window time.Duration) (*simulate.Server, *server) {
 	t.Helper()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProvidersWith(t, simulate.Config{KeyWindow: window})
 	policies := map[string]string{}
 	for _, rule := range []string{"resend_keyed", "resend"} {

@@ -7,53 +7,49 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// What goes wrong in a cell of the crash matrix.
+// The faults of the crash matrix.
 const (
 	killedBefore = "killed before"
 	killedAfter  = "killed after"
-	// replyLost: the provider takes the message and its answer is lost. For the
-	// steps after the call the process is killed before the step on top.
+	// replyLost means that the provider accepts the message but its response is lost. At steps after the
+	// call, the process is also killed before the step.
 	replyLost = "reply lost"
 )
 
 var crashFaults = [...]string{killedBefore, killedAfter, replyLost}
 
-// crashCell is one row of the matrix: what is left when one delivery has met
-// one fault at one step and all has come to rest.
+// crashCell is one row of the crash matrix: the final result of a delivery after one fault at one step.
 type crashCell struct {
 	order notifier.Order
 	step  string
 	fault string
-	// none says why there is no such cell; the rest is empty then.
+	// none explains why the combination is impossible. The fields below are then empty.
 	none string
 
-	effects  int // at the provider
+	effects  int // requests that took effect at the provider
 	state    notifier.State
 	reason   notifier.Reason
 	possible int // possible_effects
-	// timeline is each attempt as "fence outcome reason": the recorded cause of
-	// everything above.
+	// timeline lists the attempts as "fence outcome reason".
 	timeline []string
 }
 
 const (
-	beforeTheCall    = "no provider has been asked yet"
-	noPermit         = "send_first asks for no permit"
+	beforeTheCall    = "the provider has not been called yet"
+	noPermit         = "send_first needs no permit"
 	noRouteTombstone = "send_first has no route tombstone"
 )
 
-// crashMatrix is what must come of every fault. The reasons, by row:
+// crashMatrix holds the expected result of every fault at every step.
 //
-// Killed before the commit of the acceptance there is nothing; the client has
-// no answer and says it again. From there to the call a lapsed lease is all
-// that is left: claim-first knows that nothing was sent, since no permit is
-// there; send-first cannot know, so the attempt counts as a possible effect.
-// From the permit on claim-first ends unknown, whether or not the provider was
-// reached, and send-first repeats what it had not written down.
+// A kill before the accept commit stores nothing, and the client retries. A kill between then and the call
+// leaves an expired lease. claim_first has no permit yet, which proves that nothing was sent, while
+// send_first must count a possible effect. After the permit, claim_first ends as unknown whether or not the
+// provider was reached, and send_first resends until an outcome is recorded.
 //
-// The admit rows send a versioned message. The route and advance rows send a push with an email
-// fallback, and show the attempts of both hops and the state of the last hop that was tried. In
-// the advance rows, the push token is invalid unless the row loses the response.
+// The admit rows send a versioned message. The route and advance rows send a push with an email fallback, and
+// show the attempts of both hops and the state of the last hop that was tried. In the advance rows, the push
+// token is invalid unless the row loses the response.
 var crashMatrix = func() []crashCell {
 	const cf, sf = notifier.OrderClaimFirst, notifier.OrderSendFirst
 	const sent, unknown = notifier.StateSent, notifier.StateUnknown
@@ -126,12 +122,13 @@ var crashMatrix = func() []crashCell {
 			timeline: []string{"1 unknown reply_lost", "2 sent"}},
 		{order: sf, step: "complete", fault: killedBefore, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "complete", fault: killedAfter, effects: 1, state: sent, reason: none, possible: 1, timeline: once},
-		// The holder knew that the reply was lost, and died before it could say so.
+		// The worker died before it could record the lost response.
 		{order: sf, step: "complete", fault: replyLost, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
-		// In this order the tombstone comes before the outcome, and dies with the process.
+		// send_first writes the tombstone before the outcome, and an in-process tombstone dies with the
+		// process.
 		{order: sf, step: "settle", fault: killedBefore, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "settle", fault: killedAfter, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
-		// A lost reply settles nothing here: it is the repeat that comes to this step.
+		// A lost response writes no tombstone, so it is the retry that reaches this step.
 		{order: sf, step: "settle", fault: replyLost, effects: 3, state: sent, reason: none, possible: 3,
 			timeline: []string{"1 unknown reply_lost", "2 unknown lease_lapsed", "3 sent"}},
 		{order: sf, step: "advance", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},
@@ -141,8 +138,8 @@ var crashMatrix = func() []crashCell {
 	}
 }()
 
-// point is the fault point at which the process dies; empty: it lives on.
-func (c *crashCell) point() string {
+// faultPoint returns the point at which the process is killed, or "" if it is not.
+func (c *crashCell) faultPoint() string {
 	switch {
 	case c.fault == killedAfter:
 		return c.step + ".after"

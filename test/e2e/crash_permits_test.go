@@ -12,18 +12,17 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
-// What a kill costs claim-first is bounded: the permits of one micro-batch and
-// the calls on the wire, however much is in flight. Here a hundred messages
-// come at once, and the process dies with a permit in its hand.
+// A kill loses at most one batch of permits plus the requests in flight, however large the backlog. Here 100
+// messages arrive at once, and the process dies just after a permit.
 func TestCrash_PermitsOpenAtTheKill(t *testing.T) {
 	t.Parallel()
-	// permitBatch is the engine's. inTheProcess is for calls that had passed
-	// their gate and whose bytes had not left: no provider can tell them from
-	// those that had not.
+	// permitBatch matches the engine's constant. inTheProcess allows for requests that had passed the gate
+	// but were not yet written, which the provider never sees.
 	const messages, permitBatch, inTheProcess = 100, 32, 8
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond}})
 	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
@@ -61,8 +60,8 @@ func TestCrash_PermitsOpenAtTheKill(t *testing.T) {
 	t.Logf("%d permits open at the kill, %d of them called; %d of %d messages sent", len(permitted), called, messages-len(unknown), messages)
 }
 
-// sendAtOnce starts as many senders. The function that it returns waits until
-// each has been answered, whatever befalls the server, and returns the ids.
+// sendAtOnce sends messages concurrently, retrying across restarts. The returned function waits for all
+// responses and returns the IDs.
 func sendAtOnce(s *server, sim *simulate.Server, messages int) func() []string {
 	ids, errs := make([]string, messages), make([]error, messages)
 	var senders sync.WaitGroup

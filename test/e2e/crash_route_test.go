@@ -26,7 +26,7 @@ type pushFailure struct {
 // always follows. Under claim_first at most one hop takes effect.
 func TestCrash_Fallback(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	_, points := codeSteps(t)
 	for _, f := range []pushFailure{
 		{"hang", simulate.Fault{Kind: simulate.FaultHang}, "advance.before"},

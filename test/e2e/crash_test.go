@@ -17,10 +17,11 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
-// codeSteps reads the steps that the engine has, in their order, each with
-// the suffixes that it has a fault point for.
+// codeSteps parses delivery/step.go and returns the engine's steps in order, and the set of their fault
+// points.
 func codeSteps(t *testing.T) (steps []string, points map[string]bool) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "delivery", "step.go"), nil, 0)
@@ -46,7 +47,7 @@ func codeSteps(t *testing.T) (steps []string, points map[string]bool) {
 	return steps, points
 }
 
-// Whoever gives the engine a new step says here what a crash there comes to.
+// A new step in the engine needs rows in the crash matrix.
 func TestCrashMatrix_HasARowForEveryStep(t *testing.T) {
 	t.Parallel()
 	steps, points := codeSteps(t)
@@ -70,7 +71,7 @@ func TestCrashMatrix_HasARowForEveryStep(t *testing.T) {
 	for i := range crashMatrix {
 		c := &crashMatrix[i]
 		got[fmt.Sprintf("%s %s %s", c.order, c.step, c.fault)] = true
-		if p := c.point(); c.none == "" && p != "" && !points[p] {
+		if p := c.faultPoint(); c.none == "" && p != "" && !points[p] {
 			t.Errorf("%s: the engine has no fault point %s", c, p)
 		}
 	}
@@ -79,12 +80,10 @@ func TestCrashMatrix_HasARowForEveryStep(t *testing.T) {
 	}
 }
 
-// crashChannels is where the cells are played. The row is the same for all: one
-// of them proves it, and the next row is for the next channel; where it is
-// measured, every row is played on each.
+// crashChannels lists the channels on which the rows run. Results do not depend on the channel, so rows
+// rotate through them. With the measure tag, every row runs on all of them.
 var crashChannels = [...]string{"apns", "email", "webhook"}
 
-// channelsOf are those that a row is played on.
 func channelsOf(row int) []string {
 	if step := crashMatrix[row].step; step == "route" || step == "advance" {
 		return []string{"apns"}
@@ -95,7 +94,7 @@ func channelsOf(row int) []string {
 
 func TestCrashMatrix(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	setCrashFaults(sim)
 	rows := make([][]string, len(crashMatrix))
@@ -110,9 +109,9 @@ func TestCrashMatrix(t *testing.T) {
 			for j, channel := range channels {
 				t.Run(fmt.Sprintf("%s/%s/%s/%s", c.order, c.step, strings.ReplaceAll(c.fault, " ", "_"), channel), func(t *testing.T) {
 					t.Parallel()
-					got := c.play(t, bin, sim, channel, i)
+					got := c.runCell(t, bin, sim, channel, i)
 					if rows[i][j] = got.String(); rows[i][j] != c.String() {
-						t.Errorf("not what the matrix says:\n got %s\nwant %s", got, c)
+						t.Errorf("the result differs from the matrix:\n got %s\nwant %s", got, c)
 					}
 				})
 			}
@@ -125,7 +124,7 @@ func TestCrashMatrix(t *testing.T) {
 			fmt.Fprintln(table, crashMatrix[i].String())
 			continue
 		}
-		// A row that differs by channel is printed as often as it differs.
+		// A row whose result differs between channels is printed once per result.
 		for _, row := range slices.Compact(slices.Sorted(slices.Values(rows[i]))) {
 			fmt.Fprintln(table, row)
 		}
@@ -152,10 +151,10 @@ func setCrashFaults(sim *simulate.Server) {
 	sim.SetFaults(faults)
 }
 
-// play runs the cell to rest and returns what came of it. The cap shows that
-// no unit is lost: claim-first has one, and needs it for the attempt that
-// takes the dead one's place; send-first counts what may have arrived.
-func (c *crashCell) play(t *testing.T, bin string, sim *simulate.Server, channel string, n int) *crashCell {
+// runCell injects the cell's fault and returns the observed row. The frequency cap verifies that no unit
+// leaks: claim_first has a limit of one, which the retry needs, and send_first counts every attempt that may
+// have arrived.
+func (c *crashCell) runCell(t *testing.T, bin string, sim *simulate.Server, channel string, n int) *crashCell {
 	capped := 1
 	if c.order == notifier.OrderSendFirst {
 		capped = 3
@@ -173,21 +172,20 @@ func (c *crashCell) play(t *testing.T, bin string, sim *simulate.Server, channel
 		maps.Copy(m.To, to(sim, "email", n))
 	}
 	dir := installation(t, sim, 0, map[string]string{"note": policy})
-	s := newServer(t, bin, dir, "NOTIFIER_FAULT="+c.point(), "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
+	s := newServer(t, bin, dir, "NOTIFIER_FAULT="+c.faultPoint(), "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
-	id := s.sendThrough(m, c.point() != "")
+	id := s.sendThrough(m, c.faultPoint() != "")
 	notes := s.settled([]string{id})
-	// The cells share the providers, and no address is used twice.
+	// Cells share the providers, so each has its own addresses.
 	entries := effectsOf(sim, m.addresses())
 	s.checkPromise(entries, notes)
 	if len(notes[0].Deliveries) != len(m.To) {
 		t.Fatalf("%d deliveries, want %d", len(notes[0].Deliveries), len(m.To))
 	}
-	return c.outcome(entries, notes)
+	return c.observedRow(entries, notes)
 }
 
-// outcome is the row as it was played.
-func (c *crashCell) outcome(entries []simulate.Entry, notes []notifier.Notification) *crashCell {
+func (c *crashCell) observedRow(entries []simulate.Entry, notes []notifier.Notification) *crashCell {
 	got := &crashCell{order: notes[0].Order, step: c.step, fault: c.fault, effects: countEffects(entries)}
 	for _, d := range notes[0].Deliveries {
 		got.possible += d.PossibleEffects
@@ -199,11 +197,11 @@ func (c *crashCell) outcome(entries []simulate.Entry, notes []notifier.Notificat
 	return got
 }
 
-// The matrix has to be able to fail: without the permit a claim-first message
-// whose sender dies after the call is sent again, and the checks say so.
+// This checks that the matrix can fail. Without permits, a claim_first message is sent again after a crash,
+// and checkLog must detect that.
 func TestCrashMatrix_SeesAMissingPermit(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint", "mutant_no_permit")
+	bin := testkit.Binary(t, "faultpoint", "mutant_no_permit")
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT=call.after", "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
@@ -212,7 +210,7 @@ func TestCrashMatrix_SeesAMissingPermit(t *testing.T) {
 	notes := s.settled([]string{s.sendThrough(m, true)})
 	found := checkLog(sim.Effects(), notes)
 	for _, rule := range []string{"J2", "J3"} {
-		if !slices.ContainsFunc(found, func(b broken) bool { return b.rule == rule }) {
+		if !slices.ContainsFunc(found, func(b violation) bool { return b.rule == rule }) {
 			t.Errorf("a build without the permit passes rule %s; the checks found %v", rule, found)
 		}
 	}

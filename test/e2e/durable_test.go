@@ -26,9 +26,8 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// A 202 is a promise: the server dies the moment it was given, and the next one
-// knows the notification and delivers it. Each time a message of the other order
-// was taken just before.
+// The server is killed right after each 202, and the next process must deliver the notification. Each round
+// submits one message of each order, alternating which is last.
 func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 	t.Parallel()
 	kills := sized(8, 100)
@@ -37,7 +36,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0),
 		"send_first":  quickPolicy(notifier.OrderSendFirst, 0),
 	})
-	s := newServer(t, buildBinary(t), dir)
+	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	var ids []string
 	permitted := map[string]bool{}
@@ -74,7 +73,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 		case d.State == notifier.StateSent:
 			sent[notes[i].Order]++
 		case notes[i].Order == notifier.OrderClaimFirst && d.State == notifier.StateUnknown && permitted[d.ID.String()]:
-			// The kill came between permit and outcome: the one loss that this order has.
+			// The kill came between the permit and the outcome, the only loss that claim_first allows.
 		default:
 			t.Errorf("%s %s ended %s %s", notes[i].Order, d.ID, d.State, d.Reason)
 		}
@@ -83,38 +82,35 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 	t.Logf("%d kills; sent: %v; claim-first permits open at a kill: %d", kills, sent, kills-sent[notifier.OrderClaimFirst])
 }
 
-// notSynced is what is said of an answer that left too early.
+// notSynced describes a response that was sent before its commit was durable.
 const notSynced = "its commit was in the log and not on the disk"
 
-// Whoever has a 202 may lose the power a moment later: at every one of them
-// the writes of its commit have been synced.
+// Every 202 is sent only after its commit has been synced, so it survives a power failure.
 func TestDurable_SyncedBeforeEveryAnswer(t *testing.T) {
 	t.Parallel()
-	for _, e := range answeredEarly(t, recordSyncs(t)) {
+	for _, e := range findEarlyResponses(t, recordSyncs(t)) {
 		t.Errorf("a 202 left too early: %s", e)
 	}
 }
 
-// The test above has to be able to fail: it does where no sync reaches the disk, as
-// in a build with the tag mutant_sync_off.
+// This checks that the test above can fail, by dropping all syncs as the mutant_sync_off build does.
 func TestDurable_SeesAMissingSync(t *testing.T) {
 	t.Parallel()
 	recorder := recordSyncs(t)
 	recorder.deaf = true
-	early := answeredEarly(t, recorder)
+	early := findEarlyResponses(t, recorder)
 	if !slices.ContainsFunc(early, func(e string) bool { return strings.Contains(e, notSynced) }) {
 		t.Errorf("without syncs %d answers are said to have left too early: %v; want some that were not on the disk", len(early), early)
 	}
 }
 
-// answeredEarly has many callers at once send to the real handler, engine and
-// ledger, over the real file layer, and returns the 202s that left before their
-// commit was on the disk.
-func answeredEarly(t *testing.T, recorder *syncRecorder) (all []string) {
+// findEarlyResponses sends concurrent requests through the real handler, engine and ledger, and returns the
+// 202s that were sent before their commit was synced.
+func findEarlyResponses(t *testing.T, recorder *syncRecorder) (all []string) {
 	t.Helper()
 	const callers, each = 8, 10
 	early := make(chan string, callers*each)
-	handler := stackOver(t, sqlite.WithVFS(recorder.name))
+	handler := startInProcess(t, sqlite.WithVFS(recorder.name))
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
 		handler.ServeHTTP(&onStatus{ResponseWriter: w, look: func(status int) {
@@ -150,7 +146,7 @@ func answeredEarly(t *testing.T, recorder *syncRecorder) (all []string) {
 	return all
 }
 
-// onStatus calls look with the status before it is on its way.
+// onStatus calls look just before it writes the response's status.
 type onStatus struct {
 	http.ResponseWriter
 	look func(status int)
@@ -161,9 +157,9 @@ func (w *onStatus) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// stackOver is everything from the HTTP handler down to a ledger in a file,
-// running, with a provider that takes whatever it is given.
-func stackOver(t *testing.T, opts ...sqlite.Option) http.Handler {
+// startInProcess starts an engine on a SQLite file, with a provider that accepts everything, and returns its
+// HTTP handler.
+func startInProcess(t *testing.T, opts ...sqlite.Option) http.Handler {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	ledger, err := sqlite.Open(ctx, filepath.Join(t.TempDir(), "ledger.db"), opts...)
@@ -181,7 +177,7 @@ func stackOver(t *testing.T, opts ...sqlite.Option) http.Handler {
 	engine, err := delivery.New(delivery.Config{
 		Ledger: ledger, Claims: claims.NewMemory(), Caps: caps.NewMemory(), Policies: policies, Templates: rendered,
 		Kinds:     map[notifier.Channel]channels.Kind{notifier.ChannelWebhook: webhook.Kind{}},
-		Accounts:  map[notifier.Channel]map[string]delivery.Account{notifier.ChannelWebhook: {"out": {Channel: takesAll{}}}},
+		Accounts:  map[notifier.Channel]map[string]delivery.Account{notifier.ChannelWebhook: {"out": {Channel: acceptingProvider{}}}},
 		SoleOwner: true,
 	})
 	if err != nil {
@@ -202,14 +198,14 @@ func stackOver(t *testing.T, opts ...sqlite.Option) http.Handler {
 	return api.NewHandler(api.Config{Accepter: engine, Reader: ledger, Waiter: engine, Health: engine})
 }
 
-// takesAll is a provider that takes everything.
-type takesAll struct{}
+// acceptingProvider accepts every message.
+type acceptingProvider struct{}
 
-func (takesAll) Send(_ context.Context, c *channels.Call) channels.Result {
+func (acceptingProvider) Send(_ context.Context, c *channels.Call) channels.Result {
 	if err := c.Guard.Pass(); err != nil {
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate}
 	}
 	return channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "200"}
 }
 
-func (takesAll) Close() error { return nil }
+func (acceptingProvider) Close() error { return nil }

@@ -17,16 +17,15 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// cluster is some nodes over one Postgres and one Redis.
+// cluster is a set of nodes that share one Postgres and one Redis.
 type cluster struct {
 	t     testing.TB
 	nodes []*server
-	// database is the ledger's URL, past any proxy.
+	// database is the ledger's direct URL, which bypasses any proxy.
 	database string
 }
 
-// newCluster starts n nodes of a folder that installation wrote. Their stores
-// are at the URLs.
+// newCluster starts n nodes from the installation in dir. They connect to the URLs ledger and claims.
 func newCluster(t testing.TB, bin, dir string, n int, database, ledger, claims string, env ...string) *cluster {
 	t.Helper()
 	if _, err := postgres.Migrate(t.Context(), database); err != nil {
@@ -43,7 +42,7 @@ func newCluster(t testing.TB, bin, dir string, n int, database, ledger, claims s
 	return c
 }
 
-// nodeFolder copies an installation and has it use shared stores.
+// nodeFolder copies an installation and configures the copy to use shared stores.
 func nodeFolder(t testing.TB, dir, ledger, claims string) string {
 	t.Helper()
 	node := t.TempDir()
@@ -65,7 +64,7 @@ func nodeFolder(t testing.TB, dir, ledger, claims string) string {
 	return node
 }
 
-// each runs do for every node at once.
+// each runs do on all nodes concurrently.
 func (c *cluster) each(do func(*server)) {
 	var all sync.WaitGroup
 	for _, s := range c.nodes {
@@ -74,7 +73,7 @@ func (c *cluster) each(do func(*server)) {
 	all.Wait()
 }
 
-// sound opens the ledger and looks for what must never be in it.
+// sound verifies the ledger's invariants.
 func (c *cluster) sound() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -87,7 +86,7 @@ func (c *cluster) sound() {
 	}
 }
 
-// atRest waits until nothing in the ledger waits or is on its way.
+// atRest waits until no delivery is pending or in flight.
 func (c *cluster) atRest() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -107,7 +106,7 @@ func (c *cluster) atRest() {
 	}
 }
 
-// notes reads notifications from the ledger, without a node.
+// notes reads notifications directly from the ledger.
 func (c *cluster) notes(ids []string) []notifier.Notification {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -130,7 +129,7 @@ func (c *cluster) notes(ids []string) []notifier.Notification {
 	return out
 }
 
-// effectsOf is the providers' log of the addresses that a test used.
+// effectsOf returns the providers' log entries for the given addresses.
 func effectsOf(sim *simulate.Server, addresses map[string]bool) (out []simulate.Entry) {
 	for _, e := range sim.Effects() {
 		if addresses[e.Address] {
@@ -140,7 +139,7 @@ func effectsOf(sim *simulate.Server, addresses map[string]bool) (out []simulate.
 	return out
 }
 
-// metrics is the node's page of metrics.
+// metrics returns the node's /metrics page.
 func (s *server) metrics() string {
 	s.t.Helper()
 	res, err := testkit.Client.Get(s.url() + "/metrics")
@@ -155,10 +154,10 @@ func (s *server) metrics() string {
 	return string(text)
 }
 
-// metric sums a metric of a node over all its labels.
+// metric returns the sum of all series of a metric.
 func (s *server) metric(name string) float64 { return s.metricWith(name, "") }
 
-// metricWith sums it over the labels in which a text stands.
+// metricWith returns the sum of the series whose labels contain the given text.
 func (s *server) metricWith(name, label string) (sum float64) {
 	s.t.Helper()
 	for line := range strings.Lines(s.metrics()) {

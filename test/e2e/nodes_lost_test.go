@@ -11,29 +11,29 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// lonely is one node over Postgres and a Redis of its own.
-func lonely(t *testing.T, sim *simulate.Server, redis *servertest.Redis) *cluster {
+// startSingleNode starts one node with Postgres and the given Redis.
+func startSingleNode(t *testing.T, sim *simulate.Server, redis *servertest.Redis) *cluster {
 	t.Helper()
 	dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
 	database := servertest.SharedPostgres(t).Database(t)
-	return newCluster(t, buildBinary(t), dir, 1, database, database, redis.URL())
+	return newCluster(t, testkit.Binary(t), dir, 1, database, database, redis.URL())
 }
 
-// A node that is started after Redis lost its data says so as well: whether
-// another has noticed before it, or nobody was there to.
-func TestNodes_LostRedisIsKnownToWhoStartsLater(t *testing.T) {
+// A node that starts after Redis lost its data reports the loss, whether or not another node detected it
+// first.
+func TestNodes_LaterNodesReportRedisDataLoss(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	for name, running := range map[string]bool{"while a node ran": true, "while none ran": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			redis := servertest.NewRedis(t)
-			c := lonely(t, sim, redis)
+			c := startSingleNode(t, sim, redis)
 			s := c.nodes[0]
 			if _, err := s.send(message{Key: "a", Type: "claim_first", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "x"}}); err != nil {
 				t.Fatal(err)
 			}
-			c.awaitWhole(t)
+			c.awaitHealthy(t)
 			if running {
 				if err := redis.Flush(); err != nil {
 					t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// sharedFolder is a folder to serve from, over an empty database.
+// sharedFolder returns an installation that uses an empty Postgres database.
 func sharedFolder(t *testing.T) (dir string) {
 	t.Helper()
 	dir = installation(t, startProviders(t), 0, map[string]string{
@@ -20,21 +20,21 @@ func sharedFolder(t *testing.T) (dir string) {
 	return nodeFolder(t, dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).AsNode(t, filepath.Join(deploy, "redis.conf")))
 }
 
-// ended runs a command of its own process to its end.
+// ended runs a command in a separate process and waits for it.
 func ended(bin, dir string, args ...string) (stdout, stderr string, code int) {
 	var out, errs strings.Builder
 	cmd := exec.Command(bin, append(args, "-config", filepath.Join(dir, configName))...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	cmd.Env = append(cmd.Environ(), listenVariable+"=127.0.0.1:0")
-	_ = cmd.Run() // how it ended is in ProcessState
+	_ = cmd.Run() // the exit code is in ProcessState
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// Two migrators at once: each migration is applied once, by one of them, and
-// to neither is it an error. Before it, a node refuses to start.
+// Two concurrent migrate commands both succeed, and apply each migration once. Before that, a node refuses to
+// start.
 func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	t.Parallel()
-	bin, dir := buildBinary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), sharedFolder(t)
 	if _, stderr, code := ended(bin, dir, "serve"); code != 1 || !strings.HasSuffix(stderr, "run \"notifier migrate\"\n") {
 		t.Errorf("serve on an empty database: got exit code %d, %q; want 1, and what to run", code, stderr)
 	}
@@ -65,10 +65,10 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	}
 }
 
-// Two nodes that begin together with an empty database both come up.
+// Two nodes that migrate an empty database concurrently both start.
 func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	t.Parallel()
-	bin, dir := buildBinary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), sharedFolder(t)
 	var both sync.WaitGroup
 	nodes := [2]*server{}
 	for i := range nodes {
@@ -97,16 +97,15 @@ func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	}
 }
 
-// A node that is told that the ledger was put back sends nothing of
-// claim-first, and neither does its neighbour, until a person resumes it.
+// Starting one node with -restored pauses claim_first on all nodes until an operator resumes it.
 func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	t.Parallel()
-	bin, dir := buildBinary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), sharedFolder(t)
 	told, neighbour := newServer(t, bin, dir), newServer(t, bin, dir)
 	told.args = []string{"-migrate", "-restored"}
 	told.start()
 	told.kill()
-	told.start() // the same pause is placed again, and stays one
+	told.start() // must not create a second pause
 	neighbour.start()
 
 	pauses := cliFor(t, neighbour).ok("pauses")
@@ -124,7 +123,7 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	if n := neighbour.settled([]string{note})[0]; n.State != notifier.StateSent {
 		t.Errorf("send-first: got %s, want sent", n.State)
 	}
-	held := pausedOrEnded(neighbour, digest)
+	held := awaitPausedOrEnded(neighbour, digest)
 	if held.State != notifier.StatePending || held.Deliveries[0].Reason != notifier.ReasonPaused || len(held.Deliveries[0].Attempts) != 0 {
 		t.Errorf("claim-first: got %s %s with %d attempts, want it paused and not tried", held.State, held.Deliveries[0].Reason, len(held.Deliveries[0].Attempts))
 	}
@@ -135,9 +134,8 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	}
 }
 
-// pausedOrEnded reads a notification once it shows that a pause holds it, or
-// that none does.
-func pausedOrEnded(s *server, id string) (n notifier.Notification) {
+// awaitPausedOrEnded returns a notification once it is paused or has finished.
+func awaitPausedOrEnded(s *server, id string) (n notifier.Notification) {
 	testkit.Within(testkit.Timeout, func() (ok bool) {
 		n, ok = s.notification(id)
 		return ok && (n.State != notifier.StatePending || n.Deliveries[0].Reason == notifier.ReasonPaused)

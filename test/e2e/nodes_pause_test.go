@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A pause holds on every node, over a kill of all of them, and touches nothing
-// else. Where that is measured it holds within two seconds, and delays nobody.
+// A pause applies on every node, survives a kill of all nodes, and affects no other type. With the measure
+// tag, it must also apply within two seconds and add no latency.
 func TestNodes_PauseOfOneType(t *testing.T) {
 	alone(t)
 	rounds, calm, every := sized(1, 5), sized(time.Second, 10*time.Second), sized(100*time.Millisecond, 10*time.Millisecond)
@@ -26,12 +26,12 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 		"brief": strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "expires_after: 1h", "expires_after: 2s", 1),
 		"open":  quickPolicy(notifier.OrderSendFirst, 0),
 	}
-	for typ, p := range policies { // what a killed node held is due again soon
+	for typ, p := range policies { // take over a killed node's deliveries quickly
 		policies[typ] = strings.Replace(p, "lease: 2m", "lease: 4s", 1)
 	}
 	dir := installation(t, sim, 0, policies)
 	database := servertest.SharedPostgres(t).Database(t)
-	c := newCluster(t, buildBinary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
+	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
 	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("held", every, 1_000_000)
 	f.start("brief", 100*time.Millisecond, 2_000_000)
@@ -39,18 +39,18 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 
 	var free, paused, silent []span
 	for round := range rounds {
-		<-time.After(sized(0, 2*time.Second)) // what was held, or the start, is over
+		<-time.After(sized(0, 2*time.Second)) // let the startup or the last backlog pass
 		began := time.Now()
 		<-time.After(calm)
 		free = append(free, span{began, time.Now()})
-		pauses := []string{c.pause(t, "held"), c.pause(t, "brief")}
+		pauses := []string{c.pauseType(t, "held"), c.pauseType(t, "brief")}
 		answered := time.Now()
 		c.awaitPauses(t, len(pauses))
 		known := time.Now()
-		<-time.After(max(calm, 3*time.Second)) // something expires meanwhile
+		<-time.After(max(calm, 3*time.Second)) // long enough for "brief" to expire
 		paused = append(paused, span{answered, time.Now()})
 		if round == rounds-1 {
-			<-time.After(time.Second) // what came in that time has its answer from a node that lives
+			<-time.After(time.Second) // let the measured requests finish before the kill
 			c.each(func(s *server) { s.kill() })
 			c.each(func(s *server) { s.start() })
 			<-time.After(sized(time.Second, 3*time.Second))
@@ -58,7 +58,7 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 		}
 		silent = append(silent, span{sized(known, answered.Add(2*time.Second)), time.Now()})
 		for _, id := range pauses {
-			c.resume(t, id)
+			c.resumePause(t, id)
 		}
 	}
 	c.atRest()
@@ -77,9 +77,9 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	c.sound()
 }
 
-// checkSilence holds that nothing of the paused types reached the provider while
-// the pauses were in force. Where nothing is timed that is about what was sent
-// since every node knew of them: a call from before may take its time.
+// checkSilence checks that no message of a paused type reached the provider during a pause. Without the
+// measure tag, it considers only messages submitted after every node had loaded the pause, because an earlier
+// request can be slow.
 func (f *flood) checkSilence(t *testing.T, entries []simulate.Entry, silent []span) {
 	t.Helper()
 	sentAt := map[int]time.Time{}
@@ -95,13 +95,12 @@ func (f *flood) checkSilence(t *testing.T, entries []simulate.Entry, silent []sp
 	}
 }
 
-// typeOf is the type of the message that went to an address of a flood.
+// typeOf returns the message type that a generated address belongs to.
 func typeOf(address string) string {
 	return []string{"", "held", "brief", "open"}[numberOf(address)/1_000_000]
 }
 
-// checkFlood holds all that was sent to the providers' log: everything is sent
-// once, or expired and not sent.
+// checkFlood checks against the providers' log that every message was sent once or expired unsent.
 func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
 	t.Helper()
 	var ids []string
@@ -127,7 +126,7 @@ func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
 	}
 }
 
-// awaitPauses waits until every node knows of so many pauses.
+// awaitPauses waits until every node has loaded exactly n pauses.
 func (c *cluster) awaitPauses(t *testing.T, n int) {
 	t.Helper()
 	for _, s := range c.nodes {
@@ -135,8 +134,8 @@ func (c *cluster) awaitPauses(t *testing.T, n int) {
 	}
 }
 
-// pause pauses a type through the first node, and returns the pause's id.
-func (c *cluster) pause(t *testing.T, typ string) string {
+// pauseType pauses a type through the first node, and returns the pause's ID.
+func (c *cluster) pauseType(t *testing.T, typ string) string {
 	t.Helper()
 	body, err := json.Marshal(map[string]string{"type": typ, "why": "a test"})
 	if err != nil {
@@ -154,8 +153,8 @@ func (c *cluster) pause(t *testing.T, typ string) string {
 	return p.ID
 }
 
-// resume ends a pause through the last node.
-func (c *cluster) resume(t *testing.T, id string) {
+// resumePause ends a pause through the last node.
+func (c *cluster) resumePause(t *testing.T, id string) {
 	t.Helper()
 	req, err := http.NewRequest(http.MethodDelete, c.nodes[len(c.nodes)-1].url()+"/v1/pauses/"+id, nil)
 	if err != nil {
@@ -171,8 +170,8 @@ func (c *cluster) resume(t *testing.T, id string) {
 	}
 }
 
-// pauses lists the pauses in force.
-func (c *cluster) pauses(t *testing.T) []notifier.Pause {
+// listPauses returns the active pauses.
+func (c *cluster) listPauses(t *testing.T) []notifier.Pause {
 	t.Helper()
 	res, err := testkit.Client.Get(c.nodes[0].url() + "/v1/pauses")
 	if err != nil {

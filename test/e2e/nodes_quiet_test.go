@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
 // Quiet hours survive a kill, and the request's time zone overrides the policy's.
 func TestNodes_QuietHours(t *testing.T) {
 	t.Parallel()
-	bin, sim := buildBinary(t, "faultpoint"), startProviders(t)
+	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database, redis := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t)
 	// Only the measured run waits for the window to end.
 	end := time.Now().UTC().Add(sized(time.Hour, 80*time.Second)).Truncate(time.Minute)

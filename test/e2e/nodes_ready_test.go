@@ -13,13 +13,12 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// readyWithin is how long a node may take to say that its ledger is away, where
-// that is measured: the three seconds that it aims at, and room for a machine that
-// does other work.
+// readyWithin is how soon a node must report an unavailable ledger in a measured run: the three-second target
+// plus slack for a busy machine.
 const readyWithin = 8 * time.Second
 
-// awaitReady waits until /readyz answers with a status, and returns how long it took.
-// The metric for alerts follows it.
+// awaitReady waits until /readyz and the notifier_ready metric report the given status. It returns how long
+// /readyz took.
 func (s *server) awaitReady(t *testing.T, status int) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -35,8 +34,7 @@ func (s *server) awaitReady(t *testing.T, status int) time.Duration {
 	return took
 }
 
-// A node over a proxy, and what is done to its ledger: /readyz says that it takes no
-// writes, and by itself that it does again.
+// /readyz fails while the ledger cannot be written, and recovers without intervention.
 func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
@@ -44,7 +42,7 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
 	database := servertest.SharedPostgres(t).Database(t)
 	proxy := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
-	c := newCluster(t, buildBinary(t), dir, 1, database, proxy.URL(database), redis.URL())
+	c := newCluster(t, testkit.Binary(t), dir, 1, database, proxy.URL(database), redis.URL())
 	s := c.nodes[0]
 	refuse := func(on bool) {
 		if err := proxy.Refuse(on); err != nil {

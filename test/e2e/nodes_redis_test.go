@@ -13,30 +13,28 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// redisLease is the lease of what is sent while Redis is dead, and redisAway how
-// long it is: ten leases where that is measured. Elsewhere no lease may lapse for
-// want of a processor.
+// redisAway is the length of the Redis outage, which is ten leases in a measured run. Otherwise the lease is
+// long, so that it cannot expire on a busy machine.
 var (
 	redisLease = sized("1m", "1s")
 	redisAway  = sized(3*time.Second, 10*time.Second)
 )
 
-// Redis is dead for a while: everything is accepted as before, send-first goes on,
-// claim-first waits and is sent after, and a cap is exceeded by no more than the
-// attempts that were made without it, which a metric names.
+// During a Redis outage, notifications are still accepted, send_first continues, and claim_first waits until
+// recovery. A cap is exceeded by no more than the unchecked attempts that a metric counts.
 func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	alone(t)
 	rounds, calm, every := sized(1, 5), sized(time.Second, redisAway), sized(100*time.Millisecond, 10*time.Millisecond)
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
-	c, f := redisless(t, sim, redis)
+	c, f := startRedisOutageCluster(t, sim, redis)
 	f.start("claim_first", sized(every, 50*time.Millisecond), 1_000_000)
 	f.start("send_first", every, 2_000_000)
 	f.start("capped", 100*time.Millisecond, 3_000_000)
 	var before []span
-	var away []absence
+	var away []redisOutage
 	for range rounds {
-		<-time.After(2 * time.Second) // what waited, or the start, is over
+		<-time.After(2 * time.Second) // let the startup or the last backlog pass
 		began := time.Now()
 		<-time.After(calm)
 		killed := time.Now()
@@ -50,8 +48,8 @@ func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 		if err := redis.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		c.awaitWhole(t)
-		away = append(away, absence{killed: killed, seen: seen, back: back, whole: time.Now()})
+		c.awaitHealthy(t)
+		away = append(away, redisOutage{killed: killed, seen: seen, back: back, whole: time.Now()})
 	}
 	<-time.After(2 * time.Second)
 	f.end(t)
@@ -65,18 +63,17 @@ func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	c.sound()
 }
 
-// absence is a time without Redis: killed, known to be by every node, started
-// again, and all as it was.
-type absence struct{ killed, seen, back, whole time.Time }
+// redisOutage records when Redis was killed, when all nodes had detected that, when it was restarted, and
+// when all nodes had recovered.
+type redisOutage struct{ killed, seen, back, whole time.Time }
 
-// Redis is dead when the nodes start.
 func TestNodes_RedisDeadAtStart(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
 	began := time.Now()
 	_ = redis.Kill()
-	c, f := redisless(t, sim, redis)
+	c, f := startRedisOutageCluster(t, sim, redis)
 	c.awaitDegraded(t, "redis")
 	seen := time.Now()
 	for n, typ := range []string{"claim_first", "send_first", "capped"} {
@@ -92,13 +89,13 @@ func TestNodes_RedisDeadAtStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.atRest()
-	c.awaitWhole(t)
-	c.checkWithoutRedis(t, f, sim.Effects(), []absence{{killed: began, seen: seen, back: back, whole: time.Now()}})
+	c.awaitHealthy(t)
+	c.checkWithoutRedis(t, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
 	c.sound()
 }
 
-// redisless is some nodes whose Redis is a server of its own.
-func redisless(t *testing.T, sim *simulate.Server, redis *servertest.Redis) (*cluster, *flood) {
+// startRedisOutageCluster starts a cluster on the given Redis, and returns it with an idle load generator.
+func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *servertest.Redis) (*cluster, *flood) {
 	t.Helper()
 	policies := map[string]string{
 		"claim_first": chaosPolicy(notifier.OrderClaimFirst, redisLease),
@@ -108,11 +105,11 @@ func redisless(t *testing.T, sim *simulate.Server, redis *servertest.Redis) (*cl
 	policies["capped"] = strings.Replace(policies["capped"], "per: [recipient]", "per: [recipient, text]", 1)
 	dir := installation(t, sim, 0, policies)
 	database := servertest.SharedPostgres(t).Database(t)
-	c := newCluster(t, buildBinary(t), dir, chaosNodes, database, database, redis.URL())
+	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, redis.URL())
 	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
 }
 
-// degraded is what a node's /readyz lists, while it is ready.
+// degraded returns the degraded components in /readyz, and whether the node is ready.
 func (s *server) degraded() (parts []string, ready bool) {
 	res, err := testkit.Client.Get(s.url() + "/readyz")
 	if err != nil {
@@ -126,8 +123,7 @@ func (s *server) degraded() (parts []string, ready bool) {
 	return body.Degraded, err == nil && res.StatusCode == http.StatusOK
 }
 
-// awaitDegraded waits until every node says that a part is degraded, and is
-// ready all the same.
+// awaitDegraded waits until every node is ready and reports the component as degraded.
 func (c *cluster) awaitDegraded(t *testing.T, part string) {
 	t.Helper()
 	for _, s := range c.nodes {
@@ -138,8 +134,8 @@ func (c *cluster) awaitDegraded(t *testing.T, part string) {
 	}
 }
 
-// awaitWhole waits until no node has anything degraded.
-func (c *cluster) awaitWhole(t *testing.T) {
+// awaitHealthy waits until every node is ready and has no degraded component.
+func (c *cluster) awaitHealthy(t *testing.T) {
 	t.Helper()
 	for _, s := range c.nodes {
 		testkit.Eventually(t, "a node is whole", func() bool {
@@ -149,9 +145,9 @@ func (c *cluster) awaitWhole(t *testing.T) {
 	}
 }
 
-// checkWithoutRedis holds what was sent to the log of the providers. The caps
-// were as they must be once all was whole.
-func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.Entry, away []absence) {
+// checkWithoutRedis checks the providers' log for each order's behavior during the outages, and for the limit
+// on exceeding a cap.
+func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.Entry, away []redisOutage) {
 	t.Helper()
 	var ids []string
 	for _, s := range f.sent {
@@ -178,8 +174,8 @@ func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.E
 		for _, a := range away {
 			without := span{a.killed, a.whole}
 			if typ == "claim_first" {
-				// What had its claim goes on to the end: this is about what was sent since
-				// every node knew.
+				// An attempt that already had its claim continues, so consider only messages submitted after
+				// every node had detected the outage.
 				without = span{a.seen, a.back}
 				if !without.has(sentAt[n]) {
 					continue

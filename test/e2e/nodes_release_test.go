@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// digestOf is what Redis calls a script of claims by.
+// digestOf returns the SHA-1 by which Redis identifies a script of package claims.
 func digestOf(t *testing.T, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile("../../claims/" + name)
@@ -26,9 +26,9 @@ func digestOf(t *testing.T, name string) []byte {
 	return []byte(hex.EncodeToString(sum[:]))
 }
 
-// The provider said "later", and the claim that is given back then is lost, with
-// all that follows for longer than the lease: a claim under a permit lasts as
-// long as a tombstone, and the next attempt is not to wait for that.
+// The provider throttles a request, and the release of the claim is lost, in one case during a Redis outage
+// that outlasts the lease. A permitted claim lasts as long as a tombstone, and the retry must not wait for
+// that.
 func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"its reply": 0, "for longer than the call": 5 * time.Second} {
@@ -39,7 +39,7 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 			toRedis := servertest.NewProxy(t, redis.Addr())
 			dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "4s")})
 			database := servertest.SharedPostgres(t).Database(t)
-			c := newCluster(t, buildBinary(t, "faultpoint"), dir, 1, database, database, toRedis.URL(redis.URL()))
+			c := newCluster(t, testkit.Binary(t, "faultpoint"), dir, 1, database, database, toRedis.URL(redis.URL()))
 			m := message{Key: "a", Type: "claim_first", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "x"}}
 			sim.SetFaults([]simulate.Fault{{Channel: "apns", Address: m.address(), Times: 1, Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, Reason: "TooManyRequests"}})
 
@@ -58,7 +58,7 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 				t.Fatal("the claim was not given back")
 			}
 			if away > 0 {
-				// Before it is said again: that takes a new connection.
+				// Start the outage before the release is retried on a new connection.
 				toRedis.Blackhole(true)
 				toRedis.Cut()
 				testkit.Eventually(t, "redis is away", func() bool { parts, _ := c.nodes[0].degraded(); return len(parts) > 0 })

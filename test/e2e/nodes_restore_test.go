@@ -13,30 +13,30 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// restored is how many messages are sent after the backup that the ledger is
-// put back to, and asked how many are asked for anew by their caller then.
+// pendingAtBackup is the number of messages that the backup shows as unsent. acceptedAfterBackup is the
+// number that it lacks entirely, and that clients retry after the restore.
 var (
-	restored = sized(60, 500)
-	asked    = sized(10, 40)
+	pendingAtBackup     = sized(60, 500)
+	acceptedAfterBackup = sized(10, 40)
 )
 
-// The ledger is put back to a backup from before many sends, while Redis lives
-// on. Within the tombstones' time nothing is sent a second time.
+// The ledger is restored to a backup that predates many sends, while Redis keeps its data. Tombstones prevent
+// all duplicates.
 func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 	t.Parallel()
 	r := newRestore(t, "15m", "1m")
-	r.sendAll()
-	r.putBack()
-	r.askAgain()
-	r.settleDown()
-	for address, n := range r.requests() {
+	r.backUpAndSend()
+	r.restoreLedger()
+	r.retryLostRequests()
+	r.awaitSendFirst()
+	for address, n := range r.countRequests() {
 		if n != 1 {
 			t.Errorf("%s of %s was sent %d times before anybody resumed", address, r.orderOf[address], n)
 		}
 	}
-	r.resume()
+	r.resumeAll()
 	r.c.atRest()
-	for address, n := range r.requests() {
+	for address, n := range r.countRequests() {
 		if n != 1 {
 			t.Errorf("%s of %s was sent %d times in the end", address, r.orderOf[address], n)
 		}
@@ -44,18 +44,18 @@ func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 	r.c.sound()
 }
 
-// After their time claim-first still sends nothing until a person resumes, and
-// what send-first repeats is recorded as that.
+// After the tombstones have expired, claim_first still sends nothing until an operator resumes it, and
+// send_first duplicates are recorded as such.
 func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	t.Parallel()
 	r := newRestore(t, "1s", "4s")
-	r.sendAll()
-	<-time.After(8 * time.Second) // all tombstones have gone, which last no less than a lease
-	r.putBack()
-	r.askAgain()
-	r.settleDown()
+	r.backUpAndSend()
+	<-time.After(8 * time.Second) // outlast the tombstones, which last at least one lease
+	r.restoreLedger()
+	r.retryLostRequests()
+	r.awaitSendFirst()
 	repeated := 0
-	for address, n := range r.requests() {
+	for address, n := range r.countRequests() {
 		switch {
 		case n > 1 && r.orderOf[address] == notifier.OrderClaimFirst, n > 2, n == 0:
 			t.Errorf("%s of %s was sent %d times before anybody resumed", address, r.orderOf[address], n)
@@ -85,15 +85,14 @@ func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	r.c.sound()
 }
 
-// restore is three nodes whose ledger is put back.
+// restore is a three-node cluster whose ledger is restored from a backup.
 type restore struct {
 	t        *testing.T
 	c        *cluster
 	sim      *simulate.Server
 	postgres *servertest.Postgres
 	backup   string
-	// holds are pauses that were in force when the backup was taken, and are
-	// again when the ledger is put back to it.
+	// holds lists the pauses that were active during the backup, and are active again after the restore.
 	holds   []string
 	orderOf map[string]notifier.Order
 	again   []message
@@ -111,19 +110,19 @@ func newRestore(t *testing.T, tombstone, lease string) *restore {
 	}
 	dir := installation(t, r.sim, 0, policies)
 	database := r.postgres.Database(t)
-	r.c = newCluster(t, buildBinary(t, "faultpoint"), dir, 3, database, database, servertest.NewRedis(t).URL())
+	r.c = newCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, database, database, servertest.NewRedis(t).URL())
 	return r
 }
 
-// sendAll takes a backup while a pause holds messages, has them sent, and others
-// that the backup does not know at all.
-func (r *restore) sendAll() {
+// backUpAndSend takes a backup while messages are paused. It then sends them, and further messages that the
+// backup lacks.
+func (r *restore) backUpAndSend() {
 	r.t.Helper()
 	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
-		r.holds = append(r.holds, r.c.pause(r.t, string(order)))
+		r.holds = append(r.holds, r.c.pauseType(r.t, string(order)))
 	}
 	r.c.awaitPauses(r.t, len(r.holds))
-	r.post(r.messages(0, restored))
+	r.postAll(r.makeMessages(0, pendingAtBackup))
 	if err := r.postgres.BaseBackup(r.backup); err != nil {
 		r.t.Fatal(err)
 	}
@@ -131,23 +130,23 @@ func (r *restore) sendAll() {
 		r.t.Fatalf("%d messages were sent before the backup was done", n)
 	}
 	r.endHolds()
-	r.again = r.messages(restored, asked)
-	r.post(r.again)
+	r.again = r.makeMessages(pendingAtBackup, acceptedAfterBackup)
+	r.postAll(r.again)
 	r.c.atRest()
-	if n := len(r.sim.Effects()); n != restored+asked {
-		r.t.Fatalf("%d messages were sent, want %d", n, restored+asked)
+	if n := len(r.sim.Effects()); n != pendingAtBackup+acceptedAfterBackup {
+		r.t.Fatalf("%d messages were sent, want %d", n, pendingAtBackup+acceptedAfterBackup)
 	}
 }
 
-// endHolds ends the pauses that the backup was taken under.
+// endHolds ends the pauses that were active during the backup.
 func (r *restore) endHolds() {
 	r.t.Helper()
 	for _, id := range r.holds {
-		r.c.resume(r.t, id)
+		r.c.resumePause(r.t, id)
 	}
 }
 
-func (r *restore) messages(from, n int) (out []message) {
+func (r *restore) makeMessages(from, n int) (out []message) {
 	for i := from; i < from+n; i++ {
 		order := []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}[i%2]
 		m := message{Key: fmt.Sprintf("k-%d", i), Type: string(order), Recipient: fmt.Sprintf("u_%d", i), To: to(r.sim, "apns", i+1),
@@ -158,8 +157,8 @@ func (r *restore) messages(from, n int) (out []message) {
 	return out
 }
 
-// post sends messages to all nodes.
-func (r *restore) post(all []message) {
+// postAll spreads messages over the nodes.
+func (r *restore) postAll(all []message) {
 	r.t.Helper()
 	var mu sync.Mutex
 	var senders sync.WaitGroup
@@ -184,9 +183,8 @@ func (r *restore) post(all []message) {
 	senders.Wait()
 }
 
-// putBack puts the ledger back to the backup, and waits until every node has
-// seen that.
-func (r *restore) putBack() {
+// restoreLedger restores the backup and waits until every node has detected that.
+func (r *restore) restoreLedger() {
 	r.t.Helper()
 	if err := r.postgres.RestoreFrom(r.backup); err != nil {
 		r.t.Fatal(err)
@@ -207,15 +205,15 @@ func (r *restore) putBack() {
 	r.endHolds()
 }
 
-// askAgain has callers send again what they sent after the backup.
-func (r *restore) askAgain() {
+// retryLostRequests resubmits the messages that were accepted after the backup.
+func (r *restore) retryLostRequests() {
 	r.t.Helper()
-	r.ids = r.ids[:restored] // the ledger has forgotten the others
-	r.post(r.again)
+	r.ids = r.ids[:pendingAtBackup] // the ledger has lost the others
+	r.postAll(r.again)
 }
 
-// settleDown waits until everything has ended that is not paused.
-func (r *restore) settleDown() {
+// awaitSendFirst waits until the send_first messages, which are not paused, have finished.
+func (r *restore) awaitSendFirst() {
 	r.t.Helper()
 	testkit.Eventually(r.t, "send-first is at rest and claim-first paused", func() bool {
 		r.notes = r.c.notes(r.ids)
@@ -226,13 +224,13 @@ func (r *restore) settleDown() {
 		}
 		return true
 	})
-	// Whatever would be sent against the pause has had the time for it.
+	// Leave time for any send that ignores the pause.
 	<-time.After(3 * time.Second)
 	r.notes = r.c.notes(r.ids)
 }
 
-// requests counts the provider's, by address.
-func (r *restore) requests() map[string]int {
+// countRequests returns the number of provider requests per address.
+func (r *restore) countRequests() map[string]int {
 	out := map[string]int{}
 	for address := range r.orderOf {
 		out[address] = 0
@@ -243,11 +241,11 @@ func (r *restore) requests() map[string]int {
 	return out
 }
 
-// resume ends the pause, as a person does who has looked.
-func (r *restore) resume() {
+// resumeAll ends all pauses, as an operator does after reviewing a restore.
+func (r *restore) resumeAll() {
 	r.t.Helper()
-	for _, p := range r.c.pauses(r.t) {
-		r.c.resume(r.t, p.ID)
+	for _, p := range r.c.listPauses(r.t) {
+		r.c.resumePause(r.t, p.ID)
 	}
 }
 
@@ -256,23 +254,23 @@ func (r *restore) resume() {
 func TestNodes_RestoreLosesPermit(t *testing.T) {
 	t.Parallel()
 	sim, faults, backup := startProviders(t), t.TempDir(), t.TempDir()+"/backup"
-	// The request must start within the lease, which therefore has to outlast the backup.
+	// The lease must outlast the backup.
 	dir := installation(t, sim, 0, map[string]string{"note": chaosPolicy(notifier.OrderClaimFirst, "2m")})
-	a := startArena(t, buildBinary(t, "faultpoint"), dir, 1, sim, false, "NOTIFIER_FAULT_DIR="+faults)
+	a := startArena(t, testkit.Binary(t, "faultpoint"), dir, 1, sim, false, "NOTIFIER_FAULT_DIR="+faults)
 	a.faults = faults
 	m := messageTo(sim, "note", "apns", 1)
-	beforePermit := a.arm(m.Key, "permit.before", "hold")
-	a.arm(m.Key, "call.after", "kill")
-	id, err := a.say(m, 0)
+	beforePermit := a.armFault(m.Key, "permit.before", "hold")
+	a.armFault(m.Key, "call.after", "kill")
+	id, err := a.sendWithFailover(m, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.struck(beforePermit)
+	a.awaitFault(beforePermit)
 	if err := a.postgres.BaseBackup(backup); err != nil {
 		t.Fatal(err)
 	}
-	a.release(beforePermit)
-	a.dead()
+	a.releaseFault(beforePermit)
+	a.awaitNodeDeath()
 	if err := a.postgres.RestoreFrom(backup); err != nil {
 		t.Fatal(err)
 	}
@@ -280,11 +278,11 @@ func TestNodes_RestoreLosesPermit(t *testing.T) {
 		swept, _ := a.ledger.Sweep(t.Context(), 1, true)
 		return len(swept) == 1
 	})
-	a.restartDead()
+	a.restartDeadNodes()
 	var d notifier.DeliveryState
 	testkit.Eventually(t, "the retry has ended", func() bool {
-		for _, p := range a.pauses(t) {
-			a.resume(t, p.ID)
+		for _, p := range a.listPauses(t) {
+			a.resumePause(t, p.ID)
 		}
 		d = a.notes([]string{id})[0].Deliveries[0]
 		return len(d.Attempts) > 1 && d.State != notifier.StateSending

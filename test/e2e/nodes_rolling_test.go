@@ -5,18 +5,18 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
-// The nodes are restarted one after the other while messages come in: nothing
-// is lost, nothing repeated, and no lease is left to lapse.
+// A rolling restart under load causes no losses, duplicates or expired leases.
 func TestNodes_RollingRestart(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0), "send_first": quickPolicy(notifier.OrderSendFirst, 0)})
 	database := servertest.SharedPostgres(t).Database(t)
-	c := newCluster(t, buildBinary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
+	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
 	every, rounds := sized(100*time.Millisecond, 20*time.Millisecond), sized(1, 2)
 	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("claim_first", every, 1_000_000)

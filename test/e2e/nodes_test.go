@@ -11,13 +11,13 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Three nodes, and every request sent to two of them at the same moment: one
-// notification each, and one effect each. Four messages go to each person, as
-// many as the cap lets through: a copy that spent a unit would hold one back.
+// Every request is sent to two of three nodes at once, and creates one notification and one effect. Each
+// recipient gets exactly as many messages as the cap allows, so a replay that counted against it would block
+// one.
 func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	t.Parallel()
 	each := sized(100, 3000)
-	bin := buildBinary(t)
+	bin := testkit.Binary(t)
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{
 		"note": quickPolicy(notifier.OrderSendFirst, 4), "digest": quickPolicy(notifier.OrderClaimFirst, 4)})
@@ -34,7 +34,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	for range 12 {
 		all.Go(func() {
 			for i := range work {
-				ids[i] = c.twice(t, message{Key: fmt.Sprintf("k-%d", i), Type: []string{"note", "digest"}[i%2], Recipient: fmt.Sprintf("u_%d", i/4),
+				ids[i] = c.postTwice(t, message{Key: fmt.Sprintf("k-%d", i), Type: []string{"note", "digest"}[i%2], Recipient: fmt.Sprintf("u_%d", i/4),
 					To: to(sim, "apns", i), Data: map[string]string{"text": "hello"}}, i)
 			}
 		})
@@ -70,9 +70,8 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	c.sound()
 }
 
-// twice sends a message to two nodes at the same moment: one of them says 202,
-// the other 200, and both name one notification.
-func (c *cluster) twice(t *testing.T, m message, i int) string {
+// postTwice sends a message to two nodes at once. One must return 202 and the other 200, with the same ID.
+func (c *cluster) postTwice(t *testing.T, m message, i int) string {
 	var ids [2]string
 	var statuses [2]int
 	var all sync.WaitGroup

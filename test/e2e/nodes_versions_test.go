@@ -20,7 +20,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 	t.Parallel()
 	const versions = 5
 	kills, perKill := sized(2, 12), sized(12, 50)
-	bin, sim := buildBinary(t, "faultpoint"), startProviders(t)
+	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	// Retries and slow responses give an older version the chance to overtake a newer one.
 	sim.SetFaults([]simulate.Fault{
 		{Kind: simulate.FaultStatus, Status: 429, Reason: "TooManyRequests", Probability: 0.3},
@@ -43,7 +43,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 				for _, v := range rand.Perm(versions) {
 					m.Key, m.Entity, m.Version = fmt.Sprintf("order-%d-v%d", entity, v+1), "order", v+1
 					var err error
-					if ids[entity*versions+v], err = a.say(m, entity+v); err != nil {
+					if ids[entity*versions+v], err = a.sendWithFailover(m, entity+v); err != nil {
 						t.Error(err)
 					}
 					time.Sleep(rand.N(50 * time.Millisecond))

@@ -10,51 +10,50 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// bystanders are messages through an account whose provider is well, sent at the
-// same steady rate to the nodes with the outage (here) and to nodes without one
-// (elsewhere). At the same time, since what else a machine does comes and goes,
-// and doubles a percentile from one minute to the next.
-type bystanders struct{ here, elsewhere passage }
+// bystanders holds the results of a healthy account on the cluster with the outage (here) and on one without
+// (elsewhere). Both get the same steady load at the same time, because background load on the machine can
+// double a percentile within a minute.
+type bystanders struct{ here, elsewhere bystanderStats }
 
-// passage is what the bystanders of one world met.
-type passage struct {
-	// p99 is the 99th percentile from acceptance to outcome, round by round.
+// bystanderStats holds the healthy account's results on one cluster.
+type bystanderStats struct {
+	// p99 is the 99th percentile of the time from acceptance to outcome, per round.
 	p99 []time.Duration
-	// cpu is what the nodes ran for: an outage that keeps the processors busy
-	// would delay both.
+	// cpu is the nodes' CPU time. An outage that kept the CPUs busy would slow both clusters equally, which
+	// p99 would not reveal.
 	cpu time.Duration
 }
 
-// outageRounds is how often the bystanders are looked at.
+// outageRounds is the number of intervals in which the healthy account is measured.
 const outageRounds = 7
 
-// bystanders sends them while the outage lasts.
-func (w *outageWorld) bystanders(calm *outageWorld) (b bystanders) {
+// measureBystanders measures the healthy account on both clusters during the outage.
+func (w *outageWorld) measureBystanders(calm *outageWorld) (b bystanders) {
 	w.t.Helper()
-	here, elsewhere := w.steady(), calm.steady()
-	b.here.cpu, b.elsewhere.cpu = -w.processorTime(), -calm.processorTime()
+	here, elsewhere := w.startBystanders(), calm.startBystanders()
+	b.here.cpu, b.elsewhere.cpu = -w.cpuTime(), -calm.cpuTime()
 	var rounds []span
 	for range outageRounds {
 		began := time.Now()
 		<-time.After(w.round)
 		rounds = append(rounds, span{began, time.Now()})
 	}
-	b.here.cpu, b.elsewhere.cpu = b.here.cpu+w.processorTime(), b.elsewhere.cpu+calm.processorTime()
+	b.here.cpu, b.elsewhere.cpu = b.here.cpu+w.cpuTime(), b.elsewhere.cpu+calm.cpuTime()
 	b.here.p99, b.elsewhere.p99 = w.outcomeP99(here, rounds), calm.outcomeP99(elsewhere, rounds)
 	return b
 }
 
-// steady starts the bystanders of one world.
-func (w *outageWorld) steady() *flood {
+// startBystanders starts a steady load on the healthy account.
+func (w *outageWorld) startBystanders() *flood {
 	f := &flood{c: w.cluster, stop: make(chan struct{}), to: func(n int) map[string][]map[string]string {
 		return map[string][]map[string]string{"fcm": {{"token": fmt.Sprintf("fGh-12345678:APA91b%0120d", n)}}}
 	}}
-	w.n += 1_000_000 // as many numbers are theirs
+	w.n += 1_000_000 // reserve a range of recipient numbers
 	f.start("other", w.every, w.n)
 	return f
 }
 
-// outcomeP99 ends a flood and returns the percentile of each round.
+// outcomeP99 stops the load and returns the 99th percentile of each round.
 func (w *outageWorld) outcomeP99(f *flood, rounds []span) (all []time.Duration) {
 	w.t.Helper()
 	f.end(w.t)
@@ -77,8 +76,8 @@ func (w *outageWorld) outcomeP99(f *flood, rounds []span) (all []time.Duration) 
 	return all
 }
 
-// processorTime is what the nodes have run for.
-func (w *outageWorld) processorTime() (total time.Duration) {
+// cpuTime returns the total CPU time of the nodes.
+func (w *outageWorld) cpuTime() (total time.Duration) {
 	for _, s := range w.nodes {
 		p, err := procfs.NewProc(s.cmd.Process.Pid)
 		if err != nil {
@@ -91,9 +90,9 @@ func (w *outageWorld) processorTime() (total time.Duration) {
 	return total
 }
 
-// check holds the bystanders of the outage to those without one, and returns
-// their part of the table's line.
-func (b *bystanders) check(t *testing.T) string {
+// checkUnaffected checks that the outage did not slow the healthy account, and returns the corresponding
+// columns of the results table.
+func (b *bystanders) checkUnaffected(t *testing.T) string {
 	t.Helper()
 	withinTwenty(t, "FCM from acceptance to outcome, 99th percentile, without and with the outage", b.elsewhere.p99, b.here.p99)
 	if measured && b.here.cpu > 2*b.elsewhere.cpu {
@@ -106,8 +105,7 @@ func (b *bystanders) check(t *testing.T) string {
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
-// machineLoad is how many processes wanted a processor during the last five
-// minutes: what the latencies and the time are to be read by.
+// machineLoad returns the five-minute load average, which puts the measured times in context.
 func machineLoad() string {
 	b, err := os.ReadFile("/proc/loadavg")
 	if f := strings.Fields(string(b)); err == nil && len(f) > 1 {

@@ -13,14 +13,13 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// outagesTable is the file that README links: what "make outages" measured last.
+// outagesTable holds the latest results of "make outages".
 const outagesTable = "testdata/outages.txt"
 
 const outagesHead = "outage                 of each order  lasted  drained  requests  unknown  at most  dead  rejected  expired  most in 1 s  FCM p99 elsewhere, here   CPU elsewhere, here  load\n"
 
-// keepOutage prints an outage's line. A measurement puts it into the table too,
-// in place of the one before.
-func keepOutage(t *testing.T, line string) {
+// saveOutageRow logs an outage's results. A measured run also replaces its row in outagesTable.
+func saveOutageRow(t *testing.T, line string) {
 	t.Helper()
 	t.Logf("\n%s%s", outagesHead, line)
 	if !measured {
@@ -42,11 +41,12 @@ func keepOutage(t *testing.T, line string) {
 	}
 }
 
-// check holds what became of all to the bounds, and returns its line of the table.
-func (w *outageWorld) check(name string, began, ended time.Time) string {
+// checkResults checks all deliveries against the documented limits, and returns the outage's row of the
+// results table.
+func (w *outageWorld) checkResults(name string, began, ended time.Time) string {
 	t := w.t
 	t.Helper()
-	all, typeOf := w.everything()
+	all, typeOf := w.readAll()
 	states := map[string]map[notifier.State]int{}
 	for i := range all {
 		d, typ := &all[i].Deliveries[0], typeOf[all[i].ID.String()]
@@ -66,8 +66,8 @@ func (w *outageWorld) check(name string, began, ended time.Time) string {
 	}
 	w.sound()
 
-	// Each node by itself: what was under way, what opened the breaker, and a probe
-	// for each probe's time, with one at either end.
+	// Each node can lose its requests in flight, the failures that open its breaker, and one probe per
+	// interval plus one at each end.
 	bound := outageNodes * (w.inFlight + outageAfter + int(ended.Sub(began)/w.probe) + 2)
 	unknown := states["claim"][notifier.StateUnknown]
 	if unknown > bound {
@@ -89,12 +89,12 @@ func (w *outageWorld) check(name string, began, ended time.Time) string {
 	if !measured {
 		return ""
 	}
-	most, last := w.flood(entries, ended, typeOf)
+	most, last := w.checkRecovery(entries, ended, typeOf)
 	return fmt.Sprintf("%-21s %14d %6.0fs %7.0fs %9d %8d %8d %5d %9d %8d %12d", name, w.orders, ended.Sub(began).Seconds(), last.Sub(ended).Seconds(),
 		len(entries)-len(w.ids["other"]), unknown, bound, dead, rejected, expired, most)
 }
 
-// notificationOf is the notification that a request was about.
+// notificationOf returns the ID of a provider request's notification.
 func notificationOf(t testing.TB, e simulate.Entry) string {
 	t.Helper()
 	d, err := notifier.ParseDeliveryID(e.Delivery)
@@ -104,10 +104,9 @@ func notificationOf(t testing.TB, e simulate.Entry) string {
 	return d.Notification.String()
 }
 
-// flood looks at what came when the provider was back: in order of priority, and
-// no faster than it may. It returns the most that came within a second, and when
-// the last came.
-func (w *outageWorld) flood(entries []simulate.Entry, from time.Time, typeOf map[string]string) (most int, last time.Time) {
+// checkRecovery checks that the backlog was sent in priority order and within the rate limit after the
+// outage. It returns the peak requests per second and the time of the last request.
+func (w *outageWorld) checkRecovery(entries []simulate.Entry, from time.Time, typeOf map[string]string) (most int, last time.Time) {
 	type arrival struct {
 		at  time.Time
 		id  string
@@ -120,8 +119,7 @@ func (w *outageWorld) flood(entries []simulate.Entry, from time.Time, typeOf map
 		}
 	}
 	slices.SortFunc(flood, func(a, b arrival) int { return a.at.Compare(b.at) })
-	// A machine that stalls lets through late what left in time: one second may
-	// have more then, several in a row have not.
+	// A stalled machine can bunch requests within one second, so check the rate over several.
 	const long = 3
 	mostIn := func(d time.Duration) (most int) {
 		end := 0
@@ -136,8 +134,8 @@ func (w *outageWorld) flood(entries []simulate.Entry, from time.Time, typeOf map
 	if got := mostIn(long * time.Second); got > long*w.perSecond+w.perSecond/2 {
 		w.t.Errorf("%d calls within %d s, want at most %d a second", got, long, w.perSecond)
 	}
-	// Where each type's deliveries are among the calls: by their last, as a network
-	// that comes back brings calls from before.
+	// Find the positions of each type's deliveries among the requests. Use a delivery's last request, because
+	// a recovering network also delivers earlier ones.
 	place, seen := map[string][]int{}, map[string]bool{}
 	for i, a := range slices.Backward(flood) {
 		if !seen[a.id] {
@@ -157,8 +155,8 @@ func (w *outageWorld) flood(entries []simulate.Entry, from time.Time, typeOf map
 	slices.Sort(normal)
 	highs, normals, bulks := high[len(high)/2], normal[len(normal)/2], bulk[len(bulk)/2]
 	w.t.Logf("half of high after %d calls, of normal after %d, of bulk after %d", highs, normals, bulks)
-	// High goes first: what waits for its next try, having been a probe, is of the
-	// others. Bulk has its turns beside normal, an eighth of them or one slot.
+	// High priority goes first, except for deliveries that are backing off after a probe. Bulk runs beside
+	// normal, with an eighth of the turns or one slot.
 	if highs > normals {
 		w.t.Error("half of normal was sent before half of high")
 	}

@@ -11,22 +11,22 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// bulkReader reads notifications of one delivery each, all at once: one by one,
-// as the ledger does it, a hundred thousand take minutes.
+// bulkReader reads single-delivery notifications with a few SQL queries. Reading 100,000 of them one by one
+// through the ledger takes minutes.
 type bulkReader struct {
 	*outageWorld
 	db    *pgx.Conn
 	all   []notifier.Notification
 	place map[[16]byte]int
 
-	// What a row is read into.
+	// Scan targets for the current row.
 	nid               [16]byte
 	attempt           notifier.AttemptView
 	started, finished pgtype.Timestamptz
 }
 
-// everything is all notifications, and what type each was sent as.
-func (w *outageWorld) everything() (all []notifier.Notification, typeOf map[string]string) {
+// readAll returns all notifications of the current outage, and their types by ID.
+func (w *outageWorld) readAll() (all []notifier.Notification, typeOf map[string]string) {
 	w.t.Helper()
 	db, err := pgx.Connect(w.t.Context(), w.database)
 	if err != nil {
@@ -46,15 +46,15 @@ func (w *outageWorld) everything() (all []notifier.Notification, typeOf map[stri
 				Deliveries: []notifier.DeliveryState{{ID: notifier.DeliveryID{Notification: id}, State: notifier.StatePending}}})
 		}
 	}
-	r.notifications()
-	r.attempts()
-	r.outcomes()
-	r.settledLater()
+	r.readNotificationRows()
+	r.readAttempts()
+	r.readOutcomes()
+	r.rereadWithEvidence()
 	return r.all, typeOf
 }
 
-// each calls row for every row of a query, whose first column is the id.
-func (r *bulkReader) each(text string, into []any, row func(*notifier.Notification, *notifier.DeliveryState)) {
+// forEachRow calls row for every row of a query whose first column is the notification ID.
+func (r *bulkReader) forEachRow(text string, into []any, row func(*notifier.Notification, *notifier.DeliveryState)) {
 	r.t.Helper()
 	rows, err := r.db.Query(r.t.Context(), text)
 	if err == nil {
@@ -75,21 +75,21 @@ func (r *bulkReader) each(text string, into []any, row func(*notifier.Notificati
 	}
 }
 
-func (r *bulkReader) notifications() {
+func (r *bulkReader) readNotificationRows() {
 	var order notifier.Order
 	var accepted, expires time.Time
-	r.each(`SELECT n.nid, p.ord, n.accepted_at, n.expires_at FROM notification n JOIN policy p ON p.id = n.policy`, []any{&order, &accepted, &expires},
+	r.forEachRow(`SELECT n.nid, p.ord, n.accepted_at, n.expires_at FROM notification n JOIN policy p ON p.id = n.policy`, []any{&order, &accepted, &expires},
 		func(n *notifier.Notification, _ *notifier.DeliveryState) {
 			n.Order, n.AcceptedAt, n.ExpiresAt = order, accepted, expires
 		})
 }
 
-// columns are those that attempts and outcomes have in common.
-func (r *bulkReader) columns(more ...any) []any {
+// scanTargets returns the targets for the columns that attempts and outcomes share, followed by more.
+func (r *bulkReader) scanTargets(more ...any) []any {
 	return append([]any{&r.attempt.Fence, &r.attempt.Outcome, &r.attempt.Reason, &r.started, &r.finished}, more...)
 }
 
-func (r *bulkReader) add(d *notifier.DeliveryState, mayHaveArrived bool) {
+func (r *bulkReader) addAttempt(d *notifier.DeliveryState, mayHaveArrived bool) {
 	a, started, finished := r.attempt, r.started.Time, r.finished.Time
 	a.StartedAt, a.FinishedAt = &started, &finished
 	if d.Attempts = append(d.Attempts, a); mayHaveArrived {
@@ -97,17 +97,17 @@ func (r *bulkReader) add(d *notifier.DeliveryState, mayHaveArrived bool) {
 	}
 }
 
-func (r *bulkReader) attempts() {
+func (r *bulkReader) readAttempts() {
 	var maybe bool
-	r.each(`SELECT nid, fence, outcome, reason, started_at, finished_at, maybe FROM attempt_end ORDER BY nid, fence`, r.columns(&maybe),
-		func(_ *notifier.Notification, d *notifier.DeliveryState) { r.add(d, maybe) })
+	r.forEachRow(`SELECT nid, fence, outcome, reason, started_at, finished_at, maybe FROM attempt_end ORDER BY nid, fence`, r.scanTargets(&maybe),
+		func(_ *notifier.Notification, d *notifier.DeliveryState) { r.addAttempt(d, maybe) })
 }
 
-func (r *bulkReader) outcomes() {
+func (r *bulkReader) readOutcomes() {
 	var state notifier.State
 	var reason notifier.Reason
 	var called bool
-	r.each(`SELECT nid, fence, outcome, attempt_reason, started_at, finished_at, state, reason, called FROM outcome`, r.columns(&state, &reason, &called),
+	r.forEachRow(`SELECT nid, fence, outcome, attempt_reason, started_at, finished_at, state, reason, called FROM outcome`, r.scanTargets(&state, &reason, &called),
 		func(_ *notifier.Notification, d *notifier.DeliveryState) {
 			if d.State, d.Reason = state, reason; !called {
 				return
@@ -116,15 +116,15 @@ func (r *bulkReader) outcomes() {
 			if err := o.UnmarshalText([]byte(r.attempt.Outcome)); err != nil {
 				r.t.Fatal(err)
 			}
-			r.add(d, ledger.MayHaveArrived(o))
+			r.addAttempt(d, ledger.MayHaveArrived(o))
 		})
 }
 
-// settledLater reads those again, by the ledger itself, of which there is a
-// late word: few, and the rules for them are the ledger's.
-func (r *bulkReader) settledLater() {
+// rereadWithEvidence reads the few notifications that have late evidence through the ledger, which applies
+// that evidence to their state.
+func (r *bulkReader) rereadWithEvidence() {
 	var late []string
-	r.each(`SELECT DISTINCT nid FROM evidence`, nil, func(n *notifier.Notification, _ *notifier.DeliveryState) { late = append(late, n.ID.String()) })
+	r.forEachRow(`SELECT DISTINCT nid FROM evidence`, nil, func(n *notifier.Notification, _ *notifier.DeliveryState) { late = append(late, n.ID.String()) })
 	for _, n := range r.notes(late) {
 		r.all[r.place[n.ID]] = n
 	}

@@ -19,52 +19,51 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// outageSize is how much goes through an outage of a test, or of a measurement.
+// outageSize holds the parameters of an outage test.
 type outageSize struct {
 	orders  int // deliveries of each order
-	few     int // those of priority high, bulk, and about to expire
-	callers int // requests to the nodes at a time
+	few     int // deliveries of each of the types high, bulk and soon
+	callers int // concurrent API requests
 	lasts   time.Duration
-	// round is how long each of the rounds is in which another account is watched,
-	// and every how often a message goes through it.
+	// round is the length of one measurement of the healthy account, and every is the interval between its
+	// messages.
 	round, every time.Duration
 	probe        time.Duration
 	inFlight     int
 	perSecond    int
-	// sendTimeout is what a call may take to the provider that is away, lease how
-	// long until another node takes over: beyond what a busy machine needs.
+	// sendTimeout applies to the failing provider. Both durations are ample for a busy machine.
 	sendTimeout, lease time.Duration
-	// patience is how much longer than at full rate the backlog may take.
-	patience time.Duration
-	// expires is how long a few of the messages are of use.
+	// drainSlack is how much longer the backlog may take than at the full rate.
+	drainSlack time.Duration
+	// expires is the lifetime of the type "soon".
 	expires time.Duration
 }
 
-// outageNodes is how many nodes meet the outage; outageAfter opens their breakers.
+// outageNodes is the size of the cluster, and outageAfter the number of failures that opens a circuit
+// breaker.
 var outageNodes = sized(2, 3)
 
 const outageAfter = 5
 
-// sizeOfOutage is that of a test, which lasts until every breaker is open, or with
-// "make outages" ten minutes at a tenth of their length: a minute, with probes ten
-// times as often as by default.
+// sizeOfOutage returns the test's parameters. Normally an outage lasts until every breaker is open. "make
+// outages" simulates ten minutes in one, with probes ten times as frequent as by default.
 func sizeOfOutage() outageSize {
 	if measured {
 		orders := 50_000
 		if n, err := strconv.Atoi(os.Getenv("NOTIFIER_OUTAGE_ORDERS")); err == nil {
-			orders = n // for a machine that has something else to do
+			orders = n // a smaller run for a busy machine
 		}
 		return outageSize{orders: orders, few: 1000, callers: 48, lasts: time.Minute, round: 5 * time.Second, every: 10 * time.Millisecond, probe: time.Second,
-			inFlight: 100, perSecond: 1000, sendTimeout: 5 * time.Second, lease: time.Minute, patience: 15 * time.Minute, expires: 30 * time.Second}
+			inFlight: 100, perSecond: 1000, sendTimeout: 5 * time.Second, lease: time.Minute, drainSlack: 15 * time.Minute, expires: 30 * time.Second}
 	}
 	return outageSize{orders: 30, few: 10, callers: 6, probe: 300 * time.Millisecond, inFlight: 6, perSecond: 400, sendTimeout: 4 * time.Second,
 		lease: time.Minute, expires: time.Second}
 }
 
-// outages are the ways in which a provider is not there.
+// outages lists the ways in which the provider fails.
 var outages = [...]struct {
 	name string
-	// fault is the simulator's, else begin and end are the network's.
+	// An outage is either a simulator fault, or a network failure between begin and end.
 	fault      *simulate.Fault
 	begin, end func(*servertest.Proxy) error
 	why        notifier.Reason
@@ -80,12 +79,11 @@ var outages = [...]struct {
 	{name: "403 on our key", why: notifier.ReasonBadCredentials, fault: &simulate.Fault{Channel: "apns", Kind: simulate.FaultStatus, Status: 403, Reason: "InvalidProviderToken"}},
 }
 
-// Some nodes with a backlog, and a provider that is not there for a while. Where
-// it is measured each outage meets nodes and a ledger of its own, and nodes beside
-// them have none.
+// A backlog builds up on several nodes during a provider outage. In a measured run, each outage gets a new
+// cluster, and another cluster without an outage is the baseline.
 func TestOutages(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t)
+	bin := testkit.Binary(t)
 	w := newOutageWorld(t, bin)
 	calm := w
 	for _, o := range outages {
@@ -94,7 +92,7 @@ func TestOutages(t *testing.T) {
 				w = newOutageWorld(t, bin)
 			}
 			w.begin(t)
-			w.warm()
+			w.warmUp()
 			w.must(func() error {
 				if o.fault != nil {
 					w.sim.SetFaults([]simulate.Fault{*o.fault})
@@ -103,11 +101,11 @@ func TestOutages(t *testing.T) {
 				return o.begin(w.proxy)
 			})
 			began := time.Now()
-			w.load()
-			w.awaitOpen(o.why)
+			w.sendBacklog()
+			w.awaitBreakersOpen(o.why)
 			var others bystanders
 			if measured {
-				others = w.bystanders(calm)
+				others = w.measureBystanders(calm)
 			}
 			<-time.After(time.Until(began.Add(w.lasts)))
 			w.must(func() error {
@@ -118,17 +116,17 @@ func TestOutages(t *testing.T) {
 				return o.end(w.proxy)
 			})
 			ended := time.Now()
-			w.drain()
-			w.awaitClosed()
-			if line := w.check(o.name, began, ended); measured {
-				keepOutage(t, line+others.check(t))
+			w.drainBacklog()
+			w.awaitBreakersClosed()
+			if line := w.checkResults(o.name, began, ended); measured {
+				saveOutageRow(t, line+others.checkUnaffected(t))
 			}
 		})
 	}
 }
 
-// begin has the world belong to the test of one outage: what was sent through
-// another one before is over.
+// begin prepares the cluster for the subtest of another outage, and excludes earlier notifications from
+// its checks.
 func (w *outageWorld) begin(t *testing.T) {
 	for _, ids := range w.ids {
 		for _, id := range ids {
@@ -141,15 +139,15 @@ func (w *outageWorld) begin(t *testing.T) {
 	}
 }
 
-// outageWorld is one outage's nodes and what was sent through them.
+// outageWorld is a cluster and the notifications sent through it.
 type outageWorld struct {
 	*cluster
 	outageSize
 	sim   *simulate.Server
 	proxy *servertest.Proxy
-	// ids are those of each type, and of the bystanders before and during it.
+	// ids holds the notification IDs of the current outage, by type.
 	ids map[string][]string
-	// over are those of earlier outages.
+	// over holds the notification IDs of earlier outages.
 	over map[string]bool
 	n    int
 }
@@ -158,15 +156,14 @@ func newOutageWorld(t *testing.T, bin string) *outageWorld {
 	return newOutageWorldOver(t, bin, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).URL(), "")
 }
 
-// newOutageWorldOver is newOutageWorld over stores of the test's own, with a line more in
-// every policy.
+// newOutageWorldOver is like newOutageWorld, but uses the given stores and appends line to every policy.
 func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outageWorld {
 	w := &outageWorld{outageSize: sizeOfOutage(), sim: startProviders(t), ids: map[string][]string{}, over: map[string]bool{}}
 	w.proxy = servertest.NewProxy(t, strings.TrimPrefix(w.sim.APNsURL(), "https://"))
 	policy := func(order notifier.Order, channel, more string) string {
 		patience := w.sendTimeout
 		if channel == "fcm" {
-			patience = 10 * time.Second // it is well: what is slow is the machine
+			patience = 10 * time.Second // FCM is healthy, but the machine may be slow
 		}
 		return fmt.Sprintf("order: %s\ndescription: For a test.\nchannels: [{channel: %s, template: note, send_timeout: %s}]\ndata: {text: {required: true}}\nlease: %s\n"+
 			"retry: {initial: 100ms, factor: 2, max: 1s}\n%s", order, channel, patience, max(w.lease, 2*patience), more+line)
@@ -179,7 +176,7 @@ func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outag
 		"soon":  policy(notifier.OrderSendFirst, "apns", fmt.Sprintf("expires_after: %s\n", w.expires)),
 		"other": policy(notifier.OrderSendFirst, "fcm", "expires_after: 2h\n"),
 	})
-	w.limit(t, dir)
+	w.configureAccounts(t, dir)
 	w.cluster = newCluster(t, bin, dir, outageNodes, database, database, claims)
 	kept := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: w.callers}, Timeout: testkit.Timeout}
 	t.Cleanup(kept.CloseIdleConnections)
@@ -189,9 +186,9 @@ func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outag
 	return w
 }
 
-// limit sets the limits of the account that the outage is for, puts the proxy
-// in its way, and adds one that goes on.
-func (w *outageWorld) limit(t *testing.T, dir string) {
+// configureAccounts sets the APNs account's limits, routes it through the proxy, and adds a healthy FCM
+// account.
+func (w *outageWorld) configureAccounts(t *testing.T, dir string) {
 	name := filepath.Join(dir, configName)
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -215,8 +212,8 @@ func (w *outageWorld) must(do func() error) {
 	}
 }
 
-// send sends n messages of a type through the nodes, several at once.
-func (w *outageWorld) send(typ string, n, at int) (ids []string) {
+// sendMany submits n messages of a type concurrently, numbering their recipients from at.
+func (w *outageWorld) sendMany(typ string, n, at int) (ids []string) {
 	ids = make([]string, n)
 	work := make(chan int)
 	var all sync.WaitGroup
@@ -243,32 +240,32 @@ func (w *outageWorld) send(typ string, n, at int) (ids []string) {
 	return ids
 }
 
-// load accepts the backlog while the provider is away.
-func (w *outageWorld) load() {
+// sendBacklog submits the messages that wait for the outage to end.
+func (w *outageWorld) sendBacklog() {
 	for _, typ := range []string{"soon", "claim", "bulk", "send", "high"} {
 		n := w.few
 		if typ == "claim" || typ == "send" {
 			n = w.orders
 		}
-		w.ids[typ] = append(w.ids[typ], w.send(typ, n, w.n)...)
+		w.ids[typ] = append(w.ids[typ], w.sendMany(typ, n, w.n)...)
 		w.n += n
 	}
 }
 
-// warm has every node connected, so that the outage meets requests on the wire.
-func (w *outageWorld) warm() {
+// warmUp makes every node connect to the provider, so that the outage hits open connections.
+func (w *outageWorld) warmUp() {
 	n := 10 * outageNodes
-	w.ids["send"] = w.send("send", n, w.n)
+	w.ids["send"] = w.sendMany("send", n, w.n)
 	w.n += n
-	w.drain()
+	w.drainBacklog()
 }
 
-// awaitOpen waits until every node says what its account waits for.
-func (w *outageWorld) awaitOpen(why notifier.Reason) {
+// awaitBreakersOpen waits until every node reports the account as degraded and shows why its deliveries wait.
+func (w *outageWorld) awaitBreakersOpen(why notifier.Reason) {
 	w.t.Helper()
 	newest := w.ids["bulk"][len(w.ids["bulk"])-1]
 	for _, s := range w.nodes {
-		testkit.Eventually(w.t, "a node says that the account is degraded", s.shut)
+		testkit.Eventually(w.t, "a node says that the account is degraded", s.isBreakerOpen)
 		testkit.Eventually(w.t, "it shows what a delivery waits for", func() bool {
 			n, ok := s.notification(newest)
 			return ok && n.Deliveries[0].State == notifier.StatePending && n.Deliveries[0].Reason == why
@@ -276,13 +273,13 @@ func (w *outageWorld) awaitOpen(why notifier.Reason) {
 	}
 }
 
-func (w *outageWorld) awaitClosed() {
+func (w *outageWorld) awaitBreakersClosed() {
 	w.t.Helper()
 	for i, s := range w.nodes {
-		// A node that had nothing to probe with stays open until it has.
+		// A breaker stays open until the node has a delivery to probe with.
 		at := 1_000_000 + i
 		testkit.Eventually(w.t, "the breaker is closed", func() bool {
-			if !s.shut() {
+			if !s.isBreakerOpen() {
 				return true
 			}
 			if id, err := s.send(message{Key: fmt.Sprint("probe-", at), Type: "send", Recipient: "u_probe", To: to(w.sim, "apns", at), Data: map[string]string{"text": "hello"}}); err == nil {
@@ -292,19 +289,19 @@ func (w *outageWorld) awaitClosed() {
 			return false
 		})
 	}
-	w.drain()
+	w.drainBacklog()
 }
 
-// drain waits until the backlog has gone, as fast as it may. On a machine that is
-// too busy for an outcome to be written, a lease has to lapse first.
-func (w *outageWorld) drain() {
+// drainBacklog waits until the backlog has been sent. It allows for one lease to expire, in case a busy
+// machine fails to record an outcome.
+func (w *outageWorld) drainBacklog() {
 	w.t.Helper()
 	l, err := postgres.Open(w.t.Context(), w.database)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	defer l.Close()
-	takes := w.lease + w.patience + time.Second*time.Duration(2*w.orders/w.perSecond)
+	takes := w.lease + w.drainSlack + time.Second*time.Duration(2*w.orders/w.perSecond)
 	if !testkit.Within(takes, func() bool {
 		lanes, err := l.Lanes(w.t.Context())
 		return err == nil && len(lanes) == 0
@@ -314,8 +311,8 @@ func (w *outageWorld) drain() {
 	w.atRest()
 }
 
-// shut reports whether a node says that the account makes no calls.
-func (s *server) shut() bool {
+// isBreakerOpen reports whether the node lists the APNs account as degraded.
+func (s *server) isBreakerOpen() bool {
 	parts, ready := s.degraded()
 	return ready && slices.Contains(parts, "account:apns.shop")
 }

@@ -8,71 +8,69 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// broken is one way in which the providers' log and the ledger do not fit.
-type broken struct {
-	// rule is the number of the rule, as checkLog lists them.
+// violation is an inconsistency between the providers' log and the ledger.
+type violation struct {
+	// rule is one of the rules listed at checkLog.
 	rule     string
 	delivery string
 	what     string
 }
 
-func (b broken) String() string { return fmt.Sprintf("%s %s: %s", b.rule, b.delivery, b.what) }
+func (b violation) String() string { return fmt.Sprintf("%s %s: %s", b.rule, b.delivery, b.what) }
 
-// checkLog holds the providers' log against what the ledger says of all the
-// notifications that were accepted, when both are at rest:
+// checkLog compares the providers' log with the ledger's record of all accepted notifications,
+// which must have finished. It checks these rules:
 //
-//	J1  no (delivery, fence) stands twice in the log
-//	J2  claim-first: at most one request that may take effect per delivery
-//	J3  claim-first: that request was made under the fence whose permit the ledger knows
-//	J4  sent: at least one request, under a sent attempt exactly that one; suppressed,
-//	    expired, cancelled, dead, and whatever shows no possible effect: none but, under
-//	    send-first, those that were refused
-//	J5  send-first: every request that was followed by another has a recorded reason: its
-//	    outcome is unknown, or it was refused
-//	J6  every request joins a delivery and an attempt of the ledger
-//	J7  the sums: requests = sent + rejected + those of unknown (claim-first);
-//	    requests − deliveries reached ≤ attempts that license a repeat (send-first)
-//	rest every delivery has ended
-func checkLog(entries []simulate.Entry, notifications []notifier.Notification) []broken {
-	c := logCheck{byID: map[string]*logged{}}
+//	J1    No attempt (delivery and fence) makes two requests.
+//	J2    A claim_first delivery makes at most one request that may take effect.
+//	J3    That request belongs to the last attempt, which is not recorded as unsent.
+//	J4    A sent delivery or attempt took effect. No delivery has more effects than its
+//	      possible_effects, not counting rejected send_first requests.
+//	J5    A send_first request is repeated only after an unknown outcome or a rejection.
+//	J6    Every request matches a delivery and an attempt in the ledger.
+//	J7    The totals agree. claim_first requests equal the sent and rejected deliveries plus
+//	      some unknown ones. send_first duplicates do not exceed the attempts that justify one.
+//	rest  Every delivery has finished.
+func checkLog(entries []simulate.Entry, notifications []notifier.Notification) []violation {
+	c := logCheck{byID: map[string]*loggedDelivery{}}
 	for i := range notifications {
 		n := &notifications[i]
 		for j := range n.Deliveries {
-			d := &logged{order: n.Order, DeliveryState: &n.Deliveries[j]}
+			d := &loggedDelivery{order: n.Order, DeliveryState: &n.Deliveries[j]}
 			c.byID[d.ID.String()] = d
 			c.all = append(c.all, d)
 		}
 	}
 	for i := range entries {
-		c.join(&entries[i])
+		c.matchRequest(&entries[i])
 	}
 	for _, d := range c.all {
-		c.delivery(d)
+		c.checkDelivery(d)
 		switch d.order {
 		case notifier.OrderClaimFirst:
-			c.claimFirst(d)
+			c.checkClaimFirst(d)
 		case notifier.OrderSendFirst:
-			c.sendFirst(d)
+			c.checkSendFirst(d)
 		default:
 			c.fail("J6", d, "its order is %q", d.order)
 		}
 	}
-	c.sums()
+	c.checkTotals()
 	return c.found
 }
 
-// logged is a delivery with its lines of the log.
-type logged struct {
+// loggedDelivery is a delivery together with its provider requests.
+type loggedDelivery struct {
 	order notifier.Order
 	*notifier.DeliveryState
-	// lines are the requests that may have taken effect.
+	// lines holds the requests that may have taken effect.
 	lines []*simulate.Entry
-	// refused are those that the provider answered with "later".
+	// refused holds the requests that the provider did not process, such as throttled ones.
 	refused []*simulate.Entry
 }
 
-// attempt is the ledger's word on a fence.
-func (d *logged) attempt(fence int64) *notifier.AttemptView {
+// findAttempt returns the ledger's record of a fence, ignoring late evidence.
+func (d *loggedDelivery) findAttempt(fence int64) *notifier.AttemptView {
 	for i := range d.Attempts {
 		if a := &d.Attempts[i]; a.Fence == fence && !a.Late {
 			return a
@@ -81,19 +79,19 @@ func (d *logged) attempt(fence int64) *notifier.AttemptView {
 	return nil
 }
 
-// newest is the delivery's last attempt.
-func (d *logged) newest() (fence int64) {
+// lastFence returns the fence of the delivery's last attempt.
+func (d *loggedDelivery) lastFence() (fence int64) {
 	for i := range d.Attempts {
 		fence = max(fence, d.Attempts[i].Fence)
 	}
 	return fence
 }
 
-// mayHaveArrived is how many of the requests nobody refused. Under claim-first a refusal
-// is no proof, and counts.
-func (d *logged) mayHaveArrived() (n int) {
+// countPossibleArrivals returns the number of requests that may have arrived. A rejected request counts only
+// under claim_first, where a rejection proves nothing.
+func (d *loggedDelivery) countPossibleArrivals() (n int) {
 	for _, e := range d.lines {
-		if a := d.attempt(e.Fence); d.order != notifier.OrderSendFirst || a == nil || !wasRefused(a) {
+		if a := d.findAttempt(e.Fence); d.order != notifier.OrderSendFirst || a == nil || !wasRefused(a) {
 			n++
 		}
 	}
@@ -101,22 +99,22 @@ func (d *logged) mayHaveArrived() (n int) {
 }
 
 type logCheck struct {
-	byID  map[string]*logged
-	all   []*logged
-	found []broken
+	byID  map[string]*loggedDelivery
+	all   []*loggedDelivery
+	found []violation
 }
 
-func (c *logCheck) fail(rule string, d *logged, format string, args ...any) {
-	c.found = append(c.found, broken{rule, d.ID.String(), fmt.Sprintf(format, args...)})
+func (c *logCheck) fail(rule string, d *loggedDelivery, format string, args ...any) {
+	c.found = append(c.found, violation{rule, d.ID.String(), fmt.Sprintf(format, args...)})
 }
 
-func (c *logCheck) join(e *simulate.Entry) {
+func (c *logCheck) matchRequest(e *simulate.Entry) {
 	d := c.byID[e.Delivery]
 	if d == nil {
-		c.found = append(c.found, broken{"J6", e.Delivery, "the ledger does not know the delivery"})
+		c.found = append(c.found, violation{"J6", e.Delivery, "the ledger does not know the delivery"})
 		return
 	}
-	if d.attempt(e.Fence) == nil {
+	if d.findAttempt(e.Fence) == nil {
 		c.fail("J6", d, "the ledger has no attempt under fence %d", e.Fence)
 	}
 	if slices.ContainsFunc(append(slices.Clone(d.lines), d.refused...), func(o *simulate.Entry) bool { return o.Fence == e.Fence }) {
@@ -129,8 +127,8 @@ func (c *logCheck) join(e *simulate.Entry) {
 	}
 }
 
-// delivery checks what holds for both orders.
-func (c *logCheck) delivery(d *logged) {
+// checkDelivery checks the rules that apply to both orders.
+func (c *logCheck) checkDelivery(d *loggedDelivery) {
 	effects := 0
 	for _, e := range d.lines {
 		if e.TookEffect {
@@ -154,7 +152,7 @@ func (c *logCheck) delivery(d *logged) {
 			c.fail("J4", d, "%s without an effect", d.State)
 		}
 	case notifier.StateSuppressed, notifier.StateExpired, notifier.StateCancelled, notifier.StateDead:
-		if n := d.mayHaveArrived(); n > d.PossibleEffects {
+		if n := d.countPossibleArrivals(); n > d.PossibleEffects {
 			c.fail("J4", d, "%s with %d requests, possible_effects %d", d.State, n, d.PossibleEffects)
 		}
 	case notifier.StateRejected, notifier.StateUnknown:
@@ -163,16 +161,16 @@ func (c *logCheck) delivery(d *logged) {
 	}
 }
 
-func (c *logCheck) claimFirst(d *logged) {
+func (c *logCheck) checkClaimFirst(d *loggedDelivery) {
 	if len(d.lines) > 1 {
 		c.fail("J2", d, "%d requests that may take effect", len(d.lines))
 	}
 	for _, e := range d.lines {
-		a := d.attempt(e.Fence)
+		a := d.findAttempt(e.Fence)
 		if a == nil {
-			continue // J6
+			continue // reported as J6
 		}
-		if a.Outcome == notifier.OutcomeNotSent.String() || a.Fence != d.newest() {
+		if a.Outcome == notifier.OutcomeNotSent.String() || a.Fence != d.lastFence() {
 			c.fail("J3", d, "a request under fence %d, of which the ledger says %s %s", e.Fence, a.Outcome, a.Reason)
 		}
 	}
@@ -182,28 +180,29 @@ func (c *logCheck) claimFirst(d *logged) {
 	}
 }
 
-func (c *logCheck) sendFirst(d *logged) {
+func (c *logCheck) checkSendFirst(d *loggedDelivery) {
 	for _, e := range d.lines {
 		last := !slices.ContainsFunc(d.lines, func(o *simulate.Entry) bool { return o.Fence > e.Fence })
-		if a := d.attempt(e.Fence); !last && a != nil && !licenses(a) {
+		if a := d.findAttempt(e.Fence); !last && a != nil && !justifiesRetry(a) {
 			c.fail("J5", d, "fence %d was followed by a further request; its attempt says %s %s", e.Fence, a.Outcome, a.Reason)
 		}
 	}
 }
 
-// licenses says whether an attempt's end is leave to make a further one: it may have
-// arrived, or it was refused by an answer that was not final.
-func licenses(a *notifier.AttemptView) bool {
+// justifiesRetry reports whether an attempt allows another request: its outcome is unknown, or it was
+// rejected with a transient error.
+func justifiesRetry(a *notifier.AttemptView) bool {
 	return a.Outcome == notifier.OutcomeUnknown.String() && a.Reason != notifier.ReasonNone || wasRefused(a)
 }
 
-// wasRefused leaves out a dead address and bad content, which are final.
+// wasRefused reports whether an attempt was rejected for a reason other than an invalid address or bad
+// content, which are always final.
 func wasRefused(a *notifier.AttemptView) bool {
 	return a.Outcome == notifier.OutcomeRejected.String() && a.Reason == notifier.ReasonRefused
 }
 
-// sums compares the counts; it finds what joins one by one cannot.
-func (c *logCheck) sums() {
+// checkTotals compares the overall counts, which detects errors that per-delivery checks miss.
+func (c *logCheck) checkTotals() {
 	requests, reached, licensed := map[notifier.Order]int{}, map[notifier.Order]int{}, 0
 	certain, unknown := 0, 0
 	for _, d := range c.all {
@@ -214,8 +213,8 @@ func (c *logCheck) sums() {
 		switch {
 		case d.order == notifier.OrderSendFirst:
 			for i := range d.Attempts {
-				// A refusal that ended the delivery was final.
-				if a := &d.Attempts[i]; licenses(a) && !(wasRefused(a) && a.Fence == d.newest()) {
+				// A rejection that ended the delivery was not transient.
+				if a := &d.Attempts[i]; justifiesRetry(a) && !(wasRefused(a) && a.Fence == d.lastFence()) {
 					licensed++
 				}
 			}
@@ -226,10 +225,10 @@ func (c *logCheck) sums() {
 		}
 	}
 	if seen := requests[notifier.OrderClaimFirst] - certain; seen < 0 || seen > unknown {
-		c.found = append(c.found, broken{"J7", "claim_first", fmt.Sprintf("%d requests, %d sent or rejected, %d unknown",
+		c.found = append(c.found, violation{"J7", "claim_first", fmt.Sprintf("%d requests, %d sent or rejected, %d unknown",
 			requests[notifier.OrderClaimFirst], certain, unknown)})
 	}
 	if repeats := requests[notifier.OrderSendFirst] - reached[notifier.OrderSendFirst]; repeats > licensed {
-		c.found = append(c.found, broken{"J7", "send_first", fmt.Sprintf("%d repeats, %d attempts that license one", repeats, licensed)})
+		c.found = append(c.found, violation{"J7", "send_first", fmt.Sprintf("%d repeats, %d attempts that license one", repeats, licensed)})
 	}
 }

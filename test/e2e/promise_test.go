@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// The crash tests are worth what their checks find.
+// The crash tests rely on checkLog, so it must detect every kind of violation.
 func TestCheckLog_FindsEveryBreach(t *testing.T) {
 	t.Parallel()
 	const cf, sf = notifier.OrderClaimFirst, notifier.OrderSendFirst
@@ -68,8 +68,8 @@ func TestCheckLog_FindsEveryBreach(t *testing.T) {
 	}
 }
 
-// Under send-first a refusal is followed by a further request and shows no effect; under
-// claim-first it counts as the one request.
+// Under send_first, a transient rejection is retried and has no effect. Under claim_first, it counts as the
+// only allowed request.
 func TestCheckLog_Refusals(t *testing.T) {
 	t.Parallel()
 	const cf, sf = notifier.OrderClaimFirst, notifier.OrderSendFirst
@@ -81,7 +81,7 @@ func TestCheckLog_Refusals(t *testing.T) {
 		state    notifier.State
 		possible int
 		attempts []string // outcome and reason, by fence
-		effects  []bool   // of their requests
+		effects  []bool   // whether each attempt's request took effect
 		want     []string
 	}{
 		{"refused, then sent", sf, notifier.StateSent, 1, []string{refused, sent}, []bool{false, true}, nil},

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Without permits, only the claim in Redis prevents a duplicate after a crash.
 func TestProve_DetectsAMissingPermit(t *testing.T) {
-	p := newProof(t, buildBinary(t, "faultpoint", "mutant_no_permit"))
+	p := newProof(t, testkit.Binary(t, "faultpoint", "mutant_no_permit"))
 	p.run(150, 3, []proveFault{{"crash", p.killAllAndFlush}})
 	v := p.verify()
 	for _, problem := range v.disagreements {

@@ -27,7 +27,7 @@ import (
 // "notifier reconcile" and checkLog then verify the guarantees from the provider's log.
 func TestProve(t *testing.T) {
 	alone(t)
-	p := newProof(t, buildBinary(t, "faultpoint"))
+	p := newProof(t, testkit.Binary(t, "faultpoint"))
 	faults := p.faultKinds()
 	p.run(proveSetting(t, "NOTIFICATIONS", 400), proveSetting(t, "FAULTS", len(faults)), faults)
 	v := p.verify()

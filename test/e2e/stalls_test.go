@@ -13,24 +13,23 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
-// stalls is how many times a process is stopped for longer than its lease, and
-// lateSends the share of them, in percent, that may have a send-first message
-// leave after its lease: a stop lands between the last look and the write.
+// stalls is the number of times that a process is suspended beyond its lease. lateSends is the percentage of
+// those in which a send_first request may start after its lease, because the process stopped between the gate
+// and the write.
 const (
 	stalls    = 200
 	lateSends = 2
-	// beside is how many messages of each order are on their way at a stop: each
-	// meets some of them somewhere between lease and outcome.
-	beside = 6
+	// messagesPerStall is the number of messages of each order that are in progress at a suspension.
+	messagesPerStall = 6
 )
 
-// Processes that are stopped anywhere on a message's path, for longer than its
-// lease, and go on later as if nothing had been.
+// Nodes are suspended beyond their leases at random points of a delivery, and then continue.
 func TestStalls(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	var mu sync.Mutex
 	var all []notifier.Notification
@@ -42,7 +41,7 @@ func TestStalls(t *testing.T) {
 				a := newArena(t, bin, sim, false)
 				var ids []string
 				for i := range stalls / arenas {
-					ids = append(ids, a.stall(n*1000+i)...)
+					ids = append(ids, a.stallNode(n*1000+i)...)
 				}
 				a.atRest()
 				notes := a.notes(ids)
@@ -70,7 +69,7 @@ func TestStalls(t *testing.T) {
 				evidence++
 			case a.Reason == notifier.ReasonLeaseLapsed || a.Reason == notifier.ReasonWorkerLost:
 				lapsed[all[i].Order]++
-				if sent := sentUnder(entries, d.ID.String(), a.Fence); all[i].Order == notifier.OrderSendFirst && sent != nil && sent.Time.After(*a.FinishedAt) {
+				if sent := findRequest(entries, d.ID.String(), a.Fence); all[i].Order == notifier.OrderSendFirst && sent != nil && sent.Time.After(*a.FinishedAt) {
 					late++
 				}
 			}
@@ -82,7 +81,7 @@ func TestStalls(t *testing.T) {
 			t.Errorf("%d leases of %s lapsed over %d stops: they hardly met a message", lapsed[order], order, stalls)
 		}
 	}
-	if late > 1 && late*100 >= lateSends*stalls { // one is chance
+	if late > 1 && late*100 >= lateSends*stalls { // a single case is within chance
 		t.Errorf("%d of %d stalls had a message leave after its lease, want less than %d %%", late, stalls, lateSends)
 	}
 	if int(counted) != evidence {
@@ -90,13 +89,12 @@ func TestStalls(t *testing.T) {
 	}
 }
 
-// stall sends some messages of each order to one node, one shortly after the
-// other, stops the node within the time that their path takes, and lets it go on
-// after a lease and more.
-func (a *arena) stall(n int) []string {
+// stallNode sends messages of both orders to one node in quick succession, suspends the node while it
+// processes them, and continues it after more than a lease.
+func (a *arena) stallNode(n int) []string {
 	a.t.Helper()
 	s := a.nodes[n%len(a.nodes)]
-	ids := make([]string, 2*beside)
+	ids := make([]string, 2*messagesPerStall)
 	answered := make(chan struct{}, len(ids))
 	var all sync.WaitGroup
 	for i := range ids {
@@ -105,7 +103,7 @@ func (a *arena) stall(n int) []string {
 			order := []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}[i%2]
 			m := message{Key: fmt.Sprintf("%s-%d-%d", order, n, i), Type: string(order), Recipient: fmt.Sprintf("u_%d_%d", n, i),
 				To: to(a.sim, "apns", len(ids)*n+i), Data: map[string]string{"text": "hello"}}
-			id, err := a.say(m, n)
+			id, err := a.sendWithFailover(m, n)
 			if err != nil {
 				a.t.Error(err)
 			}
@@ -113,8 +111,8 @@ func (a *arena) stall(n int) []string {
 			answered <- struct{}{}
 		})
 	}
-	// From the request to the outcome it takes some milliseconds. Every other stop
-	// is aimed at those after the first acceptance.
+	// A delivery takes a few milliseconds. Every other suspension waits for the first acceptance, to hit the
+	// later steps.
 	if n%2 == 0 {
 		<-answered
 	}
@@ -130,8 +128,8 @@ func (a *arena) stall(n int) []string {
 	return ids
 }
 
-// sentUnder is the provider's request of a delivery under a fence, or nil.
-func sentUnder(entries []simulate.Entry, delivery string, fence int64) *simulate.Entry {
+// findRequest returns the provider request of a delivery's attempt, or nil.
+func findRequest(entries []simulate.Entry, delivery string, fence int64) *simulate.Entry {
 	for i := range entries {
 		if e := &entries[i]; e.Delivery == delivery && e.Fence == fence && e.MayTakeEffect {
 			return e

@@ -12,39 +12,38 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
-// The storm: what is sent, and how often the server is killed meanwhile.
+// The size of the storm test, which kills a server repeatedly under load.
 var (
 	stormSeeds = sized(uint64(1), 3)
 	stormKills = sized(6, 20)
-	// stormCappedPeople are those for whom there is a cap, of each order.
+	// stormCappedPeople is the number of recipients with a frequency cap, per order.
 	stormCappedPeople = sized(3, 10)
 )
 
 const (
-	// stormPerRound is how many notifications of each order are sent between
-	// two kills.
+	// stormPerRound is the number of notifications of each order between two kills.
 	stormPerRound = 15
-	// stormCappedPerRound goes to few recipients, each order to its own: six to
-	// each of them in all, of which a cap lets three through.
+	// stormCappedPerRound is the number of capped notifications of each order between two kills. Each of
+	// their recipients gets six in total, of which the cap allows three.
 	stormCappedPerRound = 3
 	stormCap            = 3
-	// stormAnswerDelay is how long a provider takes to answer, so that kills
-	// meet calls on the wire.
+	// stormAnswerDelay is the provider's latency, which makes kills interrupt requests in flight.
 	stormAnswerDelay = 20 * time.Millisecond
-	// stormInFlight is how many calls an account may have on the wire, and
-	// stormOnWire how many the three may: what a kill can cost on any machine.
+	// stormInFlight is the concurrency limit per account, and stormOnWire the total of the three accounts.
+	// That total limits what one kill can lose or duplicate.
 	stormInFlight = 2
 	stormOnWire   = 3 * stormInFlight
 )
 
-// storm is one run.
+// storm is one run of TestStorm.
 type storm struct {
 	t      *testing.T
 	sim    *simulate.Server
 	server *server
-	rand   *rand.Rand // of the test's own goroutine
+	rand   *rand.Rand // used only by the test's goroutine
 
 	senders sync.WaitGroup
 	mu      sync.Mutex
@@ -55,22 +54,22 @@ type storm struct {
 	kills []stormKill
 }
 
-// stormKill is what a kill met.
+// stormKill records a kill and the leases that it interrupted.
 type stormKill struct {
 	at   time.Time
 	open []openLease
 }
 
-// Where it is measured it runs beside no other test: how many calls a kill meets
-// depends on how much of the machine the server has.
+// A measured run has the machine to itself, because the number of interrupted requests depends on the
+// available CPU.
 func TestStorm(t *testing.T) {
 	alone(t)
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	for seed := range stormSeeds {
 		t.Run(fmt.Sprintf("seed_%d", seed), func(t *testing.T) {
 			t.Logf("seed %d", seed)
 			s := newStorm(t, bin, seed)
-			s.rage()
+			s.sendAndKill()
 			notes := s.server.settled(s.ids)
 			entries := s.sim.Effects()
 			s.server.checkPromise(entries, notes)
@@ -93,8 +92,8 @@ func newStorm(t *testing.T, bin string, seed uint64) *storm {
 	return &storm{t: t, sim: sim, server: newServer(t, bin, dir), rand: rand.New(rand.NewPCG(seed, 0))}
 }
 
-// rage sends and kills, and returns when every sender has its answer.
-func (s *storm) rage() {
+// sendAndKill runs all rounds, and returns when every request has been accepted.
+func (s *storm) sendAndKill() {
 	s.server.start()
 	for round := range stormKills {
 		s.sendRound(round)
@@ -113,7 +112,7 @@ func (s *storm) rage() {
 	}
 }
 
-// sendRound starts the senders of a round, each at a moment of its own.
+// sendRound submits one round's messages at random times.
 func (s *storm) sendRound(round int) {
 	channels := [...]string{"apns", "email", "webhook"}
 	for _, typ := range []string{"claim", "send"} {
@@ -124,14 +123,14 @@ func (s *storm) sendRound(round int) {
 		for i := range stormCappedPerRound {
 			n := round*stormCappedPerRound + i
 			person := n % stormCappedPeople
-			// One channel each: a cap counts each channel's attempts as units of their own.
+			// Use one channel per recipient, because a cap counts each channel separately.
 			s.sendSoon(typ+"_capped", fmt.Sprintf("%s_capped_%d", typ, person), channels[person%len(channels)], n)
 		}
 	}
 }
 
-// sendSoon sends one message while the server lives, or a little later: most
-// kills meet calls, and some meet callers.
+// sendSoon submits a message after a random delay. Most kills then interrupt provider requests, and some
+// interrupt API requests.
 func (s *storm) sendSoon(typ, recipient, channel string, n int) {
 	m := message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: recipient,
 		To: to(s.sim, channel, s.sent), Data: map[string]string{"text": fmt.Sprintf("message %d", n)}}
@@ -150,8 +149,8 @@ func (s *storm) sendSoon(typ, recipient, channel string, n int) {
 	})
 }
 
-// checkClaimFirst: what ended unknown is, to the delivery, what had its permit
-// at a kill; and a kill meets no more of them than there can be calls.
+// checkClaimFirst checks that exactly the deliveries that had a permit at a kill ended as unknown, and that
+// no kill found more permits than the concurrency limit.
 func (s *storm) checkClaimFirst(notes []notifier.Notification) {
 	unknown, sent := map[string]bool{}, 0
 	for _, d := range deliveriesOf(notes, "claim") {
@@ -188,15 +187,14 @@ func (s *storm) checkClaimFirst(notes []notifier.Notification) {
 	s.t.Logf("claim-first: %d sent; %d permits open at %d kills, as many unknown", sent, len(open), len(s.kills))
 }
 
-// checkSendFirst: all sent, and each request that was followed by another was
-// under a lease that a kill met; and a kill makes no more repeats than there
-// can be calls.
+// checkSendFirst checks that everything was sent, that every duplicate follows a lease interrupted by a kill,
+// and that no kill caused more duplicates than the concurrency limit.
 func (s *storm) checkSendFirst(entries []simulate.Entry, notes []notifier.Notification) {
 	type attempt struct {
 		id    string
 		fence int64
 	}
-	killed := map[attempt]int{} // by which kill
+	killed := map[attempt]int{} // index of the kill
 	for i, k := range s.kills {
 		for _, l := range k.open {
 			killed[attempt{l.id, l.fence}] = i
@@ -226,7 +224,7 @@ func (s *storm) checkSendFirst(entries []simulate.Entry, notes []notifier.Notifi
 	}
 	unanswered := 0
 	for i, k := range s.kills {
-		unanswered += k.unanswered(entries)
+		unanswered += k.countInFlight(entries)
 		if repeatsOf[i] > stormOnWire {
 			s.t.Errorf("kill %d made %d repeats, and at most %d calls could be on the wire", i, repeatsOf[i], stormOnWire)
 		}
@@ -237,9 +235,9 @@ func (s *storm) checkSendFirst(entries []simulate.Entry, notes []notifier.Notifi
 	s.t.Logf("send-first: all sent, %d repeats; %d requests that the providers had not answered at %d kills", repeats, unanswered, len(s.kills))
 }
 
-// unanswered is how many requests, by their own log, the providers had taken in
-// and not answered when the kill came.
-func (k *stormKill) unanswered(entries []simulate.Entry) (n int) {
+// countInFlight returns the number of requests that the providers had received but not responded to at the
+// kill.
+func (k *stormKill) countInFlight(entries []simulate.Entry) (n int) {
 	for _, e := range entries {
 		if !e.Time.After(k.at) && e.Time.Add(stormAnswerDelay).After(k.at) {
 			n++
@@ -248,8 +246,7 @@ func (k *stormKill) unanswered(entries []simulate.Entry) (n int) {
 	return n
 }
 
-// checkCaps: through all kills nobody was reached more often than the cap
-// allows, and it did have to hold somebody back.
+// checkCaps checks that no recipient got more than the cap allows, and that the cap suppressed some messages.
 func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notification) {
 	recipient, capped, suppressed := map[string]string{}, 0, 0
 	for i := range notes {
@@ -280,8 +277,7 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 			s.t.Errorf("%s was reached %d times, the cap is %d", r, n, stormCap)
 		}
 	}
-	// Whoever's units all went to claim-first messages that a kill met may be reached
-	// by none.
+	// A recipient may get nothing, if kills interrupted all claim_first messages that the cap allowed.
 	if capped != 2*stormKills*stormCappedPerRound || suppressed == 0 || len(reached) == 0 {
 		s.t.Errorf("%d capped notifications, %d suppressed, %d people reached: want %d, some, some",
 			capped, suppressed, len(reached), 2*stormKills*stormCappedPerRound)
@@ -289,7 +285,7 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 	s.t.Logf("caps: %d notifications to %d people, %d suppressed", capped, len(reached), suppressed)
 }
 
-// deliveriesOf is the deliveries of some types.
+// deliveriesOf returns the deliveries of the given types.
 func deliveriesOf(notes []notifier.Notification, types ...string) []notifier.DeliveryState {
 	var of []notifier.DeliveryState
 	for i := range notes {

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"mime"
 	"regexp"
@@ -93,14 +92,4 @@ func contentTypeProblem(contentType string) string {
 		return "must not be a multipart or message type; use application/octet-stream"
 	}
 	return ""
-}
-
-// attachments digests files without copying their contents.
-func (d *digester) attachments(files []notifier.Attachment) {
-	d.add("attachments", func(b []byte) ([]byte, error) {
-		for _, f := range files {
-			b = fmt.Appendf(b, "%x %x %x %x\n", f.Filename, f.ContentType, f.ContentID, sha256.Sum256(f.Content))
-		}
-		return b, nil
-	})
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// BenchmarkIntent is an ordinary push with a cap.
+// BenchmarkIntent measures a typical push notification with a frequency cap.
 func BenchmarkIntent(b *testing.B) {
 	b.ReportAllocs()
 	r, req := rules(b), &notifier.Request{

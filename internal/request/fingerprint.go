@@ -4,49 +4,63 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/notifier/notifier"
 )
 
-// covered are the fields that say what is said to whom: another value under
-// the same key is another request. The rest say where, when and how, which the
-// first copy decides.
-var covered = [...]string{"type", "recipient", "data", "entity", "version"}
+// identityFields are the fields that a replay must repeat: a different value means a different
+// request. For the other fields, such as addresses and times, the first request's value applies.
+var identityFields = [...]string{"type", "recipient", "data", "entity", "version"}
 
-// digester takes the fields of a request one after the other. An empty field says
-// nothing, and is left out.
+// digester hashes the fields of a request. Empty fields are omitted.
 type digester struct {
-	// whole is what all copies must say alike: each field's name, length and text, so that
-	// no two requests spell the same.
-	whole   []byte
-	digests map[string]string
-	err     error
+	// identity holds each identity field's name, length and value. The lengths keep adjacent fields
+	// from running together.
+	identity []byte
+	digests  map[string]string
+	err      error
 }
 
-func (d *digester) text(name, s string) {
+func (d *digester) addText(name, s string) {
 	if s != "" {
-		d.add(name, func(b []byte) ([]byte, error) { return append(b, s...), nil })
+		d.addField(name, func(b []byte) ([]byte, error) { return append(b, s...), nil })
 	}
 }
 
-func (d *digester) time(name string, t time.Time) {
+func (d *digester) addTime(name string, t time.Time) {
 	if !t.IsZero() {
-		d.add(name, func(b []byte) ([]byte, error) { return t.UTC().AppendFormat(b, time.RFC3339Nano), nil })
+		d.addField(name, func(b []byte) ([]byte, error) { return t.UTC().AppendFormat(b, time.RFC3339Nano), nil })
 	}
 }
 
-func (d *digester) json(name string, v any) {
-	d.add(name, func(b []byte) ([]byte, error) { return appendCanonical(b, v) })
+func (d *digester) addJSON(name string, v any) {
+	d.addField(name, func(b []byte) ([]byte, error) { return appendCanonical(b, v) })
 }
 
-// add digests what say appends, and keeps it if it is covered.
-func (d *digester) add(name string, say func([]byte) ([]byte, error)) {
-	b := binary.BigEndian.AppendUint64(append(d.whole, name...), 0)
+// addAttachments digests files without copying their contents.
+func (d *digester) addAttachments(files []notifier.Attachment) {
+	d.addField("attachments", func(b []byte) ([]byte, error) {
+		for _, f := range files {
+			b = fmt.Appendf(b, "%x %x %x %x\n", f.Filename, f.ContentType, f.ContentID, sha256.Sum256(f.Content))
+		}
+		return b, nil
+	})
+}
+
+// addField hashes the value that appendValue appends, and keeps it in d.identity if it is an
+// identity field.
+func (d *digester) addField(name string, appendValue func([]byte) ([]byte, error)) {
+	b := binary.BigEndian.AppendUint64(append(d.identity, name...), 0)
 	at := len(b)
-	b, err := say(b)
+	b, err := appendValue(b)
 	if err != nil {
 		d.err = &notifier.Error{Code: notifier.CodeInvalid, Field: name, Message: err.Error()}
 		return
@@ -56,49 +70,49 @@ func (d *digester) add(name string, say func([]byte) ([]byte, error)) {
 	var digest [16]byte
 	hex.Encode(digest[:], sum[:8])
 	d.digests[name] = string(digest[:])
-	if !slices.Contains(covered[:], name) {
-		b = b[:len(d.whole)]
+	if !slices.Contains(identityFields[:], name) {
+		b = b[:len(d.identity)]
 	}
-	d.whole = b
+	d.identity = b
 }
 
-// fingerprint hashes what of a request must be equal in every copy, JSON in
-// canonical form, and digests each field so that a difference can be named.
-func fingerprint(req *notifier.Request) ([32]byte, map[string]string, error) {
-	d := digester{whole: make([]byte, 0, 512), digests: make(map[string]string, 8)}
-	d.text("type", req.Type)
-	d.text("recipient", req.Recipient)
+// computeFingerprint returns the hash of a request's identity fields, and a hash of each field, so
+// that an error can name those that differ. Ledgers store both, so they must never change.
+func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, error) {
+	d := digester{identity: make([]byte, 0, 512), digests: make(map[string]string, 8)}
+	d.addText("type", req.Type)
+	d.addText("recipient", req.Recipient)
 	if len(req.Data) > 0 {
-		d.json("data", req.Data)
+		d.addJSON("data", req.Data)
 	}
-	d.text("entity", req.Entity)
+	d.addText("entity", req.Entity)
 	if req.Version != 0 {
-		d.text("version", strconv.FormatInt(req.Version, 10))
+		d.addText("version", strconv.FormatInt(req.Version, 10))
 	}
 	if len(req.To) > 0 {
-		d.json("to", req.To)
+		d.addJSON("to", req.To)
 	}
 	if len(req.Attachments) > 0 {
-		d.attachments(req.Attachments)
+		d.addAttachments(req.Attachments)
 	}
-	d.text("locale", req.Locale)
-	d.text("time_zone", req.TimeZone)
-	d.time("send_at", req.SendAt)
-	d.time("expires_at", req.ExpiresAt)
-	return sha256.Sum256(d.whole), d.digests, d.err
+	d.addText("locale", req.Locale)
+	d.addText("time_zone", req.TimeZone)
+	d.addTime("send_at", req.SendAt)
+	d.addTime("expires_at", req.ExpiresAt)
+	return sha256.Sum256(d.identity), d.digests, d.err
 }
 
-// Repeat is what finds the first copy of a request's key in the ledger, and
-// makes nothing. It needs no policy: a repeat of what was accepted is success
-// whatever has changed since.
+// Repeat returns an intent that looks up the request's idempotency key without storing anything. It
+// needs no policy, because a replay succeeds even if the policy has changed.
 func Repeat(req *notifier.Request) (notifier.Intent, error) {
 	in := notifier.Intent{Tenant: req.Tenant, Key: req.Key, ReplayOnly: true}
-	err := identify(&in, req)
+	err := setFingerprint(&in, req)
 	return in, err
 }
 
-// Compare tells two copies of a key apart by the Parts of their intents: differs
-// names the fields that make another request of it, ignored the others.
+// Compare compares the field hashes (Intent.Parts) of a request with those of the first request
+// with its idempotency key. differs lists the identity fields that differ, and ignored the other
+// fields that do.
 func Compare(now, first map[string]string) (differs, ignored []string) {
 	names := map[string]bool{}
 	for _, m := range []map[string]string{now, first} {
@@ -109,14 +123,77 @@ func Compare(now, first map[string]string) (differs, ignored []string) {
 	for name := range names {
 		switch {
 		case now[name] == first[name]:
-		case slices.Contains(covered[:], name):
+		case slices.Contains(identityFields[:], name):
 			differs = append(differs, name)
 		case now[name] != "":
-			// A repeat that leaves out what the first copy said is not at odds with it.
+			// A field that the replay omits is not reported.
 			ignored = append(ignored, name)
 		}
 	}
 	slices.Sort(differs)
 	slices.Sort(ignored)
 	return differs, ignored
+}
+
+// setFingerprint sets the intent's fingerprints. A null template variable counts as omitted,
+// because JSON libraries differ in which of the two they write. Earlier releases distinguished
+// them, so their fingerprint is also computed.
+func setFingerprint(in *notifier.Intent, req *notifier.Request) (err error) {
+	lean := *req
+	if data, had := withoutNulls(req.Data); had {
+		lean.Data, _ = data.(map[string]any)
+		if in.FormerFingerprint, _, err = computeFingerprint(req); err != nil {
+			return err
+		}
+	}
+	in.Fingerprint, in.Parts, err = computeFingerprint(&lean)
+	return err
+}
+
+// withoutNulls removes null members from objects at any depth, and reports whether it found any.
+// Nulls in arrays remain. It does not modify v.
+func withoutNulls(v any) (lean any, had bool) {
+	switch v := v.(type) {
+	case map[string]any:
+		kept := v
+		for name, below := range v {
+			less, some := withoutNulls(below)
+			if below != nil && !some {
+				continue
+			}
+			if !had {
+				kept, had = maps.Clone(v), true
+			}
+			if kept[name] = less; below == nil {
+				delete(kept, name)
+			}
+		}
+		return kept, had
+	case []any:
+		kept := v
+		for i := range v {
+			if less, some := withoutNulls(v[i]); some {
+				if !had {
+					kept, had = slices.Clone(v), true
+				}
+				kept[i] = less
+			}
+		}
+		return kept, had
+	}
+	return v, false
+}
+
+// appendCanonical appends v as canonical JSON (RFC 8785), except that integers keep all
+// their digits. Stored fingerprints depend on these exact bytes.
+func appendCanonical(b []byte, v any) ([]byte, error) {
+	encoded, err := json.Marshal(v)
+	value := jsontext.Value(encoded)
+	if err == nil {
+		err = value.Canonicalize(jsontext.CanonicalizeRawInts(false))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the value is not JSON: %w", err)
+	}
+	return append(b, value...), nil
 }

@@ -11,24 +11,23 @@ import (
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
-// The longest values of a request, in bytes. What a channel can take is the
-// channel's to say; these keep what is stored, logged and indexed in bounds.
+// Length limits in bytes, for values that are stored, logged or indexed. Channels have their own
+// limits for addresses and content.
 const (
 	MaxType      = 128
 	MaxRecipient = 255
-	// MaxLabel is for what people name in a configuration, such as accounts.
+	// MaxLabel applies to configured names, such as those of accounts.
 	MaxLabel    = 128
 	maxLocale   = 35
 	maxTimeZone = 64
 )
 
-// Check holds a request to the limits that are the same for every caller, type
-// and installation. A door calls it once it has decoded a request, whatever the
-// encoding. It leaves out the key, which notifier.CheckKey checks and which a door
-// may have from elsewhere.
+// Check enforces the limits that do not depend on the caller or the configuration. Each API calls
+// it after decoding. It does not check the idempotency key, which may come from a header; see
+// notifier.CheckKey.
 //
-// Of several mistakes it names the first in the order in which fields are
-// documented; that type or recipient is missing comes last.
+// If several fields are invalid, it reports the first in the order of the manual. A missing type or
+// recipient is reported last.
 func Check(req *notifier.Request) error {
 	if problem := TextProblem(req.Type, MaxType); problem != "" {
 		return invalid("type", problem)
@@ -75,11 +74,11 @@ func invalid(field, problem string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: problem}
 }
 
-// notUTF8 is what is wrong with a text that not every ledger can store.
+// notUTF8 describes text that Postgres cannot store.
 const notUTF8 = "is not valid UTF-8"
 
-// TextProblem says what is wrong with a text that may have so many bytes and no
-// control characters; empty: nothing.
+// TextProblem returns a description of the problem if s is not UTF-8, exceeds limit bytes or has
+// control characters. Otherwise it returns "".
 func TextProblem(s string, limit int) string {
 	if !utf8.ValidString(s) {
 		return notUTF8
@@ -93,8 +92,8 @@ func TextProblem(s string, limit int) string {
 	return ""
 }
 
-// TimeProblem says what is wrong with a time that was given; empty: nothing. A
-// count of nanoseconds has no room for other years.
+// TimeProblem returns a description of the problem if t is out of range, or "". The range fits in a
+// 64-bit count of nanoseconds.
 func TimeProblem(t time.Time) string {
 	if year := t.UTC().Year(); year < 2000 || year > 2199 {
 		return "must be within the years 2000 to 2199"
@@ -102,7 +101,8 @@ func TimeProblem(t time.Time) string {
 	return ""
 }
 
-// localeProblem takes a locale as any platform writes it, and nothing that could be a path.
+// localeProblem accepts every platform's spelling of a locale, but nothing that could be a file
+// path.
 func localeProblem(s string) string {
 	if problem := TextProblem(s, maxLocale); problem != "" {
 		return problem

@@ -17,12 +17,12 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// Message is what one channel of a type sends to every address in every attempt.
+// Message is the rendered content for one channel. Every address and attempt uses it.
 type Message struct {
-	// File is the template's.
+	// File is the path of the template.
 	File    string
 	Content notifier.Content
-	// CollapseID is empty where the policy has none: then the effect key serves.
+	// CollapseID is empty if the policy sets none. The effect key is used instead.
 	CollapseID string
 	// Extended is true if the content needs a finished upgrade; see Intent.ExtendedContent.
 	Extended bool
@@ -39,21 +39,21 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := render(t, req, withCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
+	fields, err := renderTemplate(t, req, withCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
 	if err != nil {
 		return Message{}, err
 	}
 	m := Message{File: t.File, Extended: hasPushOptions(fields) || fields[channeltable.HeadersField.Name] != nil}
 	if m.Content, err = kind.Prepare(fields); err != nil {
-		return m, rendered(t.Place(), err)
+		return m, withTemplateFile(t.Place(), err)
 	}
 	m.CollapseID, err = pc.CollapseID(req.Data)
 	return m, err
 }
 
-// render renders a template. If only an unknown time zone prevents that, the error names the
+// renderTemplate renders a template. If only an unknown time zone prevents that, the error names the
 // request's field instead of the template.
-func render(t *templates.Template, req *notifier.Request, data map[string]any) (map[string]any, error) {
+func renderTemplate(t *templates.Template, req *notifier.Request, data map[string]any) (map[string]any, error) {
 	fields, err := t.RenderFor(req.Locale, req.TimeZone, data)
 	if err == nil {
 		return fields, nil
@@ -83,8 +83,7 @@ func hasPushOptions(fields map[string]any) bool {
 	return slices.ContainsFunc(pushoptions.All.Fields, func(o pushoptions.Option) bool { return fields[o.Name] != nil })
 }
 
-// Fields renders a template as a channel of a type has it, without asking the
-// channel whether it can take what comes of that.
+// Fields renders a template for a type's channel, without the channel's validation of the result.
 func (r *Rules) Fields(t *templates.Template, p *policy.Policy, ch notifier.Channel, data map[string]any) (map[string]any, error) {
 	return t.Render(TemplateData(p, ch, r.PublicURL, data))
 }
@@ -109,13 +108,13 @@ func TemplateData(p *policy.Policy, ch notifier.Channel, publicURL string, data 
 	return with
 }
 
-// HasLink reports whether messages of a type on a channel are given a link.
+// HasLink reports whether a type's messages on a channel get an unsubscribe link.
 func HasLink(p *policy.Policy, ch notifier.Channel) bool {
 	return p.Unsubscribe && ch == notifier.ChannelEmail && slices.ContainsFunc(p.Channels, func(c policy.Channel) bool { return c.Channel == ch })
 }
 
-// rendered says from which template came what a channel does not take.
-func rendered(file string, err error) error {
+// withTemplateFile adds the template's path to a channel's error about rendered content.
+func withTemplateFile(file string, err error) error {
 	var own *notifier.Error
 	if !errors.As(err, &own) || own.Code == notifier.CodeInternal {
 		return err

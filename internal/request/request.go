@@ -74,7 +74,7 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	if req.Version > 0 {
 		in.Entity, in.Version = entityDigest(p, req), req.Version
 	}
-	if err = identify(&in, req); err != nil {
+	if err = setFingerprint(&in, req); err != nil {
 		return in, nil, err
 	}
 	if in.Deliveries, ignored, err = r.deliveries(p, req, &in, ours); err != nil {

@@ -19,12 +19,12 @@ import (
 
 var now = time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
 
-// kind is a channel that takes whatever is rendered, and no address "bad".
-type kind struct{ channel notifier.Channel }
+// fakeKind is a channel that rejects the address or name "bad" and the title "too long".
+type fakeKind struct{ channel notifier.Channel }
 
-func (k kind) Channel() notifier.Channel { return k.channel }
-func (kind) SendTimeout() time.Duration  { return 20 * time.Second }
-func (kind) CheckAddress(a notifier.Address) error {
+func (k fakeKind) Channel() notifier.Channel { return k.channel }
+func (fakeKind) SendTimeout() time.Duration  { return 20 * time.Second }
+func (fakeKind) CheckAddress(a notifier.Address) error {
 	if a.Value == "bad" {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: "token", Message: "is bad"}
 	}
@@ -34,17 +34,17 @@ func (kind) CheckAddress(a notifier.Address) error {
 	return nil
 }
 
-func (kind) Prepare(f map[string]any) (notifier.Content, error) {
+func (fakeKind) Prepare(f map[string]any) (notifier.Content, error) {
 	if f["title"] == "too long" {
 		return nil, &notifier.Error{Code: notifier.CodePayloadTooLarge, Field: "title", Message: "is too long"}
 	}
 	return json.Marshal(f)
 }
 
-// picky is an account that reaches no address with a secret.
-type picky struct{ channels.Channel }
+// fakeAccount is an account that rejects addresses with a secret.
+type fakeAccount struct{ channels.Channel }
 
-func (picky) CheckAddress(a notifier.Address) error {
+func (fakeAccount) CheckAddress(a notifier.Address) error {
 	if a.Secret != "" {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: "secret", Message: "there is none"}
 	}
@@ -74,10 +74,10 @@ func rules(t testing.TB) *Rules {
 	}
 	return &Rules{
 		Policies: policies, Templates: all, PublicURL: "https://notify.example.com",
-		Kinds: map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: kind{notifier.ChannelAPNs}, notifier.ChannelEmail: kind{notifier.ChannelEmail}},
+		Kinds: map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}, notifier.ChannelEmail: fakeKind{notifier.ChannelEmail}},
 		Accounts: map[notifier.Channel]map[string]channels.Channel{
-			notifier.ChannelAPNs:  {"shop": picky{}, "other": picky{}},
-			notifier.ChannelEmail: {"main": picky{}},
+			notifier.ChannelAPNs:  {"shop": fakeAccount{}, "other": fakeAccount{}},
+			notifier.ChannelEmail: {"main": fakeAccount{}},
 		},
 	}
 }
@@ -98,7 +98,7 @@ func wantError(t *testing.T, err error, code notifier.Code, field string) {
 	}
 }
 
-// All that a delivery will ever need is on it: nothing in flight asks the rules.
+// A delivery carries everything that sending needs, so later policy changes cannot affect it.
 func TestIntent(t *testing.T) {
 	t.Parallel()
 	r, req := rules(t), news()
@@ -121,7 +121,7 @@ func TestIntent(t *testing.T) {
 	mail := of(notifier.ChannelEmail, "main", "ann@example.com", `{"subject":"42","text":"stop: https://notify.example.com`+notifier.UnsubscribePath+channels.UnsubscribeSlot+`"}`, "")
 	mail.Terms.Unsubscribe = "https://notify.example.com" + notifier.UnsubscribePath
 	push := of(notifier.ChannelAPNs, "shop", "phone", `{"body":"hello","title":"42"}`, "news-42")
-	push.Address.RegisteredAt = now // nobody can know it to be good at a later time
+	push.Address.RegisteredAt = now // a future registration time is clamped
 	want, err := Repeat(&req)
 	if err != nil {
 		t.Fatal(err)
@@ -187,8 +187,8 @@ func TestIntent_Times(t *testing.T) {
 	}
 }
 
-// Whatever is at fault is named as the caller wrote it, or by the template's file.
-func TestIntent_Refused(t *testing.T) {
+// An error names the request's field or the template's file.
+func TestIntent_Rejected(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name   string
@@ -231,8 +231,8 @@ func TestIntent_Refused(t *testing.T) {
 	}
 }
 
-// One entry that is odd changes nothing for the others.
-func TestIntent_OneOddEntry(t *testing.T) {
+// A duplicate, empty or invalid address does not affect the others.
+func TestIntent_UnusualAddresses(t *testing.T) {
 	t.Parallel()
 	const apns, email = notifier.ChannelAPNs, notifier.ChannelEmail
 	token := strings.Repeat("0a", 32)
@@ -276,7 +276,7 @@ func TestIntent_OneOddEntry(t *testing.T) {
 	}
 }
 
-func TestMessage_InTheRecipientsLanguage(t *testing.T) {
+func TestMessage_UsesLocale(t *testing.T) {
 	t.Parallel()
 	r := rules(t)
 	p := r.Policies.Policy("news")

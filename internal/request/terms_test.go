@@ -30,7 +30,7 @@ func rulesWith(t *testing.T, policies map[string]string) *Rules {
 	return r
 }
 
-type keyedAccount struct{ picky }
+type keyedAccount struct{ fakeAccount }
 
 func (keyedAccount) KeyWindow() (time.Duration, string) { return time.Hour, "scope" }
 

@@ -8,22 +8,20 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// MaxAddresses is for all channels together. A person has a few; a mailing list
-// in one notification would be rendered, stored and looked up as one.
+// MaxAddresses limits a notification's addresses across all channels. One recipient has only a few;
+// mailing lists belong in fan-outs.
 const MaxAddresses = 100
 
 // MaxAddress is the longest address of any channel, in bytes.
 const MaxAddress = channeltable.MaxAddress
 
-// The longest of what an address may have besides, in bytes. Accounts and secrets
-// are labels.
+// Length limits in bytes for the other fields of an address. Accounts and secrets use MaxLabel.
 const (
 	maxMailboxName = 255
 	maxPushKey     = 128
 )
 
-// checkTo holds the addresses to what their channels take and to their number,
-// in which mere doubles count.
+// checkTo validates the addresses and their number. Duplicates count toward the limit.
 func checkTo(to map[notifier.Channel][]notifier.Address) error {
 	n := 0
 	names := make([]notifier.Channel, 0, len(notifier.Channels))
@@ -47,15 +45,15 @@ func checkTo(to map[notifier.Channel][]notifier.Address) error {
 	return nil
 }
 
-// UnknownChannel is the error of addresses on a channel that does not exist.
+// UnknownChannel returns the error for addresses on a channel that does not exist.
 func UnknownChannel(ch notifier.Channel) error {
 	return &notifier.Error{Code: notifier.CodeUnknownField, Field: Clip("to." + string(ch)),
 		Message: "unknown channel; allowed: " + channeltable.Names()}
 }
 
-// addressProblem says what is wrong with an address, and in which field; empty: nothing.
-// An entry without the address itself is none: programs write one for whatever their
-// record of a person may have.
+// addressProblem returns an address's invalid field and its problem, or empty strings. An empty
+// address is valid, because applications often list every channel, whether or not the user has an
+// address on it.
 func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, code notifier.Code, problem string) {
 	form := channeltable.Rows[ch].Address
 	if problem := TextProblem(a.Value, form.MaxBytes); problem != "" {
@@ -96,8 +94,8 @@ func noSuchField(ch notifier.Channel) string {
 	return fmt.Sprintf("unknown field for %s addresses", ch)
 }
 
-// alike reports whether two entries of one address say the same beside it, whenever
-// either was registered.
+// alike reports whether two entries are equal apart from the address's spelling and
+// registration time.
 func alike(a, b notifier.Address) bool {
 	b.Value, b.RegisteredAt = a.Value, a.RegisteredAt
 	return a == b

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/internal/text/nearest"
 )
 
-// mostTypes is how many types an error names.
-const mostTypes = 10
+// maxListedTypes is how many types an error names.
+const maxListedTypes = 10
 
 // UnknownType is the cause of a CodeUnknownType error. It carries the available
 // types so that the API can list only those that the caller may use.
@@ -24,7 +24,7 @@ type UnknownType struct {
 
 // NoSuchType returns a CodeUnknownType error that lists the available types.
 func NoSuchType(problem, typed string, types []string) error {
-	return (&UnknownType{Problem: problem, Typed: typed, Types: types}).error()
+	return (&UnknownType{Problem: problem, Typed: typed, Types: types}).apiError()
 }
 
 // NoPolicy is NoSuchType for a type without a policy.
@@ -32,29 +32,29 @@ func NoPolicy(typed string, types []string) error {
 	return NoSuchType(fmt.Sprintf("no policy for type %q", Clip(typed)), typed, types)
 }
 
-// Error is short: the error around it has the rest.
+// Error returns a short text, because the enclosing *notifier.Error has the details.
 func (*UnknownType) Error() string { return "unknown type" }
 
 // Among returns the same error, listing only the types for which may is true.
 func (u *UnknownType) Among(may func(typ string) bool) error {
 	its := *u
 	its.Types = slices.DeleteFunc(slices.Clone(u.Types), func(typ string) bool { return !may(typ) })
-	return its.error()
+	return its.apiError()
 }
 
-func (u *UnknownType) error() error {
-	return &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: u.Problem + "; " + thereAre(u.Typed, u.Types), Err: u}
+func (u *UnknownType) apiError() error {
+	return &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: u.Problem + "; " + describeTypes(u.Typed, u.Types), Err: u}
 }
 
-// thereAre lists the available types, or those closest to typed if there are many.
-func thereAre(typed string, types []string) string {
+// describeTypes lists the available types, or those closest to typed if there are many.
+func describeTypes(typed string, types []string) string {
 	switch {
 	case len(types) == 0:
 		return "no types are available; add a file to the policies directory"
-	case len(types) <= mostTypes:
+	case len(types) <= maxListedTypes:
 		return "available types: " + strings.Join(slices.Sorted(slices.Values(types)), ", ")
 	}
-	return fmt.Sprintf("available types: %s and %d more", strings.Join(nearest.First(typed, types, mostTypes), ", "), len(types)-mostTypes)
+	return fmt.Sprintf("available types: %s and %d more", strings.Join(nearest.First(typed, types, maxListedTypes), ", "), len(types)-maxListedTypes)
 }
 
 // MatchType reports whether an API key's type patterns allow typ. An empty list allows

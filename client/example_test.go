@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"time"
 
+	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/client"
 )
 
@@ -76,6 +77,87 @@ func ExampleClient_SendBatch() {
 		}
 	}
 	// Output: u_2 invalid (to.email[0].address): invalid email address
+}
+
+func ExampleClient_SendFanout() {
+	server := exampleServer(`{"id":"fan_06h2vpm4j1o01719i8kufcr8u0",
+		"results":[{"id":"ntf_06h2vpm4j1o01719i8kufcr8u0","replayed":true},{"id":"ntf_06h2vpm4j1o01719i8kufcr8v0"}]}`)
+	defer server.Close()
+	c, err := client.New(client.Config{URL: server.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// A job that failed halfway can send its whole list again under the same key.
+	recipients := []client.Recipient{
+		{ID: "u_1", To: client.To{Email: []client.Email{{Address: "ann@example.com"}}}},
+		{ID: "u_2", To: client.To{SMS: []client.Phone{{Number: "+15555550100"}}}, Locale: "fr"},
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	_, results, err := c.SendFanout(ctx, client.Fanout{Key: "spring-sale", Type: "sale", Data: map[string]any{"discount": 20}}, recipients)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for i, result := range results {
+		fmt.Println(recipients[i].ID, "already added:", result.Replayed)
+	}
+	// Output:
+	// u_1 already added: true
+	// u_2 already added: false
+}
+
+func ExampleClient_GetByKey() {
+	server := exampleServer(`{"notifications":[{"key":"order-42/shipped","state":"sent","deliveries":[{"channel":"email","state":"sent"}]}]}`)
+	defer server.Close()
+	c, err := client.New(client.Config{URL: server.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	switch n, err := c.GetByKey(ctx, "order-42/shipped"); {
+	case errors.Is(err, client.ErrNotFound):
+		fmt.Println("never accepted, or past retention")
+	case err != nil:
+		log.Fatal(err)
+	default:
+		for _, d := range n.Deliveries {
+			fmt.Println(d.Channel, d.State)
+		}
+	}
+	// Output: email sent
+}
+
+func ExampleClient_FollowEvents() {
+	server := exampleServer(`{"next_cursor":"c2","events":[
+		{"channel":"apns","state":"rejected","reason":"invalid_address","recipient":"u_42","address":"0f3a"}]}`)
+	defer server.Close()
+	c, err := client.New(client.Config{URL: server.URL})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	cursor := "" // load it from your database
+	err = c.FollowEvents(ctx, cursor, func(page *notifier.EventPage) error {
+		for _, event := range page.Events {
+			if event.Reason == notifier.ReasonInvalidAddress {
+				fmt.Println("delete", event.Channel, "address", event.Address, "of", event.Recipient)
+			}
+		}
+		fmt.Println("store cursor", page.NextCursor) // in the same transaction
+		stop()                                       // a real program runs until it shuts down
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		log.Fatal(err)
+	}
+	// Output:
+	// delete apns address 0f3a of u_42
+	// store cursor c2
 }
 
 func ExampleChildKey() {

@@ -39,7 +39,7 @@ type runningRelay struct {
 
 func launchRelay(t *testing.T, source, server string, args ...string) *runningRelay {
 	t.Helper()
-	cmd := exec.Command(buildBinary(t), append([]string{"relay", "-server", server, "-listen", anyPort}, args...)...)
+	cmd := exec.Command(testkit.Binary(t), append([]string{"relay", "-server", server, "-listen", anyPort}, args...)...)
 	cmd.Env, cmd.Stderr = []string{"NOTIFIER_RELAY_SOURCE=" + source}, t.Output()
 	stdout, err := cmd.StdoutPipe()
 	if err := errors.Join(err, servertest.Start(cmd)); err != nil {
@@ -125,7 +125,7 @@ func wantRelayed(t *testing.T, s *server, sim *simulate.Server, want map[string]
 }
 
 func startRelayTarget(t *testing.T, sim *simulate.Server) *server {
-	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
 	s.start()
 	return s
 }
@@ -206,7 +206,7 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 	t.Parallel()
 	sim, source := startProviders(t), relaytest.NewPostgres(t)
 	policy := quickPolicy(notifier.OrderSendFirst, 0) + "attachments: {max_bytes: 5000000}\n" // expires after 1h
-	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": policy}))
+	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": policy}))
 	s.start()
 	now := time.Now()
 	rows := map[string]struct {
@@ -293,10 +293,7 @@ func TestRelay_AlertRules(t *testing.T) {
 func TestRelay_ShopExample(t *testing.T) {
 	t.Parallel()
 	sim, database := startProviders(t), servertest.SharedPostgres(t).Database(t)
-	shop := filepath.Join(t.TempDir(), "shop")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", shop, "../../examples/shop").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
+	shop := testkit.Build(t, "examples/shop")
 	for _, step := range []struct{ args, want string }{
 		{"-order 1 -email ann@example.com", "order 1 shipped\n"},
 		{"-order 1 -email ann@example.com", "order 1 shipped\n"},
@@ -317,7 +314,7 @@ data: {order_id: {filled: true}, carrier: {filled: true}, tracking_url: {}}
 	if err := os.CopyFS(filepath.Join(dir, "templates/order_shipped"), os.DirFS("../../examples/templates/order_shipped")); err != nil {
 		t.Fatal(err)
 	}
-	s := newServer(t, buildBinary(t), dir)
+	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	launchRelay(t, database, s.url()).awaitNoLag()
 	wantRelayed(t, s, sim, map[string]int{"ann@example.com": 1, "eve@example.com": 1})

@@ -99,14 +99,14 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 		if pending = c.sendRound(ctx, to, pending); len(pending) < before {
 			b.delay = firstDelay // a rate-limited batch that makes progress need not slow down
 		}
-		if len(pending) > 0 && !c.wait(ctx, &b, errorWithLongestDelay(pending)) {
+		if len(pending) > 0 && !c.waitToRetry(ctx, &b, errorWithLongestDelay(pending)) {
 			break
 		}
 	}
 	for _, item := range pending {
 		item.result.Err = item.finalError(ctx)
 	}
-	return results, summarize(results)
+	return results, summarizeFailures(results)
 }
 
 // sendRound tries each item once and returns the items to retry. It calls regions
@@ -176,7 +176,7 @@ func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem
 		body = append(append(body, item.body...), ',')
 	}
 	body = append(body[:len(body)-1], batchSuffix...)
-	resp, err := c.attempt(ctx, items[0].server, Request{Method: http.MethodPost, Path: to.path, Body: body})
+	resp, err := c.requestOnce(ctx, items[0].server, Request{Method: http.MethodPost, Path: to.path, Body: body})
 	if err == nil {
 		if results := parseResults(resp.Body); len(results) == len(items) {
 			if to.onResponse != nil {
@@ -199,7 +199,7 @@ func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem
 // postLargeItem makes one attempt to send a message that does not fit in a batch. It sets
 // WholeBatch for the errors that would have failed a batch request.
 func (c *Client) postLargeItem(ctx context.Context, item *batchItem) (result Result) {
-	resp, err := c.attempt(ctx, item.server, sendRequest(item.body))
+	resp, err := c.requestOnce(ctx, item.server, sendRequest(item.body))
 	if err == nil {
 		result.Accepted, err = parseAccepted(resp)
 	}
@@ -249,7 +249,7 @@ func errorWithLongestDelay(items []*batchItem) error {
 	return err
 }
 
-func summarize(results []Result) error {
+func summarizeFailures(results []Result) error {
 	shown, failed := 0, 0
 	for i, r := range results {
 		if r.Err == nil {

@@ -52,12 +52,12 @@ func (c *Client) Do(ctx context.Context, req Request) (*Response, error) {
 	}
 	op := operation{server: c.server, readOnly: req.readOnly(), idempotent: req.Idempotent}
 	for b := newBackoff(); ctx.Err() == nil; {
-		resp, err := c.attempt(ctx, op.server, req)
+		resp, err := c.requestOnce(ctx, op.server, req)
 		if err == nil {
 			return resp, nil
 		}
 		next := op.recordFailure(err, c.regions)
-		if next == giveUp || next == retryLater && !c.wait(ctx, &b, err) {
+		if next == giveUp || next == retryLater && !c.waitToRetry(ctx, &b, err) {
 			break
 		}
 	}
@@ -83,8 +83,8 @@ func doJSON[T any](ctx context.Context, c *Client, req Request) (*T, error) {
 	}
 }
 
-// attempt makes one HTTP request.
-func (c *Client) attempt(ctx context.Context, server Region, r Request) (*Response, error) {
+// requestOnce makes one HTTP request.
+func (c *Client) requestOnce(ctx context.Context, server Region, r Request) (*Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout+r.Wait)
 	defer cancel()
 	// A custom transport may call neither hook. Its errors then count as ambiguous.

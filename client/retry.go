@@ -84,8 +84,8 @@ type backoff struct {
 
 func newBackoff() backoff { return backoff{began: time.Now(), delay: firstDelay} }
 
-// wait sleeps before a retry and reports whether to make it.
-func (c *Client) wait(ctx context.Context, b *backoff, err error) bool {
+// waitToRetry sleeps before a retry and reports whether to make it.
+func (c *Client) waitToRetry(ctx context.Context, b *backoff, err error) bool {
 	if ctx.Err() != nil || c.retry != nil && !c.retry(err, time.Since(b.began)) {
 		return false
 	}

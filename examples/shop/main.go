@@ -58,10 +58,10 @@ func run(ctx context.Context, databaseURL string, o order) error {
 	if _, err := db.Exec(ctx, schema+outbox.Schema); err != nil {
 		return err
 	}
-	return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return ship(ctx, tx, o) })
+	return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return shipOrder(ctx, tx, o) })
 }
 
-func ship(ctx context.Context, tx pgx.Tx, o order) error {
+func shipOrder(ctx context.Context, tx pgx.Tx, o order) error {
 	inserted, err := tx.Exec(ctx, `INSERT INTO orders VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`, o.id, o.email, o.quantity)
 	if err != nil || inserted.RowsAffected() == 0 { // no row: the order has already shipped
 		return err

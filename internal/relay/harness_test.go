@@ -116,7 +116,7 @@ func (s *stubServer) setError(key, code string) {
 	s.problems[key] = code
 }
 
-func (s *stubServer) counts(key string) (attempts, accepted int) {
+func (s *stubServer) countAttempts(key string) (attempts, accepted int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.attempts[key], s.accepted[key]
@@ -125,18 +125,18 @@ func (s *stubServer) counts(key string) (attempts, accepted int) {
 func (s *stubServer) awaitAccepted(keys ...string) {
 	s.t.Helper()
 	for _, key := range keys {
-		testkit.Eventually(s.t, key+" is accepted", func() bool { _, n := s.counts(key); return n > 0 })
+		testkit.Eventually(s.t, key+" is accepted", func() bool { _, n := s.countAttempts(key); return n > 0 })
 	}
 }
 
 func (s *stubServer) awaitAttempts(key string, want int) {
 	s.t.Helper()
-	testkit.Eventually(s.t, key+" is attempted", func() bool { n, _ := s.counts(key); return n >= want })
+	testkit.Eventually(s.t, key+" is attempted", func() bool { n, _ := s.countAttempts(key); return n >= want })
 }
 
 func (s *stubServer) wantNoAttempt(key string) {
 	s.t.Helper()
-	if n, _ := s.counts(key); n > 0 {
+	if n, _ := s.countAttempts(key); n > 0 {
 		s.t.Errorf("%s was forwarded", key)
 	}
 }
@@ -145,7 +145,7 @@ func (s *stubServer) wantNoAttempt(key string) {
 func (s *stubServer) newRelay(url string) *Relay {
 	s.t.Helper()
 	// A broker's callbacks may log after the test has ended.
-	source, err := Open(s.t.Context(), url, discard())
+	source, err := Open(s.t.Context(), url, discardLogger())
 	check(s.t, err)
 	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})
 	check(s.t, err)
@@ -170,19 +170,19 @@ func runRelay(t *testing.T, r *Relay) (stop func()) {
 
 func awaitNoLag(t *testing.T, source Source) {
 	t.Helper()
-	testkit.Eventually(t, "the lag is zero", func() bool { n, err := source.lag(t.Context()); return err == nil && n == 0 })
+	testkit.Eventually(t, "the lag is zero", func() bool { n, err := source.countLag(t.Context()); return err == nil && n == 0 })
 }
 
 func wantLag(t *testing.T, source Source) {
 	t.Helper()
-	if n, err := source.lag(t.Context()); err != nil || n == 0 {
+	if n, err := source.countLag(t.Context()); err != nil || n == 0 {
 		t.Errorf("got lag %d, %v; want unacknowledged records", n, err)
 	}
 }
 
 func wantOpenError(t *testing.T, url, want string) {
 	t.Helper()
-	source, err := Open(t.Context(), url, discard())
+	source, err := Open(t.Context(), url, discardLogger())
 	if err == nil {
 		source.Close()
 	}
@@ -191,6 +191,6 @@ func wantOpenError(t *testing.T, url, want string) {
 	}
 }
 
-func keyed(key string) string { return fmt.Sprintf(`{"key":%q}`, key) }
+func bodyWithKey(key string) string { return fmt.Sprintf(`{"key":%q}`, key) }
 
-func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -58,7 +58,7 @@ func TestSources_BadRecordNeverAffectsOthers(t *testing.T) {
 			for _, name := range batch {
 				kind, isBad := kinds[name]
 				if !isBad {
-					kind = recordKind{func() { producer.Publish(keyed("valid")) }, accepted}
+					kind = recordKind{func() { producer.Publish(bodyWithKey("valid")) }, accepted}
 				}
 				if kind.publish(); kind.want != "" {
 					want[kind.want]++
@@ -68,10 +68,10 @@ func TestSources_BadRecordNeverAffectsOthers(t *testing.T) {
 			testkit.Eventually(t, fmt.Sprintf("%q is forwarded", batch), func() bool {
 				ctx, cancel := context.WithTimeout(t.Context(), batchTimeout)
 				defer cancel()
-				check(t, r.source.process(ctx, func(records []record) []verdict {
-					verdicts, _ := r.forward(ctx, records)
+				check(t, r.source.processBatch(ctx, func(records []record) []verdict {
+					verdicts, _ := r.forwardRecords(ctx, records)
 					for i, v := range verdicts {
-						if valid := string(records[i].body) == keyed("valid"); valid != (v.state == accepted) {
+						if valid := string(records[i].body) == bodyWithKey("valid"); valid != (v.state == accepted) {
 							t.Errorf("%q: %.60q is %s: %s", batch, records[i].body, v.state, v.reason)
 						}
 						if !seen[records[i].origin] {
@@ -106,20 +106,20 @@ func badRecordKinds(s *stubServer, producer relaytest.Source) map[string]recordK
 	}
 	kind := func(body string, want state) recordKind { return recordKind{func() { producer.Publish(body) }, want} }
 	return map[string]recordKind{
-		"rejected":           kind(keyed("rejected"), dead),
-		"unknown type":       kind(keyed("unknown"), pending),
-		"server error":       kind(keyed("crash"), pending),
+		"rejected":           kind(bodyWithKey("rejected"), dead),
+		"unknown type":       kind(bodyWithKey("unknown"), pending),
+		"server error":       kind(bodyWithKey("crash"), pending),
 		"too early":          kind(`{"key":"early","send_at":"2100-01-01T00:00:00Z"}`, early),
 		"no key":             kind(`{}`, dead),
 		"not an object":      kind(`[1]`, dead),
 		"duplicate field":    kind(`{"key":"a","key":"b"}`, dead),
 		"too deep":           kind(`{"key":"a","data":`+strings.Repeat("[", 9999)+strings.Repeat("]", 9999)+`}`, dead),
 		"empty envelope":     kind(`{"schema":{},"payload":null}`, dead),
-		"blocked with 403":   kind(keyed(blockedPrefix+"403"), pending),
-		"blocked with 413":   kind(keyed(blockedPrefix+"413"), pending),
-		"blocked with 502":   kind(keyed(blockedPrefix+"502"), pending),
-		"blocked with 200":   kind(keyed(blockedPrefix+"200"), pending),
-		"connection dropped": kind(keyed(blockedPrefix), pending),
+		"blocked with 403":   kind(bodyWithKey(blockedPrefix+"403"), pending),
+		"blocked with 413":   kind(bodyWithKey(blockedPrefix+"413"), pending),
+		"blocked with 502":   kind(bodyWithKey(blockedPrefix+"502"), pending),
+		"blocked with 200":   kind(bodyWithKey(blockedPrefix+"200"), pending),
+		"connection dropped": kind(bodyWithKey(blockedPrefix), pending),
 		"blocked, expired":   kind(`{"key":"`+blockedPrefix+`403","expires_at":"2020-01-01T00:00:00Z"}`, dead),
 	}
 }
@@ -170,7 +170,7 @@ func undecodableKinds(t *testing.T, producer relaytest.Source) map[string]record
 		return map[string]recordKind{
 			"binary":          {func() { p.Publish("\x00\xff") }, dead},
 			"tombstone":       produce(p.Client, kgo.Record{Key: []byte("a")}, ""),
-			"future time":     produce(p.Client, kgo.Record{Value: []byte(keyed("a")), Timestamp: time.Now().AddDate(1, 0, 0)}, dead),
+			"future time":     produce(p.Client, kgo.Record{Value: []byte(bodyWithKey("a")), Timestamp: time.Now().AddDate(1, 0, 0)}, dead),
 			"oversized batch": produce(huge, kgo.Record{Value: make([]byte, 100)}, dead),
 		}
 	}

@@ -77,15 +77,15 @@ func newKafkaRecord(r *kgo.Record) *kafkaRecord {
 	return k
 }
 
-func (s *kafkaSource) process(ctx context.Context, forward forwardFunc) error {
-	fetches := s.poll(ctx)
+func (s *kafkaSource) processBatch(ctx context.Context, forward forwardFunc) error {
+	fetches := s.pollRecords(ctx)
 	s.mu.Lock()
 	fetchErr := s.addFetched(fetches)
 	s.forwardDue(forward)
 	deadErr := s.writeDeadLetters()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *kafkaRecord) bool { return r.done.Load() })
 	// Crash here: the partition's next owner replays from the last committed offset.
-	commitErr := s.commit(ctx)
+	commitErr := s.commitOffsets(ctx)
 	s.mu.Unlock()
 	s.client.Load().AllowRebalance()
 	if fetches.NumRecords() == 0 {
@@ -94,8 +94,8 @@ func (s *kafkaSource) process(ctx context.Context, forward forwardFunc) error {
 	return cmp.Or(errors.Join(fetchErr, commitErr), deadErr)
 }
 
-// poll reads new records, unless waiting records fill a batch or have reached their limit.
-func (s *kafkaSource) poll(ctx context.Context) kgo.Fetches {
+// pollRecords reads new records, unless waiting records fill a batch or have reached their limit.
+func (s *kafkaSource) pollRecords(ctx context.Context) kgo.Fetches {
 	s.mu.Lock()
 	due, full := s.nextBatch()
 	count, size := len(s.waiting), 0
@@ -188,9 +188,9 @@ func (s *kafkaSource) forwardDue(forward forwardFunc) {
 	}
 }
 
-// commit advances each partition to its first waiting record. The next call retries a
+// commitOffsets advances each partition to its first waiting record. The next call retries a
 // failed commit.
-func (s *kafkaSource) commit(ctx context.Context) error {
+func (s *kafkaSource) commitOffsets(ctx context.Context) error {
 	offsets := make(map[int32]int64, len(s.partitions))
 	for id, p := range s.partitions {
 		offsets[id] = p.next
@@ -216,8 +216,8 @@ func (s *kafkaSource) commit(ctx context.Context) error {
 	return nil
 }
 
-// release forgets partitions that this relay no longer owns.
-func (s *kafkaSource) release(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
+// releasePartitions forgets partitions that this relay no longer owns.
+func (s *kafkaSource) releasePartitions(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range lost[s.topic] {
@@ -226,7 +226,7 @@ func (s *kafkaSource) release(_ context.Context, _ *kgo.Client, lost map[string]
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *kafkaRecord) bool { return s.partitions[r.partition] == nil })
 }
 
-func (s *kafkaSource) lag(ctx context.Context) (n int64, err error) {
+func (s *kafkaSource) countLag(ctx context.Context) (n int64, err error) {
 	admin := kadm.NewClient(s.client.Load())
 	commits, err := admin.FetchOffsets(ctx, s.group)
 	if errors.Is(err, kerr.GroupIDNotFound) {

@@ -35,7 +35,7 @@ func (s *kafkaSource) writeDeadLetters() error {
 		var first error
 		// In a shared request, one oversized letter would fail the others.
 		for _, r := range due {
-			if err := s.deadLetter(ctx, client, r); err != nil {
+			if err := s.writeDeadLetter(ctx, client, r); err != nil {
 				first = cmp.Or(first, deadLetterError(&r.record, s.deadTopic, err))
 			} else {
 				r.done.Store(true)
@@ -60,7 +60,7 @@ func (s *kafkaSource) awaitDeadLetters(wait time.Duration) error {
 	}
 }
 
-func (s *kafkaSource) deadLetter(ctx context.Context, client *kgo.Client, r *kafkaRecord) error {
+func (s *kafkaSource) writeDeadLetter(ctx context.Context, client *kgo.Client, r *kafkaRecord) error {
 	headers := []kgo.RecordHeader{{Key: errorHeader, Value: []byte(r.deadReason)}, {Key: originHeader, Value: []byte(r.origin)}}
 	if r.readErr == nil {
 		err := client.ProduceSync(ctx, &kgo.Record{Topic: s.deadTopic, Key: r.key, Value: r.body, Headers: slices.Concat(r.headers, headers)}).FirstErr()

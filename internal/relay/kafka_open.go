@@ -53,7 +53,7 @@ func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source,
 		// Committing past transaction markers lets the lag reach zero.
 		kgo.KeepControlRecords(),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
-		kgo.OnPartitionsRevoked(s.release), kgo.OnPartitionsLost(s.release),
+		kgo.OnPartitionsRevoked(s.releasePartitions), kgo.OnPartitionsLost(s.releasePartitions),
 		// An idempotent write cannot be cancelled, and a duplicate dead letter is harmless.
 		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 		// Azure Event Hubs rejects the default compression. The broker decides what is too large.

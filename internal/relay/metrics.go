@@ -44,7 +44,7 @@ func newMetrics(source Source, sourceFailing func() bool, log *slog.Logger) *met
 	}, func() float64 {
 		ctx, cancel := context.WithTimeout(context.Background(), lagTimeout)
 		defer cancel()
-		n, err := source.lag(ctx)
+		n, err := source.countLag(ctx)
 		if err != nil {
 			log.Warn("lag unavailable", "error", err)
 			return math.NaN()
@@ -63,7 +63,7 @@ func newMetrics(source Source, sourceFailing func() bool, log *slog.Logger) *met
 	return m
 }
 
-func (m *metrics) observe(r *record, v verdict) {
+func (m *metrics) observeVerdict(r *record, v verdict) {
 	result := string(v.state)
 	switch {
 	case v.replayed:

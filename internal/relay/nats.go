@@ -27,11 +27,11 @@ type natsSource struct {
 	verifiedAt time.Time
 }
 
-func (s *natsSource) process(ctx context.Context, forward forwardFunc) error {
+func (s *natsSource) processBatch(ctx context.Context, forward forwardFunc) error {
 	if !s.js.Conn().IsConnected() {
 		return errors.New("not connected to NATS")
 	}
-	messages, err := s.fetch()
+	messages, err := s.fetchBatch()
 	if len(messages) == 0 {
 		return cmp.Or(s.verifyConsumer(ctx), err)
 	}
@@ -58,7 +58,7 @@ func (s *natsSource) process(ctx context.Context, forward forwardFunc) error {
 		if v.state != dead {
 			continue
 		}
-		if failure := s.deadLetter(deadCtx, messages[i], &records[i], v.reason); failure != nil {
+		if failure := s.writeDeadLetter(deadCtx, messages[i], &records[i], v.reason); failure != nil {
 			deadErr = cmp.Or(deadErr, deadLetterError(&records[i], s.deadSubject, failure))
 			err = cmp.Or(err, messages[i].NakWithDelay(deadLetterRetry))
 		} else {
@@ -91,9 +91,9 @@ const (
 	replyTimeout = 3 * time.Second
 )
 
-// fetch waits for one message, then adds those that are ready. One request for a full
+// fetchBatch waits for one message, then adds those that are ready. One request for a full
 // batch would delay the first message until the request expires.
-func (s *natsSource) fetch() (messages []*nats.Msg, err error) {
+func (s *natsSource) fetchBatch() (messages []*nats.Msg, err error) {
 	cfg, limit := &s.consumer.Config, batchSize
 	for _, n := range []int{cfg.MaxRequestBatch, cfg.MaxAckPending} {
 		if n > 0 {
@@ -104,7 +104,7 @@ func (s *natsSource) fetch() (messages []*nats.Msg, err error) {
 	perPull := max(1, batchBytes/int(s.js.Conn().MaxPayload()))
 	want, wait, size := 1, idleWait, 0
 	for want > 0 && size < batchBytes {
-		pulled, err := s.pull(want, wait)
+		pulled, err := s.pullMessages(want, wait)
 		messages = append(messages, pulled...)
 		if err != nil {
 			return messages, fmt.Errorf("fetch from consumer %s: %w", s.name, err)
@@ -120,10 +120,10 @@ func (s *natsSource) fetch() (messages []*nats.Msg, err error) {
 	return messages, nil
 }
 
-// pull requests up to n messages. The client library's Fetch cannot be used: it mistakes an
+// pullMessages requests up to n messages. The client library's Fetch cannot be used: it mistakes an
 // empty message with a Status header for the server's status, and drops it together with
 // the rest of the batch on every delivery. Only a real message has a reply subject.
-func (s *natsSource) pull(n int, wait time.Duration) (messages []*nats.Msg, err error) {
+func (s *natsSource) pullMessages(n int, wait time.Duration) (messages []*nats.Msg, err error) {
 	conn, replies := s.js.Conn(), make(chan *nats.Msg, n+1)
 	inbox, err := conn.ChanSubscribe(conn.NewInbox(), replies)
 	if err != nil {
@@ -185,7 +185,7 @@ func (s *natsSource) verifyConsumer(ctx context.Context) error {
 // natsMessageTooLarge is JetStream's error code for a message over the stream's limit.
 const natsMessageTooLarge jetstream.ErrorCode = 10054
 
-func (s *natsSource) deadLetter(ctx context.Context, m *nats.Msg, r *record, reason string) error {
+func (s *natsSource) writeDeadLetter(ctx context.Context, m *nats.Msg, r *record, reason string) error {
 	publish := func(header nats.Header, body []byte) error {
 		header.Set(errorHeader, reason)
 		header.Set(originHeader, r.origin)
@@ -211,7 +211,7 @@ func (s *natsSource) deadLetter(ctx context.Context, m *nats.Msg, r *record, rea
 	return err
 }
 
-func (s *natsSource) lag(ctx context.Context) (int64, error) {
+func (s *natsSource) countLag(ctx context.Context) (int64, error) {
 	c, err := s.js.Consumer(ctx, s.stream, s.name)
 	if err != nil {
 		return 0, err

@@ -35,7 +35,7 @@ func (s *postgresSource) inTransaction(ctx context.Context, run func(pgx.Tx) err
 	})
 }
 
-func (s *postgresSource) process(ctx context.Context, forward forwardFunc) error {
+func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) error {
 	idle := false
 	err := s.inTransaction(ctx, func(tx pgx.Tx) error {
 		ids, err := lockDue(ctx, tx)
@@ -156,7 +156,7 @@ func markRows(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) e
 // The limit on due_at includes rows that await a retry, and excludes held rows.
 const lagSQL = `SELECT count(*) FROM notifier_outbox WHERE state = 'pending' AND due_at <= now() + make_interval(secs => $1)`
 
-func (s *postgresSource) lag(ctx context.Context) (n int64, err error) {
+func (s *postgresSource) countLag(ctx context.Context) (n int64, err error) {
 	err = s.inTransaction(ctx, func(tx pgx.Tx) error { return tx.QueryRow(ctx, lagSQL, 2*maxRetryDelay.Seconds()).Scan(&n) })
 	return n, err
 }

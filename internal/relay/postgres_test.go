@@ -63,11 +63,11 @@ func TestPostgres_LimitsBatchesOfLargeRows(t *testing.T) {
 	db := relaytest.NewPostgres(t)
 	_, err := db.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message) SELECT to_json(repeat('x', $1)) FROM generate_series(1, 5)`, rowBytes)
 	check(t, err)
-	source, err := Open(t.Context(), db.URL(), discard())
+	source, err := Open(t.Context(), db.URL(), discardLogger())
 	check(t, err)
 	defer source.Close()
 	for _, want := range []int{3, 2} {
-		check(t, source.process(t.Context(), func(records []record) (verdicts []verdict) {
+		check(t, source.processBatch(t.Context(), func(records []record) (verdicts []verdict) {
 			for _, r := range records {
 				if len(r.body) > rowBytes {
 					verdicts = append(verdicts, verdict{state: accepted})

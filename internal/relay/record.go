@@ -58,22 +58,22 @@ func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error
 	if err != nil {
 		return nil, err
 	}
-	switch key := fields.text("key"); {
+	switch key := fields.stringField("key"); {
 	case key == "" && r.headerKey == "":
 		return nil, errors.New(`the record has no idempotency key: set the message's "key" field`)
 	case key == "":
-		fields.set("key", r.headerKey)
+		fields.setString("key", r.headerKey)
 	case r.headerKey != "" && r.headerKey != key:
 		return nil, errors.New(`the "key" field and the Idempotency-Key header differ`)
 	}
-	m := &message{fields: fields, addedCreatedAt: fields.text("created_at") == ""}
+	m := &message{fields: fields, addedCreatedAt: fields.stringField("created_at") == ""}
 	if m.addedCreatedAt {
 		fields.setTime("created_at", r.created)
 	}
-	if m.sendAt, err = fields.time("send_at"); err != nil {
+	if m.sendAt, err = fields.timeField("send_at"); err != nil {
 		return nil, err
 	}
-	if m.expires, err = fields.time("expires_at"); err != nil {
+	if m.expires, err = fields.timeField("expires_at"); err != nil {
 		return nil, err
 	}
 	start := r.created
@@ -107,23 +107,25 @@ func (o object) encode() []byte {
 	return body
 }
 
-// text returns a string field's value, "" for a missing or null field, and otherwise
+// stringField returns a string field's value, "" for a missing or null field, and otherwise
 // the field's JSON.
-func (o object) text(name string) (s string) {
+func (o object) stringField(name string) (s string) {
 	if json.Unmarshal(o[name], &s) != nil {
 		return string(o[name])
 	}
 	return s
 }
 
-func (o object) set(name, value string) {
+func (o object) setString(name, value string) {
 	o[name], _ = jsontext.AppendQuote(nil, value) // invalid UTF-8 becomes U+FFFD, which no key may contain
 }
 
-func (o object) setTime(name string, t time.Time) { o.set(name, t.UTC().Format(time.RFC3339Nano)) }
+func (o object) setTime(name string, t time.Time) {
+	o.setString(name, t.UTC().Format(time.RFC3339Nano))
+}
 
-func (o object) time(name string) (time.Time, error) {
-	s := o.text(name)
+func (o object) timeField(name string) (time.Time, error) {
+	s := o.stringField(name)
 	if s == "" {
 		return time.Time{}, nil
 	}

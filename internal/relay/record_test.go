@@ -41,7 +41,7 @@ func TestRecord_ToMessage(t *testing.T) {
 		{body: `{"schema":{},"payload":null}`, wantErr: "inside the envelope"},
 		{body: `{"schema":{},"payload":{"op":"c","source":{},"after":{}}}`, wantErr: "outbox event router"},
 		{body: `{"payload":{"payload":{"payload":{"payload":{}}}}}`, wantErr: "nested envelopes"},
-		{body: keyed(strings.Repeat("x", maxRecordBytes)), wantErr: "exceeds the limit"},
+		{body: bodyWithKey(strings.Repeat("x", maxRecordBytes)), wantErr: "exceeds the limit"},
 		{body: `{"key":"k"}`, header: "other", wantErr: "differ"},
 		{body: `{"key":""}`, wantErr: "no idempotency key"},
 		{body: `{"key":"a","key":"b"}`, wantErr: "duplicate"},
@@ -65,7 +65,7 @@ func TestRecord_ToMessage(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
+func TestVerdictForResult(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		err            error
@@ -90,7 +90,7 @@ func TestJudge(t *testing.T) {
 		{io.EOF, pending, pending, failurePause},
 	} {
 		result := client.Result{Err: tc.err}
-		fresh, expired, pause := judge(result, 0, false).state, judge(result, 0, true).state, pauseAfter([]client.Result{result})
+		fresh, expired, pause := verdictForResult(result, 0, false).state, verdictForResult(result, 0, true).state, pauseAfterBatch([]client.Result{result})
 		if fresh != tc.fresh || expired != tc.expired || pause != tc.pause {
 			t.Errorf("%v: got %s, %s once expired, pause %s; want %s, %s, %s", tc.err, fresh, expired, pause, tc.fresh, tc.expired, tc.pause)
 		}

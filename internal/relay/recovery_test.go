@@ -35,7 +35,7 @@ func TestSources_ReportDeletionAndRecover(t *testing.T) {
 		s := newStubServer(t)
 		r := s.newRelay(producer.URL())
 		runRelay(t, r)
-		producer.Publish(keyed("a"), keyed("b"), keyed("c"), keyed("d"))
+		producer.Publish(bodyWithKey("a"), bodyWithKey("b"), bodyWithKey("c"), bodyWithKey("d"))
 		s.awaitAccepted("a", "b", "c", "d")
 		awaitNoLag(t, r.source)
 		awaitHealth(t, r, true)
@@ -43,7 +43,7 @@ func TestSources_ReportDeletionAndRecover(t *testing.T) {
 		recreate := producer.Delete()
 		awaitHealth(t, r, false)
 		recreate()
-		producer.Publish(keyed("e"), keyed("f"))
+		producer.Publish(bodyWithKey("e"), bodyWithKey("f"))
 		s.awaitAccepted("e", "f")
 		awaitHealth(t, r, true)
 		awaitNoLag(t, r.source)
@@ -53,11 +53,11 @@ func TestSources_ReportDeletionAndRecover(t *testing.T) {
 func TestKafka_TopicRecreatedBetweenChecks(t *testing.T) {
 	t.Parallel()
 	k, s := relaytest.NewKafka(t, nil), newStubServer(t)
-	k.Publish(keyed("a"), keyed("b"), keyed("c"), keyed("d"))
+	k.Publish(bodyWithKey("a"), bodyWithKey("b"), bodyWithKey("c"), bodyWithKey("d"))
 	source, _ := s.startRelay(k.URL())
 	awaitNoLag(t, source)
 	k.Delete()()
-	k.Publish(keyed("e"), keyed("f"))
+	k.Publish(bodyWithKey("e"), bodyWithKey("f"))
 	s.awaitAccepted("e", "f")
 }
 
@@ -99,7 +99,7 @@ func TestKafka_StalledDeadLetterBlocksNothing(t *testing.T) {
 	if <-compressed {
 		t.Error("the dead letter is compressed")
 	}
-	k.Publish(keyed("a"), keyed("b"))
+	k.Publish(bodyWithKey("a"), bodyWithKey("b"))
 	s.awaitAccepted("a", "b")
 	awaitHealth(t, r, true)
 	wantLag(t, r.source)
@@ -116,7 +116,7 @@ func TestNATS_RecreatesConsumerWithItsSettings(t *testing.T) {
 	check(t, n.JS.DeleteConsumer(t.Context(), relaytest.Name, "small"))
 	// A relay that waits out each pull at the MaxAckPending limit needs minutes for these.
 	for i := range 300 {
-		n.Publish(keyed(fmt.Sprint(i)))
+		n.Publish(bodyWithKey(fmt.Sprint(i)))
 	}
 	awaitNoLag(t, source)
 	c, err := n.JS.Consumer(t.Context(), relaytest.Name, "small")

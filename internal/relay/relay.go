@@ -59,9 +59,9 @@ func (r *Relay) Run(ctx context.Context) {
 		var pause time.Duration
 		// A shutdown interrupts the request, but not the acknowledgements.
 		batchCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), batchTimeout)
-		err := r.source.process(batchCtx, func(records []record) (verdicts []verdict) {
-			verdicts, pause = r.forward(ctx, records)
-			r.report(records, verdicts)
+		err := r.source.processBatch(batchCtx, func(records []record) (verdicts []verdict) {
+			verdicts, pause = r.forwardRecords(ctx, records)
+			r.reportVerdicts(records, verdicts)
 			return verdicts
 		})
 		cancel()
@@ -77,9 +77,9 @@ func (r *Relay) Run(ctx context.Context) {
 	}
 }
 
-// forward sends records to the server. It returns one verdict per record, and how long to
+// forwardRecords sends records to the server. It returns one verdict per record, and how long to
 // pause before the next batch.
-func (r *Relay) forward(ctx context.Context, records []record) (verdicts []verdict, pause time.Duration) {
+func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts []verdict, pause time.Duration) {
 	now := time.Now()
 	verdicts = make([]verdict, len(records))
 	messages := make([]*message, 0, len(records))
@@ -92,29 +92,29 @@ func (r *Relay) forward(ctx context.Context, records []record) (verdicts []verdi
 		}
 		messages, indexes = append(messages, m), append(indexes, i)
 	}
-	r.send(ctx, messages)
+	r.sendMessages(ctx, messages)
 	results := make([]client.Result, len(messages))
 	for n, m := range messages {
 		i := indexes[n]
 		results[n] = m.result
 		if isTooEarly(m.result.Err) {
-			verdicts[i] = judgeEarly(m.result.Err, m.sendAt.Sub(now), records[i].holdable)
+			verdicts[i] = verdictForEarlyRecord(m.result.Err, m.sendAt.Sub(now), records[i].holdable)
 		} else {
-			verdicts[i] = judge(m.result, now.Sub(records[i].created), !now.Before(m.expires))
+			verdicts[i] = verdictForResult(m.result, now.Sub(records[i].created), !now.Before(m.expires))
 		}
 	}
-	return verdicts, pauseAfter(results)
+	return verdicts, pauseAfterBatch(results)
 }
 
-// pauseAfter returns the delay that the server requested, or failurePause if the server
+// pauseAfterBatch returns the delay that the server requested, or failurePause if the server
 // could not process any message.
-func pauseAfter(results []client.Result) (pause time.Duration) {
+func pauseAfterBatch(results []client.Result) (pause time.Duration) {
 	failed := len(results) > 0
 	for _, result := range results {
 		if e, ok := errors.AsType[*client.Error](result.Err); ok {
 			pause = max(pause, e.RetryAfter)
 		}
-		failed = failed && result.Err != nil && rejection(result.Err) == nil && !errors.Is(result.Err, errBlocked)
+		failed = failed && result.Err != nil && asRejection(result.Err) == nil && !errors.Is(result.Err, errBlocked)
 	}
 	if failed {
 		return max(pause, failurePause)
@@ -122,11 +122,11 @@ func pauseAfter(results []client.Result) (pause time.Duration) {
 	return pause
 }
 
-// report counts and logs verdicts. Pending records share one log entry per batch.
-func (r *Relay) report(records []record, verdicts []verdict) {
+// reportVerdicts counts and logs verdicts. Pending records share one log entry per batch.
+func (r *Relay) reportVerdicts(records []record, verdicts []verdict) {
 	waiting, last := 0, 0
 	for i, v := range verdicts {
-		r.metrics.observe(&records[i], v)
+		r.metrics.observeVerdict(&records[i], v)
 		switch {
 		case v.state == dead:
 			r.log.Error("record rejected", "record", records[i].origin, "error", v.reason)

@@ -62,7 +62,7 @@ func withLogin(url, login string) string { return strings.Replace(url, "://", ":
 func wantForwarding(t *testing.T, producer relaytest.Source, url string) {
 	t.Helper()
 	s := newStubServer(t)
-	producer.Publish(keyed("a"))
+	producer.Publish(bodyWithKey("a"))
 	source, stop := s.startRelay(url)
 	defer stop()
 	s.awaitAccepted("a")
@@ -121,8 +121,8 @@ func newNATSIdentity(t *testing.T, kind nkeys.PrefixByte) natsIdentity {
 	return natsIdentity{pair, public, seed}
 }
 
-// issue returns a JWT for subject.
-func (i natsIdentity) issue(subject natsIdentity, claims string) string {
+// issueJWT returns a JWT for subject.
+func (i natsIdentity) issueJWT(subject natsIdentity, claims string) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	token := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." +
 		encode(fmt.Appendf(nil, `{"iss":%q,"sub":%q,"nats":{"version":2,%s}}`, i.public, subject.public, claims))
@@ -145,12 +145,12 @@ func TestNATS_CredentialsFile(t *testing.T) {
 	system, account := newNATSIdentity(t, nkeys.PrefixByteAccount), newNATSIdentity(t, nkeys.PrefixByteAccount)
 	const unlimited = `"subs":-1,"data":-1,"payload":-1`
 	config := tempFile(t, fmt.Appendf(nil, "operator: %q\nsystem_account: %s\nresolver: MEMORY\nresolver_preload: {%[2]s: %q, %s: %q}\n",
-		operator.issue(operator, `"type":"operator"`),
-		system.public, operator.issue(system, `"type":"account","limits":{"conn":-1,`+unlimited+`}`),
-		account.public, operator.issue(account, `"type":"account","limits":{"conn":-1,"disk_storage":-1,`+unlimited+`}`)))
+		operator.issueJWT(operator, `"type":"operator"`),
+		system.public, operator.issueJWT(system, `"type":"account","limits":{"conn":-1,`+unlimited+`}`),
+		account.public, operator.issueJWT(account, `"type":"account","limits":{"conn":-1,"disk_storage":-1,`+unlimited+`}`)))
 	creds := tempFile(t, fmt.Appendf(nil,
 		"-----BEGIN NATS USER JWT-----\n%s\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n%s\n------END USER NKEY SEED------\n",
-		account.issue(user, `"type":"user",`+unlimited), user.seed))
+		account.issueJWT(user, `"type":"user",`+unlimited), user.seed))
 	n := relaytest.NewNATS(t, []string{"--config", config}, nats.UserCredentials(creds))
 	wantForwarding(t, n, n.URL()+"?creds_file="+creds)
 	wantOpenError(t, n.URL(), "Authorization Violation")

@@ -23,18 +23,18 @@ const (
 // errBlocked marks a message whose request fails although the server is reachable.
 var errBlocked = errors.New("blocked: the server is reachable, but requests with this record fail; check proxies and firewalls")
 
-// send forwards messages and sets their results.
-func (r *Relay) send(ctx context.Context, messages []*message) {
+// sendMessages forwards messages and sets their results.
+func (r *Relay) sendMessages(ctx context.Context, messages []*message) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	first, cancelFirst := context.WithTimeout(ctx, firstSendTimeout)
 	defer cancelFirst()
-	r.post(first, messages)
+	r.postBatch(first, messages)
 
 	failedByHome := map[string][]*message{}
 	for _, m := range messages {
 		if requestFailed(m.result.Err) {
-			home := m.fields.text("home")
+			home := m.fields.stringField("home")
 			failedByHome[home] = append(failedByHome[home], m)
 		}
 	}
@@ -63,7 +63,7 @@ func requestFailed(err error) bool {
 // message, which the server rejects without storing anything.
 func (r *Relay) isReachable(ctx context.Context, home string) bool {
 	results, _ := r.client.In(home).SendBatchJSON(ctx, []json.RawMessage{[]byte("{}")})
-	return results[0].Err == nil || rejection(results[0].Err) != nil
+	return results[0].Err == nil || asRejection(results[0].Err) != nil
 }
 
 // postIndividually sends each message in its own request, so that a blocked one fails
@@ -77,7 +77,7 @@ func (r *Relay) postIndividually(ctx context.Context, messages []*message) {
 		}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			r.post(ctx, []*message{m})
+			r.postBatch(ctx, []*message{m})
 			if requestFailed(m.result.Err) && !errors.Is(ctx.Err(), context.Canceled) {
 				m.result.Err = fmt.Errorf("%w: %w", errBlocked, m.result.Err)
 			}
@@ -86,10 +86,10 @@ func (r *Relay) postIndividually(ctx context.Context, messages []*message) {
 	requests.Wait()
 }
 
-// post sends messages as a batch and sets their results. It resends them without
+// postBatch sends messages as a batch and sets their results. It resends them without
 // created_at to a server that predates the field. That is not remembered, because the next
 // request may reach an upgraded node.
-func (r *Relay) post(ctx context.Context, messages []*message) {
+func (r *Relay) postBatch(ctx context.Context, messages []*message) {
 	bodies := make([]json.RawMessage, len(messages))
 	for i, m := range messages {
 		bodies[i] = m.fields.encode()
@@ -98,7 +98,7 @@ func (r *Relay) post(ctx context.Context, messages []*message) {
 	var resend []*message
 	for i, m := range messages {
 		m.result = results[i]
-		e := rejection(m.result.Err)
+		e := asRejection(m.result.Err)
 		if e != nil && e.Code == notifier.CodeUnknownField && e.Field == "created_at" && m.addedCreatedAt {
 			delete(m.fields, "created_at")
 			m.addedCreatedAt, resend = false, append(resend, m)
@@ -108,6 +108,6 @@ func (r *Relay) post(ctx context.Context, messages []*message) {
 		r.oldServerLogged.Do(func() {
 			r.log.Warn("server does not support created_at; until it is upgraded, expires_after counts from acceptance")
 		})
-		r.post(ctx, resend)
+		r.postBatch(ctx, resend)
 	}
 }

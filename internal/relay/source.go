@@ -12,12 +12,12 @@ import (
 
 // Source is a table, stream or topic of records.
 type Source interface {
-	// process passes a batch of due records to forward and applies the verdicts. If no
+	// processBatch passes a batch of due records to forward and applies the verdicts. If no
 	// record is due, it returns after about idleWait. A record whose verdict was not
 	// applied is delivered again. The error matches errDeadLetter only if nothing else failed.
-	process(ctx context.Context, forward forwardFunc) error
-	// lag counts unacknowledged records, except held ones. It may run concurrently with process.
-	lag(ctx context.Context) (int64, error)
+	processBatch(ctx context.Context, forward forwardFunc) error
+	// countLag counts unacknowledged records, except held ones. It may run concurrently with processBatch.
+	countLag(ctx context.Context) (int64, error)
 	Close()
 }
 

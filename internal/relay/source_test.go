@@ -29,14 +29,14 @@ func TestSources_DeadLetterInvalidRecords(t *testing.T) {
 		s := newStubServer(t)
 		s.setError("bad", "data_missing")
 		want := map[string]string{
-			keyed("bad"):   "data_missing: a··b·",
-			`{"type":"t"}`: "no idempotency key",
-			`[1]`:          "must be a JSON object",
+			bodyWithKey("bad"): "data_missing: a··b·",
+			`{"type":"t"}`:     "no idempotency key",
+			`[1]`:              "must be a JSON object",
 		}
 		for body := range want {
 			producer.Publish(body)
 		}
-		producer.Publish(keyed("good"))
+		producer.Publish(bodyWithKey("good"))
 		source, _ := s.startRelay(producer.URL())
 		s.awaitAccepted("good")
 		awaitNoLag(t, source)
@@ -54,10 +54,10 @@ func TestSources_WaitingRecordBlocksNothingAndSurvivesRestart(t *testing.T) {
 	relaytest.Each(t, func(t *testing.T, producer relaytest.Source) {
 		s := newStubServer(t)
 		s.setError("early", "unknown_type")
-		producer.Publish(keyed("a"), keyed("b"), keyed("early"))
+		producer.Publish(bodyWithKey("a"), bodyWithKey("b"), bodyWithKey("early"))
 		source, stop := s.startRelay(producer.URL())
 		s.awaitAttempts("early", 1)
-		producer.Publish(keyed("c"), keyed("d"))
+		producer.Publish(bodyWithKey("c"), bodyWithKey("d"))
 		s.awaitAccepted("a", "b", "c", "d")
 		wantLag(t, source)
 		stop()
@@ -74,7 +74,7 @@ func TestSources_RevokedAPIKeyLosesNothing(t *testing.T) {
 	relaytest.Each(t, func(t *testing.T, producer relaytest.Source) {
 		s := newStubServer(t)
 		s.setError(wholeRequest, "unauthenticated")
-		producer.Publish(keyed("a"), keyed("b"))
+		producer.Publish(bodyWithKey("a"), bodyWithKey("b"))
 		source, _ := s.startRelay(producer.URL())
 		s.awaitAttempts(wholeRequest, 1)
 		wantLag(t, source)
@@ -88,7 +88,7 @@ func TestRelay_OldServerGetsNoCreatedAt(t *testing.T) {
 	t.Parallel()
 	db, s := relaytest.NewPostgres(t), newStubServer(t)
 	s.setError(oldRelease, "yes")
-	db.Publish(keyed("a"), keyed("b"))
+	db.Publish(bodyWithKey("a"), bodyWithKey("b"))
 	s.startRelay(db.URL())
 	s.awaitAccepted("a", "b")
 }
@@ -129,7 +129,7 @@ func TestPostgres_Reconnects(t *testing.T) {
 	s.startRelay(db.URL())
 	_, err := db.Pool.Exec(t.Context(), `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = $1`, clientName)
 	check(t, err)
-	db.Publish(keyed("a"))
+	db.Publish(bodyWithKey("a"))
 	s.awaitAccepted("a")
 }
 
@@ -149,7 +149,7 @@ func TestKafka_ReadsOnlyCommittedRecords(t *testing.T) {
 	k, s := relaytest.NewKafka(t, nil, kgo.TransactionalID("shop")), newStubServer(t)
 	source, _ := s.startRelay(k.URL())
 	check(t, k.Client.BeginTransaction())
-	k.Publish(keyed("aborted"), keyed("aborted"))
+	k.Publish(bodyWithKey("aborted"), bodyWithKey("aborted"))
 	check(t, k.Client.EndTransaction(t.Context(), kgo.TryAbort))
 	check(t, k.Client.BeginTransaction())
 	check(t, k.Client.ProduceSync(t.Context(), &kgo.Record{Value: []byte("{}"), Headers: []kgo.RecordHeader{{Key: keyHeader, Value: []byte("committed")}}}).FirstErr())
@@ -166,14 +166,14 @@ func TestBrokers_FailedDeadLetterIsNotAcknowledged(t *testing.T) {
 	t.Parallel()
 	test := func(t *testing.T, producer relaytest.Source, breakDeadLetters func()) {
 		producer.Publish("invalid")
-		source, err := Open(t.Context(), producer.URL(), discard())
+		source, err := Open(t.Context(), producer.URL(), discardLogger())
 		check(t, err)
 		defer source.Close()
 		breakDeadLetters()
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer cancel()
 		testkit.Eventually(t, "dead-lettering fails", func() bool {
-			err := source.process(ctx, func(r []record) []verdict { return slices.Repeat([]verdict{{state: dead}}, len(r)) })
+			err := source.processBatch(ctx, func(r []record) []verdict { return slices.Repeat([]verdict{{state: dead}}, len(r)) })
 			return err != nil && strings.Contains(err.Error(), "dead-letter orders/")
 		})
 		wantLag(t, source)

@@ -37,13 +37,13 @@ type verdict struct {
 // maxRetryDelay limits the delay of a pending record that is not held.
 const maxRetryDelay = time.Minute
 
-// judge turns the server's result for a record of the given age into a verdict.
-func judge(result client.Result, age time.Duration, expired bool) verdict {
+// verdictForResult turns the server's result for a record of the given age into a verdict.
+func verdictForResult(result client.Result, age time.Duration, expired bool) verdict {
 	if result.Err == nil {
 		return verdict{state: accepted, id: result.ID.String(), replayed: result.Replayed}
 	}
 	reason := reasonText(result.Err.Error())
-	switch e := rejection(result.Err); {
+	switch e := asRejection(result.Err); {
 	case expired && (e != nil || errors.Is(result.Err, errBlocked)):
 		return verdict{state: dead, reason: "expired: the record is past its expires_at or -max-age; " + reason}
 	case e != nil && isFinal(e):
@@ -56,13 +56,13 @@ func judge(result client.Result, age time.Duration, expired bool) verdict {
 // isTooEarly reports whether the server rejected a send_at as too far ahead. Only the
 // detail identifies this error in all releases of the server.
 func isTooEarly(err error) bool {
-	e := rejection(err)
+	e := asRejection(err)
 	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")
 }
 
-// judgeEarly returns the verdict for a record whose send_at is too far ahead. Halving the
+// verdictForEarlyRecord returns the verdict for a record whose send_at is too far ahead. Halving the
 // remaining time reaches any type's scheduling limit in a few attempts, and before send_at.
-func judgeEarly(err error, untilSend time.Duration, holdable bool) verdict {
+func verdictForEarlyRecord(err error, untilSend time.Duration, holdable bool) verdict {
 	if holdable {
 		return verdict{state: pending, held: true, reason: reasonText("held: " + err.Error()), delay: max(untilSend/2, time.Second)}
 	}
@@ -70,9 +70,9 @@ func judgeEarly(err error, untilSend time.Duration, holdable bool) verdict {
 	return verdict{state: dead, reason: reasonText(remedy + err.Error())}
 }
 
-// rejection returns err if the server rejected this particular message. It returns nil
+// asRejection returns err if the server rejected this particular message. It returns nil
 // for outages, rate limits and errors of the whole request, such as a revoked API key.
-func rejection(err error) *client.Error {
+func asRejection(err error) *client.Error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.WholeBatch || e.Status/100 != 4 || e.Status == http.StatusTooManyRequests || errors.Is(err, client.ErrMaybeStored) {
 		return nil

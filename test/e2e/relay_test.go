@@ -57,7 +57,7 @@ func (r *runningRelay) stop(signal syscall.Signal) error {
 	return errors.Join(r.cmd.Process.Signal(signal), r.cmd.Wait())
 }
 
-func (r *runningRelay) metric(name string) float64 {
+func (r *runningRelay) readMetric(name string) float64 {
 	r.t.Helper()
 	resp, err := testkit.Client.Get(r.url + "/metrics")
 	if err != nil {
@@ -73,13 +73,13 @@ func (r *runningRelay) metric(name string) float64 {
 	return value
 }
 
-func (r *runningRelay) count(result string) int {
-	return int(r.metric(`records_total{result="` + result + `"}`))
+func (r *runningRelay) countResults(result string) int {
+	return int(r.readMetric(`records_total{result="` + result + `"}`))
 }
 
 func (r *runningRelay) awaitNoLag() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "the relay has no lag", func() bool { return r.metric("lag_records") == 0 })
+	testkit.Eventually(r.t, "the relay has no lag", func() bool { return r.readMetric("lag_records") == 0 })
 }
 
 // killRelayAfterAcceptance starts a relay, withholds the server's response to its first
@@ -160,12 +160,12 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 
 		a, b := launchRelay(t, source.URL(), s.url()), launchRelay(t, source.URL(), s.url())
 		a.awaitNoLag()
-		if a.count("replayed")+b.count("replayed") == 0 {
+		if a.countResults("replayed")+b.countResults("replayed") == 0 {
 			t.Error("the killed relays' records were not redelivered")
 		}
 		testkit.Eventually(t, "both relays forward new records", func() bool {
 			publish(2)
-			return a.count("accepted") > 0 && b.count("accepted") > 0
+			return a.countResults("accepted") > 0 && b.countResults("accepted") > 0
 		})
 		a.awaitNoLag()
 		if err := errors.Join(a.stop(syscall.SIGTERM), b.stop(syscall.SIGTERM)); err != nil {
@@ -176,7 +176,7 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 		// Records older than -max-age are still replays while the server has their keys.
 		replay := launchRelay(t, source.Rewind(), s.url(), "-max-age", "1ms")
 		replay.awaitNoLag()
-		if replayed, accepted := replay.count("replayed"), replay.count("accepted"); replayed < len(want) || accepted > 0 {
+		if replayed, accepted := replay.countResults("replayed"), replay.countResults("accepted"); replayed < len(want) || accepted > 0 {
 			t.Errorf("got %d replayed and %d accepted, want %d and 0", replayed, accepted, len(want))
 		}
 		wantRelayed(t, s, sim, want)
@@ -254,14 +254,14 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 	checkRows()
 	var dueInTime bool
 	err := source.Pool.QueryRow(t.Context(), `SELECT due_at < now() + interval '5 days' FROM notifier_outbox WHERE state = 'pending'`).Scan(&dueInTime)
-	if !dueInTime || r.count("held") != 1 {
-		t.Errorf("got %d held rows, due before send_at: %t, %v; want one that is", r.count("held"), dueInTime, err)
+	if !dueInTime || r.countResults("held") != 1 {
+		t.Errorf("got %d held rows, due before send_at: %t, %v; want one that is", r.countResults("held"), dueInTime, err)
 	}
 
 	// A stored row stays a replay after its expires_after has passed.
 	update(`UPDATE notifier_outbox SET state = 'pending', created_at = now() - interval '3 hours' WHERE state = 'accepted'`)
 	checkRows()
-	if n := r.count("replayed"); n < 3 {
+	if n := r.countResults("replayed"); n < 3 {
 		t.Errorf("got %d replays, want 3", n)
 	}
 }
@@ -280,7 +280,7 @@ func TestRelay_AlertRules(t *testing.T) {
 	}
 	r := launchRelay(t, relaytest.NewKafka(t, nil).URL(), "http://"+testkit.FreeAddress(t))
 	for _, m := range regexp.MustCompile(`notifier_relay_(\w+(?:\{.*?\})?)`).FindAllSubmatch(rules, -1) {
-		r.metric(string(m[1])) // fails unless the series exists from the start
+		r.readMetric(string(m[1])) // fails unless the series exists from the start
 	}
 	runbook := manualPage(t, "on-call.md")
 	for _, m := range regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+).*?#(\w+)\n`).FindAllStringSubmatch(string(rules), -1) {

@@ -22,4 +22,11 @@ jobs:
           persist-credentials: false
       # The checkout belongs to the runner's user, not the container's.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # For "make interop". Debian 12 has only Node 18, and no Redis 6.2 or Valkey.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run

@@ -8,12 +8,10 @@ cd "$(dirname "$0")"
 # python3-grpcio installs for the system Python, which may not be first on PATH.
 has_grpc() { python3 -c 'import grpc' 2>/dev/null || /usr/bin/python3 -c 'import grpc' 2>/dev/null; }
 
-# When run as root, install missing tools other than Go from Debian.
+# When run as root, install missing tools from Debian, except Go and Node, which are too old there.
 missing=()
 PATH=$PATH:/usr/sbin # for haproxy
 command -v haproxy >/dev/null || missing+=(haproxy)
-command -v node >/dev/null || missing+=(nodejs)
-command -v npm >/dev/null || missing+=(npm)
 command -v python3 >/dev/null || missing+=(python3)
 command -v javac >/dev/null || missing+=(default-jdk-headless)
 command -v protoc >/dev/null || missing+=(protobuf-compiler)
@@ -26,6 +24,7 @@ fi
 for tool in go node npm python3 javac protoc grpc_python_plugin haproxy; do
 	command -v "$tool" >/dev/null || { echo "make interop needs $tool, which is not on the PATH: install it and try again" >&2; exit 1; }
 done
+[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || { echo "make interop needs Node 20 or later, but the PATH has $(node --version)" >&2; exit 1; }
 has_grpc || { echo "make interop needs grpcio for Python: install it and try again" >&2; exit 1; }
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/notifier-interop/$(cat install.sh redis.sh package-lock.json | sha256sum | cut -c1-16)
 mkdir -p "$cache"

@@ -7,29 +7,27 @@ import (
 	"syscall"
 )
 
-// BaseBackup writes a backup of the running server into dir, which must be
-// empty or not exist: the state at the end of the call, with the log that it
-// takes to get there.
+// BaseBackup writes a backup of the running server, including the WAL needed to restore it, to dir.
+// The directory must be empty or missing.
 func (p *Postgres) BaseBackup(dir string) error {
-	binary, err := postgresBinary("pg_basebackup")
+	binary, err := findPostgresProgram("pg_basebackup")
 	if err != nil {
-		return fail(p.tb, err)
+		return reportError(p.tb, err)
 	}
 	cmd := exec.Command(binary, "--pgdata", dir, "--dbname", p.URL(),
 		"--checkpoint", "fast", "--wal-method", "fetch", "--no-sync", "--no-manifest")
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	if out, err := combinedOutput(cmd); err != nil {
-		return fail(p.tb, fmt.Errorf("back up Postgres: %w\n%s", err, out))
+		return reportError(p.tb, fmt.Errorf("back up Postgres: %w\n%s", err, out))
 	}
 	return nil
 }
 
-// RestoreFrom puts the server back to a backup, on its port, killing it first
-// if it still runs. What was committed after the backup is gone; the database system's
-// identifier and timeline are the old ones.
-func (p *Postgres) RestoreFrom(dir string) error { return fail(p.tb, p.restore(dir)) }
+// RestoreFrom kills the server if it is running, restores a base backup and starts it on the same
+// port. Later commits are lost. The system identifier and timeline do not change.
+func (p *Postgres) RestoreFrom(dir string) error { return reportError(p.tb, p.restoreBackup(dir)) }
 
-func (p *Postgres) restore(dir string) error {
+func (p *Postgres) restoreBackup(dir string) error {
 	if err := p.proc.stop(syscall.SIGKILL); err != nil {
 		return err
 	}
@@ -39,20 +37,19 @@ func (p *Postgres) restore(dir string) error {
 	if err := copyTree(dir, p.data, p.owner); err != nil {
 		return fmt.Errorf("restore Postgres: %w", err)
 	}
-	return p.boot()
+	return p.startAfterCrash()
 }
 
-// RestoreDump fills an empty database of the server, by its URL, with what
-// pg_dump -Fc wrote to a file.
+// RestoreDump loads a "pg_dump -Fc" file into the empty database at a URL.
 func (p *Postgres) RestoreDump(database, file string) error {
-	binary, err := postgresBinary("pg_restore")
+	binary, err := findPostgresProgram("pg_restore")
 	if err != nil {
-		return fail(p.tb, err)
+		return reportError(p.tb, err)
 	}
 	cmd := exec.Command(binary, "--dbname", database, "--no-owner", "--exit-on-error", file)
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	if out, err := combinedOutput(cmd); err != nil {
-		return fail(p.tb, fmt.Errorf("restore %s: %w\n%s", file, err, out))
+		return reportError(p.tb, fmt.Errorf("restore %s: %w\n%s", file, err, out))
 	}
 	return nil
 }

@@ -9,47 +9,46 @@ import (
 	"testing"
 )
 
-// redisBinary finds redis-server, which is a Sentinel as well when told so.
-func redisBinary() (string, error) {
+// findRedis returns the path of redis-server, which also runs as a sentinel.
+func findRedis() (string, error) {
 	name, err := exec.LookPath("redis-server")
 	if err != nil {
-		return "", missing("redis-server", "redis-server")
+		return "", notInstalledError("redis-server", "redis-server")
 	}
 	return name, nil
 }
 
-// postgresBinary finds a program of the Postgres server. Debian keeps them off
-// the path, in a folder per version, of which the newest is taken.
-func postgresBinary(name string) (string, error) {
+// findPostgresProgram returns the path of a Postgres program. Debian installs them outside PATH, in
+// a directory per version, and the newest is used.
+func findPostgresProgram(name string) (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
-	slices.SortFunc(found, func(a, b string) int { return version(b) - version(a) })
+	slices.SortFunc(found, func(a, b string) int { return postgresVersion(b) - postgresVersion(a) })
 	if len(found) > 0 {
 		return found[0], nil
 	}
 	if onPath, err := exec.LookPath(name); err == nil {
 		return onPath, nil
 	}
-	return "", missing(name, "postgresql")
+	return "", notInstalledError(name, "postgresql")
 }
 
-// PrometheusBinary finds a program of Prometheus: prometheus or promtool. Without it
-// the test fails.
+// PrometheusBinary returns the path of prometheus or promtool, and fails the test if it is missing.
 func PrometheusBinary(tb testing.TB, name string) string {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	found, err := exec.LookPath(name)
 	if err != nil {
-		tb.Fatal(missing(name, "prometheus"))
+		tb.Fatal(notInstalledError(name, "prometheus"))
 	}
 	return found
 }
 
-// version is the folder of /usr/lib/postgresql/15/bin/postgres that is a number.
-func version(name string) int {
+// postgresVersion returns the version in a path such as /usr/lib/postgresql/15/bin/postgres.
+func postgresVersion(name string) int {
 	n, _ := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(name))))
 	return n
 }
 
-func missing(binary, debian string) error {
+func notInstalledError(binary, debian string) error {
 	return fmt.Errorf("%s is not installed: apt-get install %s, or make servers", binary, debian)
 }

@@ -5,14 +5,13 @@ import (
 	"testing"
 )
 
-// Chromium is the path of the browser in which pages are tested. What it needs to run
-// without a screen, and the folder of its profile, are for the test to say.
+// Chromium returns the path of the browser, and fails the test if it is missing.
 func Chromium(tb testing.TB) string {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	name, err := exec.LookPath("chromium")
 	if err != nil {
-		tb.Fatal(missing("chromium", "chromium"))
+		tb.Fatal(notInstalledError("chromium", "chromium"))
 	}
 	return name
 }

@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// slots is how many a Redis Cluster has.
+// slots is the number of hash slots in a Redis Cluster.
 const slots = 16384
 
-// clusterNodes is the least that a Redis Cluster is happy with.
+// clusterNodes is the minimum size of a Redis Cluster.
 const clusterNodes = 3
 
-// Cluster is three masters that share all slots and have no replicas.
+// Cluster is a Redis Cluster of three masters without replicas.
 type Cluster struct {
 	tb    testing.TB
 	nodes []*Redis
@@ -29,7 +29,7 @@ type Cluster struct {
 // redis-server for every node.
 func NewRedisCluster(tb testing.TB, args ...string) *Cluster {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	c, err := StartRedisCluster(args...)
 	if err != nil {
 		tb.Fatal(err)
@@ -42,7 +42,7 @@ func NewRedisCluster(tb testing.TB, args ...string) *Cluster {
 	return c
 }
 
-// StartRedisCluster is NewRedisCluster for programs.
+// StartRedisCluster is like NewRedisCluster, for use outside tests.
 func StartRedisCluster(args ...string) (*Cluster, error) {
 	var c *Cluster
 	err := onFreePorts(2*clusterNodes, func(ports []*port) error {
@@ -73,9 +73,9 @@ func (c *Cluster) start(ports []*port, args []string) error {
 			return err
 		}
 		c.nodes = append(c.nodes, node)
-		// Beside the data and not in it: a node that is emptied stays the node it was.
+		// Keep the file outside the data directory, so that a node keeps its identity after RestartEmpty.
 		table := filepath.Join(node.proc.dir, "nodes.conf")
-		if err := os.WriteFile(table, []byte(c.table(ids, ports, i)), 0o600); err != nil {
+		if err := os.WriteFile(table, []byte(c.nodesConf(ids, ports, i)), 0o600); err != nil {
 			return err
 		}
 		node.proc.args = append(node.proc.args, "--cluster-config-file", table)
@@ -83,14 +83,14 @@ func (c *Cluster) start(ports []*port, args []string) error {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	return c.awaitOK(ctx)
 }
 
-// table is what a node remembers of its cluster over a restart. Written ahead,
-// it saves the minutes of gossip in which nodes get to know each other.
-func (c *Cluster) table(ids []string, ports []*port, myself int) string {
+// nodesConf returns a node's cluster state file. Writing it in advance avoids waiting for the nodes
+// to discover each other.
+func (c *Cluster) nodesConf(ids []string, ports []*port, myself int) string {
 	var b strings.Builder
 	for i, id := range ids {
 		flags := "master"
@@ -110,9 +110,9 @@ func randomID() string {
 	return hex.EncodeToString(id[:])
 }
 
-// AwaitOK waits until every node says that all slots are served: two seconds
-// after a start, and after a node has come back.
-func (c *Cluster) AwaitOK(ctx context.Context) error { return fail(c.tb, c.awaitOK(ctx)) }
+// AwaitOK waits until every node reports that all slots are served, which takes about two seconds
+// after a node starts.
+func (c *Cluster) AwaitOK(ctx context.Context) error { return reportError(c.tb, c.awaitOK(ctx)) }
 
 func (c *Cluster) awaitOK(ctx context.Context) error {
 	return poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
@@ -123,7 +123,7 @@ func (c *Cluster) awaitOK(ctx context.Context) error {
 			}
 			for _, want := range []string{"cluster_state:ok", fmt.Sprintf("cluster_slots_ok:%d", slots)} {
 				if !strings.Contains(info, want+"\r\n") {
-					return fmt.Errorf("await the cluster: %s does not say %s", node.Addr(), want)
+					return fmt.Errorf("await the cluster: %s does not report %s", node.Addr(), want)
 				}
 			}
 		}
@@ -131,7 +131,7 @@ func (c *Cluster) awaitOK(ctx context.Context) error {
 	})
 }
 
-// URL is the cluster's address as a redis+cluster:// URL of all its nodes.
+// URL returns a redis+cluster:// URL that lists all nodes.
 func (c *Cluster) URL() string {
 	addrs := make([]string, len(c.nodes))
 	for i, node := range c.nodes {
@@ -140,10 +140,10 @@ func (c *Cluster) URL() string {
 	return "redis+cluster://" + strings.Join(addrs, ",")
 }
 
-// Nodes are the three masters, in the order of their slots.
+// Nodes returns the masters in slot order.
 func (c *Cluster) Nodes() []*Redis { return c.nodes }
 
-// Stop kills the cluster for good and removes its data.
+// Stop kills the cluster and removes its data.
 func (c *Cluster) Stop() error {
 	var first error
 	for _, node := range c.nodes {
@@ -152,7 +152,7 @@ func (c *Cluster) Stop() error {
 		}
 	}
 	for _, bus := range c.buses {
-		bus.free()
+		bus.release()
 	}
 	return first
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// URL is the pair's address as a redis+sentinel:// URL of all sentinels.
+// URL returns a redis+sentinel:// URL that lists all sentinels.
 func (s *Sentinel) URL() string {
 	addrs := make([]string, len(s.watchers))
 	for i, w := range s.watchers {
@@ -18,31 +18,31 @@ func (s *Sentinel) URL() string {
 	return "redis+sentinel://" + strings.Join(addrs, ",") + "/" + sentinelName
 }
 
-// Primary is the server that takes writes, as of the last WaitPromoted.
+// Primary returns the server that accepts writes, as of the last WaitPromoted.
 func (s *Sentinel) Primary() *Redis { return s.primary }
 
-// Replica is the other one, dead or alive.
+// Replica returns the other server, which may not be running.
 func (s *Sentinel) Replica() *Redis { return s.replica }
 
-// HoldReplica cuts the replica off: what is written from now on it does not
-// have. A stopped replica alone would find the writes in its socket when it
-// goes on, therefore the primary also hangs up.
+// HoldReplica stops replication, so that the replica misses all later writes. It pauses the replica
+// and also disconnects it, because a paused replica would read the buffered writes from its socket
+// when it resumes.
 func (s *Sentinel) HoldReplica() error {
 	if err := s.replica.Pause(); err != nil {
 		return err
 	}
 	s.held = true
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	if err := s.primary.Client().ClientKillByFilter(ctx, "TYPE", "replica").Err(); err != nil {
-		return fail(s.tb, err)
+		return reportError(s.tb, err)
 	}
-	return fail(s.tb, poll(ctx, 5*time.Millisecond, func(ctx context.Context) error {
-		return says(ctx, s.primary, "connected_slaves:0")
+	return reportError(s.tb, poll(ctx, 5*time.Millisecond, func(ctx context.Context) error {
+		return checkReplicationInfo(ctx, s.primary, "connected_slaves:0")
 	}))
 }
 
-// ReleaseReplica ends HoldReplica: the replica catches up.
+// ReleaseReplica undoes HoldReplica, and the replica catches up.
 func (s *Sentinel) ReleaseReplica() error {
 	if !s.held {
 		return nil
@@ -51,8 +51,7 @@ func (s *Sentinel) ReleaseReplica() error {
 	return s.replica.Resume()
 }
 
-// KillPrimary kills the primary, and then lets a replica that was held go on
-// without what it has missed.
+// KillPrimary kills the primary and then resumes a held replica, which lacks the writes it missed.
 func (s *Sentinel) KillPrimary() error {
 	if err := s.primary.Kill(); err != nil {
 		return err
@@ -60,12 +59,12 @@ func (s *Sentinel) KillPrimary() error {
 	return s.ReleaseReplica()
 }
 
-// WaitPromoted waits until the replica is the primary and every sentinel says
-// so. From then on Primary and Replica have changed places.
+// WaitPromoted waits until the replica has become the primary and every sentinel agrees. It then
+// swaps Primary and Replica.
 func (s *Sentinel) WaitPromoted(ctx context.Context) error {
 	host, port, err := net.SplitHostPort(s.replica.Addr())
 	if err != nil {
-		return fail(s.tb, err)
+		return reportError(s.tb, err)
 	}
 	err = poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		for _, w := range s.watchers {
@@ -77,30 +76,30 @@ func (s *Sentinel) WaitPromoted(ctx context.Context) error {
 				return fmt.Errorf("await the promotion: the sentinel at %s names %v", w.port.addr(), got)
 			}
 		}
-		return says(ctx, s.replica, "role:master")
+		return checkReplicationInfo(ctx, s.replica, "role:master")
 	})
 	if err == nil {
 		s.primary, s.replica = s.replica, s.primary
 	}
-	return fail(s.tb, err)
+	return reportError(s.tb, err)
 }
 
-// Rejoin starts a dead replica, once the primary, and waits until it follows
-// the primary and the sentinels would promote it. Writes that only it had are gone.
+// Rejoin restarts the former primary as a replica, and waits until the sentinels could promote it
+// again. Writes that it had not replicated are lost.
 func (s *Sentinel) Rejoin(ctx context.Context) error {
 	if s.replica.Pid() == 0 {
 		if err := s.replica.Restart(); err != nil {
 			return err
 		}
 	}
-	err := s.follow(ctx, s.replica, s.primary)
+	err := s.startReplication(ctx, s.replica, s.primary)
 	if err == nil {
-		err = poll(ctx, 20*time.Millisecond, s.watched)
+		err = poll(ctx, 20*time.Millisecond, s.checkFailoverReady)
 	}
-	return fail(s.tb, err)
+	return reportError(s.tb, err)
 }
 
-// Stop kills all servers for good and removes their data.
+// Stop kills all servers and removes their data.
 func (s *Sentinel) Stop() error {
 	var all error
 	for _, w := range s.watchers {

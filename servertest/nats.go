@@ -21,15 +21,15 @@ type NATS struct {
 // NewNATS starts a server for a test. The arguments are additional nats-server flags.
 func NewNATS(tb testing.TB, args ...string) *NATS {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	binary, err := exec.LookPath("nats-server")
 	if err != nil {
 		// Debian installs it outside a regular user's PATH.
 		if binary, err = exec.LookPath("/usr/sbin/nats-server"); err != nil {
-			tb.Fatal(missing("nats-server", "nats-server"))
+			tb.Fatal(notInstalledError("nats-server", "nats-server"))
 		}
 	}
-	dir, err := newFolder("nats")
+	dir, err := newServerDir("nats")
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func NewNATS(tb testing.TB, args ...string) *NATS {
 	err = onFreePort(func(p *port) error {
 		n.port = p
 		n.proc = &process{
-			name: "nats", binary: binary, dir: dir, ready: n.ready,
+			name: "nats", binary: binary, dir: dir, ready: n.checkReady,
 			args: append([]string{"--addr", "127.0.0.1", "--port", strconv.Itoa(p.number), "--jetstream", "--store_dir", dir}, args...),
 		}
 		return n.proc.start()
@@ -48,14 +48,14 @@ func NewNATS(tb testing.TB, args ...string) *NATS {
 	}
 	tb.Cleanup(func() {
 		_ = n.proc.stop(syscall.SIGKILL)
-		n.port.free()
+		n.port.release()
 	})
 	return n
 }
 
-// ready reads the log, which works with any TLS and authentication settings.
-func (n *NATS) ready(context.Context, int) error {
-	if !strings.Contains(n.proc.said(), "Server is ready") {
+// checkReady reads the log, which works with any TLS and authentication settings.
+func (n *NATS) checkReady(context.Context, int) error {
+	if !strings.Contains(n.proc.outputTail(), "Server is ready") {
 		return errors.New("the server is not ready")
 	}
 	return nil
@@ -66,5 +66,5 @@ func (n *NATS) Addr() string { return n.port.addr() }
 
 // Restart stops the server and starts it again with the same port and data.
 func (n *NATS) Restart() error {
-	return fail(n.tb, errors.Join(n.proc.stop(syscall.SIGINT), n.proc.start()))
+	return reportError(n.tb, errors.Join(n.proc.stop(syscall.SIGINT), n.proc.start()))
 }

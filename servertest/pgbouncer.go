@@ -13,20 +13,19 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// PgBouncer stands between clients and a Postgres server and shares out connections
-// to it.
+// PgBouncer is a private connection pooler for a Postgres server.
 type PgBouncer struct {
 	port   *port
 	target string
 	proc   *process
 }
 
-// NewPgBouncer starts one in front of a server for a test. The settings are lines of
-// its file, such as "pool_mode = transaction".
+// NewPgBouncer starts a pooler for a test. The settings are lines of pgbouncer.ini, such as
+// "pool_mode = transaction".
 func NewPgBouncer(tb testing.TB, server *Postgres, settings ...string) *PgBouncer {
 	tb.Helper()
-	wanted(tb)
-	binary, err := pgBouncerBinary()
+	skipIfShort(tb)
+	binary, err := findPgBouncer()
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -39,8 +38,8 @@ func NewPgBouncer(tb testing.TB, server *Postgres, settings ...string) *PgBounce
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {
-		if err := fail(tb, b.proc.stop(syscall.SIGKILL)); err == nil {
-			b.port.free()
+		if err := reportError(tb, b.proc.stop(syscall.SIGKILL)); err == nil {
+			b.port.release()
 			_ = os.RemoveAll(b.proc.dir)
 		}
 	})
@@ -48,7 +47,7 @@ func NewPgBouncer(tb testing.TB, server *Postgres, settings ...string) *PgBounce
 }
 
 func startPgBouncer(binary string, p *port, server *Postgres, settings []string) (*PgBouncer, error) {
-	dir, err := newFolder("pgbouncer")
+	dir, err := newServerDir("pgbouncer")
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +58,7 @@ func startPgBouncer(binary string, p *port, server *Postgres, settings []string)
 		"[pgbouncer]", "listen_addr = 127.0.0.1", fmt.Sprintf("listen_port = %d", p.number), "unix_socket_dir =",
 		"auth_type = trust", "auth_file = " + filepath.Join(dir, "users"), "max_client_conn = 500",
 	}, settings...)
-	// It runs as the user of the database, since it refuses to be root.
+	// PgBouncer refuses to run as root, so the Postgres user must be able to read its files.
 	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 		return nil, err
 	}
@@ -87,17 +86,17 @@ func startPgBouncer(binary string, p *port, server *Postgres, settings []string)
 	return b, nil
 }
 
-// URL is a server's URL with PgBouncer in the server's place.
+// URL rewrites a URL of the Postgres server to connect through PgBouncer.
 func (b *PgBouncer) URL(server string) string {
 	return strings.Replace(server, b.target, b.port.addr(), 1)
 }
 
-// pgBouncerBinary finds it: Debian keeps it where root alone looks.
-func pgBouncerBinary() (string, error) {
+// findPgBouncer also looks in /usr/sbin, which is not on a regular user's PATH in Debian.
+func findPgBouncer() (string, error) {
 	for _, name := range []string{"pgbouncer", "/usr/sbin/pgbouncer"} {
 		if found, err := exec.LookPath(name); err == nil {
 			return found, nil
 		}
 	}
-	return "", missing("pgbouncer", "pgbouncer")
+	return "", notInstalledError("pgbouncer", "pgbouncer")
 }

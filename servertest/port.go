@@ -8,20 +8,16 @@ import (
 	"strconv"
 )
 
-// Ports come from below the range from which Linux takes the near ends of
-// outgoing connections: a server that is down for a while finds its port free
-// when it comes back. Tests that pick ports by themselves take them from above
-// lastPort.
+// This range is below Linux's ephemeral ports, so a stopped server's port is still free when it
+// restarts. Tests that choose their own ports must use those above lastPort.
 const firstPort, lastPort = 10_000, 22_000
 
-// errAddressInUse says that somebody else has the port: the start is tried with
-// another one.
+// errAddressInUse means that another process took the port. The start is retried on another one.
 var errAddressInUse = errors.New("address already in use")
 
-// port is a port of 127.0.0.1 that belongs to this process until it is given
-// back, whether or not a server listens on it. Other processes that use this
-// package are held off by reserve; for everybody else newPort looks whether the
-// port is free.
+// port is a loopback port that is reserved until it is released, even while no server listens on
+// it. The reservation excludes other processes that use this package. For other programs, newPort
+// only checks that the port is currently free.
 type port struct {
 	number int
 	lock   io.Closer
@@ -30,11 +26,11 @@ type port struct {
 func newPort() (*port, error) {
 	for range 1000 {
 		number := firstPort + rand.IntN(lastPort-firstPort)
-		lock, err := reserve(number)
+		lock, err := lockPort(number)
 		if err != nil {
 			continue
 		}
-		listener, err := net.Listen("tcp4", loopback(number))
+		listener, err := net.Listen("tcp4", loopbackAddr(number))
 		if err != nil {
 			_ = lock.Close()
 			continue
@@ -45,17 +41,15 @@ func newPort() (*port, error) {
 	return nil, errors.New("no port of 127.0.0.1 is free")
 }
 
-// free gives the port back.
-func (p *port) free() {
+func (p *port) release() {
 	_ = p.lock.Close()
 }
 
-func (p *port) addr() string { return loopback(p.number) }
+func (p *port) addr() string { return loopbackAddr(p.number) }
 
-func loopback(number int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(number)) }
+func loopbackAddr(number int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(number)) }
 
-// onFreePorts starts something on n ports, and on others when somebody else
-// took one of them first.
+// onFreePorts calls start with n reserved ports, and retries with others if one was taken.
 func onFreePorts(n int, start func([]*port) error) error {
 	for attempt := 0; ; attempt++ {
 		ports := make([]*port, n)
@@ -71,7 +65,7 @@ func onFreePorts(n int, start func([]*port) error) error {
 			return nil
 		}
 		for _, p := range ports {
-			p.free()
+			p.release()
 		}
 		if !errors.Is(err, errAddressInUse) || attempt == 5 {
 			return err

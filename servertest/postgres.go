@@ -16,25 +16,23 @@ import (
 
 const superuser = "postgres"
 
-// Postgres is one server that belongs to us, with the durability of production:
-// fsync, full pages and synchronous commits are on. The postmaster is our own
-// child: one killed under a parent that does not wait for it would stay a
-// zombie, and its successor would take it for alive.
+// Postgres is a private server with production durability: fsync, full_page_writes and
+// synchronous_commit are on. The postmaster is a direct child, so it is reaped when killed. A
+// zombie would make the next postmaster think that the server is still running.
 type Postgres struct {
-	tb     testing.TB
-	port   *port
-	data   string
-	owner  *syscall.Credential
-	proc   *process
-	number *atomic.Int64 // of databases made
-	shared bool
+	tb        testing.TB
+	port      *port
+	data      string
+	owner     *syscall.Credential
+	proc      *process
+	databases *atomic.Int64 // counts the databases created
+	shared    bool
 }
 
-// NewPostgres starts a server for a test. The settings are of the form
-// "wal_level=logical" and win over those that are set here.
+// NewPostgres starts a server for a test. Settings such as "wal_level=logical" override the defaults.
 func NewPostgres(tb testing.TB, settings ...string) *Postgres {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	p, err := StartPostgres(settings...)
 	if err != nil {
 		tb.Fatal(err)
@@ -44,7 +42,7 @@ func NewPostgres(tb testing.TB, settings ...string) *Postgres {
 	return p
 }
 
-// StartPostgres is NewPostgres for programs.
+// StartPostgres is like NewPostgres, for use outside tests.
 func StartPostgres(settings ...string) (*Postgres, error) {
 	var p *Postgres
 	err := onFreePort(func(port *port) error {
@@ -65,9 +63,9 @@ func StartPostgres(settings ...string) (*Postgres, error) {
 	return p, nil
 }
 
-// preparePostgres makes the folder and the command line of a server.
+// preparePostgres creates a server's directory and command line.
 func preparePostgres(port *port, settings []string) (*Postgres, error) {
-	binary, err := postgresBinary("postgres")
+	binary, err := findPostgresProgram("postgres")
 	if err != nil {
 		return nil, err
 	}
@@ -75,11 +73,11 @@ func preparePostgres(port *port, settings []string) (*Postgres, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := newFolder("postgres")
+	dir, err := newServerDir("postgres")
 	if err != nil {
 		return nil, err
 	}
-	data, err := newCluster(dir, owner)
+	data, err := newDataDir(dir, owner)
 	if err != nil {
 		return nil, err
 	}
@@ -91,14 +89,14 @@ func preparePostgres(port *port, settings []string) (*Postgres, error) {
 	}, settings...) {
 		args = append(args, "-c", setting)
 	}
-	p := &Postgres{port: port, data: data, owner: owner, number: new(atomic.Int64)}
-	p.proc = &process{name: "postgres", binary: binary, dir: dir, args: args, user: owner, ready: p.answers}
+	p := &Postgres{port: port, data: data, owner: owner, databases: new(atomic.Int64)}
+	p.proc = &process{name: "postgres", binary: binary, dir: dir, args: args, user: owner, ready: p.checkReady}
 	return p, nil
 }
 
-// answers tells whether the server takes statements, and is the one we started.
-func (p *Postgres) answers(ctx context.Context, _ int) error {
-	return p.maintain(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+// checkReady verifies that the server accepts statements and is not another server on the same port.
+func (p *Postgres) checkReady(ctx context.Context, _ int) error {
+	return p.withAdminConn(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		var data string
 		if err := conn.QueryRow(ctx, "SHOW data_directory").Scan(&data); err != nil {
 			return err
@@ -110,9 +108,9 @@ func (p *Postgres) answers(ctx context.Context, _ int) error {
 	})
 }
 
-// maintain runs something in a connection to the maintenance database.
-func (p *Postgres) maintain(ctx context.Context, do func(context.Context, *pgx.Conn) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience/2)
+// withAdminConn calls do with a connection to the maintenance database.
+func (p *Postgres) withAdminConn(ctx context.Context, do func(context.Context, *pgx.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout/2)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, p.URL())
 	if err != nil {
@@ -122,21 +120,21 @@ func (p *Postgres) maintain(ctx context.Context, do func(context.Context, *pgx.C
 	return do(ctx, conn)
 }
 
-// Addr is the server's host and port.
+// Addr returns the server's host and port.
 func (p *Postgres) Addr() string { return p.port.addr() }
 
-// URL is the address of the maintenance database, as its superuser.
-func (p *Postgres) URL() string { return p.url(superuser) }
+// URL returns the superuser's URL for the maintenance database.
+func (p *Postgres) URL() string { return p.databaseURL(superuser) }
 
-func (p *Postgres) url(database string) string {
+func (p *Postgres) databaseURL(database string) string {
 	return fmt.Sprintf("postgres://%s@%s/%s?sslmode=disable", superuser, p.Addr(), database)
 }
 
-// Pid is the number of the postmaster, 0 when it does not run.
+// Pid returns the postmaster's process ID, or 0 if it is not running.
 func (p *Postgres) Pid() int { return p.proc.pid() }
 
-// Database makes an empty database and returns its URL. On a shared server it
-// goes when the test ends, and with it whoever is still connected.
+// Database creates an empty database and returns its URL. On a shared server, the database is
+// dropped when the test ends, even if clients are still connected.
 func (p *Postgres) Database(tb testing.TB) string {
 	tb.Helper()
 	url, name, err := p.createDatabase("template0")
@@ -144,19 +142,19 @@ func (p *Postgres) Database(tb testing.TB) string {
 		tb.Fatal(err)
 	}
 	if p.shared {
-		tb.Cleanup(func() { _ = p.statement("DROP DATABASE IF EXISTS " + name + " WITH (FORCE)") })
+		tb.Cleanup(func() { _ = p.execSQL("DROP DATABASE IF EXISTS " + name + " WITH (FORCE)") })
 	}
 	return url
 }
 
-// CreateDatabase is Database for programs.
+// CreateDatabase is like Database, for use outside tests.
 func (p *Postgres) CreateDatabase() (string, error) {
 	url, _, err := p.createDatabase("template0")
 	return url, err
 }
 
-// CopyDatabase makes a database with all that another of this server has in it,
-// to which nobody may be connected. It stays for as long as the server.
+// CopyDatabase copies a database of this server, which must have no connections, and returns the
+// copy's URL. The copy is never dropped.
 func (p *Postgres) CopyDatabase(url string) (string, error) {
 	from, err := pgx.ParseConfig(url)
 	if err != nil {
@@ -166,77 +164,73 @@ func (p *Postgres) CopyDatabase(url string) (string, error) {
 	return url, err
 }
 
-// createDatabase copies the template through the log: unlike a copy of files,
-// that needs no checkpoint before and after.
+// createDatabase uses the wal_log strategy, which needs no checkpoints.
 func (p *Postgres) createDatabase(template string) (url, name string, err error) {
-	name = "test_" + strconv.FormatInt(p.number.Add(1), 10)
-	if err := p.statement("CREATE DATABASE " + name + " TEMPLATE " + template + " STRATEGY wal_log"); err != nil {
+	name = "test_" + strconv.FormatInt(p.databases.Add(1), 10)
+	if err := p.execSQL("CREATE DATABASE " + name + " TEMPLATE " + template + " STRATEGY wal_log"); err != nil {
 		return "", "", fmt.Errorf("create a database: %w", err)
 	}
-	return p.url(name), name, nil
+	return p.databaseURL(name), name, nil
 }
 
-func (p *Postgres) statement(sql string) error {
-	return p.maintain(context.Background(), func(ctx context.Context, conn *pgx.Conn) error {
+func (p *Postgres) execSQL(sql string) error {
+	return p.withAdminConn(context.Background(), func(ctx context.Context, conn *pgx.Conn) error {
 		_, err := conn.Exec(ctx, sql)
 		return err
 	})
 }
 
-// Kill ends the postmaster and all its children with SIGKILL, the way of the
-// machine losing power short of losing the page cache, and waits until they
-// have gone.
-func (p *Postgres) Kill() error { return fail(p.tb, p.proc.stop(syscall.SIGKILL)) }
+// Kill sends SIGKILL to the postmaster and its children, and waits for them to exit. This resembles
+// a power failure, except that the page cache survives.
+func (p *Postgres) Kill() error { return reportError(p.tb, p.proc.stop(syscall.SIGKILL)) }
 
-// Immediate ends the server by its immediate shutdown, which cuts every
-// connection, finishes nothing and leaves recovery to the next start.
-func (p *Postgres) Immediate() error { return fail(p.tb, p.proc.stop(syscall.SIGQUIT)) }
+// Immediate performs an immediate shutdown, which aborts all connections and leaves recovery to the
+// next start.
+func (p *Postgres) Immediate() error { return reportError(p.tb, p.proc.stop(syscall.SIGQUIT)) }
 
-// Pause stops every process of the server where it is, Resume lets them go on.
-// Meanwhile connections are accepted by the kernel and answered by nobody.
-func (p *Postgres) Pause() error { return fail(p.tb, p.proc.pause()) }
+// Pause freezes all of the server's processes until Resume. The kernel still accepts connections,
+// but they get no response.
+func (p *Postgres) Pause() error { return reportError(p.tb, p.proc.pause()) }
 
-// Resume lets a paused server go on.
-func (p *Postgres) Resume() error { return fail(p.tb, p.proc.resume()) }
+// Resume continues a paused server.
+func (p *Postgres) Resume() error { return reportError(p.tb, p.proc.resume()) }
 
-// Restart starts the server on its port with the data it had, killing it first
-// if it still runs, and returns when it has recovered.
+// Restart kills the server if it is running, starts it with the same port and data, and waits for
+// recovery to finish.
 func (p *Postgres) Restart() error {
 	if err := p.proc.stop(syscall.SIGKILL); err != nil {
-		return fail(p.tb, err)
+		return reportError(p.tb, err)
 	}
-	return fail(p.tb, p.boot())
+	return reportError(p.tb, p.startAfterCrash())
 }
 
-// boot starts a server of which nothing runs any more: the file that guards the
-// data against a second postmaster goes, because by now its number may be
-// somebody else's.
-func (p *Postgres) boot() error {
+// startAfterCrash removes the stale postmaster.pid, whose process ID may have been reused, and
+// starts the server.
+func (p *Postgres) startAfterCrash() error {
 	if err := os.RemoveAll(filepath.Join(p.data, "postmaster.pid")); err != nil {
 		return err
 	}
 	return p.proc.start()
 }
 
-// Stop kills the server for good and removes its data.
+// Stop kills the server and removes its data.
 func (p *Postgres) Stop() error {
 	if err := p.proc.stop(syscall.SIGKILL); err != nil {
 		return err
 	}
-	p.port.free()
+	p.port.release()
 	return removeAll(p.proc.dir)
 }
 
-// removeAll removes a folder into which a process that is just ending may still
-// write.
+// removeAll retries os.RemoveAll, because an exiting process may still be writing to the directory.
 func removeAll(dir string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	return poll(ctx, 5*time.Millisecond, func(context.Context) error { return os.RemoveAll(dir) })
 }
 
-// Log is what the server has written so far.
+// Log returns the server's output since its last start.
 func (p *Postgres) Log() (string, error) {
-	b, err := os.ReadFile(p.proc.output())
-	return string(b), fail(p.tb, err)
+	b, err := os.ReadFile(p.proc.outputPath())
+	return string(b), reportError(p.tb, err)
 }

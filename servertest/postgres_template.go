@@ -11,19 +11,19 @@ import (
 	"syscall"
 )
 
-// template is an initialised cluster that is copied for each server: initdb
-// takes a second, a copy some hundredths.
+// template is an initialized data directory that is copied for each server, which is much faster
+// than running initdb.
 var template struct {
 	mu  sync.Mutex
 	dir string
 }
 
-// newCluster makes a server's data folder in dir, owned by the user.
-func newCluster(dir string, owner *syscall.Credential) (string, error) {
+// newDataDir creates a server's data directory in dir, owned by owner.
+func newDataDir(dir string, owner *syscall.Credential) (string, error) {
 	template.mu.Lock()
 	defer template.mu.Unlock()
 	if _, err := os.Stat(template.dir); template.dir == "" || err != nil {
-		made, err := initCluster(owner)
+		made, err := initDataDir(owner)
 		if err != nil {
 			return "", err
 		}
@@ -36,12 +36,12 @@ func newCluster(dir string, owner *syscall.Credential) (string, error) {
 	return data, nil
 }
 
-func initCluster(owner *syscall.Credential) (string, error) {
-	binary, err := postgresBinary("initdb")
+func initDataDir(owner *syscall.Credential) (string, error) {
+	binary, err := findPostgresProgram("initdb")
 	if err != nil {
 		return "", err
 	}
-	dir, err := newFolder("template")
+	dir, err := newServerDir("template")
 	if err != nil {
 		return "", err
 	}
@@ -54,11 +54,11 @@ func initCluster(owner *syscall.Credential) (string, error) {
 			return "", err
 		}
 	}
-	// Only the template goes without fsync: what the servers write later they
-	// sync as ever, and a killed process loses nothing from the page cache.
+	// --no-sync affects only the template. The servers sync their own writes, and killing a process
+	// does not lose the page cache.
 	cmd := exec.Command(binary, "--pgdata", data, "--username", superuser, "--auth", "trust",
 		"--encoding", "UTF8", "--locale", "C", "--no-sync", "--no-instructions")
-	cmd.Dir, cmd.SysProcAttr = dir, attributes(owner)
+	cmd.Dir, cmd.SysProcAttr = dir, childAttributes(owner)
 	cmd.Env = append(os.Environ(), "HOME="+dir, "LC_ALL=C")
 	if out, err := combinedOutput(cmd); err != nil {
 		return "", fmt.Errorf("initialise a Postgres cluster: %w\n%s", err, out)
@@ -66,7 +66,7 @@ func initCluster(owner *syscall.Credential) (string, error) {
 	return data, nil
 }
 
-// combinedOutput is exec.Cmd's, with the child started by our starter.
+// combinedOutput is like cmd.CombinedOutput, but starts the process with startChild.
 func combinedOutput(cmd *exec.Cmd) (string, error) {
 	out, err := os.CreateTemp("", "servertest-output-*")
 	if err != nil {
@@ -83,8 +83,8 @@ func combinedOutput(cmd *exec.Cmd) (string, error) {
 	return string(text), err
 }
 
-// postgresUser is whom the server runs as: it refuses to run as root. Nil is
-// ourselves.
+// postgresUser returns the user to run the server as, because Postgres refuses to run as root. It
+// returns nil for the current user.
 func postgresUser() (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil

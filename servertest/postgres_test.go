@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// query runs one statement and returns its one value, if it has one.
-func query(t *testing.T, url, sql string) string {
+// queryValue runs a statement and returns its first value, or "".
+func queryValue(t *testing.T, url, sql string) string {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -36,22 +36,22 @@ func TestPostgres_KeepsDataAndSettingsOverAKill(t *testing.T) {
 	t.Parallel()
 	p := servertest.NewPostgres(t, "max_connections=33")
 	url := p.Database(t)
-	query(t, url, "CREATE TABLE t (v text)")
+	queryValue(t, url, "CREATE TABLE t (v text)")
 	for _, way := range []struct {
 		name string
 		end  func() error
 	}{{"kill", p.Kill}, {"immediate", p.Immediate}} {
-		query(t, url, "INSERT INTO t VALUES ('"+way.name+"')")
+		queryValue(t, url, "INSERT INTO t VALUES ('"+way.name+"')")
 		before := p.Pid()
 		way.end()
 		if _, err := pgx.Connect(t.Context(), url); err == nil {
 			t.Errorf("%s: the server still answers", way.name)
 		}
 		p.Restart()
-		if got := query(t, url, "SELECT v FROM t WHERE v = '"+way.name+"'"); got != way.name {
+		if got := queryValue(t, url, "SELECT v FROM t WHERE v = '"+way.name+"'"); got != way.name {
 			t.Errorf("after %s: got %q, want the row", way.name, got)
 		}
-		if got := query(t, url, "SHOW max_connections"); got != "33" {
+		if got := queryValue(t, url, "SHOW max_connections"); got != "33" {
 			t.Errorf("after %s: max_connections %s, want 33", way.name, got)
 		}
 		if p.Pid() == before {
@@ -66,7 +66,7 @@ func TestPostgres_IsDurable(t *testing.T) {
 	for name, want := range map[string]string{
 		"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 	} {
-		if got := query(t, p.URL(), "SHOW "+name); got != want {
+		if got := queryValue(t, p.URL(), "SHOW "+name); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
@@ -76,10 +76,10 @@ func TestPostgres_DatabasesAreApart(t *testing.T) {
 	t.Parallel()
 	p := servertest.SharedPostgres(t)
 	first, second := p.Database(t), p.Database(t)
-	query(t, first, "CREATE TABLE t (v text)")
-	query(t, second, "CREATE TABLE t (v text)")
-	query(t, first, "INSERT INTO t VALUES ('a')")
-	if got := query(t, second, "SELECT v FROM t"); got != "" {
+	queryValue(t, first, "CREATE TABLE t (v text)")
+	queryValue(t, second, "CREATE TABLE t (v text)")
+	queryValue(t, first, "INSERT INTO t VALUES ('a')")
+	if got := queryValue(t, second, "SELECT v FROM t"); got != "" {
 		t.Errorf("the other database: got %q, want nothing", got)
 	}
 	if again := servertest.SharedPostgres(t); again.Addr() != p.Addr() {
@@ -91,13 +91,13 @@ func TestPostgres_CopyHasWhatTheOtherHad(t *testing.T) {
 	t.Parallel()
 	p := servertest.SharedPostgres(t)
 	first := p.Database(t)
-	query(t, first, "CREATE TABLE t AS SELECT 'before' AS v")
+	queryValue(t, first, "CREATE TABLE t AS SELECT 'before' AS v")
 	second, err := p.CopyDatabase(first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	query(t, first, "INSERT INTO t VALUES ('later')")
-	if got := query(t, second, "SELECT string_agg(v, ' ') FROM t"); got != "before" {
+	queryValue(t, first, "INSERT INTO t VALUES ('later')")
+	if got := queryValue(t, second, "SELECT string_agg(v, ' ') FROM t"); got != "before" {
 		t.Errorf("got %q in the copy, want %q", got, "before")
 	}
 }
@@ -106,16 +106,16 @@ func TestPostgres_GoesBackToABackup(t *testing.T) {
 	t.Parallel()
 	p := servertest.NewPostgres(t)
 	url := p.Database(t)
-	query(t, url, "CREATE TABLE t (v text)")
-	query(t, url, "INSERT INTO t VALUES ('before')")
+	queryValue(t, url, "CREATE TABLE t (v text)")
+	queryValue(t, url, "INSERT INTO t VALUES ('before')")
 	backup := t.TempDir()
 	p.BaseBackup(backup)
-	query(t, url, "INSERT INTO t VALUES ('later')")
+	queryValue(t, url, "INSERT INTO t VALUES ('later')")
 	p.RestoreFrom(backup)
-	if got := query(t, url, "SELECT string_agg(v, ' ' ORDER BY v) FROM t"); got != "before" {
+	if got := queryValue(t, url, "SELECT string_agg(v, ' ' ORDER BY v) FROM t"); got != "before" {
 		t.Errorf("restored: got %q, want %q", got, "before")
 	}
-	query(t, url, "INSERT INTO t VALUES ('anew')")
+	queryValue(t, url, "INSERT INTO t VALUES ('anew')")
 }
 
 func TestPostgres_PausedAnswersNothing(t *testing.T) {
@@ -141,10 +141,10 @@ func TestPostgres_PausedAnswersNothing(t *testing.T) {
 	if err := <-answered; err != nil {
 		t.Errorf("resumed: %v, want the answer", err)
 	}
-	// Killed while paused it leaves nobody behind.
+	// Restarting a paused server must leave no process behind.
 	p.Pause()
 	p.Restart()
-	if got := query(t, p.URL(), "SHOW fsync"); got != "on" {
+	if got := queryValue(t, p.URL(), "SHOW fsync"); got != "on" {
 		t.Errorf("restarted: got %q, want an answer", got)
 	}
 }

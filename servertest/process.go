@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// patience is how long a server may take to answer after its start, or to end
-// after a signal: long, because the machine may be busy with other tests.
-const patience = 60 * time.Second
+// serverTimeout limits how long a server may take to start or stop. It allows for a machine that is
+// busy with other tests.
+const serverTimeout = 60 * time.Second
 
-// process is one server process, started anew after each end. Its output goes
-// to a file and not to ours: go test waits for whoever holds its output.
+// process is a restartable server process. Its output goes to a file, because go test waits for
+// every process that inherits the test's output.
 type process struct {
 	name   string
 	binary string
-	dir    string // where it runs and where its output goes
+	dir    string // the working directory, which also holds the output
 	user   *syscall.Credential
 	ready  func(ctx context.Context, pid int) error
 
@@ -32,16 +32,16 @@ type process struct {
 	done chan struct{} // closed when cmd has ended and has been reaped
 }
 
-func (p *process) output() string { return filepath.Join(p.dir, "output") }
+func (p *process) outputPath() string { return filepath.Join(p.dir, "output") }
 
-// start starts the process and waits until it answers.
+// start starts the process and waits until it is ready.
 func (p *process) start() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.running() {
-		return fmt.Errorf("start %s: it runs already", p.name)
+	if p.isRunning() {
+		return fmt.Errorf("start %s: already running", p.name)
 	}
-	out, err := os.Create(p.output())
+	out, err := os.Create(p.outputPath())
 	if err != nil {
 		return fmt.Errorf("start %s: %w", p.name, err)
 	}
@@ -49,7 +49,7 @@ func (p *process) start() error {
 	cmd := exec.Command(p.binary, p.args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, out, out
 	cmd.Env = append(os.Environ(), "HOME="+p.dir, "LC_ALL=C")
-	cmd.SysProcAttr = attributes(p.user)
+	cmd.SysProcAttr = childAttributes(p.user)
 	if err := startChild(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", p.name, err)
 	}
@@ -60,26 +60,26 @@ func (p *process) start() error {
 		close(done)
 	}()
 	if err := p.awaitReady(); err != nil {
-		_ = p.end(syscall.SIGKILL)
+		_ = p.stopLocked(syscall.SIGKILL)
 		return err
 	}
 	return nil
 }
 
-// Start starts a process that does not outlive this one, even if this one is
-// killed. It is in a group of its own: an interrupt at the terminal is for us.
+// Start starts a process that dies with the current one, even after SIGKILL. It gets its own
+// process group, so an interrupt from the terminal does not reach it.
 func Start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = attributes(nil)
+	cmd.SysProcAttr = childAttributes(nil)
 	return startChild(cmd)
 }
 
 func (p *process) awaitReady() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	err := poll(ctx, 10*time.Millisecond, func(ctx context.Context) error {
 		select {
 		case <-p.done:
-			return final{errors.New("it ended at once")}
+			return permanentError{errors.New("it ended at once")}
 		default:
 			return p.ready(ctx, p.cmd.Process.Pid)
 		}
@@ -87,21 +87,21 @@ func (p *process) awaitReady() error {
 	if err == nil {
 		return nil
 	}
-	said := p.said()
+	said := p.outputTail()
 	if strings.Contains(strings.ToLower(said), errAddressInUse.Error()) {
 		err = errAddressInUse
 	}
 	return fmt.Errorf("start %s: %w\n%s", p.name, err, said)
 }
 
-// said is the end of what the process wrote.
-func (p *process) said() string {
-	text, _ := os.ReadFile(p.output())
+// outputTail returns the end of the process's output.
+func (p *process) outputTail() string {
+	text, _ := os.ReadFile(p.outputPath())
 	const most = 2000
 	return string(text[max(0, len(text)-most):])
 }
 
-func (p *process) running() bool {
+func (p *process) isRunning() bool {
 	if p.cmd == nil {
 		return false
 	}
@@ -113,24 +113,24 @@ func (p *process) running() bool {
 	}
 }
 
-// stop sends a signal and waits until the process and its children have gone.
-// One that does not run is left alone.
+// stop sends a signal and waits until the process and its children have exited. It does nothing if
+// the process is not running.
 func (p *process) stop(signal syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.end(signal)
+	return p.stopLocked(signal)
 }
 
-func (p *process) end(signal syscall.Signal) error {
-	if !p.running() {
+func (p *process) stopLocked(signal syscall.Signal) error {
+	if !p.isRunning() {
 		return nil
 	}
 	pid := p.cmd.Process.Pid
-	family := children(pid)
+	family := listChildren(pid)
 	if signal == syscall.SIGKILL {
-		// Stopped first, it starts no child while the family is being read.
+		// Freeze the parent, so that it cannot fork while its children are listed.
 		_ = p.cmd.Process.Signal(syscall.SIGSTOP)
-		family = children(pid)
+		family = listChildren(pid)
 		for _, child := range family {
 			_ = syscall.Kill(child, signal)
 		}
@@ -138,33 +138,32 @@ func (p *process) end(signal syscall.Signal) error {
 	if err := p.cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("stop %s: %w", p.name, err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	select {
 	case <-p.done:
 	case <-ctx.Done():
-		return fmt.Errorf("stop %s: it does not end on %v", p.name, signal)
+		return fmt.Errorf("stop %s: still running after %v", p.name, signal)
 	}
-	// What a child still holds open, memory and files, the next start needs.
+	// The next start needs the shared memory and files that children may still hold.
 	return poll(ctx, time.Millisecond, func(context.Context) error {
 		for _, child := range family {
-			if !ended(child) {
-				return fmt.Errorf("stop %s: its child %d does not end", p.name, child)
+			if !hasExited(child) {
+				return fmt.Errorf("stop %s: child %d is still running", p.name, child)
 			}
 		}
 		return nil
 	})
 }
 
-// pause stops the process and its children where they are; resume lets them go
-// on. The parent comes first and last, so that it neither starts a child nor
-// sees one missing in between.
+// pause freezes the process and its children. The parent is frozen first and resumed last, so it
+// cannot fork or notice an unresponsive child.
 func (p *process) pause() error {
 	return p.signalAll("pause", func(parent int) error {
 		if err := syscall.Kill(parent, syscall.SIGSTOP); err != nil {
 			return err
 		}
-		for _, child := range children(parent) {
+		for _, child := range listChildren(parent) {
 			_ = syscall.Kill(child, syscall.SIGSTOP)
 		}
 		return nil
@@ -173,7 +172,7 @@ func (p *process) pause() error {
 
 func (p *process) resume() error {
 	return p.signalAll("resume", func(parent int) error {
-		for _, child := range children(parent) {
+		for _, child := range listChildren(parent) {
 			_ = syscall.Kill(child, syscall.SIGCONT)
 		}
 		return syscall.Kill(parent, syscall.SIGCONT)
@@ -183,8 +182,8 @@ func (p *process) resume() error {
 func (p *process) signalAll(verb string, send func(parent int) error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.running() {
-		return fmt.Errorf("%s %s: it does not run", verb, p.name)
+	if !p.isRunning() {
+		return fmt.Errorf("%s %s: not running", verb, p.name)
 	}
 	if err := send(p.cmd.Process.Pid); err != nil {
 		return fmt.Errorf("%s %s: %w", verb, p.name, err)
@@ -192,28 +191,26 @@ func (p *process) signalAll(verb string, send func(parent int) error) error {
 	return nil
 }
 
-// pid is the number of the process, 0 when it does not run.
+// pid returns the process ID, or 0 if the process is not running.
 func (p *process) pid() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.running() {
+	if !p.isRunning() {
 		return 0
 	}
 	return p.cmd.Process.Pid
 }
 
-// final is an error that waiting does not mend.
-type final struct{ error }
+// permanentError makes poll stop retrying.
+type permanentError struct{ error }
 
-// poll asks until the answer is nil, is final, or the context ends; then it
-// returns the last answer. It waits between two questions, and an eighth of the
-// time that it has waited in all if that is longer: a server that starts slowly
-// is not slowed down further by being asked all the time. Postgres starts a
-// process for each question.
+// poll calls check until it returns nil or a permanentError, or until ctx is done. The interval is
+// at least minInterval and grows to an eighth of the elapsed time, so that polling does not slow a
+// starting server further. Postgres forks for every connection.
 func poll(ctx context.Context, least time.Duration, ask func(context.Context) error) error {
 	for start := time.Now(); ; {
 		err := ask(ctx)
-		var last final
+		var last permanentError
 		if err == nil || errors.As(err, &last) {
 			return err
 		}

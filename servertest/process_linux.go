@@ -14,14 +14,14 @@ import (
 	"syscall"
 )
 
-// attributes let the child die with us, also of kill -9, and keep it out of our
-// process group, so that an interrupt at the terminal reaches only us.
-func attributes(user *syscall.Credential) *syscall.SysProcAttr {
+// childAttributes makes a child die with this process, even after SIGKILL. The child gets its own
+// process group, so an interrupt from the terminal does not reach it.
+func childAttributes(user *syscall.Credential) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL, Credential: user}
 }
 
-// starter runs what it is handed on one thread that never ends. Linux sends the
-// signal of a parent's death when the thread that started the child ends.
+// starter runs functions on one thread that never exits, because Linux sends Pdeathsig when the
+// thread that started the child exits.
 var starter = sync.OnceValue(func() chan<- func() {
 	work := make(chan func())
 	go func() {
@@ -39,16 +39,16 @@ func startChild(cmd *exec.Cmd) error {
 	return <-started
 }
 
-// children are the processes that a process has started and that still run.
-func children(parent int) []int {
+// listChildren returns the running children of a process.
+func listChildren(parent int) []int {
 	names, _ := filepath.Glob("/proc/[0-9]*/stat")
 	var all []int
 	for _, name := range names {
 		stat, err := os.ReadFile(name)
 		if err != nil {
-			continue // ended meanwhile
+			continue // the process has exited
 		}
-		// pid (name) state parent …, and the name may hold anything.
+		// The format is "pid (name) state parent …", and the name can contain any character.
 		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 		if len(fields) < 2 || string(fields[1]) != strconv.Itoa(parent) || string(fields[0]) == "Z" {
 			continue
@@ -60,8 +60,8 @@ func children(parent int) []int {
 	return all
 }
 
-// ended reports whether a process is no more, or is only waiting to be reaped.
-func ended(pid int) bool {
+// hasExited reports whether a process is gone or a zombie.
+func hasExited(pid int) bool {
 	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	if err != nil {
 		return true
@@ -70,9 +70,8 @@ func ended(pid int) bool {
 	return len(fields) == 0 || string(fields[0]) == "Z" || string(fields[0]) == "X"
 }
 
-// reserve keeps a port for this process until the result is closed or the
-// process ends. It listens on an abstract socket, which is a name in the kernel
-// and leaves no file behind.
-func reserve(port int) (io.Closer, error) {
+// lockPort reserves a port until the result is closed or the process exits. The lock is an abstract
+// Unix socket, which leaves no file behind.
+func lockPort(port int) (io.Closer, error) {
 	return net.Listen("unix", fmt.Sprintf("@notifier-servertest-port-%d", port))
 }

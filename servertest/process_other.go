@@ -9,16 +9,16 @@ import (
 	"syscall"
 )
 
-func attributes(user *syscall.Credential) *syscall.SysProcAttr {
+func childAttributes(user *syscall.Credential) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Credential: user}
 }
 
 func startChild(cmd *exec.Cmd) error { return cmd.Start() }
 
-func children(int) []int { return nil }
+func listChildren(int) []int { return nil }
 
-func ended(pid int) bool { return syscall.Kill(pid, 0) != nil }
+func hasExited(pid int) bool { return syscall.Kill(pid, 0) != nil }
 
-// reserve keeps nobody off: two processes that pick one port at the same moment
-// notice it when the second server cannot listen, and take another.
-func reserve(int) (io.Closer, error) { return os.Open(os.DevNull) }
+// lockPort does not lock on this system. If two processes choose the same port, the second server
+// fails to listen and is retried on another one.
+func lockPort(int) (io.Closer, error) { return os.Open(os.DevNull) }

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// doomed tells the test binary to start servers, "redis" or "all" kinds, to say
-// which processes they are, and to wait for its end.
+// doomed names a variable that makes the test binary start servers ("redis" or "all"), print their
+// process IDs and wait to be killed.
 const doomed = "SERVERTEST_DOOMED"
 
 func TestMain(m *testing.M) {
@@ -53,8 +53,7 @@ func serveUntilKilled(kinds string) error {
 	select {}
 }
 
-// A test process that is killed takes its servers along, stopped ones too, and
-// the next one takes away what it left on the disk.
+// Servers die with a killed test process, even paused ones, and the next process removes their files.
 func TestServers_EndWithTheirProcess(t *testing.T) {
 	t.Parallel()
 	temporary, err := os.MkdirTemp("", "doomed-*")
@@ -78,7 +77,7 @@ func TestServers_EndWithTheirProcess(t *testing.T) {
 		left = now
 		kill()
 		for _, pid := range pids {
-			awaitEnd(t, pid)
+			awaitExit(t, pid)
 		}
 	}
 }
@@ -102,12 +101,12 @@ func startDoomed(t *testing.T, temporary, kinds string) (pids []string, kill fun
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if pids = strings.Fields(line); err != nil {
 		kill()
-		t.Fatalf("the doomed process says %q, %v, want numbers", line, err)
+		t.Fatalf("the doomed process printed %q, %v, want numbers", line, err)
 	}
 	return pids, kill
 }
 
-func awaitEnd(t *testing.T, pid string) {
+func awaitExit(t *testing.T, pid string) {
 	t.Helper()
 	if _, err := strconv.Atoi(pid); err != nil {
 		t.Fatal(err)

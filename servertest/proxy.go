@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// Proxy stands between a client and a server and does to their connections what
-// networks do. It reads the Redis and the Postgres protocol and passes anything
-// else on as it comes, each piece that arrives from the client as one request.
+// Proxy is a TCP proxy that injects network faults. It parses the Redis and Postgres protocols. For
+// any other protocol, each read from the client counts as one request.
 type Proxy struct {
 	tb     testing.TB
 	target string
@@ -21,25 +20,25 @@ type Proxy struct {
 
 	mu       sync.Mutex
 	listener net.Listener
-	conns    map[*proxied]struct{}
-	losses   []*loss
-	changes  []change
+	conns    map[*proxyConn]struct{}
+	drops    []*dropRule
+	rewrites []rewriteRule
 	delay    time.Duration
-	open     chan struct{} // closed while bytes may pass
+	open     chan struct{} // closed unless Blackhole is on
 	closed   bool
 	running  sync.WaitGroup
 }
 
-// loss is one reply, or one request, that is to be lost.
-type loss struct {
+// dropRule is a pending DropReply or DropRequest.
+type dropRule struct {
 	match   func(request []byte) bool
-	left    int  // how many matching requests until it is this one's turn
-	request bool // the request is lost already
+	left    int  // matching requests until the drop
+	request bool // drop the request instead of its reply
 	done    chan struct{}
 }
 
-// change is what becomes of the replies to some requests.
-type change struct {
+// rewriteRule is a function registered with ChangeReply.
+type rewriteRule struct {
 	match func(request []byte) bool
 	reply func(reply []byte) []byte
 }
@@ -56,9 +55,9 @@ func NewProxy(tb testing.TB, target string) *Proxy {
 	return p
 }
 
-// StartProxy is NewProxy for programs.
+// StartProxy is like NewProxy, for use outside tests.
 func StartProxy(target string) (*Proxy, error) {
-	p := &Proxy{target: target, conns: map[*proxied]struct{}{}, open: make(chan struct{})}
+	p := &Proxy{target: target, conns: map[*proxyConn]struct{}{}, open: make(chan struct{})}
 	close(p.open)
 	err := onFreePort(func(port *port) error {
 		p.port = port
@@ -70,25 +69,25 @@ func StartProxy(target string) (*Proxy, error) {
 	return p, nil
 }
 
-// listen is called before the proxy is shared, or with its lock held.
+// listen requires p.mu, unless the proxy is not shared yet.
 func (p *Proxy) listen() error {
 	listener, err := net.Listen("tcp4", p.port.addr())
 	if err != nil {
 		return fmt.Errorf("listen for %s: %w", p.target, errors.Join(errAddressInUse, err))
 	}
 	p.listener = listener
-	p.running.Go(func() { p.accept(listener) })
+	p.running.Go(func() { p.acceptConns(listener) })
 	return nil
 }
 
-func (p *Proxy) accept(listener net.Listener) {
+func (p *Proxy) acceptConns(listener net.Listener) {
 	for {
 		client, err := listener.Accept()
 		if err != nil {
 			return
 		}
-		c := &proxied{proxy: p, client: client, cut: make(chan struct{})}
-		if !p.keep(c) {
+		c := &proxyConn{proxy: p, client: client, cut: make(chan struct{})}
+		if !p.addConn(c) {
 			_ = client.Close()
 			return
 		}
@@ -96,7 +95,7 @@ func (p *Proxy) accept(listener net.Listener) {
 	}
 }
 
-func (p *Proxy) keep(c *proxied) bool {
+func (p *Proxy) addConn(c *proxyConn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.closed {
@@ -105,58 +104,55 @@ func (p *Proxy) keep(c *proxied) bool {
 	return !p.closed
 }
 
-func (p *Proxy) forget(c *proxied) {
+func (p *Proxy) removeConn(c *proxyConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.conns, c)
 }
 
-// Addr is the proxy's host and port.
+// Addr returns the proxy's host and port.
 func (p *Proxy) Addr() string { return p.port.addr() }
 
-// URL is a server's URL with the proxy in the server's place.
+// URL rewrites a URL of the target server to connect through the proxy.
 func (p *Proxy) URL(server string) string { return strings.Replace(server, p.target, p.Addr(), 1) }
 
-// DropReply loses the reply of the nth request from now that match accepts,
-// counted from 1 over all connections: the request reaches the server, the
-// proxy waits until the server has answered, throws the answer away and cuts
-// the connection. Requests that were sent behind it in the same connection may have been
-// carried out as well, and those replies are lost too. The channel is closed when it has happened.
+// DropReply drops the reply to the nth matching request from now, counted from 1 across all
+// connections. The proxy forwards the request, waits for the reply, discards it and closes the
+// connection. Later requests in the same pipeline may also have been executed, and lose their
+// replies too. The returned channel is closed after the drop.
 //
-// match is called by one connection at a time. It sees, for Redis, the command
-// as it is on the wire; for Postgres a simple query's message, or the text of a
-// prepared statement followed by the message that binds it. Preparing alone is no request. pgx commits
-// by the simple query "commit".
+// match is never called concurrently. For Redis, it receives the encoded command. For Postgres, it
+// receives a simple query message, or a prepared statement's text followed by its Bind message.
+// Preparing a statement is not a request. pgx commits with the simple query "commit".
 func (p *Proxy) DropReply(match func(request []byte) bool, nth int) <-chan struct{} {
-	return p.lose(&loss{match: match, left: nth, done: make(chan struct{})})
+	return p.addDropRule(&dropRule{match: match, left: nth, done: make(chan struct{})})
 }
 
-// DropRequest is DropReply for a request that never reaches the server: the
-// connection is cut in its place.
+// DropRequest is like DropReply, but closes the connection instead of forwarding the request.
 func (p *Proxy) DropRequest(match func(request []byte) bool, nth int) <-chan struct{} {
-	return p.lose(&loss{match: match, left: nth, request: true, done: make(chan struct{})})
+	return p.addDropRule(&dropRule{match: match, left: nth, request: true, done: make(chan struct{})})
 }
 
-func (p *Proxy) lose(l *loss) <-chan struct{} {
+func (p *Proxy) addDropRule(l *dropRule) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.losses = append(p.losses, l)
+	p.drops = append(p.drops, l)
 	return l.done
 }
 
-// ChangeReply has every reply to the requests that match accepts go through a function, as
-// it is on the wire: for a server that answers otherwise than those that there are here.
+// ChangeReply passes the encoded reply to every matching request through a function. Use it to
+// imitate servers that are not installed, such as managed services.
 func (p *Proxy) ChangeReply(match func(request []byte) bool, reply func(reply []byte) []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.changes = append(p.changes, change{match, reply})
+	p.rewrites = append(p.rewrites, rewriteRule{match, reply})
 }
 
-// changeOf is what becomes of the reply to a request; nil: nothing.
-func (p *Proxy) changeOf(request []byte) func([]byte) []byte {
+// matchRewrite returns the ChangeReply function for a request, or nil.
+func (p *Proxy) matchRewrite(request []byte) func([]byte) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, c := range p.changes {
+	for _, c := range p.rewrites {
 		if c.match(request) {
 			return c.reply
 		}
@@ -164,40 +160,40 @@ func (p *Proxy) changeOf(request []byte) func([]byte) []byte {
 	return nil
 }
 
-// Contains matches requests that contain the text, in upper or lower case.
+// Contains returns a matcher for requests that contain text, ignoring case.
 func Contains(text string) func(request []byte) bool {
 	lower := []byte(strings.ToLower(text))
 	return func(request []byte) bool { return bytes.Contains(bytes.ToLower(request), lower) }
 }
 
-// lossOf is the loss whose turn a request is, if any.
-func (p *Proxy) lossOf(request []byte) *loss {
+// matchDrop counts a request against the drop rules, and returns the rule that is due, or nil.
+func (p *Proxy) matchDrop(request []byte) *dropRule {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var hit *loss
-	for i := 0; i < len(p.losses); i++ {
-		l := p.losses[i]
+	var hit *dropRule
+	for i := 0; i < len(p.drops); i++ {
+		l := p.drops[i]
 		if !l.match(request) {
 			continue
 		}
 		l.left--
 		if l.left <= 0 && hit == nil {
 			hit = l
-			p.losses = append(p.losses[:i], p.losses[i+1:]...)
+			p.drops = append(p.drops[:i], p.drops[i+1:]...)
 			i--
 		}
 	}
 	return hit
 }
 
-// Delay holds every piece of every reply back for a time; 0 ends it.
+// Delay delays each message from the server by d. Zero turns the delay off.
 func (p *Proxy) Delay(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.delay = d
 }
 
-// Cut closes all connections, in the middle of whatever they carry.
+// Cut closes all current connections.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -206,8 +202,8 @@ func (p *Proxy) Cut() {
 	}
 }
 
-// Blackhole lets connections come about and nothing pass through them, new or
-// old. What was sent meanwhile arrives when it is switched off, as from a network that heals.
+// Blackhole stops or resumes forwarding on all connections. New connections are still accepted, and
+// data sent in the meantime arrives when forwarding resumes.
 func (p *Proxy) Blackhole(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -223,8 +219,8 @@ func (p *Proxy) Blackhole(on bool) {
 	}
 }
 
-// Refuse makes new connections be refused, as by a port on which nobody
-// listens. Those that exist go on: Cut ends them.
+// Refuse closes or reopens the listener, so that new connections are refused. Existing connections
+// continue until Cut.
 func (p *Proxy) Refuse(on bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -234,12 +230,12 @@ func (p *Proxy) Refuse(on bool) error {
 	if on {
 		err := p.listener.Close()
 		p.listener = nil
-		return fail(p.tb, err)
+		return reportError(p.tb, err)
 	}
-	return fail(p.tb, p.listen())
+	return reportError(p.tb, p.listen())
 }
 
-// Stop ends the proxy and cuts its connections.
+// Stop closes the listener and all connections.
 func (p *Proxy) Stop() error {
 	p.mu.Lock()
 	stopped := p.closed
@@ -254,12 +250,12 @@ func (p *Proxy) Stop() error {
 	}
 	p.Cut()
 	p.running.Wait()
-	p.port.free()
+	p.port.release()
 	return nil
 }
 
-// state is what holds bytes back now.
-func (p *Proxy) state() (open <-chan struct{}, delay time.Duration) {
+// currentFaults returns the blackhole and delay settings.
+func (p *Proxy) currentFaults() (open <-chan struct{}, delay time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.open, p.delay

@@ -17,15 +17,15 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// through is a Redis client that asks once, through a proxy.
-func through(t *testing.T, p *servertest.Proxy) *redis.Client {
+// newProxiedClient returns a Redis client that connects through p and never retries.
+func newProxiedClient(t *testing.T, p *servertest.Proxy) *redis.Client {
 	t.Helper()
 	c := redis.NewClient(&redis.Options{Addr: p.Addr(), MaxRetries: -1, DialerRetries: 1, DisableIdentity: true})
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
-func await(t *testing.T, happened <-chan struct{}) {
+func awaitDrop(t *testing.T, happened <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-happened:
@@ -42,7 +42,7 @@ func TestProxy_LosesTheNthReply(t *testing.T) {
 		lose    func(func([]byte) bool, int) <-chan struct{}
 		carried int64
 	}{{"reply", p.DropReply, 2}, {"request", p.DropRequest, 1}} {
-		client, key := through(t, p), "nth-"+c.name
+		client, key := newProxiedClient(t, p), "nth-"+c.name
 		happened := c.lose(servertest.Contains(key), 2)
 		if err := client.Incr(t.Context(), key).Err(); err != nil {
 			t.Errorf("%s: first: %v", c.name, err)
@@ -53,7 +53,7 @@ func TestProxy_LosesTheNthReply(t *testing.T) {
 		if got, err := client.Incr(t.Context(), key).Result(); err == nil {
 			t.Errorf("%s: second: got %d, want an error", c.name, got)
 		}
-		await(t, happened)
+		awaitDrop(t, happened)
 		if got, err := client.Incr(t.Context(), key).Result(); err != nil || got != c.carried+1 {
 			t.Errorf("%s: third: got %d, %v, want %d", c.name, got, err, c.carried+1)
 		}
@@ -82,8 +82,8 @@ func TestProxy_LosesFromTheNthReplyOfAPipeline(t *testing.T) {
 	if want := "+OK\r\n$4\r\n1\r\n2\r\n"; string(got) != want {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
-	await(t, happened)
-	if got := read(t, servertest.SharedRedis(t), "pipe-c"); got != "1" {
+	awaitDrop(t, happened)
+	if got := getKey(t, servertest.SharedRedis(t), "pipe-c"); got != "1" {
 		t.Errorf("the request whose reply was lost: got %q, want it carried out", got)
 	}
 }
@@ -92,7 +92,7 @@ func TestProxy_LosesTheReplyOfACommit(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)
 	p := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
-	query(t, url, "CREATE TABLE t (v text)")
+	queryValue(t, url, "CREATE TABLE t (v text)")
 	for _, c := range []struct {
 		value string
 		lose  func(func([]byte) bool, int) <-chan struct{}
@@ -116,21 +116,20 @@ func TestProxy_LosesTheReplyOfACommit(t *testing.T) {
 		if err := insert(c.value); err == nil {
 			t.Errorf("%s: the second commit succeeds, want its reply lost", c.value)
 		}
-		await(t, happened)
-		if got := query(t, url, "SELECT v FROM t WHERE v = '"+c.value+"'"); got != c.want {
+		awaitDrop(t, happened)
+		if got := queryValue(t, url, "SELECT v FROM t WHERE v = '"+c.value+"'"); got != c.want {
 			t.Errorf("%s lost: got the row %q, want %q", c.value, got, c.want)
 		}
 	}
 }
 
-// A prepared statement is recognised by its text at each execution, and not
-// when it is prepared.
+// A prepared statement matches by its text each time it is executed, but not when it is prepared.
 func TestProxy_LosesTheReplyOfAPreparedStatement(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)
-	query(t, url, "CREATE TABLE t (v int)")
+	queryValue(t, url, "CREATE TABLE t (v int)")
 	p := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
-	// Without the setting pgx asks for encryption first, which is declined.
+	// Without sslmode=disable, pgx first requests encryption, which the proxy declines.
 	conn, err := pgx.Connect(t.Context(), strings.TrimSuffix(p.URL(url), "?sslmode=disable"))
 	if err != nil {
 		t.Fatal(err)
@@ -142,8 +141,8 @@ func TestProxy_LosesTheReplyOfAPreparedStatement(t *testing.T) {
 			t.Errorf("execution %d: got %v, want an error: %v", i, err, lost)
 		}
 	}
-	await(t, happened)
-	if got := query(t, url, "SELECT count(*)::text FROM t"); got != "3" {
+	awaitDrop(t, happened)
+	if got := queryValue(t, url, "SELECT count(*)::text FROM t"); got != "3" {
 		t.Errorf("got %s rows, want 3", got)
 	}
 }
@@ -151,7 +150,7 @@ func TestProxy_LosesTheReplyOfAPreparedStatement(t *testing.T) {
 func TestProxy_DelaysAndCuts(t *testing.T) {
 	t.Parallel()
 	p := servertest.NewProxy(t, servertest.SharedRedis(t).Addr())
-	c := through(t, p)
+	c := newProxiedClient(t, p)
 	const delay = 50 * time.Millisecond
 	ping := func() time.Duration {
 		began := time.Now()
@@ -211,13 +210,13 @@ func TestProxy_Refuses(t *testing.T) {
 			t.Errorf("got %v, want the connection refused", err)
 		}
 		p.Refuse(false)
-		if err := through(t, p).Ping(t.Context()).Err(); err != nil {
+		if err := newProxiedClient(t, p).Ping(t.Context()).Err(); err != nil {
 			t.Errorf("no longer refusing: %v", err)
 		}
 	}
 }
 
-// What is neither protocol passes as it comes.
+// Other protocols are forwarded unchanged.
 func TestProxy_PassesAnythingElseOn(t *testing.T) {
 	t.Parallel()
 	server, err := net.Listen("tcp4", "127.0.0.1:0")
@@ -249,7 +248,7 @@ func TestProxy_PassesAnythingElseOn(t *testing.T) {
 	if _, err := conn.Write([]byte("two")); err != nil {
 		t.Fatal(err)
 	}
-	await(t, happened)
+	awaitDrop(t, happened)
 	if n, err := io.ReadFull(conn, reply); err == nil {
 		t.Errorf("got %q, want the connection cut", reply[:n])
 	}

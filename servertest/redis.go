@@ -16,8 +16,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// Redis is one redis-server that belongs to us: it writes an append-only file,
-// takes no snapshots and evicts nothing.
+// Redis is a private redis-server with an append-only file, no snapshots and no eviction.
 type Redis struct {
 	tb   testing.TB
 	port *port
@@ -27,11 +26,10 @@ type Redis struct {
 	client func() *redis.Client
 }
 
-// NewRedis starts a server for a test. The arguments are options of
-// redis-server, "--maxmemory", "1mb", and win over those that are set here.
+// NewRedis starts a server for a test. Arguments such as "--maxmemory", "1mb" override the defaults.
 func NewRedis(tb testing.TB, args ...string) *Redis {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	r, err := StartRedis(args...)
 	if err != nil {
 		tb.Fatal(err)
@@ -41,7 +39,7 @@ func NewRedis(tb testing.TB, args ...string) *Redis {
 	return r
 }
 
-// StartRedis is NewRedis for programs.
+// StartRedis is like NewRedis, for use outside tests.
 func StartRedis(args ...string) (*Redis, error) {
 	var r *Redis
 	err := onFreePort(func(p *port) error {
@@ -55,7 +53,7 @@ func StartRedis(args ...string) (*Redis, error) {
 	return r, nil
 }
 
-// startRedisOn starts a server on a port, or leaves nothing behind.
+// startRedisOn starts a server on a port, and cleans up if that fails.
 func startRedisOn(name string, p *port, args ...string) (*Redis, error) {
 	r, err := prepareRedis(name, p, args...)
 	if err != nil {
@@ -68,13 +66,13 @@ func startRedisOn(name string, p *port, args ...string) (*Redis, error) {
 	return r, nil
 }
 
-// prepareRedis makes the folder and the command line of a server.
+// prepareRedis creates a server's directory and command line.
 func prepareRedis(name string, p *port, args ...string) (*Redis, error) {
-	binary, err := redisBinary()
+	binary, err := findRedis()
 	if err != nil {
 		return nil, err
 	}
-	dir, err := newFolder(name)
+	dir, err := newServerDir(name)
 	if err != nil {
 		return nil, err
 	}
@@ -83,8 +81,8 @@ func prepareRedis(name string, p *port, args ...string) (*Redis, error) {
 		return nil, err
 	}
 	r.client = sync.OnceValue(func() *redis.Client { return newRedisClient(p.addr()) })
-	// The system syncs the file, so that each write is in it before its answer. Redis
-	// itself, syncing every second, puts writes off while the disk is slow.
+	// With "appendfsync no", every write reaches the file before its reply. With "everysec", Redis
+	// postpones writes while the disk is slow, and a kill would lose them.
 	r.proc = &process{
 		name: name, binary: binary, dir: dir,
 		args: append([]string{
@@ -92,13 +90,12 @@ func prepareRedis(name string, p *port, args ...string) (*Redis, error) {
 			"--appendonly", "yes", "--appendfsync", "no", "--save", "", "--maxmemory-policy", "noeviction",
 			"--loglevel", "notice",
 		}, args...),
-		ready: r.answers,
+		ready: r.checkReady,
 	}
 	return r, nil
 }
 
-// newRedisClient makes a client for a test's own look-ups. One connection is
-// opened at a time and none is kept in reserve: servers come and go.
+// newRedisClient returns a client that does not retry dials, because tests stop and restart servers.
 func newRedisClient(addr string) *redis.Client {
 	return redis.NewClient(&redis.Options{
 		Addr:                     addr,
@@ -108,15 +105,15 @@ func newRedisClient(addr string) *redis.Client {
 	})
 }
 
-// answers tells whether the server takes commands, and is the one we started.
-func (r *Redis) answers(ctx context.Context, pid int) error {
-	return redisAnswers(ctx, r.Addr(), pid)
+// checkReady verifies that the server accepts commands and is not another server on the same port.
+func (r *Redis) checkReady(ctx context.Context, pid int) error {
+	return checkRedisReady(ctx, r.Addr(), pid)
 }
 
-func redisAnswers(ctx context.Context, addr string, pid int) error {
+func checkRedisReady(ctx context.Context, addr string, pid int) error {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
-		return err // and go-redis need not log it
+		return err // dialing first keeps go-redis from logging the failure
 	}
 	_ = conn.Close()
 	c := newRedisClient(addr)
@@ -134,38 +131,36 @@ func redisAnswers(ctx context.Context, addr string, pid int) error {
 	return nil
 }
 
-// Addr is the server's host and port.
+// Addr returns the server's host and port.
 func (r *Redis) Addr() string { return r.port.addr() }
 
-// URL is the server's address as a redis:// URL.
+// URL returns the server's redis:// URL.
 func (r *Redis) URL() string { return "redis://" + r.Addr() + "/0" }
 
-// Client is a client for a test's own look-ups; it is closed with the server.
+// Client returns a client for inspecting the server. Stop closes it.
 func (r *Redis) Client() *redis.Client { return r.client() }
 
-// Pid is the number of the server's process, 0 when it does not run.
+// Pid returns the server's process ID, or 0 if it is not running.
 func (r *Redis) Pid() int { return r.proc.pid() }
 
-// Kill ends the server with SIGKILL and waits until it has gone.
-func (r *Redis) Kill() error { return fail(r.tb, r.proc.stop(syscall.SIGKILL)) }
+// Kill sends SIGKILL to the server and waits for it to exit.
+func (r *Redis) Kill() error { return reportError(r.tb, r.proc.stop(syscall.SIGKILL)) }
 
-// Pause stops the server where it is: it keeps its connections and answers
-// nothing until Resume.
-func (r *Redis) Pause() error { return fail(r.tb, r.proc.pause()) }
+// Pause freezes the server until Resume. Its connections stay open but get no replies.
+func (r *Redis) Pause() error { return reportError(r.tb, r.proc.pause()) }
 
-// Resume lets a paused server go on.
-func (r *Redis) Resume() error { return fail(r.tb, r.proc.resume()) }
+// Resume continues a paused server.
+func (r *Redis) Resume() error { return reportError(r.tb, r.proc.resume()) }
 
-// Restart starts the server on its port with the data it had, killing it first
-// if it still runs. Every write that it had answered is there again.
+// Restart kills the server if it is running, and starts it with the same port and data. No
+// acknowledged write is lost.
 func (r *Redis) Restart() error {
-	return fail(r.tb, r.restart(func() error { return nil }))
+	return reportError(r.tb, r.restart(func() error { return nil }))
 }
 
-// RestartEmpty starts the server on its port without any data, killing it first
-// if it still runs.
+// RestartEmpty is like Restart, but deletes the data.
 func (r *Redis) RestartEmpty() error {
-	return fail(r.tb, r.restart(func() error {
+	return reportError(r.tb, r.restart(func() error {
 		if err := os.RemoveAll(r.data); err != nil {
 			return err
 		}
@@ -185,17 +180,17 @@ func (r *Redis) restart(between func() error) error {
 
 // Flush removes all data from the running server.
 func (r *Redis) Flush() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
-	return fail(r.tb, r.Client().FlushAll(ctx).Err())
+	return reportError(r.tb, r.Client().FlushAll(ctx).Err())
 }
 
-// Stop kills the server for good and removes its data.
+// Stop kills the server and removes its data.
 func (r *Redis) Stop() error {
 	if err := r.proc.stop(syscall.SIGKILL); err != nil {
 		return err
 	}
 	_ = r.Client().Close()
-	r.port.free()
+	r.port.release()
 	return os.RemoveAll(r.proc.dir)
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-func set(t *testing.T, r *servertest.Redis, key, value string) {
+func setKey(t *testing.T, r *servertest.Redis, key, value string) {
 	t.Helper()
 	if err := r.Client().Set(t.Context(), key, value, 0).Err(); err != nil {
 		t.Fatalf("set %s: %v", key, err)
 	}
 }
 
-// read is the value of a key, "" when there is none.
-func read(t *testing.T, r *servertest.Redis, key string) string {
+// getKey returns the value of a key, or "" if it is missing.
+func getKey(t *testing.T, r *servertest.Redis, key string) string {
 	t.Helper()
 	value, err := r.Client().Get(t.Context(), key).Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
@@ -30,7 +30,7 @@ func read(t *testing.T, r *servertest.Redis, key string) string {
 func TestRedis_KeepsItsDataOverAKill(t *testing.T) {
 	t.Parallel()
 	r := servertest.NewRedis(t)
-	set(t, r, "k", "v")
+	setKey(t, r, "k", "v")
 	addr, before := r.Addr(), r.Pid()
 	r.Kill()
 	if pid := r.Pid(); pid != 0 {
@@ -40,19 +40,19 @@ func TestRedis_KeepsItsDataOverAKill(t *testing.T) {
 		t.Error("a killed server answers")
 	}
 	r.Restart()
-	if got := read(t, r, "k"); got != "v" {
+	if got := getKey(t, r, "k"); got != "v" {
 		t.Errorf("after the restart: got %q, want %q", got, "v")
 	}
 	if r.Addr() != addr || r.Pid() == before {
 		t.Errorf("got %s, process %d, want %s and another process", r.Addr(), r.Pid(), addr)
 	}
 	r.RestartEmpty()
-	if got := read(t, r, "k"); got != "" {
+	if got := getKey(t, r, "k"); got != "" {
 		t.Errorf("restarted empty: got %q, want nothing", got)
 	}
-	set(t, r, "k", "w")
+	setKey(t, r, "k", "w")
 	r.Flush()
-	if got := read(t, r, "k"); got != "" {
+	if got := getKey(t, r, "k"); got != "" {
 		t.Errorf("flushed: got %q, want nothing", got)
 	}
 }

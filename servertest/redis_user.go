@@ -8,27 +8,27 @@ import (
 	"testing"
 )
 
-// userMark is how the line of a redis.conf begins that says what a node may do.
-const userMark = "# user node on >CHANGE-ME "
+// aclPrefix starts the commented-out line of deploy/redis.conf that holds a node's ACL rules.
+const aclPrefix = "# user node on >CHANGE-ME "
 
-// AsNode gives the server the user that a redis.conf describes, in a comment
-// since its password is not one, and returns the server's URL for it.
+// AsNode creates the ACL user "node" with the rules in the redis.conf file at conf, and returns
+// that user's URL. The rules are in a comment there, because their password is a placeholder.
 func (r *Redis) AsNode(tb testing.TB, conf string) string {
 	tb.Helper()
-	return strings.Replace(r.URL(), "redis://", "redis://"+addNode(tb, conf, r)+"@", 1)
+	return strings.Replace(r.URL(), "redis://", "redis://"+addNodeUser(tb, conf, r)+"@", 1)
 }
 
-// AsNode is Redis.AsNode for every server of the cluster.
+// AsNode is like Redis.AsNode, for every server of the cluster.
 func (c *Cluster) AsNode(tb testing.TB, conf string) string {
 	tb.Helper()
-	return strings.Replace(c.URL(), "redis+cluster://", "redis+cluster://"+addNode(tb, conf, c.nodes...)+"@", 1)
+	return strings.Replace(c.URL(), "redis+cluster://", "redis+cluster://"+addNodeUser(tb, conf, c.nodes...)+"@", 1)
 }
 
-// addNode returns the user and its password, as they stand in a URL.
-func addNode(tb testing.TB, conf string, servers ...*Redis) string {
+// addNodeUser creates the ACL user and returns "user:password".
+func addNodeUser(tb testing.TB, conf string, servers ...*Redis) string {
 	tb.Helper()
 	const name, password = "node", "no-secret"
-	rules, err := nodeRules(conf)
+	rules, err := readACLRules(conf)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -44,15 +44,15 @@ func addNode(tb testing.TB, conf string, servers ...*Redis) string {
 	return name + ":" + password
 }
 
-func nodeRules(conf string) ([]string, error) {
+func readACLRules(conf string) ([]string, error) {
 	text, err := os.ReadFile(conf)
 	if err != nil {
 		return nil, err
 	}
 	for line := range strings.Lines(string(text)) {
-		if rules, ok := strings.CutPrefix(line, userMark); ok {
+		if rules, ok := strings.CutPrefix(line, aclPrefix); ok {
 			return strings.Fields(rules), nil
 		}
 	}
-	return nil, fmt.Errorf("%s: %w", conf, errors.New("no line begins with "+userMark))
+	return nil, fmt.Errorf("%s: %w", conf, errors.New("no line begins with "+aclPrefix))
 }

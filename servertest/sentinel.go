@@ -21,28 +21,26 @@ const (
 	sentinelName = "primary"
 )
 
-// Sentinel is a primary, its replica, and three sentinels that promote the
-// replica when the primary is down: about two seconds after it has gone.
-//
-// The methods want one caller at a time.
+// Sentinel is a Redis primary, a replica and three sentinels, which promote the replica about two
+// seconds after the primary fails. Its methods are not safe for concurrent use.
 type Sentinel struct {
 	tb               testing.TB
 	primary, replica *Redis
 	watchers         []*watcher
-	held             bool // the replica is cut off and stopped
+	held             bool // HoldReplica is in effect
 }
 
-// watcher is one sentinel: a redis-server that keeps no data.
+// watcher is one sentinel process.
 type watcher struct {
 	port   *port
 	proc   *process
 	client *redis.Client
 }
 
-// NewRedisSentinel starts a watched pair for a test.
+// NewRedisSentinel starts the servers for a test.
 func NewRedisSentinel(tb testing.TB) *Sentinel {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	s, err := StartRedisSentinel()
 	if err != nil {
 		tb.Fatal(err)
@@ -52,7 +50,7 @@ func NewRedisSentinel(tb testing.TB) *Sentinel {
 	return s
 }
 
-// StartRedisSentinel is NewRedisSentinel for programs.
+// StartRedisSentinel is like NewRedisSentinel, for use outside tests.
 func StartRedisSentinel() (*Sentinel, error) {
 	var s *Sentinel
 	err := onFreePorts(2+sentinels, func(ports []*port) error {
@@ -70,16 +68,16 @@ func StartRedisSentinel() (*Sentinel, error) {
 }
 
 func (s *Sentinel) start(ports []*port) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), serverTimeout)
 	defer cancel()
 	var err error
-	if s.primary, err = startRedisOn("primary", ports[0], replicating...); err != nil {
+	if s.primary, err = startRedisOn("primary", ports[0], replicationArgs...); err != nil {
 		return err
 	}
-	if s.replica, err = startRedisOn("replica", ports[1], replicating...); err != nil {
+	if s.replica, err = startRedisOn("replica", ports[1], replicationArgs...); err != nil {
 		return err
 	}
-	if err := s.follow(ctx, s.replica, s.primary); err != nil {
+	if err := s.startReplication(ctx, s.replica, s.primary); err != nil {
 		return err
 	}
 	ids := make([]string, sentinels)
@@ -93,34 +91,33 @@ func (s *Sentinel) start(ports []*port) error {
 		}
 		s.watchers = append(s.watchers, w)
 	}
-	return poll(ctx, 20*time.Millisecond, s.watched)
+	return poll(ctx, 20*time.Millisecond, s.checkFailoverReady)
 }
 
-// replicating lets a replica that has lost touch come back at once.
-var replicating = []string{"--repl-diskless-sync-delay", "0"}
+// replicationArgs let a disconnected replica resynchronize without delay.
+var replicationArgs = []string{"--repl-diskless-sync-delay", "0"}
 
-// follow makes one server the replica of another and waits for the first copy.
-func (s *Sentinel) follow(ctx context.Context, replica, primary *Redis) error {
+// startReplication makes one server a replica of another and waits for the initial sync.
+func (s *Sentinel) startReplication(ctx context.Context, replica, primary *Redis) error {
 	err := replica.Client().ReplicaOf(ctx, "127.0.0.1", strconv.Itoa(primary.port.number)).Err()
 	if err != nil {
 		return fmt.Errorf("make %s a replica: %w", replica.Addr(), err)
 	}
 	return poll(ctx, 10*time.Millisecond, func(ctx context.Context) error {
-		return says(ctx, replica, "master_link_status:up")
+		return checkReplicationInfo(ctx, replica, "master_link_status:up")
 	})
 }
 
-func says(ctx context.Context, r *Redis, want string) error {
+func checkReplicationInfo(ctx context.Context, r *Redis, want string) error {
 	info, err := r.Client().Info(ctx, "replication").Result()
 	if err == nil && !strings.Contains(info, want+"\r\n") {
-		err = fmt.Errorf("%s does not say %s", r.Addr(), want)
+		err = fmt.Errorf("%s does not report %s", r.Addr(), want)
 	}
 	return err
 }
 
-// watcherConfig tells a sentinel what it would otherwise learn from the others
-// within some seconds. A second without an answer is down: less would take a
-// busy machine for a dead server.
+// watcherConfig lists the replica and the other sentinels, which saves several seconds of
+// discovery. A down-after time below one second would mistake a busy machine for a dead server.
 func (s *Sentinel) watcherConfig(ids []string, ports []*port, myself int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bind 127.0.0.1\nport %d\nsentinel myid %s\n", ports[myself].number, ids[myself])
@@ -137,28 +134,28 @@ func (s *Sentinel) watcherConfig(ids []string, ports []*port, myself int) string
 }
 
 func startWatcher(config string, p *port) (*watcher, error) {
-	binary, err := redisBinary()
+	binary, err := findRedis()
 	if err != nil {
 		return nil, err
 	}
-	dir, err := newFolder("sentinel")
+	dir, err := newServerDir("sentinel")
 	if err != nil {
 		return nil, err
 	}
-	file := filepath.Join(dir, "sentinel.conf") // sentinels write into it
+	file := filepath.Join(dir, "sentinel.conf") // the sentinel rewrites this file
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		return nil, err
 	}
 	w := &watcher{port: p, client: newRedisClient(p.addr())}
 	w.proc = &process{
 		name: "sentinel", binary: binary, dir: dir, args: []string{file, "--sentinel"},
-		ready: func(ctx context.Context, pid int) error { return redisAnswers(ctx, p.addr(), pid) },
+		ready: func(ctx context.Context, pid int) error { return checkRedisReady(ctx, p.addr(), pid) },
 	}
 	if err := w.proc.start(); err != nil {
 		_ = w.stop()
 		return nil, err
 	}
-	// The usual ten and two seconds between news are made for networks.
+	// Shorten the default polling periods of two and ten seconds.
 	return w, w.client.Do(context.Background(), "SENTINEL", "DEBUG",
 		"info-period", "200", "publish-period", "200", "ask-period", "200", "tilt-period", "2000").Err()
 }
@@ -166,13 +163,13 @@ func startWatcher(config string, p *port) (*watcher, error) {
 func (w *watcher) stop() error {
 	err := w.proc.stop(syscall.SIGKILL)
 	_ = w.client.Close()
-	w.port.free()
+	w.port.release()
 	return errors.Join(err, os.RemoveAll(w.proc.dir))
 }
 
-// watched tells whether every sentinel sees the primary, a quorum of the
-// others, and a replica fit for promotion.
-func (s *Sentinel) watched(ctx context.Context) error {
+// checkFailoverReady verifies that every sentinel sees the primary, a quorum and a replica that it
+// can promote.
+func (s *Sentinel) checkFailoverReady(ctx context.Context) error {
 	for _, w := range s.watchers {
 		if err := w.client.Do(ctx, "SENTINEL", "CKQUORUM", sentinelName).Err(); err != nil {
 			return err

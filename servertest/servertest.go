@@ -1,22 +1,15 @@
-// Package servertest starts the servers that tests run against: private Redis
-// and Postgres processes on free ports of 127.0.0.1, in temporary folders, that
-// can be killed, stopped for a while, emptied, restarted and put back to a
-// backup; and a TCP proxy that loses replies on demand.
+// Package servertest starts private Redis, Postgres, PgBouncer and NATS servers for tests, on free
+// loopback ports and in temporary directories. Tests can kill, pause, empty, restart and restore
+// them, and inject network faults with a Proxy.
 //
-// It promises that a server which is handed out answers, that no two servers of
-// this machine share a port or a folder, whichever process started them, that
-// durability is switched on as in production, and that every server ends with
-// the process that started it, however that ends. What a killed process left in
-// the temporary folder is removed by the next one.
+// A server is ready when it is returned, and never shares a port or directory with another, even
+// across processes. On Linux, it dies with the process that started it, and the next process
+// removes any files that were left behind. The servers require no authentication. A missing server
+// binary fails the test, and only -short skips it.
 //
-// It does not promise speed, security (whoever reaches the port is let in) or
-// any system but Linux: elsewhere a killed test process leaves its servers. A
-// missing binary fails the test; only -short leaves such tests out.
-//
-// The New functions belong to one test: they fail it and clean up after it. The
-// Start functions are for programs: they return errors, and their servers want a
-// Stop. Methods return their error to both, and a test is failed by it as well,
-// so that it may leave the result alone.
+// The New functions fail the test on error and clean up after it. The Start functions are for
+// programs: they return errors, and the caller must call Stop. Methods return their error and also
+// fail the test, if there is one, so tests can ignore the result.
 package servertest
 
 import (
@@ -25,8 +18,7 @@ import (
 	"testing"
 )
 
-// shared holds the servers that belong to the process and not to a test. It is
-// the one variable of the package, because one per process is what it is for.
+// shared holds the servers that all tests of the process use.
 var shared struct {
 	mu       sync.Mutex
 	redis    *Redis
@@ -38,8 +30,7 @@ var shared struct {
 //
 //	func TestMain(m *testing.M) { servertest.Main(m) }
 //
-// Without it they end too, together with the process, but their folders stay
-// until the next process that uses this package.
+// Without it, the servers still die with the process, but their directories remain until the next run.
 func Main(m *testing.M) {
 	code := m.Run()
 	StopShared()
@@ -65,11 +56,11 @@ func StopShared() {
 	removeWorkspace()
 }
 
-// SharedRedis is one standalone server for all tests of the process. Whoever
-// uses it keeps to keys of its own and does it no harm.
+// SharedRedis returns a server that all tests of the process share. Tests must use distinct keys
+// and must not stop or reconfigure it.
 func SharedRedis(tb testing.TB) *Redis {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.redis == nil {
@@ -84,11 +75,10 @@ func SharedRedis(tb testing.TB) *Redis {
 	return &view
 }
 
-// SharedRedisCluster is one cluster for all tests of the process. Whoever uses it
-// keeps to keys of its own and does it no harm.
+// SharedRedisCluster is like SharedRedis, for a cluster.
 func SharedRedisCluster(tb testing.TB) *Cluster {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.cluster == nil {
@@ -103,11 +93,11 @@ func SharedRedisCluster(tb testing.TB) *Cluster {
 	return &view
 }
 
-// SharedPostgres is one server for all tests of the process. Whoever uses it
-// works in a Database of its own and does the server no harm.
+// SharedPostgres returns a server that all tests of the process share. Each test must use its own
+// Database and must not stop or reconfigure the server.
 func SharedPostgres(tb testing.TB) *Postgres {
 	tb.Helper()
-	wanted(tb)
+	skipIfShort(tb)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	if shared.postgres == nil {
@@ -123,16 +113,15 @@ func SharedPostgres(tb testing.TB) *Postgres {
 	return &view
 }
 
-// wanted leaves a test out that was asked to be short.
-func wanted(tb testing.TB) {
+func skipIfShort(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
 		tb.Skip("-short: the servers that this test needs are not started")
 	}
 }
 
-// fail reports an error to the test, if there is one, and returns it.
-func fail(tb testing.TB, err error) error {
+// reportError fails the test, if there is one, and returns err.
+func reportError(tb testing.TB, err error) error {
 	if tb != nil && err != nil {
 		tb.Helper()
 		tb.Error(err)

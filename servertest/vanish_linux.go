@@ -7,22 +7,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Vanish makes the server's host lose its power for the connections that exist:
-// nothing that the client sends on them is as much as acknowledged, and none is
-// closed. New ones come about and work, as when another host takes the address.
+// Vanish simulates a power failure of the server's host. Existing connections stay open, but their
+// packets are dropped without acknowledgment. New connections work, as if another host had taken
+// over the address.
 func (p *Proxy) Vanish() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.conns {
-		if err := deafen(c.client); err != nil {
-			return fail(p.tb, err)
+		if err := dropIncomingPackets(c.client); err != nil {
+			return reportError(p.tb, err)
 		}
 	}
 	return nil
 }
 
-// deafen has the kernel drop what arrives for a connection before it is looked at.
-func deafen(conn net.Conn) (err error) {
+// dropIncomingPackets attaches a socket filter that discards every packet before TCP sees it.
+func dropIncomingPackets(conn net.Conn) (err error) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return errors.New("vanish: no TCP connection")

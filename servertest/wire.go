@@ -8,28 +8,26 @@ import (
 	"strconv"
 )
 
-// message is a piece of a connection that is passed on whole.
+// message is one protocol message, which the proxy forwards whole.
 type message struct {
 	raw []byte
-	// view is what a request is recognised by; nil when it is none.
+	// view is the text that matchers receive, or nil if the message is not a request.
 	view []byte
-	// replies is how many replies a request asks for, or how many a message
-	// from the server completes.
+	// replies is the number of replies that a request expects, or that a server message completes.
 	replies int
-	// answer goes back to the client, in place of raw to the server.
-	answer []byte
+	// localReply, if set, is returned to the client, and raw is not forwarded.
+	localReply []byte
 }
 
-// wire cuts the two directions of one connection into messages.
+// wire splits both directions of a connection into messages.
 type wire interface {
-	request(*bufio.Reader) (message, error)
-	reply(*bufio.Reader) (message, error)
+	readRequest(*bufio.Reader) (message, error)
+	readReply(*bufio.Reader) (message, error)
 }
 
-// wireOf tells the protocol from the first byte that the client sends: a Redis
-// command is an array, a Postgres message begins with the length of less than
-// 16 MB.
-func wireOf(client *bufio.Reader) (wire, error) {
+// detectWire identifies the protocol from the client's first byte. A Redis command is an array, and
+// a Postgres startup message begins with a length below 16 MB.
+func detectWire(client *bufio.Reader) (wire, error) {
 	first, err := client.Peek(1)
 	if err != nil {
 		return nil, err
@@ -44,12 +42,12 @@ func wireOf(client *bufio.Reader) (wire, error) {
 	}
 }
 
-// rawWire takes what there is as one message.
+// rawWire treats each read as one message.
 type rawWire struct{}
 
-func (rawWire) request(r *bufio.Reader) (message, error) { return rawWire{}.reply(r) }
+func (rawWire) readRequest(r *bufio.Reader) (message, error) { return rawWire{}.readReply(r) }
 
-func (rawWire) reply(r *bufio.Reader) (message, error) {
+func (rawWire) readReply(r *bufio.Reader) (message, error) {
 	if _, err := r.Peek(1); err != nil {
 		return message{}, err
 	}
@@ -61,14 +59,14 @@ func (rawWire) reply(r *bufio.Reader) (message, error) {
 // respWire is the Redis protocol, versions 2 and 3.
 type respWire struct{}
 
-func (respWire) request(r *bufio.Reader) (message, error) {
-	raw, err := respValue(r, nil)
+func (respWire) readRequest(r *bufio.Reader) (message, error) {
+	raw, err := readRESPValue(r, nil)
 	return message{raw: raw, view: raw, replies: 1}, err
 }
 
-// reply takes pushes for what they are: nobody asked for them.
-func (respWire) reply(r *bufio.Reader) (message, error) {
-	raw, err := respValue(r, nil)
+// readReply does not count RESP3 pushes as replies, because no request expects them.
+func (respWire) readReply(r *bufio.Reader) (message, error) {
+	raw, err := readRESPValue(r, nil)
 	if err != nil {
 		return message{}, err
 	}
@@ -78,12 +76,11 @@ func (respWire) reply(r *bufio.Reader) (message, error) {
 	return message{raw: raw, replies: 1}, nil
 }
 
-// largest bounds a value, so that bytes that are no protocol end the connection
-// and not the process.
-const largest = 512 << 20
+// maxMessageBytes keeps malformed input from exhausting memory.
+const maxMessageBytes = 512 << 20
 
-// respValue reads one value and appends it to into.
-func respValue(r *bufio.Reader, into []byte) ([]byte, error) {
+// readRESPValue reads one value and appends it to into.
+func readRESPValue(r *bufio.Reader, into []byte) ([]byte, error) {
 	line, err := r.ReadBytes('\n')
 	if err != nil {
 		return nil, err
@@ -97,7 +94,7 @@ func respValue(r *bufio.Reader, into []byte) ([]byte, error) {
 	case '+', '-', ':', '_', '#', ',', '(':
 		return into, nil
 	case '$', '=', '!':
-		n, err := respLength(line)
+		n, err := parseRESPLength(line)
 		if err != nil || n < 0 {
 			return into, err
 		}
@@ -109,24 +106,24 @@ func respValue(r *bufio.Reader, into []byte) ([]byte, error) {
 	default:
 		return nil, fmt.Errorf("a RESP value that begins with %q", line[0])
 	}
-	n, err := respLength(line)
+	n, err := parseRESPLength(line)
 	if err != nil {
 		return nil, err
 	}
 	for range max(n, 0) * parts {
-		if into, err = respValue(r, into); err != nil {
+		if into, err = readRESPValue(r, into); err != nil {
 			return nil, err
 		}
 	}
 	return into, nil
 }
 
-func respLength(line []byte) (int, error) {
+func parseRESPLength(line []byte) (int, error) {
 	n, err := strconv.Atoi(string(line[1 : len(line)-2]))
 	if err != nil {
 		return 0, err
 	}
-	if n > largest {
+	if n > maxMessageBytes {
 		return 0, errors.New("a RESP value too large")
 	}
 	return n, nil

@@ -8,12 +8,11 @@ import (
 	"io"
 )
 
-// postgresWire is version 3 of the Postgres protocol, without encryption. A
-// reply is complete with ReadyForQuery, which the server sends once after the
-// start, after each simple query and after each Sync.
+// postgresWire is version 3 of the Postgres protocol, without encryption. A reply ends with
+// ReadyForQuery, which follows the startup, each simple query and each Sync.
 type postgresWire struct {
 	started    bool
-	statements map[string]string // by name, only touched by the client's side
+	statements map[string]string // SQL by statement name; used only by readRequest
 }
 
 const (
@@ -22,11 +21,11 @@ const (
 	cancelRequest = 80877102
 )
 
-func (w *postgresWire) request(r *bufio.Reader) (message, error) {
+func (w *postgresWire) readRequest(r *bufio.Reader) (message, error) {
 	if !w.started {
-		return w.start(r)
+		return w.readStartup(r)
 	}
-	raw, err := postgresMessage(r)
+	raw, err := readPostgresMessage(r)
 	if err != nil {
 		return message{}, err
 	}
@@ -39,31 +38,31 @@ func (w *postgresWire) request(r *bufio.Reader) (message, error) {
 	case 'S':
 		m.replies = 1
 	case 'P':
-		name, rest := cString(raw[5:])
-		sql, _ := cString(rest)
+		name, rest := cutCString(raw[5:])
+		sql, _ := cutCString(rest)
 		w.statements[name] = sql
 	case 'B':
-		_, rest := cString(raw[5:]) // the portal
-		name, _ := cString(rest)
+		_, rest := cutCString(raw[5:]) // the portal
+		name, _ := cutCString(rest)
 		m.view = append(append([]byte(w.statements[name]), 0), raw...)
 	}
 	return m, nil
 }
 
-// start reads what comes before the first typed message. Encryption is declined
-// in the server's name: it could not be read.
-func (w *postgresWire) start(r *bufio.Reader) (message, error) {
+// readStartup reads a message that precedes the session. It declines encryption on the server's
+// behalf, because the proxy could not parse the traffic.
+func (w *postgresWire) readStartup(r *bufio.Reader) (message, error) {
 	head, err := r.Peek(8)
 	if err != nil {
 		return message{}, err
 	}
-	raw, err := sized(r, nil)
+	raw, err := readSized(r, nil)
 	if err != nil {
 		return message{}, err
 	}
 	switch binary.BigEndian.Uint32(head[4:]) {
 	case sslRequest, gssRequest:
-		return message{answer: []byte{'N'}}, nil
+		return message{localReply: []byte{'N'}}, nil
 	case cancelRequest:
 		return message{raw: raw}, nil
 	}
@@ -71,8 +70,8 @@ func (w *postgresWire) start(r *bufio.Reader) (message, error) {
 	return message{raw: raw, replies: 1}, nil
 }
 
-func (w *postgresWire) reply(r *bufio.Reader) (message, error) {
-	raw, err := postgresMessage(r)
+func (w *postgresWire) readReply(r *bufio.Reader) (message, error) {
+	raw, err := readPostgresMessage(r)
 	if err != nil {
 		return message{}, err
 	}
@@ -83,28 +82,28 @@ func (w *postgresWire) reply(r *bufio.Reader) (message, error) {
 	return m, nil
 }
 
-func postgresMessage(r *bufio.Reader) ([]byte, error) {
+func readPostgresMessage(r *bufio.Reader) ([]byte, error) {
 	kind, err := r.ReadByte()
 	if err != nil {
 		return nil, err
 	}
-	return sized(r, []byte{kind})
+	return readSized(r, []byte{kind})
 }
 
-// sized reads a length that includes itself, and as much.
-func sized(r *bufio.Reader, into []byte) ([]byte, error) {
+// readSized reads a message body whose length prefix includes itself.
+func readSized(r *bufio.Reader, into []byte) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, err
 	}
 	n := int(binary.BigEndian.Uint32(length[:]))
-	if n < len(length) || n > largest {
+	if n < len(length) || n > maxMessageBytes {
 		return nil, errors.New("a Postgres message of no sensible length")
 	}
 	return readInto(r, append(into, length[:]...), n-len(length))
 }
 
-func cString(b []byte) (string, []byte) {
+func cutCString(b []byte) (string, []byte) {
 	text, rest, _ := bytes.Cut(b, []byte{0})
 	return string(text), rest
 }

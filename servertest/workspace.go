@@ -10,9 +10,8 @@ import (
 	"syscall"
 )
 
-// workspace is the folder of this process, with a folder in it per server. Its
-// lock file is locked while the process lives: a folder whose lock is free was
-// left behind, and goes.
+// workspace is this process's temporary directory, with a subdirectory per server. The process
+// holds a lock on a file in it, so an unlocked workspace is abandoned and can be removed.
 var workspace struct {
 	mu   sync.Mutex
 	dir  string
@@ -24,8 +23,8 @@ const (
 	workspaceLock    = "lock"
 )
 
-// newFolder makes an empty folder for one server.
-func newFolder(name string) (string, error) {
+// newServerDir creates an empty directory for one server.
+func newServerDir(name string) (string, error) {
 	workspace.mu.Lock()
 	defer workspace.mu.Unlock()
 	for attempt := 0; workspace.dir == ""; attempt++ {
@@ -43,17 +42,16 @@ func newFolder(name string) (string, error) {
 	return dir, os.Chmod(dir, 0o711)
 }
 
-// makeWorkspace removes what others left and makes a folder for this process.
-// A sweeper may meet it before it is locked and take it away: then the lock
-// fails, or the folder is gone, and the caller tries again.
+// makeWorkspace removes abandoned workspaces and creates a new one. Another process may remove the
+// new one before it is locked. That returns an error, and the caller retries.
 func makeWorkspace() (string, *os.File, error) {
-	base := temporary()
+	base := chooseTempDir()
 	sweepWorkspaces(base)
 	dir, err := os.MkdirTemp(base, workspacePattern)
 	if err != nil {
 		return "", nil, err
 	}
-	// Postgres may run as another user, who has to get through.
+	// Postgres may run as another user, who must be able to traverse the directory.
 	if err := os.Chmod(dir, 0o711); err != nil {
 		return "", nil, err
 	}
@@ -73,7 +71,7 @@ func sweepWorkspaces(base string) {
 	for _, dir := range left {
 		name := filepath.Join(dir, workspaceLock)
 		if _, err := os.Stat(name); err != nil {
-			continue // not ours, or not locked yet
+			continue // not a workspace, or not locked yet
 		}
 		if lock, err := tryLock(name); err == nil {
 			_ = os.RemoveAll(dir)
@@ -93,7 +91,7 @@ func removeWorkspace() {
 	workspace.dir, workspace.lock = "", nil
 }
 
-// tryLock opens a file and locks it until it is closed or the process ends.
+// tryLock opens a file and locks it until it is closed or the process exits.
 func tryLock(name string) (*os.File, error) {
 	file, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -106,19 +104,18 @@ func tryLock(name string) (*os.File, error) {
 	return file, nil
 }
 
-// temporary is the folder for temporary files, or another one if a user that is
-// not us cannot get into it.
-func temporary() string {
+// chooseTempDir returns a temporary directory that the Postgres user can traverse.
+func chooseTempDir() string {
 	for _, dir := range []string{os.TempDir(), "/tmp", "/var/tmp"} {
-		if os.Getuid() != 0 || open(dir) {
+		if os.Getuid() != 0 || isTraversable(dir) {
 			return dir
 		}
 	}
 	return os.TempDir()
 }
 
-// open reports whether every user can get into a folder.
-func open(dir string) bool {
+// isTraversable reports whether every user can traverse dir and its parents.
+func isTraversable(dir string) bool {
 	for ; ; dir = filepath.Dir(dir) {
 		info, err := os.Stat(dir)
 		if err != nil || info.Mode().Perm()&0o001 == 0 {
@@ -130,8 +127,7 @@ func open(dir string) bool {
 	}
 }
 
-// copyTree copies a folder of plain files and gives the copy to an owner, if
-// one is named. The copy must not exist.
+// copyTree copies a directory of regular files to a new path. If owner is not nil, it owns the copy.
 func copyTree(from, to string, owner *syscall.Credential) error {
 	return filepath.WalkDir(from, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -1,11 +1,9 @@
-// Command with runs another command with a Postgres database and a Redis of its
-// own, whose URLs are in the environment as LEDGER and CLAIMS. Both end with it,
-// and all that they stored goes.
+// Command with runs another command with a temporary Postgres database and Redis, whose URLs it
+// passes in LEDGER and CLAIMS. It removes both when the command exits.
 //
 //	go run ./servertest/with -- sh -c 'notifier bench -ledger "$LEDGER" -claims "$CLAIMS"'
 //
-// It is for measuring, so the servers are set as for a busy machine: durability
-// is on, checkpoints are far apart.
+// It is meant for benchmarks, so Postgres is durable and tuned for a high write load.
 package main
 
 import (
@@ -34,7 +32,7 @@ func run(args []string) (err error) {
 	if len(args) == 0 {
 		return errors.New("name a command to run")
 	}
-	// An interrupt from the keyboard reaches the command too: it ends first.
+	// The command receives a keyboard interrupt too. Let it exit before the servers stop.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	db, err := servertest.StartPostgres("max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4", "shared_buffers=512MB")
 	if err != nil {

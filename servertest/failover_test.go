@@ -21,7 +21,7 @@ func TestSentinel_PromotedReplicaLacksTheNewestWrites(t *testing.T) {
 	hosts, name, _ := strings.Cut(hosts, "/")
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: name, SentinelAddrs: strings.Split(hosts, ",")})
 	defer c.Close()
-	// Twice, the second time back: the pair stays usable.
+	// The second round fails back, which shows that the pair stays usable.
 	for round := range 2 {
 		before := fmt.Sprint("before-", round)
 		if err := c.Set(ctx, before, "v", 0).Err(); err != nil {
@@ -42,16 +42,16 @@ func TestSentinel_PromotedReplicaLacksTheNewestWrites(t *testing.T) {
 		if s.Primary() == old || s.Replica() != old {
 			t.Error("primary and replica did not change places")
 		}
-		if got := read(t, s.Primary(), before); got != "v" {
+		if got := getKey(t, s.Primary(), before); got != "v" {
 			t.Errorf("round %d: an older write: got %q, want it there", round, got)
 		}
-		if got := read(t, s.Primary(), "newest"); got != "" {
+		if got := getKey(t, s.Primary(), "newest"); got != "" {
 			t.Errorf("round %d: the newest write: got %q, want it lost", round, got)
 		}
 		if err := s.Rejoin(ctx); err != nil {
 			t.Fatal(err)
 		}
-		if got := read(t, s.Replica(), "newest"); got != "" {
+		if got := getKey(t, s.Replica(), "newest"); got != "" {
 			t.Errorf("round %d: rejoined with %q, want the primary's data", round, got)
 		}
 	}
@@ -61,12 +61,12 @@ func TestSentinel_ReleasedReplicaCatchesUp(t *testing.T) {
 	t.Parallel()
 	s := servertest.NewRedisSentinel(t)
 	s.HoldReplica()
-	set(t, s.Primary(), "k", "v")
+	setKey(t, s.Primary(), "k", "v")
 	s.ReleaseReplica()
 	if n, err := s.Primary().Client().Wait(t.Context(), 1, time.Minute).Result(); n != 1 {
 		t.Errorf("got %d replicas with the write, %v, want 1", n, err)
 	}
-	if got := read(t, s.Replica(), "k"); got != "v" {
+	if got := getKey(t, s.Replica(), "k"); got != "v" {
 		t.Errorf("got %q, want %q", got, "v")
 	}
 }

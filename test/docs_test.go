@@ -12,27 +12,26 @@ import (
 )
 
 var (
-	// fenced is a block of commands or of code.
-	fenced = regexp.MustCompile("(?ms)^[ \t]*```.*?^[ \t]*```[ \t]*$")
-	// linked is where a link leads.
+	codeBlock = regexp.MustCompile("(?ms)^[ \t]*```.*?^[ \t]*```[ \t]*$")
+	// linked captures the target of a Markdown link.
 	linked  = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+?) *$`)
-	// address is a link that leads out of the repository.
-	address = regexp.MustCompile(`^[a-z]+:`)
+	// absoluteURL matches links that leave the repository.
+	absoluteURL = regexp.MustCompile(`^[a-z]+:`)
 )
 
-// prose is a page without its blocks of code.
-func prose(t *testing.T, name string) string {
+// readProse returns a page without its code blocks.
+func readProse(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fenced.ReplaceAllString(string(text), "")
+	return codeBlock.ReplaceAllString(string(text), "")
 }
 
-// anchors are the names that GitHub gives to the headings of a text.
-func anchors(text string) (names []string) {
+// headingAnchors returns the anchors that GitHub generates for the headings in text.
+func headingAnchors(text string) (names []string) {
 	seen := map[string]int{}
 	for _, h := range heading.FindAllStringSubmatch(text, -1) {
 		name := strings.Map(func(r rune) rune {
@@ -56,16 +55,15 @@ func anchors(text string) (names []string) {
 
 func TestAnchors(t *testing.T) {
 	t.Parallel()
-	got := anchors("# What `/readyz` says\n## Backup, restore\n## Backup, restore\n### [`max_unknown`](x.md): a limit\n#none\n")
+	got := headingAnchors("# What `/readyz` says\n## Backup, restore\n## Backup, restore\n### [`max_unknown`](x.md): a limit\n#none\n")
 	want := []string{"what-readyz-says", "backup-restore", "backup-restore-1", "max_unknown-a-limit"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// TestPages_LinksLeadSomewhere follows every link between the pages, and from them
-// to files and folders. It asks nobody outside.
-func TestPages_LinksLeadSomewhere(t *testing.T) {
+// Every relative link in the manual points to an existing file and heading.
+func TestPages_LinksResolve(t *testing.T) {
 	t.Parallel()
 	var pages []string
 	for _, pattern := range []string{"*.md", "docs/*.md", "*/README.md", "*/*/README.md"} {
@@ -76,8 +74,8 @@ func TestPages_LinksLeadSomewhere(t *testing.T) {
 		pages = append(pages, found...)
 	}
 	for _, page := range pages {
-		for _, link := range linked.FindAllStringSubmatch(prose(t, page), -1) {
-			if address.MatchString(link[1]) {
+		for _, link := range linked.FindAllStringSubmatch(readProse(t, page), -1) {
+			if absoluteURL.MatchString(link[1]) {
 				continue
 			}
 			file, anchor, _ := strings.Cut(link[1], "#")
@@ -89,7 +87,7 @@ func TestPages_LinksLeadSomewhere(t *testing.T) {
 				t.Errorf("%s: the link %s leads to no file", page, link[1])
 				continue
 			}
-			if anchor != "" && !slices.Contains(anchors(prose(t, to)), anchor) {
+			if anchor != "" && !slices.Contains(headingAnchors(readProse(t, to)), anchor) {
 				t.Errorf("%s: the link %s leads to no heading", page, link[1])
 			}
 		}

@@ -16,23 +16,20 @@ import (
 	"testing"
 )
 
-// One attempt is one request, and one write is one write. What follows here is
-// known to send a second one behind the caller's back: versions of modules, and
-// ways to write Go. What libraries of the versions in use do when a reply is lost
-// is tried where they are used: in channels/channelstest, channels/fcm
-// (TestSender_SDKSendsOnce), redisscript and ledger/postgres (faults_test.go).
+// One attempt must make exactly one request. These tests forbid the module versions and Go idioms
+// that are known to retry silently. How the current libraries handle a lost response is tested in
+// channels/channelstest, channels/fcm, redisscript and ledger/postgres.
 
-// resending are the versions of a module that repeat by themselves: from the first
-// on, and before the second.
-type resending struct{ module, from, before, why string }
+// resendingRange is a range of a module's versions, [from, before), that retries silently.
+type resendingRange struct{ module, from, before, why string }
 
-var resendingVersions = []resending{
+var resendingVersions = []resendingRange{
 	{"golang.org/x/net", "v0.0.0", "v0.52.0", "its HTTP/2 sends a request again without end when the stream is reset with PROTOCOL_ERROR"},
 	{"github.com/jackc/pgx/v5", "v5.9.0", "v5.13.0", "it calls a statement whose reply is lost safe to retry, a commit too"},
 }
 
-// required are the versions in a go.mod, which names every module of the build.
-func required(t *testing.T, mod string) map[string]string {
+// parseRequirements returns the module versions in a go.mod file.
+func parseRequirements(t *testing.T, mod string) map[string]string {
 	t.Helper()
 	versions := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^\s*(?:require )?(\S+\.\S+/\S+) (v[0-9]\S*)`).FindAllStringSubmatch(mod, -1) {
@@ -41,8 +38,8 @@ func required(t *testing.T, mod string) map[string]string {
 	return versions
 }
 
-// older reports whether version a comes before b; both are vMAJOR.MINOR.PATCH.
-func older(t *testing.T, a, b string) bool {
+// isOlder reports whether version a precedes b. Both have the form vMAJOR.MINOR.PATCH.
+func isOlder(t *testing.T, a, b string) bool {
 	t.Helper()
 	parts := func(v string) (n []int) {
 		v, _, _ = strings.Cut(strings.TrimPrefix(v, "v"), "-")
@@ -58,16 +55,16 @@ func older(t *testing.T, a, b string) bool {
 	return slices.Compare(parts(a), parts(b)) < 0
 }
 
-// resends says what is wrong with the modules of a go.mod.
-func resends(t *testing.T, mod string) (wrong []string) {
+// checkModules returns a problem for each module in a go.mod file that may retry silently.
+func checkModules(t *testing.T, mod string) (wrong []string) {
 	t.Helper()
-	versions := required(t, mod)
+	versions := parseRequirements(t, mod)
 	for _, r := range resendingVersions {
 		v, ok := versions[r.module]
 		switch {
 		case !ok:
 			wrong = append(wrong, r.module+" is not required: whatever others ask for would do")
-		case !older(t, v, r.from) && older(t, v, r.before):
+		case !isOlder(t, v, r.from) && isOlder(t, v, r.before):
 			wrong = append(wrong, fmt.Sprintf("%s %s: %s; at least %s is needed", r.module, v, r.why, r.before))
 		}
 		if regexp.MustCompile(`(?m)^\s*(?:replace )?` + regexp.QuoteMeta(r.module) + `\s.*=>`).MatchString(mod) {
@@ -84,10 +81,10 @@ func TestResends_Versions(t *testing.T) {
 		t.Fatal(err)
 	}
 	mod := string(b)
-	for _, wrong := range resends(t, mod) {
+	for _, wrong := range checkModules(t, mod) {
 		t.Error(wrong)
 	}
-	versions := required(t, mod)
+	versions := parseRequirements(t, mod)
 	with := func(module, version string) string {
 		return strings.Replace(mod, module+" "+versions[module], module+" "+version, 1)
 	}
@@ -104,32 +101,32 @@ func TestResends_Versions(t *testing.T) {
 		{mod + "\nreplace golang.org/x/net => ../net\n", 1},
 		{"module x\n", 2},
 	} {
-		if got := resends(t, c.mod); len(got) != c.want {
+		if got := checkModules(t, c.mod); len(got) != c.want {
 			t.Errorf("got %q, want %d findings", got, c.want)
 		}
 	}
 }
 
-// callers are the folders whose code calls our own API, and no provider: there a
-// repeat with the same key is what the key is for. The lab also calls the bare chain,
-// which knows no keys; internal/tools/stage keeps no connection that could break.
-var callers = []string{"cmd/notifier", "internal/tools/demo", "internal/tools/lab", "internal/tools/stage"}
+// apiClientDirs call only notifier's own API, where the idempotency key makes a retry safe. The lab
+// also calls the stateless proxy, which ignores the key, but internal/tools/stage does not reuse
+// connections, so net/http never retries there.
+var apiClientDirs = []string{"cmd/notifier", "internal/tools/demo", "internal/tools/lab", "internal/tools/stage"}
 
-// resendingSource finds what makes net/http and go-redis send again. Callers of
-// our own API are let off.
-func resendingSource(file *ast.File, callsUs bool) (found []token.Pos, why []string) {
+// findSilentRetries finds code that makes net/http or go-redis retry. If callsUs is true, it checks
+// only go-redis.
+func findSilentRetries(file *ast.File, callsUs bool) (found []token.Pos, why []string) {
 	report := func(n ast.Node, reason string) { found, why = append(found, n.Pos()), append(why, reason) }
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
-			name := selector(n)
+			name := selectorName(n)
 			if !callsUs && slices.Contains([]string{"http.DefaultClient", "http.DefaultTransport", "http.Get", "http.Head", "http.Post", "http.PostForm"}, name) {
 				report(n, name+" follows redirects with the whole request: use channels.NewClient")
 			}
 		case *ast.CompositeLit:
 			kind, ok := n.Type.(*ast.SelectorExpr)
-			if ok && strings.HasPrefix(selector(kind), "redis.") && strings.HasSuffix(kind.Sel.Name, "Options") && !neverRetries(n) {
-				report(n, selector(kind)+" without MaxRetries: -1 sends a command up to four times")
+			if ok && strings.HasPrefix(selectorName(kind), "redis.") && strings.HasSuffix(kind.Sel.Name, "Options") && !neverRetries(n) {
+				report(n, selectorName(kind)+" without MaxRetries: -1 sends a command up to four times")
 			}
 		case *ast.CallExpr:
 			if f, ok := n.Fun.(*ast.SelectorExpr); ok && !callsUs && (f.Sel.Name == "Set" || f.Sel.Name == "Add") && len(n.Args) == 2 && isIdempotencyKey(n.Args[0]) {
@@ -145,7 +142,7 @@ func resendingSource(file *ast.File, callsUs bool) (found []token.Pos, why []str
 	return found, why
 }
 
-func selector(n *ast.SelectorExpr) string {
+func selectorName(n *ast.SelectorExpr) string {
 	if x, ok := n.X.(*ast.Ident); ok {
 		return x.Name + "." + n.Sel.Name
 	}
@@ -164,7 +161,7 @@ func neverRetries(options *ast.CompositeLit) bool {
 	})
 }
 
-// isIdempotencyKey knows the two names in the form that net/http looks for.
+// isIdempotencyKey reports whether e is a header name that makes net/http retry a request.
 func isIdempotencyKey(e ast.Expr) bool {
 	lit, ok := e.(*ast.BasicLit)
 	return ok && (lit.Value == `"Idempotency-Key"` || lit.Value == `"X-Idempotency-Key"`)
@@ -178,7 +175,7 @@ func TestResends_Source(t *testing.T) {
 			return err
 		}
 		if name == "servertest" {
-			return fs.SkipDir // its client reads from servers that come and go, for tests
+			return fs.SkipDir // its Redis client only inspects test servers
 		}
 		if entry.IsDir() {
 			return enter(name, entry)
@@ -191,7 +188,7 @@ func TestResends_Source(t *testing.T) {
 			return err
 		}
 		files++
-		found, why := resendingSource(file, slices.Contains(callers, filepath.ToSlash(filepath.Dir(name))))
+		found, why := findSilentRetries(file, slices.Contains(apiClientDirs, filepath.ToSlash(filepath.Dir(name))))
 		for i := range found {
 			t.Errorf("%s: %s", set.Position(found[i]), why[i])
 		}
@@ -224,7 +221,7 @@ func TestResends_SourceIsFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found, why := resendingSource(file, false); len(found) != want {
+		if found, why := findSilentRetries(file, false); len(found) != want {
 			t.Errorf("%s: got %q, want %d findings", body, why, want)
 		}
 	}

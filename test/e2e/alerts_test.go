@@ -15,13 +15,13 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// rule is one of deploy/prometheus/rules.yaml.
+// rule is an alerting or recording rule in deploy/prometheus/rules.yaml.
 type rule struct {
 	Record, Alert, Expr string
 	Labels, Annotations map[string]string
 }
 
-func alertRules(t *testing.T) (all []rule) {
+func readAlertRules(t *testing.T) (all []rule) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(deploy, "prometheus", "rules.yaml"))
 	if err != nil {
@@ -40,13 +40,13 @@ func alertRules(t *testing.T) (all []rule) {
 	return all
 }
 
-// Prometheus's own tool reads the rules, and plays what rules_test.yaml says of them.
+// promtool accepts the rules and configuration, and the unit tests in rules_test.yaml pass.
 func TestAlerts_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool := servertest.PrometheusBinary(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "rules", "rules.yaml"},
-		{"check", "config", "--syntax-only", "prometheus.yaml"}, // the file with the key is the user's
+		{"check", "config", "--syntax-only", "prometheus.yaml"}, // the API key file does not exist here
 		{"test", "rules", "rules_test.yaml"},
 	} {
 		cmd := exec.Command(promtool, args...)
@@ -57,8 +57,7 @@ func TestAlerts_Promtool(t *testing.T) {
 	}
 }
 
-// Whoever is woken finds the alert on the page for on call, with how urgent it is; and
-// each alert has a test.
+// Every alert has a runbook entry with its severity, and a unit test.
 func TestAlerts_HaveAnEntry(t *testing.T) {
 	t.Parallel()
 	played, err := os.ReadFile(filepath.Join(deploy, "prometheus", "rules_test.yaml"))
@@ -67,7 +66,7 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 	}
 	section := sectionOf(t, manualPage(t, "on-call.md"), "Alerts")
 	var alerts []string
-	for _, r := range alertRules(t) {
+	for _, r := range readAlertRules(t) {
 		if r.Alert == "" {
 			continue
 		}
@@ -80,34 +79,34 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 			t.Errorf("%s: the runbook is at %s, want …%s", r.Alert, r.Annotations["runbook_url"], want)
 		}
 		if r.Annotations["summary"] == "" || r.Annotations["description"] == "" {
-			t.Errorf("%s does not say what is wrong and what to do", r.Alert)
+			t.Errorf("%s lacks a summary or description", r.Alert)
 		}
 		if !strings.Contains(string(played), "alertname: "+r.Alert+"\n") {
-			t.Errorf("rules_test.yaml does not let %s fire", r.Alert)
+			t.Errorf("rules_test.yaml has no test that fires %s", r.Alert)
 		}
 	}
 	for _, heading := range regexp.MustCompile(`(?m)^### (.+)$`).FindAllStringSubmatch(section, -1) {
 		if !slices.Contains(alerts, heading[1]) {
-			t.Errorf("docs/on-call.md has an entry for %s, which is no alert", heading[1])
+			t.Errorf("docs/on-call.md has an entry for %s, which is not an alert", heading[1])
 		}
 	}
 }
 
-// asking holds expressions to what there is.
-type asking struct {
-	t     *testing.T
-	there exposed
-	// words are the pages that have every state, reason and part.
-	words string
-	// grown are the metrics whose growth has been asked for.
-	grown names
+// queryChecker checks PromQL expressions against the metrics that a server exposes.
+type queryChecker struct {
+	t       *testing.T
+	metrics metricSet
+	// docs is the text of the pages that document every label value.
+	docs string
+	// rated collects the metrics that are passed to rate or increase.
+	rated nameSet
 }
 
-// labels returns the labels that an expression leaves.
-func (a *asking) labels(where, text string) names {
+// checkExpression reports unknown metrics, labels and label values, and returns the result's labels.
+func (a *queryChecker) checkExpression(where, text string) nameSet {
 	a.t.Helper()
-	e, labels := readExpression(a.there.all, text)
-	for _, fault := range e.wrong {
+	e, labels := analyzeExpression(a.metrics.all, text)
+	for _, fault := range e.problems {
 		a.t.Errorf("%s: %s", where, fault)
 	}
 	for pair := range e.values {
@@ -115,20 +114,20 @@ func (a *asking) labels(where, text string) names {
 		if slices.Contains([]string{"job", "le", "alertname", "alertstate"}, label) || value == "" {
 			continue
 		}
-		if !regexp.MustCompile("[`\"]" + regexp.QuoteMeta(value) + "[`\"]").MatchString(a.words) {
+		if !regexp.MustCompile("[`\"]" + regexp.QuoteMeta(value) + "[`\"]").MatchString(a.docs) {
 			a.t.Errorf("%s: the %s %q is not documented in on-call.md, metrics.md or states.md", where, label, value)
 		}
 	}
-	maps.Copy(a.grown, e.grown)
+	maps.Copy(a.rated, e.rated)
 	return labels
 }
 
-// shown holds that the labels which a text shows are there.
-func (a *asking) shown(where, text string, show *regexp.Regexp, labels names) {
+// checkLabelRefs checks that an annotation or legend refers only to labels in the result.
+func (a *queryChecker) checkLabelRefs(where, text string, show *regexp.Regexp, labels nameSet) {
 	a.t.Helper()
 	for _, label := range show.FindAllStringSubmatch(text, -1) {
 		if !labels[label[1]] {
-			a.t.Errorf("%s: its text shows the label %s, which its expression does not leave", where, label[1])
+			a.t.Errorf("%s: the text uses the label %s, which the expression's result lacks", where, label[1])
 		}
 	}
 }
@@ -136,33 +135,33 @@ func (a *asking) shown(where, text string, show *regexp.Regexp, labels names) {
 var (
 	inAnnotation = regexp.MustCompile(`\$labels\.(\w+)`)
 	inLegend     = regexp.MustCompile(`\{\{\s*(\w+)\s*\}\}`)
-	// inGrafana are the words that Grafana replaces in an expression.
-	inGrafana = strings.NewReplacer("$__rate_interval", "5m", "$__range", "1h", "$job", "")
+	// grafanaVariables substitutes the variables that Grafana would expand.
+	grafanaVariables = strings.NewReplacer("$__rate_interval", "5m", "$__range", "1h", "$job", "")
 )
 
-// Each name that a rule or a board asks for is one that a running server has.
-func TestAlertsAndBoards_AskForWhatThereIs(t *testing.T) {
+// Every metric and label in the alert rules and Grafana dashboards exists on a running server.
+func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
-	a := &asking{t: t, there: exposedMetrics(t), words: manualPage(t, "on-call.md") + manualPage(t, "metrics.md") + manualPage(t, "states.md"), grown: names{}}
-	for _, r := range alertRules(t) {
-		labels := a.labels(r.Record+r.Alert, r.Expr)
+	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: manualPage(t, "on-call.md") + manualPage(t, "metrics.md") + manualPage(t, "states.md"), rated: nameSet{}}
+	for _, r := range readAlertRules(t) {
+		labels := a.checkExpression(r.Record+r.Alert, r.Expr)
 		if r.Record != "" {
-			a.there.all[r.Record] = labels
+			a.metrics.all[r.Record] = labels
 		}
 		for _, text := range r.Annotations {
-			a.shown(r.Alert, text, inAnnotation, labels)
+			a.checkLabelRefs(r.Alert, text, inAnnotation, labels)
 		}
 	}
-	for name := range a.grown {
-		if !a.there.atStart[name] {
-			t.Errorf("%s has no value before its first event, so no alert sees that one", name)
+	for name := range a.rated {
+		if !a.metrics.atStart[name] {
+			t.Errorf("%s has no value before its first event, so alerts miss that event", name)
 		}
 	}
-	for _, b := range boards(t) {
+	for _, b := range readGrafanaDashboards(t) {
 		for _, p := range b.Panels {
 			for _, target := range p.Targets {
 				where := b.Title + ": " + p.Title
-				a.shown(where, target.LegendFormat, inLegend, a.labels(where, inGrafana.Replace(target.Expr)))
+				a.checkLabelRefs(where, target.LegendFormat, inLegend, a.checkExpression(where, grafanaVariables.Replace(target.Expr)))
 			}
 		}
 	}

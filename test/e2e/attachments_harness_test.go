@@ -57,9 +57,9 @@ channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, 
 	listenForGRPC(t, dir)
 	if ledger == "postgres" {
 		w.database = servertest.SharedPostgres(t).Database(t)
-		w.server = newCluster(t, buildBinary(t), dir, 1, w.database, w.database, servertest.NewRedis(t).URL()).nodes[0]
+		w.server = newCluster(t, testkit.Binary(t), dir, 1, w.database, w.database, servertest.NewRedis(t).URL()).nodes[0]
 	} else {
-		w.server = newServer(t, buildBinary(t), dir)
+		w.server = newServer(t, testkit.Binary(t), dir)
 		w.start()
 	}
 	w.connect()

@@ -76,7 +76,7 @@ func (w *fileWorld) testStoredOnce(t *testing.T) {
 
 // Requests beyond the node's budget get a retryable error, and each email is sent once.
 func (w *fileWorld) testConcurrentUploads(t *testing.T, size int) {
-	file, service := randomFile(size), w.service()
+	file, service := randomFile(size), w.grpcClient()
 	for _, protocol := range []string{"http", "grpc"} {
 		var uploads sync.WaitGroup
 		keys := make([]string, sized(3, 50))
@@ -115,7 +115,7 @@ func (w *fileWorld) testLimits(t *testing.T, limit int) {
 	if got, err := w.api.SendBatch(t.Context(), []client.Message{fileMessage("large", file)}); err != nil || got[0].Replayed {
 		t.Fatalf("got %+v, %v; want a new notification", got, err)
 	}
-	if err := sendFileByGRPC(t, w.service(), "gzip", file, grpc.UseCompressor(gzip.Name)); err != nil {
+	if err := sendFileByGRPC(t, w.grpcClient(), "gzip", file, grpc.UseCompressor(gzip.Name)); err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range []string{"large", "gzip"} {

@@ -17,11 +17,11 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A short run over real processes measures everything that a long one does.
+// A short benchmark run reports every measurement that a long one does.
 func TestBench_MeasuresAndChecks(t *testing.T) {
 	t.Parallel()
 	tmp, profiles := t.TempDir(), filepath.Join(t.TempDir(), "new")
-	cmd := exec.Command(buildBinary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "100", "-pending", "200", "-soak", "3s",
+	cmd := exec.Command(testkit.Binary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "100", "-pending", "200", "-soak", "3s",
 		"-profiles", profiles, "-json")
 	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 	out, err := cmd.Output()
@@ -53,8 +53,8 @@ func TestBench_MeasuresAndChecks(t *testing.T) {
 			t.Errorf("throughput: got %+v", x)
 		}
 	}
-	// A commit takes in the whole of acceptance and lease, a permit is one more,
-	// the outcome is one. The ledger's own come at most once a second.
+	// Acceptance and the lease share one commit, the outcome takes another, and claim_first adds one
+	// for the permit. Housekeeping adds at most one commit per second.
 	for i, want := range []float64{0, 2, 3} {
 		x := r.Single[i]
 		if x.Sends == 0 || x.Latency.P50 <= 0 || x.Latency.P99 < x.Latency.P50 {
@@ -86,11 +86,11 @@ func TestBench_MeasuresAndChecks(t *testing.T) {
 	}
 }
 
-// Over Postgres and Redis the run says what a delivery costs there.
+// With Postgres and Redis, the benchmark reports their cost per delivery.
 func TestBench_MeasuresSharedStores(t *testing.T) {
 	t.Parallel()
 	ledger, claims := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t).URL()
-	cmd := exec.Command(buildBinary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "50", "-ledger", ledger, "-claims", claims, "-json")
+	cmd := exec.Command(testkit.Binary(t), "bench", "-duration", "1s", "-inflight", "8", "-rate", "50", "-ledger", ledger, "-claims", claims, "-json")
 	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	out, err := cmd.Output()
 	if err != nil {
@@ -107,7 +107,7 @@ func TestBench_MeasuresSharedStores(t *testing.T) {
 		t.Fatalf("got %+v, want the costs of both orders", r.Stores)
 	}
 	for _, x := range r.Stores {
-		// A delivery has some rows, and each batch of them asks Redis at least once.
+		// Each delivery writes several rows, and each batch makes at least one Redis round trip.
 		if x.WAL < 500 || x.RoundTrips <= 0 || runtime.GOOS == "linux" && x.Postgres <= 0 {
 			t.Errorf("%s: got %+v", x.Side, x)
 		}
@@ -123,7 +123,7 @@ func checkMemory(t *testing.T, r *bench.Report) {
 		t.Fatalf("memory: got %+v and %+v", r.Memory, r.Soak)
 	}
 	if runtime.GOOS != "linux" {
-		return // nothing tells
+		return // memory is measured only on Linux
 	}
 	const least, most = 5e6, 1e9
 	for what, got := range map[string]float64{"resident": r.Memory.RSS, "peak": r.Memory.Peak, "after a third": r.Soak.First, "last": r.Soak.Last} {
@@ -137,7 +137,7 @@ func checkMemory(t *testing.T, r *bench.Report) {
 		}
 	}
 	if len(r.Processor) != 3 || len(r.Parts) != 2 {
-		t.Fatalf("got %d sides and %d of their servers taken apart, want 3 and 2", len(r.Processor), len(r.Parts))
+		t.Fatalf("got %d CPU totals and %d CPU profiles, want 3 and 2", len(r.Processor), len(r.Parts))
 	}
 	for _, x := range r.Parts {
 		sum := 0.0
@@ -150,10 +150,9 @@ func checkMemory(t *testing.T, r *bench.Report) {
 	}
 }
 
-// A provider that takes the push and drops the answer makes a repeat, which is
-// send_first's bargain. The check must see it all the same: it promises to say
-// when anything but one effect each was seen.
-func TestBench_SeesARepeat(t *testing.T) {
+// A lost response causes a duplicate, which send_first allows. The benchmark must still report it,
+// because it checks for exactly one effect per notification.
+func TestBench_ReportsDuplicate(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"load": `order: send_first
@@ -164,7 +163,7 @@ expires_after: 1h
 retry: {initial: 50ms, factor: 1, max: 50ms}
 `})
 	testkit.WriteFiles(t, dir, map[string]string{"templates/load/push.yaml": "title: \"{{.n}}\"\n"})
-	s := newServer(t, buildBinary(t), dir)
+	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	log := filepath.Join(filepath.Dir(sim.CAFile()), simulate.LogName)
 	args := []string{"bench", "-server", s.url(), "-type", "load", "-provider-log", log, "-duration", "1s", "-inflight", "4", "-rate", "50"}
@@ -174,6 +173,6 @@ retry: {initial: 50ms, factor: 1, max: 50ms}
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}})
 	_, stderr, code := newCLI(t, nil).run(args...)
 	if code != 3 || !strings.Contains(stderr, "duplicated") {
-		t.Errorf("with a repeat: got exit code %d, %s; want 3", code, stderr)
+		t.Errorf("with a duplicate: got exit code %d, %s; want 3", code, stderr)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// Every account is tried, nobody is sent anything, and what is wrong is named.
+// "check -live" probes every account and names each failure, without sending a message.
 func TestCheckLive(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
@@ -26,10 +26,10 @@ func TestCheckLive(t *testing.T) {
 		code     int
 		want     []string
 	}{
-		"all is well":          {"", "", 0, []string{"apns.shop: ok", "email.main: ok", "webhook.out: ok: skipped"}},
-		"another key id":       {f.APNsKeyID, "OTHERKEY01", 3, []string{"apns.shop: bad_credentials: 403 InvalidProviderToken", "email.main: ok"}},
-		"another password":     {f.SMTPPassword, "wrong", 3, []string{"email.main: bad_credentials: 535", "apns.shop: ok"}},
-		"nobody at the socket": {sim.SMTPAddr(), testkit.FreeAddress(t), 3, []string{"email.main: unreachable: "}},
+		"all is well":        {"", "", 0, []string{"apns.shop: ok", "email.main: ok", "webhook.out: ok: skipped"}},
+		"another key id":     {f.APNsKeyID, "OTHERKEY01", 3, []string{"apns.shop: bad_credentials: 403 InvalidProviderToken", "email.main: ok"}},
+		"another password":   {f.SMTPPassword, "wrong", 3, []string{"email.main: bad_credentials: 535", "apns.shop: ok"}},
+		"unreachable server": {sim.SMTPAddr(), testkit.FreeAddress(t), 3, []string{"email.main: unreachable: "}},
 	} {
 		t.Run(what, func(t *testing.T) {
 			c := newCLI(t, map[string]string{listenVariable: "127.0.0.1:0"})

@@ -28,7 +28,7 @@ func newCLI(t *testing.T, env map[string]string) *cli { return &cli{t, env} }
 // run returns a command's output and exit code.
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	c.t.Helper()
-	bin := buildBinary(c.t)
+	bin := testkit.Binary(c.t)
 	ctx, cancel := context.WithTimeout(c.t.Context(), testkit.Timeout)
 	defer cancel()
 	var out, errs bytes.Buffer

@@ -10,12 +10,13 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Over a finished run, the overview and "notifier reconcile" report the same figures.
 func TestOverview_MatchesReconcile(t *testing.T) {
 	t.Parallel()
-	bin, sim := buildBinary(t), startProviders(t)
+	bin, sim := testkit.Binary(t), startProviders(t)
 	s := newServer(t, bin, installation(t, sim, 0, map[string]string{
 		"once": quickPolicy(notifier.OrderClaimFirst, 3), "retried": quickPolicy(notifier.OrderSendFirst, 3)}))
 	s.start()
@@ -62,7 +63,7 @@ func runMixedOutcomes(t *testing.T, s *server, sim *simulate.Server, typ string,
 		if n.State != notifier.StateUnknown || resolution == "" {
 			continue
 		}
-		res, err := s.ask(http.MethodPost, "/v1/deliveries/"+n.Deliveries[0].ID.String()+"/resolve", `{"force": true, `+resolution+"}", &struct{}{})
+		res, err := s.requestJSON(http.MethodPost, "/v1/deliveries/"+n.Deliveries[0].ID.String()+"/resolve", `{"force": true, `+resolution+"}", &struct{}{})
 		if err != nil || res.StatusCode >= http.StatusMultipleChoices {
 			t.Fatalf("resolve: %v, %v", res, err)
 		}

@@ -26,7 +26,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// demoRun is a "notifier demo" in a temporary folder of its own.
+// demoRun is a running "notifier demo" with its own TMPDIR.
 type demoRun struct {
 	t      *testing.T
 	cmd    *exec.Cmd
@@ -37,19 +37,19 @@ type demoRun struct {
 	stdout, stderr bytes.Buffer
 }
 
-// writer is one of the run's outputs, safe to be read meanwhile.
-type writer struct {
+// lockedWriter captures one of the demo's outputs, so that tests can read it while the demo runs.
+type lockedWriter struct {
 	r *demoRun
 	b *bytes.Buffer
 }
 
-func (w writer) Write(p []byte) (int, error) {
+func (w lockedWriter) Write(p []byte) (int, error) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	return w.b.Write(p)
 }
 
-func (r *demoRun) printed() (stdout, stderr string) {
+func (r *demoRun) readOutput() (stdout, stderr string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.stdout.String(), r.stderr.String()
@@ -60,41 +60,41 @@ func startDemo(t *testing.T, bin string, args ...string) *demoRun {
 	r := &demoRun{t: t, tmp: t.TempDir(), exited: make(chan struct{})}
 	r.cmd = exec.Command(bin, append([]string{"demo"}, args...)...)
 	r.cmd.Env = append(os.Environ(), "TMPDIR="+r.tmp)
-	r.cmd.Stdout, r.cmd.Stderr = writer{r, &r.stdout}, writer{r, &r.stderr}
+	r.cmd.Stdout, r.cmd.Stderr = lockedWriter{r, &r.stdout}, lockedWriter{r, &r.stderr}
 	if err := r.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = r.cmd.Wait() // how it ended is in ProcessState
+		_ = r.cmd.Wait() // the result is in ProcessState
 		close(r.exited)
 	}()
 	t.Cleanup(func() {
-		_ = r.cmd.Process.Kill() // it has ended, unless the test failed
+		_ = r.cmd.Process.Kill() // it is still running only if the test failed
 		<-r.exited
 	})
 	return r
 }
 
-// ends waits for the end of the process and checks its exit code.
-func (r *demoRun) ends(want int) {
+// awaitExit waits for the process to exit and checks its exit code.
+func (r *demoRun) awaitExit(want int) {
 	r.t.Helper()
 	select {
 	case <-r.exited:
 	case <-time.After(testkit.Timeout):
-		out, _ := r.printed()
+		out, _ := r.readOutput()
 		r.t.Fatalf("the demo did not end:\n%s", out)
 	}
 	if got := r.cmd.ProcessState.ExitCode(); got != want {
-		out, err := r.printed()
+		out, err := r.readOutput()
 		r.t.Fatalf("exit code %d, want %d\n%s\n%s", got, want, out, err)
 	}
 }
 
-// prints waits for a text on stdout.
-func (r *demoRun) prints(text string) {
+// awaitOutput waits until stdout contains text.
+func (r *demoRun) awaitOutput(text string) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the demo prints "+text, func() bool {
-		out, stderr := r.printed()
+		out, stderr := r.readOutput()
 		select {
 		case <-r.exited:
 			if !strings.Contains(out, text) {
@@ -112,10 +112,10 @@ var (
 	demoLab     = regexp.MustCompile(`(http://\S+)  the lab: `)
 )
 
-// leavesNothing checks that every process that was named is gone.
-func (r *demoRun) leavesNothing() {
+// checkProcessesExited checks that every process ID in the output is gone.
+func (r *demoRun) checkProcessesExited() {
 	r.t.Helper()
-	out, _ := r.printed()
+	out, _ := r.readOutput()
 	named := demoProcess.FindAllStringSubmatch(out, -1)
 	if len(named) < 2 {
 		r.t.Fatalf("no processes are named:\n%s", out)
@@ -125,13 +125,13 @@ func (r *demoRun) leavesNothing() {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		testkit.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return !runs(pid, r.cmd.Path) })
+		testkit.Eventually(r.t, "process "+m[1]+" is gone", func() bool { return !isRunning(pid, r.cmd.Path) })
 	}
 }
 
-// runs says whether a process runs and is of the binary: its number may have
-// gone to another, and one that nobody has waited for has no files any more.
-func runs(pid int, binary string) bool {
+// isRunning reports whether pid is a live process of the binary. Comparing the executable rules out
+// zombies and reused process IDs.
+func isRunning(pid int, binary string) bool {
 	if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return false
 	}
@@ -139,8 +139,8 @@ func runs(pid int, binary string) bool {
 	return err == nil && exe == binary
 }
 
-// removesFolder checks that nothing is left in the folder for temporary files.
-func (r *demoRun) removesFolder() {
+// checkTempDirEmpty checks that the demo removed its temporary files.
+func (r *demoRun) checkTempDirEmpty() {
 	r.t.Helper()
 	left, err := os.ReadDir(r.tmp)
 	if err != nil {
@@ -151,17 +151,17 @@ func (r *demoRun) removesFolder() {
 	}
 }
 
-// One build plays in every way in which a demo is begun and ended.
+// TestDemo covers each way of starting and stopping the demo.
 func TestDemo(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t)
+	bin := testkit.Binary(t)
 	for name, test := range map[string]func(*testing.T, string){
-		"plays the story":                   demoPlaysTheStory,
-		"serves until interrupted":          demoServesUntilInterrupted,
-		"serves pages during the scenes":    demoServesPagesDuringScenes,
-		"interrupted in the story":          demoInterruptedInTheStory,
-		"killed, takes its processes along": demoKilledTakesItsProcessesAlong,
-		"says that the port is taken":       demoSaysThatThePortIsTaken,
+		"runs all scenes":                testDemoRunsAllScenes,
+		"serves until interrupted":       testDemoServesUntilInterrupted,
+		"serves pages during the scenes": testDemoServesPagesDuringScenes,
+		"interrupted in a scene":         testDemoInterruptedInScene,
+		"a kill stops its children":      testDemoKillStopsChildren,
+		"reports a taken port":           testDemoReportsTakenPort,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -170,19 +170,19 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// terminalWidth is what a terminal has that nobody made larger.
+// terminalWidth is the default width of a terminal.
 const terminalWidth = 80
 
-func demoPlaysTheStory(t *testing.T, bin string) {
+func testDemoRunsAllScenes(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once")
-	r.ends(0)
-	out, stderr := r.printed()
+	r.awaitExit(0)
+	out, stderr := r.readOutput()
 	if stderr != "" {
 		t.Errorf("stderr: %s", stderr)
 	}
 	for _, s := range demo.Scenes() {
 		if !strings.Contains(out, ", "+s.Name+": "+s.Title) || !strings.Contains(out, s.Moral) {
-			t.Errorf("the scene %s is not told as it should come out", s.Name)
+			t.Errorf("the output lacks the title or conclusion of scene %s", s.Name)
 		}
 	}
 	// type, order, accepted, requests, replays, effects, possibly duplicated, possibly lost
@@ -209,16 +209,16 @@ func demoPlaysTheStory(t *testing.T, bin string) {
 	if t.Failed() {
 		t.Log(out)
 	}
-	r.leavesNothing()
-	r.removesFolder()
+	r.checkProcessesExited()
+	r.checkTempDirEmpty()
 }
 
-// Without the permit a crash makes claim-first send again. The demo must see it.
+// Without the permit, a crash makes claim_first send a duplicate. The demo must detect it.
 func TestDemo_SeesMissingPermit(t *testing.T) {
 	t.Parallel()
-	r := startDemo(t, buildBinary(t, "faultpoint", "mutant_no_permit"), "-once")
-	r.ends(3)
-	out, stderr := r.printed()
+	r := startDemo(t, testkit.Binary(t, "faultpoint", "mutant_no_permit"), "-once")
+	r.awaitExit(3)
+	out, stderr := r.readOutput()
 	want := regexp.MustCompile(`^notifier: demo: the provider log violates a guarantee: claim_first: .* (price_drop|weekly_digest) \w+ dlv_\w+: 2 effects from 2 requests\n$`)
 	if !want.MatchString(stderr) {
 		t.Errorf("stderr: got %q, want one line like %s", stderr, want)
@@ -226,24 +226,23 @@ func TestDemo_SeesMissingPermit(t *testing.T) {
 	if !regexp.MustCompile(`(?m)^price_drop +claim_first +11 +18 +0 +17 `).MatchString(out) {
 		t.Errorf("the table does not show the second effects:\n%s", out)
 	}
-	r.leavesNothing()
-	r.removesFolder()
+	r.checkProcessesExited()
+	r.checkTempDirEmpty()
 }
 
-// usualPort is held by tests whose demo looks whether the usual port is free, and
-// takes it a moment later.
-var usualPort sync.Mutex
+// defaultPort serializes the tests whose demo checks that the default port is free and then binds it.
+var defaultPort sync.Mutex
 
-// Afterwards the API answers, until somebody ends it.
-func demoServesUntilInterrupted(t *testing.T, bin string) {
-	usualPort.Lock()
-	defer usualPort.Unlock()
+// After the scenes, the demo serves the API until it is interrupted.
+func testDemoServesUntilInterrupted(t *testing.T, bin string) {
+	defaultPort.Lock()
+	defer defaultPort.Unlock()
 	r := startDemo(t, bin, "-scene", "key-reuse")
-	r.prints("The API is available at ")
-	out, _ := r.printed()
+	r.awaitOutput("The API is available at ")
+	out, _ := r.readOutput()
 	m := demoURL.FindStringSubmatch(out)
 	if m == nil {
-		t.Fatalf("it does not say where:\n%s", out)
+		t.Fatalf("the output has no API URL:\n%s", out)
 	}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, m[1]+"/v1/notifications", strings.NewReader(`{"type": "order_shipped",
 		"recipient": "u_you", "to": {"email": [{"address": "you@example.com"}]}, "data": {"order_id": "1", "carrier": "DHL"}}`))
@@ -265,9 +264,9 @@ func demoServesUntilInterrupted(t *testing.T, bin string) {
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	r.ends(0)
-	r.leavesNothing()
-	r.removesFolder()
+	r.awaitExit(0)
+	r.checkProcessesExited()
+	r.checkTempDirEmpty()
 }
 
 // checkTraffic waits until the event feed has the outcomes of the background traffic.
@@ -297,18 +296,18 @@ func (r *demoRun) checkTraffic(serverURL string) {
 			return regexp.MustCompile(want).MatchString(outcomes.String())
 		})
 	}
-	if out, _ := r.printed(); strings.Contains(out, "A simulated request failed") {
+	if out, _ := r.readOutput(); strings.Contains(out, "A simulated request failed") {
 		r.t.Errorf("the traffic had an error:\n%s", out)
 	}
 }
 
 // The dashboard and the lab are announced before the first scene and respond from then on.
-func demoServesPagesDuringScenes(t *testing.T, bin string) {
-	usualPort.Lock()
-	defer usualPort.Unlock()
+func testDemoServesPagesDuringScenes(t *testing.T, bin string) {
+	defaultPort.Lock()
+	defer defaultPort.Unlock()
 	r := startDemo(t, bin, "-scene", "fcm")
-	r.prints("Scene 1 of 1")
-	out, _ := r.printed()
+	r.awaitOutput("Scene 1 of 1")
+	out, _ := r.readOutput()
 	intro, _, _ := strings.Cut(out, "Scene 1 of 1")
 	for _, page := range []string{"dashboard", "lab"} {
 		m := regexp.MustCompile(`(?m)^  ` + page + ` +(http://\S+)$`).FindStringSubmatch(intro)
@@ -324,13 +323,13 @@ func demoServesPagesDuringScenes(t *testing.T, bin string) {
 			t.Errorf("%s: got %s, want 200", page, resp.Status)
 		}
 	}
-	r.prints("waiting for order-1008/shipped") // the backoff after FCM's 503
+	r.awaitOutput("waiting for order-1008/shipped") // the backoff after FCM's 503
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	<-r.exited
-	r.leavesNothing()
-	r.removesFolder()
+	r.checkProcessesExited()
+	r.checkTempDirEmpty()
 }
 
 // runLabScenario submits the lab's form, to check that the real binary can start the lab's
@@ -363,52 +362,52 @@ func runLabScenario(t *testing.T, printed string) {
 	}
 }
 
-// Interrupted in the middle, while answers are lost and repeats are due.
-func demoInterruptedInTheStory(t *testing.T, bin string) {
+// The interrupt arrives during a scene, while retries are due.
+func testDemoInterruptedInScene(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once", "-scene", "cap")
-	r.prints("accepted, response lost")
-	// Impatient people press it twice.
+	r.awaitOutput("accepted, response lost")
+	// A second Ctrl-C must not prevent the cleanup.
 	for range 2 {
 		if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
 		}
 	}
-	r.ends(1)
-	if _, stderr := r.printed(); stderr != "notifier: demo: interrupted; stopped its processes and removed its temporary directory\n" {
+	r.awaitExit(1)
+	if _, stderr := r.readOutput(); stderr != "notifier: demo: interrupted; stopped its processes and removed its temporary directory\n" {
 		t.Errorf("stderr: %q", stderr)
 	}
-	r.leavesNothing()
-	r.removesFolder()
+	r.checkProcessesExited()
+	r.checkTempDirEmpty()
 }
 
-// Killed it can clear up nothing, but its processes end with it.
-func demoKilledTakesItsProcessesAlong(t *testing.T, bin string) {
+// A killed demo cannot clean up, but its child processes die with it.
+func testDemoKillStopsChildren(t *testing.T, bin string) {
 	r := startDemo(t, bin, "-once", "-scene", "cap")
-	r.prints("accepted, response lost")
+	r.awaitOutput("accepted, response lost")
 	if err := r.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	r.ends(-1)
-	r.leavesNothing()
+	r.awaitExit(-1)
+	r.checkProcessesExited()
 }
 
-func demoSaysThatThePortIsTaken(t *testing.T, bin string) {
-	usualPort.Lock()
-	defer usualPort.Unlock()
-	if l, err := net.Listen("tcp", initial.HTTPAddress); err == nil { // otherwise somebody else has it
+func testDemoReportsTakenPort(t *testing.T, bin string) {
+	defaultPort.Lock()
+	defer defaultPort.Unlock()
+	if l, err := net.Listen("tcp", initial.HTTPAddress); err == nil { // on error, the port is already taken
 		defer l.Close()
 	}
 	r := startDemo(t, bin, "-scene", "key-reuse")
-	r.prints("The API is available at http://127.0.0.1:")
-	out, _ := r.printed()
+	r.awaitOutput("The API is available at http://127.0.0.1:")
+	out, _ := r.readOutput()
 	if first, _, _ := strings.Cut(out, "\n"); !strings.HasPrefix(first, initial.HTTPAddress+" is unavailable (address already in use)") {
 		t.Errorf("the first line is %q", first)
 	}
 	if strings.Contains(out, "The API is available at http://"+initial.HTTPAddress) {
-		t.Error("it says that it answers where something else does")
+		t.Error("the demo announces the port that is taken")
 	}
 	if err := r.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	r.ends(0)
+	r.awaitExit(0)
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The user of a node may run every command that the scripts and the code name,
-// on whatever branch they do, and no other.
-func TestDeploy_RedisUserHasTheRightsOfANode(t *testing.T) {
+// The Redis ACL for nodes allows exactly the commands that the Go code and Lua scripts use.
+func TestDeploy_RedisACLMatchesCommands(t *testing.T) {
 	t.Parallel()
 	conf, err := os.ReadFile(filepath.Join(deploy, "redis.conf"))
 	if err != nil {
@@ -25,19 +24,18 @@ func TestDeploy_RedisUserHasTheRightsOfANode(t *testing.T) {
 	for _, right := range regexp.MustCompile(` \+(\S+)`).FindAllStringSubmatch(line, -1) {
 		has = append(has, right[1])
 	}
-	// What go-redis sends to connect and on a cluster, what runs a script, and the
-	// question of redisaudit.
+	// These are sent by go-redis itself, to run scripts, and by redisaudit.
 	needs := []string{"hello", "auth", "select", "cluster|slots", "asking", "eval", "evalsha", "info"}
-	needs = append(needs, commandsOf(t, "../..")...)
+	needs = append(needs, findRedisCommands(t, "../..")...)
 	slices.Sort(has)
 	slices.Sort(needs)
 	if diff := cmp.Diff(slices.Compact(needs), has); diff != "" {
-		t.Errorf("the rights in deploy/redis.conf (-needed +given):\n%s", diff)
+		t.Errorf("the permissions in deploy/redis.conf (-needed +given):\n%s", diff)
 	}
 }
 
-// commandsOf finds the commands of Redis that scripts and code run.
-func commandsOf(t *testing.T, root string) (names []string) {
+// findRedisCommands returns the Redis commands in the Go and Lua files under root.
+func findRedisCommands(t *testing.T, root string) (names []string) {
 	t.Helper()
 	call := regexp.MustCompile(`redis\.p?call\s*\(([^,)]*)|redisscript\.Command\(([^)]*)\)`)
 	err := filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
@@ -49,7 +47,7 @@ func commandsOf(t *testing.T, root string) (names []string) {
 			word := found[1] + found[2]
 			command := strings.Trim(word, `'"`)
 			if len(command) != len(word)-2 {
-				t.Errorf("%s: the command in %s is no literal: its right cannot be looked for", name, found[0])
+				t.Errorf("%s: the command in %s must be a literal, so that its permission can be checked", name, found[0])
 			}
 			names = append(names, strings.ToLower(command))
 		}

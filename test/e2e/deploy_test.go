@@ -11,16 +11,17 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger/postgres"
 	"github.com/notifier/notifier/redisaudit"
 	"github.com/notifier/notifier/servertest"
 )
 
-// deploy is the folder of what an installation needs beside the binary.
+// deploy is the directory of the deployment files.
 var deploy = filepath.Join("../..", "deploy")
 
-// settingsIn reads a file of settings: a name, perhaps a sign, and a value.
-func settingsIn(t *testing.T, name string) (names, values []string) {
+// readSettings parses "name value" and "name = value" lines from a file in deploy/.
+func readSettings(t *testing.T, name string) (names, values []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(deploy, name))
 	if err != nil {
@@ -39,11 +40,11 @@ func settingsIn(t *testing.T, name string) (names, values []string) {
 	return names, values
 }
 
-// A Postgres that is set as deploy/ says takes nothing from the promise.
+// The settings in deploy/postgresql.conf pass the durability audit.
 func TestDeploy_PostgresSettings(t *testing.T) {
 	t.Parallel()
 	var set []string
-	names, values := settingsIn(t, "postgresql.conf")
+	names, values := readSettings(t, "postgresql.conf")
 	for i, name := range names {
 		set = append(set, name+"="+values[i])
 	}
@@ -57,11 +58,11 @@ func TestDeploy_PostgresSettings(t *testing.T) {
 	}
 	defer l.Close()
 	if weak, err := l.Audit(t.Context()); err != nil || len(weak) > 0 {
-		t.Errorf("got %v, %v; want nothing to be weak", weak, err)
+		t.Errorf("got %v, %v; want no warnings", weak, err)
 	}
 }
 
-// And neither does a Redis. Its defaults do, or this would show nothing.
+// The settings in deploy/redis.conf pass the audit. Redis's defaults must fail it, or the test proves nothing.
 func TestDeploy_RedisSettings(t *testing.T) {
 	t.Parallel()
 	set := []string{"--appendonly", "no"}
@@ -73,9 +74,9 @@ func TestDeploy_RedisSettings(t *testing.T) {
 		return faults
 	}
 	if len(audit(set)) == 0 {
-		t.Error("a Redis that keeps nothing on disk: want a fault")
+		t.Error("got no warning for a Redis without persistence")
 	}
-	names, values := settingsIn(t, "redis.conf")
+	names, values := readSettings(t, "redis.conf")
 	for i, name := range names {
 		set = append(set, "--"+name, values[i])
 	}
@@ -84,11 +85,11 @@ func TestDeploy_RedisSettings(t *testing.T) {
 	}
 }
 
-// A node runs as the role and the Redis user that deploy/ makes for it, and
-// delivers under either order, within a rate too.
+// With the restricted Postgres role and Redis user from deploy/, a node delivers under both orders
+// and a rate limit, but cannot migrate.
 func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	t.Parallel()
-	bin, owner := buildBinary(t), sharedFolder(t)
+	bin, owner := testkit.Binary(t), sharedFolder(t)
 	if _, stderr, code := ended(bin, owner, "migrate"); code != 0 {
 		t.Fatalf("migrate: got exit code %d, %s", code, stderr)
 	}
@@ -130,6 +131,6 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 		t.Fatalf("take the schema back: %v\n%s", err, out)
 	}
 	if _, stderr, code := ended(bin, owner, "migrate"); code != 1 || !strings.Contains(stderr, "42501") {
-		t.Errorf("migrate as a node: got exit code %d, %s; want it refused for want of a right", code, stderr)
+		t.Errorf("migrate as a node: got exit code %d, %s; want a permission error", code, stderr)
 	}
 }

@@ -21,22 +21,20 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// A terminal that closes takes along what reads the log there, and says SIGHUP
-// twice: the shell and the kernel do. The node drains as after SIGTERM. Who asks
-// it meanwhile is told so: for as long as it waits for a call, it is not ready,
-// takes no notification, and still says what became of others.
-func TestServe_AnswersWhileItDrains(t *testing.T) {
+// Closing a node's terminal breaks its log output and sends two SIGHUPs, from the shell and the
+// kernel. The node then drains as it does after SIGTERM: while a provider request is in flight, it
+// reports not ready and rejects sends, but still serves reads.
+func TestServe_RespondsWhileDraining(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
-	closeTerminal := s.inTerminal()
-	// Where nohup runs the tests, a process is started with SIGHUP ignored, unless
-	// its parent handles the signal.
+	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
+	closeTerminal := s.attachTerminal()
+	// If the tests run under nohup, children inherit an ignored SIGHUP unless the parent handles it.
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	s.start()
 	signal.Stop(hangups)
-	// While the terminal is there, SIGHUP is somebody who has changed the files.
+	// While the terminal is open, SIGHUP means reload.
 	s.reload(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDelay, Delay: 3 * time.Second}})
 	m := message{Key: "a", Type: "note", Recipient: "u", To: to(sim, "webhook", 1), Data: map[string]string{"text": "x"}}
@@ -59,16 +57,16 @@ func TestServe_AnswersWhileItDrains(t *testing.T) {
 	select {
 	case <-s.exited:
 	case <-time.After(testkit.Timeout):
-		t.Fatal("the node does not end")
+		t.Fatal("the node did not exit")
 	}
 	if !s.cmd.ProcessState.Success() {
 		t.Errorf("the node ended with %v", s.cmd.ProcessState)
 	}
 
-	// Started by nohup, the next one stays when its terminal closes.
+	// Under nohup, a node keeps running when its terminal closes.
 	sim.SetFaults(nil)
-	closeTerminal = s.inTerminal()
-	s.through, s.output = "nohup", nil
+	closeTerminal = s.attachTerminal()
+	s.wrapper, s.output = "nohup", nil
 	s.start()
 	if n := s.settled([]string{id})[0]; n.State != notifier.StateSent {
 		t.Errorf("the first one, after the end: got %+v, want sent", n)
@@ -83,9 +81,9 @@ func TestServe_AnswersWhileItDrains(t *testing.T) {
 	}
 }
 
-// inTerminal gives the next start a terminal of its own, to which it prints. What it
-// prints is in its log until that terminal is closed.
-func (s *server) inTerminal() (closeTerminal func()) {
+// attachTerminal makes the next start use a new pseudo-terminal, whose output is copied to the
+// server's log until it is closed.
+func (s *server) attachTerminal() (closeTerminal func()) {
 	s.t.Helper()
 	log, err := os.OpenFile(filepath.Join(s.dir, "serve.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -120,10 +118,10 @@ func (s *server) inTerminal() (closeTerminal func()) {
 	go func() {
 		defer close(done)
 		defer log.Close()
-		_, _ = io.Copy(log, window) // it ends when the window is closed
+		_, _ = io.Copy(log, window) // returns when the terminal is closed
 	}()
 	closeTerminal = sync.OnceFunc(func() {
-		_ = terminal.Close() // the server has it too
+		_ = terminal.Close() // the server keeps its own descriptor
 		_ = window.Close()
 		<-done
 	})

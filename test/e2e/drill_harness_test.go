@@ -22,33 +22,33 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// hurry is how many times faster than in production the alerts of a drill are.
-const hurry = 30
+// speedup is the factor by which the drill shortens the durations in the alert rules.
+const speedup = 30
 
-// drill is three nodes with traffic, and the Prometheus that watches them.
+// drill is three nodes under load, and a Prometheus that scrapes them.
 type drill struct {
 	*outageWorld
 	postgres *servertest.Postgres
 	redis    *servertest.Sentinel
-	// targets is the file that says where the nodes are, and prometheus where it answers.
+	// targets is the path of the service discovery file, and prometheus is Prometheus's address.
 	targets, prometheus string
-	// besides is an alert that may fire too, but need not.
-	besides string
+	// optionalAlert may fire without failing the test.
+	optionalAlert string
 }
 
 func newDrill(t *testing.T) *drill {
 	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: testkit.FreeAddress(t)}
-	d.outageWorld = newOutageWorldOver(t, buildBinary(t), d.postgres.Database(t), d.redis.URL(),
-		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/hurry)) // by default 15 minutes
+	d.outageWorld = newOutageWorldOver(t, testkit.Binary(t), d.postgres.Database(t), d.redis.URL(),
+		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)) // by default 15 minutes
 	dir := t.TempDir()
 	d.targets = filepath.Join(dir, "targets.json")
-	d.watch()
+	d.writeTargets()
 	rules, err := os.ReadFile(filepath.Join(deploy, "prometheus", "rules.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	testkit.WriteFiles(t, dir, map[string]string{
-		"rules.yaml": hurried(string(rules)),
+		"rules.yaml": speedUpRules(string(rules)),
 		"prometheus.yaml": `
 global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
 rule_files: [rules.yaml]
@@ -57,7 +57,7 @@ scrape_configs: [{job_name: notifier, file_sd_configs: [{files: [targets.json], 
 	startInBackground(t, exec.CommandContext(t.Context(), servertest.PrometheusBinary(t, "prometheus"),
 		"--config.file="+filepath.Join(dir, "prometheus.yaml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+d.prometheus))
 	testkit.Eventually(t, "Prometheus is ready", func() bool { return statusOf(d.prometheus+"/-/ready") == http.StatusOK })
-	d.traffic()
+	d.startTraffic()
 	return d
 }
 
@@ -66,23 +66,23 @@ var (
 	bounds = regexp.MustCompile(`(_seconds\) > )(\d+)`)
 )
 
-// hurried shortens every span of time in the rules, and the ages that they allow.
-func hurried(rules string) string {
+// speedUpRules divides every duration and age threshold in the rules by speedup.
+func speedUpRules(rules string) string {
 	unit := map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
 	rules = spans.ReplaceAllStringFunc(rules, func(s string) string {
 		m := spans.FindStringSubmatch(s)
-		n, _ := strconv.Atoi(m[2]) // digits
-		return fmt.Sprintf("%s%dms", m[1], (time.Duration(n) * unit[m[3]] / hurry).Milliseconds())
+		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
+		return fmt.Sprintf("%s%dms", m[1], (time.Duration(n) * unit[m[3]] / speedup).Milliseconds())
 	})
 	return bounds.ReplaceAllStringFunc(rules, func(s string) string {
 		m := bounds.FindStringSubmatch(s)
-		n, _ := strconv.Atoi(m[2]) // digits
-		return m[1] + strconv.Itoa(n/hurry)
+		n, _ := strconv.Atoi(m[2]) // the pattern matches only digits
+		return m[1] + strconv.Itoa(n/speedup)
 	})
 }
 
-// watch tells Prometheus where the nodes are: each start takes another port.
-func (d *drill) watch() {
+// writeTargets updates the scrape targets, because a node's port changes at each start.
+func (d *drill) writeTargets() {
 	d.t.Helper()
 	type target struct {
 		Targets []string          `json:"targets"`
@@ -104,8 +104,8 @@ func (d *drill) watch() {
 	}
 }
 
-// traffic sends a message through each node ten times a second, until the test ends.
-func (d *drill) traffic() {
+// startTraffic sends ten messages per second through each node until the test ends.
+func (d *drill) startTraffic() {
 	stop := make(chan struct{})
 	var all sync.WaitGroup
 	for i, s := range d.nodes {
@@ -118,21 +118,21 @@ func (d *drill) traffic() {
 					return
 				case <-tick.C:
 				}
-				// A node that restarts answers nothing.
-				_, _, _ = s.post(d.message(fmt.Sprint("drill-", n), n))
+				// Requests fail while a node restarts.
+				_, _, _ = s.post(d.newMessage(fmt.Sprint("drill-", n), n))
 			}
 		})
 	}
 	d.t.Cleanup(func() { close(stop); all.Wait() })
 }
 
-// message is what is said to recipient number n; every other one is a message of claim-first.
-func (d *drill) message(key string, n int) message {
+// newMessage returns a message for recipient n. Odd recipients get claim_first.
+func (d *drill) newMessage(key string, n int) message {
 	return message{Key: key, Type: []string{"send", "claim"}[n%2], Recipient: fmt.Sprint("u_", n), To: to(d.sim, "apns", n), Data: map[string]string{"text": "hello"}}
 }
 
-// ask puts an expression to Prometheus and returns the name of each alert in the result.
-func (d *drill) ask(expr string) (names []string) {
+// queryAlerts evaluates a PromQL expression and returns the alertname of each result.
+func (d *drill) queryAlerts(expr string) (names []string) {
 	d.t.Helper()
 	res, err := testkit.Client.Get("http://" + d.prometheus + "/api/v1/query?query=" + url.QueryEscape(expr))
 	if err != nil {
@@ -155,27 +155,27 @@ func (d *drill) ask(expr string) (names []string) {
 	return names
 }
 
-// quiet has the nodes run for as long as any alert takes to notice something.
-func (d *drill) quiet(t *testing.T) {
+// checkNoAlerts runs the nodes for longer than any alert takes to fire, and checks that none does.
+func (d *drill) checkNoAlerts(t *testing.T) {
 	t.Helper()
 	d.begin(t)
-	const long = 30 // seconds, in which 15 minutes pass
+	const long = 30 // seconds, equivalent to 15 minutes
 	from := time.Now()
 	testkit.Eventually(d.t, "Prometheus has seen all nodes for a while", func() bool {
-		return time.Since(from) > long*time.Second && len(d.ask(fmt.Sprintf(`count_over_time(notifier_ready[%ds]) > %d`, long, long/2))) == len(d.nodes)
+		return time.Since(from) > long*time.Second && len(d.queryAlerts(fmt.Sprintf(`count_over_time(notifier_ready[%ds]) > %d`, long, long/2))) == len(d.nodes)
 	})
-	if fired := d.ask(fmt.Sprintf(`count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[%ds]))`, long)); len(fired) > 0 {
-		d.t.Errorf("nothing is wrong, and these fire: %v", fired)
+	if fired := d.queryAlerts(fmt.Sprintf(`count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[%ds]))`, long)); len(fired) > 0 {
+		d.t.Errorf("alerts fired without a fault: %v", fired)
 	}
 }
 
-// await waits until these alerts fire, and no others have meanwhile.
-func (d *drill) await(want ...string) {
+// awaitAlerts waits until exactly these alerts fire. Unless want is empty, any other alert fails the test.
+func (d *drill) awaitAlerts(want ...string) {
 	d.t.Helper()
 	began := time.Now()
 	var fire []string
 	if !testkit.Within(testkit.Timeout, func() bool {
-		fire = slices.DeleteFunc(d.ask(`count by (alertname) (ALERTS{alertstate="firing"})`), func(name string) bool { return name == d.besides })
+		fire = slices.DeleteFunc(d.queryAlerts(`count by (alertname) (ALERTS{alertstate="firing"})`), func(name string) bool { return name == d.optionalAlert })
 		for _, name := range fire {
 			if len(want) > 0 && !slices.Contains(want, name) {
 				d.t.Fatalf("%s fires, want only %v", name, want)
@@ -188,13 +188,13 @@ func (d *drill) await(want ...string) {
 	d.t.Logf("after %v: %v", time.Since(began).Round(time.Second), want)
 }
 
-// entry returns the commands that the page for on call has for an alert.
-func (d *drill) entry(alert string) (lines []string) {
+// runbookCommands returns the commands that docs/on-call.md lists for an alert.
+func (d *drill) runbookCommands(alert string) (lines []string) {
 	d.t.Helper()
 	_, text, _ := strings.Cut(manualPage(d.outageWorld.t.(*testing.T), "on-call.md"), "\n### "+alert+"\n")
 	text, _, _ = strings.Cut(text, "\n### ")
 	for _, found := range shellBlock.FindAllStringSubmatch(text, -1) {
-		lines = append(lines, commandsIn(found[2])...)
+		lines = append(lines, splitCommands(found[2])...)
 	}
 	if len(lines) == 0 {
 		d.t.Fatalf("docs/on-call.md has no commands for %s", alert)
@@ -202,30 +202,30 @@ func (d *drill) entry(alert string) (lines []string) {
 	return lines
 }
 
-// typed types a command of the page on a node's machine, with the node's address and a
-// type that there is. The part of systemd is the test's.
-func (d *drill) typed(s *server, line string) (out string, code int) {
+// runCommand runs a runbook command against a node, with the node's address and an existing type.
+// It simulates "systemctl restart".
+func (d *drill) runCommand(s *server, line string) (out string, code int) {
 	d.t.Helper()
 	if line == "systemctl restart notifier" {
-		d.restart(s)
+		d.restartNode(s)
 		return "", 0
 	}
 	cmd := exec.Command("sh", "-c", strings.NewReplacer("http://127.0.0.1:8080", s.url(), "order_shipped", "send").Replace(line))
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(s.bin)+":"+os.Getenv("PATH"), "NOTIFIER_SERVER="+s.url(), listenVariable+"=127.0.0.1:0")
-	text, _ := cmd.CombinedOutput() // how it ended is in its exit code
+	text, _ := cmd.CombinedOutput() // the exit code is returned
 	return string(text), cmd.ProcessState.ExitCode()
 }
 
-func (d *drill) restart(s *server) {
+func (d *drill) restartNode(s *server) {
 	d.t.Helper()
 	s.end()
 	s.start()
-	d.watch()
+	d.writeTargets()
 }
 
-// configure changes a word in the configuration of every node.
-func (d *drill) configure(from, to string) {
+// replaceInConfigs replaces text in the configuration of every node.
+func (d *drill) replaceInConfigs(from, to string) {
 	d.t.Helper()
 	for _, s := range d.nodes {
 		name := filepath.Join(s.dir, configName)

@@ -115,7 +115,7 @@ func TestEvents_NoGaps(t *testing.T) {
 }
 
 func testEventFeed(t *testing.T, shared bool) {
-	bin, sim := buildBinary(t), startProviders(t)
+	bin, sim := testkit.Binary(t), startProviders(t)
 	c := &eventConsumer{t: t, secret: sim.Files().WebhookSecret, webhooks: map[string][]notifier.Event{}, acked: map[string]bool{}}
 	c.down.Store(true)
 	receiver := httptest.NewServer(c)

@@ -23,7 +23,7 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 		"extra.csv": "recipient,email,plan\nu1,a@example.com,pro\n",
 	})
 	replaceInConfig(t, dir, "channels:\n", "region: eu\nregions: {eu: {url: 'https://eu.example.com'}, us: {url: 'https://us.example.com'}}\nchannels:\n")
-	s := newServer(t, buildBinary(t), dir)
+	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	expect := func(code int, want string, args ...string) string {
 		t.Helper()

@@ -47,8 +47,8 @@ func measureFanout(t *testing.T, flags ...string) {
 	}
 	probe("idle", func(probes int) bool { return probes < 300 })
 	upload := r.startUpload(r.nodes[0], flags...)
-	r.await("EXISTS (SELECT FROM fanout)")
-	probe("during the fan-out", func(probes int) bool { return probes%50 != 0 || r.holds("count(*) < $1 FROM outcome", n-1) })
+	r.awaitCondition("EXISTS (SELECT FROM fanout)")
+	probe("during the fan-out", func(probes int) bool { return probes%50 != 0 || r.evalCondition("count(*) < $1 FROM outcome", n-1) })
 	r.finishUpload(upload)
 	r.recordRSS(r.nodes...)
 	t.Logf("%d recipients; peak RSS %d MB", r.recipients, r.peakRSS/1e6)

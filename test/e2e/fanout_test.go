@@ -43,7 +43,7 @@ func newFanoutRun(t *testing.T) *fanoutRun {
 	database := servertest.SharedPostgres(t).Database(t)
 	dir := installation(t, r.sim, 0, map[string]string{"digest": policy + "priority: bulk\n", "code": policy + "priority: high\n"})
 	// The faultpoint build recovers a killed node's attempts sooner.
-	r.cluster = newCluster(t, buildBinary(t, sized([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())
+	r.cluster = newCluster(t, testkit.Binary(t, sized([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())
 	var err error
 	if r.db, err = pgx.Connect(t.Context(), database); err != nil {
 		t.Fatal(err)
@@ -74,16 +74,16 @@ func (r *fanoutRun) finishUpload(cmd *exec.Cmd) {
 	}
 }
 
-// holds evaluates an SQL condition on the ledger.
-func (r *fanoutRun) holds(condition string, args ...any) (ok bool) {
+// evalCondition evaluates an SQL condition on the ledger.
+func (r *fanoutRun) evalCondition(condition string, args ...any) (ok bool) {
 	if err := r.db.QueryRow(r.t.Context(), "SELECT "+condition, args...).Scan(&ok); err != nil {
 		r.t.Fatal(err)
 	}
 	return ok
 }
 
-func (r *fanoutRun) await(condition string, args ...any) {
-	for began := time.Now(); !r.holds(condition, args...); time.Sleep(sized(10*time.Millisecond, 100*time.Millisecond)) {
+func (r *fanoutRun) awaitCondition(condition string, args ...any) {
+	for began := time.Now(); !r.evalCondition(condition, args...); time.Sleep(sized(10*time.Millisecond, 100*time.Millisecond)) {
 		if time.Since(began) > r.timeout {
 			r.t.Fatalf("timed out waiting for %s %v", condition, args)
 		}
@@ -119,7 +119,7 @@ func TestFanout_Kills(t *testing.T) {
 	for i, point := range points {
 		s := r.nodes[i%len(r.nodes)]
 		upload := r.startUpload(s)
-		r.await("count(*) > $1 FROM idem", point)
+		r.awaitCondition("count(*) > $1 FROM idem", point)
 		r.recordRSS(s)
 		s.kill()
 		_ = upload.Process.Signal([]os.Signal{os.Interrupt, os.Kill}[i%2]) // it may have finished
@@ -129,8 +129,8 @@ func TestFanout_Kills(t *testing.T) {
 	for _, upload := range []*exec.Cmd{r.startUpload(r.nodes[0]), r.startUpload(r.nodes[1])} {
 		r.finishUpload(upload)
 	}
-	r.await(queueIsEmpty)
-	if !r.holds("count(*) = $1 AND count(DISTINCT recipient) = $1 FROM notification", r.recipients) {
+	r.awaitCondition(queueIsEmpty)
+	if !r.evalCondition("count(*) = $1 AND count(DISTINCT recipient) = $1 FROM notification", r.recipients) {
 		t.Error("the ledger does not have exactly one notification per recipient")
 	}
 	c, err := client.New(client.Config{URL: r.nodes[2].url()})

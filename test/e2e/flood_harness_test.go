@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/bench"
 )
 
-// sized is how much of something a test tries: little, or what the promise is
-// measured with.
+// sized returns full with the measure build tag, and little otherwise.
 func sized[T any](little, full T) T {
 	if measured {
 		return full
@@ -21,7 +20,7 @@ func sized[T any](little, full T) T {
 	return little
 }
 
-// flood sends messages of some types to all nodes, evenly, until it is stopped.
+// flood sends messages to all nodes in turn until it is stopped.
 type flood struct {
 	c     *cluster
 	to    func(n int) map[string][]map[string]string
@@ -29,19 +28,19 @@ type flood struct {
 	ended sync.WaitGroup
 
 	mu   sync.Mutex
-	sent []flooded
+	sent []floodMessage
 	err  error
 }
 
-type flooded struct {
+type floodMessage struct {
 	typ, id string
-	// n is the number of its address.
+	// n is the recipient number, which determines the address.
 	n        int
 	at, done time.Time
 }
 
-// start sends one message of a type every so often, from a client of its own
-// that says the same to the next node while it has no answer.
+// start sends one message of a type per interval, to recipients numbered from base. A request
+// without a response is retried on the next node.
 func (f *flood) start(typ string, every time.Duration, base int) {
 	f.ended.Go(func() {
 		tick := time.NewTicker(every)
@@ -65,14 +64,14 @@ func (f *flood) start(typ string, every time.Duration, base int) {
 					f.err = err
 					return
 				}
-				f.sent = append(f.sent, flooded{typ, id, n, at, time.Now()})
+				f.sent = append(f.sent, floodMessage{typ, id, n, at, time.Now()})
 			})
 		}
 	})
 }
 
-// recipientOf is who a message goes to: somebody else each time, but for the
-// type that has a cap to run into.
+// recipientOf returns a distinct recipient for each n, except for the type "capped", which must hit
+// its frequency cap.
 func recipientOf(typ string, n int) string {
 	if typ == "capped" {
 		return typ
@@ -80,7 +79,7 @@ func recipientOf(typ string, n int) string {
 	return fmt.Sprintf("%s_%d", typ, n)
 }
 
-// sendOr sends a message to one node, and to the others while it has no answer.
+// sendOr sends a message to s, and retries on the other nodes until one responds.
 func (s *server) sendOr(others []*server, m message) (id string, err error) {
 	n := slices.Index(others, s)
 	for tries := 0; tries < 600; tries++ {
@@ -92,13 +91,13 @@ func (s *server) sendOr(others []*server, m message) (id string, err error) {
 	return "", err
 }
 
-// span is a stretch of time.
+// span is a half-open time interval.
 type span struct{ from, to time.Time }
 
 func (s span) has(t time.Time) bool { return !t.Before(s.from) && t.Before(s.to) }
 
-// of are the messages of a type, or of any, that were sent in a stretch of time.
-func (f *flood) of(typ string, in span) (out []flooded) {
+// of returns the messages of a type that were sent in an interval. An empty type matches all.
+func (f *flood) of(typ string, in span) (out []floodMessage) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.sent {
@@ -109,10 +108,10 @@ func (f *flood) of(typ string, in span) (out []flooded) {
 	return out
 }
 
-// count is how many of a type were accepted so far.
+// count returns the number of accepted messages of a type. An empty type matches all.
 func (f *flood) count(typ string) int { return len(f.of(typ, span{to: time.Now()})) }
 
-// end stops sending and waits for every answer.
+// end stops sending and waits for the outstanding responses.
 func (f *flood) end(t testing.TB) {
 	t.Helper()
 	close(f.stop)
@@ -122,8 +121,8 @@ func (f *flood) end(t testing.TB) {
 	}
 }
 
-// acceptP99 is the 99th percentile of the time that acceptances took.
-func acceptP99(sent []flooded) time.Duration {
+// acceptP99 returns the 99th percentile of the accept latency.
+func acceptP99(sent []floodMessage) time.Duration {
 	var took []time.Duration
 	for _, s := range sent {
 		took = append(took, s.done.Sub(s.at))
@@ -139,7 +138,6 @@ func p99(d []time.Duration) time.Duration {
 	return d[(len(d)-1)*99/100]
 }
 
-// middling is the median.
 func middling(all []time.Duration) time.Duration {
 	if len(all) == 0 {
 		return 0
@@ -147,9 +145,8 @@ func middling(all []time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(all))[len(all)/2]
 }
 
-// onWire is how long messages took from their request to the provider, of those
-// that it has.
-func onWire(entries []simulate.Entry, sent []flooded) (took []time.Duration) {
+// onWire returns the time from request to provider for each message that has arrived.
+func onWire(entries []simulate.Entry, sent []floodMessage) (took []time.Duration) {
 	at := make(map[int]time.Time, len(entries))
 	for _, e := range entries {
 		if n := numberOf(e.Address); at[n].IsZero() {
@@ -164,17 +161,15 @@ func onWire(entries []simulate.Entry, sent []flooded) (took []time.Duration) {
 	return took
 }
 
-// alone has a test run by itself where latencies are held to their bounds, and
-// beside all others elsewhere.
+// alone runs the test in parallel with others, except in measured runs, which check latency.
 func alone(t *testing.T) {
 	if !measured {
 		t.Parallel()
 	}
 }
 
-// withinTwenty holds a latency to twenty percent above what it was, where such
-// things are measured. Both are the figures of rounds that took turns, and what
-// counts is the middling round's ratio: other work on the machine comes and goes.
+// withinTwenty fails a measured run if latency grew by more than 20%. before and after hold
+// alternating rounds. It uses the median of their ratios, because background load varies.
 func withinTwenty(t testing.TB, what string, before, after []time.Duration) {
 	t.Helper()
 	if !measured {
@@ -192,7 +187,7 @@ func withinTwenty(t testing.TB, what string, before, after []time.Duration) {
 	}
 }
 
-// numberOf is the number that a device's address was made from.
+// numberOf returns the recipient number of an APNs token.
 func numberOf(address string) (n int) {
 	fmt.Sscanf(strings.TrimLeft(strings.TrimPrefix(address, "d"), "0"), "%x", &n)
 	return n

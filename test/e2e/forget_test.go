@@ -39,7 +39,7 @@ func TestForget_LeavesNoTrace(t *testing.T) {
 }
 
 func testForget(t *testing.T, shared bool) {
-	bin, sim := buildBinary(t), startProviders(t)
+	bin, sim := testkit.Binary(t), startProviders(t)
 	s, stored := startForgetServer(t, bin, sim, shared)
 	personal := func(name string, n int) message {
 		return message{Key: fmt.Sprint("k-", n), Type: []string{"note", "digest"}[n%2], Recipient: name, Data: map[string]string{"text": "hello " + name},
@@ -97,7 +97,7 @@ func testForget(t *testing.T, shared bool) {
 	}
 	var feed json.RawMessage
 	testkit.Eventually(t, "the feed has the cancellations", func() bool {
-		_, err := s.ask(http.MethodGet, "/v1/events?limit=1000", "", &feed)
+		_, err := s.requestJSON(http.MethodGet, "/v1/events?limit=1000", "", &feed)
 		return err == nil && bytes.Contains(feed, []byte(notifier.ReasonForgotten))
 	})
 	for place, data := range map[string][]byte{"ledger": stored(), "event feed": feed} {
@@ -128,7 +128,7 @@ func containsText(data []byte, text string) bool {
 }
 
 func forgetByGRPC(t *testing.T, s *server) *notifierv1.ForgetResponse {
-	conn, err := grpc.NewClient(s.wire(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(s.grpcAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,5 +29,5 @@ func TestExamples(t *testing.T) {
 			lines = append(lines, example)
 		}
 	}
-	wantSent(t, newTerminal(t).typed(t, lines))
+	wantSent(t, newTerminal(t).runCommands(t, lines))
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Most of what the tests do is to wait for processes.
+	// The tests mostly wait for processes, so run more of them than there are CPUs.
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}

@@ -2,7 +2,6 @@
 
 package e2e
 
-// measured says that a measured target of the Makefile runs the tests: with as
-// much chaos as there should be, and with latencies held to their bounds. Here
-// every promise is tried at the smallest size, and nothing is timed.
+// measured is true with the measure build tag, which runs the tests at full scale and enforces
+// their latency limits. Otherwise, they run at the smallest scale and assert no timing.
 const measured = false

@@ -11,19 +11,18 @@ import (
 	"github.com/notifier/notifier/internal/tools/child"
 )
 
-// ownNetwork returns a function that starts processes in a network of their own,
-// where every port of loopback is free whatever else runs on the machine. It
-// reports false where this user may not make one.
-func ownNetwork(t *testing.T) (start func(*exec.Cmd) error, ok bool) {
+// newNetworkNamespace returns a function that starts processes in a new network namespace, where
+// every loopback port is free. ok is false if the user lacks the permission.
+func newNetworkNamespace(t *testing.T) (start func(*exec.Cmd) error, ok bool) {
 	t.Helper()
 	work, made := make(chan func()), make(chan error)
 	go func() {
-		// The network belongs to this thread and to what is started from it. The thread
-		// is never unlocked, so that it ends with the goroutine.
+		// The namespace applies to this thread and its child processes. The thread is never unlocked, so it
+		// exits with the goroutine.
 		runtime.LockOSThread()
 		err := unix.Unshare(unix.CLONE_NEWNET)
 		if err == nil {
-			err = raiseLoopback()
+			err = enableLoopback()
 		}
 		made <- err
 		if err != nil {
@@ -47,8 +46,8 @@ func ownNetwork(t *testing.T) (start func(*exec.Cmd) error, ok bool) {
 	}, true
 }
 
-// raiseLoopback switches on the loopback interface, which a new network has off.
-func raiseLoopback() error {
+// enableLoopback brings up the loopback interface, which is down in a new namespace.
+func enableLoopback() error {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err

@@ -7,5 +7,5 @@ import (
 	"testing"
 )
 
-// ownNetwork reports false: only Linux has networks that a process can make.
-func ownNetwork(*testing.T) (start func(*exec.Cmd) error, ok bool) { return nil, false }
+// newNetworkNamespace reports false, because only Linux has network namespaces.
+func newNetworkNamespace(*testing.T) (start func(*exec.Cmd) error, ok bool) { return nil, false }

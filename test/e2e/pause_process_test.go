@@ -12,8 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// pauseLoad sends messages of several types, one after the other, until it is
-// stopped.
+// pauseLoad sends messages of several types until it is stopped.
 type pauseLoad struct {
 	server *server
 	sim    *simulate.Server
@@ -63,8 +62,8 @@ func (l *pauseLoad) count(typ string) int {
 	return len(l.ids[typ])
 }
 
-// grow waits until as many more of each type are accepted.
-func (l *pauseLoad) grow(t *testing.T, more int, types ...string) {
+// awaitAccepted waits until more additional messages of each type have been accepted.
+func (l *pauseLoad) awaitAccepted(t *testing.T, more int, types ...string) {
 	t.Helper()
 	want := map[string]int{}
 	for _, typ := range types {
@@ -75,8 +74,7 @@ func (l *pauseLoad) grow(t *testing.T, more int, types ...string) {
 	}
 }
 
-// TestPause_UnderLoadKilledAndResumed pauses types of both orders while they
-// are sent, kills the server and starts it again, and resumes.
+// Pauses of types with both orders hold under load and across a kill, until they are resumed.
 func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
@@ -87,12 +85,12 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 		"brief": strings.Replace(quickPolicy(notifier.OrderClaimFirst, 0), "expires_after: 1h", "expires_after: 2s", 1),
 		"open":  quickPolicy(notifier.OrderSendFirst, 0),
 	})
-	buildBinary(t) // for cliFor, so that the load does not run during the build
-	s := newServer(t, buildBinary(t, "faultpoint"), dir)
+	testkit.Binary(t) // for cliFor, so that the load does not run during the build
+	s := newServer(t, testkit.Binary(t, "faultpoint"), dir)
 	s.start()
 	held := []string{"claim", "send", "brief"}
 	load := startPauseLoad(s, sim, append(held, "open")...)
-	load.grow(t, 10, append(held, "open")...)
+	load.awaitAccepted(t, 10, append(held, "open")...)
 
 	var ids []string
 	const more = 20
@@ -105,10 +103,10 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	for _, typ := range held {
 		before[typ] = load.count(typ)
 	}
-	load.grow(t, more, append(held, "open")...)
+	load.awaitAccepted(t, more, append(held, "open")...)
 	s.kill()
 	s.start()
-	load.grow(t, more, append(held, "open")...)
+	load.awaitAccepted(t, more, append(held, "open")...)
 	if out := cliFor(t, s).ok("pauses"); strings.Count(out, "\n") != len(held) || !strings.Contains(out, ids[0]+"  type claim") {
 		t.Errorf("after the restart the pauses are\n%s\nwant %v", out, ids)
 	}
@@ -118,7 +116,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 		t.Error(err)
 	}
 	notes := s.settled(append(load.ids["open"], load.ids["brief"]...))
-	if waiting := checkNothingOf(t, s, sim.Effects(), load, before); waiting < 2*2*more {
+	if waiting := checkPausesHeld(t, s, sim.Effects(), load, before); waiting < 2*2*more {
 		t.Errorf("%d deliveries wait, want at least those of claim and send that came since the pause", waiting)
 	}
 
@@ -146,10 +144,10 @@ func cliFor(t *testing.T, s *server) *cli {
 	return newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url()})
 }
 
-// checkNothingOf holds that nothing of the paused types reached a provider that was
-// accepted since the server knew of the pause, which is all but the first few of
-// each type, and that what waits shows why. It returns how many wait.
-func checkNothingOf(t *testing.T, s *server, entries []simulate.Entry, load *pauseLoad, before map[string]int) (waiting int) {
+// checkPausesHeld checks that no message accepted after its type was paused reached a provider, and
+// that pending deliveries have the reason "paused". It returns the number pending. before holds
+// each type's accepted count when the pause took effect.
+func checkPausesHeld(t *testing.T, s *server, entries []simulate.Entry, load *pauseLoad, before map[string]int) (waiting int) {
 	t.Helper()
 	held := map[string]string{}
 	for typ, first := range before {
@@ -159,7 +157,7 @@ func checkNothingOf(t *testing.T, s *server, entries []simulate.Entry, load *pau
 				t.Fatalf("cannot read %s", id)
 			}
 			for _, d := range n.Deliveries {
-				if i > first { // one may have been under way as they were counted
+				if i > first { // one send may have been in flight when they were counted
 					held[d.ID.String()] = typ
 				}
 				if d.State == notifier.StatePending {

@@ -20,15 +20,15 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// The numbers of the test, each with a fate of its own.
+// Each phone number triggers a different simulator fault.
 const (
 	plainNumber  = "+15555550101"
-	lostNumber   = "+15555550102" // the answer to a claim-first text is lost
-	againNumber  = "+15555550103" // the answer to a send-first one
-	quietNumber  = "+15555550104" // there is no callback past "queued"
-	hangingClaim = "+15555550105" // there never is an answer
+	lostNumber   = "+15555550102" // the response is always lost
+	againNumber  = "+15555550103" // the first response is lost
+	quietNumber  = "+15555550104" // no callback follows "queued"
+	hangingClaim = "+15555550105" // the request hangs
 	hangingSend  = "+15555550106"
-	deadNumber   = "+15555550107" // taken, and then a landline
+	deadNumber   = "+15555550107" // accepted, then reported as undeliverable
 )
 
 const textFaults = `[
@@ -40,23 +40,22 @@ const textFaults = `[
  {"channel": "sms", "address": "` + deadNumber + `", "kind": "dead_token", "reason": "30005"}
 ]`
 
-// mailSecret is what receipts of mail are signed with.
+// mailSecret signs email receipts.
 var mailSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("s", 32)))
 
 const textPolicy = "channels: [{channel: sms, template: note, send_timeout: 20s}]\ndata: {text: {required: true}}\nlease: 2s\nexpires_after: 1h\n" +
 	"retry: {initial: 50ms, factor: 1, max: 50ms}\n"
 
-// texting is a server and simulated providers, each a process of its own, where
-// the providers can reach the server.
-type texting struct {
+// receiptEnv is a server and a simulator process that sends callbacks to it.
+type receiptEnv struct {
 	*server
 	dir   string
 	files simulate.Files
 }
 
-func newTexting(t *testing.T) *texting {
+func newReceiptEnv(t *testing.T) *receiptEnv {
 	t.Helper()
-	bin, dir := buildBinary(t), t.TempDir()
+	bin, dir := testkit.Binary(t), t.TempDir()
 	newCLI(t, nil).ok("init", "-simulated", dir)
 	at := map[string]string{}
 	args := []string{"simulate", "-dir", dir, "-faults", "faults.json"}
@@ -80,18 +79,18 @@ func newTexting(t *testing.T) *texting {
 	providers := exec.CommandContext(t.Context(), bin, args...)
 	providers.Dir = dir
 	startInBackground(t, providers)
-	testkit.Eventually(t, "the providers answer", func() bool { return statusOf(at[simulate.DefaultHTTP]+"/_simulate/faults") == http.StatusOK })
+	testkit.Eventually(t, "the providers respond", func() bool { return statusOf(at[simulate.DefaultHTTP]+"/_simulate/faults") == http.StatusOK })
 	files, err := simulate.Init(dir, simulate.Config{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &texting{server: newServer(t, bin, dir), dir: dir, files: files}
+	w := &receiptEnv{server: newServer(t, bin, dir), dir: dir, files: files}
 	w.start()
 	return w
 }
 
-// text sends one and returns its id.
-func (w *texting) text(typ, number string) string {
+// sendSMS sends a message and returns its ID.
+func (w *receiptEnv) sendSMS(typ, number string) string {
 	w.t.Helper()
 	id, err := w.send(message{Key: typ + number, Type: typ, Recipient: "u" + number, Data: map[string]string{"text": "to " + number},
 		To: map[string][]map[string]string{"sms": {{"number": number}}}})
@@ -101,8 +100,8 @@ func (w *texting) text(typ, number string) string {
 	return id
 }
 
-// becomes waits for the state of a notification's only delivery.
-func (w *texting) becomes(id string, state notifier.State) notifier.DeliveryState {
+// awaitState waits for a notification's state, and returns its only delivery.
+func (w *receiptEnv) awaitState(id string, state notifier.State) notifier.DeliveryState {
 	w.t.Helper()
 	var d notifier.DeliveryState
 	testkit.Eventually(w.t, id+" is "+string(state), func() bool {
@@ -115,8 +114,8 @@ func (w *texting) becomes(id string, state notifier.State) notifier.DeliveryStat
 	return d
 }
 
-// texts is how many messages a phone got, by the provider's own log.
-func (w *texting) texts(number string) (n int) {
+// countSMS returns how many messages a number received, according to the provider's log.
+func (w *receiptEnv) countSMS(number string) (n int) {
 	w.t.Helper()
 	log, err := simulate.ReadLog(filepath.Join(w.dir, simulate.LogName))
 	if err != nil {
@@ -130,8 +129,8 @@ func (w *texting) texts(number string) (n int) {
 	return n
 }
 
-// callBack calls as the provider would, signed with a token, and returns the status.
-func (w *texting) callBack(delivery, status, token string) int {
+// postTwilioCallback posts a status callback signed with token, and returns the HTTP status.
+func (w *receiptEnv) postTwilioCallback(delivery, status, token string) int {
 	w.t.Helper()
 	to := w.url() + "/v1/receipts/sms.main?delivery=" + delivery
 	form := url.Values{"MessageSid": {"SM1"}}
@@ -144,11 +143,11 @@ func (w *texting) callBack(delivery, status, token string) int {
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Header.Set("X-Twilio-Signature", simulate.TwilioSignature(token, to, form))
-	return w.answer(req)
+	return w.doRequest(req)
 }
 
-// report says what became of a mail, signed, and returns the status.
-func (w *texting) report(body string) int {
+// postEmailReceipt posts a signed email receipt, and returns the HTTP status.
+func (w *receiptEnv) postEmailReceipt(body string) int {
 	w.t.Helper()
 	key, err := channels.WebhookKey(mailSecret)
 	if err != nil {
@@ -161,10 +160,10 @@ func (w *texting) report(body string) int {
 	at := strconv.FormatInt(time.Now().Unix(), 10)
 	req.Header = http.Header{channels.HeaderWebhookID: {"evt"}, channels.HeaderWebhookTimestamp: {at},
 		channels.HeaderWebhookSignature: {channels.SignWebhook([][]byte{key}, "evt", at, []byte(body))}}
-	return w.answer(req)
+	return w.doRequest(req)
 }
 
-func (w *texting) answer(req *http.Request) int {
+func (w *receiptEnv) doRequest(req *http.Request) int {
 	w.t.Helper()
 	res, err := testkit.Client.Do(req)
 	if err != nil {
@@ -176,19 +175,19 @@ func (w *texting) answer(req *http.Request) int {
 
 func TestReceipts(t *testing.T) {
 	t.Parallel()
-	w := newTexting(t)
-	t.Run("from the provider", w.fromTheProvider)
-	t.Run("signatures", w.signatures)
-	t.Run("mail", w.mail)
-	t.Run("killed before the outcome", w.killedBeforeTheOutcome)
+	w := newReceiptEnv(t)
+	t.Run("from the provider", w.testCallbacks)
+	t.Run("signatures", w.testSignatures)
+	t.Run("mail", w.testEmailReceipts)
+	t.Run("killed before the outcome", w.testKillBeforeOutcome)
 }
 
-// A text is delivered when its callback says so. An answer that was lost is made
-// up for by the callback, under either order, and nothing is sent a second time.
-func (w *texting) fromTheProvider(t *testing.T) {
+// A callback marks an SMS as delivered. It also resolves a lost response under both orders, so
+// nothing is sent twice.
+func (w *receiptEnv) testCallbacks(t *testing.T) {
 	for _, tc := range []struct{ typ, number string }{{"claim", plainNumber}, {"send", plainNumber}, {"claim", lostNumber}, {"send", againNumber}} {
-		id := w.text(tc.typ, tc.number)
-		d := w.becomes(id, notifier.StateDelivered)
+		id := w.sendSMS(tc.typ, tc.number)
+		d := w.awaitState(id, notifier.StateDelivered)
 		if d.PossibleEffects != 1 || !slices.ContainsFunc(d.Receipts, func(r notifier.ReceiptView) bool {
 			return r.State == notifier.StateDelivered && r.ProviderStatus == "delivered"
 		}) {
@@ -199,11 +198,11 @@ func (w *texting) fromTheProvider(t *testing.T) {
 		}
 	}
 	for number, want := range map[string]int{plainNumber: 2, lostNumber: 1, againNumber: 1} {
-		if got := w.texts(number); got != want {
+		if got := w.countSMS(number); got != want {
 			t.Errorf("%s got %d texts, want %d", number, got, want)
 		}
 	}
-	dead := w.becomes(w.text("claim", deadNumber), notifier.StateRejected)
+	dead := w.awaitState(w.sendSMS("claim", deadNumber), notifier.StateRejected)
 	if dead.Reason != notifier.ReasonInvalidAddress {
 		t.Errorf("got %q, want invalid_address", dead.Reason)
 	}
@@ -220,11 +219,11 @@ func (w *texting) fromTheProvider(t *testing.T) {
 	}
 }
 
-// What is not signed by the provider changes nothing; a copy and a word on nobody's
-// message are answered as taken.
-func (w *texting) signatures(t *testing.T) {
-	id := w.text("claim", quietNumber)
-	delivery := w.becomes(id, notifier.StateSent).ID
+// A callback with a wrong signature changes nothing. Duplicates and callbacks for unknown
+// deliveries are acknowledged.
+func (w *receiptEnv) testSignatures(t *testing.T) {
+	id := w.sendSMS("claim", quietNumber)
+	delivery := w.awaitState(id, notifier.StateSent).ID
 	token := w.files.TwilioAuthToken
 	stranger := notifier.DeliveryID{Notification: notifier.ID{1}}.String()
 	for _, step := range []struct {
@@ -237,9 +236,9 @@ func (w *texting) signatures(t *testing.T) {
 		{"an unknown id", stranger, "delivered", token, http.StatusOK, notifier.StateSent},
 		{"delivered", delivery.String(), "delivered", token, http.StatusOK, notifier.StateDelivered},
 		{"a copy", delivery.String(), "delivered", token, http.StatusOK, notifier.StateDelivered},
-		{"an earlier word, late", delivery.String(), "sent", token, http.StatusOK, notifier.StateDelivered},
+		{"an earlier status, late", delivery.String(), "sent", token, http.StatusOK, notifier.StateDelivered},
 	} {
-		if got := w.callBack(step.delivery, step.status, step.token); got != step.answer {
+		if got := w.postTwilioCallback(step.delivery, step.status, step.token); got != step.answer {
 			t.Errorf("%s: got %d, want %d", step.what, got, step.answer)
 		}
 		if n, ok := w.notification(id); !ok || n.State != step.state {
@@ -251,15 +250,15 @@ func (w *texting) signatures(t *testing.T) {
 	}
 }
 
-// Mail is reported by whoever reads the bounces. A complaint is the last mail.
-func (w *texting) mail(t *testing.T) {
+// Email receipts update the delivery. Complaints and bounces suppress later emails.
+func (w *receiptEnv) testEmailReceipts(t *testing.T) {
 	mail := message{Key: "mail", Type: "order_shipped", Recipient: "ann", To: map[string][]map[string]string{"email": {{"address": "ann@example.com"}}},
 		Data: map[string]string{"order_id": "42", "carrier": "DHL"}}
 	id, err := w.send(mail)
 	if err != nil {
 		t.Fatal(err)
 	}
-	delivery := w.becomes(id, notifier.StateSent).ID
+	delivery := w.awaitState(id, notifier.StateSent).ID
 	for _, step := range []struct {
 		says  string
 		state notifier.State
@@ -270,7 +269,7 @@ func (w *texting) mail(t *testing.T) {
 		{`"event":"bounced","status":"5.1.1"`, notifier.StateRejected, 2},
 	} {
 		body := `{"delivery":"` + delivery.String() + `",` + step.says + `}`
-		answer := w.report(body)
+		answer := w.postEmailReceipt(body)
 		if n, _ := w.notification(id); answer != http.StatusOK || n.State != step.state {
 			t.Errorf("%s: got %d and %s, want %s", step.says, answer, n.State, step.state)
 		}
@@ -282,12 +281,12 @@ func (w *texting) mail(t *testing.T) {
 	if id, err = w.send(mail); err != nil {
 		t.Fatal(err)
 	}
-	w.becomes(id, notifier.StateSuppressed)
+	w.awaitState(id, notifier.StateSuppressed)
 }
 
-// The server dies after the callback and before it has an answer to write down.
-func (w *texting) killedBeforeTheOutcome(t *testing.T) {
-	ids := map[string]string{hangingClaim: w.text("claim", hangingClaim), hangingSend: w.text("send", hangingSend)}
+// The server is killed after the callback arrives, but before the provider responds to the request.
+func (w *receiptEnv) testKillBeforeOutcome(t *testing.T) {
+	ids := map[string]string{hangingClaim: w.sendSMS("claim", hangingClaim), hangingSend: w.sendSMS("send", hangingSend)}
 	for number, id := range ids {
 		testkit.Eventually(t, "the callbacks of "+number+" are in", func() bool {
 			n, ok := w.notification(id)
@@ -300,10 +299,10 @@ func (w *texting) killedBeforeTheOutcome(t *testing.T) {
 	w.kill()
 	w.start()
 	for number, id := range ids {
-		if d := w.becomes(id, notifier.StateDelivered); d.PossibleEffects != 1 {
+		if d := w.awaitState(id, notifier.StateDelivered); d.PossibleEffects != 1 {
 			t.Errorf("%s: got %d possible effects, want 1", number, d.PossibleEffects)
 		}
-		if got := w.texts(number); got != 1 {
+		if got := w.countSMS(number); got != 1 {
 			t.Errorf("%s got %d texts, want 1", number, got)
 		}
 	}

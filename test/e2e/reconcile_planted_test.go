@@ -19,6 +19,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // Notification i has the difference i % plantPeriod. Even notifications are claim_first.
@@ -148,7 +149,7 @@ func (l *plantedLedger) checkReport(t *testing.T, report *reconcile.Report, slac
 func TestReconcile_PlantedDifferences(t *testing.T) {
 	alone(t)
 	const slack = 10 * time.Second
-	bin := buildBinary(t)
+	bin := testkit.Binary(t)
 	var perRow []time.Duration
 	for _, size := range sized([]int{2000}, []int{100_000, 1_000_000}) {
 		l := newPlantedLedger(t, size)

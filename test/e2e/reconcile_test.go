@@ -15,6 +15,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
 	"github.com/notifier/notifier/internal/reconcile"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
@@ -41,7 +42,7 @@ func providerLog(sim *simulate.Server) string {
 
 func TestReconcile_SettlesOnlyWhatArrived(t *testing.T) {
 	t.Parallel()
-	bin, sim := buildBinary(t), startProviders(t)
+	bin, sim := testkit.Binary(t), startProviders(t)
 	sim.SetFaults([]simulate.Fault{
 		{Address: addressOf(sim, "email", 0), Kind: simulate.FaultDropReply},
 		{Address: addressOf(sim, "email", 1), Kind: simulate.FaultDropReply, Effect: new(false)},
@@ -66,7 +67,7 @@ func TestReconcile_SettlesOnlyWhatArrived(t *testing.T) {
 
 func TestReconcile_DailyExample(t *testing.T) {
 	t.Parallel()
-	bin, alerts := buildBinary(t), make(chan string, 10)
+	bin, alerts := testkit.Binary(t), make(chan string, 10)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		alerts <- string(body)
@@ -74,7 +75,7 @@ func TestReconcile_DailyExample(t *testing.T) {
 	defer receiver.Close()
 	ledger := newPlantedLedger(t, 100)
 	run := func(args ...string) int {
-		cmd := exec.CommandContext(t.Context(), page("examples", "reconcile", "daily.sh"), args...)
+		cmd := exec.CommandContext(t.Context(), repoPath("examples", "reconcile", "daily.sh"), args...)
 		cmd.Env = []string{"PATH=" + filepath.Dir(bin) + ":" + os.Getenv("PATH"), "NOTIFIER_SERVER=" + ledger.url, "ALERT_URL=" + receiver.URL}
 		out, err := cmd.CombinedOutput()
 		t.Logf("daily.sh: %v\n%s", err, out)

@@ -58,7 +58,7 @@ func pushMessages(sim *simulate.Server, first, n int) (messages []message) {
 // Each message reaches the provider once, and the other ledger stays empty.
 func TestRegions_OnlyTheHomeStores(t *testing.T) {
 	t.Parallel()
-	bin, sim := buildBinary(t, "faultpoint"), startProviders(t)
+	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	config, err := os.ReadFile(filepath.Join(dir, configName))
 	if err != nil {

@@ -17,17 +17,17 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// holder is a transport that presents an API key.
-type holder string
+// bearerTransport adds an API key to each request.
+type bearerTransport string
 
-func (key holder) RoundTrip(r *http.Request) (*http.Response, error) {
+func (key bearerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("Authorization", "Bearer "+string(key))
 	return testkit.Client.Transport.RoundTrip(r)
 }
 
-func holding(key string) *http.Client {
-	return &http.Client{Transport: holder(key), Timeout: testkit.Client.Timeout}
+func clientWithKey(key string) *http.Client {
+	return &http.Client{Transport: bearerTransport(key), Timeout: testkit.Client.Timeout}
 }
 
 func (s *server) hangUp() {
@@ -37,7 +37,7 @@ func (s *server) hangUp() {
 	}
 }
 
-// reload has the server read its files anew, and returns what it logs of that.
+// reload sends SIGHUP, waits for the reload and returns the lines that it logged.
 func (s *server) reload(t *testing.T) string {
 	t.Helper()
 	before := len(s.logged())
@@ -48,8 +48,8 @@ func (s *server) reload(t *testing.T) string {
 	return s.logged()[before:]
 }
 
-// change puts another text in the place of one in a file of the server.
-func (s *server) change(t *testing.T, name, old, changed string) {
+// replaceInFile replaces the first occurrence of old in one of the server's files.
+func (s *server) replaceInFile(t *testing.T, name, old, changed string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(s.dir, name))
 	if err != nil {
@@ -61,26 +61,26 @@ func (s *server) change(t *testing.T, name, old, changed string) {
 	testkit.WriteFiles(t, s.dir, map[string]string{name: strings.Replace(string(text), old, changed, 1)})
 }
 
-// fresh is a type that is added while the server runs.
-const fresh = "order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\ncaps: [{name: few, per: [recipient], limit: 100, window: 24h}]\n"
+// freshPolicy is the policy of a type that is added while the server runs.
+const freshPolicy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: webhook}]\ndata: {text: {required: true}}\ncaps: [{name: few, per: [recipient], limit: 100, window: 24h}]\n"
 
-func reloadingServer(t *testing.T) (*server, *simulate.Server) {
+func startReloadServer(t *testing.T) (*server, *simulate.Server) {
 	t.Helper()
 	sim := startProviders(t)
-	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	key := func(name string) string {
 		return fmt.Sprintf("  - {name: %s, tenant: shop, scopes: [send, read, operate], sha256: %s}\n", name, testkit.HashKey(name))
 	}
-	s.change(t, configName, "\nledger:", "\napi_keys:\n"+key("stays")+key("goes")+"ledger:")
-	s.client = holding("stays")
+	s.replaceInFile(t, configName, "\nledger:", "\napi_keys:\n"+key("stays")+key("goes")+"ledger:")
+	s.client = clientWithKey("stays")
 	s.start()
 	return s, sim
 }
 
-// A new type is in use after SIGHUP, and no request fails meanwhile.
+// A reload activates a new type without failing any request.
 func TestReload_UnderLoad(t *testing.T) {
 	t.Parallel()
-	s, sim := reloadingServer(t)
+	s, sim := startReloadServer(t)
 	done := make(chan struct{})
 	var load sync.WaitGroup
 	for i := range 2 {
@@ -102,9 +102,9 @@ func TestReload_UnderLoad(t *testing.T) {
 	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "unknown_type") {
 		t.Errorf("before: got %v, want unknown_type", err)
 	}
-	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
+	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": freshPolicy, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
 	if log := s.reload(t); !strings.Contains(log, `"added":["fresh"]`) || strings.Contains(log, "restart") {
-		t.Errorf("the log says %s, want the new type and nothing that waits", log)
+		t.Errorf("got log %s, want the new type and nothing that waits", log)
 	}
 	if _, status, err := s.post(m); status != http.StatusAccepted {
 		t.Errorf("afterwards: got %d, %v, want it accepted with the same key", status, err)
@@ -127,11 +127,11 @@ func awaitEffect(t *testing.T, sim *simulate.Server, m message) {
 	})
 }
 
-// What has a mistake is refused whole, with each mistake at its place, and what was
-// there before goes on.
-func TestReload_RefusesMistakes(t *testing.T) {
+// A reload with any error is rejected entirely. Each error is logged with its location, and the
+// previous configuration stays active.
+func TestReload_RejectsErrors(t *testing.T) {
 	t.Parallel()
-	s, sim := reloadingServer(t)
+	s, sim := startReloadServer(t)
 	note := func(key string) error {
 		_, _, err := s.post(message{Key: key, Type: "note", Recipient: "u", To: to(sim, "webhook", 1), Data: map[string]string{"text": "x"}})
 		return err
@@ -142,21 +142,21 @@ func TestReload_RefusesMistakes(t *testing.T) {
 		files map[string]string
 		want  []string
 	}{
-		{"in a policy and a template", map[string]string{"policies/fresh.yaml": "order: both\n" + fresh[strings.Index(fresh, "expires"):], template: "\nbodi: 1\n"},
+		{"in a policy and a template", map[string]string{"policies/fresh.yaml": "order: both\n" + freshPolicy[strings.Index(freshPolicy, "expires"):], template: "\nbodi: 1\n"},
 			[]string{"policies/fresh.yaml:1", template + ":2"}},
-		{"an account that takes a restart", map[string]string{"policies/fresh.yaml": strings.Replace(fresh, "{channel: webhook}", "{channel: webhook, account: second}", 1), template: "body: {}\n"},
+		{"an account that takes a restart", map[string]string{"policies/fresh.yaml": strings.Replace(freshPolicy, "{channel: webhook}", "{channel: webhook, account: second}", 1), template: "body: {}\n"},
 			[]string{"policies/fresh.yaml:3", "a restart is required to apply the changes to channels.webhook.second"}},
 		{"a configuration without accounts", map[string]string{configName: "channels: {}\n"}, []string{"policies/note.yaml:"}},
 	} {
 		if strings.Contains(row.name, "account") {
-			s.change(t, "policies/note.yaml", "channel: webhook", "channel: webhook, account: out")
-			s.change(t, configName, "  webhook:\n", "  webhook:\n    second: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwTESTTESTTEST]}, allow_private: true}\n")
+			s.replaceInFile(t, "policies/note.yaml", "channel: webhook", "channel: webhook, account: out")
+			s.replaceInFile(t, configName, "  webhook:\n", "  webhook:\n    second: {secrets: {default: [whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwTESTTESTTEST]}, allow_private: true}\n")
 		}
 		testkit.WriteFiles(t, s.dir, row.files)
 		log := s.reload(t)
 		for _, want := range append(row.want, "reload failed") {
 			if !strings.Contains(log, want) {
-				t.Errorf("%s: the log says %s, want %q", row.name, log, want)
+				t.Errorf("%s: got log %s, want %q", row.name, log, want)
 			}
 		}
 		if err := note(row.name); err != nil {
@@ -165,11 +165,11 @@ func TestReload_RefusesMistakes(t *testing.T) {
 	}
 }
 
-// A key that is gone opens nothing. What was accepted of a type that is gone is sent, and
-// other changes wait for a restart.
-func TestReload_WhatIsGone(t *testing.T) {
+// After a reload, a removed API key is rejected, and accepted notifications of a removed type are
+// still sent. Settings that cannot be reloaded wait for a restart.
+func TestReload_RemovedKeysAndTypes(t *testing.T) {
 	t.Parallel()
-	s, sim := reloadingServer(t)
+	s, sim := startReloadServer(t)
 	m := message{Key: "kept", Type: "note", Recipient: "u", To: to(sim, "webhook", 7), Data: map[string]string{"text": "x"}}
 	cli := newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url(), "NOTIFIER_API_KEY": "stays"})
 	pause := regexp.MustCompile(notifier.PausePrefix + `\w+`).FindString(cli.ok("pause", "-type", "note"))
@@ -182,12 +182,12 @@ func TestReload_WhatIsGone(t *testing.T) {
 	if err := os.Remove(filepath.Join(s.dir, "policies", "note.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": fresh, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
-	s.change(t, configName, "name: goes", "name: comes")
-	s.change(t, configName, testkit.HashKey("goes"), testkit.HashKey("comes"))
-	s.change(t, configName, "\nledger:", "\nlog: {level: debug}\nledger:")
+	testkit.WriteFiles(t, s.dir, map[string]string{"policies/fresh.yaml": freshPolicy, "templates/fresh/webhook.yaml": "body: {text: \"{{.text}}\"}\n"})
+	s.replaceInFile(t, configName, "name: goes", "name: comes")
+	s.replaceInFile(t, configName, testkit.HashKey("goes"), testkit.HashKey("comes"))
+	s.replaceInFile(t, configName, "\nledger:", "\nlog: {level: debug}\nledger:")
 	if log := s.reload(t); !strings.Contains(log, `"removed":["note"]`) || !strings.Contains(log, `"fields":["log.level"]`) {
-		t.Errorf("the log says %s, want the type that is gone and what waits for a restart", log)
+		t.Errorf("got log %s, want the type that is gone and what waits for a restart", log)
 	}
 	again := m
 	again.Key = "another"
@@ -195,10 +195,10 @@ func TestReload_WhatIsGone(t *testing.T) {
 		t.Errorf("of a type that is gone: got %v, want unknown_type", err)
 	}
 	if _, status, err := s.post(m); status != http.StatusOK {
-		t.Errorf("a repeat of what was accepted: got %d, %v, want 200", status, err)
+		t.Errorf("replay: got %d, %v, want 200", status, err)
 	}
 	for key, want := range map[string]string{"goes": "401", "comes": "unknown_type"} {
-		s.client = holding(key)
+		s.client = clientWithKey(key)
 		if _, _, err := s.post(again); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("with the key that %s: got %v, want %s", key, err, want)
 		}
@@ -210,7 +210,7 @@ func TestReload_WhatIsGone(t *testing.T) {
 // A failed reload shows in /readyz and the metrics until a reload succeeds.
 func TestReload_FailureIsReported(t *testing.T) {
 	t.Parallel()
-	s, _ := reloadingServer(t)
+	s, _ := startReloadServer(t)
 	wantFailed := func(when string, want bool) {
 		t.Helper()
 		for path, marker := range map[string]string{"/readyz": `"reload_failed"`, "/metrics": "\nnotifier_config_last_reload_successful 0\n"} {

@@ -13,9 +13,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// unasked is a receiver of webhooks that answers, and then says something that
-// nobody asked for.
-func unasked(t *testing.T) (url string) {
+// startChattyReceiver starts a webhook receiver that sends a second, unsolicited response.
+func startChattyReceiver(t *testing.T) (url string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -44,28 +43,28 @@ func unasked(t *testing.T) (url string) {
 	return "http://" + l.Addr().String() + "/hook"
 }
 
-// All that a server writes to stderr are lines of its log, what libraries print
-// included; and its log says under which name it holds leases.
-func TestServe_EveryLineIsTheLogs(t *testing.T) {
+// Everything on a server's stderr is a JSON log line, including output from libraries. The log also
+// names the worker that owns the leases.
+func TestServe_StderrIsJSON(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	s := newServer(t, buildBinary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
 	s.start()
-	hook := map[string][]map[string]string{"webhook": {{"url": unasked(t)}}}
+	hook := map[string][]map[string]string{"webhook": {{"url": startChattyReceiver(t)}}}
 	id, err := s.send(message{Key: "a", Type: "note", Recipient: "u", To: hook, Data: map[string]string{"text": "x"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := s.settled([]string{id})[0]
 	owner := n.Deliveries[0].Attempts[0].Worker
-	testkit.Eventually(t, "the log has a line about what nobody asked for", func() bool { return strings.Contains(s.logged(), "Unsolicited response") })
+	testkit.Eventually(t, "the unsolicited response is logged", func() bool { return strings.Contains(s.logged(), "Unsolicited response") })
 	if !strings.Contains(s.logged(), `"owner":"`+owner+`"`) {
-		t.Errorf("no line says that this process is %s, which holds the leases", owner)
+		t.Errorf("the log does not name the lease owner %s", owner)
 	}
 	for line := range strings.Lines(s.logged()) {
 		var any map[string]any
 		if err := json.Unmarshal([]byte(line), &any); err != nil && !strings.HasPrefix(line, "listening on ") {
-			t.Errorf("a line that is not the log's: %q", line)
+			t.Errorf("not a JSON log line: %q", line)
 		}
 	}
 }

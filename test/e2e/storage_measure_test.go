@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/servertest"
 )
 
 // TestMeasureStorage reports the Postgres bytes per sent push notification, for docs/regions.md.
 func TestMeasureStorage(t *testing.T) {
 	const total, perBatch = 50_000, 1000
-	bin, sim := buildBinary(t, "faultpoint"), startProviders(t)
+	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database := servertest.SharedPostgres(t).Database(t)
 	dir := installation(t, sim, 512, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 10)})
 	c := newCluster(t, bin, dir, 1, database, database, servertest.NewRedis(t).URL())

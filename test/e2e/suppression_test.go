@@ -12,13 +12,14 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// Thousands of dead devices at once are a provider's fault, or ours.
+// When nearly all tokens are reported invalid at once, the cause is the provider or the
+// configuration. The server stops suppressing them and reports the account as degraded.
 func TestServe_MassInvalidation(t *testing.T) {
 	t.Parallel()
 	const all = 120
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
-	s := newServer(t, buildBinary(t), dir)
+	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	base := s.url()
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDeadToken}})
@@ -49,11 +50,11 @@ func TestServe_MassInvalidation(t *testing.T) {
 	}
 }
 
-// Killed between the provider's answer and the outcome, the word on the address
-// goes with the outcome: send-first asks again, and claim-first ends unknown.
+// A suppression is committed together with its outcome. If a crash loses both, send_first retries
+// and gets the rejection again, while claim_first ends as unknown.
 func TestServe_DeadAddressAndACrash(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t, "faultpoint")
+	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDeadToken}})
 	n := 0
@@ -82,9 +83,9 @@ func TestServe_DeadAddressAndACrash(t *testing.T) {
 			if len(list) != tc.want {
 				t.Fatalf("got %+v, want %d", list, tc.want)
 			}
-			// The simulated provider says that it died an hour ago.
+			// The simulator reports that the token became invalid an hour ago.
 			if tc.want > 0 && time.Since(list[0].Since) < 30*time.Minute {
-				t.Errorf("got it dead since %v, want the provider's word", list[0].Since)
+				t.Errorf("got invalid since %v, want the provider's time", list[0].Since)
 			}
 			m.Key = "next"
 			id, err := s.send(m)

@@ -18,32 +18,31 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// terminal types commands of the pages in an empty folder, with only the binary
-// added to the PATH. None of the ports that the pages name has to be free: the
-// commands run in a network of their own, or are typed with other ports.
+// terminal runs the manual's commands in an empty directory, with the binary on the PATH. The ports
+// in the commands need not be free: they run in a network namespace, or with other ports.
 type terminal struct {
 	t     *testing.T
 	dir   string
 	env   []string
 	start func(*exec.Cmd) error
-	// ports has other ports in place of the usual ones; nil: they are typed as they are.
+	// ports replaces the default addresses. It is nil in a network namespace.
 	ports *strings.Replacer
-	// simulators are the flags by which the simulated providers listen on them.
+	// simulators holds the flags that make the simulator listen on the replaced addresses.
 	simulators string
 }
 
-// newTerminal has a network of its own where that is allowed.
+// newTerminal uses a network namespace if the user may create one.
 func newTerminal(t *testing.T) *terminal {
 	t.Helper()
-	start, ok := ownNetwork(t)
+	start, ok := newNetworkNamespace(t)
 	if !ok {
-		return newTerminalBeside(t)
+		return newHostTerminal(t)
 	}
 	return makeTerminal(t, start)
 }
 
-// newTerminalBeside shares the network with the servers of the test.
-func newTerminalBeside(t *testing.T) *terminal {
+// newHostTerminal uses the test's own network, so its commands can reach the test's servers.
+func newHostTerminal(t *testing.T) *terminal {
 	t.Helper()
 	term := makeTerminal(t, servertest.Start)
 	var pairs []string
@@ -67,23 +66,22 @@ func newTerminalBeside(t *testing.T) *terminal {
 
 func makeTerminal(t *testing.T, start func(*exec.Cmd) error) *terminal {
 	t.Helper()
-	home := t.TempDir() // where curl, and others, look for settings
+	home := t.TempDir() // isolates the commands from the user's dotfiles
 	if err := os.WriteFile(filepath.Join(home, ".curlrc"), []byte("fail-with-body\nsilent\nshow-error\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	bin := filepath.Dir(buildBinary(t))
+	bin := filepath.Dir(testkit.Binary(t))
 	return &terminal{t: t, dir: t.TempDir(), start: start, env: append(os.Environ(), "HOME="+home,
 		"PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))}
 }
 
-// typed types commands, each of which has to succeed, and returns what they
-// printed, by their second word.
-func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]string) {
+// runCommands runs commands that must succeed, and returns their output keyed by their second word.
+func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string]string) {
 	t.Helper()
 	seen = map[string]string{}
 	for _, line := range lines {
 		if term.ports != nil {
-			// A port that was put in may begin like a usual one: the usual ones go first.
+			// Replace the ports before adding the flags, whose ports may start with a default port.
 			line = strings.Replace(term.ports.Replace(line), "notifier simulate", "notifier simulate"+term.simulators, 1)
 		}
 		ctx, background := term.t.Context(), strings.HasSuffix(line, " &")
@@ -93,14 +91,14 @@ func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]strin
 			defer cancel()
 		}
 		if background {
-			line = "exec " + strings.TrimSuffix(line, " &") // it gets the signal that ends it, and no shell around it
+			line = "exec " + strings.TrimSuffix(line, " &") // so that signals reach the command instead of the shell
 		}
 		cmd := exec.CommandContext(ctx, "sh", "-c", line)
 		var stdout, stderr bytes.Buffer
 		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = term.dir, term.env, &stdout, &stderr
 		if background {
-			// Whoever types the next line has seen that the one before is up.
-			log := inBackground(term.t, cmd, term.start)
+			// A reader would wait for the command to start before typing the next one.
+			log := startAndCapture(term.t, cmd, term.start)
 			up := "listening on "
 			if strings.Contains(line, "notifier simulate") {
 				up = "log "
@@ -116,7 +114,7 @@ func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]strin
 			t.Fatalf("%s: %v\n%s%s", line, err, &stdout, &stderr)
 		}
 		if strings.HasPrefix(line, "notifier init") && term.ports != nil {
-			term.movePorts(configName, "service-account.json")
+			term.replacePorts(configName, "service-account.json")
 		}
 		if words := strings.Fields(line); len(words) > 1 {
 			seen[words[1]] = stdout.String()
@@ -125,8 +123,8 @@ func (term *terminal) typed(t *testing.T, lines []string) (seen map[string]strin
 	return seen
 }
 
-// movePorts writes other ports into files that "notifier init" has made.
-func (term *terminal) movePorts(names ...string) {
+// replacePorts replaces the default addresses in files that "notifier init" wrote.
+func (term *terminal) replacePorts(names ...string) {
 	term.t.Helper()
 	for _, name := range names {
 		path := filepath.Join(term.dir, name)
@@ -140,15 +138,14 @@ func (term *terminal) movePorts(names ...string) {
 	}
 }
 
-// startInBackground starts a command that goes on while others run, as the shell's
-// & does. It ends with the test.
+// startInBackground starts a command and stops it when the test ends.
 func startInBackground(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
-	inBackground(t, cmd, servertest.Start)
+	startAndCapture(t, cmd, servertest.Start)
 }
 
-// inBackground returns a function that reads what the command has printed so far.
-func inBackground(t *testing.T, cmd *exec.Cmd, start func(*exec.Cmd) error) (printed func() string) {
+// startAndCapture is like startInBackground, and returns a function that reads the output so far.
+func startAndCapture(t *testing.T, cmd *exec.Cmd, start func(*exec.Cmd) error) (printed func() string) {
 	t.Helper()
 	out, err := os.Create(filepath.Join(t.TempDir(), "printed"))
 	if err != nil {

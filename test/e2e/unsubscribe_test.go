@@ -19,9 +19,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// providersApart runs "notifier simulate" as a process and returns what it says
-// of where its parts are.
-func providersApart(t *testing.T, bin, dir string, args ...string) map[string]string {
+// startSimulatorProcess runs "notifier simulate", and returns the addresses and log path that it prints.
+func startSimulatorProcess(t *testing.T, bin, dir string, args ...string) map[string]string {
 	t.Helper()
 	any := "127.0.0.1:0"
 	cmd := exec.Command(bin, append([]string{"simulate", "-dir", dir, "-apns", any, "-fcm", any, "-smtp", any, "-http", any}, args...)...)
@@ -48,8 +47,8 @@ func providersApart(t *testing.T, bin, dir string, args ...string) map[string]st
 	return at
 }
 
-// receivedMails are the mails in a provider's log.
-func receivedMails(t *testing.T, log string) (mails []simulate.Entry) {
+// readEmailLog returns the entries of the simulator's log.
+func readEmailLog(t *testing.T, log string) (mails []simulate.Entry) {
 	t.Helper()
 	text, err := os.ReadFile(log)
 	if err != nil {
@@ -65,9 +64,9 @@ func receivedMails(t *testing.T, log string) (mails []simulate.Entry) {
 	return mails
 }
 
-// mailbox is a provider of mailboxes that calls a link from outside, through the
-// proxy that public_url names. It has no API key, no cookies, and no patience.
-func (s *server) mailbox(method, link, body string) (status int, page string) {
+// requestUnsubscribeLink requests a link as a mailbox provider would: through the proxy at
+// public_url, without an API key or cookies.
+func (s *server) requestUnsubscribeLink(method, link, body string) (status int, page string) {
 	s.t.Helper()
 	path, ok := strings.CutPrefix(link, "https://notify.example.com/mail")
 	if !ok {
@@ -93,8 +92,9 @@ func (s *server) mailbox(method, link, body string) (status int, page string) {
 	return res.StatusCode, string(text)
 }
 
-// unsubscribing is a folder with a digest, whose readers can end it, and receipts.
-func unsubscribing(t *testing.T, bin string) (dir, log string) {
+// setUpUnsubscribe creates an installation with two email types: "digest" has an unsubscribe link,
+// and "receipt" does not.
+func setUpUnsubscribe(t *testing.T, bin string) (dir, log string) {
 	t.Helper()
 	dir = t.TempDir()
 	newCLI(t, nil).ok("init", "-simulated", dir)
@@ -103,7 +103,7 @@ func unsubscribing(t *testing.T, bin string) (dir, log string) {
 			t.Fatal(err)
 		}
 	}
-	// The first mail is refused with "later" once all of it is there.
+	// The first email is greylisted after its data has been sent.
 	testkit.WriteFiles(t, dir, map[string]string{
 		"faults.json": `[{"channel": "email", "kind": "reply", "stage": "dot", "status": 451, "reason": "4.7.1 Greylisted", "times": 1}]`,
 		"policies/digest.yaml": "order: claim_first\nchannels: [{channel: email, collapse: digests}]\nunsubscribe: true\n" +
@@ -112,7 +112,7 @@ func unsubscribing(t *testing.T, bin string) (dir, log string) {
 		"templates/digest/email.yaml":  "subject: Your week\ntext: \"No more of these: {{.unsubscribe_url}}\"\n",
 		"templates/receipt/email.yaml": "subject: Your receipt\ntext: Thank you\n",
 	})
-	at := providersApart(t, bin, dir, "-faults", filepath.Join(dir, "faults.json"))
+	at := startSimulatorProcess(t, bin, dir, "-faults", filepath.Join(dir, "faults.json"))
 	config := filepath.Join(dir, configName)
 	src, err := os.ReadFile(config)
 	if err != nil {
@@ -124,12 +124,11 @@ func unsubscribing(t *testing.T, bin string) (dir, log string) {
 	return dir, at["log"]
 }
 
-// A reader ends the digest by the button that the mailbox provider shows, and
-// everything else goes on, the digests of others included.
+// A one-click unsubscribe stops one type for one address. Other types and recipients are unaffected.
 func TestServe_OneClickUnsubscribe(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t)
-	dir, log := unsubscribing(t, bin)
+	bin := testkit.Binary(t)
+	dir, log := setUpUnsubscribe(t, bin)
 	s := newServer(t, bin, dir)
 	s.start()
 	want := func(typ, key, address string, want notifier.State) {
@@ -143,15 +142,15 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 		}
 	}
 	want("digest", "week-1/ann", "ann@example.com", notifier.StateSent)
-	mails := receivedMails(t, log)
+	mails := readEmailLog(t, log)
 	if len(mails) != 2 || mails[0].BodyHash != mails[1].BodyHash || mails[0].Unsubscribe != mails[1].Unsubscribe || mails[0].Fence == mails[1].Fence {
 		t.Fatalf("got %+v, want two attempts with the same mail", mails)
 	}
 	link := mails[0].Unsubscribe
 
-	// Whoever looks at the link, once or often, ends nothing.
+	// GET and HEAD requests, such as those of link scanners, do not unsubscribe.
 	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodGet} {
-		if status, page := s.mailbox(method, link, ""); status != http.StatusOK || method == http.MethodGet && !strings.Contains(page, "Unsubscribe</button>") {
+		if status, page := s.requestUnsubscribeLink(method, link, ""); status != http.StatusOK || method == http.MethodGet && !strings.Contains(page, "Unsubscribe</button>") {
 			t.Errorf("%s: got %d, %s", method, status, page)
 		}
 	}
@@ -160,11 +159,11 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 		t.Errorf("got %+v, want no suppression yet", list)
 	}
 
-	// Links outlive the process that made them.
+	// Links stay valid across a restart.
 	s.kill()
 	s.start()
 	for range 3 {
-		if status, page := s.mailbox(http.MethodPost, link, "List-Unsubscribe=One-Click"); status != http.StatusOK {
+		if status, page := s.requestUnsubscribeLink(http.MethodPost, link, "List-Unsubscribe=One-Click"); status != http.StatusOK {
 			t.Errorf("got %d, %s", status, page)
 		}
 	}
@@ -176,15 +175,15 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 	want("digest", "week-3/bob", "bob@example.com", notifier.StateSent)
 	want("receipt", "order-42/receipt", "ann@example.com", notifier.StateSent)
 
-	// A link that was cut off says so, and nothing is told of it in the log.
-	if status, page := s.mailbox(http.MethodPost, link[:len(link)-5], "List-Unsubscribe=One-Click"); status != http.StatusNotFound || !strings.Contains(page, "is not valid") {
+	// A truncated link gets an error page.
+	if status, page := s.requestUnsubscribeLink(http.MethodPost, link[:len(link)-5], "List-Unsubscribe=One-Click"); status != http.StatusNotFound || !strings.Contains(page, "is not valid") {
 		t.Errorf("cut off: got %d, %s", status, page)
 	}
-	mails = receivedMails(t, log)
+	mails = readEmailLog(t, log)
 	if i := slices.IndexFunc(mails, func(e simulate.Entry) bool { return e.Title == "Your receipt" }); i < 0 || mails[i].Unsubscribe != "" {
 		t.Errorf("got %+v, want a receipt without a link", mails)
 	}
 	if strings.Contains(s.logged(), link[len(link)-40:]) {
-		t.Error("the link is to be read from the server's log")
+		t.Error("the server's log contains the link")
 	}
 }

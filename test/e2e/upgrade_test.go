@@ -36,7 +36,7 @@ func startPreviousRelease(t *testing.T, nodes int) *upgrade {
 		t.Fatal(`NOTIFIER_PREVIOUS must name a binary of the previous release: run "make upgrade"`)
 	}
 	u := &upgrade{cluster: &cluster{t: t, database: servertest.SharedPostgres(t).Database(t)},
-		sim: startProviders(t), previous: previous, current: buildBinary(t), claims: servertest.SharedRedis(t).URL()}
+		sim: startProviders(t), previous: previous, current: testkit.Binary(t), claims: servertest.SharedRedis(t).URL()}
 	dir := installation(t, u.sim, 0, releasedPolicies())
 	u.ownerDir = nodeFolder(t, dir, u.database, u.claims)
 	u.run(u.previous, 0, "applied", "migrate")

@@ -1,5 +1,4 @@
-// Sends one message with the Admin SDK, whose connections are led to the server
-// that is named, and says on stdout what the SDK makes of the answer.
+// Sends one message with the Admin SDK, redirected to the given server, and prints the SDK's result.
 const fs = require('fs');
 const https = require('https');
 const tls = require('tls');

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// typed is a block of commands that the page on gRPC leaves to the tests here.
-var typed = regexp.MustCompile("(?s)<!-- test:none: make interop runs it -->\n```sh\n(.*?)\n```\n")
+// shellBlock matches the shell blocks of docs/grpc.md that these tests run.
+var shellBlock = regexp.MustCompile("(?s)<!-- test:none: make interop runs it -->\n```sh\n(.*?)\n```\n")
 
-// commands returns the block of docs/grpc.md that begins with a program's name.
-func commands(t *testing.T, program string) string {
+// findShellBlock returns the block of docs/grpc.md that starts with a program's name.
+func findShellBlock(t *testing.T, program string) string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("../..", "docs", "grpc.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, found := range typed.FindAllSubmatch(page, -1) {
+	for _, found := range shellBlock.FindAllSubmatch(page, -1) {
 		if strings.HasPrefix(string(found[1]), program+" ") {
 			return string(found[1])
 		}
@@ -32,9 +32,9 @@ func commands(t *testing.T, program string) string {
 	return ""
 }
 
-// python is one that has gRPC. Debian's package is for Debian's own, which need not be
-// the first on the PATH.
-func python(t *testing.T) string {
+// findPython returns an interpreter that has grpcio. Debian's package is installed for the system
+// Python, which may not be first on the PATH.
+func findPython(t *testing.T) string {
 	t.Helper()
 	for _, name := range []string{"python3", "/usr/bin/python3"} {
 		if exec.Command(name, "-c", "import grpc").Run() == nil {
@@ -45,9 +45,8 @@ func python(t *testing.T) string {
 	return ""
 }
 
-// The programs of docs/grpc.md send their message, and a second run of each sends
-// nothing new. Those for the other calls make each of them. The commands that come
-// before them on the page are typed before.
+// Each send program in docs/grpc.md sends one message, even when run twice, and the other programs
+// exercise the remaining RPCs. The page's setup commands run first.
 func TestPages_CallersByGRPC(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -55,28 +54,28 @@ func TestPages_CallersByGRPC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, others := programs(t, "grpc.md", dir)
+	names, others := extractPrograms(t, "grpc.md", dir)
 	if len(names) != 2 || len(others) != 2 {
 		t.Fatalf("the page has the programs %v and %v, want one in Go and one in Python of each", names, others)
 	}
 	if err := os.Symlink(filepath.Join(clone, "proto"), filepath.Join(dir, "proto")); err != nil {
 		t.Fatal(err)
 	}
-	run(t, dir, "", "bash", "-ec", commands(t, "protoc"))
-	url, wire, providers := bothDoors(t)
+	runCommand(t, dir, "", "bash", "-ec", findShellBlock(t, "protoc"))
+	url, wire, providers := startInstallationWithGRPC(t)
 	played := func(name string) string {
 		t.Helper()
 		if filepath.Ext(name) == ".go" {
-			return run(t, clone, "NOTIFIER_GRPC="+wire, "go", "run", filepath.Join(dir, name)) // the module there has what it imports
+			return runCommand(t, clone, "NOTIFIER_GRPC="+wire, "go", "run", filepath.Join(dir, name)) // resolve imports in this module
 		}
-		return run(t, dir, "NOTIFIER_GRPC="+wire, python(t), name)
+		return runCommand(t, dir, "NOTIFIER_GRPC="+wire, findPython(t), name)
 	}
 	for _, name := range names {
 		first := played(name)
-		wantOne(t, url, name, first, played(name))
+		checkSentOnce(t, url, name, first, played(name))
 	}
 	for _, name := range others {
-		wantEach(t, url, name, played(name),
+		checkOtherCalls(t, url, name, played(name),
 			"SendResponse ", "GetResponse ", "ntf_", "GetResponse ", "ntf_", "ListResponse ", "ntf_",
 			"CancelResponse ", "ResolveAllResponse ", "RedriveAllResponse ",
 			"SuppressResponse ", "ListSuppressionsResponse ", "sup_", "UnsuppressResponse ", "ended_why",
@@ -87,20 +86,20 @@ func TestPages_CallersByGRPC(t *testing.T) {
 	}
 }
 
-// grpcurl knows nothing of this service but what reflection tells it. It types the
-// command of the page, with another port, and then sends, finds and cancels.
+// grpcurl works with server reflection alone. It runs the page's command on another port, and then
+// sends, gets and cancels a notification.
 func TestGRPC_ByReflectionAlone(t *testing.T) {
 	t.Parallel()
-	dir, program := t.TempDir(), cached(t, "grpcurl")
-	url, wire, _ := bothDoors(t)
-	command := strings.Replace(commands(t, "grpcurl"), "127.0.0.1:8090", wire, 1)
+	dir, program := t.TempDir(), installedPath(t, "grpcurl")
+	url, wire, _ := startInstallationWithGRPC(t)
+	command := strings.Replace(findShellBlock(t, "grpcurl"), "127.0.0.1:8090", wire, 1)
 	path := "PATH=" + filepath.Dir(program) + string(os.PathListSeparator) + os.Getenv("PATH")
-	first := run(t, dir, path, "bash", "-ec", command)
-	wantOne(t, url, "grpcurl", first, run(t, dir, path, "bash", "-ec", command))
+	first := runCommand(t, dir, path, "bash", "-ec", command)
+	checkSentOnce(t, url, "grpcurl", first, runCommand(t, dir, path, "bash", "-ec", command))
 
 	invoke := func(method, message string, into any) {
 		t.Helper()
-		out := run(t, dir, "", program, "-plaintext", "-d", message, wire, "notifier.v1.NotifierService/"+method)
+		out := runCommand(t, dir, "", program, "-plaintext", "-d", message, wire, "notifier.v1.NotifierService/"+method)
 		if err := json.Unmarshal([]byte(out), into); err != nil {
 			t.Fatalf("%s: %v\n%s", method, err, out)
 		}

@@ -30,7 +30,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 	t.Cleanup(func() { _ = provider.Close() })
 	backend := servertest.NewProxy(t, strings.TrimPrefix(provider.APNsURL(), "https://"))
 	f := provider.Files()
-	s := serveWithOrder(t, notifier.OrderClaimFirst, "apns", fmt.Sprintf(
+	s := startServiceWithOrder(t, notifier.OrderClaimFirst, "apns", fmt.Sprintf(
 		"{key_file: %q, key_id: %s, team_id: %s, topic: %s, environment: sandbox, endpoint: %q, ca_file: %q, allow_private: true, breaker: {after: 1000}}",
 		f.APNsKeyFile, f.APNsKeyID, f.APNsTeamID, f.APNsTopic, "https://"+startHAProxy(t, f, backend.Addr()), f.CAFile), "title: \"{{.name}}\"\n")
 	device := func(n int) string { return fmt.Sprintf(`{"apns": [{"token": "%064x"}]}`, n+1) }
@@ -40,7 +40,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 		// This also makes the following pushes reuse a backend connection, which
 		// is when HAProxy tells its client to retry.
 		provider.SetFaults(nil)
-		if d := s.send(fmt.Sprint("healthy-", round), device(0)); d.State != notifier.StateSent {
+		if d := s.sendHello(fmt.Sprint("healthy-", round), device(0)); d.State != notifier.StateSent {
 			t.Fatalf("round %d, healthy backend: got %+v, want sent", round, d)
 		}
 		want := len(provider.Effects()) + perRound
@@ -53,7 +53,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 		for i := range perRound {
 			// Replaying the idempotency key waits for the outcome.
 			var n notifier.Notification
-			call(t, http.MethodPost, s.url+"/v1/notifications", "application/json", hello(fmt.Sprintf("cut-%d-%d", round, i), device(i)), &n)
+			requestJSON(t, http.MethodPost, s.url+"/v1/notifications", "application/json", helloRequest(fmt.Sprintf("cut-%d-%d", round, i), device(i)), &n)
 			deliveries = append(deliveries, n.Deliveries...)
 		}
 	}
@@ -81,7 +81,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 // enqueue submits hello without waiting for the outcome.
 func (s *service) enqueue(key, to string) {
 	s.t.Helper()
-	resp, err := http.Post(s.url+"/v1/notifications", "application/json", strings.NewReader(hello(key, to)))
+	resp, err := http.Post(s.url+"/v1/notifications", "application/json", strings.NewReader(helloRequest(key, to)))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func startHAProxy(t *testing.T, f simulate.Files, backend string) string {
 	if err != nil {
 		program = "/usr/sbin/haproxy" // on Debian, only root has sbin in PATH
 	}
-	start(t, dir, program, "-db", "-f", config)
+	startProgram(t, dir, program, "-db", "-f", config)
 	testkit.Eventually(t, "HAProxy is listening", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil

@@ -77,9 +77,9 @@ type localPod struct {
 	config, data string
 }
 
-// mount writes or updates the projected volume as the kubelet does: each top-level name
+// mountVolume writes or updates the projected volume as the kubelet does: each top-level name
 // links into ..data, a symbolic link that is swapped atomically.
-func (p localPod) mount(release objects, spec podSpec) {
+func (p localPod) mountVolume(release objects, spec podSpec) {
 	p.t.Helper()
 	files := map[string]string{}
 	for _, volume := range spec.Volumes {
@@ -117,7 +117,7 @@ func (p localPod) mount(release objects, spec podSpec) {
 func (p localPod) envArgs(c container) (args []string) {
 	p.t.Helper()
 	if c.Command == nil {
-		bin := testkit.Binary(t)
+		bin := testkit.Binary(p.t)
 		c.Command = []string{bin}
 	}
 	pairs := []string{"/etc/notifier", p.config}

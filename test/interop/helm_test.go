@@ -42,7 +42,7 @@ func commandOutput(t *testing.T, name string, args ...string) string {
 
 func renderChart(t *testing.T, flags ...string) objects {
 	t.Helper()
-	out := commandOutput(t, cached(t, "helm"), append(helmArgs("template", flags...), "--name-template=notifier")...)
+	out := commandOutput(t, installedPath(t, "helm"), append(helmArgs("template", flags...), "--name-template=notifier")...)
 	release := objects{}
 	for decoder := yaml.NewDecoder(strings.NewReader(out)); ; {
 		var m manifest
@@ -73,7 +73,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			t.Parallel()
 			flags := append(c.flags, "--set=config.channels.webhook.out.allow_private=true", "--set-json=config.tenants.shop.events={}",
 				"--set=config.api_keys[0].scopes={send,events}")
-			commandOutput(t, cached(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
+			commandOutput(t, installedPath(t, "helm"), append(helmArgs("lint", flags...), "--strict")...)
 			release := renderChart(t, flags...)
 			hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 			secrets := map[string]map[string]string{"notifier": {"orders.sha256": hash("old"), "webhook.secret": "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}}
@@ -86,8 +86,8 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			if left := spec.GracePeriod - server.Lifecycle.PreStop.Sleep.Seconds; left < 45 {
 				t.Errorf("the server has %d s to drain, want 45", left)
 			}
-			pod.mount(release, spec)
-			line, err := start(t, pod.data, "env", pod.envArgs(server)...).ReadString('\n')
+			pod.mountVolume(release, spec)
+			line, err := startProgram(t, pod.data, "env", pod.envArgs(server)...).ReadString('\n')
 			if err != nil {
 				t.Fatalf("the server did not start: %v", err)
 			}
@@ -106,7 +106,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			defer receiver.Close()
 			deliver := func(key, want string) {
 				t.Helper()
-				body := hello(key, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL))
+				body := helloRequest(key, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL))
 				if got := statusWithKey(t, key, "POST", base+"/v1/notifications", body); got != http.StatusAccepted {
 					t.Fatalf("send: got %d, want 202", got)
 				}
@@ -119,7 +119,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 				t.Errorf("editing a template replaces the pods:\n%s", diff)
 			}
 			secrets["notifier"]["orders.sha256"] = hash("new")
-			pod.mount(upgraded, spec)
+			pod.mountVolume(upgraded, spec)
 			testkit.Eventually(t, "the new API key reads the event feed", func() bool { return statusWithKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
 			deliver("new", "Welcome")
 		})
@@ -147,7 +147,7 @@ func runMigrationJob(t *testing.T, release objects, secrets map[string]map[strin
 		t.Fatalf("the job has %d steps, want %d", len(steps), wantSteps)
 	}
 	pod := localPod{t, secrets, t.TempDir(), t.TempDir()}
-	pod.mount(release, spec)
+	pod.mountVolume(release, spec)
 	for _, step := range slices.Repeat(steps, 2) {
 		commandOutput(t, "env", pod.envArgs(step)...)
 	}
@@ -203,7 +203,7 @@ func TestHelm_InvalidValues(t *testing.T) {
 		"--set=postgres.secret=stores":   "requires mode: postgres",
 		"--set=mode=postgres,postgres.secret=a,postgres.ownerSecret=b": "postgres.rolesSQL",
 	} {
-		out, err := exec.CommandContext(t.Context(), cached(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), installedPath(t, "helm"), helmArgs("template", flag)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%s: got %v, %s; want an error with %q", flag, err, out, want)
 		}

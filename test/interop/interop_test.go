@@ -1,9 +1,8 @@
 //go:build interop
 
-// Package interop holds the notifier, and the simulated providers, to programs
-// that others wrote: a mail server, a push service, the reference library of
-// Standard Webhooks, the providers' own SDKs, and a generator of clients.
-// install.sh installs them; all of them run on loopback.
+// Package interop tests notifier and its simulated providers against third-party software: a mail
+// server, a push service, the Standard Webhooks libraries, provider SDKs and client generators.
+// install.sh installs them, and they all run on loopback.
 package interop
 
 import (
@@ -30,13 +29,13 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// start runs a program until the test ends and returns its stdout. What it says
-// on stderr is shown when the test fails.
-func start(t *testing.T, dir, name string, args ...string) *bufio.Reader {
+// startProgram runs a program until the test ends and returns its stdout. Its stderr is logged if
+// the test fails.
+func startProgram(t *testing.T, dir, name string, args ...string) *bufio.Reader {
 	t.Helper()
 	cmd := exec.Command(name, args...)
 	var errs bytes.Buffer
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, environment(t), &errs
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, nodeEnvironment(t), &errs
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -54,14 +53,14 @@ func start(t *testing.T, dir, name string, args ...string) *bufio.Reader {
 	return bufio.NewReader(out)
 }
 
-// environment has Node look for modules where install.sh puts them.
-func environment(t *testing.T) []string {
+// nodeEnvironment returns an environment in which Node finds the modules from install.sh.
+func nodeEnvironment(t *testing.T) []string {
 	t.Helper()
-	return append(os.Environ(), "NODE_PATH="+cached(t, "node_modules"))
+	return append(os.Environ(), "NODE_PATH="+installedPath(t, "node_modules"))
 }
 
-// cached is a file that install.sh has made.
-func cached(t *testing.T, name string) string {
+// installedPath returns the path of a file that install.sh created.
+func installedPath(t *testing.T, name string) string {
 	t.Helper()
 	path, err := filepath.Abs(filepath.Join(".cache", name))
 	if err != nil {
@@ -73,8 +72,8 @@ func cached(t *testing.T, name string) string {
 	return path
 }
 
-// call makes a request and reads the JSON that comes back.
-func call(t *testing.T, method, url, contentType, body string, into any) (status int) {
+// requestJSON sends an HTTP request and decodes the JSON response. It returns 0 if the server is unreachable.
+func requestJSON(t *testing.T, method, url, contentType, body string, into any) (status int) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -105,13 +104,13 @@ type service struct {
 	url string
 }
 
-// serve starts the notifier with one account and a send_first policy.
-func serve(t *testing.T, channel, account, template string) *service {
+// startService starts a server with one account and a send_first policy.
+func startService(t *testing.T, channel, account, template string) *service {
 	t.Helper()
-	return serveWithOrder(t, notifier.OrderSendFirst, channel, account, template)
+	return startServiceWithOrder(t, notifier.OrderSendFirst, channel, account, template)
 }
 
-func serveWithOrder(t *testing.T, order notifier.Order, channel, account, template string) *service {
+func startServiceWithOrder(t *testing.T, order notifier.Order, channel, account, template string) *service {
 	t.Helper()
 	bin := testkit.Binary(t)
 	dir := t.TempDir()
@@ -129,15 +128,14 @@ func serveWithOrder(t *testing.T, order notifier.Order, channel, account, templa
 			t.Fatal(err)
 		}
 	}
-	url, _ := listening(t, dir, bin)
+	url, _ := startServer(t, dir, bin)
 	return &service{t, url}
 }
 
-// listening starts the notifier on the configuration in a folder and returns its URL,
-// and what it prints after that.
-func listening(t *testing.T, dir, bin string, flags ...string) (url string, more *bufio.Reader) {
+// startServer starts a server with the configuration in dir, and returns its URL and the rest of its output.
+func startServer(t *testing.T, dir, bin string, flags ...string) (url string, more *bufio.Reader) {
 	t.Helper()
-	more = start(t, dir, bin, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, flags...)...)
+	more = startProgram(t, dir, bin, append([]string{"serve", "-config", filepath.Join(dir, "notifier.yaml")}, flags...)...)
 	line, err := more.ReadString('\n')
 	url, ok := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
 	if err != nil || !ok {
@@ -146,21 +144,21 @@ func listening(t *testing.T, dir, bin string, flags ...string) (url string, more
 	return url, more
 }
 
-// send sends hello to an address and returns the delivery once it has ended.
-func (s *service) send(key, to string) notifier.DeliveryState {
+// sendHello sends a notification and returns its delivery once it has finished.
+func (s *service) sendHello(key, to string) notifier.DeliveryState {
 	s.t.Helper()
 	var n notifier.Notification
-	status := call(s.t, http.MethodPost, s.url+"/v1/notifications", "application/json", hello(key, to), &n)
+	status := requestJSON(s.t, http.MethodPost, s.url+"/v1/notifications", "application/json", helloRequest(key, to), &n)
 	if status != http.StatusAccepted || len(n.Deliveries) != 1 {
 		s.t.Fatalf("got %d, %+v; want one delivery", status, n)
 	}
 	return n.Deliveries[0]
 }
 
-// hello returns the request body for one notification.
-func hello(key, to string) string {
+// helloRequest returns the request body for one notification.
+func helloRequest(key, to string) string {
 	return fmt.Sprintf(`{"key": %q, "type": "hello", "recipient": "u_42", "data": {"name": %q}, "to": %s}`, key, name, to)
 }
 
-// name is what each message says: text that formats and alphabets trip over.
+// name is a template variable with characters that need escaping or encoding.
 const name = "Zoë 語 🎉 <b>&amp; \"Ö’Neill\" = 100%"

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// loseOneReply forwards to an SMTP server. The first time that this has taken a
-// mail, the connections are closed in place of handing on its word.
+// loseOneReply starts an SMTP proxy that closes the connection instead of forwarding the first
+// acceptance of an email.
 func loseOneReply(t *testing.T, to string) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -32,13 +32,13 @@ func loseOneReply(t *testing.T, to string) (addr string) {
 			if err != nil {
 				return
 			}
-			go forward(client, to, &lost)
+			go forwardSMTP(client, to, &lost)
 		}
 	}()
 	return l.Addr().String()
 }
 
-func forward(client net.Conn, to string, lost *atomic.Bool) {
+func forwardSMTP(client net.Conn, to string, lost *atomic.Bool) {
 	defer client.Close()
 	server, err := net.Dial("tcp", to)
 	if err != nil {
@@ -59,29 +59,28 @@ func forward(client net.Conn, to string, lost *atomic.Bool) {
 	}
 }
 
-// Mailpit reads our mail as it was written. A mail whose reply is lost comes
-// again, and both copies are found by their one Message-ID.
+// Mailpit parses our email correctly. An email whose reply is lost is sent again with the same Message-ID.
 func TestMail_Mailpit(t *testing.T) {
 	t.Parallel()
 	web, smtp := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
-	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
-	testkit.Eventually(t, "Mailpit answers", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	startProgram(t, t.TempDir(), installedPath(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
+	testkit.Eventually(t, "Mailpit answers", func() bool { return requestJSON(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	lossy := loseOneReply(t, smtp)
-	s := serve(t, "email", `{smtp: "smtp://`+lossy+`", tls: none, from: "Shop <no-reply@example.com>", allow_private: true}`,
+	s := startService(t, "email", `{smtp: "smtp://`+lossy+`", tls: none, from: "Shop <no-reply@example.com>", allow_private: true}`,
 		"subject: \"For {{.name}}\"\ntext: \"Dear {{.name}}\"\nhtml: \"<p>Dear {{.name}}</p>\"\n")
-	d := s.send("mail", `{"email": [{"address": "ann@example.com", "name": "Ann, \"the\" Ö"}]}`)
+	d := s.sendHello("mail", `{"email": [{"address": "ann@example.com", "name": "Ann, \"the\" Ö"}]}`)
 	if d.State != notifier.StateSent || len(d.Attempts) != 2 || d.PossibleEffects != 2 {
 		t.Errorf("got %+v, want sent at the second attempt", d)
 	}
 	var found struct {
 		Messages []struct{ ID, MessageID string }
 	}
-	call(t, http.MethodGet, web+"/api/v1/messages", "", "", &found)
+	requestJSON(t, http.MethodGet, web+"/api/v1/messages", "", "", &found)
 	if len(found.Messages) != 2 {
 		t.Fatalf("Mailpit has %+v, want two copies", found)
 	}
 	id := found.Messages[0].MessageID
-	call(t, http.MethodGet, web+"/api/v1/search?query="+url.QueryEscape(`message-id:"`+id+`"`), "", "", &found)
+	requestJSON(t, http.MethodGet, web+"/api/v1/search?query="+url.QueryEscape(`message-id:"`+id+`"`), "", "", &found)
 	if id == "" || len(found.Messages) != 2 {
 		t.Errorf("the search for %q found %+v, want both copies", id, found)
 	}
@@ -92,7 +91,7 @@ func TestMail_Mailpit(t *testing.T) {
 			Subject          string
 			Text, HTML       string
 		}
-		call(t, http.MethodGet, web+"/api/v1/message/"+m.ID, "", "", &mail)
+		requestJSON(t, http.MethodGet, web+"/api/v1/message/"+m.ID, "", "", &mail)
 		if mail.Subject != "For "+name || strings.TrimSpace(mail.Text) != "Dear "+name || len(mail.To) != 1 ||
 			mail.To[0].Name != `Ann, "the" Ö` || mail.To[0].Address != "ann@example.com" || !strings.Contains(mail.HTML, "Zoë 語 🎉 &lt;b&gt;&amp;amp;") {
 			t.Errorf("Mailpit reads %+v", mail)

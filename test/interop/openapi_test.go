@@ -17,14 +17,14 @@ import (
 // requests at compile time, and can send, search and cancel.
 func TestOpenAPI_GeneratedClient(t *testing.T) {
 	t.Parallel()
-	url, providers := installation(t)
-	dir, modules := t.TempDir(), cached(t, "node_modules")
+	url, providers := startInstallation(t)
+	dir, modules := t.TempDir(), installedPath(t, "node_modules")
 	text, err := os.ReadFile("openapi.ts")
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "client.mts"), text, 0o600)
 	}
 	if err == nil {
-		err = os.Symlink(modules, filepath.Join(dir, "node_modules")) // where imports are looked for
+		err = os.Symlink(modules, filepath.Join(dir, "node_modules")) // so that imports resolve
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -17,11 +17,10 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// program is a program that a page shows, under a mark with its file's name:
-// <!-- interop:send.py -->.
+// program matches a code block in the manual that is marked with a file name: <!-- interop:send.py -->.
 var program = regexp.MustCompile("(?s)<!-- interop:(\\S+) -->\n```[a-z]+\n(.*?\n)```\n")
 
-// runners start a program by the end of its name.
+// runners maps file extensions to the commands that run them.
 var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java": {"java"}, ".go": {"go", "run"}}
 
 // Each program in docs/clients.md sends one message, even when
@@ -29,17 +28,17 @@ var runners = map[string][]string{".py": {"python3"}, ".mjs": {"node"}, ".java":
 func TestPages_Callers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	names, others := programs(t, "clients.md", dir)
+	names, others := extractPrograms(t, "clients.md", dir)
 	if len(names) < len(runners) || len(others) != 1 {
 		t.Fatalf("the page has the programs %v, want one for each of %v; and %v, want one in Python", names, runners, others)
 	}
-	url, providers := installation(t)
+	url, providers := startInstallation(t)
 	for _, name := range names {
 		first := runProgram(t, dir, name, "NOTIFIER_SERVER="+url)
-		wantOne(t, url, name, first, runProgram(t, dir, name, "NOTIFIER_SERVER="+url))
+		checkSentOnce(t, url, name, first, runProgram(t, dir, name, "NOTIFIER_SERVER="+url))
 	}
 	for _, name := range others {
-		wantEach(t, url, name, runProgram(t, dir, name, "NOTIFIER_SERVER="+url),
+		checkOtherCalls(t, url, name, runProgram(t, dir, name, "NOTIFIER_SERVER="+url),
 			"POST /v1/notifications ", "GET /v1/notifications/ntf_", "GET /v1/notifications?key=", "ntf_", "GET /v1/notifications?recipient=", "ntf_",
 			"DELETE /v1/notifications/ntf_", "POST /v1/resolutions ", "POST /v1/redrives ",
 			"POST /v1/suppressions ", "GET /v1/suppressions?", "sup_", "DELETE /v1/suppressions/sup_", "ended_why",
@@ -50,9 +49,9 @@ func TestPages_Callers(t *testing.T) {
 	}
 }
 
-// programs writes the programs of a page of the manual into a folder. It returns the
-// names of those that send a message, and of those for the other calls.
-func programs(t *testing.T, page, dir string) (names, others []string) {
+// extractPrograms writes a page's programs to dir. It returns the names of those that send a
+// message, and of the others.
+func extractPrograms(t *testing.T, page, dir string) (names, others []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../..", "docs", page))
 	if err != nil {
@@ -71,9 +70,9 @@ func programs(t *testing.T, page, dir string) (names, others []string) {
 	return names, others
 }
 
-// wantEach checks that a program printed these words in this order, and that it left
-// its notification cancelled, nobody suppressed and nothing paused.
-func wantEach(t *testing.T, url, name, printed string, words ...string) {
+// checkOtherCalls checks that a program printed the words in order, and left its notification
+// cancelled, with no suppressions or pauses.
+func checkOtherCalls(t *testing.T, url, name, printed string, words ...string) {
 	t.Helper()
 	rest, found := printed, false
 	for _, word := range words {
@@ -84,19 +83,19 @@ func wantEach(t *testing.T, url, name, printed string, words ...string) {
 	}
 	var n notifier.Notification
 	id := regexp.MustCompile(`ntf_[a-z0-9]+`).FindString(printed)
-	if status := call(t, http.MethodGet, url+"/v1/notifications/"+id, "", "", &n); status != http.StatusOK || n.State != notifier.StateCancelled {
+	if status := requestJSON(t, http.MethodGet, url+"/v1/notifications/"+id, "", "", &n); status != http.StatusOK || n.State != notifier.StateCancelled {
 		t.Errorf("%s: got %d, %+v, want its notification cancelled", name, status, n)
 	}
 	for _, list := range []string{"suppressions", "pauses"} {
 		var left map[string]json.RawMessage
-		if status := call(t, http.MethodGet, url+"/v1/"+list, "", "", &left); status != http.StatusOK || string(left[list]) != "[]" {
+		if status := requestJSON(t, http.MethodGet, url+"/v1/"+list, "", "", &left); status != http.StatusOK || string(left[list]) != "[]" {
 			t.Errorf("%s: got %d, %s, want no %s left", name, status, left[list], list)
 		}
 	}
 }
 
-// wantOne checks that two runs of a program printed one notification, which is sent.
-func wantOne(t *testing.T, url, name, first, again string) {
+// checkSentOnce checks that two runs of a program printed the same notification, and that it was sent.
+func checkSentOnce(t *testing.T, url, name, first, again string) {
 	t.Helper()
 	id := regexp.MustCompile(`ntf_[a-z0-9]+`).FindString(first)
 	if id == "" || !strings.Contains(again, id) {
@@ -105,15 +104,15 @@ func wantOne(t *testing.T, url, name, first, again string) {
 	}
 	var n notifier.Notification
 	testkit.Eventually(t, name+": its message is sent", func() bool {
-		return call(t, http.MethodGet, url+"/v1/notifications/"+id, "", "", &n) == http.StatusOK && n.State == notifier.StateSent
+		return requestJSON(t, http.MethodGet, url+"/v1/notifications/"+id, "", "", &n) == http.StatusOK && n.State == notifier.StateSent
 	})
 	if n.Repeats != 1 {
 		t.Errorf("%s: the server has seen %d repeats of %s, want one", name, n.Repeats, id)
 	}
 }
 
-// runProgram runs a program to its end and returns what it printed. server is the
-// variable that tells it where the server is.
+// runProgram runs a program and returns its output. server is the NAME=VALUE variable with the
+// server's address.
 func runProgram(t *testing.T, dir, name, server string) string {
 	t.Helper()
 	runner := runners[filepath.Ext(name)]
@@ -123,12 +122,12 @@ func runProgram(t *testing.T, dir, name, server string) string {
 	if filepath.Ext(name) == ".go" {
 		dir, name = "../..", filepath.Join(dir, name) // resolve imports in this module
 	}
-	return run(t, dir, server, append(runner[:len(runner):len(runner)], name)...)
+	return runCommand(t, dir, server, append(runner[:len(runner):len(runner)], name)...)
 }
 
-func run(t *testing.T, dir, variable string, command ...string) string {
+func runCommand(t *testing.T, dir, variable string, command ...string) string {
 	t.Helper()
-	// No bound of our own: the programs give up by themselves, and a compiler may take long.
+	// There is no timeout: the programs have their own, and compiling can be slow.
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), variable, "NOTIFIER_API_KEY=", "no_proxy=127.0.0.1")
 	var errs strings.Builder
@@ -140,22 +139,22 @@ func run(t *testing.T, dir, variable string, command ...string) string {
 	return string(out)
 }
 
-// installation is what "notifier init -simulated" makes, running on other ports.
-func installation(t *testing.T) (url string, providers *simulate.Server) {
+// startInstallation runs the result of "notifier init -simulated" on free ports.
+func startInstallation(t *testing.T) (url string, providers *simulate.Server) {
 	t.Helper()
-	url, _, providers = bothDoors(t)
+	url, _, providers = startInstallationWithGRPC(t)
 	return url, providers
 }
 
-// bothDoors is an installation with the address at which it serves gRPC.
-func bothDoors(t *testing.T) (url, wire string, providers *simulate.Server) {
+// startInstallationWithGRPC is like startInstallation, and also returns the gRPC address.
+func startInstallationWithGRPC(t *testing.T) (url, wire string, providers *simulate.Server) {
 	t.Helper()
 	bin := testkit.Binary(t)
 	dir := t.TempDir()
 	if out, err := exec.Command(bin, "init", "-simulated", dir).CombinedOutput(); err != nil {
 		t.Fatalf("init: %v\n%s", err, out)
 	}
-	providers, err = simulate.Start(simulate.Config{Dir: dir})
+	providers, err := simulate.Start(simulate.Config{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +170,7 @@ func bothDoors(t *testing.T) (url, wire string, providers *simulate.Server) {
 			t.Fatal(err)
 		}
 	}
-	url, more := listening(t, dir, bin)
+	url, more := startServer(t, dir, bin)
 	line, err := more.ReadString('\n')
 	wire, ok := strings.CutSuffix(strings.TrimPrefix(line, "listening on "), " for gRPC\n")
 	if err != nil || !ok {

@@ -17,8 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// web-push-testing decrypts what we send and checks the signature against the
-// key that the subscription was made with.
+// web-push-testing decrypts our push and verifies its signature against the subscription's VAPID key.
 func TestWebPush_Testing(t *testing.T) {
 	t.Parallel()
 	_, port, err := net.SplitHostPort(testkit.FreeAddress(t))
@@ -26,15 +25,15 @@ func TestWebPush_Testing(t *testing.T) {
 		t.Fatal(err)
 	}
 	base := "http://localhost:" + port
-	start(t, t.TempDir(), "node", cached(t, "node_modules/web-push-testing/src/bin/server.js"), port)
+	startProgram(t, t.TempDir(), "node", installedPath(t, "node_modules/web-push-testing/src/bin/server.js"), port)
 	testkit.Eventually(t, "web-push-testing answers", func() bool {
-		return call(t, http.MethodPost, base+"/status", "application/json", "{}", nil) == http.StatusOK
+		return requestJSON(t, http.MethodPost, base+"/status", "application/json", "{}", nil) == http.StatusOK
 	})
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := serve(t, "webpush", fmt.Sprintf("{vapid_private_key: %q, subject: \"mailto:ops@example.com\", endpoint: %q, allow_private: true}",
+	s := startService(t, "webpush", fmt.Sprintf("{vapid_private_key: %q, subject: \"mailto:ops@example.com\", endpoint: %q, allow_private: true}",
 		base64.RawURLEncoding.EncodeToString(key.Bytes()), base), "title: \"For {{.name}}\"\nbody: \"Dear {{.name}}\"\n")
 
 	subscribe := func(key *ecdh.PrivateKey) (hash, address string) {
@@ -44,33 +43,33 @@ func TestWebPush_Testing(t *testing.T) {
 				Keys                 notifier.PushKeys
 			}
 		}
-		call(t, http.MethodPost, base+"/subscribe", "application/json",
+		requestJSON(t, http.MethodPost, base+"/subscribe", "application/json",
 			`{"applicationServerKey": "`+base64.RawURLEncoding.EncodeToString(key.PublicKey().Bytes())+`"}`, &made)
-		// Its endpoints are without TLS, which no browser would hand out.
+		// Its endpoints use plain HTTP, unlike those of a real browser.
 		endpoint := strings.Replace(made.Data.Endpoint, "http:", "https:", 1)
 		return made.Data.ClientHash, fmt.Sprintf(`{"webpush": [{"endpoint": %q, "keys": {"p256dh": %q, "auth": %q}}]}`, endpoint, made.Data.Keys.P256dh, made.Data.Keys.Auth)
 	}
 	hash, ann := subscribe(key)
-	if d := s.send("push", ann); d.State != notifier.StateSent {
+	if d := s.sendHello("push", ann); d.State != notifier.StateSent {
 		t.Errorf("got %+v, want sent", d)
 	}
 	var got struct{ Data struct{ Messages []string } }
-	call(t, http.MethodPost, base+"/get-notifications", "application/json", `{"clientHash": "`+hash+`"}`, &got)
+	requestJSON(t, http.MethodPost, base+"/get-notifications", "application/json", `{"clientHash": "`+hash+`"}`, &got)
 	var said struct{ Title, Body, ID, Tag string }
 	if len(got.Data.Messages) != 1 || json.Unmarshal([]byte(got.Data.Messages[0]), &said) != nil ||
 		said.Title != "For "+name || said.Body != "Dear "+name || said.ID == "" || said.Tag == "" {
 		t.Errorf("the browser decrypted %q", got.Data.Messages)
 	}
 
-	call(t, http.MethodPost, base+"/expire-subscription/"+hash, "application/json", "{}", nil)
-	if d := s.send("expired", ann); d.State != notifier.StateRejected || d.Reason != notifier.ReasonInvalidAddress {
+	requestJSON(t, http.MethodPost, base+"/expire-subscription/"+hash, "application/json", "{}", nil)
+	if d := s.sendHello("expired", ann); d.State != notifier.StateRejected || d.Reason != notifier.ReasonInvalidAddress {
 		t.Errorf("to a subscription that has expired: got %+v, want rejected, invalid_address", d)
 	}
 	other, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, bob := subscribe(other); s.send("other key", bob).State != notifier.StateRejected {
+	if _, bob := subscribe(other); s.sendHello("other key", bob).State != notifier.StateRejected {
 		t.Error("a subscription to another key took the message: nothing was checked")
 	}
 }

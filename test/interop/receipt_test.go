@@ -20,8 +20,8 @@ func TestMail_Receipt(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t)
 	web, smtp, dir := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t), t.TempDir()
-	start(t, t.TempDir(), cached(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
-	testkit.Eventually(t, "Mailpit is ready", func() bool { return call(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
+	startProgram(t, t.TempDir(), installedPath(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
+	testkit.Eventually(t, "Mailpit is ready", func() bool { return requestJSON(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
 	if err := os.CopyFS(dir+"/templates", os.DirFS("../../examples/templates")); err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestMail_Receipt(t *testing.T) {
 		"notifier.yaml": `listen: {http: "127.0.0.1:0"}
 channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@example.com, allow_private: true}}}`,
 	})
-	server, _ := listening(t, dir, bin)
+	server, _ := startServer(t, dir, bin)
 	for locale, want := range map[string]struct{ subject, total, date string }{
 		"en-US": {"receipt", "€1,234.00", "March 15, 2026"},
 		"de-DE": {"Beleg", "1.234,00\u00a0€", "15. März 2026"},
@@ -42,7 +42,7 @@ channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@exa
 			t.Fatalf("%v: %s", err, out)
 		}
 		var found struct{ Messages []struct{ ID string } }
-		call(t, http.MethodGet, web+"/api/v1/search?query=subject:"+want.subject, "", "", &found)
+		requestJSON(t, http.MethodGet, web+"/api/v1/search?query=subject:"+want.subject, "", "", &found)
 		namingBcc := 0
 		for _, m := range found.Messages {
 			var mail struct {
@@ -51,7 +51,7 @@ channels: {email: {main: {smtp: "smtp://` + smtp + `", tls: none, from: shop@exa
 				Attachments []struct{ PartID, FileName, ContentType string }
 			}
 			url := web + "/api/v1/message/" + m.ID
-			call(t, http.MethodGet, url, "", "", &mail)
+			requestJSON(t, http.MethodGet, url, "", "", &mail)
 			if fmt.Sprint(mail.To, mail.Cc) != "[{ann@example.com}] [{accounts@example.com}]" || len(mail.Attachments) != 1 ||
 				!strings.Contains(mail.HTML, want.total) || !strings.Contains(mail.HTML, want.date) {
 				t.Fatalf("%s: got %+v", locale, mail)

@@ -1,5 +1,4 @@
-// A webhook receiver that checks signatures with the reference library. Each
-// call that it gets is a line on stdout.
+// A webhook receiver that verifies signatures with the reference library and prints a line per request.
 const http = require('http');
 const {Webhook} = require('standardwebhooks');
 

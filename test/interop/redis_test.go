@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// A node names a Redis that is too old for its caps, and has nothing against a Valkey,
-// which says that it is a Redis 7.
+// A node reports a Redis that is too old for frequency caps. It accepts Valkey, which identifies
+// itself as Redis 7.
 func TestRedis_OlderOnesAndOthers(t *testing.T) {
 	bin := testkit.Binary(t)
 	for program, want := range map[string]string{"redis-6": "redis_config: the Redis server version is 6.2", "valkey": ""} {
@@ -38,9 +38,9 @@ func TestRedis_OlderOnesAndOthers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			url, _ := listening(t, dir, bin, "-migrate")
+			url, _ := startServer(t, dir, bin, "-migrate")
 			var ready struct{ Degraded, Faults []string }
-			if status := call(t, http.MethodGet, url+"/readyz", "", "", &ready); status != http.StatusOK {
+			if status := requestJSON(t, http.MethodGet, url+"/readyz", "", "", &ready); status != http.StatusOK {
 				t.Fatalf("got %d, want 200", status)
 			}
 			if got := strings.Join(ready.Faults, "\n"); !strings.HasPrefix(got, want) || (want == "") != (got == "") {

@@ -25,7 +25,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func simulator(t *testing.T) *simulate.Server {
+func startSimulator(t *testing.T) *simulate.Server {
 	t.Helper()
 	s, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -35,8 +35,8 @@ func simulator(t *testing.T) *simulate.Server {
 	return s
 }
 
-// script is a program of this folder.
-func script(t *testing.T, name string) string {
+// scriptPath returns the absolute path of a script in this directory.
+func scriptPath(t *testing.T, name string) string {
 	t.Helper()
 	path, err := filepath.Abs(name)
 	if err != nil {
@@ -45,8 +45,8 @@ func script(t *testing.T, name string) string {
 	return path
 }
 
-// ask runs a script and reads the one line that it prints.
-func ask(t *testing.T, name string, question, answer any) {
+// runScript runs a Node script with JSON input and decodes the line that it prints.
+func runScript(t *testing.T, name string, question, answer any) {
 	t.Helper()
 	in, err := json.Marshal(question)
 	if err != nil {
@@ -54,8 +54,8 @@ func ask(t *testing.T, name string, question, answer any) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", script(t, name), string(in))
-	cmd.Env = environment(t)
+	cmd := exec.CommandContext(ctx, "node", scriptPath(t, name), string(in))
+	cmd.Env = nodeEnvironment(t)
 	out, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(out, answer)
@@ -65,8 +65,8 @@ func ask(t *testing.T, name string, question, answer any) {
 	}
 }
 
-// accessToken gets one from the simulated token endpoint.
-func accessToken(t *testing.T, s *simulate.Server) string {
+// fetchAccessToken gets a token from the simulated OAuth endpoint.
+func fetchAccessToken(t *testing.T, s *simulate.Server) string {
 	t.Helper()
 	pem, err := os.ReadFile(s.CAFile())
 	if err != nil {
@@ -90,15 +90,15 @@ func accessToken(t *testing.T, s *simulate.Server) string {
 	return token.AccessToken
 }
 
-// The Admin SDK for Node sends to the simulated FCM and reads its errors as Google's.
+// The Firebase Admin SDK sends to the simulated FCM and recognizes its errors.
 func TestSimulator_FirebaseAdmin(t *testing.T) {
 	t.Parallel()
-	s := simulator(t)
+	s := startSimulator(t)
 	_, port, err := net.SplitHostPort(strings.TrimPrefix(s.FCMURL(), "https://"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, device := accessToken(t, s), "fGh-12345678:APA91b"+strings.Repeat("Zx9_", 30)
+	token, device := fetchAccessToken(t, s), "fGh-12345678:APA91b"+strings.Repeat("Zx9_", 30)
 	for _, test := range []struct {
 		fault  *simulate.Fault
 		device string
@@ -116,7 +116,7 @@ func TestSimulator_FirebaseAdmin(t *testing.T) {
 			s.SetFaults([]simulate.Fault{*test.fault})
 		}
 		var got struct{ ID, Code, Message string }
-		ask(t, "firebase.js", map[string]any{"port": port, "ca": s.CAFile(), "project": s.Files().FCMProject, "token": token,
+		runScript(t, "firebase.js", map[string]any{"port": port, "ca": s.CAFile(), "project": s.Files().FCMProject, "token": token,
 			"message": map[string]any{"token": test.device, "notification": map[string]string{"title": name}}}, &got)
 		if got.Code != test.code || (got.ID == "") != (test.code != "") {
 			t.Errorf("got %+v, want %q", got, test.code)
@@ -127,10 +127,10 @@ func TestSimulator_FirebaseAdmin(t *testing.T) {
 	}
 }
 
-// Twilio's SDK sends to the simulated Twilio and reads its errors as Twilio's.
+// Twilio's SDK sends to the simulated Twilio and recognizes its errors.
 func TestSimulator_TwilioSDK(t *testing.T) {
 	t.Parallel()
-	s := simulator(t)
+	s := startSimulator(t)
 	f := s.Files()
 	for _, test := range []struct {
 		fault    *simulate.Fault
@@ -153,7 +153,7 @@ func TestSimulator_TwilioSDK(t *testing.T) {
 			Status                          any
 			Code                            int
 		}
-		ask(t, "twilio.js", map[string]any{"base": s.HTTPURL(), "sid": f.TwilioAccountSID, "token": test.auth,
+		runScript(t, "twilio.js", map[string]any{"base": s.HTTPURL(), "sid": f.TwilioAccountSID, "token": test.auth,
 			"message": map[string]string{"to": test.to, "from": f.TwilioFrom, "body": strings.Repeat("é", 161)}}, &got)
 		sent := test.code == 0
 		if got.Code != test.code || got.Status != test.status || sent && (!strings.HasPrefix(got.SID, "SM") || got.Segments != "2" || got.Created == "") {
@@ -162,7 +162,7 @@ func TestSimulator_TwilioSDK(t *testing.T) {
 	}
 }
 
-// schema is what this test reads of an OpenAPI schema.
+// schema holds the parts of an OpenAPI schema that the test checks.
 type schema struct {
 	Type       string
 	Pattern    string
@@ -170,11 +170,11 @@ type schema struct {
 	Properties map[string]schema
 }
 
-// Twilio's own description of its API has every parameter that we send, of the
-// type that we send, and every field that the simulator answers with.
+// Every parameter that we send, and every field that the simulator returns, matches Twilio's
+// OpenAPI specification.
 func TestSMS_TwilioOpenAPI(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(cached(t, "twilio_api_v2010.json"))
+	text, err := os.ReadFile(installedPath(t, "twilio_api_v2010.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,12 +198,12 @@ func TestSMS_TwilioOpenAPI(t *testing.T) {
 		t.Fatalf("the description has %d parameters and %d fields", len(request.Properties), len(response.Properties))
 	}
 
-	s := simulator(t)
+	s := startSimulator(t)
 	f := s.Files()
 	sent := make(chan *simulate.Request, 1)
 	s.Watch(func(r *simulate.Request) { sent <- r })
-	d := serve(t, "sms", fmt.Sprintf("{provider: twilio, account_sid: %s, auth_token: %q, from: %q, endpoint: %q, allow_private: true}",
-		f.TwilioAccountSID, f.TwilioAuthToken, f.TwilioFrom, s.HTTPURL()), "text: \"For {{.name}}\"\n").send("sms", `{"sms": [{"number": "+15555550123"}]}`)
+	d := startService(t, "sms", fmt.Sprintf("{provider: twilio, account_sid: %s, auth_token: %q, from: %q, endpoint: %q, allow_private: true}",
+		f.TwilioAccountSID, f.TwilioAuthToken, f.TwilioFrom, s.HTTPURL()), "text: \"For {{.name}}\"\n").sendHello("sms", `{"sms": [{"number": "+15555550123"}]}`)
 	r := <-sent
 	form, err := url.ParseQuery(string(r.Body))
 	if err != nil || r.Header["Content-Type"][0] != contentType || form.Get("Body") != "For "+name {
@@ -229,7 +229,7 @@ func TestSMS_TwilioOpenAPI(t *testing.T) {
 	}
 
 	var list struct{ Messages []map[string]any }
-	call(t, http.MethodGet, strings.Replace(s.HTTPURL(), "http://", "http://"+f.TwilioAccountSID+":"+f.TwilioAuthToken+"@", 1)+
+	requestJSON(t, http.MethodGet, strings.Replace(s.HTTPURL(), "http://", "http://"+f.TwilioAccountSID+":"+f.TwilioAuthToken+"@", 1)+
 		"/2010-04-01/Accounts/"+f.TwilioAccountSID+"/Messages.json?To=%2B15555550123", "", "", &list)
 	if len(list.Messages) != 1 {
 		t.Fatalf("the simulator has %+v", list)

@@ -1,5 +1,4 @@
-// Sends one text message with Twilio's SDK, whose requests are led to the server
-// that is named, and says on stdout what the SDK makes of the answer.
+// Sends one SMS with Twilio's SDK, redirected to the given server, and prints the SDK's result.
 const twilio = require('twilio');
 
 const {base, sid, token, message} = JSON.parse(process.argv[2]);

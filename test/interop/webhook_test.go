@@ -20,8 +20,7 @@ const (
 	newSecret = "whsec_bmV3IHNlY3JldCBuZXcgc2VjcmV0IG5ldyBzZWNyZXQh"
 )
 
-// The reference libraries verify our signatures, in Go and in JavaScript, and
-// with either of two secrets while one is exchanged.
+// The Go and JavaScript reference libraries verify our signatures, with either secret during a rotation.
 func TestWebhook_ReferenceLibraries(t *testing.T) {
 	t.Parallel()
 	type heard struct {
@@ -29,14 +28,14 @@ func TestWebhook_ReferenceLibraries(t *testing.T) {
 		ID, Error string
 		Said      struct{ Hello string }
 	}
-	s := serve(t, "webhook", fmt.Sprintf("{secrets: {default: [%s, %s]}, allow_private: true}", newSecret, oldSecret), "body: {hello: \"{{.name}}\"}\n")
+	s := startService(t, "webhook", fmt.Sprintf("{secrets: {default: [%s, %s]}, allow_private: true}", newSecret, oldSecret), "body: {hello: \"{{.name}}\"}\n")
 	for _, secret := range []string{oldSecret, newSecret} {
-		out := json.NewDecoder(start(t, t.TempDir(), "node", script(t, "receiver.js"), secret))
+		out := json.NewDecoder(startProgram(t, t.TempDir(), "node", scriptPath(t, "receiver.js"), secret))
 		var up, got heard
 		if err := out.Decode(&up); err != nil {
 			t.Fatal(err)
 		}
-		d := s.send("node/"+secret, fmt.Sprintf(`{"webhook": [{"url": "http://127.0.0.1:%d/hook"}]}`, up.Port))
+		d := s.sendHello("node/"+secret, fmt.Sprintf(`{"webhook": [{"url": "http://127.0.0.1:%d/hook"}]}`, up.Port))
 		if err := out.Decode(&got); err != nil || d.State != notifier.StateSent || got.Error != "" || got.ID == "" || got.Said.Hello != name {
 			t.Errorf("JavaScript: got %+v, %v and %+v", got, err, d)
 		}
@@ -54,7 +53,7 @@ func TestWebhook_ReferenceLibraries(t *testing.T) {
 			verified <- err
 		}))
 		defer receiver.Close()
-		if d := s.send("go/"+secret, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL)); d.State != notifier.StateSent {
+		if d := s.sendHello("go/"+secret, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL)); d.State != notifier.StateSent {
 			t.Errorf("Go: got %+v", d)
 		}
 		if err := <-verified; err != nil {

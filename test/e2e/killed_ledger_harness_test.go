@@ -12,18 +12,17 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite" // and the driver
 )
 
-// openLease is a delivery that was leased, or had its permit, when the process
-// that held it was killed.
+// openLease is a delivery that was leased or permitted when its server was killed.
 type openLease struct {
-	id    string // of the delivery
+	id    string // the delivery ID
 	fence int64
 	order notifier.Order
-	// permitted: the call may have been made, and is never made again.
+	// permitted means that the provider request may have been made, and must not be retried.
 	permitted bool
 }
 
-// openLeases reads the ledger that a killed server left, before the next one
-// is started. It reads a copy: the next one is to find what the kill left.
+// openLeases reads a killed server's ledger. It uses a copy, so that the next server finds the
+// files exactly as the kill left them.
 func openLeases(t testing.TB, path string) []openLease {
 	t.Helper()
 	db, err := sql.Open("sqlite", copyLedger(t, path))
@@ -53,7 +52,7 @@ func openLeases(t testing.TB, path string) []openLease {
 	return open
 }
 
-// copyLedger copies a ledger that no process has open: file and log.
+// copyLedger copies a SQLite ledger and its WAL. No process may have them open.
 func copyLedger(t testing.TB, path string) (copied string) {
 	t.Helper()
 	copied = filepath.Join(t.TempDir(), "dead.db")
@@ -72,8 +71,8 @@ func copyLedger(t testing.TB, path string) (copied string) {
 	return copied
 }
 
-// checkPromise kills the server and reports whatever does not fit between the
-// providers' log and the notifications, and within the ledger that is left.
+// checkPromise compares the provider's log with the notifications. It then kills the server and
+// checks the ledger's invariants.
 func (s *server) checkPromise(entries []simulate.Entry, notes []notifier.Notification) {
 	s.t.Helper()
 	for _, b := range checkLog(entries, notes) {

@@ -14,43 +14,43 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 	"github.com/notifier/notifier/servertest"
 )
 
-// counted is what an act on all that match answers with, whichever it is.
-type counted struct {
+// bulkCounts holds the counts in the response to any bulk action.
+type bulkCounts struct {
 	Cancelled, Resolved, Redriven, Already, Refused int
 }
 
-// operator acts on what a server has, by both protocols.
+// operator applies actions to a server over HTTP and gRPC.
 type operator struct {
 	t       *testing.T
 	s       *server
 	service notifierv1.NotifierServiceClient
-	asked   int
+	calls   int
 }
 
-// all acts on all that match, by the protocol that did not do the last one, and wants
-// these counts.
-func (o *operator) all(what, body string, want counted) {
+// applyBulk applies a bulk action and checks its counts. Calls alternate between gRPC and HTTP.
+func (o *operator) applyBulk(what, body string, want bulkCounts) {
 	o.t.Helper()
-	var got counted
+	var got bulkCounts
 	var err error
-	if o.asked++; o.asked%2 == 0 {
+	if o.calls++; o.calls%2 == 0 {
 		var res *http.Response
-		if res, err = o.s.ask(http.MethodPost, "/v1/"+what, body, &got); err == nil && res.StatusCode != http.StatusOK {
+		if res, err = o.s.requestJSON(http.MethodPost, "/v1/"+what, body, &got); err == nil && res.StatusCode != http.StatusOK {
 			err = fmt.Errorf("got %s", res.Status)
 		}
 	} else {
-		err = o.byGRPC(what, body, &got)
+		err = o.applyBulkByGRPC(what, body, &got)
 	}
 	if err != nil || got != want {
 		o.t.Errorf("%s %s: got %+v, %v, want %+v", what, body, got, err, want)
 	}
 }
 
-func (o *operator) byGRPC(what, body string, into *counted) (err error) {
+func (o *operator) applyBulkByGRPC(what, body string, into *bulkCounts) (err error) {
 	var answer proto.Message
 	switch what {
 	case "cancellations":
@@ -72,15 +72,15 @@ func (o *operator) byGRPC(what, body string, into *counted) (err error) {
 	if err != nil {
 		return err
 	}
-	text, err := asJSON(answer)
+	text, err := toHTTPBody(answer)
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal([]byte(text), into)
 }
 
-// send has messages accepted one after the other, and returns their ids in that order.
-func (o *operator) send(typ string, n int, at *timestamppb.Timestamp, hook string) (ids []string) {
+// sendMessages sends n messages in sequence and returns their IDs.
+func (o *operator) sendMessages(typ string, n int, at *timestamppb.Timestamp, hook string) (ids []string) {
 	o.t.Helper()
 	for i := range n {
 		got, err := o.service.Send(o.t.Context(), &notifierv1.SendRequest{Key: fmt.Sprintf("%s-%d", typ, i), Type: typ, Recipient: "u_1", Data: `{"text": "hello"}`, SendAt: at,
@@ -93,11 +93,10 @@ func (o *operator) send(typ string, n int, at *timestamppb.Timestamp, hook strin
 	return ids
 }
 
-// What people do about all that match is counted by a dry run as it is done then, over
-// either ledger and by either protocol.
+// A dry run of a bulk action reports the same counts as the real one, on both ledgers and protocols.
 func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 	t.Parallel()
-	bin := buildBinary(t)
+	bin := testkit.Binary(t)
 	for _, ledger := range []string{"sqlite", "postgres"} {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
@@ -114,28 +113,28 @@ func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 				defer c.sound()
 				s = c.nodes[0]
 			}
-			o := &operator{t: t, s: s, service: s.service()}
-			o.cancelsPages(sim.HTTPURL() + "/hooks")
-			o.redrives(sim)
+			o := &operator{t: t, s: s, service: s.grpcClient()}
+			o.testCancel(sim.HTTPURL() + "/hooks")
+			o.testRedrive(sim)
 		})
 	}
 }
 
-// cancelsPages cancels more than are looked for at once. A cursor, as a call gives one
-// that has run out of time, goes on where it says.
-func (o *operator) cancelsPages(hook string) {
+// testCancel cancels more than one page of notifications. A cursor, which a call returns when it
+// runs out of time, resumes at the right notification.
+func (o *operator) testCancel(hook string) {
 	const n, at = 110, 42
-	ids := o.send("note", n, timestamppb.New(time.Now().Add(30*time.Minute)), hook)
+	ids := o.sendMessages("note", n, timestamppb.New(time.Now().Add(30*time.Minute)), hook)
 	const filter = `{"filter": {"type": "note", "channel": "webhook"}`
 	older := filter + `, "cursor": "0.` + ids[at] + `"`
 	for range 2 {
-		o.all("cancellations", filter+`, "dry_run": true}`, counted{Cancelled: n})
-		o.all("cancellations", older+`, "dry_run": true}`, counted{Cancelled: at})
+		o.applyBulk("cancellations", filter+`, "dry_run": true}`, bulkCounts{Cancelled: n})
+		o.applyBulk("cancellations", older+`, "dry_run": true}`, bulkCounts{Cancelled: at})
 	}
-	o.all("cancellations", older+`}`, counted{Cancelled: at})
-	o.all("cancellations", filter+`, "dry_run": true}`, counted{Cancelled: n - at})
-	o.all("cancellations", filter+`}`, counted{Cancelled: n - at})
-	o.all("cancellations", filter+`}`, counted{})
+	o.applyBulk("cancellations", older+`}`, bulkCounts{Cancelled: at})
+	o.applyBulk("cancellations", filter+`, "dry_run": true}`, bulkCounts{Cancelled: n - at})
+	o.applyBulk("cancellations", filter+`}`, bulkCounts{Cancelled: n - at})
+	o.applyBulk("cancellations", filter+`}`, bulkCounts{})
 	var found []string
 	for cursor, more := "", true; more; more = cursor != "" {
 		page, err := o.service.List(o.t.Context(), &notifierv1.ListRequest{Type: "note", State: "cancelled", Limit: 40, Cursor: cursor})
@@ -149,16 +148,15 @@ func (o *operator) cancelsPages(hook string) {
 	}
 	slices.Reverse(found)
 	if !slices.Equal(found, ids) {
-		o.t.Errorf("found %d that are cancelled, want the %d, the newest first", len(found), n)
+		o.t.Errorf("got %d cancelled notifications, want %d, newest first", len(found), n)
 	}
 }
 
-// redrives settles what ended unknown and has it sent again, but for one with which
-// somebody did so before.
-func (o *operator) redrives(sim *simulate.Server) {
-	const n = 4 // one more lost reply would have the account make no calls for a while
+// testRedrive resolves and redrives unknown deliveries, one of which was already redriven.
+func (o *operator) testRedrive(sim *simulate.Server) {
+	const n = 4 // one more lost response would open the circuit breaker
 	sim.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply, Times: n}})
-	ids := o.send("digest", n, nil, sim.HTTPURL()+"/hooks")
+	ids := o.sendMessages("digest", n, nil, sim.HTTPURL()+"/hooks")
 	notes := o.s.settled(ids)
 	first := notes[2].Deliveries[0].ID.String()
 	for range 2 {
@@ -169,17 +167,17 @@ func (o *operator) redrives(sim *simulate.Server) {
 	}
 	const filter = `{"filter": {"type": "digest", "state": "unknown"}`
 	for _, dry := range []string{`, "dry_run": true}`, `}`} {
-		o.all("redrives", filter+dry, counted{Already: 1, Refused: n - 1}) // nobody said that they were not sent
-		o.all("resolutions", filter+`, "sent": false`+dry, counted{Already: 1, Refused: n - 1})
+		o.applyBulk("redrives", filter+dry, bulkCounts{Already: 1, Refused: n - 1}) // they are not resolved as not sent yet
+		o.applyBulk("resolutions", filter+`, "sent": false`+dry, bulkCounts{Already: 1, Refused: n - 1})
 	}
 	for _, dry := range []string{`, "dry_run": true}`, `, "dry_run": true}`, `}`} {
-		o.all("resolutions", filter+`, "sent": false, "force": true`+dry, counted{Resolved: n - 1, Already: 1})
+		o.applyBulk("resolutions", filter+`, "sent": false, "force": true`+dry, bulkCounts{Resolved: n - 1, Already: 1})
 	}
 	for _, dry := range []string{`, "dry_run": true}`, `, "dry_run": true}`, `}`} {
-		o.all("redrives", filter+dry, counted{Redriven: n - 1, Already: 1})
+		o.applyBulk("redrives", filter+dry, bulkCounts{Redriven: n - 1, Already: 1})
 	}
-	o.all("redrives", filter+`}`, counted{Already: n})
-	o.all("resolutions", filter+`, "sent": false, "force": true, "redrive": true}`, counted{Already: n})
+	o.applyBulk("redrives", filter+`}`, bulkCounts{Already: n})
+	o.applyBulk("resolutions", filter+`, "sent": false, "force": true, "redrive": true}`, bulkCounts{Already: n})
 	for _, note := range o.s.settled(ids) {
 		if len(note.Deliveries) != 2 || note.Deliveries[0].State != notifier.StateUnknown || note.Deliveries[1].State != notifier.StateSent {
 			o.t.Errorf("got %+v, want it sent once more", note.Deliveries)

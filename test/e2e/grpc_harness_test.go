@@ -19,8 +19,7 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// listenForGRPC has what is started in a folder that installation wrote listen for gRPC
-// too.
+// listenForGRPC adds a gRPC listener to the configuration in dir.
 func listenForGRPC(t testing.TB, dir string) {
 	t.Helper()
 	name := filepath.Join(dir, configName)
@@ -30,7 +29,7 @@ func listenForGRPC(t testing.TB, dir string) {
 	}
 	with := strings.Replace(string(text), "${"+listenVariable+"}\"", "${"+listenVariable+"}\", grpc: \""+anyPort+"\"", 1)
 	if with == string(text) {
-		t.Fatal("the installation does not say where it listens")
+		t.Fatal("the configuration has no listen address")
 	}
 	if err := os.WriteFile(name, []byte(with), 0o600); err != nil {
 		t.Fatal(err)
@@ -39,10 +38,10 @@ func listenForGRPC(t testing.TB, dir string) {
 
 var listensForGRPC = regexp.MustCompile(`(?m)^listening on (\S+) for gRPC$`)
 
-// wire is where the process listens for gRPC.
-func (s *server) wire() (addr string) {
+// grpcAddr returns the server's gRPC address.
+func (s *server) grpcAddr() (addr string) {
 	s.t.Helper()
-	testkit.Eventually(s.t, "the server says where it listens for gRPC", func() bool {
+	testkit.Eventually(s.t, "the server prints its gRPC address", func() bool {
 		found := listensForGRPC.FindAllStringSubmatch(s.logged(), -1)
 		if len(found) > 0 {
 			addr = found[len(found)-1][1]
@@ -52,10 +51,10 @@ func (s *server) wire() (addr string) {
 	return addr
 }
 
-// service calls the process by gRPC until the test ends.
-func (s *server) service() notifierv1.NotifierServiceClient {
+// grpcClient returns a client that is closed when the test ends.
+func (s *server) grpcClient() notifierv1.NotifierServiceClient {
 	s.t.Helper()
-	conn, err := grpc.NewClient(s.wire(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(s.grpcAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -63,9 +62,9 @@ func (s *server) service() notifierv1.NotifierServiceClient {
 	return notifierv1.NewNotifierServiceClient(conn)
 }
 
-// asJSON is a message of gRPC as the body of an HTTP request: data is an object there,
-// spelled as it is here.
-func asJSON(m proto.Message) (string, error) {
+// toHTTPBody converts a gRPC message to the equivalent HTTP body. The data string becomes an object
+// with exactly the same text.
+func toHTTPBody(m proto.Message) (string, error) {
 	text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
 	if err != nil {
 		return "", err
@@ -82,14 +81,14 @@ func asJSON(m proto.Message) (string, error) {
 		fields["data"] = json.RawMessage(data)
 	}
 	var b strings.Builder
-	for name, value := range fields { // json.Marshal would rewrite what stands in data
+	for name, value := range fields { // json.Marshal would reformat data
 		b.WriteString(`,"` + name + `":` + string(value))
 	}
 	return "{" + strings.TrimPrefix(b.String(), ",") + "}", nil
 }
 
-// ask makes a request by HTTP and reads the JSON that comes back.
-func (s *server) ask(method, path, body string, into any) (*http.Response, error) {
+// requestJSON sends an HTTP request and decodes the JSON response.
+func (s *server) requestJSON(method, path, body string, into any) (*http.Response, error) {
 	req, err := http.NewRequest(method, s.url()+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err

@@ -22,10 +22,9 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// repository is the folder of go.mod, from here.
+// repository is the module's root directory.
 var repository = "../.."
 
-// manualPage returns a page of the manual.
 func manualPage(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, "docs", name))
@@ -35,7 +34,7 @@ func manualPage(t *testing.T, name string) string {
 	return string(text)
 }
 
-// sectionOf returns what stands under a heading, up to the next of its kind.
+// sectionOf returns the text of a second-level section.
 func sectionOf(t *testing.T, text, heading string) string {
 	t.Helper()
 	_, under, ok := strings.Cut(text, "\n## "+heading+"\n")
@@ -46,8 +45,8 @@ func sectionOf(t *testing.T, text, heading string) string {
 	return under
 }
 
-// wantRows holds that each word stands in the first cell of a row of a table. One
-// that ends with a colon is the beginning of a word.
+// wantRows checks that each word is in the first cell of a table row. A word that ends with a colon
+// matches as a prefix.
 func wantRows(t *testing.T, text, kind string, words []string) {
 	t.Helper()
 	if len(words) == 0 {
@@ -70,8 +69,7 @@ func wantRows(t *testing.T, text, kind string, words []string) {
 	}
 }
 
-// syntaxOf returns the syntax of a file.
-func syntaxOf(t *testing.T, name string) *ast.File {
+func parseGoFile(t *testing.T, name string) *ast.File {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, name), nil, parser.SkipObjectResolution)
 	if err != nil {
@@ -80,8 +78,8 @@ func syntaxOf(t *testing.T, name string) *ast.File {
 	return f
 }
 
-// textsIn returns the text constants below a node that match a pattern.
-func textsIn(t *testing.T, n ast.Node, pattern string) (texts []string) {
+// findStringLiterals returns the string literals under n that match a pattern.
+func findStringLiterals(t *testing.T, n ast.Node, pattern string) (texts []string) {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
 	ast.Inspect(n, func(n ast.Node) bool {
@@ -99,13 +97,13 @@ func textsIn(t *testing.T, n ast.Node, pattern string) (texts []string) {
 	return texts
 }
 
-// reasonWords returns every value of notifier.Reason.
-func reasonWords(t *testing.T) (words []string) {
+// reasonValues returns every value of notifier.Reason.
+func reasonValues(t *testing.T) (words []string) {
 	t.Helper()
-	ast.Inspect(syntaxOf(t, "reason.go"), func(n ast.Node) bool {
+	ast.Inspect(parseGoFile(t, "reason.go"), func(n ast.Node) bool {
 		if c, ok := n.(*ast.ValueSpec); ok {
 			if typ, ok := c.Type.(*ast.Ident); ok && typ.Name == "Reason" {
-				words = append(words, textsIn(t, c, ".")...)
+				words = append(words, findStringLiterals(t, c, ".")...)
 			}
 		}
 		return true
@@ -113,16 +111,15 @@ func reasonWords(t *testing.T) (words []string) {
 	return words
 }
 
-// describer is a registry that keeps the names and labels of all that is registered,
-// also of what has no value yet.
-type describer struct {
+// recordingRegistry records the name and labels of every registered metric, even if it has no samples.
+type recordingRegistry struct {
 	*prometheus.Registry
 	labels map[string][]string
 }
 
 var describes = regexp.MustCompile(`fqName: "([^"]+)".*variableLabels: \{([^}]*)\}`)
 
-func (r *describer) Register(c prometheus.Collector) error {
+func (r *recordingRegistry) Register(c prometheus.Collector) error {
 	found := make(chan *prometheus.Desc)
 	go func() { c.Describe(found); close(found) }()
 	for d := range found {
@@ -133,7 +130,7 @@ func (r *describer) Register(c prometheus.Collector) error {
 	return r.Registry.Register(c)
 }
 
-func (r *describer) MustRegister(all ...prometheus.Collector) {
+func (r *recordingRegistry) MustRegister(all ...prometheus.Collector) {
 	for _, c := range all {
 		if err := r.Register(c); err != nil {
 			panic(err)
@@ -141,9 +138,8 @@ func (r *describer) MustRegister(all ...prometheus.Collector) {
 	}
 }
 
-// registeredMetrics returns the registry of a server that has everything, but for what it
-// would run on.
-func registeredMetrics(t *testing.T) *describer {
+// registeredMetrics registers the metrics of the engine, API and stores, without starting a server.
+func registeredMetrics(t *testing.T) *recordingRegistry {
 	t.Helper()
 	ledger, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
 	if err != nil {
@@ -154,7 +150,7 @@ func registeredMetrics(t *testing.T) *describer {
 			t.Error(err)
 		}
 	})
-	r := &describer{prometheus.NewRegistry(), map[string][]string{}}
+	r := &recordingRegistry{prometheus.NewRegistry(), map[string][]string{}}
 	service.RegisterStoreCounts(r, ledger.Commits, func() int64 { return 0 })
 	engine, err := delivery.New(delivery.Config{Ledger: ledger, Policies: new(policy.Set), Registerer: r})
 	if err != nil {
@@ -164,8 +160,8 @@ func registeredMetrics(t *testing.T) *describer {
 	return r
 }
 
-// parts returns the words of /readyz and notifier_degraded that are always there.
-func (r *describer) parts(t *testing.T) (words []string) {
+// degradedParts returns the fixed values of notifier_degraded's label, which /readyz also uses.
+func (r *recordingRegistry) degradedParts(t *testing.T) (words []string) {
 	t.Helper()
 	families, err := r.Gather()
 	if err != nil {
@@ -181,24 +177,23 @@ func (r *describer) parts(t *testing.T) (words []string) {
 	return words
 }
 
-// TestPageOnCall_HasEveryWord holds the page to the code: whoever is woken finds
-// there whatever the service can say.
-func TestPageOnCall_HasEveryWord(t *testing.T) {
+// The runbook and the metrics page document every /readyz value, reason and metric.
+func TestPageOnCall_IsComplete(t *testing.T) {
 	t.Parallel()
 	all, metrics := manualPage(t, "on-call.md"), registeredMetrics(t)
 
 	text := sectionOf(t, all, "Readiness")
-	wantRows(t, text, "word of /readyz", metrics.parts(t))
-	// Those that name an account begin like this.
+	wantRows(t, text, "/readyz value", metrics.degradedParts(t))
+	// These prefixes are followed by an account name.
 	for _, name := range []string{"delivery/account_state.go", "delivery/poll.go"} {
-		wantRows(t, text, "word of /readyz", textsIn(t, syntaxOf(t, name), `^[a-z_]+:$`))
+		wantRows(t, text, "/readyz value", findStringLiterals(t, parseGoFile(t, name), `^[a-z_]+:$`))
 	}
-	for _, d := range syntaxOf(t, "delivery/delivery.go").Decls {
+	for _, d := range parseGoFile(t, "delivery/delivery.go").Decls {
 		if f, ok := d.(*ast.FuncDecl); ok && f.Name.Name == "Ready" {
-			wantRows(t, text, "answer of /readyz", textsIn(t, f, `^the `))
+			wantRows(t, text, "/readyz error", findStringLiterals(t, f, `^the `))
 		}
 	}
-	wantRows(t, sectionOf(t, all, "Reasons"), "reason", slices.DeleteFunc(reasonWords(t), func(s string) bool { return s == "" }))
+	wantRows(t, sectionOf(t, all, "Reasons"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
 	text = manualPage(t, "metrics.md")
 	var names []string
@@ -206,7 +201,7 @@ func TestPageOnCall_HasEveryWord(t *testing.T) {
 		names = append(names, name)
 		row := regexp.MustCompile("(?m)^\\| `" + name + "` \\|([^|]*)\\|").FindStringSubmatch(text)
 		if row == nil {
-			continue // wantRows says so
+			continue // wantRows reports it
 		}
 		for _, label := range labels {
 			if !strings.Contains(row[1], "`"+label+"`") {
@@ -217,7 +212,7 @@ func TestPageOnCall_HasEveryWord(t *testing.T) {
 	wantRows(t, text, "metric", names)
 }
 
-// TestPageGuarantee_TestsExist looks for each test that the page names.
+// Every test that docs/guarantee.md names exists.
 func TestPageGuarantee_TestsExist(t *testing.T) {
 	t.Parallel()
 	there := map[string]bool{}

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// board is one of deploy/grafana, as far as the tests read it.
-type board struct {
+// grafanaDashboard holds the fields of a file in deploy/grafana that the tests check.
+type grafanaDashboard struct {
 	ID         *int
 	UID, Title string
 	Templating struct {
@@ -26,7 +26,7 @@ type panel struct {
 	Targets                  []struct{ Expr, LegendFormat string }
 }
 
-func boards(t *testing.T) (all []board) {
+func readGrafanaDashboards(t *testing.T) (all []grafanaDashboard) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(deploy, "grafana", "*.json"))
 	if err != nil || len(files) == 0 {
@@ -37,7 +37,7 @@ func boards(t *testing.T) (all []board) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var b board
+		var b grafanaDashboard
 		if err := json.Unmarshal(text, &b); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -46,10 +46,10 @@ func boards(t *testing.T) (all []board) {
 	return all
 }
 
-// The boards can be imported anywhere, and say what they show.
-func TestBoards_FitAnyGrafana(t *testing.T) {
+// The dashboards can be imported into any Grafana, and every panel is labeled and fits the grid.
+func TestGrafana_DashboardsArePortable(t *testing.T) {
 	t.Parallel()
-	for _, b := range boards(t) {
+	for _, b := range readGrafanaDashboards(t) {
 		if b.ID != nil || b.UID == "" || len(b.Templating.List) == 0 || b.Templating.List[0].Type != "datasource" {
 			t.Errorf("%s: want no id, a uid for links, and first a variable for the datasource", b.Title)
 		}
@@ -63,17 +63,17 @@ func TestBoards_FitAnyGrafana(t *testing.T) {
 				t.Errorf("%s: want a title, a description in sentences, a unit, and something to show", where)
 			}
 			if p.Datasource.UID != "${datasource}" {
-				t.Errorf("%s: it asks the datasource %q, want the one that is chosen", where, p.Datasource.UID)
+				t.Errorf("%s: got datasource %q, want the variable", where, p.Datasource.UID)
 			}
 			for _, target := range p.Targets {
 				if !strings.Contains(target.Expr, `job=~"$job"`) {
-					t.Errorf("%s: %s does not keep to the installation that is chosen", where, target.Expr)
+					t.Errorf("%s: %s does not filter by $job", where, target.Expr)
 				}
 			}
 			for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 				for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 					if other := taken[[2]int{x, y}]; other != "" || x >= 24 {
-						t.Fatalf("%s: it lies over %q, or beyond the edge", where, other)
+						t.Fatalf("%s: overlaps %q or exceeds the grid", where, other)
 					}
 					taken[[2]int{x, y}] = p.Title
 				}

@@ -11,32 +11,32 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// block is one block of commands on a page. The comment above it says which
-// test types it, or why none does: <!-- test:NAME --> or <!-- test:none: WHY -->.
-type block struct {
+// shellExample is a shell block in the manual. The HTML comment above it names the test that runs
+// it, or the reason why none does: <!-- test:NAME --> or <!-- test:none: WHY -->.
+type shellExample struct {
 	mark     string
 	commands []string
 }
 
 var shellBlock = regexp.MustCompile("(?ms)^(?:<!-- test:([^\n]*?) -->\n)?```sh\n(.*?)\n```$")
 
-// blocks are the blocks of commands of a page, in their order.
-func blocks(t *testing.T, page string) []block {
+// readShellExamples returns the shell blocks of a page.
+func readShellExamples(t *testing.T, page string) []shellExample {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all []block
+	var all []shellExample
 	for _, found := range shellBlock.FindAllStringSubmatch(string(text), -1) {
-		all = append(all, block{mark: found[1], commands: commandsIn(found[2])})
+		all = append(all, shellExample{mark: found[1], commands: splitCommands(found[2])})
 	}
 	return all
 }
 
-// commandsIn splits what stands in a block into commands. One goes on in the next
-// line after a backslash, within quotes, or until its << ends.
-func commandsIn(text string) []string {
+// splitCommands splits a shell block into commands. A command continues after a backslash, within
+// quotes, and to the end of a here-document.
+func splitCommands(text string) []string {
 	var all []string
 	var command, ends string
 	for line := range strings.Lines(text + "\n") {
@@ -48,7 +48,7 @@ func commandsIn(text string) []string {
 			ends = here[1]
 			continue
 		}
-		if ends == "" && unfinished(command) {
+		if ends == "" && needsContinuation(command) {
 			continue
 		}
 		if said := strings.TrimSpace(command); said != "" && !strings.HasPrefix(said, "#") {
@@ -61,8 +61,8 @@ func commandsIn(text string) []string {
 
 var hereDocument = regexp.MustCompile(`<<-?\s*['"]?(\w+)`)
 
-// unfinished reports whether a shell would wait for another line.
-func unfinished(command string) bool {
+// needsContinuation reports whether a shell would wait for another line.
+func needsContinuation(command string) bool {
 	var quote rune
 	escaped := false
 	for _, r := range strings.TrimSuffix(command, "\n") {
@@ -82,24 +82,24 @@ func unfinished(command string) bool {
 	return escaped || quote != 0
 }
 
-func TestCommandsIn(t *testing.T) {
+func TestSplitCommands(t *testing.T) {
 	t.Parallel()
-	got := commandsIn("a 'b\nc' d\n# said\ne \\\n  f\n\ncat >g <<'END'\nit's\nEND\nh")
+	got := splitCommands("a 'b\nc' d\n# said\ne \\\n  f\n\ncat >g <<'END'\nit's\nEND\nh")
 	want := []string{"a 'b\nc' d", "e \\\n  f", "cat >g <<'END'\nit's\nEND", "h"}
 	if fmt.Sprintf("%q", got) != fmt.Sprintf("%q", want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func page(names ...string) string {
+func repoPath(names ...string) string {
 	return filepath.Join(append([]string{"../.."}, names...)...)
 }
 
-// marked are the commands of a page's blocks with one mark.
-func marked(t *testing.T, page, mark string) []string {
+// markedCommands returns the commands in a page's blocks with the given mark.
+func markedCommands(t *testing.T, page, mark string) []string {
 	t.Helper()
 	var all []string
-	for _, b := range blocks(t, page) {
+	for _, b := range readShellExamples(t, page) {
 		if b.mark == mark {
 			all = append(all, b.commands...)
 		}
@@ -110,11 +110,11 @@ func marked(t *testing.T, page, mark string) []string {
 	return all
 }
 
-// manual is every page that has commands for its reader to type.
-func manual(t *testing.T) []string {
+// listManualPages returns the paths of all pages whose shell blocks are tested.
+func listManualPages(t *testing.T) []string {
 	t.Helper()
-	all := []string{page("README.md")}
-	for _, pattern := range []string{page("docs", "*.md"), page("channels", "*", "README.md")} {
+	all := []string{repoPath("README.md")}
+	for _, pattern := range []string{repoPath("docs", "*.md"), repoPath("channels", "*", "README.md")} {
 		found, err := filepath.Glob(pattern)
 		if err != nil || len(found) < 5 {
 			t.Fatalf("%s finds %v, %v, want the pages", pattern, found, err)
@@ -124,20 +124,20 @@ func manual(t *testing.T) []string {
 	return all
 }
 
-// TestPages_EveryBlockIsTyped finds commands that nothing runs, and so may rot.
-func TestPages_EveryBlockIsTyped(t *testing.T) {
+// Every shell block is either run by a test or exempted with a reason.
+func TestPages_EveryBlockIsRun(t *testing.T) {
 	t.Parallel()
 	typed := regexp.MustCompile(`^(readme|request|nodes|page|packages|none: .{10,})$`)
-	for _, page := range manual(t) {
-		for _, b := range blocks(t, page) {
+	for _, page := range listManualPages(t) {
+		for _, b := range readShellExamples(t, page) {
 			if !typed.MatchString(b.mark) {
-				t.Errorf("%s: the block that begins with %q has the mark %q, want the test that types it, or none: and the reason", page, b.commands[0], b.mark)
+				t.Errorf("%s: the block that begins with %q has the mark %q, want the test that runs it, or none: and the reason", page, b.commands[0], b.mark)
 			}
 		}
 	}
 }
 
-// wantSent holds that the message was sent, and that status says so.
+// wantSent checks that the output of send and status shows a sent notification.
 func wantSent(t *testing.T, seen map[string]string) {
 	t.Helper()
 	if !strings.Contains(seen["send"], `"state":"sent"`) {
@@ -148,46 +148,44 @@ func wantSent(t *testing.T, seen map[string]string) {
 	}
 }
 
-// TestREADME_FirstMessage types what README says of the first message.
+// The README's quick start works.
 func TestREADME_FirstMessage(t *testing.T) {
 	t.Parallel()
 	term := newTerminal(t)
-	wantSent(t, term.typed(t, marked(t, page("README.md"), "readme")))
-	if seen := term.typed(t, marked(t, page("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
+	wantSent(t, term.runCommands(t, markedCommands(t, repoPath("README.md"), "readme")))
+	if seen := term.runCommands(t, markedCommands(t, repoPath("README.md"), "request")); !strings.Contains(seen["-i"], `"state":"sent"`) {
 		t.Errorf("curl printed %s, want a notification that is sent", seen["-i"])
 	}
 }
 
-// Where no network can be made, the same commands run on other ports.
+// Without a network namespace, the same commands run on other ports.
 func TestREADME_FirstMessageOnOtherPorts(t *testing.T) {
 	t.Parallel()
-	wantSent(t, newTerminalBeside(t).typed(t, marked(t, page("README.md"), "readme")))
+	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("README.md"), "readme")))
 }
 
-// installed returns a terminal in an installation that runs, as the pages of the
-// manual expect it.
-func installed(t *testing.T) *terminal {
+// startInstallation returns a terminal with a running server and simulator, as the manual assumes.
+func startInstallation(t *testing.T) *terminal {
 	t.Helper()
 	term := newTerminal(t)
-	term.typed(t, []string{
+	term.runCommands(t, []string{
 		"notifier init -simulated .", "notifier simulate -dir . &", "notifier serve &",
-		// A page's first command may be one that does not wait for the providers.
+		// Wait for the simulator, because a page's first command might not.
 		"curl -s --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:2080/_simulate/inbox",
 	})
 	return term
 }
 
-// TestManual types the commands of each page, one after the other into an
-// installation of its own. Each has to succeed.
+// TestManual runs each page's commands in order, in a new installation. All must succeed.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob(page("docs", "*.md"))
+	pages, err := filepath.Glob(repoPath("docs", "*.md"))
 	if err != nil || len(pages) < 10 {
 		t.Fatalf("the pages are %v, %v, want the manual", pages, err)
 	}
 	for _, page := range pages {
 		var commands []string
-		for _, b := range blocks(t, page) {
+		for _, b := range readShellExamples(t, page) {
 			if b.mark == "page" {
 				commands = append(commands, b.commands...)
 			}
@@ -197,39 +195,38 @@ func TestManual(t *testing.T) {
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			installed(t).typed(t, commands)
+			startInstallation(t).runCommands(t, commands)
 		})
 	}
 }
 
-// TestChannelPages types what the page of each channel says of trying it, one
-// after the other into one installation.
+// TestChannelPages runs the commands of all channel pages in one installation.
 func TestChannelPages(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob(page("channels", "*", "README.md"))
+	pages, err := filepath.Glob(repoPath("channels", "*", "README.md"))
 	if err != nil || len(pages) < 5 {
 		t.Fatalf("the pages are %v, %v, want those of the channels", pages, err)
 	}
-	term := installed(t)
+	term := startInstallation(t)
 	for _, page := range pages {
 		t.Run(filepath.Base(filepath.Dir(page)), func(t *testing.T) {
-			if seen := term.typed(t, marked(t, page, "page")); !strings.Contains(seen["send"], `"state":"sent"`) {
+			if seen := term.runCommands(t, markedCommands(t, page, "page")); !strings.Contains(seen["send"], `"state":"sent"`) {
 				t.Errorf("send printed %s, want a notification that is sent", seen["send"])
 			}
 		})
 	}
 }
 
-// TestNodesPage types what it says of some nodes on one machine.
+// TestNodesPage runs the commands that start several nodes on one machine.
 func TestNodesPage(t *testing.T) {
 	t.Parallel()
 	servers := strings.NewReplacer("postgres://postgres@localhost/postgres", servertest.SharedPostgres(t).Database(t),
 		"redis://localhost:6379/0", servertest.SharedRedis(t).URL())
-	lines := marked(t, page("docs", "nodes.md"), "nodes")
+	lines := markedCommands(t, repoPath("docs", "nodes.md"), "nodes")
 	for i, line := range lines {
 		if lines[i] = servers.Replace(line); strings.HasPrefix(line, "sed") && strings.Contains(lines[i], "localhost") {
 			t.Fatalf("%s: want it to name the servers of this test", lines[i])
 		}
 	}
-	wantSent(t, newTerminalBeside(t).typed(t, lines))
+	wantSent(t, newHostTerminal(t).runCommands(t, lines))
 }

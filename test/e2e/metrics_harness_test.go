@@ -15,15 +15,14 @@ import (
 	"github.com/notifier/notifier/internal/server/service"
 )
 
-// exposed is what the metrics of a server are called, with their labels and those that
-// Prometheus adds.
-type exposed struct {
-	all map[string]names
-	// atStart are those that have a value before anything has happened.
-	atStart names
+// metricSet maps a server's metrics to their labels, including those that Prometheus adds.
+type metricSet struct {
+	all map[string]nameSet
+	// atStart holds the metrics that have a value before any traffic.
+	atStart nameSet
 }
 
-// serveInProcess runs an installation in the test's own process until the test ends.
+// serveInProcess runs the configuration in dir inside the test process, until the test ends.
 func serveInProcess(t *testing.T, dir string) *server {
 	t.Helper()
 	p, err := config.Load(config.Sources{File: filepath.Join(dir, configName), Required: true}, func(string) string { return "127.0.0.1:0" })
@@ -58,10 +57,9 @@ func serveInProcess(t *testing.T, dir string) *server {
 	return &server{t: t, base: s.URL()}
 }
 
-// exposedMetrics asks a running server for its metrics, before and after a message and
-// a repeat of it. Vectors that have not counted anything yet are not on its page; they are
-// known by what is registered.
-func exposedMetrics(t *testing.T) exposed {
+// collectMetrics scrapes a server before and after a send and its replay. It adds the registered
+// vectors, because /metrics omits those without samples.
+func collectMetrics(t *testing.T) metricSet {
 	t.Helper()
 	sim := startProviders(t)
 	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 5)})
@@ -74,12 +72,12 @@ func exposedMetrics(t *testing.T) exposed {
 		t.Fatal(err)
 	}
 	s := serveInProcess(t, dir)
-	m := exposed{all: map[string]names{}, atStart: names{}}
+	m := metricSet{all: map[string]nameSet{}, atStart: nameSet{}}
 	for name, labels := range registeredMetrics(t).labels {
 		m.all[name] = setOf(labels...)
 	}
-	s.exposes(m.all)
-	for name := range s.exposes(map[string]names{}) {
+	s.scrapeLabels(m.all)
+	for name := range s.scrapeLabels(map[string]nameSet{}) {
 		m.atStart[name] = true
 	}
 	for range 2 {
@@ -89,8 +87,8 @@ func exposedMetrics(t *testing.T) exposed {
 		}
 		s.settled([]string{id})
 	}
-	s.exposes(m.all)
-	m.all["up"] = names{}
+	s.scrapeLabels(m.all)
+	m.all["up"] = nameSet{}
 	for _, labels := range m.all {
 		labels["job"], labels["instance"] = true, true
 	}
@@ -98,8 +96,8 @@ func exposedMetrics(t *testing.T) exposed {
 	return m
 }
 
-// exposes adds what the server's page of metrics has now, and returns it.
-func (s *server) exposes(all map[string]names) map[string]names {
+// scrapeLabels adds the metrics and labels that /metrics currently has to all, and returns all.
+func (s *server) scrapeLabels(all map[string]nameSet) map[string]nameSet {
 	s.t.Helper()
 	for line := range strings.Lines(s.metrics()) {
 		if strings.HasPrefix(line, "#") {
@@ -113,9 +111,9 @@ func (s *server) exposes(all map[string]names) map[string]names {
 		name := labels["__name__"]
 		delete(labels, "__name__")
 		if all[name] == nil {
-			all[name] = names{}
+			all[name] = nameSet{}
 		}
-		for label := range labels { // those that are empty are left out
+		for label := range labels { // empty labels are omitted
 			all[name][label] = true
 		}
 	}

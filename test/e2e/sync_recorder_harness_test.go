@@ -14,23 +14,22 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// syncRecorder is a file layer of SQLite: the default one, with every write
-// and every sync of the write-ahead log noted on its way to the disk.
+// syncRecorder is a SQLite VFS that wraps the default one and records every write and sync of the
+// write-ahead log.
 type syncRecorder struct {
 	name string
-	// deaf has every sync end where it is: none reaches the disk.
+	// deaf makes syncs succeed without reaching the disk.
 	deaf bool
 
-	// What SQLite was given lives outside Go's memory; the functions in it are
-	// kept alive here.
+	// SQLite keeps the VFS outside Go's heap, so functions keeps its callbacks alive.
 	tls       *libc.TLS
-	base      uintptr // of the default layer
+	base      uintptr // the default VFS
 	functions [3]any
-	logs      sync.Map // of open files: address → the methods of the default layer
+	logs      sync.Map // the default VFS's methods, by the address of each open WAL file
 
 	mu     sync.Mutex
-	writes int // so far
-	synced int // of them
+	writes int // the number of writes
+	synced int // how many of the writes are synced
 	header []byte
 	open   logCommit
 	done   []logCommit
@@ -39,7 +38,7 @@ type syncRecorder struct {
 // logCommit is one transaction in the write-ahead log.
 type logCommit struct {
 	pages [][]byte
-	// last is the number of its last write.
+	// last is the number of the commit's last write.
 	last int
 }
 
@@ -55,18 +54,17 @@ type (
 	syncFunc  = func(tls *libc.TLS, file uintptr, flags int32) int32
 )
 
-// pointed is the value at an address that is not Go's.
-func pointed[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
+// pointerTo converts an address outside Go's heap to a pointer.
+func pointerTo[T any](address uintptr) *T { return *(**T)(unsafe.Pointer(&address)) }
 
-// toC and fromC turn a function into what SQLite, which is C translated to Go,
-// keeps for one, and back.
+// toC and fromC convert between Go functions and the function pointers of the transpiled SQLite.
 func toC[F any](f F) uintptr { return *(*uintptr)(unsafe.Pointer(&f)) }
 
 func fromC[F any](f uintptr) F { return *(*F)(unsafe.Pointer(&struct{ uintptr }{f})) }
 
 var recorders atomic.Int64
 
-// recordSyncs registers a recorder; its name is what a ledger is opened with.
+// recordSyncs registers a recorder. Open a ledger with its name as the VFS.
 func recordSyncs(t *testing.T) *syncRecorder {
 	t.Helper()
 	r := &syncRecorder{tls: libc.NewTLS(), name: fmt.Sprintf("recorded-%d", recorders.Add(1))}
@@ -76,8 +74,8 @@ func recordSyncs(t *testing.T) *syncRecorder {
 		t.Fatalf("find the default file layer: %v", err)
 	}
 	vfs := libc.Xmalloc(r.tls, libc.Tsize_t(unsafe.Sizeof(sqlite3.Tsqlite3_vfs{})))
-	v := pointed[sqlite3.Tsqlite3_vfs](vfs)
-	*v = *pointed[sqlite3.Tsqlite3_vfs](r.base)
+	v := pointerTo[sqlite3.Tsqlite3_vfs](vfs)
+	*v = *pointerTo[sqlite3.Tsqlite3_vfs](r.base)
 	open, write, sync := openFunc(r.xOpen), writeFunc(r.xWrite), syncFunc(r.xSync)
 	r.functions = [3]any{open, write, sync}
 	v.FpNext, v.FzName, v.FxOpen = 0, name, toC(open)
@@ -91,17 +89,17 @@ func recordSyncs(t *testing.T) *syncRecorder {
 	return r
 }
 
-// xOpen opens a file and, when it is a write-ahead log, puts itself in the way.
+// xOpen opens a file, and intercepts its writes and syncs if it is a write-ahead log.
 func (r *syncRecorder) xOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	rc := fromC[openFunc](pointed[sqlite3.Tsqlite3_vfs](r.base).FxOpen)(tls, r.base, name, file, flags, outFlags)
-	f := pointed[sqlite3.Tsqlite3_file](file)
+	rc := fromC[openFunc](pointerTo[sqlite3.Tsqlite3_vfs](r.base).FxOpen)(tls, r.base, name, file, flags, outFlags)
+	f := pointerTo[sqlite3.Tsqlite3_file](file)
 	if rc != sqlite3.SQLITE_OK || flags&sqlite3.SQLITE_OPEN_WAL == 0 || f.FpMethods == 0 {
 		return rc
 	}
 	r.logs.Store(file, f.FpMethods)
 	methods := libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(sqlite3.Tsqlite3_io_methods{})))
-	m := pointed[sqlite3.Tsqlite3_io_methods](methods)
-	*m = *pointed[sqlite3.Tsqlite3_io_methods](f.FpMethods)
+	m := pointerTo[sqlite3.Tsqlite3_io_methods](methods)
+	*m = *pointerTo[sqlite3.Tsqlite3_io_methods](f.FpMethods)
 	m.FxWrite, m.FxSync = toC(r.functions[1].(writeFunc)), toC(r.functions[2].(syncFunc))
 	f.FpMethods = methods
 	return rc
@@ -109,13 +107,13 @@ func (r *syncRecorder) xOpen(tls *libc.TLS, _, name, file uintptr, flags int32, 
 
 func (r *syncRecorder) methods(file uintptr) *sqlite3.Tsqlite3_io_methods {
 	base, _ := r.logs.Load(file)
-	return pointed[sqlite3.Tsqlite3_io_methods](base.(uintptr))
+	return pointerTo[sqlite3.Tsqlite3_io_methods](base.(uintptr))
 }
 
 func (r *syncRecorder) xWrite(tls *libc.TLS, file, buf uintptr, amount int32, offset int64) int32 {
 	rc := fromC[writeFunc](r.methods(file).FxWrite)(tls, file, buf, amount, offset)
 	if rc == sqlite3.SQLITE_OK {
-		r.wrote(slices.Clone(unsafe.Slice(pointed[byte](buf), int(amount))), offset)
+		r.recordWrite(slices.Clone(unsafe.Slice(pointerTo[byte](buf), int(amount))), offset)
 	}
 	return rc
 }
@@ -136,9 +134,9 @@ func (r *syncRecorder) xSync(tls *libc.TLS, file uintptr, flags int32) int32 {
 	return rc
 }
 
-// wrote takes note of a write. A frame is its header, then its page; the
-// header of the last one of a commit says how long the database is now.
-func (r *syncRecorder) wrote(b []byte, offset int64) {
+// recordWrite parses one write to the log. A frame is written as its header and then its page. Only
+// the header of a commit's last frame has a nonzero database size.
+func (r *syncRecorder) recordWrite(b []byte, offset int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.writes++
@@ -158,8 +156,7 @@ func (r *syncRecorder) wrote(b []byte, offset int64) {
 	r.header = nil
 }
 
-// durable says whether the commit that first wrote a key is on the disk by
-// now, and if not, why.
+// durable returns "" if the first commit that contains key has been synced, and the reason otherwise.
 func (r *syncRecorder) durable(key string) (why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -175,7 +172,7 @@ func (r *syncRecorder) durable(key string) (why string) {
 	return ""
 }
 
-// counts is how many commits there were, and how many writes of how many were synced.
+// counts returns the number of commits, writes and synced writes.
 func (r *syncRecorder) counts() (commits, writes, synced int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

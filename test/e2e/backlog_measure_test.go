@@ -23,49 +23,46 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// crowdSize is who stands in line beside the few whose messages are urgent.
+// crowdSize sets the size of the backlogs and the length of the measurement.
 type crowdSize struct {
-	dead, bulk int // deliveries due
+	dead, bulk int // due deliveries of the unreachable account and of the bulk tenant
 	rounds     int
-	warm, time time.Duration // of each turn: what is left out of it, and what is measured
+	warm, time time.Duration // the warm-up and measured time of each round
 }
 
 var crowd = crowdSize{dead: 100_000, bulk: 1_000_000, rounds: 5, warm: 4 * time.Second, time: 10 * time.Second}
 
 const (
 	crowdNodes = 3
-	// crowdCalls is how many calls an account makes at once, from each node, and
-	// crowdAnswer how long its provider takes to answer: the bulk goes on at some
-	// three hundred a second, so that it is the line that is measured and not how
-	// much work the machine can do.
-	crowdCalls  = 16
-	crowdAnswer = 100 * time.Millisecond
-	// urgentEvery is how often something urgent comes.
+	// crowdCalls is the account's max_in_flight, and crowdLatency is its provider's response time. They
+	// limit bulk traffic to about 300 per second, so that the test measures queueing rather than CPU
+	// saturation.
+	crowdCalls   = 16
+	crowdLatency = 100 * time.Millisecond
+	// urgentEvery is the interval between high-priority messages.
 	urgentEvery = 20 * time.Millisecond
 	fillBatch   = 500
 )
 
-// An account whose provider is dead and a tenant's bulk, both with a long line
-// of deliveries that are due, are not felt by what is urgent on the account that
-// the bulk goes through: from the request to the provider it takes as long as
-// over a ledger in which nothing waits. The two ledgers take turns, so that
-// whatever else the machine does meets both.
+// Large backlogs of an unreachable account and of a bulk tenant do not delay high-priority
+// messages, even on the account that the bulk traffic uses. The test compares their latency with
+// that on an empty ledger. The two ledgers alternate, so other load affects both equally.
 func TestMeasureCrowd(t *testing.T) {
 	w := newCrowdWorld(t)
-	empty, full := w.side("idle"), w.side("crowded")
-	stuck, newsletter := w.first(full, "stuck"), w.first(full, "newsletter")
+	empty, full := w.startSide("idle"), w.startSide("crowded")
+	stuck, newsletter := w.leaseSample(full, "stuck"), w.leaseSample(full, "newsletter")
 	sides := []*crowdSide{empty, full}
 	for _, s := range sides {
 		s.each(func(node *server) { node.end() })
 	}
 	began := time.Now()
-	full.fill(stuck, w.dead)
-	full.fill(newsletter, w.bulk)
-	full.settle()
+	full.fillBacklog(stuck, w.dead)
+	full.fillBacklog(newsletter, w.bulk)
+	full.vacuum()
 	t.Logf("%d deliveries of a dead account and %d of a bulk tenant are due, after %s", w.dead, w.bulk, time.Since(began).Round(time.Second))
 	for round := range w.rounds {
 		for _, s := range sides {
-			w.turn(s, round)
+			w.measureRound(s, round)
 		}
 		slices.Reverse(sides)
 	}
@@ -74,28 +71,28 @@ func TestMeasureCrowd(t *testing.T) {
 			middling(s.wire50), middling(s.wire99), middling(s.accept99), w.rounds, s.wire99)
 	}
 	withinTwenty(t, "what is urgent, request to provider, 99th percentile", empty.wire99, full.wire99)
-	full.stillCrowded(w.crowdSize)
+	full.checkBacklogs(w.crowdSize)
 }
 
 type crowdWorld struct {
 	crowdSize
 	t        *testing.T
 	sim      *simulate.Server
-	gone     *servertest.Proxy // before the provider that is dead
+	gone     *servertest.Proxy // blackholes the unreachable account's provider
 	postgres *servertest.Postgres
 	redis    *servertest.Redis
 	dir, bin string
 	client   *http.Client
-	n        int // messages that were sent
+	n        int // the first recipient number of the current round
 }
 
 func newCrowdWorld(t *testing.T) *crowdWorld {
 	t.Helper()
-	w := &crowdWorld{crowdSize: crowd, t: t, sim: startProviders(t), bin: buildBinary(t), redis: servertest.NewRedis(t),
+	w := &crowdWorld{crowdSize: crowd, t: t, sim: startProviders(t), bin: testkit.Binary(t), redis: servertest.NewRedis(t),
 		postgres: servertest.NewPostgres(t, "max_wal_size=8GB", "wal_compression=lz4", "shared_buffers=512MB"),
 		client:   &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}, Timeout: testkit.Timeout}}
 	t.Cleanup(w.client.CloseIdleConnections)
-	w.sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDelay, Delay: crowdAnswer}})
+	w.sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDelay, Delay: crowdLatency}})
 	w.gone = servertest.NewProxy(t, strings.TrimPrefix(w.sim.APNsURL(), "https://"))
 	w.gone.Blackhole(true)
 	policy := func(order notifier.Order, account, priority string) string {
@@ -107,13 +104,12 @@ func newCrowdWorld(t *testing.T) *crowdWorld {
 		"newsletter": policy(notifier.OrderClaimFirst, "shop", "bulk"),
 		"stuck":      policy(notifier.OrderSendFirst, "gone", "normal"),
 	})
-	w.addAccount()
+	w.addUnreachableAccount()
 	return w
 }
 
-// addAccount configures the account whose provider is dead, beside the one that
-// is not and otherwise the same.
-func (w *crowdWorld) addAccount() {
+// addUnreachableAccount copies the APNs account under the name "gone", with an unreachable endpoint.
+func (w *crowdWorld) addUnreachableAccount() {
 	w.t.Helper()
 	name := filepath.Join(w.dir, configName)
 	text, err := os.ReadFile(name)
@@ -132,14 +128,14 @@ func (w *crowdWorld) addAccount() {
 	}
 }
 
-// crowdSide is a ledger, the nodes over it, and what each of their turns gave.
+// crowdSide is one of the two compared clusters, with its latencies per round.
 type crowdSide struct {
 	*cluster
 	name                     string
 	wire50, wire99, accept99 []time.Duration
 }
 
-func (w *crowdWorld) side(name string) *crowdSide {
+func (w *crowdWorld) startSide(name string) *crowdSide {
 	w.t.Helper()
 	database := w.postgres.Database(w.t)
 	s := &crowdSide{name: name, cluster: newCluster(w.t, w.bin, w.dir, crowdNodes, database, database, w.redis.URL())}
@@ -149,8 +145,8 @@ func (w *crowdWorld) side(name string) *crowdSide {
 	return s
 }
 
-// first has a node accept a delivery of a type that is due later, and returns it.
-func (w *crowdWorld) first(s *crowdSide, typ string) notifier.Leased {
+// leaseSample has a node accept a scheduled notification, and returns its delivery as a model for the backlog.
+func (w *crowdWorld) leaseSample(s *crowdSide, typ string) notifier.Leased {
 	w.t.Helper()
 	const ahead = 10 * time.Minute
 	if _, err := s.nodes[0].send(message{Key: typ, Type: typ, Recipient: "u_0", To: to(w.sim, "apns", 1), Data: map[string]string{"text": "for many"},
@@ -179,9 +175,8 @@ func (w *crowdWorld) first(s *crowdSide, typ string) notifier.Leased {
 	return notifier.Leased{}
 }
 
-// fill puts n copies of a delivery into the ledger, due now, as they would stand
-// there had a node accepted them.
-func (s *crowdSide) fill(first notifier.Leased, n int) {
+// fillBacklog stores n due copies of a delivery directly in the ledger.
+func (s *crowdSide) fillBacklog(first notifier.Leased, n int) {
 	s.t.Helper()
 	l, err := postgres.Open(s.t.Context(), s.database)
 	if err != nil {
@@ -195,7 +190,7 @@ func (s *crowdSide) fill(first notifier.Leased, n int) {
 			for at := range batches {
 				in := make([]notifier.Intent, min(fillBatch, n-at))
 				for i := range in {
-					in[i] = copyOf(first, "bulk", at+i)
+					in[i] = copyIntent(first, "bulk", at+i)
 				}
 				if _, err := l.Accept(s.t.Context(), in); err != nil {
 					s.t.Error(err)
@@ -213,8 +208,8 @@ func (s *crowdSide) fill(first notifier.Leased, n int) {
 	}
 }
 
-// copyOf is another notification of a tenant that says the same to somebody else.
-func copyOf(first notifier.Leased, tenant string, n int) notifier.Intent {
+// copyIntent returns a notification with the same content as first, for recipient n.
+func copyIntent(first notifier.Leased, tenant string, n int) notifier.Intent {
 	d := first.Delivery
 	d.Key = fmt.Sprintf("%s-%d", first.Type, n)
 	d.Address.Value = fmt.Sprintf("e%063x", n)
@@ -224,9 +219,8 @@ func copyOf(first notifier.Leased, tenant string, n int) notifier.Intent {
 		ExpiresAt: d.ExpiresAt, KeepFor: time.Hour, Deliveries: []notifier.Delivery{d}}
 }
 
-// settle does what Postgres would by itself, had the ledger not been filled
-// within a minute.
-func (s *crowdSide) settle() {
+// vacuum does the maintenance that Postgres would have done if the backlog had grown slowly.
+func (s *crowdSide) vacuum() {
 	s.t.Helper()
 	conn, err := pgx.Connect(s.t.Context(), s.database)
 	if err != nil {
@@ -240,9 +234,8 @@ func (s *crowdSide) settle() {
 	}
 }
 
-// stillCrowded says that both lines were there to the end, and that the bulk
-// went on beside what is urgent.
-func (s *crowdSide) stillCrowded(size crowdSize) {
+// checkBacklogs checks that both backlogs lasted for the whole measurement.
+func (s *crowdSide) checkBacklogs(size crowdSize) {
 	s.t.Helper()
 	conn, err := pgx.Connect(s.t.Context(), s.database)
 	if err != nil {
@@ -261,16 +254,16 @@ func (s *crowdSide) stillCrowded(size crowdSize) {
 	}
 }
 
-// turn has one side's nodes run, and measures what is urgent.
-func (w *crowdWorld) turn(s *crowdSide, round int) {
+// measureRound starts one side's nodes and measures the latency of high-priority messages.
+func (w *crowdWorld) measureRound(s *crowdSide, round int) {
 	w.t.Helper()
 	s.each(func(node *server) { node.start() })
 	defer s.each(func(node *server) { node.end() })
 	f := &flood{c: s.cluster, to: func(n int) map[string][]map[string]string { return to(w.sim, "apns", n) }, stop: make(chan struct{})}
 	w.n += 1_000_000
 	f.start("urgent", urgentEvery, w.n)
-	// Whoever watches the nodes does so all the time; the first count of a long
-	// queue is kept for a minute, and belongs to the start.
+	// Scrape the metrics, as monitoring would. The first count of a long queue is slow and is cached
+	// for a minute, so it belongs in the warm-up.
 	watch := func() { s.each(func(node *server) { node.metric("notifier_deliveries") }) }
 	watch()
 	<-time.After(w.warm)
@@ -282,7 +275,7 @@ func (w *crowdWorld) turn(s *crowdSide, round int) {
 	f.end(w.t)
 	sent := f.of("urgent", span{began, ended})
 	var wire []time.Duration
-	testkit.Eventually(w.t, "all that is urgent is with the provider", func() bool {
+	testkit.Eventually(w.t, "the provider has every urgent message", func() bool {
 		wire = onWire(w.sim.Effects(), sent)
 		return len(wire) == len(sent)
 	})

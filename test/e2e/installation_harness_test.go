@@ -13,8 +13,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// startProviders starts the simulated providers, in the test's own process:
-// they live on when the server is killed.
+// startProviders starts the simulated providers in the test process, so they survive a killed server.
 func startProviders(t *testing.T) *simulate.Server {
 	t.Helper()
 	return startProvidersWith(t, simulate.Config{})
@@ -35,10 +34,9 @@ func startProvidersWith(t *testing.T, cfg simulate.Config) *simulate.Server {
 	return sim
 }
 
-// installation writes a folder that "notifier serve" runs from: every channel
-// goes to the simulated providers, with at most inFlight calls an account (0:
-// the default) and as many retries as there are reasons for, since what a test
-// does to a server makes them; policies are YAML by type.
+// installation writes a directory for "notifier serve" whose accounts use the simulated providers.
+// inFlight is each account's max_in_flight, or 0 for the default. policies holds YAML by type. The
+// retry budget is at its maximum, because injected faults cause many retries.
 func installation(t testing.TB, sim *simulate.Server, inFlight int, policies map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -75,10 +73,9 @@ channels:
 	return dir
 }
 
-// quickPolicy is a policy over all three channels that tries again soon. Its lease
-// and its calls last for as long as a busy machine may take: an embedded server
-// that was killed ends what its predecessor held as it starts, without waiting for
-// a lease to lapse. capped is the limit per recipient and hour; 0: none.
+// quickPolicy returns a policy for APNs, email and webhooks with short retry delays. capped is the
+// hourly frequency cap, or 0 for none. The lease and timeouts are long enough for a busy machine.
+// They do not slow down crash tests, because a SQLite server recovers leases at startup.
 func quickPolicy(order notifier.Order, capped int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "order: %s\ndescription: For a test.\n", order)
@@ -87,7 +84,7 @@ func quickPolicy(order notifier.Order, capped int) string {
 		fmt.Fprintf(&b, "  - {channel: %s, template: note, send_timeout: 1m}\n", ch)
 	}
 	b.WriteString("data: {text: {required: true}}\nlease: 2m\nexpires_after: 1h\n")
-	// A storm lets leases lapse as often as it kills; none of that may end a delivery.
+	// Every kill can cost an attempt, and no delivery may run out of them.
 	b.WriteString("retry: {initial: 50ms, factor: 1, max: 50ms, max_attempts: 100, max_unknown: 100}\n")
 	if capped > 0 {
 		fmt.Fprintf(&b, "caps: [{name: hourly, per: [recipient], limit: %d, window: 1h}]\n", capped)
@@ -95,12 +92,12 @@ func quickPolicy(order notifier.Order, capped int) string {
 	return b.String()
 }
 
-// to is the part "to" of a message that reaches recipient number n on one channel.
+// to returns the "to" field for recipient number n on one channel.
 func to(sim *simulate.Server, channel string, n int) map[string][]map[string]string {
 	field, value := "", ""
 	switch channel {
 	case "apns":
-		field, value = "token", fmt.Sprintf("d%063x", n) // all zeros is nobody's
+		field, value = "token", fmt.Sprintf("d%063x", n) // the prefix avoids a token of all zeros, which is invalid
 	case "email":
 		field, value = "address", fmt.Sprintf("r%d@example.com", n)
 	case "sms":

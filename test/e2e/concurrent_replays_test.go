@@ -22,18 +22,18 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// copied is what a copy of a request was answered with.
-type copied struct {
+// sendResult is the response to a send, over either protocol.
+type sendResult struct {
 	id       string
 	replayed bool
 	ignored  []string
-	// code says why it was refused; empty: it was not.
+	// code is the error code, or empty on success.
 	code notifier.Code
 }
 
-// copyByHTTP sends a request once.
-func (s *server) copyByHTTP(m *notifierv1.SendRequest) (c copied, again bool, err error) {
-	body, err := asJSON(m)
+// sendHTTP sends a request once. retry reports whether the server was unavailable.
+func (s *server) sendHTTP(m *notifierv1.SendRequest) (c sendResult, again bool, err error) {
+	body, err := toHTTPBody(m)
 	if err != nil {
 		return c, false, err
 	}
@@ -42,21 +42,21 @@ func (s *server) copyByHTTP(m *notifierv1.SendRequest) (c copied, again bool, er
 		Ignored []string
 		Code    notifier.Code
 	}
-	res, err := s.ask(http.MethodPost, "/v1/notifications", body, &got)
+	res, err := s.requestJSON(http.MethodPost, "/v1/notifications", body, &got)
 	if err != nil {
 		return c, false, err
 	}
 	if got.Code != "" && res.StatusCode != http.StatusServiceUnavailable && res.StatusCode != http.StatusUnprocessableEntity {
 		return c, false, fmt.Errorf("%s with %s", res.Status, got.Code)
 	}
-	return copied{got.ID, res.Header.Get("Idempotent-Replayed") != "", got.Ignored, got.Code}, res.StatusCode == http.StatusServiceUnavailable, nil
+	return sendResult{got.ID, res.Header.Get("Idempotent-Replayed") != "", got.Ignored, got.Code}, res.StatusCode == http.StatusServiceUnavailable, nil
 }
 
-// copyByGRPC sends a request once.
-func copyByGRPC(ctx context.Context, service notifierv1.NotifierServiceClient, m *notifierv1.SendRequest) (c copied, again bool, err error) {
+// sendGRPC is like sendHTTP, over gRPC.
+func sendGRPC(ctx context.Context, service notifierv1.NotifierServiceClient, m *notifierv1.SendRequest) (c sendResult, again bool, err error) {
 	got, err := service.Send(ctx, m)
 	if err == nil {
-		return copied{id: got.Notification.Id, replayed: got.Replayed, ignored: got.Ignored}, false, nil
+		return sendResult{id: got.Notification.Id, replayed: got.Replayed, ignored: got.Ignored}, false, nil
 	}
 	said := status.Convert(err)
 	for _, d := range said.Details() {
@@ -73,11 +73,11 @@ func copyByGRPC(ctx context.Context, service notifierv1.NotifierServiceClient, m
 	return c, false, err
 }
 
-// differences are the ways in which half of the copies differ from the other half.
+// differences lists the ways in which half of the copies differ from the rest.
 var differences = []struct {
 	name   string
 	change func(*notifierv1.SendRequest)
-	// ignored is what a copy is told to have no effect, code why it is refused.
+	// ignored and code are expected in the response to a copy that differs from the stored request.
 	ignored []string
 	code    notifier.Code
 }{
@@ -91,20 +91,19 @@ var differences = []struct {
 	{"other data", func(m *notifierv1.SendRequest) { m.Data = `{"text": "goodbye"}` }, nil, notifier.CodeKeyReused},
 }
 
-// Fifty copies of a request reach three nodes at the same moment, by both protocols, and
-// half of them differ. One is stored; the others say what of them had no effect, or that
-// the key stands for another request.
-func TestDoors_FiftyCopiesAtOnce(t *testing.T) {
+// Fifty copies of a request reach three nodes at once over both protocols, and half of them differ.
+// Exactly one is stored. The others are replays that list their ignored fields, or key conflicts.
+func TestSend_FiftyConcurrentCopies(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	policy := strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "data: {", "data: {more: {}, ", 1)
 	dir := installation(t, sim, 0, map[string]string{"note": policy})
 	listenForGRPC(t, dir)
 	database := servertest.SharedPostgres(t).Database(t)
-	c := newCluster(t, buildBinary(t), dir, 3, database, database, servertest.SharedRedis(t).URL())
+	c := newCluster(t, testkit.Binary(t), dir, 3, database, database, servertest.SharedRedis(t).URL())
 	services := make([]notifierv1.NotifierServiceClient, len(c.nodes))
 	for i, s := range c.nodes {
-		services[i] = s.service()
+		services[i] = s.grpcClient()
 	}
 	var ids []string
 	for n, d := range differences {
@@ -113,7 +112,7 @@ func TestDoors_FiftyCopiesAtOnce(t *testing.T) {
 				{Url: fmt.Sprintf("%s/hooks/%d/a", sim.HTTPURL(), n)}, {Url: fmt.Sprintf("%s/hooks/%d/b", sim.HTTPURL(), n)}}}}
 		other := proto.CloneOf(first)
 		d.change(other)
-		ids = append(ids, c.fifty(t, d.name, [2]*notifierv1.SendRequest{first, other}, services, d.ignored, d.code))
+		ids = append(ids, c.sendCopies(t, d.name, [2]*notifierv1.SendRequest{first, other}, services, d.ignored, d.code))
 	}
 	if t.Failed() {
 		return
@@ -134,10 +133,10 @@ func TestDoors_FiftyCopiesAtOnce(t *testing.T) {
 	c.sound()
 }
 
-// fifty sends the copies, and returns the id that all of them have.
-func (c *cluster) fifty(t *testing.T, name string, of [2]*notifierv1.SendRequest, services []notifierv1.NotifierServiceClient, ignored []string, code notifier.Code) string {
+// sendCopies sends the copies concurrently, checks the responses and returns the notification ID.
+func (c *cluster) sendCopies(t *testing.T, name string, of [2]*notifierv1.SendRequest, services []notifierv1.NotifierServiceClient, ignored []string, code notifier.Code) string {
 	t.Helper()
-	var got [50]copied
+	var got [50]sendResult
 	var all sync.WaitGroup
 	for i := range got {
 		all.Go(func() {
@@ -145,9 +144,9 @@ func (c *cluster) fifty(t *testing.T, name string, of [2]*notifierv1.SendRequest
 			if !testkit.Within(testkit.Timeout, func() (done bool) {
 				again, err := false, error(nil)
 				if i/2%2 == 0 {
-					got[i], again, err = c.nodes[node].copyByHTTP(m)
+					got[i], again, err = c.nodes[node].sendHTTP(m)
 				} else {
-					got[i], again, err = copyByGRPC(t.Context(), services[node], m)
+					got[i], again, err = sendGRPC(t.Context(), services[node], m)
 				}
 				if err != nil {
 					t.Errorf("%s: copy %d: %v", name, i, err)
@@ -159,13 +158,13 @@ func (c *cluster) fifty(t *testing.T, name string, of [2]*notifierv1.SendRequest
 		})
 	}
 	all.Wait()
-	stored := slices.IndexFunc(got[:], func(c copied) bool { return c.code == "" && !c.replayed })
+	stored := slices.IndexFunc(got[:], func(c sendResult) bool { return c.code == "" && !c.replayed })
 	if stored < 0 {
 		t.Errorf("%s: got %+v, want one that was stored", name, got)
 		return ""
 	}
 	for i, c := range got {
-		want := copied{id: got[stored].id, replayed: i != stored}
+		want := sendResult{id: got[stored].id, replayed: i != stored}
 		if i%2 != stored%2 {
 			want.ignored, want.code, want.replayed = ignored, code, code == ""
 		}

@@ -27,11 +27,10 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// The pages under docs/ have every name that the code takes. The names come from
-// the code: by reflection, or from what it says is allowed when it is given one
-// that does not exist.
+// These tests check that docs/ covers every field that the code accepts. They get the fields by
+// reflection, or from the list of allowed names in the error for an unknown field.
 
-// fieldPage is what a page has as code: in its text, and in the cells of its tables.
+// fieldPage holds the code spans of a page, overall and by table cell.
 type fieldPage struct {
 	t    *testing.T
 	name string
@@ -71,16 +70,16 @@ func readFieldPage(t *testing.T, name string) *fieldPage {
 	return p
 }
 
-// names wants a name anywhere on the page, as code.
-func (p *fieldPage) names(name string) {
+// wantMention checks that the page has name as a code span.
+func (p *fieldPage) wantMention(name string) {
 	p.t.Helper()
 	if !p.code[name] {
-		p.t.Errorf("docs/%s does not have `%s`, which the code knows", p.name, name)
+		p.t.Errorf("docs/%s does not mention `%s`", p.name, name)
 	}
 }
 
-// lists wants a row of a table whose first cells have these names, one each.
-func (p *fieldPage) lists(names ...string) {
+// wantRow checks that a table row starts with cells that contain these names.
+func (p *fieldPage) wantRow(names ...string) {
 	p.t.Helper()
 	for _, row := range p.rows {
 		found := 0
@@ -93,27 +92,27 @@ func (p *fieldPage) lists(names ...string) {
 			return
 		}
 	}
-	p.t.Errorf("docs/%s has no row of a table for %q, which the code knows", p.name, names)
+	p.t.Errorf("docs/%s has no table row for %q", p.name, names)
 }
 
-// noField is a name that nothing has.
+// noField is a field name that is always unknown.
 const noField = "no_such_field"
 
-// allowedIn is the list at the end of a message about noField.
-func allowedIn(t *testing.T, message string) []string {
+// parseAllowed returns the list of allowed names at the end of an error message.
+func parseAllowed(t *testing.T, message string) []string {
 	t.Helper()
 	_, list, ok := strings.Cut(strings.Replace(message, "must be one of", "allowed", 1), "allowed")
 	list = strings.Trim(strings.TrimPrefix(strings.TrimPrefix(list, " here"), " are"), ": []")
 	if !ok || list == "" {
-		t.Fatalf("%q does not say what is allowed", message)
+		t.Fatalf("%q does not list the allowed names", message)
 	}
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// apiAllows posts a body with noField in it and returns what is allowed there.
-func apiAllows(t *testing.T, path, body string) []string {
+// allowedAPIFields posts a body that contains noField, and returns the fields allowed in its place.
+func allowedAPIFields(t *testing.T, path, body string) []string {
 	t.Helper()
-	// Whoever is behind the API is not reached.
+	// Decoding fails first, so the handler never calls these stubs.
 	h := api.NewHandler(api.Config{Accepter: struct{ api.Accepter }{}, Reader: struct{ api.Reader }{}, Suppressor: struct{ api.Suppressor }{}})
 	r := httptest.NewRequest(http.MethodPost, "http://localhost"+path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
@@ -123,40 +122,40 @@ func apiAllows(t *testing.T, path, body string) []string {
 	if err := json.Unmarshal(w.Body.Bytes(), &doc); err != nil || doc.Code != string(notifier.CodeUnknownField) {
 		t.Fatalf("%s: got %s, %v; want %s", body, w.Body, err, notifier.CodeUnknownField)
 	}
-	return allowedIn(t, doc.Detail)
+	return parseAllowed(t, doc.Detail)
 }
 
 func TestPages_APIFields(t *testing.T) {
 	t.Parallel()
 	page := readFieldPage(t, "api.md")
-	for _, field := range apiAllows(t, "/v1/notifications", `{"`+noField+`": 1}`) {
-		page.lists(field)
+	for _, field := range allowedAPIFields(t, "/v1/notifications", `{"`+noField+`": 1}`) {
+		page.wantRow(field)
 	}
 	for _, channel := range notifier.Channels {
-		for _, field := range apiAllows(t, "/v1/notifications", `{"to": {"`+string(channel)+`": [{"`+noField+`": 1}]}}`) {
-			page.lists(string(channel), field)
+		for _, field := range allowedAPIFields(t, "/v1/notifications", `{"to": {"`+string(channel)+`": [{"`+noField+`": 1}]}}`) {
+			page.wantRow(string(channel), field)
 		}
 	}
 	for _, answer := range []any{notifier.Notification{}, notifier.DeliveryState{}, notifier.AttemptView{}, notifier.ReceiptView{}} {
 		for _, field := range taggedFields(reflect.TypeOf(answer), "json") {
-			page.lists(field.name)
+			page.wantRow(field.name)
 		}
 	}
 	page = readFieldPage(t, "authentication.md")
 	for _, field := range taggedFields(reflect.TypeFor[api.Key](), "yaml") {
-		page.lists(field.name)
+		page.wantRow(field.name)
 	}
 	page = readFieldPage(t, "errors.md")
 	for _, code := range errorCodes(t) {
-		page.names(code)
+		page.wantMention(code)
 	}
 	page = readFieldPage(t, "suppressions.md")
-	for _, field := range apiAllows(t, "/v1/suppressions", `{"`+noField+`": 1}`) {
-		page.lists(field)
+	for _, field := range allowedAPIFields(t, "/v1/suppressions", `{"`+noField+`": 1}`) {
+		page.wantRow(field)
 	}
 }
 
-// errorCodes are the constants of type Code, as they are declared.
+// errorCodes returns the values of the notifier.Code constants.
 func errorCodes(t *testing.T) (codes []string) {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "error.go"), nil, parser.SkipObjectResolution)
@@ -186,12 +185,12 @@ func errorCodes(t *testing.T) (codes []string) {
 	return codes
 }
 
-// yamlAllows are the fields that problems with noField say are allowed.
-func yamlAllows(t *testing.T, problems []strictyaml.Problem) (fields []string) {
+// allowedYAMLFields returns the fields that the problems list as allowed in place of noField.
+func allowedYAMLFields(t *testing.T, problems []strictyaml.Problem) (fields []string) {
 	t.Helper()
 	for _, p := range problems {
 		if strings.Contains(p.Message, "unknown field "+strconv.Quote(noField)) {
-			fields = append(fields, allowedIn(t, p.Message)...)
+			fields = append(fields, parseAllowed(t, p.Message)...)
 		}
 	}
 	return fields
@@ -204,24 +203,24 @@ func TestPages_PolicyFields(t *testing.T) {
 		_, found := policy.Load(fstest.MapFS{"policies/x.yaml": {Data: []byte(text)}}, "policies")
 		return found
 	}
-	fields := yamlAllows(t, problems(noField+": 1"))
+	fields := allowedYAMLFields(t, problems(noField+": 1"))
 	if len(fields) == 0 {
 		t.Fatal("a policy has no fields")
 	}
 	below := 0
 	for _, field := range fields {
-		page.names(field)
-		// What a field holds is found by writing it in each form that it may have.
+		page.wantMention(field)
+		// Find nested fields by trying a mapping, a list of mappings and a mapping of mappings.
 		for _, form := range []struct{ text, path string }{{"{%s: 1}", "."}, {"[{%s: 1}]", "[]."}, {"{x: {%s: 1}}", ".NAME."}} {
 			found := problems(field + ": " + strings.Replace(form.text, "%s", noField, 1))
-			for _, sub := range yamlAllows(t, found) {
-				page.names(field + form.path + sub)
+			for _, sub := range allowedYAMLFields(t, found) {
+				page.wantMention(field + form.path + sub)
 				below++
 			}
 		}
 	}
 	if below == 0 {
-		t.Error("no field of a policy holds others")
+		t.Error("found no nested policy fields")
 	}
 }
 
@@ -230,27 +229,26 @@ func TestPages_TemplateFields(t *testing.T) {
 	page := readFieldPage(t, "templates.md")
 	for _, kind := range append([]notifier.Channel{notifier.Channel(templates.KindPush)}, notifier.Channels[:]...) {
 		_, problems := templates.Load(fstest.MapFS{"templates/x/" + string(kind) + ".yaml": {Data: []byte(noField + ": 1")}}, "templates")
-		fields := yamlAllows(t, problems)
+		fields := allowedYAMLFields(t, problems)
 		if len(fields) == 0 {
 			t.Errorf("a template for %s has no fields", kind)
 		}
 		for _, field := range fields {
-			page.lists(string(kind), field)
+			page.wantRow(string(kind), field)
 		}
 	}
 	for _, function := range pure.Functions() {
-		page.names(function)
+		page.wantMention(function)
 	}
 }
 
-// taggedField is a field as a file or an answer names it.
+// taggedField is a struct field under its JSON or YAML name.
 type taggedField struct {
 	name string
 	typ  reflect.Type
 }
 
-// taggedFields are the fields of a struct but those that are not written, with
-// those of the structs that stand inline in it.
+// taggedFields returns the serialized fields of a struct, including those of inline structs.
 func taggedFields(of reflect.Type, tag string) (fields []taggedField) {
 	for i := range of.NumField() {
 		name, options, _ := strings.Cut(of.Field(i).Tag.Get(tag), ",")
@@ -267,7 +265,7 @@ func taggedFields(of reflect.Type, tag string) (fields []taggedField) {
 func TestPages_ConfigurationFields(t *testing.T) {
 	t.Parallel()
 	page := readFieldPage(t, "configuration.md")
-	// Structs are named with what they hold: listen.http.
+	// Nested fields are documented by their path, such as listen.http.
 	var named func(prefix string, fields []taggedField)
 	named = func(prefix string, fields []taggedField) {
 		for _, f := range fields {
@@ -275,7 +273,7 @@ func TestPages_ConfigurationFields(t *testing.T) {
 				named(prefix+f.name+".", taggedFields(f.typ, "yaml"))
 				continue
 			}
-			page.names(prefix + f.name)
+			page.wantMention(prefix + f.name)
 		}
 	}
 	named("", taggedFields(reflect.TypeFor[config.File](), "yaml"))
@@ -283,10 +281,10 @@ func TestPages_ConfigurationFields(t *testing.T) {
 		account := channel.typ.Elem()
 		for i := range account.NumField() {
 			name, options, _ := strings.Cut(account.Field(i).Tag.Get("yaml"), ",")
-			if options == "inline" { // what every account has
+			if options == "inline" { // the fields common to all accounts
 				named("", taggedFields(account.Field(i).Type, "yaml"))
 			} else if name != "-" {
-				page.lists(channel.name, name)
+				page.wantRow(channel.name, name)
 			}
 		}
 	}
@@ -299,7 +297,7 @@ func TestPages_Faults(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the kind %s is allowed", noField)
 	}
-	for _, kind := range allowedIn(t, err.Error()) {
-		page.lists(kind)
+	for _, kind := range parseAllowed(t, err.Error()) {
+		page.wantRow(kind)
 	}
 }

@@ -24,24 +24,24 @@ import (
 
 var buildBinary = testkit.Binary
 
-// server is a "notifier serve" that is killed and started again in one folder.
+// server is a "notifier serve" process that can be killed and restarted in the same directory.
 type server struct {
 	t        testing.TB
 	bin, dir string
-	// env is added to the environment, args to the flags, of every start.
+	// env and args are added to the environment and flags at every start.
 	env, args []string
-	// through is a program that starts the process, such as nohup; empty: none.
-	through string
-	// output is what the process prints to; nil: serve.log.
+	// wrapper is an optional program that runs the server, such as nohup.
+	wrapper string
+	// output replaces serve.log, if set.
 	output *os.File
-	// starter starts the next process in its own way, once; nil: servertest.Start.
+	// starter replaces servertest.Start for the next start only, if set.
 	starter func(*exec.Cmd) error
-	// client is what requests are sent with; nil: testkit.Client.
+	// client replaces testkit.Client, if set.
 	client *http.Client
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd
-	base   string // empty while it is down
+	base   string // the server's URL, or empty while it is down
 	exited chan struct{}
 }
 
@@ -57,8 +57,8 @@ func newServer(t testing.TB, bin, dir string, env ...string) *server {
 	return s
 }
 
-// start starts the process and returns when it accepts notifications. It is
-// given a new port each time: the old one may be taken as a client's meanwhile.
+// start starts the process and waits until it is ready. Each start uses a new port, because the
+// previous one may have been taken.
 func (s *server) start() {
 	s.t.Helper()
 	for range 5 {
@@ -99,8 +99,8 @@ func (s *server) launch(addr string) {
 	}
 	defer out.Close()
 	command := append([]string{s.bin, "serve", "-config", filepath.Join(s.dir, "notifier.yaml")}, s.args...)
-	if s.through != "" {
-		command = append([]string{s.through}, command...)
+	if s.wrapper != "" {
+		command = append([]string{s.wrapper}, command...)
 	}
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, out, out
@@ -117,7 +117,7 @@ func (s *server) launch(addr string) {
 	}
 	exited := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // how it ended is in ProcessState
+		_ = cmd.Wait() // the result is in ProcessState
 		close(exited)
 	}()
 	s.mu.Lock()
@@ -125,7 +125,7 @@ func (s *server) launch(addr string) {
 	s.mu.Unlock()
 }
 
-// kill ends the process with SIGKILL and returns when it is gone.
+// kill sends SIGKILL and waits for the process to exit.
 func (s *server) kill() {
 	s.mu.Lock()
 	cmd, exited := s.cmd, s.exited
@@ -134,11 +134,11 @@ func (s *server) kill() {
 	if cmd == nil {
 		return
 	}
-	_ = cmd.Process.Kill() // it may have ended by itself
+	_ = cmd.Process.Kill() // it may have exited already
 	<-exited
 }
 
-// end tells the process to drain and returns when it has ended.
+// end sends SIGTERM and waits for the process to drain and exit.
 func (s *server) end() {
 	s.t.Helper()
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -173,10 +173,10 @@ func (s *server) url() string {
 	return s.base
 }
 
-// ledger is the path of the file that the server keeps.
+// ledger returns the path of the server's SQLite ledger.
 func (s *server) ledger() string { return filepath.Join(s.dir, "notifier.db") }
 
-// logged is everything that the server has logged, over all of its starts.
+// logged returns the server's log, including earlier starts.
 func (s *server) logged() string {
 	b, err := os.ReadFile(filepath.Join(s.dir, "serve.log"))
 	if err != nil {
@@ -199,7 +199,7 @@ func statusOf(addr string) int {
 	return res.StatusCode
 }
 
-// message is what a test asks to be sent.
+// message is the request for one notification.
 type message struct {
 	Key       string                         `json:"-"`
 	Type      string                         `json:"type"`
@@ -212,7 +212,7 @@ type message struct {
 	TimeZone  string                         `json:"time_zone,omitempty"`
 }
 
-// address is the one address that a message goes to.
+// address returns the address of a message that has only one.
 func (m *message) address() string {
 	for _, of := range m.To {
 		for _, value := range of[0] {
@@ -222,10 +222,10 @@ func (m *message) address() string {
 	return ""
 }
 
-// errNoAnswer says that a request was perhaps stored: the same key tells.
-var errNoAnswer = errors.New("no answer")
+// errNoAnswer means that a request may or may not have been stored. Retry it with the same idempotency key.
+var errNoAnswer = errors.New("no response")
 
-// post sends a message once. Whatever is not a clear answer is errNoAnswer.
+// post sends a message once. A transport error or a 5xx status is errNoResponse.
 func (s *server) post(m message) (id string, status int, err error) {
 	base := s.url()
 	if base == "" {
@@ -266,15 +266,14 @@ func (s *server) post(m message) (id string, status int, err error) {
 	return n.ID.String(), res.StatusCode, nil
 }
 
-// send posts a message, with the same key as often as it takes, until it is
-// answered. It may run beside the test's own goroutine.
+// send posts a message and retries until it gets a response. It is safe to call from any goroutine.
 func (s *server) send(m message) (id string, err error) {
 	answered := testkit.Within(testkit.Timeout, func() bool {
 		id, _, err = s.post(m)
 		return !errors.Is(err, errNoAnswer)
 	})
 	if !answered {
-		return "", fmt.Errorf("post %s: not answered in %s: %w", m.Key, testkit.Timeout, err)
+		return "", fmt.Errorf("post %s: no response in %s: %w", m.Key, testkit.Timeout, err)
 	}
 	return id, err
 }
@@ -297,8 +296,7 @@ func (s *server) sendThrough(m message, dies bool) string {
 	return id
 }
 
-// notification reads the resource; false while the server does not answer, or
-// does not know it.
+// notification fetches a notification. ok is false if the server is down or does not have it.
 func (s *server) notification(id string) (n notifier.Notification, ok bool) {
 	base := s.url()
 	if base == "" {
@@ -312,13 +310,12 @@ func (s *server) notification(id string) (n notifier.Notification, ok bool) {
 	return n, res.StatusCode == http.StatusOK && json.NewDecoder(res.Body).Decode(&n) == nil
 }
 
-// settled waits until every delivery of each notification has ended, and
-// returns them.
+// settled waits until each notification has finished, and returns them.
 func (s *server) settled(ids []string) []notifier.Notification {
 	s.t.Helper()
 	got := make([]notifier.Notification, len(ids))
 	for i, id := range ids {
-		testkit.Eventually(s.t, "notification "+id+" is settled", func() (ok bool) {
+		testkit.Eventually(s.t, "notification "+id+" has finished", func() (ok bool) {
 			got[i], ok = s.notification(id)
 			return ok && got[i].State != notifier.StatePending
 		})

@@ -77,7 +77,7 @@ func (s *Suppression) Matches(d *Delivery) bool {
 		return false
 	}
 	if s.Recipient != "" {
-		return s.Recipient == d.Recipient
+		return s.Recipient == d.Recipient || s.Recipient == d.formerRecipient()
 	}
 	return Folded(s.Address.Value) == Folded(d.Address.Value) &&
 		(s.Cause != CauseInvalidAddress || !d.Address.RegisteredAt.After(s.Since))
@@ -109,7 +109,20 @@ func (d *Delivery) Subjects() [2]string {
 // EverySubject returns all suppression lookup keys that can match the delivery, including
 // those of older releases.
 func (d *Delivery) EverySubject() []string {
-	return append(addressSubjects(d.Tenant, d.Address.Value), recipientSubject(d.Tenant, d.Recipient))
+	subjects := append(addressSubjects(d.Tenant, d.Address.Value), recipientSubject(d.Tenant, d.Recipient))
+	if former := d.formerRecipient(); former != d.Recipient {
+		subjects = append(subjects, recipientSubject(d.Tenant, former))
+	}
+	return subjects
+}
+
+// formerRecipient returns the recipient ID under which older releases may have stored opt-outs.
+// They normalized an address that served as the ID in a fan-out file.
+func (d *Delivery) formerRecipient() string {
+	if !d.Terms.Fanout {
+		return d.Recipient
+	}
+	return Folded(d.Recipient)
 }
 
 func addressSubject(tenant, value string) string { return Child(tenant, "address", Folded(value)) }

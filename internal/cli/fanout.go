@@ -8,11 +8,9 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -20,7 +18,7 @@ import (
 	"github.com/notifier/notifier"
 	sdk "github.com/notifier/notifier/client"
 	"github.com/notifier/notifier/internal/cli/recipients"
-	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/text/localize"
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
@@ -38,11 +36,10 @@ const (
 func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
-	u := &upload{p: p, pace: rate.NewLimiter(rate.Inf, chunkRows)}
+	u := &upload{p: p, pace: rate.NewLimiter(rate.Inf, chunkRows), duplicates: recipients.NewDuplicates()}
 	data := dataFlag{in: &input{stdin: p.stdin}}
 	u.defineFlags(f)
 	f.Var(&data, "data", dataUsage)
-	asJSON := f.Bool("json", false, "print the summary as JSON")
 	got, err := c.parse(f, args, "FILE")
 	switch {
 	case err != nil:
@@ -62,22 +59,24 @@ func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	}
 	u.fanout.Data = data.data
 	err = u.sendFile(ctx, got[0])
-	if err != nil && u.summary == (uploadSummary{}) {
+	if err != nil && u.summary.rows() == 0 {
 		return err
 	}
-	return cmp.Or(err, u.summary.print(p.stdout, *asJSON), u.summary.err())
+	return cmp.Or(err, u.summary.print(p.stdout, u.asJSON), u.summary.err())
 }
 
 // upload is one run of "notifier fanout". It keeps no state between runs, because the
 // server recognizes the recipients that were already added.
 type upload struct {
-	p       *process
-	client  *client
-	fanout  sdk.Fanout
-	columns recipients.Columns
-	file    *recipients.File
-	summary uploadSummary
-	bar     progressBar
+	p          *process
+	client     *client
+	fanout     sdk.Fanout
+	columns    recipients.Columns
+	file       *recipients.File
+	summary    uploadSummary
+	asJSON     bool
+	bar        progressBar
+	duplicates *recipients.Duplicates
 	// pace limits the rows per second. Its burst is the number of rows in a chunk.
 	pace *rate.Limiter
 	// reportedOnce lists the ignored fields that are not reported again.
@@ -107,6 +106,14 @@ func (u *upload) defineFlags(f *flag.FlagSet) {
 		return nil
 	})
 	f.Func("column", "assign a column as `field=header`, such as 'recipient=User ID'; the field is recipient, locale, time_zone, a channel or a template variable; may be repeated", u.columns.Assign)
+	f.Func("file-locale", "the `locale` in which the file writes numbers and dates, such as de-DE; required for values such as 2.500 and 03/04/2026", func(s string) error {
+		if u.columns.Locale = s; !localize.Known(s) {
+			return errors.New("must be a locale such as de-DE or en-US")
+		}
+		return nil
+	})
+	f.BoolVar(&u.summary.DryRun, "dry-run", false, "validate the whole file, and show its columns and first message, without sending anything")
+	f.BoolVar(&u.asJSON, "json", false, "print the summary as JSON")
 	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.Ignore)
 }
 
@@ -155,7 +162,7 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 	if u.file, err = recipients.Open(name, src, &u.columns); err == nil {
 		err = u.sendRows(ctx)
 	}
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && !u.summary.DryRun {
 		return errors.New("interrupted: the recipients added so far will be notified; " + u.client.retryAdvice)
 	}
 	return err
@@ -165,6 +172,9 @@ func (u *upload) sendRows(ctx context.Context) error {
 	defer u.bar.erase(u.p)
 	for _, line := range u.file.Titles {
 		u.report(line, "skipped a title line")
+	}
+	if u.summary.DryRun {
+		u.showColumns()
 	}
 	var chunk []recipients.Row
 	size := 0
@@ -178,7 +188,7 @@ func (u *upload) sendRows(ctx context.Context) error {
 		chunk, size = chunk[:0], 0
 	}
 	err := cmp.Or(u.sendChunk(ctx, chunk), u.file.Err())
-	if err == nil && u.summary == (uploadSummary{}) {
+	if err == nil && u.summary.rows() == 0 {
 		return fmt.Errorf("%s has no recipients", u.file.Name)
 	}
 	return err
@@ -186,91 +196,65 @@ func (u *upload) sendRows(ctx context.Context) error {
 
 // sendChunk sends rows and reports the rejected ones. An error stops the upload.
 func (u *upload) sendChunk(ctx context.Context, rows []recipients.Row) (stop error) {
-	u.bar.draw(u.p, &u.summary)
-	var items []json.RawMessage
-	for _, row := range rows {
-		if row.Err == nil {
-			items = append(items, row.Item)
+	if u.summary.rows() == 0 && len(rows) > 0 {
+		if err := u.checkColumns(ctx, rows); err != nil {
+			return err
 		}
 	}
-	if err := u.pace.WaitN(ctx, len(items)); err != nil {
+	u.bar.draw(u.p, &u.summary)
+	submit := u.addRows
+	if u.summary.DryRun {
+		submit = u.validateRows
+	}
+	results, err := submit(ctx, slices.DeleteFunc(slices.Clone(rows), func(row recipients.Row) bool { return row.Err != nil }))
+	if err != nil {
 		return err
 	}
-	id, results, _ := u.client.api.SendFanoutJSON(ctx, u.fanout, items) // each result has its own error
-	u.summary.ID = cmp.Or(id, u.summary.ID)
 	for _, row := range rows {
 		if row.Err != nil {
 			u.reject(row.Line, row.Err)
 			continue
 		}
-		stop, results = cmp.Or(stop, u.record(row.Line, &results[0])), results[1:]
+		stop, results = cmp.Or(stop, u.record(&row, &results[0])), results[1:]
 	}
 	return stop
 }
 
-// record counts the result of a row. It returns an error if later rows would fail too.
-func (u *upload) record(line int, r *sdk.Result) error {
-	u.reportIgnored(line, r.Ignored)
-	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
-	case r.Replayed:
-		u.summary.Already++
-	case r.Err == nil:
-		u.summary.Added++
-	case isResponse && e.Field == "key": // the message includes the advice
-		return errors.New(phrase.Printable(e.Error()))
-	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
-		return u.client.explainError(r.Err)
-	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
-		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, line, phrase.Printable(e.Error()))
-	default:
-		u.reject(line, e)
+// addRows adds rows to the fan-out and returns one result for each.
+func (u *upload) addRows(ctx context.Context, rows []recipients.Row) ([]sdk.Result, error) {
+	if err := u.pace.WaitN(ctx, len(rows)); err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-// reportIgnored reports the fields of a row that had no effect. Fields that a flag sets are
-// reported once, because a line for every row would hide the rejected rows.
-func (u *upload) reportIgnored(line int, fields []string) {
-	for _, field := range fields {
-		switch {
-		case field != "send_at" && field != "expires_at":
-			u.report(line, "ignored "+field)
-		case !slices.Contains(u.reportedOnce, field):
-			u.reportedOnce = append(u.reportedOnce, field)
-			u.report(line, "ignored "+field+" (not reported again for later rows)")
+	results := u.addItems(ctx, rowItems(rows))
+	// During an upgrade, any request can reach an older node.
+	var retries []int
+	var items []json.RawMessage
+	for i := range results {
+		e, ok := errors.AsType[*sdk.Error](results[i].Err)
+		if !ok || e.Code != notifier.CodeUnknownField || !slices.Contains(recipients.NewFields[:], e.Field) {
+			continue
+		}
+		if item, err := rows[i].PlainItem(); err != nil {
+			results[i].Err = &sdk.Error{Code: notifier.CodeUnsupportedField, Field: e.Field, Detail: err.Error()}
+		} else {
+			retries, items = append(retries, i), append(items, item)
 		}
 	}
-}
-
-func (u *upload) reject(line int, err error) {
-	u.summary.Rejected++
-	u.report(line, err.Error())
-}
-
-func (u *upload) report(line int, message string) {
-	u.bar.erase(u.p)
-	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.Name, line, phrase.Printable(message))
-}
-
-// uploadSummary counts the rows of a file.
-type uploadSummary struct {
-	ID       string `json:"id,omitempty"`
-	Added    int    `json:"added"`
-	Already  int    `json:"already"`
-	Rejected int    `json:"rejected"`
-}
-
-func (s *uploadSummary) print(w io.Writer, asJSON bool) error {
-	if asJSON {
-		return json.NewEncoder(w).Encode(s)
+	for i, result := range u.addItems(ctx, items) {
+		results[retries[i]] = result
 	}
-	_, err := fmt.Fprintf(w, "%s: %d added, %d already added, %d rejected\n", cmp.Or(s.ID, "fanout"), s.Added, s.Already, s.Rejected)
-	return err
+	return results, nil
 }
 
-func (s *uploadSummary) err() error {
-	if s.Rejected == 0 {
-		return nil
+func (u *upload) addItems(ctx context.Context, items []json.RawMessage) []sdk.Result {
+	id, results, _ := u.client.api.SendFanoutJSON(ctx, u.fanout, items) // each result has its own error
+	u.summary.ID = cmp.Or(id, u.summary.ID)
+	return results
+}
+
+func rowItems(rows []recipients.Row) (items []json.RawMessage) {
+	for _, row := range rows {
+		items = append(items, row.Item)
 	}
-	return fmt.Errorf("%s rejected; correct the file and run the same command again", phrase.Count(s.Rejected, "row"))
+	return items
 }

@@ -27,7 +27,7 @@ func (b *progressBar) draw(p *process, s *uploadSummary) {
 	if !p.interactive {
 		return
 	}
-	if b.shown = phrase.Count(s.Added+s.Already+s.Rejected, "row"); b.size > 0 {
+	if b.shown = phrase.Count(s.rows(), "row"); b.size > 0 {
 		percent := int(min(99, 100*b.read.Load()/b.size))
 		b.shown = fmt.Sprintf("[%-25s] %2d%%  %s", strings.Repeat("=", percent/4), percent, b.shown)
 	}

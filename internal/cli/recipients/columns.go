@@ -1,7 +1,6 @@
 package recipients
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,24 +9,24 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/cli/addresslist"
-	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
 var (
 	// variableName matches headers that are used as written, such as firstName.
 	variableName = regexp.MustCompile(`^[a-z_]\w*$`)
 	nonWord      = regexp.MustCompile(`[^\pL\pN]+`)
-	// roundedNumber matches a long number after a spreadsheet has dropped its last digits.
-	roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
 )
 
 // Columns assigns the columns of a recipient file to fields. A field is recipient,
 // locale, time_zone, a channel or data.NAME.
 type Columns struct {
+	// Locale is the locale in which a CSV file writes numbers and dates, if it is known.
+	Locale string
 	// assigned maps a header in snake case to the fields that -column gave it.
 	assigned map[string][]string
-	ignored  []string
+	// targets lists all fields that -column names.
+	targets []string
+	ignored []string
 }
 
 // Assign parses a value of -column.
@@ -40,6 +39,7 @@ func (m *Columns) Assign(s string) error {
 		m.assigned = map[string][]string{}
 	}
 	m.assigned[header] = append(m.assigned[header], defaultField(field))
+	m.targets = append(m.targets, defaultField(field))
 	return nil
 }
 
@@ -51,19 +51,25 @@ func (m *Columns) Ignore(s string) error {
 	return nil
 }
 
-// fieldsOf returns the fields that a column fills.
+// dedupeField is filled along with "recipient" if the ID is an address. All spellings of an
+// address are one recipient.
+const dedupeField = "dedupe_id"
+
+// fieldsOf returns the fields that a column fills. A field that -column assigns is no longer
+// filled by the column that is named after it.
 func (m *Columns) fieldsOf(header string) []string {
 	name, field := snakeCase(header), defaultField(header)
-	switch assigned := m.assigned[name]; {
-	case slices.Contains(m.ignored, name):
-		return assigned
-	case assigned == nil:
-		return []string{field}
-	case isChannel(field) && slices.Equal(assigned, []string{"recipient"}):
-		return []string{"recipient", field} // the address doubles as the ID
-	default:
-		return assigned
+	fields := slices.Clone(m.assigned[name])
+	idIsAddress := isChannel(field) && slices.Equal(fields, []string{"recipient"})
+	if slices.Contains(m.ignored, name) {
+		idIsAddress = false
+	} else if (fields == nil || idIsAddress) && !slices.Contains(m.targets, field) {
+		fields = append(fields, field)
 	}
+	if idIsAddress || slices.Contains(fields, "recipient") && slices.ContainsFunc(fields, isChannel) {
+		fields = append(fields, dedupeField)
+	}
+	return fields
 }
 
 // checkHeader returns an error unless the columns provide a recipient and an address.
@@ -116,76 +122,4 @@ func defaultField(header string) string {
 		return "data." + header
 	}
 	return "data." + name
-}
-
-// recipientBuilder builds an item of "recipients" from cells or decoded JSON values. The
-// server validates their types.
-type recipientBuilder struct {
-	fields, data map[string]any
-	to           map[string][]any
-}
-
-func newRecipientBuilder() *recipientBuilder {
-	return &recipientBuilder{fields: map[string]any{}, data: map[string]any{}, to: map[string][]any{}}
-}
-
-// set stores a value in each of the fields. An empty value is the same as none.
-func (b *recipientBuilder) set(fields []string, value any) error {
-	if value == nil || value == "" {
-		return nil
-	}
-	for _, field := range fields {
-		into, v := b.fields, value
-		name, isData := strings.CutPrefix(field, "data.")
-		switch text, isText := value.(string); {
-		case field == "":
-			return errors.New("a value has no column header; add the header, or quote values that contain the separator")
-		case isChannel(field):
-			b.addAddresses(notifier.Channel(field), value)
-			continue
-		case isData:
-			into = b.data
-		case roundedNumber.MatchString(text):
-			return fmt.Errorf("%s %s was rounded by a spreadsheet; format the column as text and export it again", field, text)
-		case isText && slices.ContainsFunc(fields, isChannel):
-			v = notifier.Folded(addresslist.Clean(text)) // all spellings of an address are one recipient
-		}
-		if into[name] != nil {
-			return fmt.Errorf("several columns set %s; rename one or skip it with -ignore", field)
-		}
-		into[name] = v
-	}
-	return nil
-}
-
-func (b *recipientBuilder) addAddresses(ch notifier.Channel, value any) {
-	add := func(address any) { b.to[string(ch)] = append(b.to[string(ch)], address) }
-	switch v := value.(type) {
-	case []any:
-		for _, item := range v {
-			b.addAddresses(ch, item)
-		}
-	case string:
-		if strings.HasPrefix(v, "{") && json.Valid([]byte(v)) { // such as a Web Push subscription
-			add(json.RawMessage(v))
-			return
-		}
-		// A URL may contain separators, and "ann,lee@example.com" is a typo, not a list.
-		entries := addresslist.Split(v)
-		if ch == notifier.ChannelWebhook || slices.ContainsFunc(entries, func(e string) bool { return addresslist.GuessChannel(e) != ch }) {
-			entries = []string{addresslist.Clean(v)}
-		}
-		for _, entry := range entries {
-			add(map[string]string{channeltable.Rows[ch].Address.Value: entry})
-		}
-	default:
-		add(v)
-	}
-}
-
-func (b *recipientBuilder) encode() (json.RawMessage, error) {
-	if b.fields["to"] = b.to; len(b.data) > 0 {
-		b.fields["data"] = b.data
-	}
-	return json.Marshal(b.fields)
 }

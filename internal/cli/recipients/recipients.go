@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/notifier/notifier/internal/text/cell"
 	"github.com/notifier/notifier/internal/text/table"
 )
 
@@ -28,13 +29,6 @@ type File struct {
 	columns *Columns
 	// fields lists the fields that each CSV column fills.
 	fields [][]string
-}
-
-// Row is an item of "recipients", or the reason why a row cannot be read.
-type Row struct {
-	Line int
-	Item json.RawMessage
-	Err  error
 }
 
 // jsonArray matches the first line of a JSON array, but not a CSV title such as "[May]".
@@ -86,17 +80,43 @@ func (f *File) readHeader() (err error) {
 // IsCSV reports whether the file is CSV rather than JSON Lines.
 func (f *File) IsCSV() bool { return f.table.Header != nil }
 
+// Column is a CSV column and the fields that it fills. Without fields, it is skipped.
+type Column struct {
+	Header string   `json:"header"`
+	Fields []string `json:"fields"`
+}
+
+// Columns returns the columns of a CSV file that have a header.
+func (f *File) Columns() (columns []Column) {
+	for i, header := range f.table.Header {
+		if header != "" {
+			fields := slices.DeleteFunc(append([]string{}, f.fields[i]...), func(field string) bool { return field == dedupeField })
+			columns = append(columns, Column{header, fields})
+		}
+	}
+	return columns
+}
+
+// SkipField stops filling a field from the remaining rows.
+func (f *File) SkipField(field string) {
+	for i := range f.fields {
+		f.fields[i] = slices.DeleteFunc(f.fields[i], func(other string) bool { return other == field })
+	}
+}
+
 // Rows yields the remaining rows. Check Err afterwards.
 func (f *File) Rows(yield func(Row) bool) {
 	if f.IsCSV() {
 		f.table.Rows(func(r table.Row) bool {
-			item, err := f.parseCSV(&r)
-			return yield(Row{r.Line, item, err})
+			row, err := f.parseCSV(&r)
+			row.Line, row.Err = r.Line, err
+			return yield(row)
 		})
 		return
 	}
 	for line, ok := f.table.NextLine(); ok; line, ok = f.table.NextLine() {
-		if item, err := f.parseJSON(line); !yield(Row{f.table.Line(), item, err}) {
+		row, err := f.parseJSON(line)
+		if row.Line, row.Err = f.table.Line(), err; !yield(row) {
 			return
 		}
 	}
@@ -112,52 +132,68 @@ func (f *File) Err() error {
 
 var errRowEncoding = errors.New("the row is not UTF-8; save the file as UTF-8")
 
-func (f *File) parseCSV(row *table.Row) (json.RawMessage, error) {
+func (f *File) parseCSV(row *table.Row) (Row, error) {
 	cells := row.Filled()
 	switch {
 	case row.Err != nil:
-		return nil, row.Err
+		return Row{}, row.Err
 	case len(cells) > len(f.fields):
-		return nil, fmt.Errorf("the row has %d values but the header has %d; quote values that contain %q", len(cells), len(f.fields), f.table.Separator)
+		return Row{}, fmt.Errorf("the row has %d values but the header has %d; quote values that contain %q", len(cells), len(f.fields), f.table.Separator)
 	}
-	b := newRecipientBuilder()
-	for i, cell := range cells {
-		if f.fields[i] != nil && !utf8.ValidString(cell) {
-			return nil, errRowEncoding
+	r := newRecipient()
+	for i, text := range cells {
+		if len(f.fields[i]) == 0 || cell.IsNull(text) {
+			continue
 		}
-		if err := b.set(f.fields[i], cell); err != nil {
-			return nil, err
+		if !utf8.ValidString(text) {
+			return Row{}, errRowEncoding
+		}
+		if err := r.set(f.fields[i], text); err != nil {
+			return Row{}, err
+		}
+		if err := cell.Check(text); err != nil {
+			return Row{}, fmt.Errorf("column %q: %w", f.table.Header[i], err)
 		}
 	}
-	return b.encode()
+	if len(r.data) > 0 {
+		r.fields["cells"] = slices.Sorted(maps.Keys(r.data))
+		if f.columns.Locale != "" {
+			r.fields["cell_locale"] = f.columns.Locale
+		}
+	}
+	return r.toRow()
 }
 
 // parseJSON accepts the API's format, or a flat object whose names are column headers.
-func (f *File) parseJSON(line string) (json.RawMessage, error) {
+func (f *File) parseJSON(line string) (Row, error) {
 	if !utf8.ValidString(line) {
-		return nil, errRowEncoding
+		return Row{}, errRowEncoding
 	}
 	item := jsontext.Value(line)
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](item.Format()); ok {
-		return nil, fmt.Errorf("invalid JSON: %w", syntax.Err)
+		return Row{}, fmt.Errorf("invalid JSON: %w", syntax.Err)
 	}
 	var object map[string]any
 	d := json.NewDecoder(strings.NewReader(line))
 	if d.UseNumber(); d.Decode(&object) != nil || object == nil {
-		return nil, errors.New("expected a JSON object")
+		return Row{}, errors.New("expected a JSON object")
 	}
-	if _, ok := object["to"].(map[string]any); ok {
-		return json.RawMessage(item), nil
-	}
-	b := newRecipientBuilder()
+	r := newRecipient()
 	if data, ok := object["data"].(map[string]any); ok {
-		b.data = data
+		r.data = data
 		delete(object, "data")
 	}
+	if to, ok := object["to"].(map[string]any); ok {
+		r.fields = object
+		for channel, addresses := range to {
+			r.to[channel], _ = addresses.([]any) // the server reports other types
+		}
+		return Row{Item: json.RawMessage(item), recipient: r}, nil
+	}
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		if err := b.set(f.columns.fieldsOf(name), object[name]); err != nil {
-			return nil, err
+		if err := r.set(f.columns.fieldsOf(name), object[name]); err != nil {
+			return Row{}, err
 		}
 	}
-	return b.encode()
+	return r.toRow()
 }

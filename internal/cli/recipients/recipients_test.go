@@ -34,6 +34,8 @@ func TestFile(t *testing.T) {
 		row    = "u1,a@example.com\n"
 	)
 	withData := func(data string) string { return `{"data":{` + data + `},` + ann[1:] }
+	withText := func(text string) string { return `{"cells":["text"],` + withData(`"text":` + text)[1:] }
+	const two = `2 {"recipient":"u1","to":{"email":[{"address":"a@example.com"},{"address":"b@example.com"}]}}`
 	for _, tt := range []struct {
 		name, text, column, ignore string
 		want                       []string // prefixes
@@ -41,17 +43,22 @@ func TestFile(t *testing.T) {
 		{name: "Excel", text: "\ufeffsep=;\r\nCustomers;;\r\n\r\nRecipient;E-Mail;\r\n;;\r\n=\"u1\"; Ann <a@example.com> ;", want: []string{"6 " + ann}},
 		{name: "UTF-16", text: "\xff\xfe" + strings.Join(strings.Split("recipient\temail\ru1\ta@example.com\r", ""), "\x00") + "\x00", want: []string{"2 " + ann}},
 		{name: "concatenated", text: header + row + "\ufeff" + header + row, want: []string{"2 " + ann, "4 " + ann}},
-		{name: "variable names", text: "recipient,email,First Name,lastName,data.phone\nu1,a@example.com,A,B,007", want: []string{"2 " + withData(`"first_name":"A","lastName":"B","phone":"007"`)}},
-		{name: "markup", text: header + "u1,a@example.com,hi <b>", want: []string{"2 " + withData(`"text":"hi \u003cb\u003e"`)}},
-		{name: "line breaks", text: header + "u1,a@example.com,\"a\r\n\r\n\"\"b\"\"\"\n" + row, want: []string{"2 " + withData(`"text":"a\n\n\"b\""`), "5 " + ann}},
-		{name: "inches", text: header + "u1,a@example.com,27\" screen\n" + row, want: []string{"2 " + withData(`"text":"27\" screen"`), "3 " + ann}},
+		{name: "variable names", text: "recipient,email,First Name,lastName,data.phone\nu1,a@example.com,A,B,007", want: []string{`2 {"cells":["first_name","lastName","phone"],` + withData(`"first_name":"A","lastName":"B","phone":"007"`)[1:]}},
+		{name: "markup", text: header + "u1,a@example.com,hi <b>", want: []string{"2 " + withText(`"hi \u003cb\u003e"`)}},
+		{name: "line breaks", text: header + "u1,a@example.com,\"a\r\n\r\n\"\"b\"\"\"\n" + row, want: []string{"2 " + withText(`"a\n\n\"b\""`), "5 " + ann}},
+		{name: "inches", text: header + "u1,a@example.com,27\" screen\n" + row, want: []string{"2 " + withText(`"27\" screen"`), "3 " + ann}},
 		{name: "unclosed quote", text: header + "u2,b@example.com,\"oops\n" + row + row, want: []string{"2 unbalanced", "3 " + ann, "4 " + ann}},
 		{name: "bad rows", text: header + "u2,b@example.com,Lee, Ann\nu3,c@example.com,Zo\xeb\n1.23457E+11,d@example.com\n" + row,
 			want: []string{"2 the row has 4 values", "3 the row is not UTF-8", "4 recipient 1.23457E+11 was rounded", "5 " + ann}},
 		{name: "address list", text: header + "u1,a@example.com; b@example.com\nu1,\"ann,lee@example.com\"", want: []string{
-			`2 {"recipient":"u1","to":{"email":[{"address":"a@example.com"},{"address":"b@example.com"}]}}`, `3 {"recipient":"u1","to":{"email":[{"address":"ann,lee@`}},
+			two, `3 {"recipient":"u1","to":{"email":[{"address":"ann,lee@`}},
 		{name: "flags", text: "User ID,email,Notes\nu1,a@example.com,\xff", column: "recipient=user id", ignore: "notes", want: []string{"2 " + ann}},
-		{name: "address as ID", text: "Email\nA@Example.com", column: "recipient=email", want: []string{`2 {"recipient":"a@example.com","to":{"email"`}},
+		{name: "address as ID", text: "Email\nA@Example.com", column: "recipient=email", want: []string{`2 {"dedupe_id":"a@example.com","recipient":"A@Example.com","to":{"email"`}},
+		{name: "-column replaces", text: "recipient,Email,Billing\nu1,b@example.com,a@example.com", column: "email=billing", want: []string{"2 " + ann}},
+		{name: "Postgres array", text: header + `u1,"{a@example.com,NULL,""Bob <b@example.com>""}"`, want: []string{two}},
+		{name: "JSON array in a cell", text: header + `u1,"[""a@example.com"",{""address"":""b@example.com""}]"`, want: []string{two}},
+		{name: "missing values", text: header + "u1,a@example.com,\\N\nu1,a@example.com,#N/A", want: []string{"2 " + ann, "3 " + ann}},
+		{name: "destroyed values", text: header + "u1,a@example.com,#REF!\nu1,a@example.com,1.23457E+11", want: []string{`2 column "text": the value is a spreadsheet error`, `3 column "text": a spreadsheet has rounded`}},
 		{name: "duplicate column", text: "recipient,email,Recipient\nu1,a@example.com,u2", want: []string{"2 several columns set recipient"}},
 		{name: "JSON Lines", text: ann + "\n\n" + `{"recipient":"u1","email":"a@example.com","n":1.50}` + "\n{\"a\":\n7\n{\"a\":1,\"a\":2}",
 			want: []string{"1 " + ann, "3 " + withData(`"n":1.50`), "4 invalid JSON", "5 expected a JSON object", "6 invalid JSON"}},

@@ -6,16 +6,16 @@ package cell
 
 import (
 	"encoding/json"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
 )
 
 var (
-	// nullWords are the markers for a missing value, and the results of failed formulas.
-	nullWords = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B
-		#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
-	trueWords = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
+	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B`)
+	errorWords = strings.Fields(`#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #SPILL! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
+	trueWords  = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
 		igaz doğru истина ja oui sí sì sim`)
 	falseWords = strings.Fields(`false f no n off falsch faux falso onwaar falskt falsk usann epätosi fałsz nepravda
 		hamis yanliş yanlış ложь nein non não nee nej`)
@@ -25,6 +25,17 @@ var (
 // IsNull reports whether s marks a missing value, as \N and #N/A do. "Null", "None" and "NA"
 // do not, because they can be names.
 func IsNull(s string) bool { return slices.Contains(nullWords, s) }
+
+// Check returns an error if a spreadsheet has destroyed the value.
+func Check(s string) error {
+	switch {
+	case slices.Contains(errorWords, s):
+		return errors.New("the value is a spreadsheet error; correct the formula and export the file again")
+	case strings.Contains(s, "E+") && rounded.MatchString(s):
+		return errRounded
+	}
+	return nil
+}
 
 // Bool parses a boolean such as t, FALSE, 0, yes or FALSCH. ok is false for other text.
 func Bool(s string) (value, ok bool) {

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	sdk "github.com/notifier/notifier/client"
+	"github.com/notifier/notifier/internal/cli/recipients"
+	"github.com/notifier/notifier/internal/text/phrase"
+)
+
+// record counts the result of a row. It returns an error if later rows would fail too.
+func (u *upload) record(row *recipients.Row, r *sdk.Result) error {
+	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
+	case r.Err == nil:
+		u.recordAccepted(row, r)
+	case isResponse && e.Field == "key": // the message includes the advice
+		return errors.New(phrase.Printable(e.Error()))
+	case !isResponse || e.WholeBatch || e.Status >= http.StatusTooManyRequests || e.Field == "send_at" || e.Field == "expires_at":
+		return u.client.explainError(r.Err)
+	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
+		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, row.Line, phrase.Printable(e.Error()))
+	default:
+		u.reject(row.Line, e)
+	}
+	return nil
+}
+
+// recordAccepted counts a row that the server accepted, unless its addresses get no message.
+func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
+	duplicate, err := u.duplicates.Check(row)
+	if !duplicate && slices.Contains(r.Ignored, "to") {
+		err = errors.New("the recipient was already added with other addresses, so those on this line get no message; notify them under a new -key")
+	}
+	switch {
+	case err != nil:
+		u.reject(row.Line, err)
+		return
+	case duplicate:
+		u.summary.Already++
+		return
+	case r.Replayed:
+		u.summary.Already++
+	default:
+		u.summary.Added++
+	}
+	u.duplicates.Add(row)
+	for _, field := range r.Ignored {
+		u.reportIgnored(row.Line, field)
+	}
+}
+
+// reportIgnored reports a field of a row that had no effect. Fields that a flag sets are
+// reported once, because a line for every row would hide the rejected rows.
+func (u *upload) reportIgnored(line int, field string) {
+	switch channel, isAddress := strings.CutPrefix(field, "to."); {
+	case isAddress && strings.HasSuffix(field, "]"):
+		u.summary.Unused++
+		u.report(line, field+" gets no message, because the address is invalid or listed twice; the row's other addresses are notified")
+	case isAddress:
+		u.summary.Unused++
+		u.report(line, fmt.Sprintf("%s gets no message, because type %s has no %s channel; skip the column with -ignore", field, u.fanout.Type, channel))
+	case field == "recipient": // the stored ID is another spelling of the same address
+	case field != "send_at" && field != "expires_at":
+		u.report(line, "ignored "+field)
+	case !slices.Contains(u.reportedOnce, field):
+		u.reportedOnce = append(u.reportedOnce, field)
+		u.report(line, "ignored "+field+" (not reported again for later rows)")
+	}
+}
+
+func (u *upload) reject(line int, err error) {
+	u.summary.Rejected++
+	u.report(line, err.Error())
+}
+
+func (u *upload) report(line int, message string) {
+	u.bar.erase(u.p)
+	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.Name, line, phrase.Printable(message))
+}
+
+// uploadSummary counts the rows of a file. It is the output of "fanout -json".
+type uploadSummary struct {
+	ID       string `json:"id,omitempty"`
+	Added    int    `json:"added"`
+	Already  int    `json:"already"`
+	Rejected int    `json:"rejected"`
+	// Unused counts the addresses in added rows that get no message.
+	Unused int  `json:"unused_addresses,omitempty"`
+	DryRun bool `json:"dry_run,omitempty"`
+	// Columns and Preview are set only in a dry run. Preview has the content of each delivery of
+	// the first valid row.
+	Columns []recipients.Column `json:"columns,omitempty"`
+	Preview []json.RawMessage   `json:"preview,omitempty"`
+}
+
+func (s *uploadSummary) rows() int { return s.Added + s.Already + s.Rejected }
+
+func (s *uploadSummary) print(w io.Writer, asJSON bool) (err error) {
+	switch {
+	case asJSON:
+		return json.NewEncoder(w).Encode(s)
+	case !s.DryRun:
+		_, err = fmt.Fprintf(w, "%s: %d added, %d already added, %d rejected\n", cmp.Or(s.ID, "fanout"), s.Added, s.Already, s.Rejected)
+		return err
+	case len(s.Preview) > 0:
+		fmt.Fprint(w, "first message: ")
+		err = printJSON(w, s.Preview)
+	}
+	fmt.Fprintf(w, "dry run: %d valid, %s, %d rejected; nothing was sent\n", s.Added, phrase.Count(s.Already, "duplicate"), s.Rejected)
+	return err
+}
+
+func (s *uploadSummary) err() error {
+	switch {
+	case s.Rejected > 0:
+		return fmt.Errorf("%s rejected; correct the file and run the same command again", phrase.Count(s.Rejected, "row"))
+	case s.Unused > 0:
+		return fmt.Errorf("no message for %s; see the lines above", phrase.Count(s.Unused, "address"))
+	}
+	return nil
+}

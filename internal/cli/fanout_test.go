@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/notifier/notifier/channels/simulate"
+	"github.com/notifier/notifier/internal/testkit"
+)
+
+// fanoutTest is a server with the email type "bill".
+type fanoutTest struct {
+	*cli
+	sim *simulate.Server
+}
+
+func newFanoutTest(t *testing.T) *fanoutTest {
+	dir, sim := newSimulatedProject(t)
+	testkit.WriteFiles(t, dir, map[string]string{
+		"policies/bill.yaml":        "order: claim_first\nchannels: [{channel: email}]\ndata: {name: {}, total: {}, overdue: {}, due: {}}\n",
+		"templates/bill/email.yaml": `{text: Hi, subject: '{{.name | default "Customer"}} {{if .overdue}}owes{{else}}paid{{end}} {{money (default 0 .total) "USD"}}{{with .due}} {{date . "long"}}{{end}}'}`,
+	})
+	c := newCLI(t, nil)
+	c.env = map[string]string{"NOTIFIER_SERVER": c.serve(filepath.Join(dir, configName)).url}
+	return &fanoutTest{c, sim}
+}
+
+// upload runs fanout on a file, and checks its exit code and parts of its output.
+func (f *fanoutTest) upload(text, flags string, wantCode int, wants ...string) {
+	f.t.Helper()
+	dir := f.t.TempDir()
+	testkit.WriteFiles(f.t, dir, map[string]string{"f.csv": text})
+	stdout, stderr, code := f.run(append([]string{"fanout", filepath.Join(dir, "f.csv"), "-type", "bill", "-key", "k"}, strings.Fields(flags)...)...)
+	if code != wantCode || slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(stdout+stderr, want) }) {
+		f.t.Errorf("fanout %s: got exit code %d and\n%s%swant %d and %q", flags, code, stdout, stderr, wantCode, wants)
+	}
+}
+
+// wantEmails waits until nothing is pending, and compares the address and subject of each email.
+func (f *fanoutTest) wantEmails(want ...string) {
+	f.t.Helper()
+	testkit.Eventually(f.t, "all deliveries finish", func() bool {
+		list := f.mustRun("list")
+		return !strings.Contains(list, "pending") && !strings.Contains(list, "sending")
+	})
+	var got []string
+	for _, e := range f.sim.Effects() {
+		got = append(got, e.Address+": "+e.Title)
+	}
+	if diff := cmp.Diff(want, slices.Sorted(slices.Values(got))); diff != "" {
+		f.t.Errorf("emails (-want +got):\n%s", diff)
+	}
+}
+
+func TestFanout_InterpretsCells(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	const file = "recipient;email;name;total;overdue;due\n1;a@example.com;Ann;19,90;t;14.03.2026\n2;b@example.com;\\N;2.500;f;\n3;c@example.com;Cy;5;FALSCH;04.03.2026\n"
+	f.upload(file, "-dry-run", 1, `column "total": data.total`, `"subject": "Ann owes $19.90 March 14, 2026"`, "f.csv:3:", "f.csv:4:", "-file-locale", "1 valid, 0 duplicates, 2 rejected")
+	if got := f.mustRun("fanouts"); got != "no fan-outs\n" {
+		t.Errorf("the dry run stored %s", got)
+	}
+	f.upload(file, "", 1, "1 added, 0 already added, 2 rejected")
+	f.upload(file, "-file-locale de", 0, "2 added, 1 already added")
+	f.wantEmails("a@example.com: Ann owes $19.90 March 14, 2026", "b@example.com: Customer paid $2,500.00", "c@example.com: Cy paid $5.00 March 4, 2026")
+}
+
+func TestFanout_ReportsAddressesWithoutMessage(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	const file = "recipient,email,phone\n1,a@example.com\n1,b@example.com\n1,A@example.com\n2,\"{c@example.com,oops}\"\n3,d@example.com,+15555550100\n"
+	for _, flags := range []string{"-dry-run", ""} {
+		f.upload(file, flags, 1, "f.csv:3: line 2 has the same recipient", "f.csv:5: to.email[1] gets no message", "f.csv:6: to.sms gets no message", " 1 rejected")
+	}
+	f.upload("recipient,email\n1,b@example.com\n", "", 1, "f.csv:2: the recipient was already added with other addresses")
+	f.upload("recipient,email,phone\n4,e@example.com,+15555550100\n", "", 1, "no message for 1 address")
+	f.wantEmails("a@example.com: Customer paid $0.00", "c@example.com: Customer paid $0.00", "d@example.com: Customer paid $0.00", "e@example.com: Customer paid $0.00")
+}
+
+func TestFanout_UnusedColumns(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	const file = "recipient,email,LEID,name,Last Changed,notes\n1,a@example.com,7,Ann,today,\n"
+	f.upload(file, "", 1, `-ignore "LEID,Last Changed,notes"; nothing was sent`)
+	f.upload(file, "-ignore leid,last_changed", 0, "does not declare: notes", "1 added")
+	f.wantEmails("a@example.com: Ann paid $0.00")
+}
+
+func TestFanout_AddressAsRecipientID(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	// Earlier releases lowercased the ID, in the fan-out and therefore in opt-outs.
+	f.upload("recipient,email\nold@example.com,Old@example.com\n", "", 0, "1 added")
+	f.mustRun("suppress", "-recipient", "bob@example.com")
+	f.mustRun("suppress", "-recipient", "Cy@example.com")
+	f.upload("email\nOld@example.com\nAnn@example.com\nANN@example.com\nBob@example.com\nCy@example.com\n", "-column recipient=email", 0, "3 added, 2 already added")
+	f.wantEmails("Ann@example.com: Customer paid $0.00", "Old@example.com: Customer paid $0.00")
+	if got := f.mustRun("forget", "-recipient", "Ann@example.com", "-yes"); got != "1 notification erased\n" {
+		t.Errorf("forget printed %q", got)
+	}
+}
+
+// A node of an earlier release gets the rows that it reads correctly, and no others.
+func TestFanout_OlderServer(t *testing.T) {
+	t.Parallel()
+	f := newFanoutTest(t)
+	target, err := url.Parse(f.env["NOTIFIER_SERVER"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		switch n := bytes.Count(body, []byte(`"cells"`)); {
+		case bytes.Contains(body, []byte(`"dry_run"`)):
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, `{"status":400,"code":"unknown_field","field":"dry_run"}`)
+		case n > 0:
+			results := strings.Repeat(`,{"status":400,"error":{"status":400,"code":"unknown_field","field":"cells"}}`, n)
+			_, _ = io.WriteString(w, `{"results":[`+results[1:]+`]}`)
+		default:
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			w.Header().Del("Content-Type")
+			httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+		}
+	}))
+	defer old.Close()
+	const file = "recipient,email,overdue\n1,a@example.com,t\n2,b@example.com,f\n"
+	f.upload(file, "-dry-run -server "+old.URL, 1, "does not support dry runs")
+	f.upload(file, "-server "+old.URL, 1, "1 added", "f.csv:3:", "the server is too old")
+	f.wantEmails("a@example.com: Customer owes $0.00")
+}

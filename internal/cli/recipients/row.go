@@ -1,0 +1,150 @@
+package recipients
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/cli/addresslist"
+	"github.com/notifier/notifier/internal/provider/channeltable"
+	"github.com/notifier/notifier/internal/text/cell"
+)
+
+// Row is an item of a fan-out's "recipients", or the reason why a row cannot be read.
+type Row struct {
+	Line int
+	Item json.RawMessage
+	Err  error
+
+	recipient *recipient
+}
+
+// HasVariable reports whether the row sets a template variable.
+func (r *Row) HasVariable(name string) bool {
+	return r.recipient != nil && r.recipient.data[name] != nil
+}
+
+// PlainItem returns the item for a server that is too old to know "cells" and "dedupe_id". It
+// fails if that server would misread a cell.
+func (r *Row) PlainItem() (json.RawMessage, error) {
+	fields := maps.Clone(r.recipient.fields)
+	names, _ := fields["cells"].([]string)
+	for _, name := range names {
+		text := fmt.Sprint(r.recipient.data[name])
+		value, isBool := cell.Bool(text)
+		if _, err := cell.Number(text, ""); isBool && !value || err != nil && !errors.Is(err, cell.ErrNotNumber) {
+			return nil, fmt.Errorf("data.%s: the server is too old to interpret %q; upgrade it, or use JSON Lines", name, text)
+		}
+	}
+	fields["recipient"], fields["data"] = r.recipient.id(), r.recipient.data
+	for _, name := range NewFields {
+		delete(fields, name)
+	}
+	return json.Marshal(fields)
+}
+
+// NewFields are the fields of an item that older servers reject.
+var NewFields = [...]string{"cells", "cell_locale", dedupeField}
+
+// recipient collects the values of a row: cells or decoded JSON. The server validates their types.
+type recipient struct {
+	fields, data map[string]any
+	to           map[string][]any
+}
+
+func newRecipient() *recipient {
+	return &recipient{fields: map[string]any{}, data: map[string]any{}, to: map[string][]any{}}
+}
+
+// id returns the value that identifies the recipient within a fan-out.
+func (r *recipient) id() any {
+	if id := r.fields[dedupeField]; id != nil {
+		return id
+	}
+	return r.fields["recipient"]
+}
+
+// roundedNumber matches a long number after a spreadsheet has dropped its last digits.
+var roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
+
+// set stores a value in each of the fields. An empty value is the same as none.
+func (r *recipient) set(fields []string, value any) error {
+	if value == nil || value == "" {
+		return nil
+	}
+	for _, field := range fields {
+		into, v := r.fields, value
+		name, isData := strings.CutPrefix(field, "data.")
+		switch text, isText := value.(string); {
+		case field == "":
+			return errors.New("a value has no column header; add the header, or quote values that contain the separator")
+		case isChannel(field):
+			r.addAddresses(notifier.Channel(field), value)
+			continue
+		case isData:
+			into = r.data
+		case roundedNumber.MatchString(text):
+			return fmt.Errorf("%s %s was rounded by a spreadsheet; format the column as text and export it again", field, text)
+		case field == dedupeField:
+			if v = notifier.Folded(addresslist.Clean(text)); !isText || v == r.fields["recipient"] {
+				continue
+			}
+		case isText && slices.Contains(fields, dedupeField):
+			v = addresslist.Clean(text)
+		}
+		if into[name] != nil {
+			return fmt.Errorf("several columns set %s; rename one or skip it with -ignore", field)
+		}
+		into[name] = v
+	}
+	return nil
+}
+
+func (r *recipient) addAddresses(ch notifier.Channel, value any) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			r.addAddresses(ch, item)
+		}
+	case string:
+		r.parseAddresses(ch, v)
+	default:
+		r.to[string(ch)] = append(r.to[string(ch)], v)
+	}
+}
+
+// parseAddresses adds one address, a list or array of them, or address objects written as JSON.
+func (r *recipient) parseAddresses(ch notifier.Channel, text string) {
+	if items, ok := cell.List(text); ok {
+		for _, item := range items {
+			r.parseAddresses(ch, item)
+		}
+		return
+	}
+	var objects any
+	if strings.IndexAny(text, "{[") == 0 && json.Unmarshal([]byte(text), &objects) == nil {
+		r.addAddresses(ch, objects)
+		return
+	}
+	// A URL may contain separators, and "ann,lee@example.com" is a typo, not a list.
+	entries := addresslist.Split(text)
+	if ch == notifier.ChannelWebhook || slices.ContainsFunc(entries, func(e string) bool { return addresslist.GuessChannel(e) != ch }) {
+		entries = []string{addresslist.Clean(text)}
+	}
+	for _, entry := range entries {
+		r.addAddresses(ch, map[string]any{channeltable.Rows[ch].Address.Value: entry})
+	}
+}
+
+func (r *recipient) toRow() (Row, error) {
+	if r.fields["to"] = r.to; len(r.data) > 0 {
+		r.fields["data"] = r.data
+	}
+	item, err := json.Marshal(r.fields)
+	return Row{Item: item, recipient: r}, err
+}

@@ -88,7 +88,7 @@ func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 		r.files = append(r.files, s)
 		return nil
 	})
-	f.StringVar(&r.format.Name, "format", "", "the log's `format`: "+strings.Join(providerlog.Names(), ", ")+" (default: detect simulator or twilio)")
+	f.StringVar(&r.format.Name, "format", "", "the log's `format`: "+strings.Join(providerlog.Names(), ", ")+" (default: detect simulator, twilio or postfix)")
 	f.Func("columns", "the column `mapping` of any other CSV or JSON Lines log, such as time=Date,provider_id=ID,delivery=Ref", func(s string) (err error) {
 		r.format.Columns, err = providerlog.ParseColumns(s)
 		return err
@@ -145,6 +145,9 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 		if done(); err != nil {
 			return nil, err
 		}
+	}
+	if r.format.MorePages {
+		fmt.Fprintln(p.stderr, "reconcile: the log is incomplete, because its last page has a next_page_uri; download the remaining pages too")
 	}
 	r.Channel = cmp.Or(r.Channel, r.format.Channel())
 	defer p.showProgressFunc(began, func() string { return fmt.Sprintf("checked %d notifications", ledger.read.Load()) })()

@@ -16,11 +16,13 @@ import (
 const (
 	simulator = "simulator"
 	twilio    = "twilio"
+	// Postfix is the format of a Postfix log.
+	Postfix = "postfix"
 )
 
 // Names returns the names of the built-in formats.
 func Names() []string {
-	names := []string{simulator, twilio}
+	names := []string{simulator, twilio, Postfix}
 	for _, p := range mailevent.Providers() {
 		names = append(names, string(p))
 	}
@@ -34,6 +36,10 @@ type Format struct {
 	Columns Columns
 	// Zone applies to times without an offset. If it is nil, they are unreadable.
 	Zone *time.Location
+	// MorePages is set by Read if the highest page of Twilio's API refers to a next one.
+	MorePages bool
+
+	highestPage int
 }
 
 // Channel returns the only channel that the format can describe, or "" if there are several.
@@ -54,6 +60,8 @@ func (f *Format) detect(head []byte) error {
 	case f.Name != "" || f.Columns != nil:
 	case bytes.Contains(head, []byte(`"took_effect"`)):
 		f.Name = simulator
+	case postfixProgram.Match(head):
+		f.Name = Postfix
 	case twilioSID.Match(head):
 		f.Name = twilio
 	default:
@@ -81,12 +89,12 @@ type parser func(object []byte) ([]Record, error)
 
 func (f *Format) jsonParser() parser {
 	if m := f.mapping(); m != nil {
-		return m.parseJSON
+		return func(object []byte) ([]Record, error) { return f.parseRow(m, object) }
 	}
 	if f.Name == simulator {
 		return parseSimulator
 	}
-	return func(object []byte) ([]Record, error) { return parseMail(mailevent.Provider(f.Name), object) }
+	return func(object []byte) ([]Record, error) { return parseMailExport(mailevent.Provider(f.Name), object) }
 }
 
 func parseSimulator(object []byte) ([]Record, error) {
@@ -112,21 +120,4 @@ func parseSimulator(object []byte) ([]Record, error) {
 		return nil, err
 	}
 	return []Record{r}, nil
-}
-
-func parseMail(p mailevent.Provider, object []byte) (records []Record, err error) {
-	events, err := mailevent.Parse(p, object)
-	for _, e := range events {
-		r := Record{Message: e.MessageID, At: e.At,
-			Failed: e.Kind == mailevent.HardBounce || e.Kind == mailevent.SoftBounce || e.Kind == mailevent.Dropped}
-		// Another sender on the account may use the same tag for its own IDs.
-		r.Delivery, _ = notifier.ParseDeliveryID(e.Delivery)
-		if p == mailevent.Mailgun && e.Kind == mailevent.Accepted {
-			r.Copy = e.ID // Mailgun reports the Message-ID header, which all copies share
-		}
-		if e.Kind != mailevent.Other && (r.Message != "" || !r.Delivery.Notification.IsZero()) {
-			records = append(records, r)
-		}
-	}
-	return records, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 )
 
@@ -112,8 +113,8 @@ func (s *objectScanner) atNextRecord() bool {
 
 type jsonObject map[string]json.RawMessage
 
-// parseJSON converts one row, or a page of an API response that lists rows under "messages".
-func (m *mapping) parseJSON(data []byte) ([]Record, error) {
+// parseRow converts one row, or a page of an API response that lists rows under "messages".
+func (f *Format) parseRow(m *mapping, data []byte) ([]Record, error) {
 	var o jsonObject
 	if err := json.Unmarshal(data, &o); err != nil {
 		return nil, err
@@ -123,15 +124,10 @@ func (m *mapping) parseJSON(data []byte) ([]Record, error) {
 	if err == nil || json.Unmarshal(o.member("messages"), &page) != nil || page == nil {
 		return records, err
 	}
-	var errs []error
-	for i, row := range page {
-		r, err := m.convert(row.lookup)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("messages[%d]: %w", i, err))
-		}
-		records = append(records, r...)
+	if number, _ := strconv.Atoi(o.lookup("page")); number >= f.highestPage {
+		f.highestPage, f.MorePages = number, o.lookup("next_page_uri") != ""
 	}
-	return records, errors.Join(errs...)
+	return convertPage("messages", page, func(row jsonObject) ([]Record, error) { return m.convert(row.lookup) })
 }
 
 // lookup returns the value at a dotted path as text, or "" if there is none.

@@ -25,7 +25,7 @@ type Record struct {
 	Failed bool
 }
 
-// An Entry is one CSV row or JSON object. It has neither records nor an error if it does
+// An Entry is one CSV row, JSON object or queued email. It has neither records nor an error if it does
 // not describe an outgoing message, as with an inbound SMS.
 type Entry struct {
 	Line    int
@@ -34,7 +34,7 @@ type Entry struct {
 	Err error
 }
 
-// Read calls visit for each entry of a CSV or JSON file, which may be compressed with gzip.
+// Read calls visit for each entry of a log, which may be compressed with gzip.
 // It continues after an unreadable entry. If f has neither a name nor columns, Read detects
 // the format and sets f.Name.
 func (f *Format) Read(r io.Reader, visit func(Entry) error) error {
@@ -52,6 +52,9 @@ func (f *Format) Read(r io.Reader, visit func(Entry) error) error {
 	}
 	if err := f.detect(head); err != nil {
 		return err
+	}
+	if f.Name == Postfix {
+		return readPostfix(table.NewReader(text), f.Zone, visit)
 	}
 	isJSON := start[0] == '{' || start[0] == '[' || bytes.Contains(head, []byte("\n{\""))
 	if m := f.mapping(); m != nil {

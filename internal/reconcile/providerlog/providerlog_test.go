@@ -46,6 +46,22 @@ func gzipped(text string) string {
 	return b.String()
 }
 
+// postfixLog has an email that is sent, one that bounces after a content filter, one whose
+// connection is lost, and one that is still queued.
+const postfixLog = `$T mx postfix/cleanup[1]: A1: message-id=<a@example.com>
+$T mx postfix/qmgr[2]: A1: from=<shop@example.com>, size=400, nrcpt=1 (queue active)
+$T mx postfix/smtp[3]: A1: to=<ann@example.com>, relay=mx.example.com[192.0.2.1]:25, dsn=2.0.0, status=sent (250 Ok: queued as FF)
+$T mx postfix/qmgr[2]: A1: removed
+$T mx postfix/cleanup[1]: B1: message-id=<b@example.com>
+$T mx postfix/cleanup[1]: B2: message-id=<b@example.com>
+$T mx postfix/smtp[3]: B1: to=<bob@example.com>, dsn=2.0.0, status=sent (250 from MTA(smtp:[127.0.0.1]:10025): 250 Ok: queued as B2)
+$T mx postfix/qmgr[2]: B1: removed
+$T mx postfix/smtp[3]: B2: to=<bob@example.com>, dsn=5.1.1, status=bounced (no such user)
+$T mx postfix/cleanup[1]: C1: message-id=<c@example.com>
+$T mx postfix/submission/cleanup[1]: D1: message-id=<c@example.com>
+$T mx postfix/qmgr[2]: D1: from=<shop@example.com>, size=400, nrcpt=1 (queue active)
+$T mx sshd[9]: session closed`
+
 func TestRead(t *testing.T) {
 	custom := Format{Columns: Columns{fieldTime: {"at"}, fieldMessage: {"id"}}}
 	for name, tc := range map[string]struct {
@@ -60,9 +76,15 @@ func TestRead(t *testing.T) {
 		"ses": {Format{Name: "ses"}, `{"eventType":"Send","mail":{"timestamp":"$T","messageId":"m","tags":{"delivery":["$D"]}}}`, "1 $T m $D"},
 		"sendgrid": {Format{Name: "sendgrid"}, `[{"event":"dropped","timestamp":$U,"sg_message_id":"m.1","delivery":"$D"},{"event":"open","sg_message_id":"m.1"}]`,
 			"1 $T m $D failed"},
-		"mailgun":  {Format{Name: "mailgun"}, `{"event-data":{"id":"e","event":"accepted","timestamp":$U,"message":{"headers":{"message-id":"m"}}}}`, "1 $T m"},
-		"postmark": {Format{Name: "postmark"}, `{"RecordType":"Delivery","MessageID":"m","DeliveredAt":"$T","Metadata":{"delivery":"$D"}}`, "1 $T m $D"},
-		"resend":   {Format{Name: "resend"}, `{"type":"email.sent","created_at":"$T","data":{"email_id":"m"}}`, "1 $T m"},
+		"mailgun":     {Format{Name: "mailgun"}, `{"event-data":{"id":"e","event":"accepted","timestamp":$U,"message":{"headers":{"message-id":"m"}}}}`, "1 $T m"},
+		"postmark":    {Format{Name: "postmark"}, `{"RecordType":"Delivery","MessageID":"m","DeliveredAt":"$T","Metadata":{"delivery":"$D"}}`, "1 $T m $D"},
+		"resend":      {Format{Name: "resend"}, `{"type":"email.sent","created_at":"$T","data":{"email_id":"m"}}`, "1 $T m"},
+		"EventBridge": {Format{Name: "ses"}, `{"detail-type":"Email Sent","source":"aws.ses","detail":{"eventType":"Send","mail":{"timestamp":"$T","messageId":"m","tags":{"delivery":["$D"]}}}}`, "1 $T m $D"},
+		"mailgun Events API": {Format{Name: "mailgun"}, `{"items":[{"id":"e","event":"accepted","timestamp":$U,"user-variables":{"delivery":"$D"}},{},null],"paging":{}}` + "\n" + `{"items":[]}`,
+			"1 $T  $D\n1: items[1]: invalid mailgun event: event and id are required\nitems[2]: invalid mailgun event: event and id are required"},
+		"mailgun Logs API":       {Format{Name: "mailgun"}, `{"items":[{"id":"e","event":"accepted","@timestamp":"$T","user-variables":"{\"delivery\":\"$D\"}"}]}`, "1 $T  $D"},
+		"postfix":                {Format{}, postfixLog, "1 $T A1\n5 $T B1 failed\n11 $T D1"},
+		"postfix without a zone": {Format{}, "Dec  1 09:00:00 mx postfix/cleanup[1]: A1: message-id=<a@example.com>", `line 1: time "Dec  1 09:00:00" has no offset; set -time-zone`},
 		"nested JSON": {Format{Columns: Columns{fieldTime: {"at"}, fieldDelivery: {"meta.ref"}}}, `{"at":$U000,"meta":{"ref":"$D"}}` + "\n" + `{"at":$U,"meta":{"ref":"x"}}`,
 			"1 $T  $D\n2: \"meta.ref\": invalid id \"x\": must begin with dlv_"},
 		"damaged JSON": {custom, "oops\n{\"id\":\"a\n{\"id\":\n{\"id\":7,\"at\":$U}\n{",
@@ -92,6 +114,25 @@ func TestRead_TruncatedArchive(t *testing.T) {
 		text := gzipped(placeholders.Replace("Sid,SentDate\n" + strings.Repeat("$S,$T\n", rows)))
 		if got := describe(Format{}, text[:len(text)-4]); got[len(got)-1] != "unexpected EOF" {
 			t.Errorf("%d rows: got %q, want an error", rows, got[len(got)-1])
+		}
+	}
+}
+
+func TestRead_MorePages(t *testing.T) {
+	const first, last = `{"page":0,"next_page_uri":"/next","messages":[]}`, `{"page":1,"next_page_uri":null,"messages":[]}`
+	for text, want := range map[string]bool{first: true, first + last: false, last + first: false} {
+		f := Format{Name: twilio}
+		if err := f.Read(strings.NewReader(text), func(e Entry) error { return e.Err }); err != nil || f.MorePages != want {
+			t.Errorf("%s: got %t, %v; want %t", text, f.MorePages, err, want)
+		}
+	}
+}
+
+func TestParseSyslogTime(t *testing.T) {
+	now := time.Date(2027, 1, 1, 9, 0, 0, 0, time.UTC)
+	for text, want := range map[string]string{"Dec 31 23:00:00": "2026-12-31T23:00:00Z", "Jan  1 08:00:00": "2027-01-01T08:00:00Z"} {
+		if got, err := parseSyslogTime(text, time.UTC, now); err != nil || got.Format(time.RFC3339) != want {
+			t.Errorf("%s: got %v, %v; want %s", text, got, err, want)
 		}
 	}
 }

@@ -1,0 +1,128 @@
+package providerlog
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier/internal/text/table"
+)
+
+var (
+	postfixProgram = regexp.MustCompile(` postfix[\w/.-]*\[\d+\]: `)
+	// postfixLine captures the time, the queue ID and the rest of a line.
+	postfixLine = regexp.MustCompile(`^(\w{3} [ \d]\d \S+|\S+) .*?postfix[\w/.-]*\[\d+\]: (\w+): (.*)$`)
+	// postfixStatus captures the result for one address, and any queue ID under which a content
+	// filter or an alias passed the email on.
+	postfixStatus = regexp.MustCompile(`^to=.*? status=(\w+)(?:.*(?:queued|forwarded) as (\w+))?`)
+)
+
+// queuedEmail is an email with one queue ID.
+type queuedEmail struct {
+	line               int
+	queueID, messageID string
+	at                 time.Time
+	// accepted is false until the email is queued, because an interrupted one is logged too.
+	accepted, sent, failed, removed bool
+	passedOnAs                      string
+}
+
+// postfixReader combines the lines of a Postfix log into one record for each email in its queue.
+// Record.Message is the queue ID, and Record.Copy is the local part of the Message-ID header.
+type postfixReader struct {
+	zone  *time.Location
+	visit func(Entry) error
+	// queued holds the emails that are still in the queue, by queue ID.
+	queued map[string]*queuedEmail
+	// copies holds the emails with the same Message-ID until all of them have left the queue.
+	copies map[string][]*queuedEmail
+}
+
+func readPostfix(lines *table.Reader, zone *time.Location, visit func(Entry) error) error {
+	r := postfixReader{zone: zone, visit: visit, queued: map[string]*queuedEmail{}, copies: map[string][]*queuedEmail{}}
+	for line, ok := lines.NextLine(); ok; line, ok = lines.NextLine() {
+		if m := postfixLine.FindStringSubmatch(line); m != nil {
+			if err := r.readEvent(lines.Line(), m[1], m[2], m[3]); err != nil {
+				return err
+			}
+		}
+	}
+	for _, messageID := range slices.Sorted(maps.Keys(r.copies)) {
+		if err := r.flush(messageID); err != nil {
+			return err
+		}
+	}
+	return lines.Err()
+}
+
+func (r *postfixReader) readEvent(line int, logged, queueID, event string) error {
+	if messageID, ok := strings.CutPrefix(event, "message-id="); ok {
+		at, err := parseSyslogTime(logged, r.zone, time.Now())
+		if err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+		messageID = cmp.Or(strings.Trim(messageID, "<>"), queueID)
+		e := &queuedEmail{line: line, queueID: queueID, messageID: messageID, at: at}
+		r.queued[queueID], r.copies[messageID] = e, append(r.copies[messageID], e)
+		return nil
+	}
+	e := r.queued[queueID]
+	switch status := postfixStatus.FindStringSubmatch(event); {
+	case e == nil: // it was queued before the log began
+	case status != nil:
+		e.accepted, e.passedOnAs = true, cmp.Or(e.passedOnAs, status[2])
+		e.sent, e.failed = e.sent || status[1] == "sent", e.failed || status[1] == "bounced"
+	case strings.HasPrefix(event, "from="):
+		e.accepted, e.failed = true, e.failed || strings.Contains(event, "status=expired") || strings.Contains(event, "status=force-expired")
+	case event == "removed":
+		delete(r.queued, queueID)
+		if e.removed = true; !slices.ContainsFunc(r.copies[e.messageID], func(c *queuedEmail) bool { return !c.removed }) {
+			return r.flush(e.messageID)
+		}
+	}
+	return nil
+}
+
+// flush visits the emails with a Message-ID. An email that was passed on within the same log is
+// one message, with its first queue ID and its last result.
+func (r *postfixReader) flush(messageID string) error {
+	copies := r.copies[messageID]
+	delete(r.copies, messageID)
+	for i, e := range slices.Backward(copies) {
+		if first := slices.IndexFunc(copies[:i], func(c *queuedEmail) bool { return c.passedOnAs == e.queueID }); first >= 0 {
+			copies[first].sent, copies[first].failed, e.accepted = e.sent, e.failed, false
+		}
+	}
+	localPart, _, _ := strings.Cut(messageID, "@")
+	for _, e := range copies {
+		if !e.accepted {
+			continue
+		}
+		record := Record{Message: e.queueID, Copy: localPart, At: e.at, Failed: e.failed && !e.sent}
+		if err := r.visit(Entry{Line: e.line, Records: []Record{record}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseSyslogTime parses an RFC 3339 time, or one such as "Dec  1 09:00:00" in the past year.
+func parseSyslogTime(s string, zone *time.Location, now time.Time) (time.Time, error) {
+	t, err := time.Parse(time.Stamp, s)
+	if err != nil {
+		return parseTime(s, zone)
+	}
+	if zone == nil {
+		return t, fmt.Errorf("time %q has no offset; set -time-zone", s)
+	}
+	for year := now.Year() + 1; ; year-- {
+		at := time.Date(year, t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), zone)
+		if at.Before(now.Add(24 * time.Hour)) {
+			return at, nil
+		}
+	}
+}

@@ -22,8 +22,8 @@ import (
 // draft7 is the JSON Schema version with the widest editor support.
 const draft7 = "http://json-schema.org/draft-07/schema#"
 
-// durationPattern matches the non-negative durations that time.ParseDuration accepts.
-const durationPattern = `^\+?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$`
+// durationPattern matches the non-negative durations that timestamp.ParseDuration accepts.
+const durationPattern = `^\+?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h|d))+)$`
 
 // Generate returns each schema as JSON, by name: "config", "policy", "defaults", and
 // one per kind of template, such as "push" or "email".

@@ -2,14 +2,15 @@ package schema
 
 import (
 	"bytes"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/invopop/jsonschema"
 	validator "github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/tools/txtar"
 )
 
 // compile checks every schema against its metaschema and returns a function that
@@ -46,12 +47,22 @@ func compile(t *testing.T) func(name, text string) error {
 func TestFiles(t *testing.T) {
 	validate := compile(t)
 	check := func(name, pattern string, valid bool) {
-		files, _ := filepath.Glob("../../../" + pattern)
+		fsys := os.DirFS("../../..")
+		if archive, inside, ok := strings.Cut(pattern, ".txtar/"); ok {
+			a, err := txtar.ParseFile("../../../" + archive + ".txtar")
+			if err == nil {
+				fsys, err = txtar.FS(a)
+			}
+			if pattern = inside; err != nil {
+				t.Fatal(err)
+			}
+		}
+		files, _ := fs.Glob(fsys, pattern)
 		if len(files) == 0 {
 			t.Errorf("no file matches %s", pattern)
 		}
 		for _, file := range files {
-			text, err := os.ReadFile(file)
+			text, err := fs.ReadFile(fsys, file)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -66,17 +77,17 @@ func TestFiles(t *testing.T) {
 	for _, kind := range []string{"push", "email", "sms", "webhook"} {
 		check(kind, "examples/templates/*/"+kind+".yaml", true)
 		check(kind, "templates/testdata/good/*/"+kind+".yaml", true)
-		check(kind, "templates/testdata/bad/body_missing/*/"+kind+".yaml", false)
+		check(kind, "templates/testdata/bad.txtar/body_missing/*/"+kind+".yaml", false)
 	}
 	for _, dir := range strings.Fields(`cap_limit_and_window cap_on_unknown cap_then channel_unknown channels_empty
 		channels_missing data_field duration_* empty_file list_expected order_* priority_wrong quoted_numbers redis_down
 		retry_attempts retry_factor route_wrong unknown_field* unknown_wrong wrong_type`) {
-		check("policy", "policy/testdata/bad/"+dir+"/*.yaml", false)
+		check("policy", "policy/testdata/bad.txtar/"+dir+"/*.yaml", false)
 	}
-	check("defaults", "policy/testdata/bad/defaults_*field/_defaults.yaml", false)
+	check("defaults", "policy/testdata/bad.txtar/defaults_*field/_defaults.yaml", false)
 	for dir, kind := range map[string]string{"badge_negative": "push", "data_list": "push", "body_null": "webhook",
 		"subject_missing": "email", "unknown_field": "email", "wrong_type": "email"} {
-		check(kind, "templates/testdata/bad/"+dir+"/*/*.yaml", false)
+		check(kind, "templates/testdata/bad.txtar/"+dir+"/*/*.yaml", false)
 	}
 	for _, name := range []string{"accounts", "keys", "retention", "unknown_field", "wrong_type"} {
 		check("config", "internal/server/config/testdata/config/"+name+".yaml", false)
@@ -91,8 +102,8 @@ func TestValues(t *testing.T) {
 		{"config", `log: {level: "${LEVEL}", format: "file:format"}`, ""},
 		{"config", "log: {level: loud}", "/log/level"},
 		{"config", "channels: {fcm: {shop: {}}}", "credentials_file"},
-		{"config", "channels: {fcm: {shop: {credentials_file: f, breaker: {probe: 1d}}}}", "/breaker/probe"},
-		{"config", "api_keys: [{name: a, tenant: b, sha256: c, scopes: [send], repeats_within: 336h}]", ""},
+		{"config", "channels: {fcm: {shop: {credentials_file: f, breaker: {probe: 1w}}}}", "/breaker/probe"},
+		{"config", "api_keys: [{name: a, tenant: b, sha256: c, scopes: [send], repeats_within: 14d}]", ""},
 		{"config", "api_keys: [{name: a, tenant: b, sha256: c, scopes: [all]}]", "/scopes/0"},
 		{"policy", "order: send_first\nchannels: [{channel: sms}]\ndata:\n  name:\nsequence: orders", ""},
 		{"defaults", "{lease: 1h30.5m, unknown: resend_keyed, quiet_hours: {from: '22:00', to: '07:00', zone: UTC}}", ""},

@@ -13,8 +13,12 @@ type Receipt struct {
 	// them.
 	Channel Channel
 	Account string
-	// Delivery is the delivery ID that was sent with the message.
+	// Delivery is the delivery ID that was sent with the message. If it is zero, the receipt
+	// is matched by ProviderID and Address.
 	Delivery DeliveryID
+	// Address is the address that the report is about, if the provider names one. A receipt
+	// about another address than the delivery's, such as an archive copy, is ignored.
+	Address string
 	// State is StateDelivered, StateRejected or StateSent. StateSent confirms only that the
 	// provider accepted the message. It moves a delivery from StateUnknown to StateSent,
 	// and leaves any other state unchanged.
@@ -40,7 +44,7 @@ type Receipt struct {
 const receiptKind = "receipt_"
 
 // Kind returns the [EvidenceKind] under which the ledger stores the receipt. It depends only
-// on State and Complaint, so a duplicate receipt is stored only once.
+// on State and Complaint.
 func (r *Receipt) Kind() EvidenceKind {
 	if r.Complaint {
 		return EvidenceComplaint
@@ -92,16 +96,17 @@ func (v *ReceiptView) Same(r *Receipt) bool {
 // display. message is the provider's message ID in the outcome. Only sent and unknown
 // outcomes are affected.
 //
-// The newest receipt for each message wins, except that "sent" never overrides
-// "delivered" or "rejected". If the times are equal, "rejected" wins, because a bounce can
-// follow a delivery. A receipt without a message ID applies to every message. If the
-// delivery was sent more than once, the most successful message determines the result.
+// For each message, an invalid address overrides all other receipts. Otherwise the newest
+// receipt wins, except that "sent" never overrides "delivered" or "rejected". If the times may
+// be equal, "rejected" wins, because a bounce can follow a delivery. A receipt without a
+// message ID applies to every message. If the delivery was sent more than once, the most
+// successful message determines the result.
 func Settle(state State, reason Reason, message string, receipts []ReceiptView) (State, Reason) {
 	if state != StateSent && state != StateUnknown || len(receipts) == 0 {
 		return state, reason
 	}
 	byTime := slices.SortedStableFunc(slices.Values(receipts), func(a, b ReceiptView) int {
-		return cmp.Or(a.At.Compare(b.At), slices.Index(progress[:], b.State)-slices.Index(progress[:], a.State))
+		return cmp.Or(a.latestTime().Compare(b.latestTime()), slices.Index(progress[:], b.State)-slices.Index(progress[:], a.State))
 	})
 	last := map[string]ReceiptView{}
 	for _, r := range byTime {
@@ -111,6 +116,9 @@ func Settle(state State, reason Reason, message string, receipts []ReceiptView) 
 		for _, r := range byTime {
 			if r.State != StateSent && (r.ProviderID == id || r.ProviderID == "") {
 				last[id] = r
+				if r.Reason == ReasonInvalidAddress && r.ProviderID == id {
+					break
+				}
 			}
 		}
 	}
@@ -125,6 +133,15 @@ func Settle(state State, reason Reason, message string, receipts []ReceiptView) 
 		}
 	}
 	return best.State, best.Reason
+}
+
+// latestTime returns the time by which v is ordered. Providers may truncate the time of a
+// bounce to seconds, but not that of the delivery before it.
+func (v *ReceiptView) latestTime() time.Time {
+	if v.State == StateRejected && v.At.Nanosecond() == 0 {
+		return v.At.Add(time.Second - 1)
+	}
+	return v.At
 }
 
 // progress orders receipt states from least to most successful.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
@@ -21,6 +22,8 @@ import (
 type event struct {
 	// Delivery is the delivery ID from the email's X-Delivery header.
 	Delivery string `json:"delivery"`
+	// Address is the optional address that the report is about.
+	Address string `json:"address"`
 	// Event is delivered, bounced or complained.
 	Event string `json:"event"`
 	// Status is the enhanced status code of a bounce (RFC 3463): 5.1.1.
@@ -48,7 +51,7 @@ func (s *Sender) Receipts(url string, header http.Header, body []byte) ([]notifi
 	d := json.NewDecoder(bytes.NewReader(textfile.Unmarked(body)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&e); err != nil {
-		return nil, invalidField("body", "must be a JSON object with delivery, event, status and at: %v", err)
+		return nil, invalidField("body", "must be a JSON object with delivery, address, event, status and at: %v", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return nil, invalidField("body", "must contain exactly one JSON object")
@@ -67,7 +70,7 @@ func (e *event) toReceipt() (r notifier.Receipt, err error) {
 	if e.Status != "" && !enhancedStatus.MatchString(e.Status) {
 		return r, invalidField("status", "must be an enhanced status code such as 5.1.1")
 	}
-	r.At, r.ProviderStatus = e.At, e.Event
+	r.At, r.Address, r.ProviderStatus = e.At, mailevent.BareAddress(e.Address), e.Event
 	if e.Status != "" {
 		r.ProviderStatus += " " + e.Status
 	}

@@ -104,3 +104,16 @@ func TestReceive_Bounce(t *testing.T) {
 		t.Error("the address is not suppressed")
 	}
 }
+
+func TestIsAbout(t *testing.T) {
+	t.Parallel()
+	const address = "ann@bücher.example"
+	for reported, want := range map[string]bool{
+		"": true, "Ann@xn--bcher-kva.example": true, addressDigest("ANN@bücher.example"): true,
+		"archive@example.org": false, addressDigest("archive@example.org"): false,
+	} {
+		if got := isAbout(&notifier.Receipt{Address: reported}, address); got != want {
+			t.Errorf("%q: got %t, want %t", reported, got, want)
+		}
+	}
+}

@@ -54,6 +54,8 @@ type Receipts struct {
 	stats        *stats.Recorder
 	observer     Observer
 	log          *slog.Logger
+	// warnedUnmatched holds the keys of the accounts for which logUnmatched has warned.
+	warnedUnmatched sync.Map
 }
 
 // NewReceipts returns a Receipts. The observer may be nil.
@@ -77,16 +79,27 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	for i := range receipts {
 		receipts[i].Channel, receipts[i].Account = key.Channel, key.Name
 	}
-	if err := s.saveBatch(ctx, receipts); err != nil {
+	untagged := slices.DeleteFunc(slices.Clone(receipts), hasDeliveryID)
+	tagged := slices.DeleteFunc(receipts, func(r notifier.Receipt) bool { return !hasDeliveryID(r) })
+	// Store the tagged receipts first, because they may supply the provider IDs of the others.
+	if err := s.saveBatch(ctx, tagged); err != nil {
+		return store.WriteError(err)
+	}
+	if err := s.saveUntagged(ctx, untagged); err != nil {
 		return store.WriteError(err)
 	}
 	return nil
 }
 
+func hasDeliveryID(r notifier.Receipt) bool { return !r.Delivery.Notification.IsZero() }
+
 // saveBatch stores receipts concurrently, because a batch can contain thousands. All receipts
 // of a delivery go to the same worker, so that each state change is counted once.
 func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) error {
-	if len(receipts) == 1 {
+	switch len(receipts) {
+	case 0:
+		return nil
+	case 1:
 		return s.save(ctx, &receipts[0])
 	}
 	var errs [batchWorkers]error
@@ -115,24 +128,27 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 	case store.ErrorCode(err) == notifier.CodeNotFound:
 		writeCtx, cancel := store.WriteContext()
 		defer cancel()
-		return s.ledger.KeepReceipt(writeCtx, *r)
+		kept := *r
+		if kept.Address != "" {
+			kept.Address = addressDigest(kept.Address) // erasure does not cover unmatched receipts
+		}
+		return s.ledger.KeepReceipt(writeCtx, kept)
 	case err != nil:
 		return fmt.Errorf("find the delivery of a receipt: %w", err)
 	case d.Lane.Channel != r.Channel || d.Lane.Account != r.Account:
 		// One account's signature does not authorize changes to another account's deliveries.
 		s.log.Warn("receipt ignored: the delivery belongs to another account", "delivery", d.ID.String(), "channel", string(r.Channel), "account", r.Account)
 		return nil
+	case !isAbout(r, d.Address.Value):
+		s.log.Info("receipt ignored: it is about another address", "delivery", d.ID.String(), "state", string(r.State))
+		return nil
 	}
-	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) }); i >= 0 {
+	if i := slices.IndexFunc(state.Receipts, func(v notifier.ReceiptView) bool { return v.Same(r) && v.Reason == r.Reason }); i >= 0 {
 		// An equivalent receipt is already stored, so skip this one. Count it in the duplicate
 		// metric only if the provider's status is identical too, because different statuses, such
 		// as "queued" and "sending", can map to the same state.
 		if state.Receipts[i].ProviderStatus == r.ProviderStatus {
 			s.stats.RecordDuplicateWithAge(stats.HopReceipt, d.Type, s.ledger.Clock.Now().Sub(state.Receipts[i].At))
-		}
-		if state.Receipts[i].Reason != r.Reason {
-			// A hard bounce must suppress the address even if a soft bounce arrived first.
-			return s.suppressAddress(d, state, r)
 		}
 		return nil
 	}
@@ -144,7 +160,12 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 	}
 	writeCtx, cancel := store.WriteContext()
 	defer cancel()
-	if err := s.ledger.Witness(writeCtx, notifier.Owner(r.ProviderID), []notifier.Evidence{r.Evidence()}); err != nil {
+	owner := notifier.Owner(r.ProviderID)
+	if r.Reason == notifier.ReasonInvalidAddress {
+		// The ledger keeps one record per owner and kind. A soft bounce must not displace a hard one.
+		owner += "/invalid"
+	}
+	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{r.Evidence()}); err != nil {
 		return fmt.Errorf("store receipt: %w", err)
 	}
 	s.log.Debug("receipt stored", "delivery", d.ID.String(), "state", string(r.State), "reason", string(r.Reason), "status", stats.Redact(r.ProviderStatus, d.Address))
@@ -155,6 +176,15 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 	}
 	return nil
 }
+
+// isAbout reports whether r may be about a delivery's address. A copy of an email carries the
+// same delivery ID, for example to an archive or to a list's members. Addresses that are
+// missing from r or were erased cannot be compared.
+func isAbout(r *notifier.Receipt, address string) bool {
+	return r.Address == "" || address == "" || notifier.Folded(r.Address) == notifier.Folded(address) || r.Address == addressDigest(address)
+}
+
+func addressDigest(address string) string { return notifier.Child("receipt", notifier.Folded(address)) }
 
 // suppressAddress suppresses the delivery's address if the receipt reports a complaint or
 // an invalid address.

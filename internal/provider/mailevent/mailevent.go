@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/notifier/notifier/internal/text/spelling"
 )
 
 // Provider identifies an email provider.
@@ -43,7 +46,7 @@ const (
 	Complaint  Kind = "complaint"   // the recipient reported the email as spam
 )
 
-// Event is a provider's report about one email. Fields that the provider omitted are empty.
+// Event is a provider's report about one recipient of an email. Fields that the provider omitted are empty.
 type Event struct {
 	Kind Kind
 	// Delivery is the delivery ID that was sent with the email. It is not validated.
@@ -54,24 +57,27 @@ type Event struct {
 	// ID identifies the event. Postmark and Resend do not put one in the body.
 	ID string
 	// At is the event time in UTC. It can be zero only if Kind is Other.
-	At        time.Time
+	At time.Time
+	// Recipient is the address that the event is about. It can differ from the address that the
+	// email was sent to, for example if a mailing list forwarded the email.
 	Recipient string
 	// Status is the provider's name for the event, followed by the enhanced status code.
 	Status string
 
-	// code is the enhanced status code of a failure (RFC 3463), such as 5.1.1.
-	code string
+	// diagnostic is the status code and text with which the recipient's server reported a failure.
+	diagnostic string
 }
 
-// Parse parses a webhook body, a bare event, or a JSON array of either. If some elements of
-// an array are invalid, it returns the valid events together with an error.
+// Parse parses a webhook body, a bare event, or a JSON array of either. A report about several
+// recipients yields one Event for each. If some elements of an array are invalid, Parse returns
+// the valid events together with an error.
 func Parse(p Provider, data []byte) ([]Event, error) {
 	if !bytes.HasPrefix(bytes.TrimSpace(data), []byte("[")) {
-		e, err := parseEvent(p, data)
+		events, err := parseReport(p, data)
 		if err != nil {
 			return nil, fmt.Errorf("invalid %s event: %w", p, err)
 		}
-		return []Event{e}, nil
+		return events, nil
 	}
 	var batch []json.RawMessage
 	if err := json.Unmarshal(data, &batch); err != nil {
@@ -80,49 +86,76 @@ func Parse(p Provider, data []byte) ([]Event, error) {
 	var events []Event
 	var errs []error
 	for i, raw := range batch {
-		e, err := parseEvent(p, raw)
+		parsed, err := parseReport(p, raw)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("invalid %s event at index %d: %w", p, i, err))
 			continue
 		}
-		events = append(events, e)
+		events = append(events, parsed...)
 	}
 	return events, errors.Join(errs...)
 }
 
-func parseEvent(p Provider, data []byte) (e Event, err error) {
+func parseReport(p Provider, data []byte) (events []Event, err error) {
 	switch p {
 	case SES:
-		e, err = parseSES(data)
+		events, err = parseSES(data)
 	case SendGrid:
-		e, err = parseSendGrid(data)
+		events, err = asSlice(parseSendGrid(data))
 	case Mailgun:
-		e, err = parseMailgun(data)
+		events, err = asSlice(parseMailgun(data))
 	case Postmark:
-		e, err = parsePostmark(data)
+		events, err = asSlice(parsePostmark(data))
 	case Resend:
-		e, err = parseResend(data)
+		events, err = parseResend(data)
 	default:
 		err = errors.New("unsupported provider")
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		if mismatch.Field == "" {
-			return Event{}, errors.New("must be a JSON object")
+			return nil, errors.New("must be a JSON object")
 		}
-		return Event{}, fmt.Errorf("%s: unexpected %s", mismatch.Field, mismatch.Value)
+		return nil, fmt.Errorf("%s: unexpected %s", mismatch.Field, mismatch.Value)
 	}
 	if err != nil {
-		return Event{}, err
+		return nil, err
 	}
-	if e.Kind != Other && e.At.IsZero() {
-		return Event{}, errors.New("the timestamp is missing or out of range")
+	for i := range events {
+		e := &events[i]
+		if e.Kind != Other && e.At.IsZero() {
+			return nil, errors.New("the timestamp is missing or out of range")
+		}
+		code := findCode(e.diagnostic)
+		if e.Kind == HardBounce && (unrelatedToAddress.MatchString(code) || mailboxFull.MatchString(e.diagnostic)) {
+			e.Kind = SoftBounce
+		}
+		e.At, e.Recipient = e.At.UTC(), BareAddress(e.Recipient)
+		e.Status = strings.Join(strings.Fields(e.Status+" "+code), " ")
 	}
-	if e.Kind == HardBounce && unrelatedToAddress.MatchString(e.code) {
-		e.Kind = SoftBounce
+	return events, nil
+}
+
+func asSlice(e Event, err error) ([]Event, error) { return []Event{e}, err }
+
+// forRecipients returns a copy of e for each address, or e alone if there are none.
+func (e Event) forRecipients(addresses []string) []Event {
+	events := slices.Repeat([]Event{e}, max(1, len(addresses)))
+	for i, address := range addresses {
+		events[i].Recipient = address
 	}
-	e.At = e.At.UTC()
-	e.Status = strings.Join(strings.Fields(e.Status+" "+e.code), " ")
-	return e, nil
+	return events
+}
+
+// BareAddress removes a display name, and the address type of a delivery status notification
+// (RFC 3464 section 2.3.2), as in "rfc822; Ann <ann@example.com>".
+func BareAddress(s string) string {
+	if kind, rest, ok := strings.Cut(s, ";"); ok && strings.EqualFold(strings.TrimSpace(kind), "rfc822") {
+		s = rest
+	}
+	if _, address, ok := spelling.NamedMailbox(s); ok {
+		return address
+	}
+	return strings.TrimSpace(s)
 }
 
 var (
@@ -130,16 +163,25 @@ var (
 	// mailbox, and rejections for size, content or policy. Providers sometimes classify these as
 	// hard bounces, but they do not justify suppressing the address.
 	unrelatedToAddress = regexp.MustCompile(`^(4\..*|5\.1\.[78]|5\.2\.[23]|5\.3\.4|5\.[67]\..*)$`)
+	// mailboxFull matches the ways to report a full mailbox without the code 5.2.2. The SMTP code
+	// 552 means that a storage or size limit was exceeded.
+	mailboxFull = regexp.MustCompile(`(?i)(^|[\s;"])552([\s"-]|$)|(box|folder|account) (is )?full\b|\bover[ -]?quota|quota (is |has been )?(exceeded|reached|violation)|` +
+		`(exceed\w*|out of|insufficient) (\w+ ){0,2}(storage|quota|space)\b`)
 	// codeInText matches an enhanced status code that is not part of an IP address.
 	codeInText = regexp.MustCompile(`(?:^|[^0-9.])([45]\.[0-7]\.[0-9]{1,3})(?:$|[^0-9.])`)
 )
 
-// findCode returns the first enhanced status code of a failure in texts, or "".
-func findCode(texts ...string) string {
-	if m := codeInText.FindStringSubmatch(strings.Join(texts, " ")); m != nil {
-		return m[1]
+// findCode returns the enhanced status code of a failure in text, or "". It prefers the first
+// specific code to a generic one such as 5.0.0, which providers use as a placeholder.
+func findCode(text string) (code string) {
+	for _, word := range strings.Fields(text) {
+		if m := codeInText.FindStringSubmatch(word); m != nil {
+			if code = m[1]; !strings.HasSuffix(code, ".0.0") {
+				break
+			}
+		}
 	}
-	return ""
+	return code
 }
 
 // unixTime converts Unix seconds to a time. It returns the zero time if they are out of range.

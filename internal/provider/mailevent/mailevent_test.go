@@ -31,6 +31,15 @@ func TestParse_Kinds(t *testing.T) {
 		{SES, `"eventType":"Complaint","complaint":{"complaintSubType":"OnAccountSuppressionList"}`, Dropped},
 		{SendGrid, `"event":"bounce","status":550`, HardBounce},
 		{SendGrid, `"event":"bounce","type":"bounce","status":"5.7.1"`, SoftBounce},
+		{SES, `"eventType":"Bounce","bounce":{"bounceType":"Transient","bounceSubType":"General","bouncedRecipients":[{"action":"delayed","status":"4.4.7"}]}`, Deferred},
+		{SES, `"eventType":"Bounce","bounce":{"bounceType":"Permanent","bouncedRecipients":[{"emailAddress":"rfc822; A <a@example.com>","action":"failed"}]}`, HardBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","status":"5.0.0","reason":"550 5.2.2 try later"`, SoftBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","status":"5.0.0","reason":"550 Mailbox is full"`, SoftBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","status":"550","reason":"User over quota"`, SoftBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","status":552`, SoftBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","reason":"The inbox is out of storage space"`, SoftBounce},
+		{SendGrid, `"event":"bounce","type":"bounce","status":"5.1.1","reason":"550 <quota552@example.com> unknown at 192.0.2.1 port 5521"`, HardBounce},
+		{Postmark, `"Type":"VirusNotification"`, SoftBounce},
 		{SendGrid, `"event":"dropped"`, Dropped},
 		{SendGrid, `"event":"deferred"`, Deferred},
 		{Mailgun, `"event":"accepted"`, Accepted},
@@ -55,6 +64,28 @@ func TestParse_Kinds(t *testing.T) {
 					t.Errorf("%s %s: got %+v, want kind %q and all fields", p, tc.fields, e, tc.want)
 				}
 			}
+		}
+	}
+}
+
+func TestParse_OneEventPerRecipient(t *testing.T) {
+	t.Parallel()
+	const mail = `{"mail":{"timestamp":"2026-01-01T00:00:00Z","destination":["a@x.example","b@x.example"]},"eventType":`
+	for fields, want := range map[string]string{
+		`"Send"`: "accepted a@x.example, accepted b@x.example",
+		`"Delivery","delivery":{"recipients":["b@x.example"]}`:                                   "delivered b@x.example",
+		`"DeliveryDelay","deliveryDelay":{"delayedRecipients":[{"emailAddress":"b@x.example"}]}`: "deferred b@x.example",
+		`"Complaint","complaint":{"complainedRecipients":[{"emailAddress":"c@x.example"}]}`:      "complaint c@x.example",
+		`"Bounce","bounce":{"bounceType":"Permanent","bouncedRecipients":[{"emailAddress":"c@x.example","status":"5.1.1"},
+			{"emailAddress":"a@x.example","status":"5.2.2"}]}`: "hard_bounce c@x.example, soft_bounce a@x.example",
+	} {
+		events, err := Parse(SES, []byte(mail+fields+"}"))
+		var got []string
+		for _, e := range events {
+			got = append(got, string(e.Kind)+" "+e.Recipient)
+		}
+		if err != nil || strings.Join(got, ", ") != want {
+			t.Errorf("%s: got %q, %v, want %s", fields, got, err, want)
 		}
 	}
 }

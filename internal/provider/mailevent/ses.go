@@ -4,20 +4,21 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 )
 
 // parseSES parses an SES event, with or without its SNS envelope.
-func parseSES(data []byte) (Event, error) {
+func parseSES(data []byte) ([]Event, error) {
 	var envelope struct{ Type, TopicArn, MessageID, Message string }
 	if err := json.Unmarshal(data, &envelope); err != nil {
-		return Event{}, err
+		return nil, err
 	}
 	if envelope.TopicArn != "" {
 		// Subscription messages and the message with which SES validates a topic are plain text.
 		if !strings.HasPrefix(strings.TrimSpace(envelope.Message), "{") {
-			return Event{ID: envelope.MessageID, Status: envelope.Type}, nil
+			return []Event{{ID: envelope.MessageID, Status: envelope.Type}}, nil
 		}
 		data = []byte(envelope.Message)
 	}
@@ -30,31 +31,38 @@ func parseSES(data []byte) (Event, error) {
 			Headers     headers
 			Tags        struct{ Delivery []string }
 		}
-		Delivery, DeliveryDelay struct{ Timestamp time.Time }
-		Bounce                  struct {
+		Delivery struct {
+			Timestamp  time.Time
+			Recipients []string
+		}
+		DeliveryDelay struct {
+			Timestamp         time.Time
+			DelayedRecipients []sesRecipient
+		}
+		Bounce struct {
 			Timestamp                 time.Time
 			BounceType, BounceSubType string
-			BouncedRecipients         []struct{ Status, DiagnosticCode string }
+			BouncedRecipients         []sesRecipient
 		}
 		Complaint struct {
 			Timestamp                               time.Time
 			ComplaintFeedbackType, ComplaintSubType string
+			ComplainedRecipients                    []sesRecipient
 		}
 	}
 	if err := json.Unmarshal(data, &v); err != nil {
-		return Event{}, err
+		return nil, err
 	}
 	e := Event{
 		Delivery:  cmp.Or(first(v.Mail.Tags.Delivery), v.Mail.Headers.delivery()),
 		MessageID: v.Mail.MessageID,
 		ID:        envelope.MessageID,
 		At:        cmp.Or(v.Delivery.Timestamp, v.DeliveryDelay.Timestamp, v.Bounce.Timestamp, v.Complaint.Timestamp, v.Mail.Timestamp),
-		Recipient: first(v.Mail.Destination),
 		Status:    cmp.Or(v.EventType, v.NotificationType),
 	}
 	switch e.Status {
 	case "":
-		return Event{}, errors.New("eventType or notificationType is required")
+		return nil, errors.New("eventType or notificationType is required")
 	case "Send":
 		e.Kind = Accepted
 	case "DeliveryDelay":
@@ -63,12 +71,6 @@ func parseSES(data []byte) (Event, error) {
 		e.Kind = Delivered
 	case "Reject", "Rendering Failure":
 		e.Kind = Dropped
-	case "Bounce":
-		var diagnostic string
-		if r := v.Bounce.BouncedRecipients; len(r) > 0 {
-			diagnostic = r[0].Status + " " + r[0].DiagnosticCode
-		}
-		e.setSESBounce(v.Bounce.BounceType, v.Bounce.BounceSubType, diagnostic)
 	case "Complaint":
 		feedback, subtype := v.Complaint.ComplaintFeedbackType, v.Complaint.ComplaintSubType
 		e.Status += " " + cmp.Or(subtype, feedback)
@@ -78,13 +80,41 @@ func parseSES(data []byte) (Event, error) {
 			e.Kind = Complaint
 		}
 	}
-	return e, nil
+	recipients := slices.Concat(v.Bounce.BouncedRecipients, v.Complaint.ComplainedRecipients, v.DeliveryDelay.DelayedRecipients)
+	for _, address := range v.Delivery.Recipients {
+		recipients = append(recipients, sesRecipient{EmailAddress: address})
+	}
+	if len(recipients) == 0 {
+		recipients = make([]sesRecipient, 1)
+	}
+	var events []Event
+	for _, r := range recipients {
+		one, addresses := e, v.Mail.Destination
+		if r.EmailAddress != "" {
+			addresses = []string{r.EmailAddress}
+		}
+		if e.Status == "Bounce" {
+			one.setSESBounce(v.Bounce.BounceType, v.Bounce.BounceSubType, r.Status+" "+r.DiagnosticCode)
+			// Only the action "failed" is final (RFC 3464 section 2.3.3).
+			switch strings.ToLower(r.Action) {
+			case "delayed":
+				one.Kind = Deferred
+			case "delivered", "relayed", "expanded":
+				one.Kind = Other
+			}
+		}
+		events = append(events, one.forRecipients(addresses)...)
+	}
+	return events, nil
 }
+
+// sesRecipient is an address that an SES event names. Only bounces have the other fields.
+type sesRecipient struct{ EmailAddress, Action, Status, DiagnosticCode string }
 
 // setSESBounce classifies a bounce by the SES bounce types, which Resend also uses.
 func (e *Event) setSESBounce(bounceType, subtype, diagnostic string) {
 	e.Status += " " + bounceType + " " + subtype
-	e.code = findCode(diagnostic)
+	e.diagnostic = diagnostic
 	switch {
 	case strings.Contains(subtype, "Suppress"), subtype == "UnsubscribedRecipient":
 		e.Kind = Dropped

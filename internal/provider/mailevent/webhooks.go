@@ -38,7 +38,7 @@ func parseSendGrid(data []byte) (Event, error) {
 	case "spamreport":
 		e.Kind = Complaint
 	case "bounce":
-		e.Kind, e.code = HardBounce, findCode(string(v.Status), v.Reason)
+		e.Kind, e.diagnostic = HardBounce, string(v.Status)+" "+v.Reason
 		if v.Type != "" && v.Type != "bounce" {
 			e.Kind, e.Status = SoftBounce, "bounce "+v.Type
 		}
@@ -94,7 +94,7 @@ func parseMailgun(data []byte) (Event, error) {
 		e.Kind = Complaint
 	case "failed":
 		e.Status += " " + v.Severity + " " + v.Reason
-		e.code = findCode(v.Status.Code, v.Status.Message)
+		e.diagnostic = v.Status.Code + " " + v.Status.Message
 		switch {
 		case v.Reason == "old": // the last retry, whose severity can be temporary
 			e.Kind = SoftBounce
@@ -102,7 +102,7 @@ func parseMailgun(data []byte) (Event, error) {
 			e.Kind = Deferred
 		case strings.HasPrefix(v.Reason, "suppress-"):
 			e.Kind = Dropped
-		case v.Reason == "bounce", e.code == "5.1.1":
+		case v.Reason == "bounce", findCode(e.diagnostic) == "5.1.1":
 			e.Kind = HardBounce
 		default:
 			e.Kind = SoftBounce
@@ -126,7 +126,7 @@ func parsePostmark(data []byte) (Event, error) {
 	case "":
 		return Event{}, errors.New("the RecordType field is required")
 	case "Bounce":
-		e.code = findCode(v.Details)
+		e.diagnostic = v.Details
 	}
 	switch e.Status {
 	case "Delivery":
@@ -137,7 +137,7 @@ func parsePostmark(data []byte) (Event, error) {
 		e.Kind = Complaint
 	case "HardBounce", "BadEmailAddress":
 		e.Kind = HardBounce
-	case "SoftBounce", "DnsError", "Blocked", "DMARCPolicy", "SpamNotification":
+	case "SoftBounce", "DnsError", "Blocked", "DMARCPolicy", "SpamNotification", "VirusNotification":
 		e.Kind = SoftBounce
 	case "SMTPApiError", "ManuallyDeactivated", "TemplateRenderingFailed":
 		e.Kind = Dropped
@@ -145,7 +145,7 @@ func parsePostmark(data []byte) (Event, error) {
 	return e, nil
 }
 
-func parseResend(data []byte) (Event, error) {
+func parseResend(data []byte) ([]Event, error) {
 	var v struct {
 		Type      string
 		CreatedAt time.Time `json:"created_at"`
@@ -160,12 +160,12 @@ func parseResend(data []byte) (Event, error) {
 		}
 	}
 	if err := json.Unmarshal(data, &v); err != nil {
-		return Event{}, err
+		return nil, err
 	}
 	if v.Type == "" || v.Data == nil {
-		return Event{}, errors.New("type and data are required")
+		return nil, errors.New("type and data are required")
 	}
-	e := Event{Delivery: v.Data.Headers.delivery(), MessageID: v.Data.EmailID, At: v.CreatedAt, Recipient: first(v.Data.To), Status: v.Type}
+	e := Event{Delivery: v.Data.Headers.delivery(), MessageID: v.Data.EmailID, At: v.CreatedAt, Status: v.Type}
 	switch v.Type {
 	case "email.sent":
 		e.Kind = Accepted
@@ -181,5 +181,5 @@ func parseResend(data []byte) (Event, error) {
 		b := v.Data.Bounce
 		e.setSESBounce(b.Type, b.SubType, strings.Join(b.DiagnosticCode, " "))
 	}
-	return e, nil
+	return e.forRecipients(v.Data.To), nil
 }

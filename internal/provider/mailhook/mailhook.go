@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"sync/atomic"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -40,8 +39,6 @@ func (c Config) IDHeader() string {
 type Receiver struct {
 	provider mailevent.Provider
 	verifier verifier
-	// warnedMissingID is true once an event without a delivery ID has been logged as a warning.
-	warnedMissingID atomic.Bool
 }
 
 // verifier authenticates a request. Its errors are of type *notifier.Error.
@@ -114,7 +111,7 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 	}
 	var receipts []notifier.Receipt
 	for _, e := range events {
-		receipt := notifier.Receipt{At: e.At, ProviderID: channels.ShortStatus(e.MessageID), ProviderStatus: channels.ShortStatus(e.Status)}
+		receipt := notifier.Receipt{At: e.At, Address: e.Recipient, ProviderID: channels.ShortStatus(e.MessageID), ProviderStatus: channels.ShortStatus(e.Status)}
 		switch e.Kind {
 		case mailevent.Other:
 			continue
@@ -129,24 +126,12 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 		case mailevent.SoftBounce, mailevent.Dropped:
 			receipt.State, receipt.Reason = notifier.StateRejected, notifier.ReasonRefused
 		}
-		if receipt.Delivery, err = notifier.ParseDeliveryID(e.Delivery); err != nil {
-			r.logMissingID(&receipt)
-			continue
+		if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil {
+			receipt.Delivery = id
 		}
 		receipts = append(receipts, receipt)
 	}
 	return receipts, nil
-}
-
-// logMissingID logs a skipped event. The first is a warning, because a provider that drops the
-// ID would otherwise lose every bounce unnoticed. The rest are not, because other applications
-// may send through the same provider account.
-func (r *Receiver) logMissingID(receipt *notifier.Receipt) {
-	log := slog.Warn
-	if r.warnedMissingID.Swap(true) {
-		log = slog.Debug
-	}
-	log("email event without a delivery ID skipped", "provider", string(r.provider), "provider_id", receipt.ProviderID, "status", receipt.ProviderStatus)
 }
 
 func unauthenticated(field, message string) error {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -51,10 +52,13 @@ func (f *fixture) post(r request) error {
 }
 
 // sent stores a delivery that the provider accepted as message m1.
-func (f *fixture) sent() notifier.DeliveryID {
+func (f *fixture) sent() notifier.DeliveryID { return f.sentAs(notifier.Attempt{ProviderID: "m1"}) }
+
+func (f *fixture) sentAs(attempt notifier.Attempt) notifier.DeliveryID {
+	attempt.StartedAt, attempt.Outcome = time.Now(), notifier.OutcomeSent
 	l := f.Lease(rand.Text())
 	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []notifier.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
-		Attempt: notifier.Attempt{StartedAt: time.Now(), Outcome: notifier.OutcomeSent, ProviderID: "m1"}}}))
+		Attempt: attempt}}))
 	return l.ID
 }
 
@@ -119,6 +123,7 @@ func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 				{"delivered complaint", time.Second, "delivered() receipts=2 [complaint]"},
 				{"soft delivered", time.Second, "delivered() receipts=2 []"},
 				{"delivered hard", 0, "rejected(invalid_address) receipts=2 [invalid_address]"},
+				{"soft delivered hard", time.Second, "rejected(invalid_address) receipts=3 [invalid_address]"},
 				{"delivered complaint hard", time.Second, "rejected(invalid_address) receipts=3 [complaint invalid_address]"},
 			} {
 				kinds := strings.Fields(tc.events)
@@ -140,15 +145,57 @@ func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 	})
 }
 
-func TestReceipts_HardBounceAfterSoftBounce(t *testing.T) {
+func TestReceipts_AnotherAddress(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, enginetest.New(t, sqlite.Open), mailevent.Postmark)
-	id := f.sent()
-	for _, kind := range []string{"soft", "hard"} {
-		enginetest.Must(t, f.post(f.sign(f.event(kind, id, time.Now()))))
+	ledger := enginetest.New(t, sqlite.Open)
+	for _, name := range mailevent.Providers() {
+		f := newFixture(t, ledger, name)
+		id := f.sent()
+		for _, kind := range []string{"delivered", "hard", "complaint"} {
+			enginetest.Must(t, f.post(f.sign(strings.ReplaceAll(f.event(kind, id, time.Now()), enginetest.Address, "archive@example.org"))))
+		}
+		if got, want := f.takeResult(id), "sent() receipts=0 []"; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
 	}
-	if got := f.takeResult(id); !strings.HasSuffix(got, "[invalid_address]") {
-		t.Errorf("got %s, want a suppression", got)
+}
+
+func TestReceipts_MatchByProviderID(t *testing.T) {
+	t.Parallel()
+	forEachLedger(t, func(t *testing.T, ledger *enginetest.Fixture) {
+		f := newFixture(t, ledger, mailevent.SES)
+		post := func(kind string, id notifier.DeliveryID, message string) {
+			event := strings.NewReplacer(`"m1"`, `"`+message+`"`, notifier.DeliveryID{}.String(), "").Replace(f.event(kind, id, time.Now()))
+			enginetest.Must(t, f.post(f.sign(event)))
+		}
+		const uuid = "49a3999c-0ce1-4ea6-ab68-afcd6dc2e794"
+		byAttempt, byStatus := f.sentAs(notifier.Attempt{ProviderID: "m2"}), f.sentAs(notifier.Attempt{ProviderStatus: "250 " + uuid})
+		byReceipt, other := f.sentAs(notifier.Attempt{}), f.sent()
+		post("queued", byReceipt, "m3")
+		post("hard", notifier.DeliveryID{}, "foreign")
+		if got, want := f.takeResult(other), "sent() receipts=0 []"; got != want {
+			t.Errorf("unknown message: got %s, want %s", got, want)
+		}
+		for message, id := range map[string]notifier.DeliveryID{"m2": byAttempt, uuid: byStatus, "m3": byReceipt} {
+			post("hard", notifier.DeliveryID{}, message)
+			if got := f.takeResult(id); !strings.HasPrefix(got, "rejected(invalid_address)") || !strings.HasSuffix(got, "[invalid_address]") {
+				t.Errorf("message %s: got %s, want a rejection and a suppression", message, got)
+			}
+		}
+	})
+}
+
+func TestReceipts_WarnsOnceAboutMissingID(t *testing.T) {
+	t.Parallel()
+	var logged strings.Builder
+	ledger := enginetest.New(t, sqlite.Open)
+	ledger.Log = slog.New(slog.NewTextHandler(&logged, nil))
+	f := newFixture(t, ledger, mailevent.Resend)
+	for range 3 {
+		enginetest.Must(t, f.post(f.sign(`{"type":"email.delivered","created_at":"2026-03-14T09:30:00Z","data":{"email_id":"m1","to":["a@example.com"]}}`)))
+	}
+	if got := logged.String(); strings.Count(got, `WARN msg="email event without a delivery ID`) != 1 {
+		t.Errorf("got %q, want one warning", got)
 	}
 }
 

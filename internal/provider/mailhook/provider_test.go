@@ -26,6 +26,7 @@ import (
 	webhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/enginetest"
 	"github.com/notifier/notifier/internal/provider/mailevent"
 )
 
@@ -39,7 +40,7 @@ func must[T any](v T, err error) T {
 // formats holds each provider's event template and the fields that replace $KIND in it.
 var formats = map[mailevent.Provider]map[string]string{
 	mailevent.SES: {
-		"template":  `{"mail":{"messageId":"m1","timestamp":"2020-01-01T00:00:00Z","tags":{"delivery":["$ID"]}},$KIND}`,
+		"template":  `{"mail":{"messageId":"m1","destination":["$TO"],"timestamp":"2020-01-01T00:00:00Z","tags":{"delivery":["$ID"]}},$KIND}`,
 		"queued":    `"eventType":"Send"`,
 		"delivered": `"eventType":"Delivery","delivery":{"timestamp":"$TIME"}`,
 		"hard":      `"eventType":"Bounce","bounce":{"timestamp":"$TIME","bounceType":"Permanent","bounceSubType":"General"}`,
@@ -48,7 +49,7 @@ var formats = map[mailevent.Provider]map[string]string{
 		"ignored":   `"eventType":"Bounce","bounce":{"timestamp":"$TIME","bounceType":"Transient","bounceSubType":"General","bouncedRecipients":[{}]}`,
 	},
 	mailevent.SendGrid: {
-		"template":  `[{"email":"ann@example.com","delivery":"$ID","timestamp":$UNIX,$KIND}]` + "\r\n",
+		"template":  `[{"email":"$TO","delivery":"$ID","timestamp":$UNIX,$KIND}]` + "\r\n",
 		"queued":    `"event":"processed","sg_message_id":"m1.recvd-1.0"`,
 		"delivered": `"event":"delivered","sg_message_id":"m1.recvd-1.0"`,
 		"hard":      `"event":"bounce","type":"bounce","status":"5.0.0"`, // a late bounce has no message ID
@@ -57,7 +58,7 @@ var formats = map[mailevent.Provider]map[string]string{
 		"ignored":   `"event":"open"`,
 	},
 	mailevent.Mailgun: {
-		"template":  `{"id":"e1","timestamp":$UNIX.25,"user-variables":{"delivery":"$ID"},"message":{"headers":{"message-id":"m1"}},$KIND}`,
+		"template":  `{"id":"e1","recipient":"$TO","timestamp":$UNIX.25,"user-variables":{"delivery":"$ID"},"message":{"headers":{"message-id":"m1"}},$KIND}`,
 		"queued":    `"event":"failed","severity":"temporary"`,
 		"delivered": `"event":"delivered"`,
 		"hard":      `"event":"failed","severity":"permanent","reason":"bounce"`,
@@ -66,7 +67,7 @@ var formats = map[mailevent.Provider]map[string]string{
 		"ignored":   `"event":"opened"`,
 	},
 	mailevent.Postmark: {
-		"template":  `{"MessageID":"m1","Metadata":{"delivery":"$ID"},$KIND}`,
+		"template":  `{"MessageID":"m1","Email":"$TO","Metadata":{"delivery":"$ID"},$KIND}`,
 		"queued":    `"RecordType":"Bounce","Type":"Transient","BouncedAt":"$TIME"`,
 		"delivered": `"RecordType":"Delivery","DeliveredAt":"$TIME"`,
 		"hard":      `"RecordType":"Bounce","Type":"HardBounce","BouncedAt":"$TIME"`,
@@ -75,7 +76,7 @@ var formats = map[mailevent.Provider]map[string]string{
 		"ignored":   `"RecordType":"Bounce","Type":"AutoResponder","BouncedAt":"$TIME"`,
 	},
 	mailevent.Resend: {
-		"template":  `{"created_at":"$TIME",$KIND"email_id":"m1","headers":[{"name":"x-delivery","value":"$ID"}]}}`,
+		"template":  `{"created_at":"$TIME",$KIND"email_id":"m1","to":["$TO"],"headers":[{"name":"x-delivery","value":"$ID"}]}}`,
 		"queued":    `"type":"email.sent","data":{`,
 		"delivered": `"type":"email.delivered","data":{`,
 		"hard":      `"type":"email.bounced","data":{"bounce":{"type":"Permanent","subType":"General"},`,
@@ -98,7 +99,7 @@ type mockProvider struct {
 
 func (p *mockProvider) event(kind string, id notifier.DeliveryID, at time.Time) string {
 	format := formats[p.provider]
-	return strings.NewReplacer("$ID", id.String(), "$TIME", at.Format(time.RFC3339), "$UNIX", fmt.Sprint(at.Unix())).
+	return strings.NewReplacer("$TO", enginetest.Address, "$ID", id.String(), "$TIME", at.Format(time.RFC3339), "$UNIX", fmt.Sprint(at.Unix())).
 		Replace(strings.Replace(format["template"], "$KIND", format[kind], 1))
 }
 

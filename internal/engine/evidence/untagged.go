@@ -1,0 +1,109 @@
+package evidence
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/account"
+	"github.com/notifier/notifier/internal/engine/store"
+)
+
+// A receipt without a delivery ID is matched by the provider's message ID. The ledger has no
+// index of those, because every send would pay for it, so the match searches by address.
+const (
+	// untaggedWindow and untaggedCandidates limit the search to an address's latest notifications.
+	untaggedWindow     = 7 * 24 * time.Hour
+	untaggedCandidates = 50
+	// untaggedBudget limits the searches of one callback. A batch can hold thousands of events
+	// from other applications, and the provider would resend all of it after a timeout.
+	untaggedBudget = 3 * time.Second
+	// minReplyID is the length from which a message ID cannot occur in a reply by chance.
+	minReplyID = 16
+)
+
+// saveUntagged matches and stores receipts that have no delivery ID, and skips those that match
+// nothing. It starts with failures and complaints, in case it runs out of time.
+func (s *Receipts) saveUntagged(ctx context.Context, receipts []notifier.Receipt) error {
+	deadline, skipped := time.Now().Add(untaggedBudget), 0
+	for _, failures := range []bool{true, false} {
+		for i := range receipts {
+			r := &receipts[i]
+			if failures != (r.State == notifier.StateRejected || r.Complaint) {
+				continue
+			}
+			if time.Now().After(deadline) {
+				skipped++
+				continue
+			}
+			found, err := store.Query(ctx, func(ctx context.Context) (bool, error) { return s.findDelivery(ctx, r) })
+			if err != nil {
+				return fmt.Errorf("match a receipt by its provider ID: %w", err)
+			}
+			if !found {
+				s.logUnmatched(ctx, r)
+			} else if err := s.save(ctx, r); err != nil {
+				return err
+			}
+		}
+	}
+	if skipped > 0 {
+		s.log.Warn("receipts without a delivery ID skipped: too many in one request", "account", receipts[0].Account, "skipped", skipped)
+	}
+	return nil
+}
+
+// findDelivery sets r.Delivery to the delivery that has r's account, address and provider ID.
+func (s *Receipts) findDelivery(ctx context.Context, r *notifier.Receipt) (found bool, err error) {
+	if r.ProviderID == "" || r.Address == "" || s.ledger.Searcher == nil {
+		return false, nil
+	}
+	tenants, err := s.ledger.ListTenants(ctx)
+	if err != nil {
+		return false, err
+	}
+	filter := notifier.Filter{Channel: r.Channel, Account: r.Account, Address: r.Address, Since: s.ledger.Clock.Now().Add(-untaggedWindow)}
+	for _, tenant := range tenants {
+		page, err := s.ledger.Searcher.Search(ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: untaggedCandidates})
+		if err != nil {
+			return false, err
+		}
+		for _, id := range page.IDs {
+			n, err := s.ledger.Notification(ctx, tenant, id)
+			if err != nil {
+				return false, err
+			}
+			for i := range n.Deliveries {
+				if d := &n.Deliveries[i]; filter.Picks(d) && hasProviderID(d, r.ProviderID) {
+					r.Delivery = d.ID
+					return true, nil
+				}
+			}
+		}
+	}
+	return false, nil
+}
+
+// hasProviderID reports whether an attempt or an earlier receipt recorded a provider's message
+// ID. For some providers, the ID from an SMTP reply is stored only as part of the status.
+func hasProviderID(d *notifier.DeliveryState, id string) bool {
+	return slices.ContainsFunc(d.Receipts, func(v notifier.ReceiptView) bool { return v.ProviderID == id }) ||
+		slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool {
+			return a.ProviderID == id || len(id) >= minReplyID && strings.Contains(a.ProviderStatus, id)
+		})
+}
+
+// logUnmatched logs a skipped receipt. An account's first is a warning, because a provider that
+// drops the delivery ID would otherwise lose every bounce unnoticed. The rest are not, because
+// other applications may send through the same provider account.
+func (s *Receipts) logUnmatched(ctx context.Context, r *notifier.Receipt) {
+	level := slog.LevelWarn
+	if _, warned := s.warnedUnmatched.LoadOrStore(account.Key{Channel: r.Channel, Name: r.Account}, true); warned {
+		level = slog.LevelDebug
+	}
+	s.log.Log(ctx, level, string(r.Channel)+" event without a delivery ID skipped", "account", r.Account, "provider_id", r.ProviderID, "status", r.ProviderStatus)
+}

@@ -1,0 +1,24 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ListTenants returns the tenants that have an unexpired idempotency key.
+func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) {
+	// The recursion reads one index entry per tenant. DISTINCT would read every key.
+	const list = `WITH RECURSIVE t(tenant) AS (SELECT min(tenant) FROM idem
+			UNION ALL SELECT (SELECT min(i.tenant) FROM idem i WHERE i.tenant > t.tenant) FROM t WHERE t.tenant IS NOT NULL)
+		SELECT tenant FROM t WHERE tenant IS NOT NULL`
+	rows, err := l.reads.Query(ctx, list)
+	if err == nil {
+		tenants, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list tenants: %w", err)
+	}
+	return tenants, nil
+}

@@ -1,0 +1,22 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+)
+
+// ListTenants returns the tenants that have an unexpired idempotency key.
+func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) {
+	// The recursion reads one index entry per tenant. DISTINCT would read every key.
+	const list = `WITH RECURSIVE t(tenant) AS (SELECT min(tenant) FROM idem
+			UNION ALL SELECT (SELECT min(i.tenant) FROM idem i WHERE i.tenant > t.tenant) FROM t WHERE t.tenant IS NOT NULL)
+		SELECT tenant FROM t WHERE tenant IS NOT NULL`
+	err = query(ctx, l.reads, list, func(scan func(...any) error) error {
+		tenants = append(tenants, "")
+		return scan(&tenants[len(tenants)-1])
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list tenants: %w", err)
+	}
+	return tenants, nil
+}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"mime"
 	"slices"
+	"strings"
 
 	"github.com/emersion/go-message/textproto"
 
@@ -95,9 +96,18 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 		h.Set("Content-ID", "<"+f.ContentID+">")
 	}
 	h.Set("Content-Transfer-Encoding", "base64")
-	// Folding could alter spaces in a quoted name. FormatMediaType returns no line breaks.
-	h.AddRaw([]byte("Content-Disposition: " + mime.FormatMediaType(disposition, map[string]string{"filename": f.Filename}) + crlf))
-	h.Set("Content-Type", mime.FormatMediaType(media, params))
+	// The headers are raw, because automatic folding could alter spaces in a quoted name.
+	name := quoteParameter(f.Filename)
+	if isASCII(f.Filename) {
+		disposition += "; filename=" + name
+	} else {
+		disposition = mime.FormatMediaType(disposition, map[string]string{"filename": f.Filename})
+		// Some versions of Outlook and Exchange ignore RFC 2231 and read only this form.
+		name = `"` + strings.ReplaceAll(mime.BEncoding.Encode("utf-8", f.Filename), " ", crlf+" ") + `"`
+	}
+	h.AddRaw([]byte("Content-Disposition: " + disposition + crlf))
+	delete(params, "name")
+	h.AddRaw([]byte("Content-Type: " + mime.FormatMediaType(media, params) + ";" + crlf + " name=" + name + crlf))
 	return entity{h, func(w io.Writer) error {
 		var line []byte
 		for chunk := range slices.Chunk(f.Content, base64Line) {
@@ -108,6 +118,12 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 		}
 		return nil
 	}}, nil
+}
+
+// quoteParameter quotes a MIME parameter even if it is a valid token. Unquoted, an apostrophe or
+// an asterisk is mistaken for the syntax of RFC 2231, which truncates the name.
+func quoteParameter(s string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
 }
 
 // multipartEntity returns a multipart entity of first and rest, or first if rest is empty.

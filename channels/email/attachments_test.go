@@ -59,7 +59,11 @@ func mimeStructure(t *testing.T, h textproto.MIMEHeader, body io.Reader) (shape 
 		if err != nil || len(file) != 1 || len(h) != 3+len(h["Content-Id"]) {
 			t.Errorf("file with headers %v: %v", h, err)
 		}
-		return disposition, []notifier.Attachment{{Filename: file["filename"], ContentType: h.Get("Content-Type"), ContentID: strings.Trim(h.Get("Content-ID"), "<>"), Content: data}}
+		if name, err := new(mime.WordDecoder).DecodeHeader(params["name"]); err != nil || name != file["filename"] {
+			t.Errorf("got name %q, %v, want %q", name, err, file["filename"])
+		}
+		delete(params, "name")
+		return disposition, []notifier.Attachment{{Filename: file["filename"], ContentType: mime.FormatMediaType(media, params), ContentID: strings.Trim(h.Get("Content-ID"), "<>"), Content: data}}
 	}
 	top, subtype, _ := strings.Cut(media, "/")
 	if top != "multipart" {
@@ -93,6 +97,21 @@ func TestAttachments_Structure(t *testing.T) {
 		m := encode(t, shop, content{Subject: "s", Text: tc.text, HTML: tc.html}, tc.files...)
 		if got, files := mimeStructure(t, textproto.MIMEHeader(m.Header), m.Body); got != want || !cmp.Equal(files, tc.files) {
 			t.Errorf("got %s with %q, want %s", got, files, want)
+		}
+	}
+}
+
+func TestAttachments_NameHeaders(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string][2]string{
+		"O'Brien.pdf": {`attachment; filename="O'Brien.pdf"`, `application/pdf; name="O'Brien.pdf"`},
+		"l'été.pdf":   {`attachment; filename*=utf-8''l%27%C3%A9t%C3%A9.pdf`, `application/pdf; name="=?utf-8?b?bCfDqXTDqS5wZGY=?="`},
+	} {
+		m := encode(t, shop, content{Subject: "s", Text: "t"}, notifier.Attachment{Filename: name, ContentType: "application/pdf; name=other", Content: []byte("x")})
+		body, _ := io.ReadAll(m.Body)
+		unfolded := strings.ReplaceAll(string(body), "\r\n ", " ")
+		if !strings.Contains(unfolded, "Content-Disposition: "+want[0]+"\r\n") || !strings.Contains(unfolded, "Content-Type: "+want[1]+"\r\n") {
+			t.Errorf("%s: got\n%s\nwant %q", name, body, want)
 		}
 	}
 }
@@ -160,4 +179,30 @@ func FuzzEmailStructure(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestPostmarkKeepsMessageID(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		host, provider string
+		headers        map[string]string
+		want           []string
+	}{
+		{"smtp.postmarkapp.com", "", nil, []string{"true"}},
+		{"relay.example.com", "postmark", nil, []string{"true"}},
+		{"smtp.postmarkapp.com", "", map[string]string{"x-pm-keepid": "false"}, []string{"false"}},
+		{"relay.example.com", "", nil, nil},
+	} {
+		cfg := Config{SMTP: "smtp://" + tc.host, From: "a@example.com", ReceiptProvider: tc.provider}
+		if tc.provider != "" {
+			cfg.ReceiptSecrets = []string{strings.Repeat("x", 20)}
+		}
+		s, err := New(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := encode(t, s, content{Subject: "s", Text: "t", Headers: tc.headers}).Header["X-Pm-Keepid"]; !slices.Equal(got, tc.want) {
+			t.Errorf("%+v: got %q", tc, got)
+		}
+	}
 }

@@ -80,6 +80,9 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	w.writeTextHeader("Subject", token.fillPlaceholders(c.Subject))
 	w.writeHeader("Date", dateHeader(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
 	w.writeHeader("Message-ID", messageID(d.EffectKey, from.Address))
+	if s.postmark {
+		w.writeKeepID(c.Headers)
+	}
 	if root := threadID(d); root != "" {
 		w.writeHeader("References", messageID(root, from.Address))
 	}

@@ -2,8 +2,10 @@ package email
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/mailevent"
 )
 
 // MessageID returns the Message-ID header that s sends for d, or "" if d has no valid content.
@@ -17,4 +19,21 @@ func (s *Sender) MessageID(d *notifier.Delivery) string {
 		return ""
 	}
 	return messageID(d.EffectKey, from.Address)
+}
+
+// postmarkKeepID is the header without which Postmark replaces the Message-ID.
+const postmarkKeepID = "X-PM-KeepID"
+
+func isPostmark(receiptProvider, smtpHost string) bool {
+	return receiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(smtpHost), ".postmarkapp.com")
+}
+
+// writeKeepID makes Postmark keep the Message-ID, unless the template sets that header itself.
+func (w *writer) writeKeepID(templateHeaders map[string]string) {
+	for name := range templateHeaders {
+		if strings.EqualFold(name, postmarkKeepID) {
+			return
+		}
+	}
+	w.writeHeader(postmarkKeepID, "true")
 }

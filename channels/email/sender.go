@@ -42,6 +42,7 @@ type Sender struct {
 	id, key   customHeader
 	keyWindow time.Duration
 	keyScope  string
+	postmark  bool
 	// webhook processes the provider's events. If it is nil, receiptKeys verify receipts in
 	// notifier's own format. With neither, all receipts are rejected.
 	webhook     *mailhook.Receiver
@@ -59,6 +60,7 @@ func New(cfg Config) (*Sender, error) {
 	}
 	s := &Sender{}
 	s.server, _ = cfg.parseServer() // validated above
+	s.postmark = isPostmark(cfg.ReceiptProvider, s.server.host)
 	if err := s.configureReceipts(cfg); err != nil {
 		return nil, err
 	}

@@ -30,8 +30,10 @@ type Config struct {
 	KeyFile string `yaml:"key_file"`
 	KeyID   string `yaml:"key_id"`
 	TeamID  string `yaml:"team_id"`
-	// Topic is the app's bundle id.
+	// Topic is the app's bundle ID, optionally with a suffix such as .voip that selects a push type.
 	Topic string `yaml:"topic"`
+	// TopicIsBundleID declares that Topic has no suffix, even if it ends like one.
+	TopicIsBundleID bool `yaml:"topic_is_bundle_id"`
 	// Environment is production or sandbox.
 	Environment string `yaml:"environment"`
 }
@@ -54,8 +56,8 @@ func (c Config) Validate() []*channels.FieldError {
 	if !id.MatchString(c.TeamID) {
 		wrong = append(wrong, channels.Wrong("team_id", "invalid team ID %q: must be 10 characters from A-Z and 0-9", c.TeamID))
 	}
-	if c.Topic == "" || strings.TrimFunc(c.Topic, isVisible) != "" {
-		wrong = append(wrong, channels.Wrong("topic", "invalid topic %q: must be a bundle ID such as com.example.app", c.Topic))
+	if e := c.checkTopic(); e != nil {
+		wrong = append(wrong, e)
 	}
 	if c.Environment != production && c.Environment != sandbox {
 		wrong = append(wrong, channels.Wrong("environment", "invalid environment %q: must be production or sandbox", c.Environment))

@@ -24,6 +24,8 @@ type Sender struct {
 	key     *token.Token
 	account channels.AccountConfig
 	topic   string
+	// topicPushType overrides the content's push type, unless it is empty.
+	topicPushType apns2.EPushType
 }
 
 // New validates cfg, loads the private key and signs the first authentication token.
@@ -44,7 +46,8 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	hc.Transport = attemptTransport{hc.Transport}
-	return &Sender{client: &apns2.Client{Host: cfg.host(), HTTPClient: hc}, key: key, account: cfg.AccountConfig, topic: cfg.Topic}, nil
+	return &Sender{client: &apns2.Client{Host: cfg.host(), HTTPClient: hc}, key: key, account: cfg.AccountConfig,
+		topic: cfg.Topic, topicPushType: cfg.topicPushType()}, nil
 }
 
 // Close closes the connection once its in-flight requests finish.
@@ -96,11 +99,15 @@ func (s *Sender) newNotification(d *notifier.Delivery, pushType string) *apns2.N
 		DeviceToken: spelling.DeviceToken(d.Address.Value), Topic: s.topic,
 		ApnsID: notifier.UUID(d.EffectKey), Expiration: expiration(d.ExpiresAt),
 	}
-	if pushType == pushBackground {
+	switch {
+	case s.topicPushType != "":
+		// The system passes these pushes to the app and displays nothing.
+		n.PushType, n.Priority = s.topicPushType, apns2.PriorityHigh
+	case pushType == pushBackground:
 		// Apple requires low priority for background pushes. They display nothing, so they
 		// need no collapse ID.
 		n.PushType, n.Priority = apns2.PushTypeBackground, apns2.PriorityLow
-	} else {
+	default:
 		n.PushType, n.Priority, n.CollapseID = apns2.PushTypeAlert, apns2.PriorityHigh, collapseID(d)
 	}
 	return n

@@ -87,6 +87,9 @@ func forApple(m *messaging.Message, d *notifier.Delivery) {
 	if m.APNS == nil {
 		m.APNS = &messaging.APNSConfig{}
 	}
+	if p := m.APNS.Payload; p != nil && p.Aps != nil && p.Aps.CriticalSound != nil {
+		keepStoredSound(p.Aps, d.Content)
+	}
 	h := map[string]string{"apns-expiration": strconv.FormatInt(max(d.ExpiresAt.Unix(), 0), 10), "apns-push-type": "alert", "apns-priority": "10"}
 	switch p := m.APNS.Payload; {
 	case m.Notification != nil:
@@ -95,6 +98,23 @@ func forApple(m *messaging.Message, d *notifier.Delivery) {
 		h["apns-push-type"], h["apns-priority"] = "background", "5"
 	}
 	m.APNS.Headers = h
+}
+
+// keepStoredSound sends the sound dictionary as it is stored. The SDK would drop a volume of 0,
+// and the device would play a silent critical alert at full volume.
+func keepStoredSound(aps *messaging.Aps, content notifier.Content) {
+	var stored struct {
+		APNs struct {
+			Payload struct{ APS map[string]any }
+		}
+	}
+	if json.Unmarshal(content, &stored) != nil {
+		return
+	}
+	if aps.CustomData == nil {
+		aps.CustomData = map[string]any{}
+	}
+	aps.CriticalSound, aps.CustomData["sound"] = nil, stored.APNs.Payload.APS["sound"]
 }
 
 // forBrowsers sets the options that FCM forwards to Web Push services (RFC 8030
@@ -119,6 +139,8 @@ func forBrowsers(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) 
 				m.Webpush.Notification = &messaging.WebpushNotification{}
 			}
 			m.Webpush.Notification.Tag = collapseTag(d)
+		} else if m.Webpush.Notification != nil {
+			m.Webpush.Notification.Renotify = false // browsers reject it without a tag
 		}
 	}
 	m.Webpush.Headers = h

@@ -1,6 +1,7 @@
 package fcm
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,29 @@ func TestOptions_ReachFirebaseMessage(t *testing.T) {
 		fields["android"] = options
 		if _, err := (Kind{}).Prepare(fields); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want %q", err, want)
+		}
+	}
+}
+
+func TestOptions_SurviveTheSDK(t *testing.T) {
+	type object = map[string]any
+	content, err := Kind{}.Prepare(object{"title": "T", "sound": "shared",
+		"android": object{"sound": "ding", "sticky": true, "visibility": "SECRET", "notification_priority": "PRIORITY_MAX"},
+		"apns":    object{"sound": object{"name": "alarm.caf", "critical": true, "volume": int64(0)}},
+		"webpush": object{"badge": "/b.png", "renotify": true},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := attemptMessage(&notifier.Delivery{Content: content, CollapseID: "c"}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := json.Marshal(m)
+	for _, want := range []string{`"sound":"ding"`, `"sticky":true`, `"visibility":"SECRET"`, `"notification_priority":"PRIORITY_MAX"`,
+		`"sound":{"critical":1,"name":"alarm.caf","volume":0}`, `"badge":"/b.png"`, `"renotify":true`} {
+		if err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("got %s, %v, want it to contain %s", got, err, want)
 		}
 	}
 }

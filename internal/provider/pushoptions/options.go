@@ -74,6 +74,11 @@ var All = &Option{Type: Object, Fields: []Option{
 		{Name: "relevance-score", Type: Fraction, Doc: "The rank in the notification summary."},
 		{Name: "mutable-content", Type: Bit, Doc: "Runs the app's notification service extension."},
 		{Name: "content-available", Type: Bit, Doc: "Also wakes the app in the background."},
+		{Name: "sound", Type: Object, Doc: "The sound of a critical alert.", Fields: []Option{
+			{Name: "name", Doc: "The app's sound file, or default."},
+			{Name: "critical", Type: Bit, Needs: "name", Doc: "Plays the sound even if the device is muted."},
+			{Name: "volume", Type: Fraction, Needs: "name", Doc: "The volume."},
+		}},
 		{Name: "alert", Type: Object, Doc: "Localization keys.", Fields: slices.Concat(
 			localized("title", "title-loc-"), localized("subtitle", "subtitle-loc-"), localized("body", "loc-"))},
 	}},
@@ -82,9 +87,18 @@ var All = &Option{Type: Object, Fields: []Option{
 		{Name: "icon", Doc: "The name of a drawable resource."},
 		{Name: "color", Doc: "The icon's color.", Pattern: regexp.MustCompile(`^#[0-9A-Fa-f]{6}$`), Allowed: `a quoted color such as "#0b5cad"`},
 		{Name: "click_action", Doc: "The intent action to open on tap."},
+		{Name: "sound", Doc: "The app's sound resource, or default."},
+		{Name: "sticky", Type: Bool, Doc: "Keeps the notification after it is tapped."},
+		{Name: "visibility", Doc: "How much the lock screen shows.",
+			Pattern: regexp.MustCompile(`^(PRIVATE|PUBLIC|SECRET)$`), Allowed: "PRIVATE, PUBLIC or SECRET"},
+		{Name: "notification_priority", Doc: "How prominently Android 7.1 and earlier display the notification.",
+			Pattern: regexp.MustCompile(`^PRIORITY_(MIN|LOW|DEFAULT|HIGH|MAX)$`),
+			Allowed: "PRIORITY_MIN, PRIORITY_LOW, PRIORITY_DEFAULT, PRIORITY_HIGH or PRIORITY_MAX"},
 	}, localized("title", "title_loc_"), localized("body", "body_loc_"))},
 	{Name: WebPush, Type: Object, Doc: "Options of the browser's showNotification, sent through Web Push and FCM.", Fields: []Option{
 		{Name: "icon", Type: URL, Doc: "The URL of the icon."},
+		{Name: "badge", Type: URL, Doc: "The URL of the small monochrome icon."},
+		{Name: "renotify", Type: Bool, Doc: "Alerts the user again when a notification replaces an earlier one."},
 		{Name: "requireInteraction", Type: Bool, Doc: "Keeps the notification open until the user dismisses it."},
 		{Name: "actions", Type: List, Doc: "The buttons.", Item: &Option{Type: Object, Fields: []Option{
 			{Name: "action", Needs: "title", Doc: "The ID that the service worker receives."},

@@ -94,12 +94,13 @@ func accountFields() map[string]field {
 
 func providerFields() map[string]field {
 	return map[string]field{
-		"apns":             {doc: "Apple Push Notification service accounts, by name."},
-		"apns.key_file":    {doc: "The .p8 key file.", required: true},
-		"apns.key_id":      {doc: "The key's ten-character ID.", required: true},
-		"apns.team_id":     {doc: "The ten-character team ID.", required: true},
-		"apns.topic":       {doc: "The app's bundle ID.", required: true},
-		"apns.environment": {doc: "The APNs environment.", required: true, enum: enum("production", "sandbox")},
+		"apns":                    {doc: "Apple Push Notification service accounts, by name."},
+		"apns.key_file":           {doc: "The .p8 key file.", required: true},
+		"apns.key_id":             {doc: "The key's ten-character ID.", required: true},
+		"apns.team_id":            {doc: "The ten-character team ID.", required: true},
+		"apns.topic":              {doc: "The app's bundle ID, optionally with a suffix such as .voip.", required: true},
+		"apns.topic_is_bundle_id": {doc: "Declares that topic has no suffix, even if it ends like one."},
+		"apns.environment":        {doc: "The APNs environment.", required: true, enum: enum("production", "sandbox")},
 
 		"fcm":                  {doc: "Firebase Cloud Messaging accounts, by name."},
 		"fcm.credentials_file": {doc: "The service account's JSON file.", required: true},

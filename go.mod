@@ -45,8 +45,6 @@ require (
 )
 
 require (
-	github.com/bep/golocales v0.3.0
-	github.com/bojanz/currency v1.5.1
 	github.com/cockroachdb/apd/v3 v3.2.3
 	github.com/emersion/go-message v0.18.2
 	github.com/nats-io/nats.go v1.56.0

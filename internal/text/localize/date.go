@@ -3,17 +3,17 @@ package localize
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 	"time"
-
-	"github.com/bep/golocales"
 
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
 var errStyle = errors.New("the style must be short, medium, long or full")
 
-// Date formats the date of an RFC 3339 timestamp in the recipient's time zone. A date
+// Date formats the date of a timestamp in the recipient's time zone. A date
 // without a time, such as 2026-03-14, is the same in every zone.
 func (f *Formatter) Date(value, style string) (string, error) {
 	t, err := time.Parse(time.DateOnly, value)
@@ -23,36 +23,18 @@ func (f *Formatter) Date(value, style string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	switch c := f.calendar(); style {
-	case "short":
-		return complete(shortDate(c, t), c, t), nil
-	case "medium":
-		return complete(c.FormatDateMedium(t), c, t), nil
-	case "long":
-		return complete(c.FormatDateLong(t), c, t), nil
-	case "full":
-		return complete(c.FormatDateFull(t), c, t), nil
-	}
-	return "", errStyle
+	locale := closestLocale(f.recipient)
+	return locale.formatTime(locale.Dates[style], t)
 }
 
-// Time formats the time of day of an RFC 3339 timestamp in the recipient's time zone.
+// Time formats the time of day of a timestamp in the recipient's time zone.
 func (f *Formatter) Time(value, style string) (string, error) {
 	t, err := f.localTime(value)
 	if err != nil {
 		return "", err
 	}
-	switch c := f.calendar(); style {
-	case "short":
-		return complete(c.FormatTimeShort(t), c, t), nil
-	case "medium":
-		return complete(c.FormatTimeMedium(t), c, t), nil
-	case "long":
-		return complete(c.FormatTimeLong(t), c, t), nil
-	case "full":
-		return complete(c.FormatTimeFull(t), c, t), nil
-	}
-	return "", errStyle
+	locale := closestLocale(f.recipient)
+	return locale.formatTime(locale.Times[style], t)
 }
 
 func (f *Formatter) localTime(value string) (time.Time, error) {
@@ -67,35 +49,81 @@ func (f *Formatter) localTime(value string) (time.Time, error) {
 	return t.In(zone), nil
 }
 
-// calendar returns the date formats of the closest locale that has any.
-func (f *Formatter) calendar() golocales.Translator {
-	base, _, region := f.recipient.Raw()
-	script, _ := f.recipient.Script()
-	if c := golocales.New(base.String() + "-" + script.String() + "-" + region.String()); c != nil {
-		return c // zh-HK is listed as zh-Hant-HK
+// patternToken matches quoted text, or a field of a date pattern. The era (G) includes its
+// leading space, because it is omitted.
+var patternToken = regexp.MustCompile(`'[^']*'| ?G+|y+|M+|d+|E+|c+|H+|h+|m+|s+|a+|B+|z+`)
+
+// formatTime expands a date or time pattern, which is empty for an unknown style.
+func (l *localeData) formatTime(pattern string, t time.Time) (string, error) {
+	if pattern == "" {
+		return "", errStyle
 	}
-	for tag := f.recipient; !tag.IsRoot(); tag = tag.Parent() {
-		if c := golocales.New(tag.String()); c != nil {
-			return c
+	return patternToken.ReplaceAllStringFunc(pattern, func(token string) string {
+		if token[0] == '\'' {
+			return cmp.Or(strings.Trim(token, "'"), "'")
 		}
-	}
-	return golocales.New(base.String())
+		return l.formatField(token, t)
+	}), nil
 }
 
-// shortDate returns a numeric date with the full year. golocales always shortens the
-// year, which gives ambiguous dates such as 26-03-04.
-func shortDate(c golocales.Translator, t time.Time) string {
-	// 96 is a leap year, and cannot be mistaken for a day or month.
-	s := c.FormatDateShort(time.Date(96, t.Month(), t.Day(), 0, 0, 0, 0, time.UTC))
-	return strings.Replace(s, "96", t.Format("2006"), 1)
+func (l *localeData) formatField(field string, t time.Time) string {
+	pad := func(n int) string { return fmt.Sprintf("%0*d", len(field), n) }
+	switch field {
+	case "y", "yy":
+		return t.Format("2006") // a date such as 26-03-04 would be ambiguous
+	case "M", "MM":
+		return pad(int(t.Month()))
+	case "MMM":
+		return l.ShortMonths[t.Month()-1]
+	case "MMMM":
+		return l.Months[t.Month()-1]
+	case "d", "dd":
+		return pad(t.Day())
+	case "EEE":
+		return l.ShortDays[t.Weekday()]
+	case "EEEE", "cccc":
+		return l.Days[t.Weekday()]
+	case "H", "HH":
+		return pad(t.Hour())
+	case "h", "hh":
+		return pad((t.Hour()+11)%12 + 1)
+	case "m", "mm":
+		return pad(t.Minute())
+	case "s", "ss":
+		return pad(t.Second())
+	case "a", "B":
+		return l.dayPeriod(t)
+	case "z", "zzz":
+		return t.Format("MST")
+	case "zzzz":
+		return cmp.Or(l.zoneName(t), t.Format("MST"))
+	case "G", " G":
+		return ""
+	}
+	return field
 }
 
-// complete replaces the CLDR pattern letters that golocales leaves in its output: the
-// Finnish weekday (cccc), the Thai era (G) and the Chinese period of the day (B).
-func complete(s string, c golocales.Translator, t time.Time) string {
-	if len(s) > 1 && s[0] == 'B' && '0' <= s[1] && s[1] <= '9' {
-		return [...]string{"上午", "下午"}[t.Hour()/12] + s[1:]
+// latinPeriod matches AM, p.m. and their other spellings.
+var latinPeriod = regexp.MustCompile(`(?i)^[ap]\.?\pZ?m\.?$`)
+
+// dayPeriod returns the locale's word for am or pm. Latin ones are always "am" and "pm".
+func (l *localeData) dayPeriod(t time.Time) string {
+	if latinPeriod.MatchString(l.Periods[0]) && latinPeriod.MatchString(l.Periods[1]) {
+		return t.Format("pm")
 	}
-	s = strings.Replace(s, "cccc", c.WeekdaysWide()[t.Weekday()], 1)
-	return strings.TrimSuffix(strings.Replace(s, " G ", " ", 1), " G")
+	return l.Periods[t.Hour()/12]
+}
+
+// zoneName returns the full name of t's time zone, or "" if the locale has none.
+func (l *localeData) zoneName(t time.Time) string {
+	offsetIn := func(month time.Month) int {
+		_, offset := time.Date(t.Year(), month, 1, 0, 0, 0, 0, t.Location()).Zone()
+		return offset
+	}
+	names := l.Zones[loadCLDR().Metazones[t.Location().String()]]
+	// IsDST would not do: the time zone database treats Irish winter time as daylight saving.
+	if _, offset := t.Zone(); offset > min(offsetIn(time.January), offsetIn(time.July)) {
+		return names[1]
+	}
+	return names[0]
 }

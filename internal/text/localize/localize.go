@@ -3,10 +3,7 @@
 // Errors never quote a value, which could be secret.
 package localize
 
-import (
-	"github.com/bep/golocales"
-	"golang.org/x/text/language"
-)
+import "golang.org/x/text/language"
 
 // Formatter formats values for one recipient.
 type Formatter struct {
@@ -14,7 +11,7 @@ type Formatter struct {
 	zone            string
 }
 
-// New returns a Formatter for the recipient's locale and IANA time zone (UTC if empty).
+// New returns a Formatter for the recipient's locale and time zone (UTC if empty).
 // text is the locale of the surrounding text, English by default. It selects the plural
 // rules, and replaces a recipient's locale that is empty or unknown.
 func New(recipient, text, zone string) *Formatter {
@@ -30,7 +27,7 @@ func Known(locale string) bool { return parseLocale(locale, language.Und) != lan
 func parseLocale(locale string, fallback language.Tag) language.Tag {
 	base, script, region := language.Make(locale).Raw()
 	tag, err := language.Compose(base, script, region)
-	if err != nil || base == (language.Base{}) || golocales.New(base.String()) == nil {
+	if base, _, _ = tag.Raw(); err != nil || base == (language.Base{}) || loadCLDR().locales[base.String()] == nil {
 		return fallback
 	}
 	return tag

@@ -1,20 +1,22 @@
 package localize
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
-	"github.com/bojanz/currency"
 	"github.com/cockroachdb/apd/v3"
 	"golang.org/x/text/feature/plural"
 )
 
 const (
-	// maxWholeDigits and maxDecimals keep a rounded number within the 39 digits that
-	// package currency supports.
+	// maxWholeDigits and maxDecimals limit the precision that rounding needs.
 	maxWholeDigits = 20
 	maxDecimals    = 18
 	// defaultDecimals is the most decimal places in CLDR's standard number pattern.
@@ -40,34 +42,13 @@ func round(d *apd.Decimal, decimals uint8) error {
 	return err
 }
 
-// Money formats an amount, rounded to the decimal places of its ISO 4217 currency. If
-// minor is set, the amount is an integer in the currency's minor unit, such as cents.
-func (f *Formatter) Money(amount, code string, minor bool) (string, error) {
-	d, err := parseDecimal(amount)
-	if err != nil {
-		return "", err
-	}
-	code = strings.ToUpper(code)
-	decimals, ok := currency.GetDigits(code)
-	if !ok {
-		return "", errors.New("the currency must be an ISO 4217 code such as EUR")
-	}
-	if minor {
-		if d.Reduce(d); d.Exponent < 0 {
-			return "", errors.New("an amount in minor units must be an integer")
-		}
-		d.Exponent -= int32(decimals)
-	}
-	return f.format(d, code, decimals, decimals)
-}
-
 // Number formats a number with up to three decimal places.
 func (f *Formatter) Number(number string) (string, error) {
 	d, err := parseDecimal(number)
 	if err != nil {
 		return "", err
 	}
-	return f.format(d, "", 0, defaultDecimals)
+	return f.formatNumber(d, defaultDecimals, true)
 }
 
 // Fixed formats a number with exactly the given number of decimal places.
@@ -80,28 +61,73 @@ func (f *Formatter) Fixed(number, decimals string) (string, error) {
 	if err != nil || n > maxDecimals {
 		return "", fmt.Errorf("the number of decimal places must be between 0 and %d", maxDecimals)
 	}
-	return f.format(d, "", uint8(n), uint8(n))
+	return f.formatNumber(d, uint8(n), false)
 }
 
-// format rounds d in place and formats it, as a plain number if code is empty.
-func (f *Formatter) format(d *apd.Decimal, code string, minDigits, maxDigits uint8) (string, error) {
-	if err := round(d, maxDigits); err != nil {
+// formatNumber rounds d in place and formats it. trim removes trailing zeros.
+func (f *Formatter) formatNumber(d *apd.Decimal, decimals uint8, trim bool) (string, error) {
+	if err := round(d, decimals); err != nil {
 		return "", err
 	}
-	formatter := currency.NewFormatter(currency.NewLocale(f.recipient.String()))
-	formatter.MinDigits, formatter.MaxDigits = minDigits, maxDigits
-	if code == "" {
-		code, formatter.CurrencyDisplay = "USD", currency.DisplayNone
+	if trim {
+		d.Reduce(d)
 	}
-	amount, err := currency.NewAmount(d.Text('f'), code)
-	if err != nil {
-		return "", errors.New("the value is out of range")
+	locale := closestLocale(f.recipient)
+	return locale.formatDecimal(d, locale.NumberPattern, currencyFormat{}), nil
+}
+
+// digitsPattern matches the number within a pattern, and captures its integer part.
+var digitsPattern = regexp.MustCompile(`([#0,]+)(?:\.[#0]+)?`)
+
+// formatDecimal formats every digit of d with a number or currency pattern.
+func (l *localeData) formatDecimal(d *apd.Decimal, pattern string, format currencyFormat) string {
+	pattern, negative, _ := strings.Cut(pattern, ";")
+	groups := strings.Split(digitsPattern.FindStringSubmatch(pattern)[1], ",")
+	if d.Sign() < 0 {
+		pattern = cmp.Or(negative, "-"+pattern)
 	}
-	s := formatter.Format(amount)
-	if formatter.CurrencyDisplay == currency.DisplayNone {
-		s = strings.Trim(s, "\u00a0\u200f") // padding of the omitted symbol
+	whole, fraction, hasFraction := strings.Cut(strings.TrimPrefix(d.Text('f'), "-"), ".")
+	number := strings.Join(l.splitGroups(whole, groups), l.Group)
+	if hasFraction {
+		number += cmp.Or(format.Decimal, l.Decimal) + fraction
 	}
-	return s, nil
+	digits := []rune(l.Digits)
+	number = strings.Map(func(r rune) rune {
+		if '0' <= r && r <= '9' {
+			return digits[r-'0']
+		}
+		return r
+	}, number)
+
+	span := digitsPattern.FindStringIndex(pattern)
+	prefix, suffix := pattern[:span[0]], pattern[span[1]:]
+	// A symbol such as USD is separated from the digits, unlike one such as $.
+	needsSpace := func(r rune, _ int) bool { return !unicode.In(r, unicode.S, unicode.Z) }
+	if strings.HasSuffix(prefix, "¤") && needsSpace(utf8.DecodeLastRuneInString(format.Symbol)) {
+		prefix += "\u00a0"
+	}
+	if strings.HasPrefix(suffix, "¤") && needsSpace(utf8.DecodeRuneInString(format.Symbol)) {
+		suffix = "\u00a0" + suffix
+	}
+	symbols := strings.NewReplacer("¤", format.Symbol, "-", l.Minus)
+	return symbols.Replace(prefix) + number + symbols.Replace(suffix)
+}
+
+// splitGroups splits an integer like the groups of a pattern, such as "#", "##" and "##0". The
+// first of those is unlimited, so the size of the second one repeats.
+func (l *localeData) splitGroups(whole string, groups []string) []string {
+	size := len(groups[len(groups)-1])
+	if len(groups) == 1 || len(whole) < size+l.MinGrouping {
+		return []string{whole}
+	}
+	var parts []string
+	for ; len(whole) > size; size = len(groups[1]) {
+		parts = append(parts, whole[len(whole)-size:])
+		whole = whole[:len(whole)-size]
+	}
+	parts = append(parts, whole)
+	slices.Reverse(parts)
+	return parts
 }
 
 var (
@@ -127,7 +153,7 @@ func (f *Formatter) Plural(count string, cases []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	shown, err := f.format(d, "", 0, defaultDecimals)
+	shown, err := f.formatNumber(d, defaultDecimals, true)
 	if err != nil {
 		return "", err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B`)
+	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT N/A n/a #N/A #NV #N/D #N/B`)
 	errorWords = strings.Fields(`#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #SPILL! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
 	trueWords  = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
 		igaz doğru истина ja oui sí sì sim`)
@@ -37,8 +37,12 @@ func Check(s string) error {
 	return nil
 }
 
-// Bool parses a boolean such as t, FALSE, 0, yes or FALSCH. ok is false for other text.
+// Bool parses a boolean such as t, FALSE, 0, yes or FALSCH. Python's None and R's NA are false. ok
+// is false for other text.
 func Bool(s string) (value, ok bool) {
+	if s == "None" || s == "NA" {
+		return false, true
+	}
 	s = strings.ToLower(s)
 	if slices.Contains(trueWords, s) {
 		return true, true

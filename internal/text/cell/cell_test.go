@@ -24,7 +24,7 @@ func TestNumber(t *testing.T) {
 		{"750", "", "750", nil}, {"19.90", "", "19.90", nil}, {"19,90", "", "19.90", nil}, {"0.125", "", "0.125", nil},
 		{"1,234.5", "", "1234.5", nil}, {"1.234,5", "", "1234.5", nil}, {"1.234.567", "", "1234567", nil},
 		{"1\u202f234,567", "", "1234.567", nil}, {"1’234.50", "", "1234.50", nil}, {"12,34,567", "", "1234567", nil},
-		{"\u22125", "", "-5", nil}, {"1e-05", "", "1e-05", nil},
+		{"\u22125", "", "-5", nil}, {"1e-05", "", "1e-05", nil}, {"1.250E+03", "", "1.250E03", nil},
 		{"2.500", "de", "2500", nil}, {"2,500", "de", "2.500", nil}, {"2.500", "en", "2.500", nil}, {"2,500", "en-US", "2500", nil},
 		{"2.500", "de-CH", "2.500", nil}, {"2,500", "fr", "2.500", nil},
 		{"2.500", "", "", errAmbiguousNumber}, {"-2,500", "", "", errAmbiguousNumber}, {"2.500", "fr", "", errAmbiguousNumber},
@@ -41,14 +41,15 @@ func TestDate(t *testing.T) {
 		{"04-MAR-2026", "", "2026-03-04", nil}, {"March 4, 2026", "", "2026-03-04", nil}, {"soon", "", "soon", nil},
 		{"3/4/2026", "", "", errAmbiguousDate}, {"3/4/2026", "en", "", errAmbiguousDate}, {"3/4/2026", "ja", "", errAmbiguousDate},
 		{"14/3/2026", "en-US", "", errNoSuchDate}, {"30.02.2026", "", "", errNoSuchDate}, {"14/03/26", "en-GB", "", errShortYear},
+		{"46085", "", "", errSerialDate},
 	})
 }
 
 func TestBool(t *testing.T) {
 	for want, texts := range map[string][]string{
 		"true true":   {"t", "TRUE", "Y", "1", "WAHR"},
-		"false true":  {"f", "False", "no", "0", "0,00", "FAUX", "YANLIŞ"},
-		"false false": {"Ann", "0000", "2"},
+		"false true":  {"f", "False", "no", "0", "0,00", "FAUX", "None", "YANLIŞ"},
+		"false false": {"Ann", "Na", "0000", "2"},
 	} {
 		for _, text := range texts {
 			if got := fmt.Sprint(Bool(text)); got != want {

@@ -13,10 +13,12 @@ import (
 var (
 	errAmbiguousDate = errors.New("the date can start with either the day or the month; set the file's locale, such as -file-locale en-GB or en-US")
 	errShortYear     = errors.New("the date has a two-digit year; export dates in the form 2026-03-14")
+	errSerialDate    = errors.New("the date is a spreadsheet's day number; export dates in the form 2026-03-14")
 	errNoSuchDate    = errors.New("the date does not exist in the file's locale; check -file-locale, or export dates in the form 2026-03-14")
 
 	// numericDate matches three numbers and an optional time of day.
 	numericDate = regexp.MustCompile(`^(\d{1,4})(?:[-/]|\. ?)(\d\d?)(?:[-/]|\. ?)(\d{1,4})\.?(,?[ T].*)?$`)
+	serialDate  = regexp.MustCompile(`^\d{5}([.,]\d+)?$`)
 	// monthNameLayouts are the English forms that spreadsheets and databases write.
 	monthNameLayouts = [...]string{"2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "Monday, January 2, 2006", "Monday, 2 January 2006"}
 )
@@ -25,6 +27,9 @@ var (
 // after it. It returns other text unchanged. Dates such as 03/04/2026 are an error without
 // the locale of the table.
 func Date(s, locale string) (string, error) {
+	if serialDate.MatchString(s) {
+		return "", errSerialDate
+	}
 	m := numericDate.FindStringSubmatch(s)
 	if m == nil {
 		for _, layout := range monthNameLayouts {

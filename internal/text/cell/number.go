@@ -19,8 +19,8 @@ var (
 	normalizeMarks = strings.NewReplacer(" ", "_", "\u00a0", "_", "\u202f", "_", "\u2009", "_", "'", "_", "’", "_", "\u2212", "-", "_", "?")
 	rounded        = regexp.MustCompile(`^\d([.,]\d+)?E\+(1[1-9]|[2-9]\d)$`)
 	// Groups of two digits are the Indian style, as in 12,34,567.
-	withDecimalPoint = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((,\d{3})+|(_\d{3})+)|[1-9]\d?(,\d\d)+,\d{3})(\.\d+)?([eE][-+]?\d{1,3})?$`)
-	withDecimalComma = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((\.\d{3})+|(_\d{3})+))(,\d+)?([eE][-+]?\d{1,3})?$`)
+	withDecimalPoint = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((,\d{3})+|(_\d{3})+)|[1-9]\d?(,\d\d)+,\d{3})(\.\d+)?$|^[-+]?\d+(\.\d+)?[eE][-+]?\d{1,3}$`)
+	withDecimalComma = regexp.MustCompile(`^[-+]?(\d+|[1-9]\d{0,2}((\.\d{3})+|(_\d{3})+))(,\d+)?$|^[-+]?\d+(,\d+)?[eE][-+]?\d{1,3}$`)
 	fromPoint        = strings.NewReplacer("+", "", "_", "", ",", "")
 	fromComma        = strings.NewReplacer("+", "", "_", "", ".", "", ",", ".")
 )

@@ -108,7 +108,7 @@ type Datum struct {
 // Cap is a frequency cap: at most Limit messages per recipient within Window.
 type Cap struct {
 	Name string
-	// Per lists what the cap counts by: "recipient", followed by any template variable
+	// Per lists the keys of the counter: "recipient", followed by any template variable
 	// names. Each combination of their values has its own counter.
 	Per []string
 	// On restricts the cap to these channels, which share one counter. If it is empty,

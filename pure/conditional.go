@@ -44,7 +44,7 @@ type conditional struct {
 	contentStart   int
 	inert, negated bool
 	// comment directly follows the opening marker. If the closing marker shows that
-	// the block is revealed, this comment is what reveals it and must be kept.
+	// the block is revealed, this comment reveals it and must be kept.
 	comment *span
 }
 

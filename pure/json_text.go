@@ -10,7 +10,7 @@ import (
 )
 
 // A JSONText template prints each value between two markers. After rendering, checkJSON
-// can therefore tell values from the author's text, whichever branches and loops ran.
+// can therefore distinguish values from the author's text, whichever branches and loops ran.
 // The markers never occur in valid UTF-8.
 const valueStart, valueEnd = "\xfe", "\xff"
 

@@ -83,7 +83,7 @@ type Settings struct {
 	// unread is true if the file is not valid YAML.
 	unread  bool
 	secrets []string
-	// files records what was read. retiredFiles records what earlier loads read, because an
+	// files records the files of this load. retiredFiles records those of earlier loads, because an
 	// account that a reload removed stays open until the restart.
 	files, retiredFiles snapshot
 	// reloading is true if the settings were read for a running server.

@@ -24,8 +24,10 @@ ORDERS := 50000
 NOTIFICATIONS := 100000
 FAULTS := 210
 
-# The commit that "make upgrade" upgrades from.
+# The commits that "make upgrade" upgrades from: the last release, and the last one whose
+# ledger needs "notifier migrate -finish".
 PREVIOUS_RELEASE := a1eb76e
+UNFINISHED_RELEASE := 1a055ab
 
 # Extra arguments for go test: make test ARGS='-run TestAccept'
 ARGS :=
@@ -36,10 +38,10 @@ CONCURRENT := ./redisscript ./redisaudit ./claims ./caps ./rates ./channels/... 
 # Targets that CI runs before the tests, in order.
 CHECKS := servers lint tidy generate fuzz race interop compat
 
-# $(call played,PREFIXES,PACKAGE) runs the matching tests at full scale and enforces
+# $(call measure,PREFIXES,PACKAGE) runs the matching tests at full scale and enforces
 # their performance limits. A prefix that matches no test is an error, so a renamed
 # test cannot be skipped silently.
-define played
+define measure
 	@known=$$(go test -tags measure -list '^Test' $(2)); \
 	for name in $(1); do grep -q "^$$name" <<<"$$known" || { echo "no test in $(2) begins with $$name"; exit 1; }; done
 	$(SCRATCH) go test -tags measure -count=1 -timeout 90m -v -run "^($$(tr ' ' '|' <<<'$(1)'))" $(ARGS) $(2)
@@ -65,20 +67,20 @@ times: servers ## run the tests and report the time per package and test
 	$(SCRATCH) servertest/times.sh -vet=off -count=1 -timeout 60m $(ARGS) ./...
 
 chaos: servers ## inject faults into three nodes with Postgres and Redis, check latency limits and print the results
-	$(call played,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./test/e2e)
+	$(call measure,TestChaosMatrix TestStalls TestNodes TestStorm TestCrash TestDurable TestEvents,./test/e2e)
 
 .PHONY: prove
 prove: export NOTIFIER_PROVE_NOTIFICATIONS := $(NOTIFICATIONS)
 prove: export NOTIFIER_PROVE_FAULTS := $(FAULTS)
 prove: servers ## send NOTIFICATIONS through FAULTS random faults on three nodes, and reconcile them with the provider's log
-	$(call played,TestProve,./test/e2e)
+	$(call measure,TestProve,./test/e2e)
 
 outages: export NOTIFIER_OUTAGE_ORDERS := $(ORDERS)
 outages: servers ## measure five 5-minute provider outages with 100,000 deliveries on three nodes (for one: ARGS='-run TestOutages/503')
-	$(call played,TestOutages,./test/e2e)
+	$(call measure,TestOutages,./test/e2e)
 
 drill: servers ## test the Prometheus alerts in deploy/ and the procedures in docs/on-call.md on three nodes
-	$(call played,TestDrill,./test/e2e)
+	$(call measure,TestDrill,./test/e2e)
 
 release: ## build archives, packages, bills of materials and checksums into dist/
 	release/build.sh dist
@@ -95,14 +97,17 @@ compat: servers ## check compatibility with the commands, programs, requests and
 	go build ./test/compat/...
 	$(SCRATCH) go test -vet=off -count=1 -timeout 30m -tags compat $(ARGS) ./test/compat
 
-upgrade: servers ## upgrade three nodes from the previous release under load (built from git, or NOTIFIER_PREVIOUS=BINARY)
-	@if test -z "$${NOTIFIER_PREVIOUS:-}"; then \
-		dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
-		git archive $(PREVIOUS_RELEASE) | tar -x -C "$$dir"; \
-		NOTIFIER_PREVIOUS=$$dir/previous; \
-		go -C "$$dir" build -buildvcs=false -ldflags='-s -w' -o "$$NOTIFIER_PREVIOUS" ./cmd/notifier; \
-	fi; \
-	NOTIFIER_PREVIOUS=$$(realpath "$$NOTIFIER_PREVIOUS") $(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags compat -v -run '^TestUpgrade_' $(ARGS) ./test/e2e
+upgrade: servers ## upgrade three nodes from earlier releases under load (built from git, or NOTIFIER_PREVIOUS=BINARY NOTIFIER_UNFINISHED=BINARY)
+	@dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
+	binary() { \
+		test -z "$$2" || { realpath "$$2"; return; }; \
+		mkdir "$$dir/$$1" && git archive "$$1" | tar -x -C "$$dir/$$1" && \
+		go -C "$$dir/$$1" build -buildvcs=false -ldflags='-s -w' -o notifier ./cmd/notifier && echo "$$dir/$$1/notifier"; \
+	}; \
+	NOTIFIER_PREVIOUS=$$(binary $(PREVIOUS_RELEASE) "$${NOTIFIER_PREVIOUS:-}"); \
+	NOTIFIER_UNFINISHED=$$(binary $(UNFINISHED_RELEASE) "$${NOTIFIER_UNFINISHED:-}"); \
+	export NOTIFIER_PREVIOUS NOTIFIER_UNFINISHED; \
+	$(SCRATCH) go test -vet=off -count=1 -timeout 20m -tags compat -v -run '^TestUpgrade_' $(ARGS) ./test/e2e
 
 # The race detector covers one process, so tests that start servers or subprocesses
 # are skipped. To include them: make race ARGS=-short=false
@@ -160,24 +165,24 @@ bench-bulk: servers ## compare bulk actions on 100,000 rows with accepting them
 	go test -count=1 -parallel 1 -v -run BulkActions_AtScale ./delivery -bulk 100000
 
 bench-crowd: servers ## measure high-priority deliveries alongside a failing account and a bulk backlog of one million
-	$(call played,TestMeasureCrowd,./test/e2e)
+	$(call measure,TestMeasureCrowd,./test/e2e)
 
 .PHONY: bench-attachments
 bench-attachments: servers ## measure ledger growth and memory use with large attachments
-	$(call played,TestAttachments,./test/e2e)
+	$(call measure,TestAttachments,./test/e2e)
 
 .PHONY: bench-reconcile
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
-	$(call played,TestReconcile_PlantedDifferences,./test/e2e)
+	$(call measure,TestReconcile_PlantedDifferences,./test/e2e)
 
 bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
-	$(call played,TestMeasureFanout TestFanout_Kills,./test/e2e)
+	$(call measure,TestMeasureFanout TestFanout_Kills,./test/e2e)
 
 bench-ledger: servers ## measure the ledger at 1M and 10M sent deliveries, with an open transaction and without statistics, and the dashboard at 1M
-	$(call played,TestMeasure_,./ledger/postgres)
-	$(call played,TestMeasure_Search,./ledger/sqlite)
-	$(call played,TestMeasureStorage,./test/e2e)
-	$(call played,TestMeasureDashboard,./internal/server/service)
+	$(call measure,TestMeasure_,./ledger/postgres)
+	$(call measure,TestMeasure_Search,./ledger/sqlite)
+	$(call measure,TestMeasureStorage,./test/e2e)
+	$(call measure,TestMeasureDashboard,./internal/server/service)
 
 # Individual checks.
 

@@ -20,22 +20,34 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// upgrade is a cluster of the previous release whose ledger that release created.
+// oldRelease is a release to upgrade from.
+type oldRelease struct {
+	variable    string // the environment variable that names its binary
+	needsFinish bool   // its ledger needs "migrate -finish"
+}
+
+var (
+	previousRelease   = oldRelease{variable: "NOTIFIER_PREVIOUS"}
+	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", needsFinish: true}
+)
+
+// upgrade is a cluster of an old release, on a ledger that the release created.
 type upgrade struct {
 	*cluster
+	oldRelease
 	sim               *simulate.Server
 	previous, current string // binaries
 	// ownerDir is a configuration that connects as the database owner.
 	ownerDir, claims string
 }
 
-func startPreviousRelease(t *testing.T, nodes int) *upgrade {
+func startOldRelease(t *testing.T, r oldRelease, nodes int) *upgrade {
 	t.Helper()
-	previous := os.Getenv("NOTIFIER_PREVIOUS")
+	previous := os.Getenv(r.variable)
 	if previous == "" {
-		t.Fatal(`NOTIFIER_PREVIOUS must name a binary of the previous release: run "make upgrade"`)
+		t.Fatalf(`%s must name the binary of an earlier release: run "make upgrade"`, r.variable)
 	}
-	u := &upgrade{cluster: &cluster{t: t, database: servertest.SharedPostgres(t).Database(t)},
+	u := &upgrade{oldRelease: r, cluster: &cluster{t: t, database: servertest.SharedPostgres(t).Database(t)},
 		sim: startProviders(t), previous: previous, current: testkit.Binary(t), claims: servertest.SharedRedis(t).URL()}
 	dir := installation(t, u.sim, 0, releasedPolicies())
 	u.ownerDir = nodeFolder(t, dir, u.database, u.claims)
@@ -71,7 +83,11 @@ func (u *upgrade) psql(args ...string) {
 
 func (u *upgrade) migrate() {
 	u.t.Helper()
-	u.run(u.current, 0, "migrate -finish", "migrate")
+	want := ""
+	if u.needsFinish {
+		want = "migrate -finish"
+	}
+	u.run(u.current, 0, want, "migrate")
 	u.psql("-f", filepath.Join(deploy, "roles.sql"), "-f", filepath.Join(deploy, "node.sql"))
 }
 
@@ -111,7 +127,12 @@ func (u *upgrade) message(typ string, n, version int) message {
 
 // The procedure in docs/install.md, under load, delivers every message exactly once.
 func TestUpgrade_UnderLoad(t *testing.T) {
-	u := startPreviousRelease(t, 3)
+	t.Run("previous", func(t *testing.T) { testRollingUpgrade(t, previousRelease) })
+	t.Run("unfinished", func(t *testing.T) { testRollingUpgrade(t, unfinishedRelease) })
+}
+
+func testRollingUpgrade(t *testing.T, from oldRelease) {
+	u := startOldRelease(t, from, 3)
 	f := &flood{c: u.cluster, to: func(n int) map[string][]map[string]string { return to(u.sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("claim_first", 20*time.Millisecond, 1_000_000)
 	f.start("send_first", 20*time.Millisecond, 2_000_000)
@@ -122,16 +143,23 @@ func TestUpgrade_UnderLoad(t *testing.T) {
 	traffic()
 	u.migrate()
 	u.nodes[2].end()
-	u.nodes[2].start() // the previous release starts on the new schema
-	for _, s := range u.nodes {
+	u.nodes[2].start() // the old release starts on the new schema
+	var ids []string
+	for i, s := range u.nodes {
 		traffic()
-		u.run(u.current, 1, "still connected", "migrate", "-finish")
+		if u.needsFinish {
+			u.run(u.current, 1, "still connected", "migrate", "-finish")
+		}
 		u.replace(s)
+		if !u.needsFinish { // routes and versions keep working beside old nodes
+			ids = append(ids, s.sendThrough(u.message("routed", 10+i, 0), false), s.sendThrough(u.message("send_first", 20+i, 1), false))
+		}
 	}
 	traffic()
-	u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+	if u.needsFinish {
+		u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
+	}
 	u.run(u.current, 0, "already finished", "migrate", "-finish")
-	var ids []string
 	for i, s := range u.nodes {
 		ids = append(ids, s.sendThrough(u.message("claim_first", i+1, 1), false))
 	}
@@ -158,9 +186,9 @@ func TestUpgrade_UnderLoad(t *testing.T) {
 	u.sound()
 }
 
-// A node of the previous release that was frozen during the upgrade sends nothing afterwards.
+// An old node that was frozen during "migrate -finish" sends nothing afterwards.
 func TestUpgrade_FrozenNode(t *testing.T) {
-	u := startPreviousRelease(t, 2)
+	u := startOldRelease(t, unfinishedRelease, 2)
 	old, current := u.nodes[0], u.nodes[1]
 	signal := func(s syscall.Signal) {
 		if err := old.cmd.Process.Signal(s); err != nil {

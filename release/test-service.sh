@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Tests the .deb and the archive beside this file in a Debian that systemd has just
-# booted, and that is thrown away afterwards. It types what install.md says. Its
-# last line says whether all passed.
+# Tests the .deb and the archive in this directory by running the commands in install.md.
+# It runs in a disposable Debian container with systemd. The last line of output is the result.
 set -Eeuo pipefail
 cd "$(dirname "$0")"
 export HOME=/root
@@ -10,7 +9,7 @@ config=/etc/notifier/notifier.yaml
 step() { echo "-- $*"; }
 trap 'echo "failed in line $LINENO: $BASH_COMMAND"; systemctl --no-pager status notifier; journalctl --no-pager -u notifier -n 20' ERR
 
-# within repeats a command until it holds, for so many seconds.
+# within SECONDS COMMAND retries a command until it succeeds.
 within() {
 	local end=$((SECONDS + $1))
 	shift
@@ -19,14 +18,14 @@ within() {
 		sleep 0.2
 	done
 }
-answers() { # PORT PATH: whether there is a 200
+answers() { # PORT PATH: succeeds if the response is 200
 	{ exec 3<>"/dev/tcp/127.0.0.1/$1" && printf 'GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' "$2" >&3 && grep -q '^HTTP/1.1 200' <&3; } 2>/dev/null
 }
 ready() { answers 8080 /readyz; }
 unit_says() { [ "$(systemctl show --property="$1" --value notifier)" = "$2" ]; }
 restarted_often() { [ "$(systemctl show --property=NRestarts --value notifier)" -gt 5 ]; }
 as() { runuser -u "$1" -- "${@:2}"; }
-typed() { # HEADING N: the Nth block of commands under a heading of the page that is marked for here
+typed() { # HEADING N: runs the Nth block marked test:packages under a heading of install.md
 	local commands
 	commands=$(awk -v heading="## $1" -v n="$2" '
 		/^## / { here = $0 == heading }
@@ -38,7 +37,7 @@ typed() { # HEADING N: the Nth block of commands under a heading of the page tha
 	test -n "$commands"
 	bash -euc "$commands"
 }
-pay() { # KEY PATH FLAG...: sends what the example payment_event takes
+pay() { # KEY PATH FLAG...: sends an example payment_event
 	notifier send -type payment_event -recipient shop -key "$1" -to "webhook=http://127.0.0.1:2080$2" \
 		-data payment_id="$1" -data status=paid -data amount=4200 -data currency=EUR "${@:3}"
 }

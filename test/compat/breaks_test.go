@@ -28,6 +28,7 @@ func TestBreaks(t *testing.T) {
 			{"an exported name", "examples/*.go", "func Files()", "func folders()", "undefined: examples.Files"},
 			{"a generated gRPC name", "proto/notifier/v1/*.go", "GetWaited()", "getWaited()", "GetWaited undefined"},
 			{"an exported field", "rates/ratestest/*.go", "Exact", "Precise", "v.Exact undefined"},
+			{"a client function", "client/outbox/*.go", "func InsertSQL(", "func InsertTx(", "undefined: outbox.InsertSQL"},
 		}},
 		{"tests", []string{"test", "-tags=compat", "-vet=off", "-count=1", "-timeout=30m", "-run=^(TestDescriptor|TestSurface|TestLedger)$/^v1a055ab$/^sqlite$", "./test/compat"}, []breakingChange{
 			{"a flag", "internal/cli/send.go", `"locale"`, `"language"`, "gone: command send -locale VALUE"},

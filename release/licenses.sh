@@ -21,3 +21,4 @@ done <<-END
 	Go $(go list -m -f '{{.Dir}}' golang.org/x/sys)
 	$modules
 END
+printf '==== Unicode CLDR: LICENSE\n\n%s\n\n' "$(<internal/text/localize/cldr.LICENSE)"

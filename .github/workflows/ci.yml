@@ -25,7 +25,7 @@ jobs:
       # For "make interop". Debian 12 has only Node 18, and no Redis 6.2 or Valkey.
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: '20.20'
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

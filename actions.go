@@ -1,7 +1,6 @@
 package notifier
 
 import (
-	"slices"
 	"strconv"
 	"time"
 )
@@ -11,6 +10,9 @@ type Cancellation struct {
 	// Reason is ReasonCaller, ReasonOperator or ReasonForgotten.
 	Reason  Reason
 	By, Why string
+	// Whole is true if the notification as a whole is cancelled. The cancellation is then
+	// recorded on finished deliveries too, so that no fallback or bulk redrive follows them.
+	Whole bool
 }
 
 // Redrive is an operator's request to resend a failed delivery as a new delivery.
@@ -21,6 +23,9 @@ type Redrive struct {
 	By, Why   string
 	// DryRun validates the request without applying it.
 	DryRun bool
+	// Bulk is true if a filter selected the delivery. The redrive is then rejected if the
+	// notification was cancelled, or another hop of its route is unfinished or was sent.
+	Bulk bool
 }
 
 // Redriven is the result of a Redrive.
@@ -84,33 +89,6 @@ func (d *DeliveryState) did(act ActKind) bool {
 		}
 	}
 	return false
-}
-
-// Redrivable reports whether an operator may redrive the delivery under the given order.
-// It does not check for expiry or removed content.
-func (d *DeliveryState) Redrivable(order Order) bool {
-	failed := d.State == StateDead || d.State == StateUnknown || d.State == StateExpired || d.State == StateRejected
-	if !failed || d.did(ActRedrive) || d.Arrived() {
-		return false
-	}
-	// ReasonRefused does not prove that nothing was sent: a proxy can reject a request after
-	// forwarding it.
-	noEffect := d.State != StateUnknown && d.PossibleEffects == 0 && d.Reason != ReasonRefused
-	return order == OrderSendFirst || noEffect || d.did(ActNotSent)
-}
-
-// Arrived reports whether the provider is known to have accepted the message and has not
-// reported a failure since. It can be true even if State is dead, expired or rejected,
-// because a receipt or a late response can confirm the send afterwards.
-func (d *DeliveryState) Arrived() bool {
-	if d.State == StateSent || d.State == StateDelivered {
-		return true
-	}
-	if len(d.Receipts) > 0 {
-		state, _ := Settle(StateUnknown, ReasonNone, "", d.Receipts)
-		return state != StateRejected
-	}
-	return slices.ContainsFunc(d.Attempts, func(a AttemptView) bool { return a.Outcome == OutcomeSent.String() })
 }
 
 // ClaimKey returns the key that a worker locks (claims) before it attempts a delivery.

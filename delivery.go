@@ -113,6 +113,8 @@ type Terms struct {
 	KeyScope  string        `json:"key_scope,omitzero"`
 	// Fanout is true if the notification is a member of a fan-out.
 	Fanout bool `json:"fanout,omitzero"`
+	// Copy is true if the address has the role cc or bcc.
+	Copy bool `json:"copy,omitzero"`
 }
 
 // Delivery is a notification sent on one channel to one address. Leases, claims,

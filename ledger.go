@@ -116,8 +116,9 @@ type Leased struct {
 	// LeasedAt is when the ledger started the lease; it lasts Terms.Lease.
 	LeasedAt time.Time
 	// Suppressed is the ID of a suppression that matched the delivery when it was
-	// leased, if any.
+	// leased, if any, and Cause is its cause. If several match, an opt-out takes precedence.
 	Suppressed string
+	Cause      SuppressionCause
 	// Cancelled is the reason for which the delivery's fan-out was cancelled, if it was.
 	// The delivery must then not be sent.
 	Cancelled Reason
@@ -148,6 +149,8 @@ type Completion struct {
 	Hold
 	State  State
 	Reason Reason
+	// Cause is the suppression's cause if Reason is ReasonSuppression.
+	Cause SuppressionCause
 	// Called is true if a request was made to the provider, and Attempt then describes it.
 	// It is false if the delivery ended without a request, for example because it expired.
 	Called  bool

@@ -20,8 +20,8 @@ type Tally struct {
 	Count  int64
 }
 
-// ToSettle is a group of unknown or dead deliveries that have not been resolved or
-// redriven. Grouping by hour and reason keeps the deliveries of one outage together.
+// ToSettle is a group of deliveries that have not been resolved or redriven. They are unknown
+// or dead, or match Filter.Unreached. Grouping by hour and reason keeps the deliveries of one outage together.
 type ToSettle struct {
 	Type    string
 	Channel Channel

@@ -26,6 +26,9 @@ type Filter struct {
 	EndedSince, EndedUntil time.Time
 	// Unhandled excludes deliveries that were redriven or resolved as not sent.
 	Unhandled bool
+	// Unreached matches the deliveries of finished send_first notifications that reached
+	// no main recipient and were not declined. Only the built-in ledgers support it.
+	Unreached bool
 	// Unfinished matches only pending and sending deliveries. Unlike one search per
 	// state, it cannot miss a delivery that moves between the two.
 	Unfinished bool

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/internal/ingress/calls"
-	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -34,44 +34,42 @@ var (
 
 var redriveExpiries = []period{{Value: "1h", length: time.Hour}, {Value: "24h", length: 24 * time.Hour}}
 
-// availableActions returns the actions for a failed delivery that has not been redriven.
-func availableActions(order notifier.Order, d *notifier.DeliveryState, mayRedrive bool) (actions []action) {
+// availableActions returns the actions that the server accepts for d, and why it rejects a
+// redrive of a failed delivery. bulk is true if the actions apply to a group.
+func availableActions(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, bulk bool) (actions []action, blocker string) {
 	offer := func(a action, allowed bool) {
 		if allowed {
 			actions = append(actions, a)
 		}
 	}
-	open, unknown := !hasAction(d, notifier.ActNotSent), d.State == notifier.StateUnknown
-	needsResolution := open && (unknown || !d.Redrivable(order))
-	offer(resolveSent, open && unknown)
-	offer(resolveNotSent, needsResolution)
-	offer(resolveAndRedrive, needsResolution && mayRedrive)
-	offer(redrive, d.Redrivable(order) && mayRedrive)
-	offer(dismiss, open && !needsResolution && d.State == notifier.StateDead)
-	return actions
+	canResolve := func(sent bool) bool {
+		s := ledger.Standing{State: d.State, Reason: d.Reason, Settled: d.Arrived()}
+		_, err := s.Resolve(&notifier.Resolution{Sent: sent, Force: true}, time.Time{})
+		return err == nil && !reach.Has(d, notifier.ActNotSent)
+	}
+	failed := d.Redrivable(notifier.OrderSendFirst)
+	if failed {
+		blocker = redriveBlocker(n, d, details, bulk)
+	}
+	inDoubt := d.State == notifier.StateUnknown || failed && !d.Redrivable(n.Order)
+	offer(resolveSent, canResolve(true))
+	offer(resolveNotSent, canResolve(false) && inDoubt)
+	offer(resolveAndRedrive, canResolve(false) && inDoubt && failed && blocker == "")
+	offer(redrive, d.Redrivable(n.Order) && blocker == "")
+	offer(dismiss, canResolve(false) && !inDoubt)
+	return actions, blocker
 }
 
-// redriveBlocker explains why the ledger would reject a redrive of d even after a resolution.
+// redriveBlocker explains why the server would reject a redrive of d even after a resolution.
 // It returns "" if there is no such cause.
-func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details) string {
-	if details.ContentRemoved || erased(n) {
+func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, bulk bool) string {
+	switch {
+	case details.ContentRemoved || erased(n):
 		return "the content has been removed"
+	case details.Suppression != "":
+		return "the suppression " + details.Suppression + " is still active"
 	}
-	if d.Hop == 0 || n.Order != notifier.OrderClaimFirst {
-		return ""
-	}
-	steps := make([]route.Delivery, len(n.Deliveries))
-	for i := range steps {
-		step, other := &steps[i], &n.Deliveries[i]
-		step.Terms.Hop, step.Lane.Channel = other.Hop, other.Channel
-		if other.State.Finished() {
-			step.Outcome = ledger.Standing{State: other.State, Reason: other.Reason, Settled: other.Arrived(), Maybe: other.PossibleEffects}
-		}
-		if hasAction(other, notifier.ActNotSent) {
-			step.Outcome.Said = notifier.OutcomeNotSent.String()
-		}
-	}
-	if err := route.CheckRedrive(d.Hop, steps); err != nil {
+	if err := reach.CheckRedrive(n.Order, n.Deliveries, int(d.ID.Ordinal), bulk); err != nil {
 		return calls.Shown(err).Message
 	}
 	return ""

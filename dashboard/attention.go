@@ -22,10 +22,18 @@ func (g group) Title() string {
 	if g.More {
 		title = "At least " + title
 	}
-	if g.State == notifier.StateDead {
+	switch {
+	case g.isUnreached():
+		return title + " reached nobody"
+	case g.State == notifier.StateDead:
 		return title + " ran out of attempts"
 	}
 	return title + " " + plural(g.Count, "has", "have") + " an unknown outcome"
+}
+
+// isUnreached reports whether the group holds only deliveries whose notification reached nobody.
+func (g group) isUnreached() bool {
+	return g.State == notifier.StateRejected || g.State == notifier.StateExpired || g.State == notifier.StateSuppressed
 }
 
 // End returns the end of the group's hour.
@@ -47,7 +55,7 @@ func (g group) SearchPath() string {
 func (g group) filter() *notifier.Filter {
 	const maxLifetime = 30 * 24 * time.Hour
 	return &notifier.Filter{Type: g.Type, Channel: g.Channel, Account: g.Account, State: g.State, Reason: g.Reason,
-		Since: g.Hour.Add(-maxLifetime), Until: g.End(), EndedSince: g.Hour, EndedUntil: g.End(), Unhandled: true}
+		Since: g.Hour.Add(-maxLifetime), Until: g.End(), EndedSince: g.Hour, EndedUntil: g.End(), Unhandled: true, Unreached: g.isUnreached()}
 }
 
 func parseGroupID(id string) (g group, err error) {
@@ -57,7 +65,7 @@ func parseGroupID(id string) (g group, err error) {
 	}
 	g.Type, g.Channel, g.Account = q.Get("type"), notifier.Channel(q.Get("channel")), q.Get("account")
 	g.State, g.Reason = notifier.State(q.Get("state")), notifier.Reason(q.Get("reason"))
-	if err != nil || g.Type == "" || g.State != notifier.StateUnknown && g.State != notifier.StateDead {
+	if err != nil || g.Type == "" || g.State != notifier.StateUnknown && g.State != notifier.StateDead && !g.isUnreached() {
 		return g, invalid("", "The form does not identify a group. Reload the page.")
 	}
 	return g, nil
@@ -83,7 +91,7 @@ type attentionPage struct {
 	Pager       pager
 }
 
-// showAttention lists the groups, unknown before dead and newest first, or shows one of them.
+// showAttention lists the groups, by state with unknown first and then newest first, or shows one of them.
 func (d *Dashboard) showAttention(v *request) (result, error) {
 	q := v.URL.Query()
 	all, err := d.groups(v)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/engine/admin"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -42,12 +43,16 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 			if !filter.Picks(delivery) {
 				continue
 			}
+			var details admin.Details
+			if !body.Redrivable { // one redrivable delivery is enough to offer the action
+				details = d.inspect(ctx, v, delivery)
+			}
+			actions, blocker := availableActions(n, delivery, details, true)
 			if !body.Redrivable {
-				body.RedriveBlocker = redriveBlocker(n, delivery, d.inspect(ctx, v, delivery))
-				body.Redrivable = body.RedriveBlocker == ""
+				body.Redrivable, body.RedriveBlocker = blocker == "", blocker
 			}
 			body.Expired, body.MayHaveArrived = body.Expired || expired(n, v.now), body.MayHaveArrived || delivery.PossibleEffects > 0
-			available = append(available, availableActions(n.Order, delivery, body.Redrivable)...)
+			available = append(available, actions...)
 		}
 	}
 	body.Actions = slices.DeleteFunc(slices.Clone(allActions), func(a action) bool { return !slices.Contains(available, a) })

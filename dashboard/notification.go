@@ -9,8 +9,8 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/admin"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/fanout"
-	"github.com/notifier/notifier/internal/text/phrase"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -101,15 +101,15 @@ func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.
 }
 
 func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, s *summarizer) deliveryCard {
-	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.delivery(d), Step: phrase.RouteStep(n, d),
+	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.delivery(d), Step: reach.DescribeHop(n, d),
 		Identifiers: identifiersOf(d, details), Timeline: timeline(n, d)}
 	if details.Address != "" {
 		c.MaskedAddress = maskAddress(details.Address)
 	}
 	switch {
-	case hasAction(d, notifier.ActRedrive):
+	case reach.Has(d, notifier.ActRedrive):
 		c.Advice = "This delivery was redriven as a new delivery below."
-	case hasAction(d, notifier.ActNotSent):
+	case reach.Has(d, notifier.ActNotSent):
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
 		// The general advice would claim that nothing arrived, even if another step did.
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
@@ -117,11 +117,9 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	case d.Reason != notifier.ReasonNone:
 		c.Advice = advice(d.Reason, d.PossibleEffects)
 	}
-	if !d.Redrivable(notifier.OrderSendFirst) {
-		return c // unfinished, sent, skipped or already redriven
-	}
-	c.RedriveBlocker = redriveBlocker(n, d, details)
-	for _, a := range availableActions(n.Order, d, c.RedriveBlocker == "") {
+	var actions []action
+	actions, c.RedriveBlocker = availableActions(n, d, details, false)
+	for _, a := range actions {
 		if a.resolves {
 			c.Resolutions = append(c.Resolutions, a)
 		} else {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // notificationRow is a row of the notifications table.
@@ -41,9 +42,12 @@ func (r *notificationRow) add(d *notifier.DeliveryState) {
 		}
 	}
 	if r.Detail == "" && d.State == r.State {
-		if r.Detail = string(d.Reason); hasAction(d, notifier.ActNotSent) {
+		if r.Detail = string(d.Reason); reach.Has(d, notifier.ActNotSent) {
 			r.Detail = "resolved"
 		}
+	}
+	if d.Copy && slices.ContainsFunc(r.Deliveries, func(o notifier.DeliveryState) bool { return o.Channel == d.Channel && !o.Copy }) {
+		return // the channel's state is that of its main recipients
 	}
 	if i := slices.IndexFunc(r.Channels, func(c channelState) bool { return c.Channel == d.Channel }); i >= 0 {
 		r.Channels[i].State = notifier.Summarize(map[notifier.State]int{r.Channels[i].State: 1, d.State: 1})

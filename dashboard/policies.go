@@ -62,10 +62,12 @@ func settingsOf(p *policy.Policy) []setting {
 		if c.Account != "" {
 			name += "." + c.Account
 		}
-		if c.GiveUpAfter > 0 {
+		if c.GiveUpAfter > 0 && !c.SameHop {
 			name += " (for up to " + formatDuration(c.GiveUpAfter) + ")"
 		}
-		if p.Route == policy.RouteFirst && len(channels) > 0 {
+		if c.SameHop {
+			name = "together with " + name
+		} else if p.Route == policy.RouteFirst && len(channels) > 0 {
 			name = "then " + name
 		}
 		channels = append(channels, name)

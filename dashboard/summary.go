@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/policy"
 )
 
@@ -19,16 +20,19 @@ type summarizer struct {
 
 func (s *summarizer) clock(t time.Time) string { return newTimestamp(t, s.now).Clock() }
 
-// notification summarizes all deliveries. A redrive replaces its original.
+// notification summarizes the deliveries to the main recipients. A redrive replaces its original.
 func (s *summarizer) notification(n *notifier.Notification) string {
 	var current []*notifier.DeliveryState
 	before := 0 // possible effects of redriven deliveries
 	for i := range n.Deliveries {
-		if d := &n.Deliveries[i]; !hasAction(d, notifier.ActRedrive) {
+		if d := &n.Deliveries[i]; !reach.Has(d, notifier.ActRedrive) {
 			current = append(current, d)
 		} else {
 			before += d.PossibleEffects
 		}
+	}
+	if slices.ContainsFunc(current, func(d *notifier.DeliveryState) bool { return !d.Copy }) {
+		current = slices.DeleteFunc(current, func(d *notifier.DeliveryState) bool { return d.Copy })
 	}
 	if len(current) == 1 {
 		all := *current[0]
@@ -41,15 +45,17 @@ func (s *summarizer) notification(n *notifier.Notification) string {
 	if text := routeSummary(current); text != "" {
 		return text
 	}
-	count := map[notifier.State]int{}
+	var sent, unknown, open int
 	for _, d := range current {
-		if hasAction(d, notifier.ActNotSent) {
-			continue
+		switch {
+		case d.Arrived():
+			sent++
+		case !d.State.Finished():
+			open++
+		case reach.PossiblyLost(d):
+			unknown++
 		}
-		count[d.State]++
 	}
-	sent, unknown := count[notifier.StateSent]+count[notifier.StateDelivered], count[notifier.StateUnknown]
-	open := count[notifier.StatePending] + count[notifier.StateSending]
 	text := fmt.Sprintf("Sent to %d of %d addresses", sent, len(current))
 	if sent == len(current) {
 		return fmt.Sprintf("Sent to all %d addresses", sent)
@@ -76,11 +82,12 @@ func routeSummary(deliveries []*notifier.DeliveryState) string {
 	doubt := ""
 	for _, d := range deliveries {
 		switch {
-		case d.Hop == 0 || d.RedriveOf != notifier.DeliveryID{}:
+		case d.Hop == 0:
 			return ""
-		case d.State == notifier.StateSent || d.State == notifier.StateDelivered:
+		case d.Copy:
+		case d.Arrived():
 			sent = append(sent, fmt.Sprintf("%s.%s (step %d of %d)", d.Channel, d.Account, d.Hop, steps))
-		case d.PossibleEffects > 0 && !hasAction(d, notifier.ActNotSent):
+		case reach.MayHaveArrived(d) && !reach.Has(d, notifier.ActNotSent):
 			doubt = "; another delivery may also have arrived"
 		}
 	}
@@ -100,7 +107,7 @@ func (s *summarizer) delivery(d *notifier.DeliveryState) string {
 	case notifier.StateSending:
 		return s.sending(d)
 	case notifier.StateUnknown:
-		if by := actor(d, notifier.ActNotSent); by != "" {
+		if by := reach.Action(d, notifier.ActNotSent).By; by != "" {
 			return "Resolved as not sent by " + by
 		}
 		return "Outcome unknown" + ": " + s.why(d)
@@ -111,7 +118,10 @@ func (s *summarizer) delivery(d *notifier.DeliveryState) string {
 		return capitalize(describeEffects(d.PossibleEffects)) + " and will be retried: " + s.why(d)
 	case notifier.StateRejected, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 	}
-	if d.PossibleEffects == 0 || d.State == notifier.StateRejected {
+	if d.Arrived() {
+		return "Sent, as the provider confirmed after the delivery had ended"
+	}
+	if !reach.MayHaveArrived(d) {
 		return "Not sent: " + s.why(d)
 	}
 	return capitalize(describeEffects(d.PossibleEffects)) + " and will not be retried: " + s.why(d)
@@ -135,7 +145,7 @@ func (s *summarizer) sent(d *notifier.DeliveryState) string {
 	if at := sentAt(d); !at.IsZero() {
 		return text + "; accepted by " + providers[d.Channel] + " at " + s.clock(at)
 	}
-	if by := actor(d, notifier.ActSent); by != "" {
+	if by := reach.Action(d, notifier.ActSent).By; by != "" {
 		return "Resolved as sent by " + by
 	}
 	return text
@@ -216,20 +226,6 @@ func sentAt(d *notifier.DeliveryState) time.Time {
 		}
 	}
 	return time.Time{}
-}
-
-func hasAction(d *notifier.DeliveryState, act notifier.ActKind) bool {
-	return slices.ContainsFunc(d.Acts, func(v notifier.ActView) bool { return v.Act == act })
-}
-
-// actor returns who performed an action, or "" if nobody did.
-func actor(d *notifier.DeliveryState, act notifier.ActKind) string {
-	for _, v := range d.Acts {
-		if v.Act == act {
-			return v.By
-		}
-	}
-	return ""
 }
 
 // providers names each channel's provider.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // event is an entry in a delivery's timeline.
@@ -28,7 +29,7 @@ var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.Reas
 // timeline returns a delivery's history, oldest first.
 func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
 	all := []event{creationEvent(n, d)}
-	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || hasAction(d, notifier.ActCancel)
+	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || reach.Has(d, notifier.ActCancel)
 	for i := range d.Attempts {
 		e := attemptEvent(providers[d.Channel], &d.Attempts[i])
 		e.At = cmp.Or(e.At, all[len(all)-1].At)
@@ -57,12 +58,11 @@ func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
 
 func creationEvent(n *notifier.Notification, d *notifier.DeliveryState) event {
 	e := event{At: n.AcceptedAt, Tone: "quiet", Title: "Queued"}
-	if d.RedriveOf != (notifier.DeliveryID{}) {
-		e.Title, e.Detail = "Queued as a redrive", "of "+d.RedriveOf.String()
-		for _, a := range n.Deliveries[d.RedriveOf.Ordinal].Acts {
-			if a.Act == notifier.ActRedrive {
-				e.At = a.At
-			}
+	if reach.IsRedrive(d) {
+		created := reach.Action(&n.Deliveries[d.RedriveOf.Ordinal], notifier.ActRedrive)
+		e.At, e.Title, e.Detail = cmp.Or(created.At, e.At), "Queued as a redrive", "of "+d.RedriveOf.String()
+		if created.By == reach.ByRoute {
+			e.Title, e.Detail = "Queued as a fallback", "after a failure receipt"
 		}
 	} else if d.Hop > 1 {
 		e.Title = "Queued as a fallback"

@@ -106,7 +106,7 @@ func newNotification(in *notifier.Intent, stored *notifier.Stored) *notifier.Not
 			Channel: d.Lane.Channel, Account: d.Lane.Account, Address: d.Address.String(),
 			State: notifier.StatePending, Reason: reason, NextAttemptAt: due, CollapseID: d.CollapseID,
 			Segments: notifier.Segments(d.Lane.Channel, d.Content),
-			Attempts: []notifier.AttemptView{}, Hop: d.Terms.Hop,
+			Attempts: []notifier.AttemptView{}, Hop: d.Terms.Hop, Copy: d.Terms.Copy,
 		}
 		if until, why := deferral(in, i, stored.AcceptedAt); why != notifier.ReasonNone {
 			at := until.UTC()

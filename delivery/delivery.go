@@ -174,6 +174,7 @@ func (e *Engine) initServices() (err error) {
 		Router: e.ledger.Router, Accounts: accounts, Pauses: e.pauses, Stats: e.stats, Log: e.log,
 		Before: func() { faultPoint(advanceBefore, nil) }, After: func() { faultPoint(advanceAfter, nil) },
 	}
+	e.receipts.Advance = func(ctx context.Context, id notifier.ID) bool { return e.routes.Advance(ctx, id, true) }
 	e.admin = admin.New(e.ledger, accounts, e.rules.Load, e.pauses, e.stats, e.log)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // DryRun validates and renders a request like e.Accept, but stores and sends nothing. It returns
@@ -29,6 +30,6 @@ func DryRun(ctx context.Context, e *Engine, req notifier.Request) (*notifier.Not
 		n.Counts[d.State]++
 		contents[i] = in.Deliveries[i].Content
 	}
-	n.State, n.Ignored = notifier.Summarize(n.Counts), ignored
+	n.State, n.Ignored = reach.State(n.Deliveries), ignored
 	return n, contents, nil
 }

@@ -2,11 +2,11 @@ package delivery
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // stopIfAlreadySent checks, before a send_first retry, whether an earlier attempt with an unknown
@@ -42,34 +42,29 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 	return false
 }
 
-// stopIfOriginalArrived stops a redrive if a receipt, a lookup or a late response shows that
-// the original delivery, or an earlier redrive of it, arrived after all. If the ledger
-// cannot be read, the redrive is postponed. When it returns true, the claim, cap units and
-// lease are released.
-func (w *work) stopIfOriginalArrived(ctx context.Context) bool {
-	var none notifier.DeliveryID
-	if w.lease.RedriveOf == none {
+// stopIfSuperseded stops a redrive or a hop if the original delivery or another hop has reached
+// the recipient. When it returns true, the claim, cap units and lease are released.
+func (w *work) stopIfSuperseded(ctx context.Context) bool {
+	l := w.lease
+	// Several send_first hops can be live at once. The route ends the others when one is sent,
+	// but a crash can delay that.
+	hasRivals := l.Order == notifier.OrderSendFirst && (l.Terms.Hop > 1 || l.Terms.Hop == 1 && l.Fence > 1)
+	if !hasRivals && l.RedriveOf == (notifier.DeliveryID{}) {
 		return false
 	}
 	readCtx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
 	defer cancel()
-	n, err := w.e.ledger.Notification(readCtx, w.lease.Tenant, w.lease.ID.Notification)
+	n, err := w.e.ledger.Notification(readCtx, l.Tenant, l.ID.Notification)
 	if err != nil {
-		w.e.log.Warn("redrive postponed: cannot read the original delivery", "delivery", w.lease.ID.String(), "err", err)
+		w.e.log.Warn("delivery postponed: cannot read its notification", "delivery", l.ID.String(), "err", err)
 		w.releaseCapsAndClaim(ctx)
 		w.requeue(notifier.Return{Reason: notifier.ReasonBackoff, After: time.Second})
 		return true
 	}
-	// In a claim_first route only one hop may take effect, so the other hops count too.
-	arrived := w.lease.Order == notifier.OrderClaimFirst && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool {
-		return d.Hop != w.lease.Terms.Hop && d.Arrived()
-	})
-	for id := w.lease.RedriveOf; id != none && !arrived; id = n.Deliveries[id.Ordinal].RedriveOf {
-		arrived = n.Deliveries[id.Ordinal].Arrived()
+	if !reach.Superseded(l.Order, n.Deliveries, int(l.ID.Ordinal)) {
+		return false
 	}
-	if arrived {
-		w.releaseCapsAndClaim(ctx)
-		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
-	}
-	return arrived
+	w.releaseCapsAndClaim(ctx)
+	w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonGaveUp})
+	return true
 }

@@ -66,7 +66,7 @@ func (w *work) abort(cause error) {
 		w.finish(notifier.Completion{State: notifier.StateCancelled, Reason: w.lease.Cancelled})
 		return
 	case errors.Is(cause, errSuppressed):
-		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression})
+		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: w.lease.Cause})
 		return
 	case errors.Is(cause, errNotAllowed):
 		w.finish(notifier.Completion{State: notifier.StateSuppressed, Reason: notifier.ReasonNotAllowed})

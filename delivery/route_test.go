@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -97,7 +98,7 @@ func TestRoute(t *testing.T) {
 			s.t.Fatal(err)
 		}
 		s.resume(pause.ID)
-		s.wantEnd(id, "rejected bad_content, delivered, "+gaveUp)
+		s.wantEnd(id, "rejected bad_content, delivered, "+gaveUp+", "+gaveUp)
 		s.wantCalls(both, 0)
 	})
 	runScenario(t, "many deadlines at once", sendFirst+pushThenEmail, func(s *scenario) {
@@ -110,5 +111,51 @@ func TestRoute(t *testing.T) {
 		for _, id := range ids {
 			s.wantStates(id, gaveUp+", sent")
 		}
+	})
+}
+
+// A suppressed send_first notification needs attention until an operator redrives it, which
+// requires removing the suppression.
+func TestRoute_UnreachedNeedsAttention(t *testing.T) {
+	t.Parallel()
+	runScenario(t, "suppressed", "order: send_first\nexpires_after: 1h\n"+pushThenEmail, func(s *scenario) {
+		ctx := s.t.Context()
+		wantGroups := func(want string) {
+			s.t.Helper()
+			groups, err := s.engine.ToSettle(ctx, "default")
+			got := ""
+			for _, g := range groups {
+				got += fmt.Sprintf("%d %s %s;", g.Count, g.Channel, g.Reason)
+			}
+			if err != nil || got != want {
+				s.t.Errorf("groups: got %q, %v; want %q", got, err, want)
+			}
+		}
+		blocker, err := s.engine.Suppress(ctx, notifier.Suppression{Tenant: "default", Recipient: "u_1", Cause: notifier.CauseOperator})
+		if _, optOutErr := s.engine.Suppress(ctx, notifier.Suppression{Tenant: "default", Recipient: "u_2", Cause: notifier.CauseUnsubscribe}); err != nil || optOutErr != nil {
+			s.t.Fatal(err, optOutErr)
+		}
+		id, declined := s.send(noteRequest("k")), noteRequest("declined")
+		declined.Recipient = "u_2"
+		s.wantEnd(id, "suppressed suppression, suppressed suppression")
+		s.wantEnd(s.send(declined), "suppressed suppression, suppressed gave_up")
+		wantGroups("1 apns suppression;1 email suppression;")
+
+		if e, ok := errors.AsType[*notifier.Error](s.redriveFirst(id)); !ok || e.Code != notifier.CodeStateConflict || e.Details["suppression"] != blocker.ID {
+			s.t.Errorf("redrive: got %+v, want a conflict that names %s", e, blocker.ID)
+		}
+		if _, err := s.engine.RedriveAll(ctx, selection(notifier.Filter{State: notifier.StateSuppressed}), notifier.Redrive{}); err == nil {
+			s.t.Error("a bulk redrive of suppressed deliveries was accepted without a reason")
+		}
+		if _, err := s.engine.Unsuppress(ctx, "default", blocker.ID, "ann", ""); err != nil {
+			s.t.Fatal(err)
+		}
+		acted, err := s.engine.RedriveAll(ctx, selection(notifier.Filter{Reason: notifier.ReasonSuppression}), notifier.Redrive{})
+		if err != nil || acted.Done != 1 || acted.Already != 1 || acted.Refused != 1 {
+			s.t.Errorf("bulk redrive: got %+v, %v; want one restart, and the unsubscribed delivery refused", acted, err)
+		}
+		s.wantEnd(id, "suppressed suppression, suppressed suppression, sent, suppressed gave_up")
+		s.wantCalls("k:shop", 0)
+		wantGroups("")
 	})
 }

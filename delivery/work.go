@@ -107,7 +107,7 @@ func (w *work) run() {
 	// Crash here: the outcome is recorded. If the route must fall back to its next channel, the
 	// sweep starts that channel when the current hop times out.
 	if w.ended && l.Terms.Hop > 0 {
-		w.e.routes.Advance(ctx, l.ID.Notification)
+		w.e.routes.Advance(ctx, l.ID.Notification, l.RedriveOf != notifier.DeliveryID{})
 	}
 }
 

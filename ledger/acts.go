@@ -64,7 +64,9 @@ func conflict(field, message string) error {
 // Resolve checks whether the resolution is allowed. already is true if the same
 // resolution is already stored.
 func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool, err error) {
-	unknown, failed := s.State == notifier.StateUnknown, s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead
+	unknown := s.State == notifier.StateUnknown
+	failed := s.State == notifier.StateRejected || s.State == notifier.StateExpired || s.State == notifier.StateDead ||
+		s.State == notifier.StateSuppressed && s.Reason != notifier.ReasonStale && s.Reason != notifier.ReasonGaveUp
 	switch {
 	case s.Said == Said(r.Sent).String():
 		return true, nil
@@ -73,7 +75,7 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	case s.State == "":
 		return false, conflict("", "the delivery has not ended yet, so it cannot be resolved")
 	case !unknown && (r.Sent || !failed):
-		return false, conflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected or expired")
+		return false, conflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
 	case s.Settled:
 		return false, conflict("", "the outcome has since become known: the provider accepted the message")
 	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):
@@ -93,7 +95,7 @@ func (s *Standing) Redrive(r *notifier.Redrive, now time.Time) (expires time.Tim
 	case s.State == "":
 		err = conflict("", "the delivery has not ended yet, so it cannot be redriven")
 	case !d.Redrivable(notifier.OrderSendFirst):
-		err = conflict("", "only expired, rejected, dead or unknown deliveries can be redriven")
+		err = conflict("", "only suppressed, expired, rejected, dead or unknown deliveries can be redriven, and not stale ones")
 	case s.Settled:
 		err = conflict("", "the outcome has since become known: the provider accepted the message")
 	case s.NoContent:

@@ -52,10 +52,10 @@ func CheckCompletions(done []notifier.Completion) error {
 }
 
 // CallOf returns the provider call to store with an outcome and whether it may have
-// arrived. It returns zero values if there was no call.
+// arrived. If there was no call, the attempt's reason holds c.Cause and the rest is zero.
 func CallOf(c *notifier.Completion) (call notifier.Attempt, outcome string, maybe bool) {
 	if !c.Called {
-		return notifier.Attempt{}, "", false
+		return notifier.Attempt{Reason: notifier.Reason(c.Cause)}, "", false
 	}
 	return c.Attempt, c.Attempt.Outcome.String(), MayHaveArrived(c.Attempt.Outcome)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 const (
@@ -59,7 +60,7 @@ type Looker interface {
 	// timestamps.
 	Accepted(ctx context.Context, at []int64) ([]notifier.ID, error)
 	// Read loads the notifications in ids that match the search's tenant, type, recipient
-	// and acceptance time. It may omit deliveries that cannot match. If the search filters
+	// and acceptance time. It may omit deliveries that cannot match, unless Unreached is set. If the search filters
 	// on no delivery field (see WantsDeliveries), it may omit all deliveries.
 	Read(ctx context.Context, ids []notifier.ID) ([]Seen, error)
 }
@@ -71,7 +72,7 @@ func WantsDeliveries(s *notifier.Search) bool {
 
 // WantsState reports whether s filters on a delivery's state or history.
 func WantsState(s *notifier.Search) bool {
-	return s.State != "" || s.Reason != "" || s.BoundsEnd() || s.Unhandled || s.Unfinished
+	return s.State != "" || s.Reason != "" || s.BoundsEnd() || s.Unhandled || s.Unfinished || s.Unreached
 }
 
 // Lowest returns the smallest ID with the given Unix millisecond timestamp.
@@ -138,7 +139,7 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 			return page, nil
 		}
 		rows += got.Rows + read
-		if s.Collect != nil {
+		if s.Collect != nil && !s.Unreached { // the dashboard's count keeps the row limit
 			rows = 0
 		}
 		if got.Next.IsZero() || compare(got.Next, in.From) <= 0 {
@@ -187,6 +188,9 @@ func matching(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.
 // matches reports whether any single delivery of n satisfies the whole filter.
 // It passes each such delivery to s.Collect.
 func matches(s *notifier.Search, n *Seen) (found bool) {
+	if s.Unreached && !reach.Unreached(&n.Notification) {
+		return false
+	}
 	if s.Show != nil && slices.ContainsFunc(n.Deliveries, func(d notifier.DeliveryState) bool { return d.State == notifier.StatePending }) {
 		s.Show(&n.Notification)
 	}

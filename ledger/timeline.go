@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Records holds the stored deliveries of one notification, indexed by
@@ -16,8 +17,8 @@ type Records []Record
 
 // Record is the stored data of one delivery. Worker and Fence identify each attempt.
 type Record struct {
-	// Delivery must have ID, Lane, Address, CollapseID, RedriveOf and Terms.Hop set, and
-	// Content for SMS.
+	// Delivery must have ID, Lane, Address, CollapseID, RedriveOf, Terms.Hop and Terms.Copy
+	// set, and Content for SMS.
 	Delivery notifier.Delivery
 	// Learned lists the delivery's evidence in order of arrival.
 	Learned []Learned
@@ -88,7 +89,7 @@ func (r Records) Show(n *notifier.Notification) error {
 		}
 		n.Counts[n.Deliveries[i].State]++
 	}
-	n.State = notifier.Summarize(n.Counts)
+	n.State = reach.State(n.Deliveries)
 	return nil
 }
 
@@ -118,7 +119,7 @@ func (t *timeline) build(order notifier.Order) error {
 	d := &t.of.Delivery
 	*t.shown = notifier.DeliveryState{
 		ID: d.ID, Channel: d.Lane.Channel, Account: d.Lane.Account, Address: d.Address.String(), CollapseID: d.CollapseID,
-		Hop: d.Terms.Hop, RedriveOf: d.RedriveOf, Segments: notifier.Segments(d.Lane.Channel, d.Content), Attempts: []notifier.AttemptView{},
+		Hop: d.Terms.Hop, Copy: d.Terms.Copy, RedriveOf: d.RedriveOf, Segments: notifier.Segments(d.Lane.Channel, d.Content), Attempts: []notifier.AttemptView{},
 	}
 	for i := range t.of.Learned {
 		if err := t.learned(&t.of.Learned[i]); err != nil {
@@ -197,6 +198,9 @@ func (t *timeline) end(end *End) error {
 	t.shown.State, t.shown.Reason = settle(end.State, end.Reason, end.Attempt.ProviderID, t.sent, t.shown.Receipts)
 	t.shown.EndedAt = timeOf(end.Attempt.FinishedAt)
 	if !end.Called {
+		if end.Reason == notifier.ReasonSuppression {
+			t.shown.Cause = notifier.SuppressionCause(end.Attempt.Reason) // see CallOf
+		}
 		return nil
 	}
 	var how notifier.Outcome
@@ -217,11 +221,11 @@ func settle(state notifier.State, reason notifier.Reason, message string, sent b
 	return notifier.Settle(state, reason, message, receipts)
 }
 
-// ActsIn returns the operator actions in a delivery's evidence, without By and Why.
+// ActsIn returns the operator actions in a delivery's evidence, without Why.
 func ActsIn(said []Word) (acts []notifier.ActView) {
 	for i := range said {
 		if act, ok := said[i].Kind.Act(said[i].Outcome); ok {
-			acts = append(acts, notifier.ActView{Act: act, At: said[i].At})
+			acts = append(acts, notifier.ActView{Act: act, At: said[i].At, By: said[i].By})
 		}
 	}
 	return acts
@@ -237,6 +241,8 @@ type Word struct {
 	// that is unknown, when the report arrived.
 	Message string
 	At      time.Time
+	// By is the author of an operator action.
+	By string
 }
 
 // Shown applies evidence, in order of arrival, to a stored outcome and returns the

@@ -1,6 +1,11 @@
 package policy
 
-import "github.com/notifier/notifier"
+import (
+	"slices"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/provider/channeltable"
+)
 
 // checkRoute checks the "route" field and each channel's give_up_after.
 func (c *checker) checkRoute() {
@@ -10,7 +15,9 @@ func (c *checker) checkRoute() {
 	}
 	for i, ch := range c.Channels {
 		path := at("channels", i, "give_up_after")
-		switch last := i == len(c.Channels)-1; {
+		switch last := !slices.ContainsFunc(c.Channels[i+1:], func(later Channel) bool { return !later.SameHop }); {
+		case ch.SameHop:
+			c.checkSameHop(i)
 		case !c.own.Has(path...):
 			if c.Route == RouteFirst && !last {
 				c.addError(path, "required with route: first on every channel except the last; set how long to try this channel, such as 20s")
@@ -42,5 +49,18 @@ func (c *checker) checkRepeatedChannel(i int) {
 		case earlier.Account == "" || ch.Account == "" || earlier.Account == ch.Account:
 			c.addError(at("channels", i, "account"), "%s is listed twice, so each entry must name a different account", ch.Channel)
 		}
+	}
+}
+
+// checkSameHop validates entry i of the policy's channels, which has "same_hop: true".
+func (c *checker) checkSameHop(i int) {
+	isPush := func(i int) bool { return i >= 0 && channeltable.Rows[c.Channels[i].Channel].Push }
+	switch path := at("channels", i, "same_hop"); {
+	case c.Route != RouteFirst:
+		c.addError(path, "requires route: first; set it or remove this field")
+	case !isPush(i) || !isPush(i-1):
+		c.addError(path, "allowed only on a push channel (apns, fcm or webpush) that follows another push channel")
+	case c.own.Has("channels", i, "give_up_after"):
+		c.addError(at("channels", i, "give_up_after"), "not allowed with same_hop, which uses the value of the hop's first channel; remove this field")
 	}
 }

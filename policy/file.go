@@ -40,6 +40,7 @@ type fileChannel struct {
 	Collapse    strictyaml.Text  `yaml:"collapse"`
 	SendTimeout time.Duration    `yaml:"send_timeout"`
 	GiveUpAfter time.Duration    `yaml:"give_up_after"`
+	SameHop     bool             `yaml:"same_hop"`
 }
 
 type fileRetry struct {
@@ -101,7 +102,10 @@ func (p *Policy) resolve(f *file) {
 	}
 	for _, c := range f.Channels {
 		ch := Channel{Channel: c.Channel, Account: c.Account, Template: c.Template, Collapse: c.Collapse.Value,
-			SendTimeout: c.SendTimeout, GiveUpAfter: c.GiveUpAfter}
+			SendTimeout: c.SendTimeout, GiveUpAfter: c.GiveUpAfter, SameHop: c.SameHop}
+		if ch.SameHop && len(p.Channels) > 0 {
+			ch.GiveUpAfter = p.Channels[len(p.Channels)-1].GiveUpAfter
+		}
 		if ch.Template == "" {
 			ch.Template = p.Type
 		}

@@ -79,6 +79,9 @@ type Channel struct {
 	SendTimeout time.Duration
 	// GiveUpAfter is how long RouteFirst tries this channel before the next one.
 	GiveUpAfter time.Duration
+	// SameHop makes RouteFirst try this push channel together with the previous one, whose
+	// GiveUpAfter it shares.
+	SameHop bool
 
 	collapse *pure.Template
 	where    string

@@ -29,6 +29,7 @@ type canonical struct {
 type canonicalChannel struct {
 	Channel, Account, Template, Collapse string
 	SendTimeout, GiveUpAfter             int64
+	SameHop                              bool `json:",omitzero"`
 }
 
 // version hashes the policy's effective settings, so writing out a default value gives
@@ -49,7 +50,7 @@ func (p *Policy) version() string {
 			timeout = channeltable.Rows[ch.Channel].SendTimeout
 		}
 		c.Channels = append(c.Channels, canonicalChannel{Channel: string(ch.Channel), Account: ch.Account, Template: ch.Template,
-			Collapse: ch.Collapse, SendTimeout: int64(timeout), GiveUpAfter: int64(ch.GiveUpAfter)})
+			Collapse: ch.Collapse, SendTimeout: int64(timeout), GiveUpAfter: int64(ch.GiveUpAfter), SameHop: ch.SameHop})
 	}
 	b, err := json.Marshal(c)
 	if err != nil {

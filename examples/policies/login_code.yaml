@@ -4,12 +4,15 @@
 order: send_first
 description: A code that somebody needs to log in.
 
-# Try push first. Send an SMS only if the push fails, or APNs has not accepted it
-# within 20 seconds. A channel for which the request has no address is skipped.
+# Try push first, on Apple and Android devices together. Send an SMS only if every
+# push fails, or none is accepted within 20 seconds. A channel for which the request
+# has no address is skipped.
 route: first
 channels:
   - channel: apns
     give_up_after: 20s
+  - channel: fcm
+    same_hop: true
   - channel: sms
 
 data:

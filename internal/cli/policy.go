@@ -116,6 +116,9 @@ func (r *policyReport) addChannels(configured []config.Channel) {
 		if r.policy.Route == policy.RouteFirst {
 			r.add(ch.GiveUpAfter, "channels", i, "give_up_after")
 		}
+		if ch.SameHop {
+			r.add(ch.SameHop, "channels", i, "same_hop")
+		}
 	}
 }
 

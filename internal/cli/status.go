@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -95,7 +96,7 @@ func printTimeline(w io.Writer, n *notifier.Notification) {
 	fmt.Fprintln(w)
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
-		printDelivery(w, d, phrase.RouteStep(n, d))
+		printDelivery(w, d, reach.DescribeHop(n, d))
 	}
 }
 

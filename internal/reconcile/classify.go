@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/arrival"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Causes that only reports use.
@@ -18,6 +18,9 @@ const (
 // should have made progress before stuckBefore.
 func (r *Row) Add(n *notifier.Notification, stuckBefore time.Time) {
 	r.Notifications++
+	if reach.Unreached(n) {
+		r.Unreached++
+	}
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
 		r.Deliveries++
@@ -33,9 +36,9 @@ func (r *Row) Add(n *notifier.Notification, stuckBefore time.Time) {
 			} else {
 				r.SentOnce++
 			}
-		case d.State == notifier.StateUnknown && arrival.ResolvedNotSent(d):
+		case d.State == notifier.StateUnknown && reach.Has(d, notifier.ActNotSent):
 			r.NotSent[causeResolved]++
-		case arrival.PossiblyLost(d):
+		case reach.PossiblyLost(d):
 			r.PossiblyLost++
 		default:
 			r.NotSent[d.Reason]++
@@ -48,20 +51,18 @@ func isStuck(n *notifier.Notification, d *notifier.DeliveryState, before time.Ti
 	switch {
 	case d.State.Finished():
 		return false
-	case overdue(&n.ExpiresAt) && !isRedrive(d): // a redrive can have its own expiry
+	case overdue(&n.ExpiresAt) && !reach.IsRedrive(d): // a redrive can have its own expiry
 		return true
 	}
 	return overdue(d.NextAttemptAt) ||
 		slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool { return a.Outcome == "" && overdue(a.StartedAt) })
 }
 
-func isRedrive(d *notifier.DeliveryState) bool { return d.RedriveOf != notifier.DeliveryID{} }
-
 // duplicateCause returns why delivery i may have caused a duplicate, or "" if it cannot have.
 func duplicateCause(n *notifier.Notification, i int) notifier.Reason {
 	d := &n.Deliveries[i]
 	if d.PossibleEffects <= 1 {
-		return repeatCause(n, i, func(j int) bool { return arrival.Possible(&n.Deliveries[j]) })
+		return repeatCause(n, i, func(j int) bool { return reach.MayHaveArrived(&n.Deliveries[j]) })
 	}
 	for _, a := range d.Attempts {
 		if a.Outcome == notifier.OutcomeUnknown.String() && a.Reason != "" {
@@ -75,9 +76,9 @@ func duplicateCause(n *notifier.Notification, i int) notifier.Reason {
 // redrive, or another hop of the route. It returns "" if there is no such delivery.
 func repeatCause(n *notifier.Notification, i int, arrived func(j int) bool) notifier.Reason {
 	switch {
-	case !arrival.EarlierCopy(n, i, arrived):
+	case !reach.Repeats(n.Deliveries, i, arrived):
 		return ""
-	case isRedrive(&n.Deliveries[i]):
+	case reach.Requested(n.Deliveries, i):
 		return notifier.ReasonOperator
 	}
 	return causeFallback

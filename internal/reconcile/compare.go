@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/reconcile/providerlog"
-	"github.com/notifier/notifier/internal/storage/arrival"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -136,7 +136,7 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 	c.Unknown++
 	if m.arrived {
 		c.UnknownArrived++
-		if r.Settle && !arrival.ResolvedNotSent(d) {
+		if r.Settle && !reach.Has(d, notifier.ActNotSent) {
 			r.resolvable = append(r.resolvable, d.ID)
 		}
 	}
@@ -148,7 +148,7 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 func (r *reconciler) mayBeDiscarded(n *notifier.Notification, i int, matches []match) bool {
 	return repeatCause(n, i, func(j int) bool {
 		d := &n.Deliveries[j]
-		return d.Hop == n.Deliveries[i].Hop && (matches[j].arrived || matches[j].messages == 0 && arrival.Possible(d) && !r.spans(d))
+		return d.Hop == n.Deliveries[i].Hop && (matches[j].arrived || matches[j].messages == 0 && reach.MayHaveArrived(d) && !r.spans(d))
 	}) == notifier.ReasonOperator
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// maxPrinted limits the violations and unreadable lines that Print lists.
+// maxPrinted limits the length of each list that Print writes.
 const maxPrinted = 100
 
 // Print writes the report as text.
@@ -28,6 +28,7 @@ func (r *Report) Print(out io.Writer) error {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\t%d\t%d\t%d\t%s\n", phrase.Printable(row.Type), row.Order, row.Notifications,
 			row.SentOnce, row.PossiblyDuplicated, row.PossiblyLost, row.Open, row.Stuck, row.NotSent)
 	}
+	r.printUnreached(w)
 	if r.Log != nil {
 		r.printComparison(w)
 	}
@@ -37,6 +38,21 @@ func (r *Report) Print(out io.Writer) error {
 	}
 	printOmitted(w, r.ViolationCount)
 	return w.Flush()
+}
+
+func (r *Report) printUnreached(w io.Writer) {
+	total := 0
+	for _, row := range r.Rows {
+		total += row.Unreached
+	}
+	if total == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s not known to have reached anyone\n", phrase.Count(total, "send_first notification"))
+	for _, id := range r.Unreached[:min(len(r.Unreached), maxPrinted)] {
+		fmt.Fprintln(w, id)
+	}
+	printOmitted(w, total)
 }
 
 func (r *Report) printComparison(w io.Writer) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
@@ -62,7 +63,7 @@ type reconciler struct {
 // ledger already has an attempt for each of its messages.
 func Run(ctx context.Context, ledger Ledger, o Options) (*Report, error) {
 	r := &reconciler{Options: o, rows: map[rowKey]*Row{},
-		report: Report{Since: o.Since.Add(o.Slack).UTC(), Until: o.Until.Add(-o.Slack).UTC(), Violations: []Violation{}}}
+		report: Report{Since: o.Since.Add(o.Slack).UTC(), Until: o.Until.Add(-o.Slack).UTC(), Violations: []Violation{}, Unreached: []notifier.ID{}}}
 	if o.Log != nil {
 		r.report.Log = &o.Log.summary
 		if err := o.Log.buildIndex(ctx); err != nil {
@@ -110,6 +111,9 @@ func (r *reconciler) check(n *notifier.Notification) error {
 	}
 	if r.report.inRange(n.AcceptedAt) {
 		r.rowOf(n).Add(n, r.StuckBefore)
+		if reach.Unreached(n) && len(r.report.Unreached) < maxListed {
+			r.report.Unreached = append(r.report.Unreached, n.ID)
+		}
 	} else if !slices.ContainsFunc(matches, func(m match) bool { return m.inRange }) {
 		return nil
 	}

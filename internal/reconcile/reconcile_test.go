@@ -71,7 +71,7 @@ func TestRow_Add(t *testing.T) {
 	for deliveries, want := range map[string]Row{
 		"sent id, delivered id":                     {SentOnce: 2},
 		"sent lost id":                              {PossiblyDuplicated: Counts{"time_out": 1}},
-		"unknown lost lost, expired lost":           {PossiblyLost: 2},
+		"unknown lost lost, expired lost":           {PossiblyLost: 2, Unreached: 1},
 		"unknown lost resolved, sent redrive id":    {NotSent: Counts{"resolved": 1}, PossiblyDuplicated: Counts{"operator": 1}},
 		"suppressed hop lost, sent hop id":          {PossiblyLost: 1, PossiblyDuplicated: Counts{"fallback": 1}},
 		"sent hop id, suppressed hop gave_up":       {SentOnce: 1, NotSent: Counts{"gave_up": 1}},

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// maxListed limits the violations and unreadable lines that a report lists. All are counted.
+// maxListed limits the length of each list in a report. All are counted.
 const maxListed = 10_000
 
 // A Report is the result of a reconciliation. docs/reconcile.md defines its figures.
@@ -22,6 +22,8 @@ type Report struct {
 	Log            *LogSummary `json:"provider_log,omitempty"`
 	ViolationCount int         `json:"violation_count"`
 	Violations     []Violation `json:"violations"`
+	// Unreached lists the notifications that Row.Unreached counts.
+	Unreached []notifier.ID `json:"unreached"`
 
 	// covered is true if any delivery used the channel and account that the log is for.
 	covered bool
@@ -30,11 +32,14 @@ type Report struct {
 // A Row holds the figures of one type and order. Each delivery is counted in exactly one of
 // the fields from SentOnce to Stuck.
 type Row struct {
-	Type          string                 `json:"type"`
-	Order         notifier.Order         `json:"order"`
-	Notifications int                    `json:"notifications"`
-	Deliveries    int                    `json:"deliveries"`
-	States        map[notifier.State]int `json:"states"`
+	Type          string         `json:"type"`
+	Order         notifier.Order `json:"order"`
+	Notifications int            `json:"notifications"`
+	// Unreached counts the finished send_first notifications that are not known to have
+	// reached anyone, and were not declined.
+	Unreached  int                    `json:"unreached"`
+	Deliveries int                    `json:"deliveries"`
+	States     map[notifier.State]int `json:"states"`
 
 	SentOnce           int    `json:"sent_once"`
 	PossiblyDuplicated Counts `json:"possibly_duplicated"`

@@ -25,13 +25,18 @@ const maxContents = 12 << 20
 // and in.Attachments.
 //
 // An address that its channel does not take spoils none of the others: its delivery is
-// made as well, and ends as rejected before any call, so that people find it. Only when
-// there is no other address is the request refused.
+// made as well, and ends as rejected before any call, so that people find it. A route
+// skips a channel without a valid address. The request is rejected if no main recipient has one.
 func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
 	var wrong error // with the first address that is not taken
 	size, good := 0, 0
+	hasMain := hasMainAddress(p, req)
+	hopStart := 0 // the index in all of the current hop's first delivery
 	for i := range p.Channels {
 		pc := &p.Channels[i]
+		if !pc.SameHop {
+			hopStart = len(all)
+		}
 		addresses, doubles := unique(pc.Channel, req.To[pc.Channel])
 		fallback := isFallback(p, i)
 		if fallback {
@@ -56,16 +61,19 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 			d.Terms.Attachments, in.Attachments = true, req.Attachments
 		}
 		if p.Route == policy.RouteFirst {
-			d.Terms.Hop, d.Terms.GiveUpAfter, d.Terms.Fallback = lastHop(all)+1, pc.GiveUpAfter, fallback
+			d.Terms.Hop, d.Terms.GiveUpAfter, d.Terms.Fallback = lastHop(all[:hopStart])+1, pc.GiveUpAfter, fallback
 		}
 		// Each delivery keeps the content for itself.
 		if size += max(len(d.Content), len(lists.content)) * len(addresses); size > maxContents {
 			return nil, nil, tooLarge(size)
 		}
+		first, goodBefore := len(all), good
 		for i := range addresses {
 			a := &addresses[i]
+			d.Terms.Copy = isCopy(a.Address)
 			refused := r.Kinds[pc.Channel].CheckAddress(a.Address)
 			switch {
+			case refused == nil && hasMain && d.Terms.Copy:
 			case refused == nil:
 				good++
 			case isAboutName(refused):
@@ -81,12 +89,15 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 				return nil, nil, cmp.Or(wrong, err)
 			}
 		}
+		if p.Route == policy.RouteFirst && good == goodBefore { // never fall back to a hop that cannot be sent
+			all = all[:first]
+			for i := range addresses {
+				ignored = appendNew(ignored, addresses[i].at())
+			}
+		}
 	}
-	switch {
-	case len(all) == 0:
-		return nil, nil, noAddress(p)
-	case good == 0:
-		return nil, nil, wrong
+	if good == 0 {
+		return nil, nil, cmp.Or(wrong, noAddress(p))
 	}
 	endRoute(all)
 	if len(in.Attachments) < len(req.Attachments) {

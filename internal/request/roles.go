@@ -43,7 +43,7 @@ func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []entry, 
 		if problem := roleProblem(a.Role); problem != "" {
 			return l, invalid(a.at()+".role", problem)
 		}
-		if canFallBack && (a.Role == notifier.RoleCc || a.Role == notifier.RoleBcc) {
+		if canFallBack && isCopy(a.Address) {
 			return l, invalid(a.at()+".role", "cc and bcc are not allowed when the type falls back from email, because a sent copy would prevent the fallback; send the copy as a separate notification")
 		}
 		if a.Role == notifier.RoleBcc || r.Kinds[a.channel].CheckAddress(a.Address) != nil {
@@ -64,4 +64,17 @@ func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []entry, 
 	}
 	l.content, err = json.Marshal(fields)
 	return l, err
+}
+
+func isCopy(a notifier.Address) bool { return a.Role == notifier.RoleCc || a.Role == notifier.RoleBcc }
+
+// hasMainAddress reports whether the request lists an address, valid or not, that is not a cc
+// or bcc on one of the policy's channels.
+func hasMainAddress(p *policy.Policy, req *notifier.Request) bool {
+	for i := range p.Channels {
+		if slices.ContainsFunc(req.To[p.Channels[i].Channel], func(a notifier.Address) bool { return !isCopy(a) }) {
+			return true
+		}
+	}
+	return false
 }

@@ -87,6 +87,7 @@ var bulkRows = []row{
 		}
 		got := w.redriveMany(notifier.DeliveryID{Notification: id}, notifier.DeliveryID{Notification: id, Ordinal: 1})
 		w.noError(got[0].Err)
-		w.wantConflict("second hop", got[1].Err, "has not ended")
+		diff(w, "second hop", got[1].Already, true)
+		w.wantRoute(id, "rejected/bad_content", "rejected/bad_content", hopDue, hopWaiting)
 	}},
 }

@@ -78,6 +78,7 @@ func Run(t *testing.T, open Open) {
 		{"entity", entityRows},
 		{"fanout", fanoutRows},
 		{"route", routeRows},
+		{"route restart", routeRestartRows},
 		{"route outcome", routeOutcomeRows()},
 		{"resolve", resolveRows},
 		{"pause", pauseRows},

@@ -11,7 +11,7 @@ import (
 )
 
 type router interface {
-	Advance(context.Context, notifier.ID, route.Paused) (route.Result, error)
+	AdvanceRoute(context.Context, notifier.ID, route.Options) (route.Result, error)
 	DueRoutes(context.Context, int) ([]notifier.ID, error)
 }
 
@@ -34,7 +34,7 @@ func (w *world) routed(order notifier.Order, hops ...int) notifier.Intent {
 
 func (w *world) advance(id notifier.ID, paused route.Paused) route.Result {
 	w.Helper()
-	result, err := optional[router](w).Advance(w.ctx, id, paused)
+	result, err := optional[router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
 	if err != nil {
 		w.Fatalf("advance: %v", err)
 	}
@@ -162,7 +162,7 @@ var routeRows = []row{
 		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
 		id := w.accept(in)[0].ID
 		w.advanceDue(giveUpAfter / 2)
-		w.wantRoute(id, hopGaveUp, hopDue)
+		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"the next hop starts once, after all addresses have failed", func(w *world) {
 		id := w.accept(w.routed(sendFirst, 1, 1, 2))[0].ID
@@ -170,20 +170,29 @@ var routeRows = []row{
 			diff(w, "advance with an open address", w.advance(id, nil), route.Result{})
 			w.complete(me, rejection(l.Hold(), notifier.ReasonInvalidAddress))
 		}
-		got, errs := twiceAtOnce(func() (route.Result, error) { return optional[router](w).Advance(w.ctx, id, nil) })
+		got, errs := twiceAtOnce(func() (route.Result, error) { return optional[router](w).AdvanceRoute(w.ctx, id, route.Options{}) })
 		diff(w, "errors", errs, [2]error{})
 		diff(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})
 		fallback := w.again(me)
 		w.wantUnits(w.clock.Now(), fallback.CapUnit(1))
 	}},
-	{"send_first does not wait for a call in flight or retry it", func(w *world) {
+	{"send_first keeps retrying a hop after its deadline, until another is sent", func(w *world) {
 		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
 		w.inFlight()
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, "sending", hopDue)
+		second := w.inFlight()
 		w.sweep(true)
 		w.advanceDue(0)
-		w.wantRoute(id, hopGaveUp, hopDue)
+		w.wantRoute(id, hopDue, hopDue)
+		for _, l := range w.lease(2, me) {
+			if l.ID == second.ID {
+				w.complete(me, w.sent(l.Hold()))
+			}
+		}
+		w.advance(id, nil)
+		w.giveBack(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
+		w.wantRoute(id, hopGaveUp, "sent")
 	}},
 	{"a late success ends a hop that is still waiting", func(w *world) {
 		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
@@ -213,7 +222,7 @@ var routeRows = []row{
 		w.wantRoute(id, "unknown/worker_lost", hopGaveUp)
 	})},
 	{"a cancelled later hop is skipped, and cancelling the active hop stops the route", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2, 3, 4))[0].ID
+		id := w.accept(w.routed(claimFirst, 1, 2, 3, 4))[0].ID
 		w.cancel(notifier.DeliveryID{Notification: id, Ordinal: 1})
 		w.advanceDue(giveUpAfter)
 		w.cancel(w.inFlight().ID)
@@ -230,7 +239,7 @@ var routeRows = []row{
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, hopDue, hopWaiting)
 		w.advanceDue(time.Second)
-		w.wantRoute(id, hopGaveUp, hopDue)
+		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"a hop gets its full time after a pause", func(w *world) {
 		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
@@ -241,7 +250,7 @@ var routeRows = []row{
 		w.advanceDue(time.Minute)
 		w.wantRoute(id, hopDue, hopWaiting)
 		w.advanceDue(giveUpAfter)
-		w.wantRoute(id, hopGaveUp, hopDue)
+		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"quiet hours defer the first lease and the deadline", func(w *world) {
 		in := w.routed(sendFirst, 1, 2)
@@ -268,11 +277,12 @@ var routeRows = []row{
 			w.Fatal(err)
 		}
 		w.redriven(first.ID)
-		_, err = w.redrive(second.ID)
-		w.wantConflict("during another redrive", err, "has not ended")
-		w.advanceDue(giveUpAfter)
-		w.complete(me, w.sent(w.inFlight()))
-		_, err = w.redrive(second.ID)
+		parked, err := w.redrive(second.ID)
+		w.noError(err)
+		diff(w, "the second hop was redriven with the first", parked.Already, true)
+		w.finishHop(w.sent)
+		w.wantRoute(id, "rejected/bad_content", "rejected/refused", "sent", hopGaveUp)
+		_, err = w.redrive(parked.ID)
 		w.wantConflict("after another redrive", err, "was sent")
 	}},
 	{"a keyed resend that expires is unknown", func(w *world) {

@@ -278,7 +278,8 @@ func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.
 			return s, err
 		}
 		a.l.lanes.note(d.ID, lane)
-		s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: now, Suppressed: a.held.of(&d)})
+		s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: now})
+		a.held.markLeased(&s.Leased[len(s.Leased)-1])
 	}
 	return s, nil
 }

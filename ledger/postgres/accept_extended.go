@@ -69,7 +69,7 @@ func (l *Ledger) buildExtension(ctx context.Context, intents []notifier.Intent) 
 		}
 		x.add(i, &intents[i])
 	}
-	return x, nil
+	return x, l.releaseVersions(ctx, intents, x)
 }
 
 func (x *extension) add(i int, in *notifier.Intent) {

@@ -48,6 +48,12 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 
 func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
 	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
+	if by.Whole { // a route that resumes after a bounce must see the cancellation, or be seen
+		nids, _ := split(ids)
+		if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
+			return nil, err
+		}
+	}
 	s, err := l.seize(ctx, tx, tenant, ids)
 	if err != nil {
 		return nil, err
@@ -66,6 +72,9 @@ func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant st
 		result := action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: s.ended[id]}}
 		switch h := s.rows[id]; {
 		case result.State != "":
+			if by.Whole {
+				changed = append(changed, id)
+			}
 		case h == nil:
 			continue // not the tenant's
 		case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
@@ -74,17 +83,17 @@ func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant st
 			s.ended[id], changed = result.State, append(changed, id) // ids may contain duplicates
 		default:
 			result.State, result.TooLate = notifier.StateSending, true
-			if h.Cancel == "" { // the first reason is kept
+			if h.Cancel == "" || h.Cancel == notifier.ReasonGaveUp { // the first request is kept
 				c.batch.Queue(flag, h.lane, [16]byte(id.Notification), id.Ordinal, by.Reason)
 				h.Cancel, changed = by.Reason, append(changed, id)
 			}
 		}
 		out = append(out, result)
 	}
-	if err := c.run(ctx, tx); err != nil || by.By == "" && by.Why == "" {
+	if err := c.run(ctx, tx); err != nil || by.By == "" && by.Why == "" && !by.Whole {
 		return out, err
 	}
-	return out, recordActs(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
+	return out, recordActions(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
 }
 
 // seized are a tenant's deliveries, each finished or locked.

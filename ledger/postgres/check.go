@@ -27,7 +27,7 @@ func listInvariants() []invariant {
 		{"redriven deliveries have no valid original: the original delivery must have failed or ended as unknown, and must record the redrive", `SELECT count(*) FROM delivery d WHERE d.redrive_of IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM outcome o JOIN evidence e ON e.nid = o.nid AND e.ch = o.ch
 				WHERE o.nid = d.nid AND o.ch = d.redrive_of AND o.ch < d.ch AND e.kind = 'redrive'
-					AND (o.state IN ('dead', 'unknown', 'expired', 'rejected')
+					AND (o.state IN ('dead', 'unknown', 'expired', 'rejected', 'suppressed')
 						OR EXISTS (SELECT 1 FROM evidence r WHERE r.nid = o.nid AND r.ch = o.ch AND r.kind = 'receipt_rejected')))`},
 		{"redrives did not create exactly one delivery", `SELECT abs((SELECT count(*) FROM evidence WHERE kind = 'redrive')
 			- (SELECT count(*) FROM delivery WHERE redrive_of IS NOT NULL))`},

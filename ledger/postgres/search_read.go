@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -65,13 +66,14 @@ func (k *searchReader) rangeOf(ids []notifier.ID) pgx.NamedArgs {
 }
 
 const (
-	searchDeliveries = `SELECT d.nid, d.ch, d.redrive_of, d.lane, d.address, `
-	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address FROM delivery d
+	searchDeliveries = `SELECT d.nid, d.ch, d.redrive_of, d.lane, d.address, d.terms, `
+	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address, terms FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
-	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz` + searchFacts
+	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0` + searchFacts
 	// Most have ended: the queue is looked at for the others only.
-	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at` + searchFacts + `
-		LEFT JOIN LATERAL (SELECT state, reason, provider_id, finished_at FROM outcome o
+	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
+			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0)` + searchFacts + `
+		LEFT JOIN LATERAL (SELECT * FROM outcome o
 			WHERE o.nid = d.nid AND o.ch = d.ch AND o.nid >= @low AND o.nid <= @high OFFSET 0) o ON true
 		LEFT JOIN LATERAL (SELECT CASE q.status WHEN 0 THEN 'pending' ELSE 'sending' END AS state, CASE q.status WHEN 0 THEN 'due' ELSE '' END AS reason, q.due
 			FROM q WHERE o.state IS NULL AND q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q ON true
@@ -97,13 +99,19 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 			return err
 		}
 	}
-	rows, err := k.tx.Query(ctx, statement, k.rangeOf(ids))
+	args := k.rangeOf(ids)
+	if k.s.Unreached {
+		args["lanes"] = []int16(nil) // the classification needs all deliveries
+	}
+	rows, err := k.tx.Query(ctx, statement, args)
 	if err != nil {
 		return err
 	}
 	var (
 		nid     [16]byte
 		lane    int16
+		terms   int32
+		emails  = map[notifier.DeliveryID]int32{} // the terms of each email
 		copyOf  *uint16
 		d       notifier.DeliveryState
 		packed  []byte
@@ -111,7 +119,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		due     pgtype.Timestamptz
 		ended   pgtype.Timestamptz
 	)
-	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &d.State, &d.Reason, &message, &due, &ended}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&nid, &d.ID.Ordinal, &copyOf, &lane, &packed, &terms, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects}, func() error {
 		address, err := unpackAddress(packed)
 		if err != nil {
 			return err
@@ -120,13 +128,26 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		one.ID.Notification, one.Channel, one.Account, one.NextAttemptAt = nid, lanes[lane].Channel, lanes[lane].Account, timePtr(due)
 		one.RedriveOf = redriveOf(one.ID, copyOf)
 		if one.State.Finished() {
-			one.State, one.Reason = ledger.Shown(d.State, d.Reason, message, said[one.ID])
-			one.EndedAt, one.Acts = timeOf(ended), ledger.ActsIn(said[one.ID])
+			one.EndedAt = timeOf(ended)
+			route.ApplyEvidence(&one, message, said[one.ID])
+		}
+		if one.Channel == notifier.ChannelEmail {
+			emails[one.ID] = terms
 		}
 		n := of[nid]
 		n.Deliveries, n.Addresses = append(n.Deliveries, one), append(n.Addresses, address.Value)
 		return nil
 	})
+	for i := range seen {
+		for j := 0; j < len(seen[i].Deliveries) && err == nil; j++ {
+			d := &seen[i].Deliveries[j]
+			if id, ok := emails[d.ID]; ok {
+				var t notifier.Terms
+				t, err = k.l.words.termsFor(ctx, k.tx, id, "")
+				d.Copy = t.Copy
+			}
+		}
+	}
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -124,19 +125,16 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 // suppressions holds active suppressions by subject.
 type suppressions map[string][]notifier.Suppression
 
-// of is the id of one that holds for a delivery; empty: there is none.
-func (s suppressions) of(d *notifier.Delivery) string {
+// markLeased sets d.Suppressed and d.Cause if a suppression matches.
+func (s suppressions) markLeased(d *notifier.Leased) {
 	if len(s) == 0 {
-		return ""
+		return
 	}
 	for _, subject := range d.EverySubject() {
 		for i := range s[subject] {
-			if one := &s[subject][i]; one.Matches(d) {
-				return one.ID
-			}
+			reach.MarkSuppressed(d, &s[subject][i])
 		}
 	}
-	return ""
 }
 
 const findSuppressionsSQL = `SELECT ` + suppressionColumns + ` FROM (SELECT DISTINCT unnest($1::text[]))` + activeBySubject
@@ -177,7 +175,7 @@ func (l *Ledger) markSuppressed(ctx context.Context, leased []notifier.Leased) e
 		return err
 	}
 	for i := range leased {
-		leased[i].Suppressed = found.of(of[i])
+		found.markLeased(&leased[i])
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -242,7 +243,20 @@ func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *changes, s *notifie
 	if s.Lane, err = l.words.lane(ctx, tx, h.lane); err != nil {
 		return err
 	}
-	s.State, s.Reason = one(c, h, &t)
+	var evidence []ledger.Word
+	if h.status == statusPending && h.Maybe > 0 {
+		all, err := readEvidence(ctx, tx, h.id)
+		if err != nil {
+			return err
+		}
+		evidence = all[0]
+	}
+	if route.Accepted(evidence) { // a waiting delivery that was in fact sent does not expire
+		s.State = notifier.StateSent
+		c.finish(h, ledger.ClosedExpire, s.State, s.Reason)
+	} else {
+		s.State, s.Reason = one(c, h, &t)
+	}
 	c.wakeRoute(h, &t)
 	s.ID, s.Order, s.Fence, s.Tombstone, s.Hop = h.id, h.Order, h.fence, t.Tombstone, t.Hop
 	s.Maybe, s.Repeats = h.Maybe, s.State == notifier.StatePending && h.Maybe > 0

@@ -79,21 +79,23 @@ func (t *timeline) each(ctx context.Context, text string, into []any, row func()
 
 func (t *timeline) readDeliveries(ctx context.Context) error {
 	const facts = `SELECT l.channel, l.account, d.address, d.collapse_id, d.effect_key, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of,
-			coalesce((SELECT (t.body::json ->> 'hop')::int FROM terms t WHERE t.id = d.terms), 0)
+			coalesce((SELECT (t.body::json ->> 'hop')::int FROM terms t WHERE t.id = d.terms), 0),
+			l.channel = 'email' AND (SELECT t.body::json ->> 'copy' FROM terms t WHERE t.id = d.terms) IS NOT NULL
 		FROM delivery d JOIN lane l ON l.id = d.lane
 		WHERE d.nid = s.id AND d.nid BETWEEN $day ORDER BY d.ch`
 	var lane notifier.Lane
 	var address, collapse, effect, content []byte
 	var of *uint16
 	var hop int
-	return t.each(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop}, func() error {
+	var isCopy bool
+	return t.each(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &isCopy}, func() error {
 		var f fact
 		if err := f.unpackColumns(address, collapse, effect); err != nil {
 			return err
 		}
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
 		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), redriveOf(f.ID, of)
-		f.Terms.Hop = hop
+		f.Terms.Hop, f.Terms.Copy = hop, isCopy
 		t.records[t.id] = append(t.records[t.id], ledger.Record{Delivery: f.Delivery})
 		return nil
 	})

@@ -151,7 +151,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stor
 	}
 	if in.Version > 0 {
 		if err := w.storeVersion(in, s.ID); err != nil {
-			return s, err
+			return s, fmt.Errorf("store the entity version: %w", err)
 		}
 	}
 	w.directory.startNotification(s.ID)
@@ -172,11 +172,10 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stor
 			return s, err
 		}
 		if leased {
-			held, err := w.suppressed(&d, recipient, address)
-			if err != nil {
+			s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: w.now})
+			if err := w.markSuppressed(&s.Leased[len(s.Leased)-1], recipient, address); err != nil {
 				return s, err
 			}
-			s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: w.now, Suppressed: held})
 		}
 	}
 	return s, nil

@@ -53,7 +53,7 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 	const (
 		theirs = `SELECT 1 FROM notification WHERE n = ? AND tenant = ?`
 		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` WHERE o.nid = ? AND o.ch = ? AND n.tenant = ?`
-		flag   = `UPDATE queue SET cancel = ? WHERE nid = ? AND ch = ? AND cancel = ''`
+		flag   = `UPDATE queue SET cancel = ? WHERE nid = ? AND ch = ? AND cancel IN ('', 'gave_up')`
 	)
 	nid, ch := id.Notification[:], int64(id.Ordinal)
 	h, err := w.find(id)
@@ -65,7 +65,10 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 		if err != nil || r == nil {
 			return nil, err
 		}
-		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, nil
+		if by.Whole {
+			err = w.recordCancellation(id, by)
+		}
+		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, err
 	}
 	if r, err := w.first(theirs, home(h.d, ch), tenant); err != nil || r == nil {
 		return nil, err
@@ -77,19 +80,19 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 		if err := w.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason); err != nil {
 			return nil, err
 		}
-		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}, w.cancelledBy(id, by)
+		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}, w.recordCancellation(id, by)
 	}
 	late := &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, TooLate: true, State: notifier.StateSending}}
 	if n, err := w.exec(flag, string(by.Reason), nid, ch); err != nil || n == 0 {
 		return late, err
 	}
-	return late, w.cancelledBy(id, by)
+	return late, w.recordCancellation(id, by)
 }
 
-// cancelledBy keeps who cancelled a delivery, where somebody is named.
-func (w *writer) cancelledBy(id notifier.DeliveryID, by *notifier.Cancellation) error {
-	if by.By == "" && by.Why == "" {
+// recordCancellation records who cancelled a delivery and why, if there is anything to record.
+func (w *writer) recordCancellation(id notifier.DeliveryID, by *notifier.Cancellation) error {
+	if by.By == "" && by.Why == "" && !by.Whole {
 		return nil
 	}
-	return w.act(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why)
+	return w.recordAction(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why)
 }

@@ -24,7 +24,7 @@ func listInvariants() []invariant {
 				(SELECT nid, ch, d FROM queue UNION ALL SELECT nid, ch, d FROM outcome) x JOIN delivery d ON d.d = x.d
 			WHERE (x.d < 0) <> (d.redrive_of IS NOT NULL) OR x.d < 0 AND NOT EXISTS (SELECT 1 FROM outcome o JOIN evidence e ON e.nid = o.nid AND e.ch = o.ch
 				WHERE o.nid = x.nid AND o.ch = d.redrive_of AND o.ch < x.ch AND e.kind = 'redrive'
-					AND (o.state IN ('dead', 'unknown', 'expired', 'rejected')
+					AND (o.state IN ('dead', 'unknown', 'expired', 'rejected', 'suppressed')
 						OR EXISTS (SELECT 1 FROM evidence r WHERE r.nid = o.nid AND r.ch = o.ch AND r.kind = 'receipt_rejected')))`},
 		{"redrives did not create exactly one delivery", `SELECT abs((SELECT count(*) FROM evidence WHERE kind = 'redrive') - (SELECT count(*) FROM delivery WHERE d < 0))`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE ord = 'claim_first'

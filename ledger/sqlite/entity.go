@@ -7,14 +7,27 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// storeVersion makes a notification its entity's newest, if its version is strictly higher.
+// storeVersion makes a notification its entity's newest, if its version is higher, or is equal
+// and corrects a notification that had no effect.
 func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
-	const upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
-		ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version`
-	if _, err := w.exec(upsert, in.Entity[:], in.Version, id[:]); err != nil {
-		return fmt.Errorf("store the entity version: %w", err)
+	const (
+		upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
+			ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version`
+		equal   = `SELECT nid FROM entity WHERE digest = ? AND version = ?`
+		replace = `UPDATE entity SET nid = ? WHERE digest = ?`
+	)
+	if changed, err := w.exec(upsert, in.Entity[:], in.Version, id[:]); err != nil || changed > 0 {
+		return err
 	}
-	return nil
+	r, err := w.first(equal, in.Entity[:], in.Version)
+	if err != nil || r == nil {
+		return err
+	}
+	holder, err := w.loadNotification(idOf(r.bytes(0)))
+	if err == nil && holder.Correctable() {
+		_, err = w.exec(replace, id[:], in.Entity[:])
+	}
+	return err
 }
 
 // Admit decides whether a leased delivery with Terms.Versioned may be attempted. It

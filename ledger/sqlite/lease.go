@@ -64,7 +64,7 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 		if err != nil || n != 1 {
 			return nil, fmt.Errorf("lease %v: %w", d.ID, orMissing(err))
 		}
-		if d.Suppressed, err = w.suppressed(&d.Delivery, ledger.RecipientEntry(d.Tenant, d.Recipient), ledger.AddressEntry(d.Tenant, d.Address.Value)); err != nil {
+		if err := w.markSuppressed(d, ledger.RecipientEntry(d.Tenant, d.Recipient), ledger.AddressEntry(d.Tenant, d.Address.Value)); err != nil {
 			return nil, err
 		}
 		d.LeasedAt = w.now

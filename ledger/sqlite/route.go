@@ -24,95 +24,166 @@ func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, e
 	return ids, nil
 }
 
-// Advance applies the routing rules to a notification. It is idempotent and meant
-// for the delivery engine.
+// Advance is AdvanceRoute with only the option Paused.
 func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Paused) (route.Result, error) {
-	const find = `SELECT hop, deadline FROM route WHERE nid = ?`
-	var plan route.Plan
-	err := l.write(ctx, func(w *writer) error {
-		plan = route.Plan{}
-		r, err := w.first(find, id[:])
-		if err != nil || r == nil {
+	return l.AdvanceRoute(ctx, id, route.Options{Paused: paused})
+}
+
+// AdvanceRoute applies the routing rules to a notification. It is idempotent and meant
+// for the delivery engine.
+func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
+	err = l.write(ctx, func(w *writer) error {
+		result = route.Result{}
+		n, err := w.loadNotification(id)
+		if err != nil || n.Position.Hop == 0 && !o.Reopen {
 			return err
 		}
-		at := route.Position{Hop: int(r.int(0)), Deadline: r.time(1)}
-		all, rows, err := w.loadRoute(id)
-		if err != nil {
-			return err
-		}
-		plan = route.Advance(at, all, w.now, paused)
-		return w.applyPlan(id, &plan, rows)
+		n.Advance(w.now, o)
+		result = n.Plan.Result()
+		return w.storePlan(n, "")
 	})
 	if err != nil {
 		return route.Result{}, fmt.Errorf("advance the route of %v: %w", id, err)
 	}
-	return plan.Result(), nil
+	return result, nil
 }
 
-// loadRoute returns a notification's deliveries and the queue rows of the unfinished ones.
-func (w *writer) loadRoute(id notifier.ID) (all []route.Delivery, rows map[notifier.DeliveryID]*held, err error) {
-	const list = `SELECT q.ch, q.due, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority,
-			n.tenant, n.type, n.ord, n.expires_at
-		FROM (SELECT ch, d, due FROM queue WHERE nid = ? UNION ALL SELECT ch, d, 0 FROM outcome WHERE nid = ?) q
-		CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
-		ORDER BY q.ch`
+// loaded is a notification with the rows that its plan can change, indexed by ordinal.
+type loaded struct {
+	route.Notification
+	// rows holds each delivery's row number, and queued its queue row if it is unfinished.
+	rows   []int64
+	queued []*held
+}
+
+// loadNotification reads a notification for the rules of package route. It has no deliveries
+// if it does not exist.
+func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
+	const (
+		position = `SELECT hop, deadline, due FROM route WHERE nid = ?`
+		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
+			n.expires_at, d.content IS NULL, `
+		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` WHERE q.nid = ?`
+		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
+			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ('sent', 'unknown')) FROM outcome` + joins + ` ORDER BY 1`
+	)
+	n := &loaded{Notification: route.Notification{ID: id}}
+	at, err := w.first(position, id[:])
+	if err != nil {
+		return nil, err
+	}
+	if at != nil {
+		n.Position = route.Position{Hop: int(at.int(0)), Deadline: at.time(1), Due: at.time(2)}
+	}
+	evidence, err := w.readEvidence(id)
+	if err != nil {
+		return nil, err
+	}
+	var deliveries []*route.Delivery
 	var terms []int64
+	var providerIDs []string
 	err = w.rows(list, func(r row) error {
-		d := notifier.Delivery{
+		d := &route.Delivery{NoContent: r.int(13) != 0, Due: r.time(14), Delivery: notifier.Delivery{
 			ID: deliveryID(id[:], r.int(0)), EffectKey: r.str(3), SendAt: r.time(4),
 			Lane:   notifier.Lane{Channel: notifier.Channel(r.str(6)), Account: r.str(7), Priority: notifier.Priority(r.str(8))},
-			Tenant: r.str(9), Type: r.str(10), Order: notifier.Order(r.str(11)), ExpiresAt: r.time(12),
-		}
-		d.RedriveOf = redriveOf(d.ID, r.int(5))
-		all, terms = append(all, route.Delivery{Delivery: d, Due: r.time(1)}), append(terms, r.int(2))
+			Tenant: r.str(9), Type: r.str(10), Order: notifier.Order(r.str(11)), ExpiresAt: r.time(15),
+		}}
+		d.RedriveOf, n.ExpiresAt = redriveOf(d.ID, r.int(5)), r.time(12)
+		d.View = notifier.DeliveryState{State: notifier.State(r.str(16)), Reason: notifier.Reason(r.str(17)),
+			Cause: notifier.SuppressionCause(r.str(18)), EndedAt: r.time(20), PossibleEffects: int(r.int(21))}
+		deliveries, n.rows, terms, providerIDs = append(deliveries, d), append(n.rows, r.int(1)), append(terms, r.int(2)), append(providerIDs, r.str(19))
 		return nil
 	}, id[:], id[:])
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	rows = make(map[notifier.DeliveryID]*held)
-	for i := range all {
-		d := &all[i]
+	n.queued = make([]*held, len(deliveries))
+	for i, d := range deliveries {
 		if d.Terms, err = w.termsFor(terms[i], ""); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		h, err := w.find(d.ID)
-		if err != nil {
-			return nil, nil, err
+		if !d.View.State.Finished() {
+			h, err := w.find(d.ID)
+			if err != nil || h == nil {
+				return nil, orMissing(err)
+			}
+			n.queued[i] = h
+			d.SetQueued(&h.Course, h.fence, h.state != statePending, h.state == stateSending)
 		}
-		if h != nil {
-			rows[d.ID] = h
-			d.Fence, d.Outcome.Maybe, d.Cancel, d.Wait = h.fence, h.Maybe, h.Cancel, h.reason
-			d.InFlight = h.state != statePending && ledger.MayBeArriving(h.Order, h.state == stateSending)
-			continue
-		}
-		s, err := w.standing(d.Tenant, d.ID)
-		if err != nil {
-			return nil, nil, err
-		}
-		d.Outcome = s.Standing
+		n.Add(d, providerIDs[i], evidence[d.ID.Ordinal])
 	}
-	return all, rows, nil
+	return n, nil
 }
 
-func (w *writer) applyPlan(id notifier.ID, p *route.Plan, rows map[notifier.DeliveryID]*held) error {
+// readEvidence returns the evidence about a notification's deliveries by ordinal, oldest first.
+func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) {
+	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person FROM evidence WHERE nid = ? ORDER BY at`
+	evidence := map[uint16][]ledger.Word{}
+	err := w.rows(find, func(r row) error {
+		e := ledger.Word{Kind: notifier.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6)}
+		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
+		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
+		return err
+	}, id[:])
+	if err != nil {
+		return nil, fmt.Errorf("read the evidence about %v: %w", id, err)
+	}
+	return evidence, nil
+}
+
+// storePlan writes the planned changes, except resolutions. why is stored with each redrive.
+func (w *writer) storePlan(n *loaded, why string) error {
 	const flag = `UPDATE queue SET cancel = 'gave_up' WHERE nid = ? AND ch = ?`
-	for _, d := range p.End {
-		if err := w.finish(rows[d.ID], ledger.ClosedCancel, notifier.StateSuppressed, notifier.ReasonGaveUp); err != nil {
+	for _, e := range n.Plan.End {
+		if err := w.finish(n.queued[e.ID.Ordinal], ledger.ClosedCancel, e.State, e.Reason); err != nil {
 			return err
 		}
 	}
-	for _, d := range p.Flag {
-		if _, err := w.exec(flag, id[:], int64(d.ID.Ordinal)); err != nil {
+	for _, d := range n.Plan.Flag {
+		if _, err := w.exec(flag, n.ID[:], int64(d.ID.Ordinal)); err != nil {
 			return err
 		}
 	}
-	for _, d := range p.Start {
-		if err := w.requeue(rows[d.ID], "", d.Wait, micros(d.Due)); err != nil {
+	for _, d := range n.Plan.Start {
+		if err := w.requeue(n.queued[d.ID.Ordinal], "", d.View.Reason, micros(d.Due)); err != nil {
 			return err
 		}
 	}
-	return w.storeRoute(id, p.Next)
+	for _, d := range n.Plan.Create {
+		if err := w.storeRedrive(d, n.rows[d.RedriveOf.Ordinal], why); err != nil {
+			return err
+		}
+	}
+	if !n.Plan.Moved {
+		return nil
+	}
+	return w.storeRoute(n.ID, n.Position)
+}
+
+// storeRedrive stores and queues d as a copy of the delivery in row original.
+func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) error {
+	const (
+		insert = `INSERT INTO delivery (d, lane, terms, caps, address, content, collapse_id, effect_key, send_at, redrive_of)
+			SELECT ?, lane, terms, caps, address, content, collapse_id, effect_key, ?, ? FROM delivery WHERE d = ?`
+		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
+				due, expires_at, tries, maybe, fails, cancel)
+			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
+	)
+	ch, of, reason := int64(d.ID.Ordinal), int64(d.RedriveOf.Ordinal), d.View.Reason
+	row := redrivenRow(home(original, of), ch)
+	if n, err := w.exec(insert, row, micros(d.SendAt), of, original); err != nil || n != 1 {
+		return fmt.Errorf("store the new delivery: %w", orMissing(err))
+	}
+	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), micros(d.Due), orNever(d.ExpiresAt), row)
+	if err != nil || n != 1 {
+		return fmt.Errorf("queue the new delivery: %w", orMissing(err))
+	}
+	lane, err := w.first(`SELECT lane FROM delivery WHERE d = ?`, row)
+	if err != nil || lane == nil {
+		return fmt.Errorf("find the delivery's queue: %w", orMissing(err))
+	}
+	w.moved[queueGroup{lane.int(0), notifier.StatePending, reason}]++
+	return w.recordAction(d.RedriveOf, notifier.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why)
 }
 
 func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {
@@ -136,17 +207,4 @@ func (w *writer) wakeRoute(h *held) error {
 		_, err = w.exec(wake, micros(w.now), h.id.Notification[:])
 	}
 	return err
-}
-
-// checkRouteRedrive applies route.CheckRedrive to a routed claim_first delivery.
-func (w *writer) checkRouteRedrive(id notifier.ID, s *ended) error {
-	t, err := w.termsFor(s.terms, "")
-	if err != nil || t.Hop == 0 || s.Order != notifier.OrderClaimFirst {
-		return err
-	}
-	all, _, err := w.loadRoute(id)
-	if err != nil {
-		return err
-	}
-	return route.CheckRedrive(t.Hop, all)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -35,10 +36,11 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 // addDeliveries adds the deliveries on the searched channel to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
 	const (
-		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at FROM json_each(?) s
+		ended = `SELECT o.nid, o.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', o.state, o.reason, o.provider_id, 0, o.finished_at,
+				o.attempt_reason, o.maybe + (o.called AND o.outcome IN ('sent', 'unknown')), ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN outcome o ON o.nid = n.nid CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
-		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0 FROM json_each(?) s
+		open = `SELECT q.nid, q.ch, coalesce(d.redrive_of + 1, 0), l.channel, l.account, d.address ->> '$.value', CASE state WHEN 'pending' THEN state ELSE 'sending' END, ` + waitReason + `, '', due, 0, '', 0, ` + isCopySQL + ` FROM json_each(?) s
 			CROSS JOIN notification n ON n.n = s.value CROSS JOIN queue q ON q.nid = n.nid CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE ? IN ('', l.channel)`
 	)
@@ -61,20 +63,23 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		var d notifier.DeliveryState
 		var address, message string
 		var due, ended, original int64
-		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended); err != nil {
+		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &d.Copy); err != nil {
 			return err
 		}
 		d.ID.Notification, d.NextAttemptAt = idOf(nid), timePtr(due)
 		d.RedriveOf = redriveOf(d.ID, original)
 		if d.State.Finished() {
-			d.State, d.Reason = ledger.Shown(d.State, d.Reason, message, said[d.ID])
-			d.EndedAt, d.Acts = fromMicros(ended), ledger.ActsIn(said[d.ID])
+			d.EndedAt = fromMicros(ended)
+			route.ApplyEvidence(&d, message, said[d.ID])
 		}
 		n := of[d.ID.Notification]
 		n.Deliveries, n.Addresses = append(n.Deliveries, d), append(n.Addresses, address)
 		return nil
 	}
 	channel := string(k.s.Channel)
+	if k.s.Unreached {
+		channel = "" // the classification needs all deliveries
+	}
 	if err := query(ctx, k.tx, ended, add, numbers, channel); err != nil {
 		return err
 	}

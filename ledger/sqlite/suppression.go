@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -86,29 +87,26 @@ func suppressionOf(r row) notifier.Suppression {
 	}
 }
 
-// suppressed is the id of a suppression that holds for a delivery; empty: there
-// is none. names are whom the delivery is for. It takes two or three look-ups in an
-// index, unless no suppression is about any of them.
-func (w *writer) suppressed(d *notifier.Delivery, names ...ledger.Entry) (id string, err error) {
+// markSuppressed sets d.Suppressed and d.Cause if a suppression matches. names identify the
+// delivery's recipient and address; if no suppression names them, it runs no query.
+func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error {
 	const find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ? AND s.ended_at = 0`
 	if d.Terms.Fanout { // see Suppression.Matches
 		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
 	}
 	if w.suppressions.none(names...) {
-		return "", nil
+		return nil
 	}
 	for _, subject := range d.EverySubject() {
 		err := w.rows(find, func(r row) error {
-			if s := suppressionOf(r); id == "" && s.Matches(d) {
-				id = s.ID
-			}
+			reach.MarkSuppressed(d, new(suppressionOf(r)))
 			return nil
 		}, subject)
 		if err != nil {
-			return "", fmt.Errorf("look up suppressions: %w", err)
+			return fmt.Errorf("look up suppressions: %w", err)
 		}
 	}
-	return id, nil
+	return nil
 }
 
 // Unsuppress ends a tenant's suppression and records who did so and why. It is

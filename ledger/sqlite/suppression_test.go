@@ -25,8 +25,9 @@ func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 			return err
 		}
 		for _, token := range []string{small, capitals} {
-			if got, err := w.suppressed(&notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: token}}, ledger.AddressEntry("shop", token)); got != s.ID || err != nil {
-				t.Errorf("%s: got %q, %v; want %s", token, got, err, s.ID)
+			d := notifier.Leased{Delivery: notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: token}}}
+			if err := w.markSuppressed(&d, ledger.AddressEntry("shop", token)); d.Suppressed != s.ID || err != nil {
+				t.Errorf("%s: got %q, %v; want %s", token, d.Suppressed, err, s.ID)
 			}
 		}
 		return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -104,5 +105,14 @@ func (w *writer) recoverLease(h *held, t *notifier.Terms) (notifier.State, notif
 
 func (w *writer) expireDelivery(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
 	state, reason := h.Expire(t)
+	if h.Maybe > 0 {
+		evidence, err := w.readEvidence(h.id.Notification)
+		if err != nil {
+			return "", "", err
+		}
+		if route.Accepted(evidence[h.id.Ordinal]) {
+			state, reason = notifier.StateSent, notifier.ReasonNone
+		}
+	}
 	return state, reason, w.finish(h, ledger.ClosedExpire, state, reason)
 }

@@ -47,6 +47,20 @@ func checkState(f *notifier.Filter, allowed ...notifier.State) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: "filter.state", Message: fmt.Sprintf("this action does not apply to %s deliveries: must be one of %v", f.State, allowed)}
 }
 
+// checkFailedState validates the filter of a bulk resolution or redrive. Suppressed deliveries
+// were withheld on purpose, so the filter must name their reason, which implies the state.
+func checkFailedState(f *notifier.Filter) error {
+	reasons := []notifier.Reason{notifier.ReasonSuppression, notifier.ReasonCapped, notifier.ReasonNotAllowed, notifier.ReasonGaveUp}
+	named := slices.Contains(reasons, f.Reason)
+	switch {
+	case named && f.State == "":
+		f.State = notifier.StateSuppressed
+	case !named && f.State == notifier.StateSuppressed:
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: "filter.state", Message: fmt.Sprintf("suppressed requires filter.reason, which must be one of %v", reasons)}
+	}
+	return checkState(f, notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected, notifier.StateSuppressed)
+}
+
 // onFinished builds a bulk action for finished deliveries. The action selects the state in
 // f.State or, if that is empty, every state in defaults.
 func onFinished(f notifier.Filter, apply applyFunc, defaults ...notifier.State) *bulkAction {

@@ -18,30 +18,33 @@ const inFlightWait = time.Second
 const cancelPage = 100_000
 
 // Cancel cancels a notification's unfinished deliveries and returns the updated notification.
-// A delivery that is already in flight may still arrive, but it is not retried.
+// A delivery that is already in flight may still arrive, but it is not retried. Finished
+// deliveries record the cancellation too, so that no fallback or bulk redrive follows them.
 func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
 	n, err := s.loadNotification(ctx, tenant, id)
 	if err != nil {
 		return nil, err
 	}
-	var unfinished []target
-	for i := range n.Deliveries {
-		if !n.Deliveries[i].State.Finished() {
-			unfinished = append(unfinished, targetIn(n, &n.Deliveries[i]))
+	// A failure receipt can add a fallback delivery between the read and the cancellation.
+	by.Whole = true
+	for cancelled := 0; cancelled < len(n.Deliveries); {
+		var targets []target
+		for ; cancelled < len(n.Deliveries); cancelled++ {
+			targets = append(targets, targetIn(n, &n.Deliveries[cancelled]))
+		}
+		if _, _, err := s.cancel(tenant, targets, by); err != nil {
+			return nil, err
+		}
+		if n, err = s.loadNotification(ctx, tenant, id); err != nil {
+			return nil, err
 		}
 	}
-	if len(unfinished) == 0 {
+	if n.State != notifier.StatePending {
 		return n, nil
 	}
-	_, tooLate, err := s.cancel(tenant, unfinished, by)
-	if err != nil {
-		return nil, err
-	}
-	if tooLate > 0 {
-		waitCtx, cancel := context.WithTimeout(ctx, inFlightWait)
-		defer cancel()
-		_ = s.Wait(waitCtx, tenant, id) // after a timeout, return the current state
-	}
+	waitCtx, cancel := context.WithTimeout(ctx, inFlightWait)
+	defer cancel()
+	_ = s.Wait(waitCtx, tenant, id) // after a timeout, return the current state
 	return s.loadNotification(ctx, tenant, id)
 }
 
@@ -66,7 +69,7 @@ func (s *Service) recordCancelled(tenant string, targets []target, results []act
 		for len(targets) > 1 && targets[0].id != r.ID {
 			targets = targets[1:]
 		}
-		if r.Ended {
+		if r.Ended && !targets[0].state.Finished() {
 			ended++
 			end := targets[0].end(tenant, notifier.StateCancelled, by.Reason)
 			end.EarlierEffects = r.Maybe

@@ -2,9 +2,11 @@ package admin
 
 import (
 	"context"
+	"math"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // Details holds the fields of a delivery that the dashboard needs and the API omits.
@@ -15,6 +17,9 @@ type Details struct {
 	MessageID string
 	// ContentRemoved is true after erasure or the end of content retention.
 	ContentRemoved bool
+	// Suppression is the ID of an active suppression that prevents a redrive. It is set only
+	// if a suppression ended the delivery.
+	Suppression string
 }
 
 type messageIdentifier interface {
@@ -35,5 +40,29 @@ func (s *Service) Inspect(ctx context.Context, tenant string, d *notifier.Delive
 	if account, ok := s.rules().Accounts[d.Channel][d.Account].(messageIdentifier); ok {
 		details.MessageID = account.MessageID(stored)
 	}
-	return details, nil
+	if d.Reason == notifier.ReasonSuppression && !details.ContentRemoved && !reach.Has(d, notifier.ActRedrive) {
+		details.Suppression, err = store.Read(ctx, func(ctx context.Context) (string, error) { return s.findSuppression(ctx, stored) })
+	}
+	return details, err
+}
+
+// findSuppression returns the ID of an active suppression that matches a stored delivery, or "".
+func (s *Service) findSuppression(ctx context.Context, stored *notifier.Delivery) (string, error) {
+	d, _, err := s.ledger.Delivery(ctx, stored.ID)
+	if err != nil {
+		return "", err
+	}
+	l := notifier.Leased{Delivery: *d}
+	l.Terms = stored.Terms
+	for _, f := range []notifier.SuppressionFilter{{Address: d.Address.Value}, {Recipient: d.Recipient}, {Recipient: notifier.Folded(d.Recipient)}} {
+		f.Tenant, f.Limit = d.Tenant, math.MaxInt32
+		active, err := s.ledger.Suppressions(ctx, f)
+		if err != nil {
+			return "", err
+		}
+		for i := range active {
+			reach.MarkSuppressed(&l, &active[i])
+		}
+	}
+	return l.Suppressed, nil
 }

@@ -42,10 +42,31 @@ func (s *Service) Redrive(ctx context.Context, tenant string, r notifier.Redrive
 func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) ([]action.Result, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
+	results := make([]action.Result, len(targets))
+	var allowed []notifier.DeliveryID
+	for i := range targets {
+		blocker, err := s.findBlocker(ctx, tenant, &targets[i])
+		switch {
+		case err != nil:
+			return nil, err
+		case blocker == "":
+			allowed = append(allowed, targets[i].id)
+		case r.Bulk: // conflicts are grouped by message
+			results[i].Err = &notifier.Error{Code: notifier.CodeStateConflict, Message: "a suppression is still active: remove it first"}
+		default:
+			results[i].Err = &notifier.Error{Code: notifier.CodeStateConflict, Details: map[string]any{"suppression": blocker},
+				Message: "the suppression " + blocker + " is still active: remove it first"}
+		}
+	}
 	actor, _ := s.ledger.Actor()
-	results, err := actor.RedriveMany(ctx, tenant, idsOf(targets), r)
+	stored, err := actor.RedriveMany(ctx, tenant, allowed, r)
 	if err != nil {
 		return nil, store.WriteError(err)
+	}
+	for i := range results {
+		if results[i].Err == nil {
+			results[i], stored = stored[0], stored[1:]
+		}
 	}
 	for i, created := range results {
 		if created.Err != nil || created.Already || r.DryRun {
@@ -53,7 +74,9 @@ func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) (
 		}
 		t := &targets[i]
 		s.log.Info("delivery redriven", "delivery", t.id.String(), "as", created.ID.String(), "by", r.By, "why", r.Why)
-		s.stats.RecordRedrive(tenant, t.typ, t.channel)
+		for _, channel := range append(created.Parked, t.channel) {
+			s.stats.RecordRedrive(tenant, t.typ, channel)
+		}
 		if created.Maybe > 0 {
 			s.stats.RecordPossibleDuplicate(t.typ, t.channel, stats.CauseOperator)
 		}
@@ -64,14 +87,31 @@ func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) (
 	return results, nil
 }
 
+// findBlocker returns the ID of an active suppression that would end a redrive of t like it
+// ended t, or "".
+func (s *Service) findBlocker(ctx context.Context, tenant string, t *target) (string, error) {
+	if t.reason != notifier.ReasonSuppression {
+		return "", nil
+	}
+	_, state, err := s.ledger.LoadDelivery(ctx, t.id)
+	var details Details
+	if err == nil {
+		details, err = s.Inspect(ctx, tenant, state)
+	}
+	if err != nil && store.ErrorCode(err) != notifier.CodeNotFound { // the redrive reports a missing delivery
+		return "", store.ReadError(err)
+	}
+	return details.Suppression, nil
+}
+
 // RedriveAll sends the selected deliveries again, and returns a cursor if it runs out of time. By
-// default it selects deliveries in the dead and unknown states; the filter may select expired or
-// rejected deliveries instead.
+// default it selects deliveries in the dead and unknown states; the filter may select expired,
+// rejected or suppressed deliveries instead.
 func (s *Service) RedriveAll(ctx context.Context, sel notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
-	if err := checkState(&sel.Filter, notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected); err != nil {
+	if err := checkFailedState(&sel.Filter); err != nil {
 		return notifier.Acted{}, err
 	}
-	r.DryRun = sel.DryRun
+	r.DryRun, r.Bulk = sel.DryRun, true
 	apply, err := s.skipRedrives(ctx, sel.IncludeRedrivesBefore, func(res *bulkResult, targets []target) error {
 		results, err := s.redrive(sel.Tenant, targets, r)
 		if err != nil {

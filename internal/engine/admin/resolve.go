@@ -55,11 +55,11 @@ func (s *Service) resolve(tenant string, targets []target, r notifier.Resolution
 }
 
 // ResolveAll records whether the selected deliveries were sent, and returns a cursor if it runs
-// out of time. By default it selects unknown deliveries; the filter may select dead, expired or
-// rejected deliveries instead. If redrive is not nil, deliveries resolved as not sent are also
+// out of time. By default it selects unknown deliveries; the filter may select other failed
+// deliveries instead. If redrive is not nil, deliveries resolved as not sent are also
 // sent again.
 func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r notifier.Resolution, redrive *notifier.Redrive) (notifier.Acted, error) {
-	err := checkState(&sel.Filter, notifier.StateUnknown, notifier.StateDead, notifier.StateExpired, notifier.StateRejected)
+	err := checkFailedState(&sel.Filter)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
@@ -95,7 +95,7 @@ func (s *Service) redriveResolved(res *bulkResult, sel *notifier.Selection, targ
 			resolved = append(resolved, targets[i])
 		}
 	}
-	r.DryRun = sel.DryRun
+	r.DryRun, r.Bulk = sel.DryRun, true
 	results, err := s.redrive(sel.Tenant, resolved, r)
 	if err != nil {
 		return err

@@ -48,6 +48,9 @@ type Observer interface {
 
 // Receipts processes providers' delivery receipts.
 type Receipts struct {
+	// Advance, if set, applies the routing rules to a notification and reports whether it could.
+	Advance func(context.Context, notifier.ID) bool
+
 	ledger       *store.Ledger
 	providers    Providers
 	suppressions *suppression.Manager
@@ -150,7 +153,8 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 		if state.Receipts[i].ProviderStatus == r.ProviderStatus {
 			s.stats.RecordDuplicateWithAge(stats.HopReceipt, d.Type, s.ledger.Clock.Now().Sub(state.Receipts[i].At))
 		}
-		return nil
+		// The first callback may have crashed between storing the receipt and this step.
+		return s.advanceRoute(ctx, state, r)
 	}
 	// Suppress the address before storing the receipt. If the suppression fails, the provider
 	// then retries the callback. With the receipt already stored, that retry would be ignored as
@@ -174,7 +178,17 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 	if s.observer != nil {
 		s.observer.Received(r, began, time.Now())
 	}
-	return nil
+	return s.advanceRoute(ctx, state, r)
+}
+
+// advanceRoute acts on a stored receipt: it ends a delivery that waits for a retry and the hops
+// that are no longer needed, or starts a fallback. An error makes the provider retry the callback.
+func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.DeliveryState, r *notifier.Receipt) error {
+	changesRoute := previous.Hop > 0 && (r.State == notifier.StateRejected || !previous.Arrived())
+	if s.Advance == nil || !changesRoute && previous.State != notifier.StatePending || s.Advance(ctx, r.Delivery.Notification) {
+		return nil
+	}
+	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
 }
 
 // isAbout reports whether r may be about a delivery's address. A copy of an email carries the

@@ -20,6 +20,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/pause"
 	"github.com/notifier/notifier/internal/engine/stats"
 	"github.com/notifier/notifier/internal/engine/store"
+	"github.com/notifier/notifier/internal/storage/route"
 )
 
 const (
@@ -45,17 +46,21 @@ type Advancer struct {
 }
 
 // Advance moves a notification on to its next channel if its route requires that. It returns
-// false if the route could not be checked, in which case the sweep tries again later.
-func (a *Advancer) Advance(ctx context.Context, id notifier.ID) bool {
+// false if the route could not be checked, in which case the sweep tries again later. With
+// reopen, it also evaluates a notification whose route has ended or that has none.
+func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) bool {
+	if a.Router == nil {
+		return true
+	}
 	// Do nothing while the cached pauses are out of date. A delivery that is only paused could be
 	// mistaken for one that timed out, and the next channel would start too early.
-	if a.Router == nil || a.Pauses.Stale(clock.Read()) {
+	if a.Pauses.Stale(clock.Read()) {
 		return false
 	}
 	a.Before()
 	writeCtx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	result, err := a.Router.Advance(writeCtx, id, a.Pauses.Paused)
+	result, err := a.Router.AdvanceRoute(writeCtx, id, route.Options{Paused: a.Pauses.Paused, Failing: a.isFailing, Reopen: reopen})
 	a.After()
 	if err != nil {
 		if ctx.Err() == nil {
@@ -66,12 +71,25 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID) bool {
 	for i := range result.Ended {
 		a.Stats.RecordSwept(&result.Ended[i])
 	}
+	for _, d := range result.Created {
+		a.Stats.RecordRedrive(d.Tenant, d.Type, d.Lane.Channel)
+	}
 	for _, lane := range result.Started {
 		if next := a.Accounts[account.KeyOf(lane)]; next != nil {
 			next.DueAt(lane.Priority, time.Now())
 		}
 	}
 	return true
+}
+
+// isFailing reports whether this node has stopped calling a lane's provider, or cannot call it.
+func (a *Advancer) isFailing(lane notifier.Lane) bool {
+	provider := a.Accounts[account.KeyOf(lane)]
+	if provider == nil {
+		return true
+	}
+	reason, _ := provider.ShutBy(time.Now())
+	return reason != notifier.ReasonNone
 }
 
 // AdvanceDue updates every route that is due for a check, starting its next channel if necessary.
@@ -103,7 +121,7 @@ func (a *Advancer) advanceAll(ctx context.Context, ids []notifier.ID, deadline t
 	for first := range min(concurrency, len(ids)) {
 		workers.Go(func() {
 			for i := first; i < len(ids) && (i == first || time.Now().Before(deadline)); i += concurrency {
-				if a.Advance(ctx, ids[i]) {
+				if a.Advance(ctx, ids[i], false) {
 					advanced.Add(1)
 				}
 			}

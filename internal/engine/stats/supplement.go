@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/storage/arrival"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/tally"
 )
 
@@ -61,7 +61,7 @@ func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 		return
 	}
 	r.readLater(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
-		if arrival.Possible(d) {
+		if reach.MayHaveArrived(d) {
 			s.add(tally.PossiblyLost, -1)
 		}
 	})
@@ -70,7 +70,7 @@ func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 // RecordReceipt corrects the counts for the effects of a first receipt that RecordEnd misses,
 // because they involve no change from one final state to another.
 func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.DeliveryState) {
-	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !arrival.PossiblyLost(previous) {
+	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !reach.PossiblyLost(previous) {
 		return
 	}
 	s := r.supplement(of.Tenant, of.Type, of.Lane.Channel)
@@ -111,7 +111,7 @@ func (r *Recorder) supplementChange(e *End) {
 	bounced := e.State == notifier.StateRejected
 	switch {
 	case previous.State == notifier.StateUnknown:
-		if arrival.ResolvedNotSent(previous) {
+		if reach.Has(previous, notifier.ActNotSent) {
 			s.move(tally.ResolvedNotSent, notifier.StateUnknown) // retractUnknown subtracts it again
 		} else {
 			s.add(tally.PossiblyLost, -1)
@@ -144,7 +144,7 @@ func (r *Recorder) countIfDuplicate(e *End, delta int64) {
 // mayDuplicate reports whether the recipient may have two copies if d arrived. The other copy
 // is from an earlier attempt, an earlier step of the route, or the original of a redrive.
 func mayDuplicate(n *notifier.Notification, d *notifier.DeliveryState) bool {
-	return d.PossibleEffects > 1 || arrival.EarlierCopy(n, int(d.ID.Ordinal), func(j int) bool { return arrival.Possible(&n.Deliveries[j]) })
+	return d.PossibleEffects > 1 || reach.Repeats(n.Deliveries, int(d.ID.Ordinal), func(j int) bool { return reach.MayHaveArrived(&n.Deliveries[j]) })
 }
 
 func endedWithUnknownAttempt(d *notifier.DeliveryState) bool {

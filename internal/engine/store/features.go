@@ -31,10 +31,10 @@ type Admitter interface {
 
 // Router moves notifications with "route: first" from one hop to the next.
 type Router interface {
-	// Advance moves a notification on to its next channel if its route requires that. It is
-	// idempotent and may be called at any time. It does nothing if the notification has no route
-	// or the route has finished.
-	Advance(ctx context.Context, id notifier.ID, paused route.Paused) (route.Result, error)
+	// AdvanceRoute moves a notification on to its next channel if its route requires that, and
+	// ends the deliveries that have become unnecessary. It is idempotent and may be called at
+	// any time.
+	AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (route.Result, error)
 	// DueRoutes returns up to limit notifications that are due for a check of whether to fall
 	// back to their next channel, most overdue first.
 	DueRoutes(ctx context.Context, limit int) ([]notifier.ID, error)

@@ -34,6 +34,8 @@ type Result struct {
 	notifier.Redriven
 	// Lane is the queue of the delivery that this call created.
 	Lane notifier.Lane
+	// Parked lists the channels of the deliveries that it created for later hops.
+	Parked []notifier.Channel
 }
 
 // Only unwraps the result of an action on a single delivery.

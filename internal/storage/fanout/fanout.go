@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -100,11 +101,7 @@ func StateSearch(tenant string) *notifier.Search {
 func States(members []ledger.Seen) []notifier.State {
 	states := make([]notifier.State, len(members))
 	for i := range members {
-		counts := map[notifier.State]int{}
-		for j := range members[i].Deliveries {
-			counts[members[i].Deliveries[j].State]++
-		}
-		states[i] = notifier.Summarize(counts)
+		states[i] = reach.State(members[i].Deliveries)
 	}
 	return states
 }

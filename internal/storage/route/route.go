@@ -1,12 +1,13 @@
 package route
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/ledger"
+	"github.com/notifier/notifier/internal/reach"
 )
 
 // A route that waits for an event is polled at an interval between these limits.
@@ -15,63 +16,17 @@ const (
 	maxPoll = 5 * time.Minute
 )
 
-// Position is the stored state of an open route. The zero value means a closed route.
-type Position struct {
-	// Hop is the active hop.
-	Hop int
-	// Deadline is when the hop is abandoned. It is zero while the timer is stopped.
-	Deadline time.Time
-	// Due is when the route must be evaluated again.
-	Due time.Time
-}
+// Paused reports whether a pause applies to a delivery.
+type Paused func(*notifier.Delivery) bool
 
-// Delivery is the state of one delivery of a routed notification. ExpiresAt is the
-// notification's expiry.
-type Delivery struct {
-	notifier.Delivery
-	// Outcome includes later evidence. For an unfinished delivery, only Maybe is set.
-	Outcome ledger.Standing
-
-	// The remaining fields describe an unfinished delivery.
-	Fence int64
-	// InFlight is true if a provider call may be in progress.
-	InFlight bool
-	// Cancel is the reason of a requested cancellation, if any.
-	Cancel notifier.Reason
-	// Wait and Due describe why and until when a pending delivery waits.
-	Wait notifier.Reason
-	Due  time.Time
-}
-
-func (d *Delivery) open() bool { return d.Outcome.State == "" }
-
-func (d *Delivery) arrived() bool {
-	return d.Outcome.State == notifier.StateSent || d.Outcome.Settled
-}
-
-// mayHaveArrived considers finished attempts only. A refusal proves nothing, because a
-// proxy can return one after forwarding the request.
-func (d *Delivery) mayHaveArrived() bool {
-	o := &d.Outcome
-	uncertain := o.State == notifier.StateUnknown || o.Maybe > 0 || o.Reason == notifier.ReasonRefused
-	return d.arrived() || uncertain && o.Said != notifier.OutcomeNotSent.String()
-}
-
-// atMostOnce reports whether the policy prefers a lost message to a duplicate.
-func (d *Delivery) atMostOnce() bool {
-	stops := d.Terms.Unknown == notifier.UnknownStop || d.Terms.Unknown == notifier.UnknownResendKeyed && d.Terms.KeyWindow == 0
-	return d.Order == notifier.OrderClaimFirst || stops
-}
-
-// stopsRoute reports whether the hops after d's must not be sent.
-func (d *Delivery) stopsRoute() bool {
-	cancel := d.Cancel
-	if d.Outcome.State == notifier.StateCancelled {
-		cancel = d.Outcome.Reason // gave_up if an earlier release swept an abandoned attempt
-	}
-	return d.arrived() || d.atMostOnce() && d.mayHaveArrived() ||
-		cancel != notifier.ReasonNone && cancel != notifier.ReasonGaveUp ||
-		d.Outcome.Reason == notifier.ReasonCapped || d.Outcome.Reason == notifier.ReasonStale
+// Options describes what the ledger does not store. The functions may be nil. They run inside
+// a transaction and must not block.
+type Options struct {
+	Paused Paused
+	// Failing reports whether a lane's account is throttled or has an open circuit breaker.
+	Failing func(notifier.Lane) bool
+	// Reopen evaluates the notification even if it has no open route. A receipt needs that.
+	Reopen bool
 }
 
 // Postpones reports whether waiting for reason r postpones a hop's deadline. Such a wait is
@@ -108,87 +63,179 @@ func Begin(d *notifier.Delivery, start time.Time) Position {
 	return Position{Hop: d.Terms.Hop, Deadline: deadline, Due: deadline}
 }
 
-// Plan lists the writes that advance a route.
-type Plan struct {
-	// End lists the deliveries to end as suppressed with reason gave_up.
-	End []*Delivery
-	// Flag lists the deliveries in flight that get gave_up as their cancel reason.
-	Flag []*Delivery
-	// Start lists the deliveries of the next hop, with their new Wait and Due.
-	Start []*Delivery
-	// Next replaces the route's position.
-	Next Position
+// Advance plans the next step of the notification's route.
+//
+// Under send_first, a deadline starts the next hop and leaves the current one retrying, so a
+// next hop that cannot be sent loses nothing. If the policy prefers a loss to a duplicate, only
+// one hop is live at a time.
+func (n *Notification) Advance(now time.Time, o Options) {
+	for _, d := range n.Deliveries {
+		if d.View.State == notifier.StatePending && d.View.PossibleEffects > 0 && wasAccepted(&d.View) {
+			n.end(d, notifier.StateSent, notifier.ReasonNone, now)
+		}
+	}
+	if len(n.Deliveries) == 0 || n.Deliveries[0].Terms.Hop == 0 {
+		n.moveTo(Position{})
+		return
+	}
+	at := n.Position
+	if bounced := n.resumeAfterBounce(now); bounced > 0 {
+		at = Position{Hop: bounced}
+	}
+	if at.Hop == 0 {
+		at.Hop = n.lastStartedHop()
+	}
+	views := n.views()
+	stopped := slices.ContainsFunc(n.Deliveries, func(d *Delivery) bool { return d.stopsRoute(at.Hop) })
+	for _, d := range n.filter((*Delivery).isOpen) {
+		if stopped && d.isParked() || reach.Superseded(d.Order, views, int(d.ID.Ordinal)) {
+			n.abandon(d, now)
+		}
+	}
+	n.moveTo(n.startNextHop(at, now, o))
 }
 
-// Advance decides how a route proceeds, given all deliveries of its notification in order
-// of their ordinals. paused may be nil.
-func Advance(at Position, all []Delivery, now time.Time, paused Paused) (p Plan) {
-	// Redrives are outside the route: it neither waits for them nor ends them.
-	open := func(match func(hop int) bool) (found []*Delivery) {
-		for i := range all {
-			if d := &all[i]; d.open() && d.RedriveOf == (notifier.DeliveryID{}) && match(d.Terms.Hop) {
-				found = append(found, d)
-			}
-		}
-		return found
-	}
-	for i := range all {
-		// A hop that was already left stops the route only by succeeding late.
-		if d := &all[i]; d.Terms.Hop == at.Hop && d.stopsRoute() || d.Terms.Hop < at.Hop && d.arrived() {
-			p.abandon(open(func(hop int) bool { return hop > d.Terms.Hop }))
-			return p
-		}
-	}
-	active := open(func(hop int) bool { return hop == at.Hop })
-	later := open(func(hop int) bool { return hop > at.Hop })
+// startNextHop starts the first parked hop if the active one has failed or reached its
+// deadline. It returns the route's new position.
+func (n *Notification) startNextHop(at Position, now time.Time, o Options) Position {
+	open, parked := n.filter((*Delivery).isOpen), n.filter((*Delivery).isParked)
 	poll := Position{Hop: at.Hop, Deadline: at.Deadline, Due: now.Add(minPoll)}
 	switch {
-	case len(active)+len(later) == 0:
-		return p
-	case !now.Before(all[0].ExpiresAt):
-		return Plan{Next: poll} // Expire ends the deliveries
-	case len(later) == 0:
-		return Plan{Next: Position{Hop: at.Hop, Due: all[0].ExpiresAt}}
+	case len(open) == 0:
+		return Position{}
+	case len(parked) == 0 && now.Before(open[0].ExpiresAt):
+		return Position{Hop: at.Hop, Due: open[0].ExpiresAt}
+	case len(parked) == 0 || !now.Before(parked[0].ExpiresAt):
+		return poll // Expire ends the deliveries
 	}
-	if next := schedule(at, active, now, paused); next.Due.After(now) {
-		return Plan{Next: next}
+	active := n.filter(func(d *Delivery) bool {
+		return d.isOpen() && !d.isParked() && (d.Terms.Hop == at.Hop || d.atMostOnce())
+	})
+	if next := schedule(at, active, now, o); next.Due.After(now) {
+		return next
 	}
-	p.abandon(active)
-	if slices.ContainsFunc(active, func(d *Delivery) bool { return d.InFlight && d.atMostOnce() }) {
-		p.Next = poll
-		return p
+	mustWait := false
+	for _, d := range active {
+		if d.atMostOnce() {
+			n.abandon(d, now)
+			mustWait = mustWait || d.InFlight
+		}
 	}
-	p.Start = open(func(hop int) bool { return hop == later[0].Terms.Hop })
-	for _, d := range p.Start {
+	if mustWait {
+		return poll
+	}
+	next := slices.MinFunc(parked, compareHops)
+	for _, d := range parked {
+		if d.Terms.Hop != next.Terms.Hop {
+			continue
+		}
 		first := d.Delivery
 		first.Terms.Hop = 1 // the hop is now scheduled like a first one
-		d.Due, d.Wait = first.FirstDue(now)
+		d.Due, d.View.Reason = first.FirstDue(now)
+		if !slices.Contains(n.Plan.Create, d) {
+			n.Plan.Start = append(n.Plan.Start, d)
+		}
 	}
-	p.Next = Begin(&p.Start[0].Delivery, p.Start[0].Due)
-	return p
+	return Begin(&next.Delivery, next.Due)
+}
+
+// resumeAfterBounce continues a send_first route that ended because a hop was sent, if a
+// receipt has since reported that hop as failed. It redrives the hops that were given up, and
+// returns the failed hop, or zero if there is nothing to do.
+//
+// Earlier hops resume in any case. Later hops start only if the failure was reported within
+// give_up_after of the send.
+func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
+	var bounced *Delivery
+	var reported time.Time
+	for _, d := range n.Deliveries {
+		if d.NoContent || !d.Terms.Copy && d.classify().Stop {
+			return 0
+		}
+		for _, r := range d.View.Receipts {
+			if !d.Terms.Copy && d.View.State == notifier.StateRejected && r.State == notifier.StateRejected && !r.At.Before(reported) {
+				bounced, reported = d, r.At
+			}
+		}
+	}
+	if bounced == nil || !now.Before(n.ExpiresAt) || reach.Cancelled(n.views()) || !n.hasFreeOrdinals() {
+		return 0
+	}
+	inTime := reported.Sub(bounced.View.EndedAt) <= bounced.Terms.GiveUpAfter
+	for _, d := range n.filter(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
+		switch {
+		case d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce():
+			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now)
+		case d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce():
+			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now).park()
+		default:
+			continue
+		}
+		hop = bounced.Terms.Hop
+	}
+	return hop
+}
+
+// lastStartedHop returns the active hop of a route that has no stored position. Nodes of
+// earlier releases delete the position of a restarted route.
+func (n *Notification) lastStartedHop() (hop int) {
+	parked := n.filter((*Delivery).isParked)
+	for _, d := range n.Deliveries {
+		if len(parked) == 0 || d.Terms.Hop < slices.MinFunc(parked, compareHops).Terms.Hop {
+			hop = d.Terms.Hop
+		}
+	}
+	return hop
+}
+
+func compareHops(a, b *Delivery) int { return cmp.Compare(a.Terms.Hop, b.Terms.Hop) }
+
+// atMostOnce reports whether the policy prefers a lost message to a duplicate.
+func (d *Delivery) atMostOnce() bool {
+	stops := d.Terms.Unknown == notifier.UnknownStop || d.Terms.Unknown == notifier.UnknownResendKeyed && d.Terms.KeyWindow == 0
+	return d.Order == notifier.OrderClaimFirst || stops
+}
+
+func (d *Delivery) classify() notifier.Classification {
+	if d.atMostOnce() {
+		return notifier.Classify(notifier.OrderClaimFirst, d.View)
+	}
+	return notifier.Classify(notifier.OrderSendFirst, d.View)
+}
+
+// stopsRoute reports whether d keeps the parked hops from starting. A hop other than the
+// active one does so only by its effects, so cancelling a parked hop merely skips it.
+func (d *Delivery) stopsRoute(activeHop int) bool {
+	c := d.classify()
+	hasEffect := c.Class == notifier.ClassReached || c.Class == notifier.ClassPossiblyReached && d.atMostOnce()
+	unsubscribed := d.Terms.Hop < activeHop && d.View.Cause == notifier.CauseUnsubscribe
+	return !d.Terms.Copy && c.Stop && (d.Terms.Hop == activeHop || hasEffect || unsubscribed)
 }
 
 // schedule returns the position of a route that stays at its active hop. Due is in the
 // future only if the hop has time left.
-func schedule(at Position, active []*Delivery, now time.Time, paused Paused) (next Position) {
+func schedule(at Position, active []*Delivery, now time.Time, o Options) (next Position) {
 	for _, d := range active {
 		if d.Cancel != notifier.ReasonNone {
 			continue // already abandoned
 		}
-		waiting := d.Due.After(now)
+		// Polling backs off, because a pause or a backlog can hold millions of routes.
+		poll := now.Add(max(min(now.Sub(d.SendAt)/4, d.ExpiresAt.Sub(now)/4, maxPoll), d.SendAt.Sub(now), minPoll))
+		waiting, reason := d.Due.After(now), d.View.Reason
 		// The stored reason is not enough: it is set only when a worker leases the delivery.
-		if paused != nil && paused(&d.Delivery) || waiting && (d.Wait == notifier.ReasonPaused || d.Wait == notifier.ReasonRedisDown) {
-			// The end is unknown. Back off, because a pause can hold millions of routes.
-			wait := min(now.Sub(d.SendAt)/4, d.ExpiresAt.Sub(now)/4, maxPoll)
-			return Position{Hop: at.Hop, Due: now.Add(max(wait, d.SendAt.Sub(now), minPoll))}
+		if o.Paused != nil && o.Paused(&d.Delivery) || waiting && (reason == notifier.ReasonPaused || reason == notifier.ReasonRedisDown) {
+			return Position{Hop: at.Hop, Due: poll}
 		}
 		start := now
-		if waiting && Postpones(d.Wait) {
+		if waiting && Postpones(reason) {
 			start = d.Due
 		}
 		own := Position{Hop: at.Hop, Deadline: at.Deadline, Due: at.Deadline}
 		if start = d.Terms.Quiet.NextAllowed(start); start.After(now) || at.Deadline.IsZero() {
 			own = Begin(&d.Delivery, start)
+		}
+		if !start.After(now) && d.awaitsTurn(now, o) {
+			own = Position{Hop: at.Hop, Due: poll}
 		}
 		if own.Due.After(next.Due) {
 			next = own
@@ -197,36 +244,26 @@ func schedule(at Position, active []*Delivery, now time.Time, paused Paused) (ne
 	return next
 }
 
-func (p *Plan) abandon(deliveries []*Delivery) {
-	for _, d := range deliveries {
-		switch {
-		case !d.InFlight:
-			p.End = append(p.End, d)
-		case d.Cancel == notifier.ReasonNone:
-			p.Flag = append(p.Flag, d)
-		}
+// awaitsTurn reports whether d is a bulk delivery that waits only for this service, for example
+// behind a rate limit. That stops the hop's timer during the first half of its lifetime.
+func (d *Delivery) awaitsTurn(now time.Time, o Options) bool {
+	blocked := d.View.Reason == notifier.ReasonBreaker || d.View.Reason == notifier.ReasonThrottled || d.View.Reason == notifier.ReasonBadCredentials
+	failing := d.Fails > 0 || blocked && d.Due.After(now) || o.Failing != nil && o.Failing(d.Lane)
+	return d.Lane.Priority == notifier.PriorityBulk && !failing && now.Sub(d.SendAt) < d.ExpiresAt.Sub(now)
+}
+
+// abandon ends an unfinished delivery, or prevents its retry if it is in flight.
+func (n *Notification) abandon(d *Delivery, now time.Time) {
+	switch {
+	case !d.InFlight:
+		n.end(d, notifier.StateSuppressed, notifier.ReasonGaveUp, now)
+	case d.Cancel == notifier.ReasonNone:
+		d.Cancel, n.Plan.Flag = notifier.ReasonGaveUp, append(n.Plan.Flag, d)
 	}
 }
 
-// CheckRedrive returns a conflict if redriving a claim_first delivery of the given hop could
-// let two hops take effect.
-func CheckRedrive(hop int, all []Delivery) error {
-	for i := range all {
-		var problem string
-		switch d := &all[i]; {
-		case d.Terms.Hop == hop:
-			continue
-		case d.open():
-			problem = "has not ended yet"
-		case d.arrived():
-			problem = "was sent"
-		case d.mayHaveArrived():
-			problem = "may have arrived and is not resolved as not sent"
-		default:
-			continue
-		}
-		return &notifier.Error{Code: notifier.CodeStateConflict,
-			Message: "claim_first never sends twice, and the route's " + string(all[i].Lane.Channel) + " step " + problem}
-	}
-	return nil
+func (n *Notification) end(d *Delivery, state notifier.State, reason notifier.Reason, now time.Time) {
+	n.Plan.End = append(n.Plan.End, Ending{d, state, reason})
+	d.View.State, d.View.Reason = notifier.Settle(state, reason, "", d.View.Receipts)
+	d.View.EndedAt = now
 }

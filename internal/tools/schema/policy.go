@@ -53,6 +53,7 @@ func policyFields() map[string]field {
 		"channels.template":      {doc: "The template folder. Defaults to the message type."},
 		"channels.collapse":      {doc: "A template for the collapse id. A push replaces earlier ones with the same id."},
 		"channels.send_timeout":  {doc: "The timeout for one provider request."},
+		"channels.same_hop":      {doc: "With route: first, try this push channel together with the previous one."},
 		"channels.give_up_after": {doc: "With route: first, how long to try this channel before the next one."},
 
 		"data":          {doc: "The template variables that requests can set, by name."},

@@ -1,14 +1,14 @@
-package phrase_test
+package reach_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/notifier/notifier"
-	"github.com/notifier/notifier/internal/text/phrase"
+	"github.com/notifier/notifier/internal/reach"
 )
 
-func TestRouteStep(t *testing.T) {
+func TestDescribeHop(t *testing.T) {
 	type step struct {
 		state  notifier.State
 		reason notifier.Reason
@@ -24,7 +24,7 @@ func TestRouteStep(t *testing.T) {
 		"second sent":  {late, sent, gaveUp("not needed, because step 2 was sent")},
 		"two timeouts": {late, late, {"pending", "due", ""}},
 		"bad address":  {{"rejected", "invalid_address", ": ended rejected (invalid_address), so the route moved on"}, sent},
-		"in flight":    {{"sending", "", ": still in flight at its give_up_after deadline, so the route moved on"}, sent},
+		"in flight":    {{"sending", "", ": unfinished at its give_up_after deadline, so the next step started too"}, sent},
 		"both sent":    {{"sent", "", ": confirmed only after the route had moved on"}, sent},
 		"unknown":      {{"unknown", "reply_lost", ""}, risky, risky},
 		"refused":      {{"rejected", "refused", ""}, risky},
@@ -39,11 +39,11 @@ func TestRouteStep(t *testing.T) {
 		n.Deliveries = append(n.Deliveries, redrive)
 		for i, s := range steps {
 			want := fmt.Sprintf("step %d of %d%s", i+1, len(steps), s.want)
-			if got := phrase.RouteStep(n, &n.Deliveries[i]); got != want {
+			if got := reach.DescribeHop(n, &n.Deliveries[i]); got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
 		}
-		if got := phrase.RouteStep(n, &redrive); got != "" {
+		if got := reach.DescribeHop(n, &redrive); got != "" {
 			t.Errorf("%s: got %q for a redrive", name, got)
 		}
 	}

@@ -1,0 +1,112 @@
+package notifier
+
+import "slices"
+
+// Class states whether a message reached its recipient.
+type Class uint8
+
+// The classes, in order of precedence: a set of deliveries has the first class that any of
+// them has.
+const (
+	// ClassReached means that the provider accepted the message and reported no failure.
+	ClassReached Class = iota + 1
+	// ClassReachable means that a delivery is unfinished.
+	ClassReachable
+	// ClassPossiblyReached means that an attempt may have arrived.
+	ClassPossiblyReached
+	// ClassDeclined means that the message was withheld on purpose: it was cancelled,
+	// superseded or capped, or the recipient unsubscribed.
+	ClassDeclined
+	// ClassFailed means that the message could not be sent.
+	ClassFailed
+)
+
+// Classification is the result of Classify.
+type Classification struct {
+	Class Class
+	// Stop is true if the message must not be tried on a further channel.
+	Stop bool
+	// Inconclusive is true if an attempt may have arrived but is not confirmed. Unlike
+	// Class, it ignores an operator's resolution as not sent.
+	Inconclusive bool
+}
+
+// Classify decides whether deliveries of one notification reached the recipient. Routes,
+// redrives, entity versions and reports all use it. Copies (cc and bcc) count only if there
+// is no main recipient.
+//
+// OrderSendFirst takes a provider's rejection or bounce at face value. OrderClaimFirst
+// requires proof that nothing arrived, because a proxy can reject a request after
+// forwarding it.
+func Classify(order Order, deliveries ...DeliveryState) Classification {
+	hasMain := slices.ContainsFunc(deliveries, func(d DeliveryState) bool { return !d.Copy })
+	all := Classification{Class: ClassFailed}
+	for i := range deliveries {
+		if d := &deliveries[i]; !d.Copy || !hasMain {
+			c := d.classify(order)
+			all = Classification{min(all.Class, c.Class), all.Stop || c.Stop, all.Inconclusive || c.Inconclusive}
+		}
+	}
+	return all
+}
+
+func (d *DeliveryState) classify(order Order) Classification {
+	if d.Arrived() {
+		return Classification{Class: ClassReached, Stop: true}
+	}
+	atMostOnce := order == OrderClaimFirst
+	// A redrive replaces the delivery, so only its possible effects still count.
+	c := Classification{Class: ClassFailed, Stop: !d.did(ActRedrive) && d.declined(atMostOnce)}
+	c.Inconclusive = d.State == StateUnknown || d.PossibleEffects > 0 && (atMostOnce || len(d.Receipts) == 0) ||
+		atMostOnce && d.Reason == ReasonRefused
+	switch {
+	case !d.State.Finished():
+		c.Class = ClassReachable
+	case c.Inconclusive && !d.did(ActNotSent):
+		c.Class, c.Stop = ClassPossiblyReached, c.Stop || atMostOnce
+	case c.Stop:
+		c.Class = ClassDeclined
+	}
+	return c
+}
+
+// declined reports whether the sender or the recipient chose not to have d sent.
+func (d *DeliveryState) declined(atMostOnce bool) bool {
+	if d.did(ActCancel) {
+		return true
+	}
+	switch d.Reason {
+	case ReasonCaller, ReasonOperator, ReasonForgotten, ReasonStale:
+		return true
+	case ReasonCapped:
+		// With a possible effect, the message was within the cap and its retries used it up.
+		return d.PossibleEffects == 0
+	case ReasonSuppression:
+		// A complaint about a digest must not block the fallback of a login code.
+		return d.Cause == CauseUnsubscribe || d.Cause == CauseComplaint && atMostOnce
+	}
+	return false
+}
+
+// Arrived reports whether the provider is known to have accepted the message and has not
+// reported a failure since. It can be true even if State is dead, expired or rejected,
+// because a receipt or a late response can confirm the send afterwards.
+func (d *DeliveryState) Arrived() bool {
+	if d.State == StateSent || d.State == StateDelivered {
+		return true
+	}
+	if len(d.Receipts) > 0 {
+		state, _ := Settle(StateUnknown, ReasonNone, "", d.Receipts)
+		return state != StateRejected
+	}
+	return slices.ContainsFunc(d.Attempts, func(a AttemptView) bool { return a.Outcome == OutcomeSent.String() })
+}
+
+// Redrivable reports whether an operator may redrive the delivery under the given order.
+// It does not check for expiry, removed content or the other hops of a route.
+func (d *DeliveryState) Redrivable(order Order) bool {
+	failed := d.State == StateDead || d.State == StateUnknown || d.State == StateExpired || d.State == StateRejected ||
+		d.State == StateSuppressed && d.Reason != ReasonStale
+	class := d.classify(order).Class
+	return failed && !d.did(ActRedrive) && class != ClassReached && (order == OrderSendFirst || class != ClassPossiblyReached)
+}

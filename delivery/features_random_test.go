@@ -1,0 +1,383 @@
+package delivery_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/channels"
+	"github.com/notifier/notifier/delivery"
+	"github.com/notifier/notifier/rates"
+)
+
+var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random")
+
+// TestFeatures_Random combines routes, caps, suppressions, receipts, copies, versions, rate
+// limits, restarts and operator actions. It judges each notification by the provider's log.
+// The seed fixes the notifications and actions, but not how they interleave with attempts.
+func TestFeatures_Random(t *testing.T) {
+	t.Parallel()
+	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
+		m := &featureMix{world: &world{t: t}, rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole, byKey: map[string]*plot{}}
+		m.restart()
+		defer func() { m.stop() }()
+		for i := range 110 {
+			m.submit(m.drawPlot(i))
+		}
+		// Faults outlast two deadlines, so that routes try all their hops.
+		for step := range 40 {
+			m.postReceipts()
+			if p := m.plots[m.rand.IntN(len(m.plots))]; step%4 == 0 {
+				m.cancel(p)
+			}
+			if step == 15 {
+				m.restart()
+			}
+			time.Sleep(mixDeadline / 8)
+		}
+		m.locked(func() { m.recovered = time.Now() })
+		m.drain()
+		for _, p := range m.plots {
+			m.checkDelivered(p)
+		}
+		m.redriveFailures()
+		for _, p := range m.plots {
+			m.checkNothingExtra(p)
+		}
+		m.stop()
+		for _, problem := range l.Check(context.Background()) {
+			t.Errorf("ledger invariant: %s", problem)
+		}
+	})
+}
+
+const mixDeadline, mixLease = time.Second, 30 * time.Second
+
+// fate is how an address behaves.
+type fate string
+
+const (
+	fateHealthy      fate = "healthy"
+	fateOutage       fate = "outage"       // sends nothing until the faults stop
+	fateErrors       fate = "errors"       // inconclusive until then, so retries use up the cap
+	fateLostReply    fate = "lost reply"   // arrives, and only a receipt confirms it
+	fateBounce       fate = "bounce"       // accepted, and then reported as failed
+	fateRejected     fate = "rejected"     // rejected until the operator redrives it
+	fateStop         fate = "stop"         // suppressed
+	fateUnsubscribed fate = "unsubscribed" // suppressed
+)
+
+var mixChannels = []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelEmail}
+
+// plot is one notification, with an address on each of mixChannels, and the requests for it.
+type plot struct {
+	key, typ   string
+	fates      [3]fate
+	hops       [3]int
+	bcc, fixes bool
+	id         notifier.ID
+	cancelled  bool
+	requests   []mixRequest
+	// forbidden holds the checks that requests must pass from a point in time on.
+	forbidden []func(mixRequest) string
+}
+
+type mixRequest struct {
+	id                notifier.DeliveryID
+	at                time.Time
+	hop               int
+	isCopy, arrived   bool
+	redriven, reports bool
+	fate              fate
+}
+
+func (p *plot) String() string {
+	return fmt.Sprintf("%s (%s, %v, bcc %t)", p.key, p.typ, p.fates, p.bcc)
+}
+
+// hopsReached returns the hops on which the main recipient got the message.
+func (p *plot) hopsReached() (hops []int) {
+	for _, r := range p.requests {
+		if r.arrived && !r.isCopy && !slices.Contains(hops, r.hop) {
+			hops = append(hops, r.hop)
+		}
+	}
+	return hops
+}
+
+// featureMix drives the engine and is the provider of all its accounts.
+type featureMix struct {
+	*world
+	teller
+	rand  *rand.Rand
+	store checkedLedger
+	sole  bool
+	plots []*plot
+
+	mu                  sync.Mutex
+	byKey               map[string]*plot
+	recovered, redriven time.Time
+}
+
+func (m *featureMix) locked(f func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f()
+}
+
+func (m *featureMix) Close() error { return nil }
+
+func (m *featureMix) restart() {
+	if m.stop != nil {
+		m.stop()
+	}
+	m.engine, _, m.stop = racing(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
+		common := fmt.Sprintf("expires_after: 1h\nlease: %s\nroute: first\ndata: {n: {required: true}}\ncaps: [{name: few, limit: 2, window: 1h}]\n"+
+			"retry: {initial: 300ms, factor: 1, max_attempts: 50, max_unknown: 5}\nchannels:\n", mixLease)
+		hop := func(channel, account string) string {
+			return fmt.Sprintf("- {channel: %s, account: %s, give_up_after: %s}\n", channel, account, mixDeadline)
+		}
+		const email = "- {channel: email}\n"
+		clear(policies)
+		for _, order := range []string{"send_first", "claim_first"} {
+			head := "order: " + order + "\n"
+			policies[order] = head + common + hop("apns", "shop") + hop("fcm", "shop") + email
+			policies[order+"_shared"] = head + common + hop("apns", "shop") + "- {channel: fcm, same_hop: true}\n" + email
+			policies[order+"_bulk"] = head + "priority: bulk\n" + common + hop("apns", "slow") + hop("fcm", "shop") + email
+		}
+		for _, ch := range mixChannels {
+			c.Kinds[ch], c.Accounts[ch] = kind{ch}, map[string]delivery.Account{"shop": {Channel: m}}
+		}
+		c.Accounts[notifier.ChannelAPNs]["slow"], c.Drain = delivery.Account{Channel: m, MaxPerSecond: 4}, time.Minute
+		c.Rates = rates.NewMemory()
+	})
+}
+
+func (m *featureMix) drawPlot(i int) *plot {
+	p := &plot{key: key(i), typ: "send_first", hops: [3]int{1, 2, 3}, bcc: m.rand.IntN(4) == 0, fixes: m.rand.IntN(8) == 0}
+	if m.rand.IntN(3) == 0 {
+		p.typ = "claim_first"
+	}
+	fates := []fate{fateHealthy, fateOutage, fateOutage, fateErrors, fateLostReply, fateBounce, fateRejected, fateRejected, fateStop, fateUnsubscribed}
+	for j := range p.fates {
+		p.fates[j] = fates[m.rand.IntN(len(fates))]
+	}
+	switch i % 11 { // combinations that chance would draw too rarely
+	case 0:
+		p.typ, p.fates = p.typ+"_bulk", [3]fate{fateHealthy, fateHealthy, fateHealthy}
+	case 1:
+		p.fates = [3]fate{fateRejected, fateRejected, fateRejected}
+	case 2:
+		p.fates[1], p.fates[2] = fateStop, fateStop
+	case 3, 4:
+		p.typ, p.hops = p.typ+"_shared", [3]int{1, 1, 2}
+	}
+	return p
+}
+
+func (m *featureMix) submit(p *plot) {
+	req := request(p.typ, p.key)
+	req.Recipient = p.key
+	for i, ch := range mixChannels {
+		address := notifier.Address{Value: fmt.Sprintf("%s.%s@example.com", p.key, ch)}
+		req.To[ch] = []notifier.Address{address}
+		if cause, ok := map[fate]notifier.SuppressionCause{fateStop: "stop", fateUnsubscribed: "unsubscribe"}[p.fates[i]]; ok {
+			if _, err := m.store.Suppress(m.t.Context(), notifier.Suppression{Tenant: "default", Address: address, Cause: cause}); err != nil {
+				m.t.Fatal(err)
+			}
+		}
+	}
+	if p.bcc {
+		req.To[notifier.ChannelEmail] = append(req.To[notifier.ChannelEmail], notifier.Address{Value: "archive@example.com", Role: notifier.RoleBcc})
+	}
+	if p.fixes { // the notification corrects a cancelled one with the same version
+		req.Entity, req.Version = "order", 1
+		wrong := req
+		wrong.Key, wrong.SendAt = "wrong-"+p.key, time.Now().Add(time.Minute)
+		m.cancel(&plot{id: m.accept(wrong).ID})
+	}
+	m.locked(func() { m.byKey[p.key], m.plots = p, append(m.plots, p) })
+	p.id = m.accept(req).ID
+}
+
+func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Result) {
+	if c.Guard.Pass() != nil {
+		return result(notifier.OutcomeNotSent, notifier.ReasonGate)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	d, p := c.Delivery, m.byKey[c.Delivery.Key]
+	i := slices.Index(mixChannels, d.Lane.Channel)
+	r := mixRequest{id: d.ID, at: time.Now(), hop: p.hops[i], fate: p.fates[i], isCopy: d.Address.Value == "archive@example.com", redriven: !m.redriven.IsZero()}
+	res = channels.Result{Outcome: notifier.OutcomeSent, ProviderID: "m-1"}
+	switch faulty := m.recovered.IsZero(); {
+	case r.isCopy || r.redriven:
+		r.arrived = true
+	case r.fate == fateOutage && faulty:
+		res = result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
+	case r.fate == fateErrors && faulty:
+		res = lostReply
+	case r.fate == fateLostReply:
+		res, r.arrived, r.reports = channels.Result{Reason: notifier.ReasonReplyLost, RetryAfter: time.Minute}, true, true
+	case r.fate == fateBounce:
+		r.reports = true
+	case r.fate == fateRejected:
+		res = result(notifier.OutcomeRejected, notifier.ReasonBadContent)
+	default:
+		r.arrived = true
+	}
+	for _, check := range p.forbidden {
+		if cause := check(r); cause != "" {
+			m.t.Errorf("%v: hop %d was attempted after %s", p, r.hop, cause)
+		}
+	}
+	p.requests = append(p.requests, r)
+	return res
+}
+
+func (m *featureMix) notification(id notifier.ID) *notifier.Notification {
+	n, err := m.engine.Notification(m.t.Context(), "default", id)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return n
+}
+
+// forbid makes later requests fail the test, except allowed ones and those already in flight.
+func (m *featureMix) forbid(p *plot, cause string, allowed func(mixRequest) bool) {
+	n := m.notification(p.id)
+	m.locked(func() {
+		p.forbidden = append(p.forbidden, func(r mixRequest) string {
+			if i := int(r.id.Ordinal); allowed(r) || i < len(n.Deliveries) && n.Deliveries[i].State == notifier.StateSending {
+				return ""
+			}
+			return cause
+		})
+	})
+}
+
+func (m *featureMix) cancel(p *plot) {
+	if _, err := m.engine.Cancel(m.t.Context(), "default", p.id, notifier.Cancellation{Reason: notifier.ReasonCaller}); err != nil {
+		m.t.Fatal(err)
+	}
+	p.cancelled = true
+	m.forbid(p, "a cancel", func(mixRequest) bool { return false })
+}
+
+// postReceipts posts each receipt twice, once its attempt is recorded. It reports whether any
+// receipt was outstanding.
+func (m *featureMix) postReceipts() (outstanding bool) {
+	for _, p := range m.plots {
+		var requests []mixRequest
+		m.locked(func() { requests = slices.Clone(p.requests) })
+		for i, r := range requests {
+			if outstanding = outstanding || r.reports; !r.reports {
+				continue
+			}
+			d := m.notification(p.id).Deliveries[r.id.Ordinal]
+			if d.State == notifier.StateSending {
+				continue
+			}
+			receipt := notifier.Receipt{Delivery: r.id, State: notifier.StateDelivered, ProviderID: "m-1", At: r.at}
+			if !r.arrived {
+				receipt.State, receipt.Reason = notifier.StateRejected, notifier.ReasonRefused
+			}
+			m.tell(string(d.Channel)+".shop", receipt, receipt)
+			m.locked(func() { p.requests[i].reports = false })
+			if r.arrived {
+				m.forbid(p, "a delivered receipt", func(later mixRequest) bool { return slices.Contains(p.hopsReached(), later.hop) })
+			}
+		}
+	}
+	return outstanding
+}
+
+// drain posts receipts until every notification has ended. Nothing waits for more than a
+// deadline, so a notification that is open two leases after the faults stopped is stuck.
+func (m *featureMix) drain() {
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		m.postReceipts()
+		i := slices.IndexFunc(m.plots, func(p *plot) bool { return m.notification(p.id).State == notifier.StatePending })
+		switch {
+		case i < 0 && !m.postReceipts():
+			return
+		case i >= 0 && time.Since(began) > 2*mixLease:
+			m.t.Fatalf("%v is stuck: %s", m.plots[i], describeStates(m.notification(m.plots[i].id)))
+		}
+	}
+}
+
+// checkDelivered requires that a send_first message arrived if any hop works and no earlier one
+// was unsubscribed, and that a bulk message used its first channel.
+func (m *featureMix) checkDelivered(p *plot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := m.notification(p.id)
+	if n.Deliveries[0].Account == "slow" && !p.cancelled && !slices.Equal(p.hopsReached(), []int{1}) {
+		m.t.Errorf("%v: the bulk message arrived on hops %v", p, p.hopsReached())
+	}
+	lastHop := 3
+	for i, f := range p.fates {
+		if f == fateUnsubscribed {
+			lastHop = min(lastHop, p.hops[i])
+		}
+		works := p.hops[i] <= lastHop && (f == fateHealthy || f == fateOutage || f == fateLostReply)
+		if works && n.Order == notifier.OrderSendFirst && !p.cancelled && len(p.hopsReached()) == 0 {
+			m.t.Errorf("%v is lost: %s", p, describeStates(n))
+		}
+	}
+}
+
+// redriveFailures redrives all failed and unused hops in bulk, and then retries the requests.
+func (m *featureMix) redriveFailures() {
+	for _, p := range m.plots {
+		if n := m.notification(p.id); n.State == notifier.StateSent || n.State == notifier.StateDelivered {
+			m.forbid(p, "the notification arrived", func(r mixRequest) bool { return slices.Contains(p.hopsReached(), r.hop) })
+		}
+	}
+	m.locked(func() { m.redriven = time.Now() })
+	for range 2 {
+		for _, f := range []notifier.Filter{{State: notifier.StateRejected}, {Reason: notifier.ReasonGaveUp}} {
+			for s, more := selection(f), true; more; more = s.Cursor != "" {
+				acted, err := m.engine.RedriveAll(m.t.Context(), s, notifier.Redrive{By: "operator"})
+				if s.Cursor = acted.Next; err != nil {
+					m.t.Fatal(err)
+				}
+			}
+		}
+		m.drain()
+	}
+}
+
+// checkNothingExtra looks for requests that the recipient should not have got.
+func (m *featureMix) checkNothingExtra(p *plot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := m.notification(p.id)
+	if n.Order == notifier.OrderClaimFirst && len(p.hopsReached()) > 1 {
+		m.t.Errorf("%v arrived on hops %v", p, p.hopsReached())
+	}
+	var restart []mixRequest
+	for _, r := range p.requests {
+		if i := slices.Index(p.fates[:], fateUnsubscribed); i >= 0 && r.hop > p.hops[i] && !r.redriven {
+			m.t.Errorf("%v: hop %d was attempted despite the unsubscribe", p, r.hop)
+		}
+		if r.redriven && !r.isCopy {
+			restart = append(restart, r)
+		}
+	}
+	for _, r := range restart { // a second hop may start only at the first one's deadline
+		if r.hop != restart[0].hop && r.at.Sub(m.redriven) < mixDeadline {
+			m.t.Errorf("%v: the redrive was sent on hops %d and %d", p, restart[0].hop, r.hop)
+		}
+	}
+	if p.fates == [3]fate{fateRejected, fateRejected, fateRejected} && !p.cancelled && len(p.hopsReached()) == 0 {
+		m.t.Errorf("%v: the redrive did not arrive: %s", p, describeStates(n))
+	}
+}

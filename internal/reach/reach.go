@@ -1,0 +1,115 @@
+// Package reach applies notifier.Classify to the decisions that involve several deliveries
+// of a notification. Its functions are pure, so the ledgers, the engine, the dashboard and
+// reports get the same results. Slices of deliveries are indexed by ordinal.
+package reach
+
+import (
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+)
+
+// ByRoute is the author of the redrives with which a route continues after a failure receipt.
+const ByRoute = "(route)"
+
+// State returns a notification's state: pending if any delivery is unfinished, and otherwise
+// the best state of a main recipient.
+func State(all []notifier.DeliveryState) notifier.State {
+	mains, copies := map[notifier.State]int{}, map[notifier.State]int{}
+	for i := range all {
+		d := &all[i]
+		state := d.State
+		if !state.Finished() {
+			return notifier.StatePending
+		}
+		if state != notifier.StateDelivered && d.Arrived() {
+			state = notifier.StateSent
+		}
+		if d.Copy {
+			copies[state]++
+		} else {
+			mains[state]++
+		}
+	}
+	if len(mains) == 0 {
+		return notifier.Summarize(copies)
+	}
+	return notifier.Summarize(mains)
+}
+
+// Unreached reports whether n is a finished send_first notification that is not known to
+// have reached anyone, and that was not declined.
+func Unreached(n *notifier.Notification) bool {
+	c := notifier.Classify(n.Order, n.Deliveries...)
+	return n.Order == notifier.OrderSendFirst && c.Class != notifier.ClassReachable && !c.Stop
+}
+
+// Superseded reports whether unfinished delivery i has become unnecessary, because the
+// delivery that it redrives or another hop of its route reached the recipient.
+func Superseded(order notifier.Order, all []notifier.DeliveryState, i int) bool {
+	d := &all[i]
+	for of := d; IsRedrive(of); {
+		if of = &all[of.RedriveOf.Ordinal]; of.Arrived() {
+			return true
+		}
+	}
+	// Under send_first, an operator may deliberately redrive a hop after another has arrived.
+	var requested time.Time
+	if order == notifier.OrderSendFirst && IsRedrive(d) && d.Reason != notifier.ReasonNextChannel {
+		requested = Action(&all[d.RedriveOf.Ordinal], notifier.ActRedrive).At
+	}
+	superseded := false
+	for j := range all {
+		switch other := &all[j]; {
+		case other.Copy || !other.Arrived():
+		case other.Hop == d.Hop:
+			return false // the hop's other addresses still get the message
+		case other.EndedAt.IsZero() || lastReport(other).After(requested):
+			superseded = true
+		}
+	}
+	return superseded
+}
+
+// lastReport returns the time of d's outcome or of its newest receipt, whichever is later.
+func lastReport(d *notifier.DeliveryState) time.Time {
+	last := d.EndedAt
+	for _, r := range d.Receipts {
+		if r.At.After(last) {
+			last = r.At
+		}
+	}
+	return last
+}
+
+// Cancelled reports whether any delivery of a notification was cancelled, even too late.
+func Cancelled(all []notifier.DeliveryState) bool {
+	return slices.ContainsFunc(all, func(d notifier.DeliveryState) bool {
+		// Earlier releases stored some abandoned hops as cancelled with the reason gave_up.
+		return d.State == notifier.StateCancelled && d.Reason != notifier.ReasonGaveUp || Has(&d, notifier.ActCancel)
+	})
+}
+
+// IsRedrive reports whether a redrive created d.
+func IsRedrive(d *notifier.DeliveryState) bool { return d.RedriveOf != notifier.DeliveryID{} }
+
+// Action returns the action of the given kind that was applied to d, or the zero value.
+func Action(d *notifier.DeliveryState, kind notifier.ActKind) notifier.ActView {
+	if i := slices.IndexFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == kind }); i >= 0 {
+		return d.Acts[i]
+	}
+	return notifier.ActView{}
+}
+
+// Has reports whether an action of the given kind was applied to d.
+func Has(d *notifier.DeliveryState, kind notifier.ActKind) bool { return Action(d, kind).Act == kind }
+
+// MarkSuppressed records s in l if it matches and takes precedence. Opt-outs come first,
+// because they can also stop a route.
+func MarkSuppressed(l *notifier.Leased, s *notifier.Suppression) {
+	optOuts := []notifier.SuppressionCause{notifier.CauseComplaint, notifier.CauseUnsubscribe}
+	if s.Matches(&l.Delivery) && (l.Suppressed == "" || slices.Index(optOuts, s.Cause) > slices.Index(optOuts, l.Cause)) {
+		l.Suppressed, l.Cause = s.ID, s.Cause
+	}
+}

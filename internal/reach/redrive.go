@@ -1,0 +1,72 @@
+package reach
+
+import (
+	"fmt"
+
+	"github.com/notifier/notifier"
+)
+
+// CheckRedrive returns a conflict if the notification's other deliveries forbid a redrive of
+// delivery i. bulk is true if a filter selected the delivery. That is less deliberate than
+// naming its ID, so it must not override a cancellation or send on a second hop.
+func CheckRedrive(order notifier.Order, all []notifier.DeliveryState, i int, bulk bool) error {
+	const useID = "; to send it anyway, redrive the delivery by its ID"
+	d, atMostOnce := &all[i], order == notifier.OrderClaimFirst
+	if bulk && Cancelled(all) {
+		return conflict("the notification was cancelled" + useID)
+	}
+	for j := range all {
+		other := &all[j]
+		if other.Hop == d.Hop || other.Copy || AwaitsRestart(other) {
+			continue
+		}
+		c := notifier.Classify(order, *other)
+		var problem string
+		switch {
+		case c.Class == notifier.ClassReached:
+			problem = "was sent"
+		case c.Class == notifier.ClassReachable:
+			problem = "has not ended yet"
+		case c.Class == notifier.ClassPossiblyReached && atMostOnce:
+			problem = "may have arrived and is not resolved as not sent"
+		case c.Stop && other.Hop < d.Hop && bulk:
+			return conflict("the route's %s step ended the route with the reason %s"+useID, other.Channel, other.Reason)
+		default:
+			continue
+		}
+		switch {
+		case atMostOnce:
+			return conflict("claim_first never sends twice, and the route's %s step %s", other.Channel, problem)
+		case bulk:
+			return conflict("the route's %s step %s"+useID, other.Channel, problem)
+		}
+	}
+	if bulk && restartedElsewhere(all, d) {
+		return conflict("the route was already restarted at another step" + useID)
+	}
+	return nil
+}
+
+// AwaitsRestart reports whether d is a redrive that waits for an earlier hop of its route.
+func AwaitsRestart(d *notifier.DeliveryState) bool {
+	return IsRedrive(d) && d.Reason == notifier.ReasonNextChannel
+}
+
+// restartedElsewhere reports whether, since d ended, an operator has redriven other hops but
+// not d's. Without this check, a retried bulk redrive would restart a route a second time.
+func restartedElsewhere(all []notifier.DeliveryState, d *notifier.DeliveryState) (restarted bool) {
+	for j := range all {
+		switch a := Action(&all[j], notifier.ActRedrive); {
+		case a.Act == "" || a.By == ByRoute || a.At.Before(d.EndedAt):
+		case all[j].Hop == d.Hop:
+			return false
+		default:
+			restarted = true
+		}
+	}
+	return restarted
+}
+
+func conflict(format string, args ...any) error {
+	return &notifier.Error{Code: notifier.CodeStateConflict, Message: fmt.Sprintf(format, args...)}
+}

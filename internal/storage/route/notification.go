@@ -1,0 +1,194 @@
+// Package route holds the rules that both ledgers apply to a notification as a whole:
+// advancing the hops of "route: first", redrives, resolutions and corrections of an entity
+// version. The rules are pure. A ledger locks and loads a Notification, calls its methods,
+// and stores its Plan.
+package route
+
+import (
+	"slices"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Notification is the stored state of a notification, and the changes planned for it.
+type Notification struct {
+	ID        notifier.ID
+	ExpiresAt time.Time
+	Position  Position
+	// Deliveries is indexed by ordinal.
+	Deliveries []*Delivery
+	Plan       Plan
+}
+
+// Position is the stored state of an open route. The zero value means a closed route.
+type Position struct {
+	// Hop is the active hop, which is the one that started last.
+	Hop int
+	// Deadline is when the next hop starts. It is zero while the timer is stopped.
+	Deadline time.Time
+	// Due is when the route must be evaluated again.
+	Due time.Time
+}
+
+// Delivery is the stored state of one delivery. ExpiresAt is set only if it is unfinished.
+type Delivery struct {
+	notifier.Delivery
+	// View is the input of notifier.Classify. The ledger sets the stored State, Reason,
+	// Cause, PossibleEffects and EndedAt.
+	View notifier.DeliveryState
+	// NoContent is true if retention or erasure has removed the content.
+	NoContent bool
+	// By is the author of a delivery in Plan.Create.
+	By       string
+	standing ledger.Standing
+
+	// The remaining fields describe an unfinished delivery.
+	Fence int64
+	Fails int
+	// InFlight is true if a provider call may be in progress.
+	InFlight bool
+	// Cancel is the reason of a requested cancellation, if any.
+	Cancel notifier.Reason
+	// Due is when a pending delivery can be attempted.
+	Due time.Time
+}
+
+// SetQueued sets the fields of an unfinished delivery from its queue row.
+func (d *Delivery) SetQueued(c *ledger.Course, fence int64, leased, permitted bool) {
+	d.View.State, d.View.PossibleEffects = notifier.StatePending, c.Maybe
+	if leased {
+		d.View.State, d.View.Reason = notifier.StateSending, notifier.ReasonNone
+	}
+	d.Fence, d.Fails, d.Cancel, d.InFlight = fence, c.Fails, c.Cancel, leased && ledger.MayBeArriving(c.Order, permitted)
+}
+
+// Plan lists the writes that a notification needs.
+type Plan struct {
+	// End lists the deliveries that end without a provider call.
+	End []Ending
+	// Flag lists the deliveries in flight that get gave_up as their cancel reason.
+	Flag []*Delivery
+	// Start lists the stored deliveries that get a new View.Reason and Due.
+	Start []*Delivery
+	// Create lists the redrives to store, with their View.Reason, Due and ExpiresAt.
+	Create []*Delivery
+	// Resolve lists the deliveries that get an operator's resolution.
+	Resolve []notifier.DeliveryID
+	// Moved is true if Position has changed.
+	Moved bool
+}
+
+// Ending is the outcome to store for a delivery.
+type Ending struct {
+	*Delivery
+	State  notifier.State
+	Reason notifier.Reason
+}
+
+// Add appends a stored delivery with its evidence, oldest first. providerID is the message ID
+// in the delivery's outcome.
+func (n *Notification) Add(d *Delivery, providerID string, evidence []ledger.Word) {
+	v := &d.View
+	v.ID, v.RedriveOf, v.Channel, v.Hop, v.Copy = d.ID, d.RedriveOf, d.Lane.Channel, d.Terms.Hop, d.Terms.Copy
+	if v.State.Finished() {
+		d.standing = ledger.Standing{Order: d.Order, State: v.State, Reason: v.Reason, FinishedAt: v.EndedAt,
+			Maybe: v.PossibleEffects, NoContent: d.NoContent, ExpiresAt: n.ExpiresAt}
+		d.standing.ApplyEvidence(providerID, evidence)
+	}
+	ApplyEvidence(v, providerID, evidence)
+	if d.Cancel != notifier.ReasonNone && d.Cancel != notifier.ReasonGaveUp {
+		v.Acts = append(v.Acts, notifier.ActView{Act: notifier.ActCancel})
+	}
+	n.Deliveries = append(n.Deliveries, d)
+}
+
+// ApplyEvidence turns the stored state of a delivery into an input for notifier.Classify,
+// without the cost of a full timeline. v.Cause may hold the stored reason of any attempt.
+func ApplyEvidence(v *notifier.DeliveryState, providerID string, evidence []ledger.Word) {
+	if v.Reason != notifier.ReasonSuppression {
+		v.Cause = ""
+	}
+	if len(evidence) == 0 {
+		return
+	}
+	v.State, v.Reason = ledger.Shown(v.State, v.Reason, providerID, evidence)
+	v.Acts = ledger.ActsIn(evidence)
+	for _, e := range evidence {
+		if state, ok := e.Kind.Receipt(); ok {
+			v.Receipts = append(v.Receipts, notifier.ReceiptView{At: e.At, State: state, Reason: e.Reason, ProviderID: e.Message})
+		} else if e.Outcome == notifier.OutcomeSent {
+			v.Attempts = append(v.Attempts, notifier.AttemptView{Outcome: e.Outcome.String(), Late: true})
+		}
+	}
+}
+
+// Accepted reports whether evidence shows that the provider accepted an earlier attempt of a
+// waiting delivery. The delivery then ends as sent, although a receipt may report a failure.
+func Accepted(evidence []ledger.Word) bool {
+	v := notifier.DeliveryState{State: notifier.StatePending}
+	ApplyEvidence(&v, "", evidence)
+	return wasAccepted(&v)
+}
+
+func wasAccepted(v *notifier.DeliveryState) bool { return v.Arrived() || len(v.Receipts) > 0 }
+
+// Correctable reports whether another notification may take over this one's entity version,
+// because this one is finished and provably had no effect.
+func (n *Notification) Correctable() bool {
+	if len(n.Deliveries) == 0 || slices.ContainsFunc(n.Deliveries, (*Delivery).isOpen) {
+		return false
+	}
+	class := notifier.Classify(n.Deliveries[0].Order, n.views()...).Class
+	return class == notifier.ClassDeclined || class == notifier.ClassFailed
+}
+
+// Result describes the changes made by advancing a route.
+type Result struct {
+	// Ended lists the deliveries that were ended, and Created the new ones.
+	Ended, Created []notifier.Swept
+	// Started lists the lanes of the deliveries that became due.
+	Started []notifier.Lane
+}
+
+// Result returns the changes that storing the plan makes.
+func (p *Plan) Result() (r Result) {
+	describe := func(d *Delivery, state notifier.State, reason notifier.Reason) notifier.Swept {
+		return notifier.Swept{ID: d.ID, Tenant: d.Tenant, Type: d.Type, Order: d.Order, Lane: d.Lane, Fence: d.Fence, EffectKey: d.EffectKey,
+			Tombstone: d.Terms.Tombstone, State: state, Reason: reason, Maybe: d.View.PossibleEffects, Hop: d.Terms.Hop}
+	}
+	for _, e := range p.End {
+		r.Ended = append(r.Ended, describe(e.Delivery, e.State, e.Reason))
+	}
+	for _, d := range p.Create {
+		r.Created = append(r.Created, describe(d, d.View.State, d.View.Reason))
+	}
+	for _, d := range slices.Concat(p.Start, p.Create) {
+		if !d.isParked() && !slices.Contains(r.Started, d.Lane) {
+			r.Started = append(r.Started, d.Lane)
+		}
+	}
+	return r
+}
+
+func (d *Delivery) isOpen() bool { return !d.View.State.Finished() }
+
+// isParked reports whether d waits for an earlier hop.
+func (d *Delivery) isParked() bool { return d.isOpen() && d.View.Reason == notifier.ReasonNextChannel }
+
+func (n *Notification) views() []notifier.DeliveryState {
+	views := make([]notifier.DeliveryState, len(n.Deliveries))
+	for i, d := range n.Deliveries {
+		views[i] = d.View
+	}
+	return views
+}
+
+func (n *Notification) filter(match func(*Delivery) bool) []*Delivery {
+	return slices.DeleteFunc(slices.Clone(n.Deliveries), func(d *Delivery) bool { return !match(d) })
+}
+
+func (n *Notification) moveTo(at Position) {
+	n.Position, n.Plan.Moved = at, n.Plan.Moved || at != n.Position
+}

@@ -1,0 +1,102 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Resolve records a manual resolution without modifying the outcome. It is idempotent.
+func (l *Ledger) Resolve(ctx context.Context, tenant string, r notifier.Resolution) (already bool, err error) {
+	result, err := action.Only(l.ResolveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
+	return result.Already, err
+}
+
+// Redrive creates a new delivery with the content of a failed one. It is idempotent:
+// a retry returns the delivery that the first call created.
+func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive) (notifier.Redriven, error) {
+	return action.Only(l.RedriveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
+}
+
+// ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
+	return l.applyAction(ctx, tenant, ids, route.Resolve(&r), r.DryRun, func(tx pgx.Tx, now time.Time, all loaded) error {
+		var resolved []notifier.DeliveryID
+		for _, n := range all.byID {
+			resolved = append(resolved, n.Plan.Resolve...)
+		}
+		return recordActions(ctx, tx, resolved, notifier.EvidencePerson, ledger.Said(r.Sent), now, r.By, r.Why)
+	})
+}
+
+// RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
+	return l.applyAction(ctx, tenant, ids, route.Redrive(&r), r.DryRun, func(tx pgx.Tx, now time.Time, all loaded) error {
+		return l.storePlans(ctx, tx, all, now, r.Why)
+	})
+}
+
+// applyAction plans an action on each delivery and, unless dryRun is set, calls store, all in
+// one transaction.
+func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.DeliveryID, plan route.Action, dryRun bool,
+	store func(pgx.Tx, time.Time, loaded) error) ([]action.Result, error) {
+	out := make([]action.Result, len(ids))
+	nids, _ := split(ids)
+	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
+		var positions map[notifier.ID]route.Position
+		if !dryRun {
+			if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
+				return err
+			}
+			if positions, err = lockRoutes(ctx, tx, nids); err != nil {
+				return err
+			}
+		}
+		all, err := l.loadNotifications(ctx, tx, tenant, nids, positions)
+		if err != nil {
+			return fmt.Errorf("read delivery states: %w", err)
+		}
+		for i, id := range ids {
+			out[i] = plan.Apply(all.byID[id.Notification], tenant, id.Ordinal, now)
+		}
+		if dryRun {
+			return nil
+		}
+		return store(tx, now, all)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// beginRetrying is like begin, but retries a transaction that lost a conflict such as a deadlock.
+func (l *Ledger) beginRetrying(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
+	for range 3 {
+		if err = l.begin(ctx, run); !aborted(err) {
+			break
+		}
+	}
+	return err
+}
+
+// recordActions records who applied an action to deliveries, and why. The first record is kept.
+func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, at time.Time, by, why string) error {
+	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
+		SELECT nid, ch, 0, '', $3, $4, '', '', '', $5, $6, $7 FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch) ON CONFLICT DO NOTHING`
+	if len(ids) == 0 {
+		return nil
+	}
+	nids, chs := split(ids)
+	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, text(by), text(why)); err != nil {
+		return fmt.Errorf("record operator action: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+)
+
+// releaseVersions prepares for intents that have a new idempotency key and their entity's
+// current version. If the notification that holds the version had no effect, the version is
+// released, so that the accept statement gives it to the intent.
+func (l *Ledger) releaseVersions(ctx context.Context, intents []notifier.Intent, x *extension) error {
+	const equal = `SELECT DISTINCT e.nid FROM unnest($1::bytea[], $2::bigint[], $3::text[], $4::text[]) AS s(digest, version, tenant, key)
+		CROSS JOIN LATERAL (SELECT nid FROM entity f WHERE f.digest = s.digest AND f.version = s.version OFFSET 0) e
+		LEFT JOIN LATERAL (SELECT nid FROM idem f WHERE f.tenant = s.tenant AND f.key = s.key OFFSET 0) i ON true WHERE i.nid IS NULL`
+	if x == nil || len(x.entityIntent) == 0 {
+		return nil
+	}
+	var tenants, keys []string
+	for _, i := range x.entityIntent {
+		tenants, keys = append(tenants, intents[i].Tenant), append(keys, intents[i].Key)
+	}
+	rows, _ := l.hot.Query(ctx, equal, x.entityDigest, x.entityVersion, tenants, keys) // CollectRows returns the error
+	holders, err := pgx.CollectRows(rows, pgx.RowTo[[16]byte])
+	for i := 0; i < len(holders) && err == nil; i++ {
+		err = l.releaseVersion(ctx, holders[i])
+	}
+	if err != nil {
+		return fmt.Errorf("compare entity versions: %w", err)
+	}
+	return nil
+}
+
+// releaseVersion lowers the entity's version by one and assigns it to no notification, if the
+// holder had no effect. The holder's redrives are stale from then on, and its lock keeps one
+// from starting meanwhile.
+func (l *Ledger) releaseVersion(ctx context.Context, holder [16]byte) error {
+	const release = `UPDATE entity SET version = version - 1, nid = $2 WHERE nid = $1`
+	nids := [][16]byte{holder}
+	return l.beginRetrying(ctx, func(tx pgx.Tx, _ time.Time) error {
+		if err := lockNotifications(ctx, tx, "", nids); err != nil {
+			return err
+		}
+		all, err := l.loadNotifications(ctx, tx, "", nids, nil)
+		if n := all.byID[holder]; err != nil || n == nil || !n.Correctable() {
+			return err
+		}
+		var unused [16]byte
+		rand.Read(unused[:])
+		_, err = tx.Exec(ctx, release, holder, unused)
+		return err
+	})
+}

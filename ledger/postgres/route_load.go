@@ -1,0 +1,208 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/ledger"
+)
+
+// A transaction takes its locks in this order: notification, route, deliveries. To add a
+// delivery, it must hold the first two.
+
+// lockNotifications serializes actions on notifications. It uses UPDATE, whose table lock
+// also keeps retention from dropping the partition. An empty tenant matches any.
+func lockNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte) error {
+	const lock = `UPDATE notification SET repeats = repeats WHERE nid = ANY ($1) AND nid BETWEEN $day AND $2 IN ('', tenant)`
+	days := nidsByDay(nids)
+	for _, day := range slices.Sorted(maps.Keys(days)) {
+		if _, err := tx.Exec(ctx, onDay(lock, day), days[day], tenant); err != nil {
+			return fmt.Errorf("lock notifications: %w", err)
+		}
+	}
+	return nil
+}
+
+// lockRoutes locks the open routes of notifications and returns their positions.
+func lockRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (map[notifier.ID]route.Position, error) {
+	const lock = `SELECT r.nid, r.hop, r.deadline, r.due FROM (SELECT DISTINCT unnest($1::uuid[]) ORDER BY 1) s(nid)
+		CROSS JOIN LATERAL (SELECT * FROM route f WHERE f.nid = s.nid FOR UPDATE) r`
+	rows, err := queryRows[struct {
+		ID            [16]byte
+		Hop           int
+		Deadline, Due pgtype.Timestamptz
+	}](ctx, tx, lock, nids)
+	positions := make(map[notifier.ID]route.Position, len(rows))
+	for _, r := range rows {
+		positions[r.ID] = route.Position{Hop: r.Hop, Deadline: timeOf(r.Deadline), Due: timeOf(r.Due)}
+	}
+	return positions, err
+}
+
+// loaded holds notifications for the rules of package route, and the locked rows of their
+// unfinished deliveries.
+type loaded struct {
+	byID   map[notifier.ID]*route.Notification
+	queued map[notifier.DeliveryID]*held
+}
+
+// loadNotifications locks the unfinished deliveries of notifications and reads them all. It
+// omits notifications that do not exist or, unless tenant is empty, belong to another tenant.
+func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, positions map[notifier.ID]route.Position) (loaded, error) {
+	all := loaded{map[notifier.ID]*route.Notification{}, map[notifier.DeliveryID]*held{}}
+	days := nidsByDay(nids)
+	for _, day := range slices.Sorted(maps.Keys(days)) {
+		rows, err := l.lockDeliveries(ctx, tx, tenant, days[day], all.queued)
+		if err != nil {
+			return all, err
+		}
+		var withEvidence []notifier.DeliveryID
+		for i := range rows {
+			if rows[i].HasEvidence {
+				withEvidence = append(withEvidence, rows[i].id())
+			}
+		}
+		evidence, err := readEvidence(ctx, tx, withEvidence...)
+		if err != nil {
+			return all, err
+		}
+		for i := range rows {
+			r := &rows[i]
+			d, err := l.decodeDelivery(ctx, tx, r, all.queued[r.id()])
+			if err != nil {
+				return all, err
+			}
+			if all.byID[r.ID] == nil {
+				all.byID[r.ID] = &route.Notification{ID: r.ID, ExpiresAt: timeOf(r.NotificationExpiry), Position: positions[r.ID]}
+			}
+			var own []ledger.Word
+			if r.HasEvidence {
+				own, evidence = evidence[0], evidence[1:]
+			}
+			all.byID[r.ID].Add(d, r.ProviderID, own)
+		}
+	}
+	return all, nil
+}
+
+// deliveryRow is a result of the query in lockDeliveries. State is empty if it is unfinished.
+type deliveryRow struct {
+	ID                                            [16]byte
+	Ordinal                                       uint16
+	RedriveOf                                     *uint16
+	Tenant                                        string
+	Policy, Terms                                 int32
+	Lane                                          int16
+	EffectKey                                     []byte
+	NoContent, HasEvidence                        bool
+	NotificationExpiry, SendAt, Due, Expiry, Done pgtype.Timestamptz
+	State                                         notifier.State
+	Reason                                        notifier.Reason
+	Cause                                         notifier.SuppressionCause
+	ProviderID                                    string
+	Maybe                                         int
+}
+
+func (r *deliveryRow) id() notifier.DeliveryID {
+	return notifier.DeliveryID{Notification: r.ID, Ordinal: r.Ordinal}
+}
+
+// lockDeliveries reads the deliveries of one day's notifications in order, and adds the locked
+// rows of the unfinished ones to queued.
+func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, queued map[notifier.DeliveryID]*held) ([]deliveryRow, error) {
+	const list = `SELECT d.nid, d.ch, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ch IS NOT NULL,
+			n.expires_at, d.send_at, r.due, coalesce(r.expires_at, q.expires_at), o.finished_at,
+			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.attempt_reason, ''), coalesce(o.provider_id, ''),
+			coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0)
+		FROM (SELECT DISTINCT unnest((SELECT $1::uuid[]))) s(nid)
+		CROSS JOIN LATERAL (SELECT * FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND $2 IN ('', f.tenant) OFFSET 0) n
+		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day OFFSET 0) d
+		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch OFFSET 0) o ON true
+		LEFT JOIN LATERAL (SELECT ch FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = d.ch LIMIT 1) e ON true
+		LEFT JOIN LATERAL (SELECT * FROM later f WHERE o.state IS NULL AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) r ON true
+		LEFT JOIN LATERAL (SELECT * FROM q f WHERE o.state IS NULL AND f.lane = d.lane AND f.nid = s.nid AND f.ch = d.ch OFFSET 0) q ON true
+		ORDER BY d.nid, d.ch`
+	// A delivery can change until it is locked, so read again after taking locks.
+	for {
+		rows, err := queryRows[deliveryRow](ctx, tx, onDay(list, dayOf(nids[0])), nids, tenant)
+		var unlocked []notifier.DeliveryID
+		for i := range rows {
+			if rows[i].State == "" && queued[rows[i].id()] == nil {
+				unlocked = append(unlocked, rows[i].id())
+			}
+		}
+		if err != nil || len(unlocked) == 0 {
+			return rows, err
+		}
+		locked, err := l.seize(ctx, tx, rows[0].Tenant, unlocked)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(queued, locked.rows)
+	}
+}
+
+// decodeDelivery converts a row. h is nil if the delivery is finished.
+func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, h *held) (*route.Delivery, error) {
+	policy, err := l.words.policyFor(ctx, tx, r.Policy)
+	if err != nil {
+		return nil, err
+	}
+	d := &route.Delivery{NoContent: r.NoContent, Due: timeOf(r.Due),
+		Delivery: notifier.Delivery{ID: r.id(), RedriveOf: redriveOf(r.id(), r.RedriveOf), Tenant: r.Tenant, Type: policy.typ, Order: policy.order,
+			SendAt: timeOf(r.SendAt), ExpiresAt: timeOf(r.Expiry)},
+		View: notifier.DeliveryState{State: r.State, Reason: r.Reason, Cause: r.Cause, PossibleEffects: r.Maybe, EndedAt: timeOf(r.Done)}}
+	if h != nil {
+		d.SetQueued(&h.Course, h.fence, h.status != statusPending, h.status == statusSending)
+	}
+	if d.EffectKey, err = unpack(r.EffectKey); err != nil {
+		return nil, err
+	}
+	if d.Lane, err = l.words.lane(ctx, tx, r.Lane); err != nil {
+		return nil, err
+	}
+	d.Terms, err = l.words.termsFor(ctx, tx, r.Terms, "")
+	return d, err
+}
+
+// readEvidence returns the evidence about each delivery, oldest first. The deliveries must be
+// of one day.
+func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([][]ledger.Word, error) {
+	const find = `SELECT s.i - 1, e.kind, e.outcome, e.reason, e.provider_id, coalesce(e.started_at, e.at), e.person
+		FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS s(nid, ch, i)
+		CROSS JOIN LATERAL (SELECT * FROM evidence f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) e ORDER BY e.at`
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	nids, chs := split(ids)
+	rows, err := tx.Query(ctx, onDay(find, dayOf(nids[0])), nids, chs)
+	if err != nil {
+		return nil, err
+	}
+	all := make([][]ledger.Word, len(ids))
+	var i int
+	var e ledger.Word
+	var outcome string
+	_, err = pgx.ForEachRow(rows, []any{&i, &e.Kind, &outcome, &e.Reason, &e.Message, &e.At, &e.By}, func() error {
+		err := e.Outcome.UnmarshalText([]byte(outcome))
+		all[i] = append(all[i], e)
+		return err
+	})
+	return all, err
+}
+
+// queryRows scans each row of a query into the fields of a T, by position.
+func queryRows[T any](ctx context.Context, tx pgx.Tx, query string, args ...any) ([]T, error) {
+	rows, err := tx.Query(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[T])
+}

@@ -1,0 +1,80 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/action"
+	"github.com/notifier/notifier/internal/storage/route"
+	"github.com/notifier/notifier/ledger"
+)
+
+// Resolve records a manual resolution without modifying the outcome. It is idempotent.
+func (l *Ledger) Resolve(ctx context.Context, tenant string, r notifier.Resolution) (already bool, err error) {
+	result, err := action.Only(l.ResolveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
+	return result.Already, err
+}
+
+// Redrive creates a new delivery with the content of a failed one. It is idempotent:
+// a retry returns the delivery that the first call created.
+func (l *Ledger) Redrive(ctx context.Context, tenant string, r notifier.Redrive) (notifier.Redriven, error) {
+	return action.Only(l.RedriveMany(ctx, tenant, []notifier.DeliveryID{r.ID}, r))
+}
+
+// ResolveMany resolves deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
+	return l.applyAction(ctx, tenant, ids, route.Resolve(&r), r.DryRun, func(w *writer, n *loaded) error {
+		for _, id := range n.Plan.Resolve {
+			if err := w.recordAction(id, notifier.EvidencePerson, ledger.Said(r.Sent), r.By, r.Why); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
+func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
+	return l.applyAction(ctx, tenant, ids, route.Redrive(&r), r.DryRun, func(w *writer, n *loaded) error { return w.storePlan(n, r.Why) })
+}
+
+// applyAction plans an action on each delivery and, unless dryRun is set, calls store for each
+// notification, all in one transaction.
+func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.DeliveryID, plan route.Action, dryRun bool,
+	store func(*writer, *loaded) error) ([]action.Result, error) {
+	out := make([]action.Result, len(ids))
+	err := l.write(ctx, func(w *writer) (err error) {
+		var inOrder []*loaded
+		byID := map[notifier.ID]*loaded{}
+		for i, id := range ids {
+			n := byID[id.Notification]
+			if n == nil {
+				if n, err = w.loadNotification(id.Notification); err != nil {
+					return fmt.Errorf("read %v: %w", id, err)
+				}
+				byID[n.ID], inOrder = n, append(inOrder, n)
+			}
+			out[i] = plan.Apply(&n.Notification, tenant, id.Ordinal, w.now)
+		}
+		for i := 0; i < len(inOrder) && err == nil && !dryRun; i++ {
+			err = store(w, inOrder[i])
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// recordAction records who applied an action to a delivery, and why. The first record is kept.
+func (w *writer) recordAction(id notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, by, why string) error {
+	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, person, why)
+		VALUES (?, ?, 0, '', ?, ?, '', '', '', 0, ?, ?, ?) ON CONFLICT DO NOTHING`
+	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), micros(w.now), by, why)
+	if err != nil {
+		return fmt.Errorf("record operator action: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package notifier
+
+// Reason explains the state of a delivery or attempt. Logs, metrics, SQL and JSON use
+// the same fixed set of values.
+type Reason string
+
+// Reasons of a pending delivery.
+const (
+	ReasonNone           Reason = ""
+	ReasonDue            Reason = "due"
+	ReasonScheduled      Reason = "scheduled"
+	ReasonBackoff        Reason = "backoff"
+	ReasonThrottled      Reason = "throttled"
+	ReasonBreaker        Reason = "breaker"
+	ReasonBadCredentials Reason = "bad_credentials"
+	ReasonCap            Reason = "cap"
+	ReasonQuietHours     Reason = "quiet_hours"
+	ReasonPaused         Reason = "paused"
+	ReasonRedisDown      Reason = "redis_down"
+	ReasonEntityBusy     Reason = "entity_busy"
+	ReasonNextChannel    Reason = "next_channel"
+)
+
+// Reasons of finished deliveries.
+const (
+	ReasonReplyLost        Reason = "reply_lost"
+	ReasonWorkerLost       Reason = "worker_lost"
+	ReasonTimeOut          Reason = "time_out"
+	ReasonProviderError    Reason = "provider_error"
+	ReasonUnknownsUsed     Reason = "unknowns_used"
+	ReasonInvalidAddress   Reason = "invalid_address"
+	ReasonForbiddenAddress Reason = "forbidden_address"
+	ReasonBadContent       Reason = "bad_content"
+	ReasonRefused          Reason = "refused"
+	ReasonCapped           Reason = "capped"
+	ReasonStale            Reason = "stale"
+	ReasonSuppression      Reason = "suppression"
+	ReasonGaveUp           Reason = "gave_up"
+	ReasonNotAllowed       Reason = "not_allowed"
+	ReasonTooLate          Reason = "too_late"
+	ReasonAttemptsUsed     Reason = "attempts_used"
+	ReasonCaller           Reason = "caller"
+	ReasonOperator         Reason = "operator"
+	ReasonForgotten        Reason = "forgotten"
+)
+
+// Reasons that apply only to attempts.
+const (
+	ReasonUnreachable Reason = "unreachable"  // never connected
+	ReasonGate        Reason = "gate"         // stopped by the final check before sending
+	ReasonLeaseLapsed Reason = "lease_lapsed" // the lease expired without a result
+	ReasonDrain       Reason = "drain"        // requeued at shutdown
+	ReasonClaimHeld   Reason = "claim_held"   // another worker holds the claim
+	// ReasonLedgerRewound means a claim or tombstone exists for an attempt that the ledger
+	// has no record of, so the ledger has lost commits.
+	ReasonLedgerRewound Reason = "ledger_rewound"
+)
+
+// WaitReasons lists the reasons of pending deliveries.
+var WaitReasons = [...]Reason{ReasonDue, ReasonScheduled, ReasonBackoff, ReasonThrottled, ReasonBreaker, ReasonBadCredentials, ReasonCap,
+	ReasonQuietHours, ReasonPaused, ReasonRedisDown, ReasonEntityBusy, ReasonNextChannel}
+
+// EndReasons lists the reasons of finished deliveries.
+var EndReasons = [...]Reason{ReasonReplyLost, ReasonWorkerLost, ReasonTimeOut, ReasonProviderError, ReasonUnknownsUsed, ReasonInvalidAddress,
+	ReasonForbiddenAddress, ReasonBadContent, ReasonRefused, ReasonCapped, ReasonStale, ReasonSuppression, ReasonGaveUp, ReasonNotAllowed,
+	ReasonTooLate, ReasonAttemptsUsed, ReasonCaller, ReasonOperator, ReasonForgotten}
+
+// AttemptReasons lists the reasons that apply only to attempts.
+var AttemptReasons = [...]Reason{ReasonUnreachable, ReasonGate, ReasonLeaseLapsed, ReasonDrain, ReasonClaimHeld, ReasonLedgerRewound}

@@ -1,0 +1,16 @@
+// Package test checks the repository itself: its import graph, its links, and that no
+// library can resend a request on its own. The subdirectories test the built binary.
+package test
+
+import (
+	"log"
+	"os"
+	"testing"
+)
+
+func TestMain(m *testing.M) {
+	if err := os.Chdir(".."); err != nil {
+		log.Fatal(err)
+	}
+	os.Exit(m.Run())
+}

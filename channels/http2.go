@@ -72,7 +72,7 @@ func (p *Poster) Post(ctx context.Context, g *Guard, addr string, r *Post) error
 	return nil
 }
 
-// authorizeWrite runs the pre-send check. If the request may proceed, leave records that it is
+// authorizeWrite runs the pre-send check. If the request may proceed, it records that it is
 // being written to a connection.
 func (g *Guard) authorizeWrite() error {
 	if err := g.Pass(); err != nil {

@@ -65,8 +65,8 @@ func (s SingleShot) RoundTrip(req *http.Request) (*http.Response, error) {
 		g.recordError(err)
 		return nil, err
 	}
-	patience := time.AfterFunc(bodyTimeout, cancel)
-	defer patience.Stop()
+	timer := time.AfterFunc(bodyTimeout, cancel)
+	defer timer.Stop()
 	bufferResponse(resp, g)
 	return resp, nil
 }

@@ -74,7 +74,7 @@ func (c content) encodeJSON() []byte {
 }
 
 // readContent decodes stored content. To avoid parsing JSON in every attempt, it
-// slices the layout produced by write and uses json.Unmarshal only for other
+// slices the layout produced by encodeJSON and uses json.Unmarshal only for other
 // layouts.
 func readContent(b []byte) (content, error) {
 	if rest, ok := bytes.CutPrefix(b, []byte(beforeType)); ok {

@@ -33,7 +33,7 @@ func currentToken(key *token.Token, now time.Time) string {
 // Tokens last an hour and the apns2 library renews them after 50 minutes, so a token
 // expires only if the process was paused or the clock is slow. If the token appears to
 // be under 20 minutes old, the clock is over 40 minutes slow. A new token would not
-// fix that, so renew returns false.
+// fix that, so it returns false.
 func renewToken(key *token.Token, refused string, now time.Time) bool {
 	key.Lock()
 	defer key.Unlock()

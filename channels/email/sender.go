@@ -186,7 +186,7 @@ func openingTime(total time.Duration) time.Duration {
 }
 
 // beginTransaction returns a session that is ready for the message content. If MAIL reveals that the
-// server closed a pooled connection, begin retries on a new one, which is safe because
+// server closed a pooled connection, it retries on a new one, which is safe because
 // nothing has been sent.
 func (s *Sender) beginTransaction(ctx context.Context, m *message) (*session, stage, error) {
 	if c := s.takeSession(); c != nil {

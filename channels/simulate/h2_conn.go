@@ -280,7 +280,7 @@ type push struct {
 }
 
 // handleData handles an HTTP/2 DATA frame, buffering the request body up to its size limit.
-// When the client has used half of a flow-control window, data sends a WINDOW_UPDATE
+// When the client has used half of a flow-control window, it sends a WINDOW_UPDATE
 // so that it can continue. Frames on closed streams still count toward the
 // connection's window.
 func (c *h2Conn) handleData(f *http2.DataFrame) error {

@@ -136,7 +136,7 @@ func (s *Sender) nextPageURL(next *string) (string, error) {
 }
 
 // fetchJSON fetches and decodes a JSON resource from Twilio. The HTTP client requires a
-// Guard for every request, so get creates one even though it sends no SMS.
+// Guard for every request, so this creates one even though it sends no SMS.
 func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	g := &channels.Guard{}
 	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, g), http.MethodGet, from, nil)

@@ -71,7 +71,7 @@ func (Kind) Doubt(fields map[string]any) string {
 }
 
 // buildPlaintext returns the JSON to encrypt: the stored content plus a deduplication ID
-// ("id") and a collapse ID ("tag"). The result is the same in every attempt. plaintext
+// ("id") and a collapse ID ("tag"). The result is the same in every attempt. It
 // returns false if the content is invalid or too large.
 func buildPlaintext(d *notifier.Delivery) ([]byte, bool) {
 	open, ok := bytes.CutSuffix(d.Content, []byte("}"))

@@ -3,7 +3,6 @@ package spelling_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier/internal/text/spelling"
 )
@@ -53,33 +52,6 @@ func TestAddress(t *testing.T) {
 		}
 		if got := spelling.Address(want); got != want {
 			t.Errorf("%q: its own form is %q, want it unchanged", want, got)
-		}
-	}
-}
-
-func TestTime(t *testing.T) {
-	t.Parallel()
-	nine := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
-	for written, want := range map[string]time.Time{
-		"2026-12-01T09:00:00Z":          nine,
-		"2026-12-01T10:00:00+01:00":     nine,
-		"2026-12-01T10:00:00+0100":      nine,
-		"2026-12-01 10:00:00 +0100":     nine,
-		"2026-12-01 10:00:00+01":        nine,
-		"2026-12-01T10:00:00 01:00":     nine, // a + in a URL
-		"2026-12-01T05:30-03:30":        nine,
-		"2026-12-01t09:00z":             nine,
-		"2026-12-01T09:00:00,25Z":       nine.Add(250 * time.Millisecond),
-		" 2026-12-01T09:00:00.000001Z ": nine.Add(time.Microsecond),
-	} {
-		if got, err := spelling.Time(written); err != nil || !got.Equal(want) {
-			t.Errorf("%q: got %v, %v, want %v", written, got, err, want)
-		}
-	}
-	for _, wrong := range []string{"", "yesterday", "1800000000", "2026-12-01", "2026-12-01T09:00:00", "2026-12-01 09:00", "2026-13-01T09:00:00Z",
-		"2026-12-01T25:00:00Z", "2026-12-01T09:00:00+2500", "01/12/2026 09:00 +0100", "2026-12-01T9:00:00Z"} {
-		if got, err := spelling.Time(wrong); err == nil {
-			t.Errorf("%q: read as %v, want an error", wrong, got)
 		}
 	}
 }

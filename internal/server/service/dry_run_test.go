@@ -51,11 +51,11 @@ func TestDryRun(t *testing.T) {
 		{"POST /v1/batches", `{"notifications": [` + body + `], "dry_run": true}`},
 		{"POST /v1/batches", `{"notifications": [` + flagged + `]}`},
 		{"POST /v1/fanouts?dry_run=true", `{}`},
-		{"POST /v1/fanouts", `{"dry_run": true}`},
 	} {
 		n.expect(`"field":"dry_run"`, request[0], request[1])
 	}
 
+	n.expect(`"dry_run":true`, postFanout, `{"dry_run": true, `+fanoutToAnnAndBob("preview")[1:])
 	n.expect(`"notifications":[]`, "GET /v1/notifications?type=claim_first", "")
 	n.expect(`"repeats":0`, postNotification+"?dry_run=false", body)
 	if got := len(sim.Effects()); got != 1 {

@@ -129,6 +129,12 @@ func appendDelivery(b []byte, d *notifier.DeliveryState) []byte {
 	o.addString("address", d.Address)
 	o.addString("state", string(d.State))
 	o.addString("reason", string(d.Reason))
+	if d.Cause != "" {
+		o.addString("cause", string(d.Cause))
+	}
+	if d.Copy {
+		o.addBool("copy", true)
+	}
 	if d.Hop != 0 {
 		o.addInt("hop", int64(d.Hop))
 	}

@@ -58,6 +58,8 @@ func encodeDelivery(d *notifier.DeliveryState) *notifierv1.Delivery {
 		Address:         validUTF8(d.Address),
 		State:           string(d.State),
 		Reason:          string(d.Reason),
+		Cause:           string(d.Cause),
+		Copy:            d.Copy,
 		PossibleEffects: int32(d.PossibleEffects),
 		NextAttemptAt:   encodeOptionalTime(d.NextAttemptAt),
 		CollapseId:      d.CollapseID,

@@ -1529,7 +1529,11 @@ type Delivery struct {
 	// The audit trail, oldest first.
 	Acts []*Act `protobuf:"bytes,14,rep,name=acts,proto3" json:"acts,omitempty"`
 	// The step in a fallback route, counted from 1. Zero if there is only one step.
-	Hop           int32 `protobuf:"varint,15,opt,name=hop,proto3" json:"hop,omitempty"`
+	Hop int32 `protobuf:"varint,15,opt,name=hop,proto3" json:"hop,omitempty"`
+	// The cause of the suppression that ended the delivery, such as "unsubscribe". May be empty.
+	Cause string `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
+	// True if the address has the role "cc" or "bcc".
+	Copy          bool `protobuf:"varint,17,opt,name=copy,proto3" json:"copy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1667,6 +1671,20 @@ func (x *Delivery) GetHop() int32 {
 		return x.Hop
 	}
 	return 0
+}
+
+func (x *Delivery) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Delivery) GetCopy() bool {
+	if x != nil {
+		return x.Copy
+	}
+	return false
 }
 
 // Act records a cancellation, resolution or redrive.
@@ -1947,6 +1965,7 @@ func (x *Receipt) GetProviderId() string {
 // Filter selects the deliveries that match all set fields. At least one is required.
 // "rejected" and "expired" deliveries are resolved or redriven only if state names that
 // state.
+// "suppressed" deliveries also require a reason that Redrive accepts.
 type Filter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A message type.
@@ -4662,7 +4681,7 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\vattachments\x18\x0e \x03(\v2\x1b.notifier.v1.AttachmentViewR\vattachments\x1a9\n" +
 	"\vCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xfd\x03\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\xa7\x04\n" +
 	"\bDelivery\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\achannel\x18\x02 \x01(\tR\achannel\x12\x18\n" +
@@ -4681,7 +4700,9 @@ const file_notifier_v1_notifier_proto_rawDesc = "" +
 	"\n" +
 	"redrive_of\x18\r \x01(\tR\tredriveOf\x12$\n" +
 	"\x04acts\x18\x0e \x03(\v2\x10.notifier.v1.ActR\x04acts\x12\x10\n" +
-	"\x03hop\x18\x0f \x01(\x05R\x03hop\"e\n" +
+	"\x03hop\x18\x0f \x01(\x05R\x03hop\x12\x14\n" +
+	"\x05cause\x18\x10 \x01(\tR\x05cause\x12\x12\n" +
+	"\x04copy\x18\x11 \x01(\bR\x04copy\"e\n" +
 	"\x03Act\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x10\n" +
 	"\x03act\x18\x02 \x01(\tR\x03act\x12\x0e\n" +

@@ -97,6 +97,8 @@ type NotifierServiceClient interface {
 	// of the same notification, with the same IDs at the provider. It is idempotent. Under
 	// "claim_first", a delivery that may have arrived must first be resolved as not sent.
 	// Scope: operate.
+	// A "suppressed" delivery can be redriven if its reason is "suppression", "capped",
+	// "not_allowed" or "gave_up". An active suppression returns FAILED_PRECONDITION with its ID.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
 	// operate.
@@ -305,6 +307,8 @@ type NotifierServiceServer interface {
 	// of the same notification, with the same IDs at the provider. It is idempotent. Under
 	// "claim_first", a delivery that may have arrived must first be resolved as not sent.
 	// Scope: operate.
+	// A "suppressed" delivery can be redriven if its reason is "suppression", "capped",
+	// "not_allowed" or "gave_up". An active suppression returns FAILED_PRECONDITION with its ID.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
 	// RedriveAll redrives deliveries by filter. A large selection takes several calls. Scope:
 	// operate.

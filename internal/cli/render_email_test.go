@@ -24,7 +24,7 @@ func TestRender_EmailFiles(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "receipt")
 	newCLI(t, nil).mustRun(inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json",
 		"-attach", "../../examples/data/receipt.pdf", "-eml", out+".eml", "-html", out+".html")...)
-	wantInFile(t, out+".eml", "Subject: Your receipt for order 1042\r\n", "application/pdf", "filename=receipt.pdf", "\r\nJVBERi0")
+	wantInFile(t, out+".eml", "Subject: Your receipt for order 1042\r\n", "application/pdf", `filename="receipt.pdf"`, "\r\nJVBERi0")
 	wantInFile(t, out+".html", "\ufeff<!doctype html>", "€1,234.00")
 }
 

@@ -22,8 +22,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-var buildBinary = testkit.Binary
-
 // server is a "notifier serve" process that can be killed and restarted in the same directory.
 type server struct {
 	t        testing.TB

@@ -28,7 +28,11 @@ func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
 		ids := providerIDs(d)
-		records, err := r.Log.take(d.ID, ids)
+		keys, err := r.Log.withSameMessageID(n, i, ids)
+		if err != nil {
+			return nil, err
+		}
+		records, err := r.Log.take(d.ID, keys)
 		if err != nil {
 			return nil, err
 		}

@@ -24,6 +24,9 @@ type Log struct {
 	db             *sql.DB
 	tx             *sql.Tx
 	insert, lookup *sql.Stmt
+	// copies finds the emails with a Message-ID. It is nil unless the log is from Postfix.
+	copies  *sql.Stmt
+	postfix bool
 
 	summary LogSummary
 	entries atomic.Int64
@@ -86,7 +89,7 @@ func (l *Log) Load(ctx context.Context, name string, r io.Reader, f *providerlog
 		}
 		return ctx.Err()
 	})
-	if err != nil {
+	if l.postfix = f.Name == providerlog.Postfix; err != nil {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
 	return nil
@@ -118,6 +121,11 @@ func (l *Log) buildIndex(ctx context.Context) error {
 	_, err := l.tx.ExecContext(ctx, `CREATE INDEX by_key ON record (key, message, copy, at, failed)`)
 	if err == nil {
 		l.lookup, err = l.tx.Prepare(`SELECT rowid, message, copy, at, failed FROM record WHERE key = ?`)
+	}
+	if err == nil && l.postfix {
+		if _, err = l.tx.ExecContext(ctx, `CREATE INDEX by_copy ON record (copy)`); err == nil {
+			l.copies, err = l.tx.Prepare(`SELECT message, at FROM record WHERE copy IN (SELECT ? UNION SELECT copy FROM record WHERE key = ?)`)
+		}
 	}
 	l.taken = make([]uint64, l.summary.Records/64+1)
 	return storageError(err)

@@ -44,7 +44,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonRefused:          {"the provider rejected the message", "read the provider's response, and check the account and template if many are rejected"},
 	notifier.ReasonCapped:           {"a frequency cap is reached", noAction},
 	notifier.ReasonStale:            {"a newer or equal version of the same entity was accepted", noAction},
-	notifier.ReasonSuppression:      {"the address or recipient is suppressed", "see the Suppressions page for the cause"},
+	notifier.ReasonSuppression:      {"the address or recipient is suppressed", "check the Suppressions page; after removing the suppression, you can redrive"},
 	notifier.ReasonGaveUp:           {"the original delivery arrived, so this redrive was not needed", noAction},
 	notifier.ReasonNotAllowed:       {"the address is not on the allowlist", noAction},
 	notifier.ReasonTooLate:          {"the notification expired", "check for pauses, outages and low account limits"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/delivery"
 )
 
 const pushThenEmail = "route: first\nchannels: [{channel: apns, give_up_after: 10s}, {channel: email, account: main}]\n"
@@ -66,6 +67,18 @@ func TestRoute(t *testing.T) {
 		s.respond(down)
 		s.wantEnd(s.send(noteRequest("k")), gaveUp+", sent")
 		s.wantCalls(both, 2*time.Minute+deadline)
+	})
+	const bothPushes = "route: first\nchannels: [{channel: apns, give_up_after: 10s}, {channel: fcm, same_hop: true}, {channel: email, account: main}]\n"
+	runScenario(t, "same_hop", sendFirst+bothPushes, func(s *scenario) {
+		req := noteRequest("both")
+		req.To[notifier.ChannelFCM] = []notifier.Address{{Value: "phone"}}
+		s.wantEnd(s.send(req), "sent, sent, "+gaveUp)
+		req.Key, req.To[notifier.ChannelAPNs] = "fcm", nil
+		s.respond(down)
+		s.wantEnd(s.send(req), gaveUp+", sent")
+		s.wantCalls("both:shop both:shop fcm:shop fcm:main", deadline)
+	}, func(_ *testing.T, c *delivery.Config) {
+		c.Kinds[notifier.ChannelFCM], c.Accounts[notifier.ChannelFCM] = kind{notifier.ChannelFCM}, c.Accounts[notifier.ChannelAPNs]
 	})
 	runScenario(t, "capped", sendFirst+pushThenEmail+onePerHour, func(s *scenario) {
 		s.send(noteRequest("k"))

@@ -21,7 +21,8 @@ func TestTallies_MatchReconciliation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const dies = "order: send_first\nexpires_after: 1h\nchannels: [{channel: apns}]\ndata: {n: {required: true}}\nretry: {max_attempts: 1, max_unknown: 2}\n"
-		w := newWorld(t, withPolicy("dies", dies), withReceipts)
+		capped := defaultPolicies["alert"] + "caps: [{name: one, per: [recipient, n], limit: 1, window: 1h}]\n" // a retry is capped
+		w := newWorld(t, withPolicy("dies", dies), withPolicy("capped", capped), withReceipts)
 		random := rand.New(rand.NewPCG(1, 2))
 		receiptStates := []notifier.State{notifier.StateSent, notifier.StateDelivered, notifier.StateRejected}
 		w.provider.answer = func(_ context.Context, n int, call *channels.Call) channels.Result {
@@ -37,7 +38,7 @@ func TestTallies_MatchReconciliation(t *testing.T) {
 		}
 		want := reconcile.NewRow("", "")
 		for i := range 100 {
-			id := w.settled(w.accept(request([]string{"nudge", "alert", "dies"}[i%3], key(i))).ID).ID
+			id := w.settled(w.accept(request([]string{"nudge", "alert", "dies", "capped"}[i%4], key(i))).ID).ID
 			// The ledger rejects some of these actions, which must leave the counts unchanged.
 			for range random.IntN(3) {
 				time.Sleep(time.Second)

@@ -73,3 +73,17 @@ func TestIntent_AttachmentsNeedAPolicyAndAnEmail(t *testing.T) {
 		t.Errorf("got %v, ignored %v, %v", in.Attachments, ignored, err)
 	}
 }
+
+func TestIntent_CopyDoesNotReplaceTheRecipient(t *testing.T) {
+	t.Parallel()
+	r := rulesWith(t, map[string]string{"news": emailOnly})
+	for _, entries := range []string{"bad archive:bcc", ":to archive:cc"} {
+		req := emailRequest(entries)
+		if _, _, err := r.Intent(&req, now, now); err == nil {
+			t.Errorf("%q was accepted", entries)
+		}
+	}
+	if d := mustIntent(t, r, emailRequest("a bad archive:bcc")).Deliveries; d[0].Terms.Copy || d[1].Terms.Copy || !d[2].Terms.Copy {
+		t.Errorf("want only the bcc marked as a copy, got %+v", d)
+	}
+}

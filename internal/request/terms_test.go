@@ -57,11 +57,12 @@ channels:
 		push, email to
 		want        []string
 	}{
-		"all hops":                  {to{{Value: "a"}, {Value: "b"}}, to{{Value: "c"}}, []string{"1 shop 1s", "1 shop 1s", "2 main 2s", "3 keyed 0s"}},
-		"first hop missing":         {nil, to{{Value: "c"}}, []string{"1 main 2s", "2 keyed 0s"}},
-		"single hop":                {to{{Value: "a"}}, nil, []string{"0 shop 0s"}},
-		"address names its account": {to{{Value: "a"}}, to{{Value: "c", Account: "main"}}, []string{"1 shop 1s", "2 main 0s"}},
-		"malformed address":         {nil, to{{Value: "bad"}, {Value: "c"}}, []string{"1 main 2s", "1 main 2s", "2 keyed 0s"}},
+		"all hops":                    {to{{Value: "a"}, {Value: "b"}}, to{{Value: "c"}}, []string{"1 shop 1s", "1 shop 1s", "2 main 2s", "3 keyed 0s"}},
+		"first hop missing":           {nil, to{{Value: "c"}}, []string{"1 main 2s", "2 keyed 0s"}},
+		"single hop":                  {to{{Value: "a"}}, nil, []string{"0 shop 0s"}},
+		"address names its account":   {to{{Value: "a"}}, to{{Value: "c", Account: "main"}}, []string{"1 shop 1s", "2 main 0s"}},
+		"hop without a valid address": {to{{Value: "a"}}, to{{Value: "bad"}}, []string{"0 shop 0s"}},
+		"malformed address":           {nil, to{{Value: "bad"}, {Value: "c"}}, []string{"1 main 2s", "1 main 2s", "2 keyed 0s"}},
 	} {
 		req := news()
 		req.To[notifier.ChannelAPNs], req.To[notifier.ChannelEmail] = tc.push, tc.email

@@ -70,7 +70,7 @@ const (
 	searchFacts      = ` FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (SELECT nid, ch, redrive_of, lane, address, terms FROM delivery d
 			WHERE d.nid = s.nid AND d.nid >= @low AND d.nid <= @high AND (@lanes::smallint[] IS NULL OR d.lane = ANY (@lanes)) OFFSET 0) d`
 	noStates = `'', '', '', NULL::timestamptz, NULL::timestamptz, '', 0` + searchFacts
-	// Most have ended: the queue is looked at for the others only.
+	// Most deliveries are finished, so the queue is read only for those without an outcome.
 	states = `coalesce(o.state, q.state, w.state, ''), coalesce(o.reason, q.reason, w.reason, ''), coalesce(o.provider_id, ''), coalesce(q.due, w.due), o.finished_at,
 			coalesce(o.attempt_reason, ''), coalesce(o.maybe + (o.called AND o.outcome IN ('sent', 'unknown'))::int, 0)` + searchFacts + `
 		LEFT JOIN LATERAL (SELECT * FROM outcome o

@@ -149,6 +149,11 @@ func (w *receiptEnv) postTwilioCallback(delivery, status, token string) int {
 // postEmailReceipt posts a signed email receipt, and returns the HTTP status.
 func (w *receiptEnv) postEmailReceipt(body string) int {
 	w.t.Helper()
+	return w.doRequest(w.newEmailReceipt(body))
+}
+
+func (w *receiptEnv) newEmailReceipt(body string) *http.Request {
+	w.t.Helper()
 	key, err := channels.WebhookKey(mailSecret)
 	if err != nil {
 		w.t.Fatal(err)
@@ -160,7 +165,7 @@ func (w *receiptEnv) postEmailReceipt(body string) int {
 	at := strconv.FormatInt(time.Now().Unix(), 10)
 	req.Header = http.Header{channels.HeaderWebhookID: {"evt"}, channels.HeaderWebhookTimestamp: {at},
 		channels.HeaderWebhookSignature: {channels.SignWebhook([][]byte{key}, "evt", at, []byte(body))}}
-	return w.doRequest(req)
+	return req
 }
 
 func (w *receiptEnv) doRequest(req *http.Request) int {

@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reconcile"
 )
 
 // tableRow holds the totals of one notification type.
@@ -31,15 +33,12 @@ func (j *audit) countByType() []*tableRow {
 		}
 		t.intents++
 		t.repeats += n.Repeats
+		row := reconcile.NewRow(n.Type, n.Order)
+		row.Add(&n, time.Time{})
+		t.possiblyRepeated, t.possiblyLost = t.possiblyRepeated+row.PossiblyDuplicated.Total(), t.possiblyLost+row.PossiblyLost
 	}
 	for _, c := range j.all {
 		t := byType[c.typ]
-		if c.PossibleEffects > 1 {
-			t.possiblyRepeated++
-		}
-		if c.State == notifier.StateUnknown {
-			t.possiblyLost++
-		}
 		t.requests += len(c.requests)
 		t.effects += c.countEffects()
 	}

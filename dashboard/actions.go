@@ -57,6 +57,9 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 	offer(resolveAndRedrive, canResolve(false) && inDoubt && failed && blocker == "")
 	offer(redrive, d.Redrivable(n.Order) && blocker == "")
 	offer(dismiss, canResolve(false) && !inDoubt)
+	if d.Reason == notifier.ReasonGaveUp {
+		blocker = "" // an unused hop is no failure, so it needs no explanation
+	}
 	return actions, blocker
 }
 

@@ -43,14 +43,19 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			n := f.add(notifier.Notification{Type: tc.typ, Recipient: tc.recipient, AcceptedAt: now},
 				notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: state, EndedAt: now},
 				notifier.DeliveryState{Channel: notifier.ChannelSMS, Hop: 2, State: tc.nextStep})
+			if tc.nextStep == notifier.StateSuppressed {
+				n.Deliveries[1].Reason = notifier.ReasonGaveUp
+			}
 			f.toSettle = []notifier.ToSettle{{Type: tc.typ, State: state, Hour: now.Truncate(time.Hour), Count: 1}}
 			cfg := f.config()
 			cfg.Inspector = fixedDetails{ContentRemoved: tc.removed}
 			s := newSite(cfg)
 			for _, path := range []string{"/notifications/" + n.ID.String(), s.get(t, "/attention").link("Review")} {
 				page := s.get(t, path).Body.String()
+				// Only a redrive by ID can follow a hop that was sent.
+				want := tc.want && !(tc.nextStep == notifier.StateSent && strings.HasPrefix(path, "/attention"))
 				offered := strings.Contains(page, `value="redrive`) || strings.Contains(page, `value="again"`)
-				if explained := strings.Contains(page, "Redrive is unavailable"); offered != tc.want || explained == tc.want {
+				if explained := strings.Contains(page, "Redrive is unavailable"); offered != want || explained == want {
 					t.Errorf("%s, %s, %s: got offered=%t, explained=%t", name, state, path, offered, explained)
 				}
 			}

@@ -37,7 +37,7 @@ func TestNotification_ExplainsRoute(t *testing.T) {
 			t.Errorf("the page has advice that does not apply to a route: %s", text)
 		}
 	}
-	s.get(t, "/policies").wantText(t, http.StatusOK, "apns (for up to 20 s), then sms")
+	s.get(t, "/policies").wantText(t, http.StatusOK, "apns (for up to 20 s), together with fcm, then sms")
 }
 
 // quietNow returns a policy line with quiet hours that include the current time.

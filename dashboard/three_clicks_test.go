@@ -76,7 +76,7 @@ var reasonRows = []reasonRow{
 		advice: noEffect + "fix the template and send a new notification."},
 	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: secondOfTwo,
 		advice: noEffect + noAction},
-	{reason: notifier.ReasonSuppression, cause: afterSuppression, advice: noEffect + "see the Suppressions page for the cause."},
+	{reason: notifier.ReasonSuppression, cause: afterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: whilePaused,
 		advice: noEffect + "check for pauses, outages and low account limits."},
 	{reason: notifier.ReasonAttemptsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},

@@ -34,7 +34,7 @@ func (j *audit) countByType() []*tableRow {
 		t.intents++
 		t.repeats += n.Repeats
 		row := reconcile.NewRow(n.Type, n.Order)
-		row.Add(&n, time.Time{})
+		row.Add(n, time.Time{})
 		t.possiblyRepeated, t.possiblyLost = t.possiblyRepeated+row.PossiblyDuplicated.Total(), t.possiblyLost+row.PossiblyLost
 	}
 	for _, c := range j.all {

@@ -15,14 +15,13 @@ import (
 
 const modulePath = "github.com/notifier/notifier"
 
-// imports is what one package may import besides the standard library.
+// imports lists the packages that one package may import besides the standard library.
 type imports struct {
-	// ours are packages of this module, by folder; "." is the root.
+	// ours lists packages of this module by directory; "." is the root.
 	ours []string
-	// theirs are other modules, or packages of them.
+	// theirs lists other modules or their packages.
 	theirs []string
-	// tests are what the package's tests may import on top, of either kind.
-	// Every package's tests may import the package itself and go-cmp.
+	// tests lists additional imports for tests, which may also import their own package and go-cmp.
 	tests []string
 }
 
@@ -45,247 +44,172 @@ const (
 	promql     = "github.com/prometheus/prometheus/promql/parser"
 )
 
-// everything stands for all packages of this module: the command wires them.
+// everything matches all packages of this module.
 const everything = "*"
 
-// graph is the allowed import graph: a star around delivery. The leaves do not
-// know each other, and a module of somebody else's stays in the packages that
-// name it here. A new arrow, or a new package, is a decision: it is made here.
+// graph is the allowed import graph. Adding an import or a package is a design decision, and
+// is recorded here.
 var graph = map[string]imports{
-	"cmd/notifier": {ours: []string{"internal/cli"}},
-	"test":         {tests: []string{"internal/testkit"}},
-	// The root package has the standard library alone, and how values are spelled.
-	".":                      {ours: []string{"internal/text/spelling"}},
-	"internal/text/spelling": {theirs: []string{"golang.org/x/net/idna"}},
-	// serverurl reads the URLs of servers that one logs in to, and knows which ports there are.
-	"internal/text/serverurl": {},
-	// textfile reads text as programs save it, keyfile says what a key file is.
-	"internal/text/textfile": {},
-	"internal/text/keyfile":  {ours: []string{"internal/text/textfile"}},
-	"strictyaml":             {ours: []string{"internal/text/nearest", "internal/text/textfile"}, theirs: []string{yaml}},
-	"pure":                   {ours: []string{"internal/text/localize"}, theirs: []string{"github.com/rivo/uniseg"}},
-	"policy":                 {ours: []string{".", "strictyaml", "pure", "internal/provider/channeltable", "internal/text/textfile"}},
-	"templates": {
+	".": {ours: []string{"internal/text/spelling", "internal/text/timestamp"}},
+	"api": {
 		ours: []string{
-			".", "strictyaml", "pure", "internal/provider/channeltable", "internal/text/spelling", "internal/text/textfile",
-			"internal/provider/pushoptions", "internal/text/localize",
+			".", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
+			"internal/request", "internal/storage/fanout", "internal/text/timestamp",
 		},
+		theirs: []string{jsonv2, prometheus},
+		tests:  []string{openapi},
 	},
-
-	// channeltable has a row for each channel. Its tests hold it to notifier.proto.
-	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions"}, tests: []string{"proto/notifier/v1", protobuf}},
-
-	// servertest starts the servers that tests run against; no product code
-	// imports it. redisscript is how claims and caps talk to Redis.
-	"servertest":         {theirs: []string{goredis, pgx, sys}},
-	"servertest/with":    {ours: []string{"servertest"}},
-	"servertest/browser": {ours: []string{"servertest"}, theirs: []string{"github.com/chromedp/chromedp"}},
-	"redisscript":        {ours: []string{"internal/text/serverurl"}, theirs: []string{goredis}, tests: []string{"servertest"}},
-
-	// storeclock keeps time in the suites of claims and caps.
-	"internal/tools/storeclock": {},
-	"claims": {
-		ours: []string{"redisscript"}, theirs: []string{goredis},
-		tests: []string{"claims/claimstest", "servertest"},
-	},
-	"claims/claimstest": {ours: []string{"claims", "internal/tools/storeclock"}},
-	"caps": {
-		ours: []string{"redisscript"}, theirs: []string{goredis},
-		tests: []string{"caps/capstest", "servertest"},
-	},
-	"rates": {
-		ours:  []string{"redisscript"},
-		tests: []string{"rates/ratestest", "servertest"},
-	},
-	"rates/ratestest": {ours: []string{"rates"}},
-	"redisaudit":      {ours: []string{"redisscript"}, theirs: []string{goredis}, tests: []string{"servertest"}},
-	"caps/capstest":   {ours: []string{"caps", "internal/tools/storeclock"}},
-
-	// streams speaks HTTP/2 to the push providers.
-	"internal/provider/streams":   {theirs: []string{http2}},
-	"internal/provider/mailevent": {},
-	"internal/provider/mailhook": {
-		ours: []string{".", "channels", "internal/provider/mailevent"},
-		tests: []string{
-			"github.com/standard-webhooks/standard-webhooks", "internal/engine/account", "internal/engine/enginetest",
-			"internal/engine/evidence", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression", "ledger/postgres",
-			"ledger/sqlite", "servertest",
-		},
-	},
-	"internal/provider/pushoptions": {},
-	"internal/provider/rotation": {
-		ours:  []string{".", "channels"},
-		tests: []string{"channels/apns", "channels/email", "channels/sms", "channels/webhook"},
-	},
-	"internal/provider/tunnel":            {ours: []string{"internal/text/serverurl"}, tests: []string{"internal/provider/tunnel/tunneltest"}},
-	"internal/provider/tunnel/tunneltest": {},
+	"caps":          {ours: []string{"redisscript"}, tests: []string{"caps/capstest", "servertest", goredis}},
+	"caps/capstest": {ours: []string{"caps", "internal/tools/storeclock"}},
 	"channels": {
 		ours: []string{
-			".", "strictyaml", "internal/text/keyfile", "internal/text/serverurl", "internal/provider/streams", "internal/text/textfile",
-			"internal/provider/tunnel",
+			".", "internal/provider/streams", "internal/provider/tunnel", "internal/text/keyfile", "internal/text/serverurl",
+			"internal/text/textfile",
 		},
-		tests: []string{http2, "internal/provider/tunnel/tunneltest"},
+		tests: []string{"internal/provider/tunnel/tunneltest", http2},
 	},
-	"channels/push": {ours: []string{".", "internal/provider/pushoptions", "strictyaml"}},
 	"channels/apns": {
 		ours: []string{
-			".", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml", "internal/provider/channeltable",
-			"internal/text/keyfile", "internal/text/textfile", "internal/provider/pushoptions",
+			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			"internal/text/spelling", "internal/text/textfile",
 		},
-		theirs: []string{"github.com/sideshow/apns2", http2},
-		tests:  []string{"channels/channelstest", "channels/simulate", jwt},
+		theirs: []string{"github.com/sideshow/apns2"},
+		tests:  []string{"channels/channelstest", "channels/simulate", http2, jwt},
+	},
+	"channels/channelstest": {ours: []string{".", "channels", "channels/simulate"}, theirs: []string{gocmp}},
+	"channels/email": {
+		ours: []string{
+			".", "channels", "internal/provider/channeltable", "internal/provider/mailevent", "internal/provider/mailhook",
+			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
+		},
+		theirs: []string{
+			"github.com/emersion/go-message", "github.com/emersion/go-sasl", "github.com/emersion/go-smtp", "golang.org/x/oauth2",
+		},
+		tests: []string{
+			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest", "internal/request",
+			"github.com/standard-webhooks/standard-webhooks/libraries",
+		},
 	},
 	"channels/fcm": {
 		ours: []string{
-			".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "internal/provider/channeltable",
-			"internal/text/keyfile", "internal/text/textfile", "internal/provider/pushoptions",
+			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
-		theirs: []string{firebase, "golang.org/x/oauth2", "google.golang.org/api/option"},
+		theirs: []string{firebase, "golang.org/x/oauth2", "google.golang.org/api"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
-	"channels/email": {
-		ours: []string{
-			".", "internal/text/serverurl", "internal/text/spelling", "channels", "templates", "strictyaml", "internal/provider/channeltable",
-			"internal/text/textfile", "internal/provider/mailevent", "internal/provider/mailhook",
-		},
-		theirs: []string{
-			"github.com/wneessen/go-mail", "github.com/emersion/go-smtp", "github.com/emersion/go-sasl", "golang.org/x/oauth2",
-			"github.com/emersion/go-message",
-		},
-		tests: []string{
-			"channels/channelstest", "channels/simulate", "github.com/standard-webhooks/standard-webhooks", "internal/request",
-			"internal/provider/tunnel/tunneltest",
-		},
+	"channels/push": {ours: []string{".", "internal/provider/pushoptions", "strictyaml"}},
+	"channels/simulate": {
+		ours:   []string{"internal/text/textfile"},
+		theirs: []string{"github.com/standard-webhooks/standard-webhooks/libraries", http2, jsonv2},
 	},
 	"channels/sms": {
-		ours:   []string{".", "internal/text/spelling", "channels", "internal/provider/channeltable"},
-		theirs: []string{"golang.org/x/text/unicode/norm"},
+		ours:   []string{".", "channels", "internal/provider/channeltable", "internal/text/spelling"},
+		theirs: []string{"golang.org/x/text"},
 		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
 	},
 	"channels/webhook": {
-		ours:   []string{".", "internal/text/serverurl", "internal/text/spelling", "channels", "templates", "strictyaml", "internal/provider/channeltable"},
-		theirs: []string{"github.com/standard-webhooks/standard-webhooks"},
-		tests:  []string{"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest"},
+		ours: []string{".", "channels", "internal/provider/channeltable", "internal/text/serverurl", "internal/text/spelling"},
+		tests: []string{
+			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest",
+			"github.com/standard-webhooks/standard-webhooks/libraries",
+		},
 	},
 	"channels/webpush": {
 		ours: []string{
-			".", "internal/text/serverurl", "internal/text/spelling", "channels", "channels/push", "templates", "strictyaml",
-			"internal/provider/channeltable", "internal/text/keyfile", "internal/provider/pushoptions",
+			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
+			"internal/text/serverurl", "internal/text/spelling",
 		},
 		theirs: []string{"github.com/SherClockHolmes/webpush-go"},
 		tests:  []string{"channels/channelstest", "channels/simulate"},
 	},
-	"channels/simulate": {
-		ours: []string{".", "templates", "channels", "internal/text/textfile"},
-		theirs: []string{
-			"github.com/emersion/go-smtp", "github.com/emersion/go-sasl", jwt,
-			"github.com/standard-webhooks/standard-webhooks", http2, jsonv2,
+	"claims":            {ours: []string{"redisscript"}, tests: []string{"claims/claimstest", "servertest", goredis}},
+	"claims/claimstest": {ours: []string{"claims", "internal/tools/storeclock"}},
+	"client": {
+		ours:   []string{".", "internal/text/serverurl"},
+		theirs: []string{"github.com/standard-webhooks/standard-webhooks/libraries"},
+	},
+	"client/outbox": {ours: []string{".", "client"}},
+	"cmd/notifier":  {ours: []string{"internal/cli"}},
+	"dashboard": {
+		ours: []string{
+			".", "channels", "internal/engine/admin", "internal/engine/events", "internal/ingress/calls", "internal/reach",
+			"internal/storage/fanout", "internal/tally", "ledger", "policy",
+		},
+		theirs: []string{"golang.org/x/net"},
+		tests: []string{
+			"channels/simulate", "claims", "examples", "internal/server/config", "internal/server/service", "internal/testkit/uitest",
+			"internal/tools/initial", "ledger/postgres", "ledger/sqlite", "redisscript", "servertest", "servertest/browser",
+			"github.com/chromedp/cdproto", "github.com/chromedp/chromedp",
 		},
 	},
-	"channels/channelstest": {ours: []string{".", "channels", "channels/simulate"}, theirs: []string{gocmp}},
-
-	"ledger":                      {ours: []string{"."}},
-	"internal/storage/route":      {ours: []string{".", "ledger"}},
-	"internal/storage/action":     {ours: []string{"."}},
-	"internal/storage/attachment": {ours: []string{"."}},
-	"internal/storage/fanout":     {ours: []string{".", "ledger"}},
-	"internal/storage/feed":       {ours: []string{".", "ledger"}},
-	"internal/tally":              {ours: []string{"."}},
-	"internal/storage/arrival":    {ours: []string{"."}},
-	"ledger/sqlite": {
+	"delivery": {
 		ours: []string{
-			".", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
-			"internal/storage/feed",
+			".", "caps", "channels", "claims", "internal/engine/account", "internal/engine/admin", "internal/engine/batch",
+			"internal/engine/clock", "internal/engine/coord", "internal/engine/evidence", "internal/engine/fallback",
+			"internal/engine/fanouts", "internal/engine/filecache", "internal/engine/pause", "internal/engine/stats",
+			"internal/engine/store", "internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/attachment",
+			"internal/text/spelling", "internal/workers", "ledger", "policy", "rates", "templates",
 		},
-		theirs: []string{"modernc.org/sqlite", "modernc.org/libc", sys},
-		tests:  []string{"ledger/ledgertest"},
+		theirs: []string{"golang.org/x/sync", prometheus},
+		tests: []string{
+			"channels/sms", "internal/ingress/calls", "internal/reconcile", "internal/storage/action", "internal/tally",
+			"ledger/postgres", "ledger/sqlite", "redisscript", "servertest",
+		},
 	},
-	"ledger/postgres": {
-		ours: []string{
-			".", "internal/text/serverurl", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/attachment",
-			"internal/storage/fanout", "internal/storage/feed",
-		},
-		theirs: []string{pgx, sys},
-		tests:  []string{"ledger/ledgertest", "servertest"},
+	"examples":      {},
+	"examples/shop": {ours: []string{"client", "client/outbox"}, theirs: []string{pgx}},
+	"internal/cli": {
+		ours:   []string{everything},
+		theirs: []string{"golang.org/x/time", jsonv2},
+		tests:  []string{"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/net", "golang.org/x/text", grpc, yaml},
 	},
-	"ledger/ledgertest": {
-		ours: []string{
-			".", "ledger", "internal/storage/route", "internal/engine/store", "internal/storage/action", "internal/storage/fanout",
-			"internal/storage/feed",
-		},
-		theirs: []string{gocmp},
+	"internal/cli/addresslist": {
+		ours:   []string{".", "channels", "internal/text/phrase", "internal/text/table", "internal/text/textfile", "strictyaml"},
+		theirs: []string{jsonv2},
+		tests:  []string{"internal/server/config", "golang.org/x/text"},
 	},
-
-	// request is between the doors and the engine: what makes a request good is
-	// known here, so that every door has the same limits.
-	"internal/request": {
-		ours: []string{
-			".", "policy", "templates", "channels", "internal/provider/channeltable", "internal/text/nearest", "internal/text/spelling",
-			"internal/provider/pushoptions", "internal/storage/attachment", "pure",
-		},
+	"internal/cli/hangup": {},
+	"internal/cli/heap":   {},
+	"internal/cli/recipients": {
+		ours:   []string{".", "internal/cli/addresslist", "internal/provider/channeltable", "internal/text/cell", "internal/text/table"},
 		theirs: []string{jsonv2},
 	},
-	// strictjson reads what callers send, for every door.
-	"internal/ingress/strictjson": {ours: []string{".", "internal/request", "internal/text/spelling", "internal/text/textfile"}, theirs: []string{jsonv2}},
-	"internal/ingress/peers":      {},
-	// calls is what every door does for its callers once it has read a request.
-	"internal/ingress/calls": {
-		ours:   []string{".", "internal/request", "internal/workers", "internal/storage/fanout", "policy"},
-		theirs: []string{prometheus, "golang.org/x/sync"},
-	},
-	// account keeps the limits of one provider account for the engine.
 	"internal/engine/account": {ours: []string{".", "channels", "rates"}},
-	// The engine's components. Only delivery connects them, and none of them imports it.
 	"internal/engine/admin": {
 		ours: []string{
 			".", "internal/engine/account", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/request", "internal/storage/action",
+			"internal/engine/suppression", "internal/reach", "internal/request", "internal/storage/action",
 		},
 		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	"internal/engine/batch": {},
-	"internal/engine/clock": {theirs: []string{sys}},
-	"internal/engine/coord": {
-		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "ledger", "policy", "internal/request"},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/enginetest": {ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"}},
-	"internal/engine/evidence": {
-		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store", "internal/engine/suppression"},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/pause": {
-		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request"},
-		theirs: []string{prometheus},
-		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/stats": {
-		ours: []string{
-			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request",
-			"ledger", "policy", "internal/tally", "internal/storage/arrival",
-		},
-		theirs: []string{prometheus},
-		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/store": {
-		ours: []string{
-			".", "internal/engine/clock", "ledger", "internal/storage/route", "internal/storage/action", "internal/storage/fanout",
-			"internal/storage/feed",
-		},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/suppression": {
-		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/request", "ledger"},
-		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
-	},
-	"internal/engine/entity":    {ours: []string{".", "internal/engine/store"}},
-	"internal/engine/keyed":     {ours: []string{".", "channels"}},
-	"internal/engine/fallback":  {ours: []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/pause", "internal/engine/stats", "internal/engine/store"}},
 	"internal/engine/allowlist": {ours: []string{".", "internal/text/spelling"}},
+	"internal/engine/batch":     {},
+	"internal/engine/clock":     {theirs: []string{sys}},
+	"internal/engine/coord": {
+		ours:  []string{".", "caps", "claims", "internal/engine/clock", "internal/engine/store", "internal/request", "ledger", "policy"},
+		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
+	},
+	"internal/engine/enginetest": {
+		ours: []string{".", "internal/engine/account", "internal/engine/store", "internal/request", "ledger", "policy"},
+	},
 	"internal/engine/events": {
 		ours:   []string{".", "channels", "channels/webhook", "internal/engine/store", "internal/storage/feed"},
 		theirs: []string{prometheus},
 		tests:  []string{"ledger/ledgertest", "ledger/sqlite"},
+	},
+	"internal/engine/evidence": {
+		ours: []string{
+			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/stats", "internal/engine/store",
+			"internal/engine/suppression",
+		},
+		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
+	},
+	"internal/engine/fallback": {
+		ours: []string{
+			".", "internal/engine/account", "internal/engine/clock", "internal/engine/pause", "internal/engine/stats",
+			"internal/engine/store", "internal/storage/route",
+		},
 	},
 	"internal/engine/fanouts": {
 		ours:  []string{".", "internal/engine/store", "internal/request", "internal/storage/fanout"},
@@ -295,182 +219,257 @@ var graph = map[string]imports{
 		ours:   []string{".", "internal/engine/store", "internal/storage/attachment"},
 		theirs: []string{"golang.org/x/sync"},
 	},
-	"internal/workers":        {},
-	"internal/engine/inspect": {ours: []string{".", "internal/engine/store", "internal/request"}},
-	"delivery": {
+	"internal/engine/pause": {
+		ours:   []string{".", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/request"},
+		theirs: []string{prometheus},
+		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
+	},
+	"internal/engine/stats": {
 		ours: []string{
-			".", "ledger", "policy", "templates", "claims", "caps", "rates", "channels", "internal/engine/account",
-			"internal/request", "internal/text/spelling", "internal/engine/admin", "internal/engine/batch", "internal/engine/clock",
-			"internal/engine/coord", "internal/engine/evidence", "internal/engine/pause", "internal/engine/stats", "internal/engine/store",
-			"internal/engine/suppression", "internal/engine/entity", "internal/engine/fallback", "internal/engine/keyed",
-			"internal/engine/fanouts", "internal/engine/filecache", "internal/workers", "internal/storage/attachment",
-			"internal/engine/inspect",
+			".", "channels", "internal/engine/account", "internal/engine/clock", "internal/engine/store", "internal/reach",
+			"internal/request", "internal/tally", "ledger", "policy",
 		},
 		theirs: []string{prometheus},
-		tests: []string{
-			"ledger/sqlite", "ledger/postgres", "channels/simulate", "strictyaml", "servertest", "redisscript", "internal/ingress/calls",
-			"internal/storage/action", "internal/reconcile", "internal/tally",
-		},
+		tests:  []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	"api": {
+	"internal/engine/store": {
 		ours: []string{
-			".", "internal/text/spelling", "internal/ingress/calls", "internal/provider/channeltable", "internal/request",
-			"internal/ingress/peers", "internal/ingress/strictjson", "internal/storage/fanout",
+			".", "internal/engine/clock", "internal/storage/action", "internal/storage/fanout", "internal/storage/feed",
+			"internal/storage/route", "ledger",
 		},
-		theirs: []string{prometheus, jsonv2},
-		// What the tests ask and are answered is held to openapi.json.
-		tests: []string{openapi},
+		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	// dashboard is the door for people. Its tests run the whole service, with a browser
-	// in front and simulated providers behind it.
-	"dashboard": {
-		ours: []string{
-			".", "internal/ingress/calls", "policy", "internal/text/phrase", "internal/engine/events", "internal/engine/inspect",
-			"internal/storage/fanout", "internal/storage/route", "internal/tally", "ledger", "channels",
-		},
-		theirs: []string{"golang.org/x/net/html"},
-		tests: []string{
-			"channels/simulate", "claims", "examples", "internal/server/config", "internal/tools/initial", "internal/server/service",
-			"ledger/postgres", "ledger/sqlite", "redisscript", "servertest", "servertest/browser", "github.com/chromedp/chromedp",
-			"github.com/chromedp/cdproto",
-		},
+	"internal/engine/suppression": {
+		ours:  []string{".", "channels", "internal/engine/account", "internal/engine/store", "internal/request"},
+		tests: []string{"internal/engine/enginetest", "ledger/sqlite"},
 	},
-	// proto is the gRPC API for programs in Go, generated; internal/ingress/rpc serves it.
-	"proto/notifier/v1": {theirs: []string{grpc, protobuf}},
+	"internal/ingress/calls": {
+		ours:   []string{".", "internal/request", "internal/storage/fanout", "internal/workers", "policy"},
+		theirs: []string{"golang.org/x/sync", prometheus},
+	},
+	"internal/ingress/peers": {},
 	"internal/ingress/rpc": {
 		ours: []string{
-			".", "internal/ingress/calls", "internal/provider/channeltable", "internal/request", "internal/ingress/peers",
-			"internal/ingress/strictjson", "proto/notifier/v1", "internal/storage/fanout",
+			".", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/strictjson", "internal/provider/channeltable",
+			"internal/request", "internal/storage/fanout", "proto/notifier/v1",
 		},
-		theirs: []string{grpc, protobuf, "google.golang.org/genproto/googleapis/rpc"},
-		// Both doors are held to each other, over a whole engine.
+		theirs: []string{"google.golang.org/genproto", grpc, protobuf},
 		tests: []string{
-			"api", "delivery", "ledger/sqlite", "claims", "caps", "channels", "channels/webhook", "policy", "templates", prometheus,
-			"internal/testkit",
+			"api", "caps", "channels", "channels/webhook", "claims", "delivery", "internal/testkit", "ledger/sqlite", "policy",
+			"templates", prometheus,
 		},
 	},
-	// config reads what an installation says, and checks it by the packages that it
-	// is for.
-	"internal/server/config": {
-		ours: []string{
-			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook", "channels/webpush",
-			"internal/provider/channeltable", "internal/text/keyfile", "internal/text/nearest", "internal/request",
-			"internal/text/serverurl", "internal/text/textfile", "ledger/postgres", "policy", "pure", "redisaudit", "redisscript",
-			"strictyaml", "templates", "internal/engine/allowlist", "internal/ingress/calls", "internal/text/spelling",
-		},
+	"internal/ingress/strictjson": {
+		ours:   []string{".", "internal/request", "internal/text/textfile", "internal/text/timestamp"},
+		theirs: []string{jsonv2},
 	},
-	// service opens everything that an installation names, and runs it.
-	"internal/server/service": {
-		ours: []string{
-			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/ingress/calls", "internal/server/config",
-			"internal/ingress/rpc", "internal/server/tracing", "ledger/postgres", "ledger/sqlite", "rates", "redisaudit", "redisscript",
-			"internal/engine/store", "internal/engine/allowlist", "internal/engine/events", "internal/ingress/peers",
-			"internal/provider/rotation",
-		},
-		theirs: []string{prometheus, goredis},
+	"internal/provider/channeltable": {ours: []string{".", "internal/provider/pushoptions"}, tests: []string{"proto/notifier/v1", protobuf}},
+	"internal/provider/mailevent":    {ours: []string{"internal/text/spelling"}},
+	"internal/provider/mailhook": {
+		ours: []string{".", "channels", "internal/provider/mailevent"},
 		tests: []string{
-			"ledger", "policy", "servertest", pgx, protobuf, otlp, "channels/simulate", "internal/provider/tunnel/tunneltest",
-			"ledger/ledgertest", "proto/notifier/v1", grpc, "client", "internal/relay", "internal/relay/relaytest", "internal/storage/fanout",
-			"internal/tally", "internal/testkit",
+			"internal/engine/account", "internal/engine/enginetest", "internal/engine/evidence", "internal/engine/stats",
+			"internal/engine/store", "internal/engine/suppression", "ledger/postgres", "ledger/sqlite", "servertest",
+			"github.com/standard-webhooks/standard-webhooks/libraries",
 		},
 	},
-	// tracing tells an OpenTelemetry collector what the service does.
-	"internal/server/tracing": {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{otel, grpc}},
-	"examples":                {},
+	"internal/provider/pushoptions": {},
+	"internal/provider/rotation": {
+		ours:  []string{".", "channels"},
+		tests: []string{"channels/apns", "channels/email", "channels/sms", "channels/webhook"},
+	},
+	"internal/provider/streams":           {theirs: []string{http2}},
+	"internal/provider/tunnel":            {ours: []string{"internal/text/serverurl"}, tests: []string{"internal/provider/tunnel/tunneltest"}},
+	"internal/provider/tunnel/tunneltest": {},
+	"internal/reach":                      {ours: []string{".", "internal/text/phrase"}},
+	"internal/reconcile": {
+		ours:   []string{".", "internal/reach", "internal/reconcile/providerlog", "internal/text/phrase"},
+		theirs: []string{"modernc.org/sqlite"},
+	},
+	"internal/reconcile/providerlog": {
+		ours:  []string{".", "internal/provider/mailevent", "internal/text/spelling", "internal/text/table", "internal/text/timestamp"},
+		tests: []string{"golang.org/x/text"},
+	},
 	"internal/relay": {
 		ours: []string{
-			".", "client", "internal/text/keyfile", "internal/text/phrase", "internal/text/serverurl", "internal/text/spelling",
-			"internal/text/textfile",
+			".", "client", "internal/text/keyfile", "internal/text/phrase", "internal/text/serverurl", "internal/text/textfile",
+			"internal/text/timestamp",
 		},
 		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", jsonv2, pgx, prometheus},
-		tests:  []string{"client/outbox", "github.com/nats-io/nkeys", "internal/relay/relaytest", "internal/testkit", "servertest"},
+		tests:  []string{"client/outbox", "internal/relay/relaytest", "internal/testkit", "servertest", "github.com/nats-io/nkeys"},
 	},
 	"internal/relay/relaytest": {
 		ours:   []string{"client/outbox", "servertest"},
 		theirs: []string{"github.com/nats-io/nats.go", "github.com/twmb/franz-go", pgx},
 	},
-	"internal/reconcile": {
-		ours:   []string{".", "internal/reconcile/providerlog", "internal/text/phrase", "internal/storage/arrival"},
-		theirs: []string{"modernc.org/sqlite"},
+	"internal/request": {
+		ours: []string{
+			".", "channels", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/storage/attachment",
+			"internal/text/nearest", "internal/text/spelling", "internal/text/timestamp", "policy", "pure", "templates",
+		},
+		theirs: []string{jsonv2},
 	},
-	"internal/reconcile/providerlog": {
-		ours:   []string{".", "internal/provider/mailevent", "internal/text/spelling"},
-		theirs: []string{"golang.org/x/text"},
+	"internal/server/config": {
+		ours: []string{
+			".", "api", "channels", "channels/apns", "channels/email", "channels/fcm", "channels/sms", "channels/webhook",
+			"channels/webpush", "internal/engine/allowlist", "internal/ingress/calls", "internal/provider/channeltable",
+			"internal/request", "internal/text/keyfile", "internal/text/nearest", "internal/text/serverurl", "internal/text/spelling",
+			"internal/text/textfile", "internal/text/timestamp", "ledger/postgres", "policy", "pure", "redisaudit", "redisscript",
+			"strictyaml", "templates",
+		},
 	},
-	"examples/shop": {ours: []string{"client", "client/outbox"}, theirs: []string{pgx}},
-	"client": {
-		ours:   []string{".", "internal/text/serverurl"},
-		theirs: []string{"github.com/standard-webhooks/standard-webhooks"},
+	"internal/server/service": {
+		ours: []string{
+			".", "api", "caps", "channels", "claims", "dashboard", "delivery", "internal/engine/allowlist", "internal/engine/events",
+			"internal/engine/store", "internal/ingress/calls", "internal/ingress/peers", "internal/ingress/rpc",
+			"internal/provider/rotation", "internal/server/config", "internal/server/tracing", "ledger/postgres", "ledger/sqlite",
+			"rates", "redisaudit", "redisscript",
+		},
+		theirs: []string{goredis, prometheus},
+		tests: []string{
+			"channels/simulate", "client", "internal/provider/tunnel/tunneltest", "internal/relay", "internal/relay/relaytest",
+			"internal/storage/fanout", "internal/tally", "internal/testkit", "ledger", "ledger/ledgertest", "policy", "proto/notifier/v1",
+			"servertest", grpc, otlp, pgx, protobuf,
+		},
 	},
-	"client/outbox": {ours: []string{".", "client"}},
-
-	// What the commands share with the demo and the bench.
-	"internal/tools/apiclient": {ours: []string{"."}},
-	"internal/text/nearest":    {},
-	"internal/text/phrase":     {ours: []string{"."}},
+	"internal/server/tracing":     {ours: []string{".", "internal/ingress/calls", "internal/text/serverurl"}, theirs: []string{grpc, otel}},
+	"internal/storage/action":     {ours: []string{"."}},
+	"internal/storage/attachment": {ours: []string{"."}},
+	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
+	"internal/storage/feed":       {ours: []string{".", "ledger"}},
+	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
+	"internal/tally":              {ours: []string{"."}},
+	"internal/testkit":            {ours: []string{"."}},
+	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
+	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
+	"internal/text/cell":          {ours: []string{"internal/text/localize"}},
+	"internal/text/keyfile":       {ours: []string{"internal/text/textfile"}},
 	"internal/text/localize": {
-		theirs: []string{"github.com/bep/golocales", "github.com/bojanz/currency", "github.com/cockroachdb/apd", "golang.org/x/text"},
+		ours:   []string{"internal/text/timestamp"},
+		theirs: []string{"github.com/cockroachdb/apd/v3", "golang.org/x/text"},
+	},
+	"internal/text/nearest":   {},
+	"internal/text/phrase":    {ours: []string{"."}},
+	"internal/text/serverurl": {},
+	"internal/text/spelling":  {theirs: []string{"golang.org/x/net"}},
+	"internal/text/table":     {theirs: []string{"golang.org/x/text"}},
+	"internal/text/textfile":  {},
+	"internal/text/timestamp": {ours: []string{"internal/text/spelling"}},
+	"internal/tools/bench": {
+		ours: []string{
+			".", "api", "channels/apns", "channels/simulate", "internal/server/config", "internal/text/phrase", "internal/tools/child",
+			"internal/tools/initial", "ledger/postgres", "redisscript",
+		},
+		theirs: []string{"github.com/google/pprof", "github.com/prometheus/procfs", "github.com/sideshow/apns2", goredis, http2, sys},
+	},
+	"internal/tools/child": {},
+	"internal/tools/demo": {
+		ours: []string{
+			".", "channels/simulate", "client", "internal/reconcile", "internal/text/phrase", "internal/tools/child",
+			"internal/tools/initial", "internal/tools/lab", "internal/tools/stage",
+		},
 	},
 	"internal/tools/initial": {ours: []string{"channels/simulate", "examples", "internal/tools/schema"}},
-	"internal/tools/child":   {},
-	// stage is a folder with a server and simulated providers, on which the demo and the lab play.
-	"internal/tools/stage": {ours: []string{".", "channels/simulate", "internal/tools/apiclient", "internal/tools/child", "internal/server/config", "internal/tools/initial"}},
-	// Its tests play over a server and a bare chain that they run as processes of their own.
 	"internal/tools/lab": {
 		ours: []string{
-			".", "channels/simulate", "dashboard", "internal/tools/apiclient", "internal/ingress/calls", "internal/tools/child", "internal/tools/initial", "internal/text/phrase",
-			"internal/tools/stage",
+			".", "channels/simulate", "client", "dashboard", "internal/ingress/calls", "internal/text/phrase", "internal/tools/child",
+			"internal/tools/initial", "internal/tools/stage",
 		},
 		tests: []string{
-			"internal/tools/bench", "internal/server/config", "internal/server/service", "servertest", "servertest/browser",
-			"github.com/chromedp/chromedp", "github.com/chromedp/cdproto",
+			"internal/server/config", "internal/server/service", "internal/testkit/uitest", "internal/tools/bench", "servertest/browser",
+			"github.com/chromedp/cdproto", "github.com/chromedp/chromedp",
 		},
 	},
 	"internal/tools/schema": {
 		ours: []string{
-			".", "policy", "strictyaml", "internal/provider/channeltable", "internal/server/config", "internal/provider/pushoptions",
+			".", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/server/config", "policy", "strictyaml",
 		},
 		theirs: []string{"github.com/invopop/jsonschema"},
-		tests:  []string{yaml, "github.com/santhosh-tekuri/jsonschema/v6"},
+		tests:  []string{"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/tools", yaml},
 	},
-	"internal/tools/demo": {
-		ours: []string{".", "channels/simulate", "internal/tools/apiclient", "internal/tools/child", "internal/tools/initial", "internal/tools/lab", "internal/text/phrase", "internal/tools/stage"},
+	"internal/tools/stage": {
+		ours: []string{"channels/simulate", "client", "internal/server/config", "internal/tools/child", "internal/tools/initial"},
 	},
-	"internal/tools/bench": {
+	"internal/tools/storeclock": {},
+	"internal/workers":          {},
+	"ledger":                    {ours: []string{".", "internal/reach"}},
+	"ledger/ledgertest": {
 		ours: []string{
-			".", "api", "channels/apns", "channels/simulate", "ledger/postgres",
-			"internal/tools/child", "internal/server/config", "internal/tools/initial", "internal/text/phrase", "redisscript",
+			".", "internal/engine/store", "internal/storage/action", "internal/storage/fanout", "internal/storage/feed",
+			"internal/storage/route", "ledger",
 		},
-		theirs: []string{"github.com/google/pprof/profile", "github.com/prometheus/procfs", sys, "github.com/sideshow/apns2", http2, goredis},
+		theirs: []string{gocmp},
 	},
-	"internal/cli": {
+	"ledger/postgres": {
+		ours: []string{
+			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
+			"internal/storage/feed", "internal/storage/route", "internal/text/serverurl", "ledger",
+		},
+		theirs: []string{pgx, sys},
+		tests:  []string{"ledger/ledgertest", "servertest"},
+	},
+	"ledger/sqlite": {
+		ours: []string{
+			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
+			"internal/storage/feed", "internal/storage/route", "ledger",
+		},
+		theirs: []string{"modernc.org/libc", "modernc.org/sqlite", sys},
+		tests:  []string{"ledger/ledgertest"},
+	},
+	"policy": {
+		ours:  []string{".", "internal/provider/channeltable", "internal/text/textfile", "internal/text/timestamp", "pure", "strictyaml"},
+		tests: []string{"internal/testkit/golden"},
+	},
+	"proto/notifier/v1":  {theirs: []string{grpc, protobuf}},
+	"pure":               {ours: []string{"internal/text/cell", "internal/text/localize"}, theirs: []string{"github.com/rivo/uniseg"}},
+	"rates":              {ours: []string{"redisscript"}, tests: []string{"rates/ratestest", "servertest"}},
+	"rates/ratestest":    {ours: []string{"rates"}},
+	"redisaudit":         {ours: []string{"redisscript"}, theirs: []string{goredis}, tests: []string{"servertest"}},
+	"redisscript":        {ours: []string{"internal/text/serverurl"}, theirs: []string{goredis}, tests: []string{"servertest"}},
+	"servertest":         {theirs: []string{goredis, pgx, sys}},
+	"servertest/browser": {ours: []string{"servertest"}, theirs: []string{"github.com/chromedp/chromedp"}},
+	"servertest/with":    {ours: []string{"servertest"}},
+	"strictyaml": {
+		ours:   []string{"internal/text/nearest", "internal/text/textfile", "internal/text/timestamp"},
+		theirs: []string{yaml},
+	},
+	"templates": {
+		ours: []string{
+			".", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/localize", "internal/text/spelling",
+			"internal/text/textfile", "pure", "strictyaml",
+		},
+		tests: []string{"internal/testkit/golden"},
+	},
+	"test": {},
+	"test/compat": {
+		tests: []string{
+			".", "api", "channels/simulate", "client", "client/outbox", "delivery", "internal/testkit", "policy", "proto/notifier/v1",
+			"servertest", "test/compat/a1eb76e", "test/compat/aa7d601", "test/compat/v1a055ab", "github.com/emersion/go-smtp",
+			"github.com/standard-webhooks/standard-webhooks/libraries", "google.golang.org/genproto", grpc, "modernc.org/sqlite", pgx,
+			prometheus, protobuf,
+		},
+	},
+	"test/compat/a1eb76e": {
 		ours:   []string{everything},
-		theirs: []string{prometheus, jsonv2, sys, goredis, "golang.org/x/text", "golang.org/x/time"},
-		tests:  []string{yaml, "golang.org/x/net/html", grpc, "github.com/santhosh-tekuri/jsonschema/v6"},
+		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
 	},
-	// e2e has only tests. They run the binary and inspect its stores, metrics and manual.
+	"test/compat/aa7d601":  {ours: []string{everything}, theirs: []string{goredis, prometheus, yaml}},
+	"test/compat/generate": {},
+	"test/compat/v1a055ab": {
+		ours:   []string{everything},
+		theirs: []string{"github.com/chromedp/chromedp", goredis, grpc, prometheus, protobuf, yaml},
+	},
 	"test/e2e": {
 		ours: []string{everything},
 		tests: []string{
-			pgx, yaml, prometheus, promql, "github.com/prometheus/procfs", sys, "modernc.org/sqlite", "modernc.org/libc", grpc, protobuf,
-			"google.golang.org/genproto/googleapis/rpc", "github.com/emersion/go-smtp", "golang.org/x/text",
+			"github.com/emersion/go-smtp", "github.com/prometheus/procfs", "golang.org/x/text", "google.golang.org/genproto", grpc,
+			"modernc.org/libc", "modernc.org/sqlite", pgx, prometheus, promql, protobuf, sys, yaml,
 		},
 	},
-	"internal/testkit": {ours: []string{"."}},
-	// compat holds the packages and the command to what was released. It is no
-	// part of the product, and its folders for releases use all that was exported.
-	"test/compat": {tests: []string{
-		".", "api", "delivery", "policy", "channels/simulate", "test/compat/aa7d601", "test/compat/v1a055ab", "proto/notifier/v1", "servertest",
-		prometheus, grpc, protobuf, "google.golang.org/genproto/googleapis/rpc", "github.com/emersion/go-smtp", "github.com/standard-webhooks/standard-webhooks",
-	}},
-	"test/compat/aa7d601":  {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml}},
-	"test/compat/v1a055ab": {ours: []string{everything}, theirs: []string{prometheus, goredis, yaml, grpc, protobuf, "github.com/chromedp/chromedp"}},
-	"test/compat/generate": {},
-	// interop runs the command against programs that others wrote.
 	"test/interop": {
 		tests: []string{
-			".", "channels/simulate", "servertest", "github.com/standard-webhooks/standard-webhooks", "golang.org/x/oauth2",
-			"internal/testkit", yaml,
+			".", "channels/simulate", "internal/testkit", "internal/text/localize", "servertest",
+			"github.com/standard-webhooks/standard-webhooks/libraries", "golang.org/x/oauth2", yaml,
 		},
 	},
 }
@@ -612,6 +611,19 @@ func TestImports_GraphIsAStar(t *testing.T) {
 	} {
 		if got := graph[c.dir].allow(c.dir, c.imported, c.test); got != c.want {
 			t.Errorf("%s imports %s (in a test: %v): allowed %v, want %v", c.dir, c.imported, c.test, got, c.want)
+		}
+	}
+}
+
+// The engine does not depend on the APIs, even in tests, and the APIs do not depend on it.
+func TestImports_EngineAndIngressAreIndependent(t *testing.T) {
+	t.Parallel()
+	for dir, rules := range graph {
+		for _, folder := range slices.Concat(rules.ours, rules.tests) {
+			if strings.HasPrefix(dir, "internal/engine/") && strings.HasPrefix(folder, "internal/ingress/") ||
+				strings.HasPrefix(dir, "internal/ingress/") && strings.HasPrefix(folder, "internal/engine/") {
+				t.Errorf("%s must not import %s", dir, folder)
+			}
 		}
 	}
 }

@@ -510,7 +510,7 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// enter skips what is not of this module.
+// enter skips test data, hidden directories and other modules.
 func enter(name string, entry fs.DirEntry) error {
 	if name == "." {
 		return nil
@@ -565,12 +565,10 @@ func ourFolder(imported string) (string, bool) {
 	return strings.CutPrefix(imported, modulePath+"/")
 }
 
-// middle are the packages that put the star together, or read what it is to be made
-// of. The bench serves the bare chain as the API is served, and asks Postgres what a
-// delivery cost.
+// middle lists the packages that wire the others together, and may import delivery, api and the ledgers.
 var middle = []string{"internal/cli", "test/e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
 
-// The graph itself keeps to the design: whoever changes it by mistake is told.
+// The graph itself follows the design, so that an edit cannot loosen it by accident.
 func TestImports_GraphIsAStar(t *testing.T) {
 	t.Parallel()
 	for dir, rules := range graph {

@@ -100,7 +100,7 @@ func findStringLiterals(t *testing.T, n ast.Node, pattern string) (texts []strin
 // reasonValues returns every value of notifier.Reason.
 func reasonValues(t *testing.T) (words []string) {
 	t.Helper()
-	ast.Inspect(parseGoFile(t, "state.go"), func(n ast.Node) bool {
+	ast.Inspect(parseGoFile(t, "reason.go"), func(n ast.Node) bool {
 		if c, ok := n.(*ast.ValueSpec); ok {
 			if typ, ok := c.Type.(*ast.Ident); ok && typ.Name == "Reason" {
 				words = append(words, findStringLiterals(t, c, ".")...)

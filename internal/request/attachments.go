@@ -24,7 +24,7 @@ var contentID = regexp.MustCompile(`^[A-Za-z0-9._@-]{0,128}$`)
 func CheckAttachments(p *policy.Policy, files []notifier.Attachment) error {
 	switch size, limit := attachment.Size(files), p.Attachments.MaxBytes; {
 	case len(files) > 0 && limit == 0:
-		return invalid("attachments", fmt.Sprintf("type %q does not allow attachments; set attachments.max_bytes in its policy", p.Type))
+		return invalidField("attachments", fmt.Sprintf("type %q does not allow attachments; set attachments.max_bytes in its policy", p.Type))
 	case size > limit:
 		return &notifier.Error{Code: notifier.CodePayloadTooLarge, Field: "attachments",
 			Message: fmt.Sprintf("the files total %d bytes; type %q allows %d (attachments.max_bytes)", size, p.Type, limit),
@@ -36,11 +36,11 @@ func CheckAttachments(p *policy.Policy, files []notifier.Attachment) error {
 // checkFiles applies the rules that do not depend on a policy.
 func checkFiles(files []notifier.Attachment) error {
 	if len(files) > MaxAttachments {
-		return invalid("attachments", fmt.Sprintf("must not have more than %d files", MaxAttachments))
+		return invalidField("attachments", fmt.Sprintf("must not have more than %d files", MaxAttachments))
 	}
 	for i, f := range files {
 		if field, problem := fileProblem(f, files[:i]); problem != "" {
-			return invalid(fmt.Sprintf("attachments[%d].%s", i, field), problem)
+			return invalidField(fmt.Sprintf("attachments[%d].%s", i, field), problem)
 		}
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 // BenchmarkIntent measures a typical push notification with a frequency cap.
 func BenchmarkIntent(b *testing.B) {
 	b.ReportAllocs()
-	r, req := rules(b), &notifier.Request{
+	r, req := newTestRules(b), &notifier.Request{
 		Tenant: "default", Key: "bench/1", Type: "news", Recipient: "u_42", Data: map[string]any{"n": "42"},
 		To: map[notifier.Channel][]notifier.Address{notifier.ChannelAPNs: {{Value: "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}}},
 	}

@@ -16,19 +16,18 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// maxContents bounds what one notification may add to the ledger: the largest
-// mail to a single address, and ordinary ones to a hundred.
+// maxContents limits the rendered bytes that one notification stores. It fits the largest email to
+// one address, or a typical one to a hundred.
 const maxContents = 12 << 20
 
-// deliveries makes one delivery for each address on a channel that the policy
-// uses, in the policy's order of channels. It reads in.ExpiresAt and sets in.ExtendedContent
-// and in.Attachments.
+// buildDeliveries creates one delivery per address on the policy's channels, in the policy's order.
+// It reads in.ExpiresAt and sets in.ExtendedContent and in.Attachments.
 //
-// An address that its channel does not take spoils none of the others: its delivery is
-// made as well, and ends as rejected before any call, so that people find it. A route
-// skips a channel without a valid address. The request is rejected if no main recipient has one.
-func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
-	var wrong error // with the first address that is not taken
+// An invalid address does not affect the others. It gets a delivery that ends as rejected without a
+// provider request, so that operators can find it. A route skips a channel without a valid address.
+// The request is rejected if no main recipient has one.
+func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *notifier.Intent, now time.Time) (all []notifier.Delivery, ignored []string, err error) {
+	var firstInvalid error // the error for the first invalid address
 	size, good := 0, 0
 	hasMain := hasMainAddress(p, req)
 	hopStart := 0 // the index in all of the current hop's first delivery
@@ -37,13 +36,13 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 		if !pc.SameHop {
 			hopStart = len(all)
 		}
-		addresses, doubles := unique(pc.Channel, req.To[pc.Channel])
+		addresses, dropped := dedupeAddresses(pc.Channel, req.To[pc.Channel])
 		fallback := isFallback(p, i)
 		if fallback {
 			addresses = r.fallbackAddresses(addresses)
-			doubles = nil // reported for the channel's first entry
+			dropped = nil // reported for the channel's first entry
 		}
-		if ignored = append(ignored, doubles...); len(addresses) == 0 {
+		if ignored = append(ignored, dropped...); len(addresses) == 0 {
 			continue
 		}
 		m, err := r.Message(p, pc, req)
@@ -55,7 +54,7 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 			return nil, nil, err
 		}
 		in.ExtendedContent = in.ExtendedContent || m.Extended || lists.content != nil
-		d := r.shared(p, pc, req, m)
+		d := r.baseDelivery(p, pc, req, m)
 		d.ExpiresAt = in.ExpiresAt
 		if pc.Channel == notifier.ChannelEmail && len(req.Attachments) > 0 {
 			d.Terms.Attachments, in.Attachments = true, req.Attachments
@@ -63,71 +62,71 @@ func (r *Rules) deliveries(p *policy.Policy, req *notifier.Request, in *notifier
 		if p.Route == policy.RouteFirst {
 			d.Terms.Hop, d.Terms.GiveUpAfter, d.Terms.Fallback = lastHop(all[:hopStart])+1, pc.GiveUpAfter, fallback
 		}
-		// Each delivery keeps the content for itself.
+		// Each delivery stores its own copy of the content.
 		if size += max(len(d.Content), len(lists.content)) * len(addresses); size > maxContents {
-			return nil, nil, tooLarge(size)
+			return nil, nil, contentTooLarge(size)
 		}
 		first, goodBefore := len(all), good
 		for i := range addresses {
 			a := &addresses[i]
 			d.Terms.Copy = isCopy(a.Address)
-			refused := r.Kinds[pc.Channel].CheckAddress(a.Address)
+			addressErr := r.Kinds[pc.Channel].CheckAddress(a.Address)
 			switch {
-			case refused == nil && hasMain && d.Terms.Copy:
-			case refused == nil:
+			case addressErr == nil && hasMain && d.Terms.Copy:
+			case addressErr == nil:
 				good++
-			case isAboutName(refused):
-				return nil, nil, placed(a.at(), refused)
+			case isNameError(addressErr):
+				return nil, nil, withFieldPrefix(a.fieldPath(), addressErr)
 			default:
-				wrong, ignored = cmp.Or(wrong, placed(a.at(), refused)), append(ignored, a.at())
+				firstInvalid, ignored = cmp.Or(firstInvalid, withFieldPrefix(a.fieldPath(), addressErr)), append(ignored, a.fieldPath())
 			}
 			all = append(all, d)
 			if lists.shownTo(a) {
 				all[len(all)-1].Content = lists.content
 			}
-			if err := r.address(&all[len(all)-1], pc, a, now); err != nil {
-				return nil, nil, cmp.Or(wrong, err)
+			if err := r.setAddress(&all[len(all)-1], pc, a, now); err != nil {
+				return nil, nil, cmp.Or(firstInvalid, err)
 			}
 		}
 		if p.Route == policy.RouteFirst && good == goodBefore { // never fall back to a hop that cannot be sent
 			all = all[:first]
 			for i := range addresses {
-				ignored = appendNew(ignored, addresses[i].at())
+				ignored = appendNew(ignored, addresses[i].fieldPath())
 			}
 		}
 	}
 	if good == 0 {
-		return nil, nil, cmp.Or(wrong, noAddress(p))
+		return nil, nil, cmp.Or(firstInvalid, noAddressError(p))
 	}
 	endRoute(all)
 	if len(in.Attachments) < len(req.Attachments) {
 		ignored = append(ignored, "attachments")
 	}
-	ignored = append(ignored, unused(p, req)...)
+	ignored = append(ignored, unusedChannels(p, req)...)
 	slices.Sort(ignored)
 	return all, ignored, nil
 }
 
-// isAboutName reports whether a mistake is in the name beside an address. The address may
-// well be good, and a person who gets no mail for that would never know.
-func isAboutName(err error) bool {
+// isNameError reports whether err concerns the display name rather than the address. Such an error
+// fails the request, because otherwise a valid address would silently get no email.
+func isNameError(err error) bool {
 	own, ok := errors.AsType[*notifier.Error](err)
 	return ok && own.Field == string(channeltable.FieldName)
 }
 
-func tooLarge(size int) error {
+func contentTooLarge(size int) error {
 	return &notifier.Error{Code: notifier.CodePayloadTooLarge, Field: "to",
 		Message: fmt.Sprintf("the rendered content totals %d bytes across all addresses; the limit is %d", size, maxContents),
 		Details: map[string]any{"size": size, "limit": maxContents}}
 }
 
-func noAddress(p *policy.Policy) error {
+func noAddressError(p *policy.Policy) error {
 	return &notifier.Error{Code: notifier.CodeNoAddress, Field: "to",
 		Message: fmt.Sprintf("type %q requires an address on at least one of its channels: %v", p.Type, channelNames(p))}
 }
 
-// unused names the channels with addresses that the policy does not use.
-func unused(p *policy.Policy, req *notifier.Request) []string {
+// unusedChannels returns the fields of the channels that have addresses but are not in the policy.
+func unusedChannels(p *policy.Policy, req *notifier.Request) []string {
 	var ignored []string
 	for ch, to := range req.To {
 		uses := func(c policy.Channel) bool { return c.Channel == ch }
@@ -146,33 +145,31 @@ func channelNames(p *policy.Policy) []notifier.Channel {
 	return names
 }
 
-// entry is an address with its place in the request.
-type entry struct {
+// addressEntry is an address with its position in the request.
+type addressEntry struct {
 	notifier.Address
 	channel notifier.Channel
 	index   int
 }
 
-// at names the place, as in to.email[0].
-func (e *entry) at() string { return fmt.Sprintf("to.%s[%d]", e.channel, e.index) }
+// fieldPath returns the entry's path, such as to.email[0].
+func (e *addressEntry) fieldPath() string { return fmt.Sprintf("to.%s[%d]", e.channel, e.index) }
 
-// unique leaves out addresses that stand twice: one address is one delivery. It
-// goes to the first spelling of the address, and counts as registered when the
-// latest was: apps that spell a token in different ways register it at different times.
-// Where two entries say something else beside the address, such as another name, the one
-// that was registered later counts, else the first. ignored names the others, and those
-// that have no address.
-func unique(ch notifier.Channel, to []notifier.Address) (out []entry, ignored []string) {
-	if len(to) == 1 && spelling.Trim(to[0].Value) != "" { // as mostly: there is nothing to compare it with
-		return []entry{{to[0], ch, 0}}, nil
+// dedupeAddresses merges entries that are spellings of one address. The result has the first
+// spelling and the latest registration time, because apps register each spelling of a token
+// separately. If other details differ, such as the name, the most recently registered entry is
+// used, or else the first. ignored lists the overridden entries and the empty ones.
+func dedupeAddresses(ch notifier.Channel, to []notifier.Address) (out []addressEntry, ignored []string) {
+	if len(to) == 1 && spelling.Trim(to[0].Value) != "" { // the usual case
+		return []addressEntry{{to[0], ch, 0}}, nil
 	}
 	seen := make(map[string]int, len(to))
-	out = make([]entry, 0, len(to))
+	out = make([]addressEntry, 0, len(to))
 	for i, a := range to {
-		now := entry{a, ch, i}
+		now := addressEntry{a, ch, i}
 		folded := notifier.Folded(a.Value)
 		if folded == "" {
-			ignored = append(ignored, now.at())
+			ignored = append(ignored, now.fieldPath())
 			continue
 		}
 		first, twice := seen[folded]
@@ -184,23 +181,23 @@ func unique(ch notifier.Channel, to []notifier.Address) (out []entry, ignored []
 		known := &out[first]
 		later := a.RegisteredAt.After(known.RegisteredAt)
 		switch {
-		case alike(a, known.Address) && later:
+		case sameDetails(a, known.Address) && later:
 			known.RegisteredAt = a.RegisteredAt
-		case alike(a, known.Address):
+		case sameDetails(a, known.Address):
 		case later:
-			ignored = append(ignored, known.at())
+			ignored = append(ignored, known.fieldPath())
 			now.Value = known.Value
 			*known = now
 		default:
-			ignored = append(ignored, now.at())
+			ignored = append(ignored, now.fieldPath())
 		}
 	}
 	return out, ignored
 }
 
-// shared makes what the deliveries of one channel have in common: the content,
-// rendered once, and the terms.
-func (r *Rules) shared(p *policy.Policy, pc *policy.Channel, req *notifier.Request, m Message) notifier.Delivery {
+// baseDelivery returns the fields that all deliveries on one channel share, including the content
+// and terms.
+func (r *Rules) baseDelivery(p *policy.Policy, pc *policy.Channel, req *notifier.Request, m Message) notifier.Delivery {
 	var d notifier.Delivery
 	d.Content, d.CollapseID = m.Content, m.CollapseID
 	d.Tenant, d.Key, d.Type, d.Recipient, d.Order = req.Tenant, req.Key, req.Type, req.Recipient, p.Order
@@ -235,8 +232,8 @@ func hasSecretData(p *policy.Policy) bool {
 	return false
 }
 
-// address completes a delivery with where it goes and through which account.
-func (r *Rules) address(d *notifier.Delivery, pc *policy.Channel, a *entry, now time.Time) error {
+// setAddress sets a delivery's address and account, and the fields that depend on them.
+func (r *Rules) setAddress(d *notifier.Delivery, pc *policy.Channel, a *addressEntry, now time.Time) error {
 	accounts := r.Accounts[pc.Channel]
 	name := a.Account
 	if name == "" {
@@ -249,18 +246,18 @@ func (r *Rules) address(d *notifier.Delivery, pc *policy.Channel, a *entry, now 
 	}
 	account, ok := accounts[name]
 	if !ok {
-		return &notifier.Error{Code: notifier.CodeInvalid, Field: a.at() + ".account",
+		return &notifier.Error{Code: notifier.CodeInvalid, Field: a.fieldPath() + ".account",
 			Message: fmt.Sprintf("unknown account %q for channel %s; available accounts: %s", name, pc.Channel, strings.Join(slices.Sorted(maps.Keys(accounts)), ", "))}
 	}
 	if c, ok := account.(channels.AddressChecker); ok {
 		if err := c.CheckAddress(a.Address); err != nil {
-			return placed(a.at(), err)
+			return withFieldPrefix(a.fieldPath(), err)
 		}
 	}
 	d.Lane.Account = name
 	d.Address = a.Address
-	// Nobody knows an address to be good at a later time than now; said to be, it
-	// could never be found dead.
+	// Clamp a future registration time. Otherwise no provider report could be recent enough to
+	// suppress the address.
 	if a.RegisteredAt.After(now) {
 		d.Address.RegisteredAt = now
 	}
@@ -280,8 +277,8 @@ func (r *Rules) address(d *notifier.Delivery, pc *policy.Channel, a *entry, now 
 	return nil
 }
 
-// placed says where in the request the address at fault stands.
-func placed(at string, err error) error {
+// withFieldPrefix adds an address's path to the field of its error.
+func withFieldPrefix(at string, err error) error {
 	var own *notifier.Error
 	if !errors.As(err, &own) {
 		return err

@@ -22,13 +22,13 @@ func checkEntity(req *notifier.Request) error {
 	}
 	switch problem := TextProblem(req.Entity, maxEntity); {
 	case problem != "":
-		return invalid("entity", problem)
+		return invalidField("entity", problem)
 	case req.Version < 0:
-		return invalid("version", VersionRange)
+		return invalidField("version", VersionRange)
 	case req.Version == 0:
-		return invalid("version", "version is required with entity and "+VersionRange)
+		return invalidField("version", "version is required with entity and "+VersionRange)
 	case strings.TrimSpace(req.Entity) == "":
-		return invalid("entity", "entity is required with version and must not be blank; use your application's id for the object, such as order-42")
+		return invalidField("entity", "entity is required with version and must not be blank; use your application's id for the object, such as order-42")
 	}
 	return nil
 }

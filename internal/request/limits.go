@@ -30,47 +30,47 @@ const (
 // recipient is reported last.
 func Check(req *notifier.Request) error {
 	if problem := TextProblem(req.Type, MaxType); problem != "" {
-		return invalid("type", problem)
+		return invalidField("type", problem)
 	}
 	if problem := TextProblem(req.Recipient, MaxRecipient); problem != "" {
-		return invalid("recipient", problem)
+		return invalidField("recipient", problem)
 	}
 	if err := checkTo(req.To); err != nil {
 		return err
 	}
 	if at, problem := objectProblem(req.Data, 2); problem != "" { // the request itself is the first level
-		return invalid(Clip("data"+at), problem)
+		return invalidField(Clip("data"+at), problem)
 	}
 	if problem := localeProblem(req.Locale); problem != "" {
-		return invalid("locale", problem)
+		return invalidField("locale", problem)
 	}
 	for _, t := range [...]struct {
 		field string
 		at    time.Time
 	}{{"send_at", req.SendAt}, {"expires_at", req.ExpiresAt}, {"created_at", req.CreatedAt}} {
 		if problem := TimeProblem(t.at); problem != "" && !t.at.IsZero() {
-			return invalid(t.field, problem)
+			return invalidField(t.field, problem)
 		}
 	}
 	if err := checkEntity(req); err != nil {
 		return err
 	}
 	if problem := TextProblem(req.TimeZone, maxTimeZone); problem != "" {
-		return invalid("time_zone", problem)
+		return invalidField("time_zone", problem)
 	}
 	if err := checkFiles(req.Attachments); err != nil {
 		return err
 	}
 	switch {
 	case req.Type == "":
-		return invalid("type", "type is required")
+		return invalidField("type", "type is required")
 	case req.Recipient == "":
-		return invalid("recipient", "recipient is required")
+		return invalidField("recipient", "recipient is required")
 	}
 	return nil
 }
 
-func invalid(field, problem string) error {
+func invalidField(field, problem string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: problem}
 }
 
@@ -121,7 +121,7 @@ func checkTimeZone(name string) error {
 		return nil
 	}
 	if _, err := timestamp.Zone(name); err != nil {
-		return invalid("time_zone", err.Error())
+		return invalidField("time_zone", err.Error())
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 func TestIntent_FormatsAndRequiresUpgradeForPushOptions(t *testing.T) {
 	t.Parallel()
-	r, req := rules(t), news()
+	r, req := newTestRules(t), newsRequest()
 	r.Templates, _ = templates.Load(fstest.MapFS{
 		"news/email.yaml":   {Data: []byte(`{subject: s, text: '{{number .n}} {{time "2026-03-14T09:30:00Z"}}'}`)},
 		"news/push.yaml":    {Data: []byte(`title: t`)},

@@ -36,10 +36,10 @@ type Rules struct {
 // lists the request fields that have no effect. The caller validates the idempotency
 // key with notifier.CheckKey.
 //
-// now is the ledger's time, used for scheduling and expiry. ours is this node's
+// now is the ledger's time, used for scheduling and expiry. nodeNow is this node's
 // time, used for address timestamps: those are compared with providers' timestamps,
 // and neither comes from the ledger's clock.
-func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.Intent, ignored []string, err error) {
+func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in notifier.Intent, ignored []string, err error) {
 	p := r.Policies.Policy(req.Type)
 	if p == nil {
 		return in, nil, NoPolicy(req.Type, r.Policies.Types())
@@ -77,7 +77,7 @@ func (r *Rules) Intent(req *notifier.Request, now, ours time.Time) (in notifier.
 	if err = setFingerprint(&in, req); err != nil {
 		return in, nil, err
 	}
-	if in.Deliveries, ignored, err = r.deliveries(p, req, &in, ours); err != nil {
+	if in.Deliveries, ignored, err = r.buildDeliveries(p, req, &in, nodeNow); err != nil {
 		return in, nil, err
 	}
 	if unknownZone != nil {

@@ -51,7 +51,7 @@ func (fakeAccount) CheckAddress(a notifier.Address) error {
 	return nil
 }
 
-func rules(t testing.TB) *Rules {
+func newTestRules(t testing.TB) *Rules {
 	t.Helper()
 	file := func(s string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(s)} }
 	fsys := fstest.MapFS{
@@ -82,7 +82,7 @@ func rules(t testing.TB) *Rules {
 	}
 }
 
-func news() notifier.Request {
+func newsRequest() notifier.Request {
 	return notifier.Request{Tenant: "default", Key: "k", Type: "news", Recipient: "u_1", Data: map[string]any{"n": "42"},
 		To: map[notifier.Channel][]notifier.Address{
 			notifier.ChannelAPNs:  {{Value: "phone", RegisteredAt: now.Add(time.Hour)}},
@@ -101,7 +101,7 @@ func wantError(t *testing.T, err error, code notifier.Code, field string) {
 // A delivery carries everything that sending needs, so later policy changes cannot affect it.
 func TestIntent(t *testing.T) {
 	t.Parallel()
-	r, req := rules(t), news()
+	r, req := newTestRules(t), newsRequest()
 	p := r.Policies.Policy("news")
 	got, ignored, err := r.Intent(&req, now, now)
 	if err != nil || len(ignored) > 0 {
@@ -136,7 +136,7 @@ func TestIntent(t *testing.T) {
 
 func TestIntent_Times(t *testing.T) {
 	t.Parallel()
-	r := rules(t)
+	r := newTestRules(t)
 	const hour = time.Hour
 	for _, tc := range []struct {
 		name                string
@@ -173,7 +173,7 @@ func TestIntent_Times(t *testing.T) {
 				}
 				return now.Add(d)
 			}
-			req := news()
+			req := newsRequest()
 			req.SendAt, req.ExpiresAt, req.CreatedAt = at(tc.send), at(tc.expires), at(tc.created)
 			got, ignored, err := r.Intent(&req, now, now)
 			if tc.field != "" {
@@ -223,7 +223,7 @@ func TestIntent_Rejected(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			r, req := rules(t), news()
+			r, req := newTestRules(t), newsRequest()
 			tc.change(r, &req)
 			_, _, err := r.Intent(&req, now, now)
 			wantError(t, err, tc.code, tc.field)
@@ -255,9 +255,9 @@ func TestIntent_UnusualAddresses(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			req := news()
+			req := newsRequest()
 			req.To = tc.to
-			in, ignored, err := rules(t).Intent(&req, now, now)
+			in, ignored, err := newTestRules(t).Intent(&req, now, now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -278,7 +278,7 @@ func TestIntent_UnusualAddresses(t *testing.T) {
 
 func TestMessage_UsesLocale(t *testing.T) {
 	t.Parallel()
-	r := rules(t)
+	r := newTestRules(t)
 	p := r.Policies.Policy("news")
 	got, err := r.Message(p, &p.Channels[1], &notifier.Request{Locale: "fr-CA", Data: map[string]any{"n": "42"}})
 	want := Message{File: "templates/news/fr/push.yaml", Content: notifier.Content(`{"body":"bonjour","title":"42"}`), CollapseID: "news-42"}
@@ -290,10 +290,10 @@ func TestMessage_UsesLocale(t *testing.T) {
 // An unknown time zone is an error only if quiet hours or a template need it.
 func TestIntent_TimeZone(t *testing.T) {
 	t.Parallel()
-	r := rules(t)
+	r := newTestRules(t)
 	const tenOClock = "2026-03-14T10:00:00Z"
 	intent := func(typ, zone, at string) (notifier.Intent, []string, error) {
-		req := news()
+		req := newsRequest()
 		req.Type, req.TimeZone, req.Locale, req.Data["n"] = typ, zone, "en-GB", at
 		return r.Intent(&req, now, now)
 	}

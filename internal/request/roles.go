@@ -27,24 +27,24 @@ type addressLists struct {
 }
 
 // shownTo reports whether an address's email shows the lists.
-func (l addressLists) shownTo(a *entry) bool {
+func (l addressLists) shownTo(a *addressEntry) bool {
 	return l.content != nil && (l.shared || a.Role == notifier.RoleBcc)
 }
 
 // listAddresses returns the lists for the addresses of p.Channels[channel], if any has a role.
 // Invalid addresses are left out.
-func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []entry, content notifier.Content) (l addressLists, err error) {
-	if p.Channels[channel].Channel != notifier.ChannelEmail || !slices.ContainsFunc(addresses, func(a entry) bool { return a.Role != "" }) {
+func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []addressEntry, content notifier.Content) (l addressLists, err error) {
+	if p.Channels[channel].Channel != notifier.ChannelEmail || !slices.ContainsFunc(addresses, func(a addressEntry) bool { return a.Role != "" }) {
 		return l, nil
 	}
 	canFallBack := p.Route == policy.RouteFirst && channel < len(p.Channels)-1
 	lists := map[notifier.Role][]notifier.Address{}
 	for _, a := range addresses {
 		if problem := roleProblem(a.Role); problem != "" {
-			return l, invalid(a.at()+".role", problem)
+			return l, invalidField(a.fieldPath()+".role", problem)
 		}
 		if canFallBack && isCopy(a.Address) {
-			return l, invalid(a.at()+".role", "cc and bcc are not allowed when the type falls back from email, because a sent copy would prevent the fallback; send the copy as a separate notification")
+			return l, invalidField(a.fieldPath()+".role", "cc and bcc are not allowed when the type falls back from email, because a sent copy would prevent the fallback; send the copy as a separate notification")
 		}
 		if a.Role == notifier.RoleBcc || r.Kinds[a.channel].CheckAddress(a.Address) != nil {
 			continue

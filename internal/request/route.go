@@ -16,8 +16,8 @@ func isFallback(p *policy.Policy, i int) bool {
 
 // fallbackAddresses removes the addresses that a fallback account does not serve: those
 // that name their own account, and malformed ones.
-func (r *Rules) fallbackAddresses(addresses []entry) []entry {
-	return slices.DeleteFunc(addresses, func(a entry) bool {
+func (r *Rules) fallbackAddresses(addresses []addressEntry) []addressEntry {
+	return slices.DeleteFunc(addresses, func(a addressEntry) bool {
 		return a.Account != "" || r.Kinds[a.channel].CheckAddress(a.Address) != nil
 	})
 }

@@ -23,7 +23,7 @@ func setSchedule(in *notifier.Intent, p *policy.Policy, req *notifier.Request, n
 		in.SendAt, due = req.SendAt, req.SendAt
 	}
 	if !req.ExpiresAt.IsZero() && !req.ExpiresAt.After(due) {
-		return false, invalid("expires_at", "expires_at must be in the future and later than send_at")
+		return false, invalidField("expires_at", "expires_at must be in the future and later than send_at")
 	}
 	latest := lifetimeStart(req, now).Add(p.ExpiresAfter)
 	if !latest.After(now) {

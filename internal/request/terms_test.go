@@ -25,7 +25,7 @@ func rulesWith(t *testing.T, policies map[string]string) *Rules {
 			t.Fatal(p)
 		}
 	}
-	r := rules(t)
+	r := newTestRules(t)
 	r.Policies, r.Accounts[notifier.ChannelEmail]["keyed"] = set, keyedAccount{}
 	return r
 }
@@ -64,7 +64,7 @@ channels:
 		"hop without a valid address": {to{{Value: "a"}}, to{{Value: "bad"}}, []string{"0 shop 0s"}},
 		"malformed address":           {nil, to{{Value: "bad"}, {Value: "c"}}, []string{"1 main 2s", "1 main 2s", "2 keyed 0s"}},
 	} {
-		req := news()
+		req := newsRequest()
 		req.To[notifier.ChannelAPNs], req.To[notifier.ChannelEmail] = tc.push, tc.email
 		in := mustIntent(t, r, req)
 		var got []string
@@ -85,7 +85,7 @@ channels:
 func TestIntent_EntityScope(t *testing.T) {
 	t.Parallel()
 	r := rulesWith(t, map[string]string{"news": emailOnly + "sequence: s", "shared": emailOnly + "sequence: s", "separate": emailOnly})
-	base := news()
+	base := newsRequest()
 	base.Entity, base.Version = "order-42", 1
 	first := mustIntent(t, r, base)
 	for name, change := range map[string]func(*notifier.Request){
@@ -111,7 +111,7 @@ func TestIntent_QuietHoursAndKeyWindow(t *testing.T) {
 		"quiet_hours: {from: 1:00, to: 2:00, zone: UTC}": {Quiet: notifier.QuietHours{From: 60, To: 120, Zone: "Asia/Tokyo"}},
 		"unknown: resend_keyed":                          {KeyWindow: time.Hour, KeyScope: "scope"},
 	} {
-		req := news()
+		req := newsRequest()
 		req.TimeZone = "Asia/Tokyo"
 		in := mustIntent(t, rulesWith(t, map[string]string{"news": emailOnly + text}), req)
 		got := in.Deliveries[0].Terms
@@ -140,7 +140,7 @@ func TestCapCounters(t *testing.T) {
 		}
 	}
 	_, caps, _ := r.CapCounters(notifier.CapQuery{Tenant: "default", Recipient: "u_1", Data: map[string]string{"n": "42"}})
-	if diff := cmp.Diff(mustIntent(t, r, news()).Deliveries[0].Terms.Caps, caps); diff != "" {
+	if diff := cmp.Diff(mustIntent(t, r, newsRequest()).Deliveries[0].Terms.Caps, caps); diff != "" {
 		t.Errorf("counters (-spent +read):\n%s", diff)
 	}
 	_, _, err := r.CapCounters(notifier.CapQuery{Type: "missing"})

@@ -38,7 +38,7 @@ func checkTo(to map[notifier.Channel][]notifier.Address) error {
 				return &notifier.Error{Code: code, Field: fmt.Sprintf("to.%s[%d].%s", ch, i, field), Message: problem}
 			}
 			if n++; n > MaxAddresses {
-				return invalid("to", fmt.Sprintf("has more than %d addresses; send a separate notification to each recipient", MaxAddresses))
+				return invalidField("to", fmt.Sprintf("has more than %d addresses; send a separate notification to each recipient", MaxAddresses))
 			}
 		}
 	}
@@ -94,9 +94,9 @@ func noSuchField(ch notifier.Channel) string {
 	return fmt.Sprintf("unknown field for %s addresses", ch)
 }
 
-// alike reports whether two entries are equal apart from the address's spelling and
+// sameDetails reports whether two entries are equal apart from the address's spelling and
 // registration time.
-func alike(a, b notifier.Address) bool {
+func sameDetails(a, b notifier.Address) bool {
 	b.Value, b.RegisteredAt = a.Value, a.RegisteredAt
 	return a == b
 }

@@ -65,11 +65,11 @@ func (c *Caller) newCancellation(why string) notifier.Cancellation {
 
 // Cancel cancels a notification's unfinished deliveries. If id is empty, o.Key selects the
 // notification.
-func (d *Desk) Cancel(ctx context.Context, who *Caller, id string, o *Wish) (*notifier.Notification, error) {
-	return withHomeCheck(ctx, d, who, func() (*notifier.Notification, error) { return d.cancelNotification(ctx, who, id, o) })
+func (svc *Desk) Cancel(ctx context.Context, who *Caller, id string, o *Wish) (*notifier.Notification, error) {
+	return withHomeCheck(ctx, svc, who, func() (*notifier.Notification, error) { return svc.cancelNotification(ctx, who, id, o) })
 }
 
-func (d *Desk) cancelNotification(ctx context.Context, who *Caller, id string, o *Wish) (n *notifier.Notification, err error) {
+func (svc *Desk) cancelNotification(ctx context.Context, who *Caller, id string, o *Wish) (n *notifier.Notification, err error) {
 	if err := o.checkLimits(); err != nil {
 		return nil, err
 	}
@@ -77,19 +77,19 @@ func (d *Desk) cancelNotification(ctx context.Context, who *Caller, id string, o
 		if o.Filter != nil {
 			return nil, invalidField("filter", "cannot be combined with key; specify only one of them")
 		}
-		if n, err = d.Reader.ByKey(ctx, who.Tenant, o.Key); err != nil {
+		if n, err = svc.Reader.ByKey(ctx, who.Tenant, o.Key); err != nil {
 			return nil, withIDField(fmt.Errorf("read notification by key: %w", err))
 		}
 		if err := who.MayType(n.Type); err != nil {
 			return nil, err
 		}
-	} else if n, err = d.findNotification(ctx, who, id); err != nil { // a delivery ID must not cancel its siblings
+	} else if n, err = svc.findNotification(ctx, who, id); err != nil { // a delivery ID must not cancel its siblings
 		return nil, err
 	}
 	if o.DryRun {
 		return n, nil
 	}
-	if n, err = d.Canceller.Cancel(ctx, who.Tenant, n.ID, who.newCancellation(o.Why)); err != nil {
+	if n, err = svc.Canceller.Cancel(ctx, who.Tenant, n.ID, who.newCancellation(o.Why)); err != nil {
 		return nil, withIDField(fmt.Errorf("cancel notification: %w", err))
 	}
 	return n, nil
@@ -107,39 +107,39 @@ type Resolved struct {
 }
 
 // Resolve records whether a delivery was sent, and redrives it if o.Redrive is set.
-func (d *Desk) Resolve(ctx context.Context, who *Caller, id string, o *Wish) (out Resolved, err error) {
+func (svc *Desk) Resolve(ctx context.Context, who *Caller, id string, o *Wish) (out Resolved, err error) {
 	resolution, again, err := o.parseResolution(who)
 	if err != nil {
 		return out, err
 	}
 	var n *notifier.Notification
-	if resolution.ID, n, err = d.findDelivery(ctx, who, id); err != nil {
+	if resolution.ID, n, err = svc.findDelivery(ctx, who, id); err != nil {
 		return out, err
 	}
-	if out.Delivery, out.Already, err = d.Resolver.Resolve(ctx, who.Tenant, resolution); err != nil {
+	if out.Delivery, out.Already, err = svc.Resolver.Resolve(ctx, who.Tenant, resolution); err != nil {
 		return out, withIDField(fmt.Errorf("resolve delivery: %w", err))
 	}
 	out.Redrivable = out.Delivery.Redrivable(n.Order)
-	if again == nil || o.DryRun || d.Redriver == nil {
+	if again == nil || o.DryRun || svc.Redriver == nil {
 		return out, nil
 	}
 	again.ID, out.Redrivable = resolution.ID, false
-	if out.Redriven, _, err = d.Redriver.Redrive(ctx, who.Tenant, *again); err != nil {
+	if out.Redriven, _, err = svc.Redriver.Redrive(ctx, who.Tenant, *again); err != nil {
 		return out, withIDField(fmt.Errorf("redrive delivery: %w", err)) // the resolution is stored, so a retry resumes here
 	}
 	return out, nil
 }
 
 // Redrive sends a delivery again. already is true if an earlier call did so.
-func (d *Desk) Redrive(ctx context.Context, who *Caller, id string, o *Wish) (made *notifier.DeliveryState, already bool, err error) {
+func (svc *Desk) Redrive(ctx context.Context, who *Caller, id string, o *Wish) (made *notifier.DeliveryState, already bool, err error) {
 	if err := o.checkLimits(); err != nil {
 		return nil, false, err
 	}
-	of, _, err := d.findDelivery(ctx, who, id)
+	of, _, err := svc.findDelivery(ctx, who, id)
 	if err != nil {
 		return nil, false, err
 	}
-	made, already, err = d.Redriver.Redrive(ctx, who.Tenant, notifier.Redrive{ID: of, ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why, DryRun: o.DryRun})
+	made, already, err = svc.Redriver.Redrive(ctx, who.Tenant, notifier.Redrive{ID: of, ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why, DryRun: o.DryRun})
 	if err != nil {
 		return nil, false, withIDField(fmt.Errorf("redrive delivery: %w", err))
 	}
@@ -147,12 +147,12 @@ func (d *Desk) Redrive(ctx context.Context, who *Caller, id string, o *Wish) (ma
 }
 
 // findDelivery returns a delivery's ID and notification, if the caller may access its type.
-func (d *Desk) findDelivery(ctx context.Context, who *Caller, name string) (id notifier.DeliveryID, n *notifier.Notification, err error) {
+func (svc *Desk) findDelivery(ctx context.Context, who *Caller, name string) (id notifier.DeliveryID, n *notifier.Notification, err error) {
 	none := &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "delivery not found"}
 	if id, err = notifier.ParseDeliveryID(name); err != nil {
 		return id, nil, none
 	}
-	if n, err = d.Reader.Notification(ctx, who.Tenant, id.Notification); err != nil {
+	if n, err = svc.Reader.Notification(ctx, who.Tenant, id.Notification); err != nil {
 		return id, nil, withIDField(fmt.Errorf("read notification of %s: %w", name, err))
 	}
 	if int(id.Ordinal) >= len(n.Deliveries) {

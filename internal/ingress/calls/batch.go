@@ -60,18 +60,18 @@ func CheckBatchSize(n int) error {
 // item is called in order on the calling goroutine as capacity becomes free, so only a
 // limited number of decoded items is in memory. Items that cannot start in time fail with
 // CodeOverloaded, possibly without being decoded.
-func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
+func (svc *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
 	results := make([]Result, n)
-	if !d.Limits.batches.TryAcquire(1) {
+	if !svc.Limits.batches.TryAcquire(1) {
 		rejectAll(results, "too many concurrent batches; retry this item later")
 		return results
 	}
-	defer d.Limits.batches.Release(1)
+	defer svc.Limits.batches.Release(1)
 	starting, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 
 	const timedOut = "the batch timed out before this item was started; retry this item"
-	b := batch{svc: d, who: who}
+	b := batch{svc: svc, who: who}
 	done := make([]sync.WaitGroup, n)
 	lastWithKey := make(map[string]*sync.WaitGroup, n)
 	for i := range n {
@@ -84,16 +84,16 @@ func (d *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i in
 			continue
 		}
 		weight := int64(min(1+it.Size/itemUnit, MaxActiveItems))
-		if d.Limits.items.Acquire(starting, weight) != nil {
+		if svc.Limits.items.Acquire(starting, weight) != nil {
 			rejectAll(results[i:], timedOut)
 			break
 		}
 		earlier := lastWithKey[it.Request.Key]
 		lastWithKey[it.Request.Key] = &done[i]
 		done[i].Add(1)
-		d.Limits.workers.Go(func() {
+		svc.Limits.workers.Go(func() {
 			defer done[i].Done()
-			defer d.Limits.items.Release(weight)
+			defer svc.Limits.items.Release(weight)
 			if earlier != nil {
 				earlier.Wait()
 				if starting.Err() != nil {

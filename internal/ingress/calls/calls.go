@@ -101,19 +101,19 @@ func NewDesk(cfg Config) *Desk {
 	if cfg.Limits == nil {
 		cfg.Limits = NewLimits()
 	}
-	d := &Desk{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
+	svc := &Desk{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "notifier_accept_seconds",
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	})}
 	if cfg.Registerer == nil {
-		return d
+		return svc
 	}
-	err := cfg.Registerer.Register(d.accept)
+	err := cfg.Registerer.Register(svc.accept)
 	if there, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		d.accept = there.ExistingCollector.(prometheus.Histogram)
+		svc.accept = there.ExistingCollector.(prometheus.Histogram)
 	} else if err != nil {
 		panic(err)
 	}
-	return d
+	return svc
 }

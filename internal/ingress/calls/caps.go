@@ -16,8 +16,8 @@ type capReader interface {
 
 // CapUsage returns a recipient's frequency cap counters, restricted to the caller's
 // tenant and message types.
-func (d *Desk) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
-	reader, ok := d.Reader.(capReader)
+func (svc *Desk) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
+	reader, ok := svc.Reader.(capReader)
 	if !ok {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not report frequency caps"}
 	}

@@ -14,15 +14,15 @@ type dryRunner interface {
 
 // DryRun authorizes a request like Accept. It returns the notification that would be stored, and
 // the content of each delivery.
-func (d *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
-	runner, ok := d.Reader.(dryRunner)
+func (svc *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
+	runner, ok := svc.Reader.(dryRunner)
 	if !ok {
 		return nil, nil, &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "dry_run", Message: "this server does not support dry runs"}
 	}
 	if err := who.MayType(req.Type); err != nil {
 		return nil, nil, err
 	}
-	if err := d.checkHome(who, req.Home); err != nil {
+	if err := svc.checkHome(who, req.Home); err != nil {
 		return nil, nil, err
 	}
 	req.Tenant = who.Tenant
@@ -32,18 +32,18 @@ func (d *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*
 
 // DryRunFanout validates a call like SendFanout, but stores nothing. It returns one result per
 // recipient, and the contents of the first valid one. It does not detect replays.
-func (d *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (results []Result, preview []notifier.Content, err error) {
-	id, err := d.authorizeFanout(who, c)
+func (svc *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (results []Result, preview []notifier.Content, err error) {
+	id, err := svc.authorizeFanout(who, c)
 	if err == nil {
-		_, err = d.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
+		_, err = svc.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
 	}
 	if err != nil {
 		return nil, nil, who.hideForeignTypes(err)
 	}
-	if !d.Limits.batches.TryAcquire(1) {
+	if !svc.Limits.batches.TryAcquire(1) {
 		return nil, nil, Overloaded("too many concurrent batches; retry later")
 	}
-	defer d.Limits.batches.Release(1)
+	defer svc.Limits.batches.Release(1)
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
 	results = make([]Result, c.Count)
@@ -54,7 +54,7 @@ func (d *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (re
 		item := c.buildMember(id, i)
 		if item.Err != nil {
 			results[i].Err = Shown(item.Err)
-		} else if n, contents, err := d.DryRun(ctx, who, item.Request); err != nil {
+		} else if n, contents, err := svc.DryRun(ctx, who, item.Request); err != nil {
 			results[i].Err = Shown(err)
 		} else if results[i].Ignored = n.Ignored; preview == nil {
 			preview = contents

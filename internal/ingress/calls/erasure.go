@@ -29,11 +29,11 @@ type Erased struct {
 }
 
 // Forget cancels and erases a recipient's notifications of all types.
-func (d *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
+func (svc *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
 	if err := checkTexts(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
 		return Erased{}, err
 	}
-	engine, ok := d.Canceller.(forgetter)
+	engine, ok := svc.Canceller.(forgetter)
 	switch {
 	case e.Recipient == "":
 		return Erased{}, invalidField("recipient", "is required")
@@ -42,7 +42,7 @@ func (d *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, erro
 	case !ok:
 		return Erased{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support erasure"}
 	}
-	if err := d.checkActionHome(ctx, who); err != nil {
+	if err := svc.checkActionHome(ctx, who); err != nil {
 		return Erased{}, err
 	}
 	got, err := engine.Forget(ctx, notifier.Selection{Tenant: who.Tenant, Filter: notifier.Filter{Recipient: e.Recipient}, Cursor: e.Cursor, DryRun: e.DryRun}, who.Name)

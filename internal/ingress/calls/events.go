@@ -21,8 +21,8 @@ type eventReader interface {
 
 // Events returns a page of the caller's event feed. Events of message types that the caller
 // cannot access are omitted, but the cursor still moves past them.
-func (d *Desk) Events(ctx context.Context, who *Caller, cursor string, limit int) (notifier.EventPage, error) {
-	reader, ok := d.Reader.(eventReader)
+func (svc *Desk) Events(ctx context.Context, who *Caller, cursor string, limit int) (notifier.EventPage, error) {
+	reader, ok := svc.Reader.(eventReader)
 	if !ok {
 		return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server has no event feed"}
 	}

@@ -75,29 +75,29 @@ func (c *FanoutCall) buildMember(id string, i int) Item {
 
 // SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
 // A fan-out is created with its first valid recipient; until then the ID is empty.
-func (d *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
-	id, err := d.authorizeFanout(who, c)
+func (svc *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
+	id, err := svc.authorizeFanout(who, c)
 	if hasCode(err, notifier.CodeWrongRegion) {
-		return d.replayFanout(ctx, who, c, id, err)
+		return svc.replayFanout(ctx, who, c, id, err)
 	}
 	if err != nil {
 		return "", nil, err
 	}
 	var results []Result
-	f, err := d.Fanouts.Open(ctx, &c.Shared, func() bool {
-		results = d.rejectIfAllInvalid(ctx, c, id)
+	f, err := svc.Fanouts.Open(ctx, &c.Shared, func() bool {
+		results = svc.rejectIfAllInvalid(ctx, c, id)
 		return results == nil
 	})
 	if f == nil {
 		return "", results, who.hideForeignTypes(err)
 	}
 	c.Shared.FanoutClosesAt = f.ClosesAt
-	return id, d.acceptMembers(ctx, who, c, id), nil
+	return id, svc.acceptMembers(ctx, who, c, id), nil
 }
 
 // acceptMembers passes each recipient of the call to Accept.
-func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
-	results := d.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
+func (svc *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
+	results := svc.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
 			results[i] = memberConflict(e)
@@ -107,9 +107,9 @@ func (d *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id
 }
 
 // authorizeFanout validates the shared fields, sets their tenant and returns the fan-out's ID.
-func (d *Desk) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
+func (svc *Desk) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
 	c.Shared.Tenant = who.Tenant
-	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(d.requireFanouts(), c.checkShared(), who.MayType(c.Shared.Type), d.checkHome(who, c.Shared.Home))
+	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(svc.requireFanouts(), c.checkShared(), who.MayType(c.Shared.Type), svc.checkHome(who, c.Shared.Home))
 }
 
 // memberConflict returns the result for a recipient that differs from the stored one. If only
@@ -125,7 +125,7 @@ func memberConflict(e *notifier.Error) Result {
 }
 
 // rejectIfAllInvalid returns each recipient's error, or nil as soon as one is valid.
-func (d *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string) []Result {
+func (svc *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string) []Result {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout/2)
 	defer cancel()
 	results := make([]Result, c.Count)
@@ -136,7 +136,7 @@ func (d *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string)
 		}
 		item := c.buildMember(id, i)
 		if item.Err == nil {
-			item.Err = d.Fanouts.Validate(&item.Request)
+			item.Err = svc.Fanouts.Validate(&item.Request)
 		}
 		if item.Err == nil {
 			return nil
@@ -147,43 +147,43 @@ func (d *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string)
 }
 
 // Fanout returns a fan-out with its progress.
-func (d *Desk) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fanout, error) {
-	f, err := d.findFanout(ctx, who, "id", id)
+func (svc *Desk) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fanout, error) {
+	f, err := svc.findFanout(ctx, who, "id", id)
 	if err != nil {
 		return nil, err
 	}
-	f.Progress, err = d.Fanouts.Progress(ctx, f)
+	f.Progress, err = svc.Fanouts.Progress(ctx, f)
 	return f, err
 }
 
 // RecentFanouts returns the newest fan-outs that the caller may read, without their
 // progress. A limit of zero means DefaultLimit.
-func (d *Desk) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
+func (svc *Desk) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
 	limit = cmp.Or(limit, DefaultLimit)
-	if err := cmp.Or(d.requireFanouts(), checkLimit(limit)); err != nil {
+	if err := cmp.Or(svc.requireFanouts(), checkLimit(limit)); err != nil {
 		return nil, err
 	}
-	recent, err := d.Fanouts.Recent(ctx, who.Tenant, maxLimit)
+	recent, err := svc.Fanouts.Recent(ctx, who.Tenant, maxLimit)
 	recent = slices.DeleteFunc(recent, func(f fanout.Fanout) bool { return who.MayType(f.Type) != nil })
 	return recent[:min(limit, len(recent))], err
 }
 
-func (d *Desk) requireFanouts() error {
-	if d.Fanouts == nil {
+func (svc *Desk) requireFanouts() error {
+	if svc.Fanouts == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support fan-outs"}
 	}
 	return nil
 }
 
 // findFanout returns a fan-out that the caller may access. field names id in errors.
-func (d *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
+func (svc *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
 	if !fanout.ValidID(id) {
 		return nil, invalidField(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
 	}
-	if err := d.requireFanouts(); err != nil {
+	if err := svc.requireFanouts(); err != nil {
 		return nil, err
 	}
-	f, err := d.Fanouts.Find(ctx, who.Tenant, id)
+	f, err := svc.Fanouts.Find(ctx, who.Tenant, id)
 	if f == nil {
 		return nil, cmp.Or[error](err, &notifier.Error{Code: notifier.CodeNotFound, Field: field, Message: "fan-out not found"})
 	}
@@ -192,12 +192,12 @@ func (d *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*
 
 // narrowToFanout returns the fan-out that a filter names, if any. It sets the filter's
 // default type and start time to those of the fan-out, so that a search can use indexes.
-func (d *Desk) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
+func (svc *Desk) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
 	const clockMargin = time.Minute // in case the ledger's clock was set back
 	if filter.Fanout == "" {
 		return nil, nil
 	}
-	f, err := d.findFanout(ctx, who, field, filter.Fanout)
+	f, err := svc.findFanout(ctx, who, field, filter.Fanout)
 	if err != nil {
 		return nil, err
 	}

@@ -23,11 +23,11 @@ const (
 // Pauses lists the active pauses or, if ended is true, those that ended in the last
 // 30 days. A caller confined to its tenant sees the pauses that can affect the tenant:
 // its own and those for all tenants.
-func (d *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
+func (svc *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
 	if ended {
-		list, err = d.Pauser.PausesEnded(ctx, time.Now().Add(-endedPauseHistory))
+		list, err = svc.Pauser.PausesEnded(ctx, time.Now().Add(-endedPauseHistory))
 	} else {
-		list, err = d.Pauser.Pauses(ctx)
+		list, err = svc.Pauser.Pauses(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list pauses: %w", err)
@@ -40,7 +40,7 @@ func (d *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []noti
 
 // Pause creates a pause. An API key restricted to some types can pause only those.
 // For an API key confined to its tenant, p.Tenant defaults to that tenant.
-func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
+func (svc *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
 	err := checkTexts(textField{"type", p.Type, request.MaxType}, textField{"channel", string(p.Channel), request.MaxLabel},
 		textField{"account", p.Account, request.MaxLabel}, textField{"tenant", p.Tenant, MaxTenant}, textField{"why", p.Why, MaxWhy})
 	if err != nil {
@@ -55,11 +55,11 @@ func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifi
 			return p, outsideTenantError(who)
 		}
 	}
-	if err := d.Ring.checkTenant(p.Tenant); err != nil {
+	if err := svc.Ring.checkTenant(p.Tenant); err != nil {
 		return p, err
 	}
 	p.Cause, p.By = notifier.PauseOperator, who.Name
-	created, err := d.Pauser.Pause(ctx, p)
+	created, err := svc.Pauser.Pause(ctx, p)
 	if err != nil {
 		return p, fmt.Errorf("create pause: %w", who.hideForeignTypes(err))
 	}
@@ -67,14 +67,14 @@ func (d *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifi
 }
 
 // Resume ends a pause.
-func (d *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifier.Pause, error) {
+func (svc *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifier.Pause, error) {
 	if err := CheckWhy(why); err != nil {
 		return notifier.Pause{}, err
 	}
-	if err := d.authorizeResume(ctx, who, id); err != nil {
+	if err := svc.authorizeResume(ctx, who, id); err != nil {
 		return notifier.Pause{}, err
 	}
-	ended, err := d.Pauser.Resume(ctx, id, who.Name, why)
+	ended, err := svc.Pauser.Resume(ctx, id, who.Name, why)
 	if err != nil {
 		return ended, withIDField(fmt.Errorf("resume: %w", err))
 	}
@@ -82,12 +82,12 @@ func (d *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifie
 }
 
 // authorizeResume checks the API key's tenant and type restrictions against the pause.
-func (d *Desk) authorizeResume(ctx context.Context, who *Caller, id string) error {
+func (svc *Desk) authorizeResume(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 && !who.TenantOnly {
 		return nil
 	}
 	for _, ended := range []bool{false, true} {
-		list, err := d.Pauses(ctx, who, ended)
+		list, err := svc.Pauses(ctx, who, ended)
 		if err != nil {
 			return err
 		}

@@ -11,19 +11,19 @@ import (
 
 // Notification returns a notification by its ID or by the ID of one of its deliveries, as found in
 // messages and logs.
-func (d *Desk) Notification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
+func (svc *Desk) Notification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	if strings.HasPrefix(id, notifier.DeliveryPrefix) {
-		_, n, err := d.findDelivery(ctx, who, id)
+		_, n, err := svc.findDelivery(ctx, who, id)
 		if err != nil {
 			return nil, err
 		}
 		return n, nil
 	}
-	return d.findNotification(ctx, who, id)
+	return svc.findNotification(ctx, who, id)
 }
 
 // findNotification returns a notification by its own ID. A malformed ID yields CodeNotFound.
-func (d *Desk) findNotification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
+func (svc *Desk) findNotification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	parsed, err := notifier.ParseID(id)
 	if _, other := notifier.ParseDeliveryID(id); other == nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "this is a delivery id; use the notification id, which begins with " + notifier.IDPrefix}
@@ -31,7 +31,7 @@ func (d *Desk) findNotification(ctx context.Context, who *Caller, id string) (*n
 	if err != nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "notification not found", Err: err}
 	}
-	n, err := d.Reader.Notification(ctx, who.Tenant, parsed)
+	n, err := svc.Reader.Notification(ctx, who.Tenant, parsed)
 	if err != nil {
 		return nil, withIDField(fmt.Errorf("read notification %s: %w", parsed, err))
 	}
@@ -43,11 +43,11 @@ func (d *Desk) findNotification(ctx context.Context, who *Caller, id string) (*n
 
 // ByKey returns a notification by its idempotency key, or nil if there is none that the caller may
 // read.
-func (d *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.Notification, error) {
+func (svc *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.Notification, error) {
 	if err := notifier.CheckKey(key); err != nil {
 		return nil, err
 	}
-	n, err := d.Reader.ByKey(ctx, who.Tenant, key)
+	n, err := svc.Reader.ByKey(ctx, who.Tenant, key)
 	if e := asError(err); e != nil && e.Code == notifier.CodeNotFound {
 		return nil, nil
 	}
@@ -67,8 +67,8 @@ type Explainer interface {
 }
 
 // Faults explains the degraded components, if Health is an Explainer.
-func (d *Desk) Faults() []string {
-	if e, ok := d.Health.(Explainer); ok {
+func (svc *Desk) Faults() []string {
+	if e, ok := svc.Health.(Explainer); ok {
 		return e.Faults()
 	}
 	return nil
@@ -79,18 +79,18 @@ const readyTimeout = 2 * time.Second
 
 // Ready reports whether the server can accept notifications, and lists the degraded components. Its
 // errors have a retryable code.
-func (d *Desk) Ready(ctx context.Context) ([]string, error) {
+func (svc *Desk) Ready(ctx context.Context) ([]string, error) {
 	select {
-	case <-d.Draining:
+	case <-svc.Draining:
 		return nil, &notifier.Error{Code: notifier.CodeOverloaded, Message: "the server is shutting down"}
 	default:
 	}
-	if d.Health == nil {
+	if svc.Health == nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	degraded, err := d.Health.Ready(ctx)
+	degraded, err := svc.Health.Ready(ctx)
 	if err == nil {
 		return degraded, nil
 	}

@@ -48,8 +48,8 @@ func (c *Caller) WithHome(home string) *Caller {
 }
 
 // checkHome returns an error unless home is this region. An empty home means the tenant's.
-func (d *Desk) checkHome(who *Caller, home string) error {
-	r := &d.Regions
+func (svc *Desk) checkHome(who *Caller, home string) error {
+	r := &svc.Regions
 	home = cmp.Or(home, r.Homes[who.Tenant], r.Local)
 	if home == r.Local {
 		return nil
@@ -67,12 +67,12 @@ func (d *Desk) checkHome(who *Caller, home string) error {
 
 // acceptAtHome stores a request if this region is its home. Otherwise it only recognizes replays:
 // after a 421, the client would send a message again that this region has already sent.
-func (d *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
-	err := d.checkHome(who, req.Home)
+func (svc *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
+	err := svc.checkHome(who, req.Home)
 	if err == nil {
-		return d.Accepter.Accept(ctx, req)
+		return svc.Accepter.Accept(ctx, req)
 	}
-	if former, ok := d.Reader.(FormerHome); ok && hasCode(err, notifier.CodeWrongRegion) {
+	if former, ok := svc.Reader.(FormerHome); ok && hasCode(err, notifier.CodeWrongRegion) {
 		return former.Replay(req, err)
 	}
 	return notifier.Accepted{}, err
@@ -81,11 +81,11 @@ func (d *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Reque
 // replayFanout handles a fan-out call whose home is elsewhere, which misdirected reports. If this
 // region holds any of the recipients, it returns one result each, so that the client takes only
 // the others to their home.
-func (d *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
-	if f, err := d.Fanouts.Find(ctx, who.Tenant, id); f == nil {
+func (svc *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
+	if f, err := svc.Fanouts.Find(ctx, who.Tenant, id); f == nil {
 		return "", nil, cmp.Or(err, misdirected)
 	}
-	results := d.acceptMembers(ctx, who, c, id)
+	results := svc.acceptMembers(ctx, who, c, id)
 	mayBeStored := func(r Result) bool { return r.Err == nil || r.Err.Code == notifier.CodeKeyReused || Ours(r.Err.Code) }
 	if !slices.ContainsFunc(results, mayBeStored) {
 		return "", nil, misdirected
@@ -96,9 +96,9 @@ func (d *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id 
 // checkActionHome returns an error if an erasure, suppression or cancellation would have no effect
 // in this region. A call without a home field may also go to a region that holds notifications of
 // the tenant, such as its former home.
-func (d *Desk) checkActionHome(ctx context.Context, who *Caller) error {
-	misdirected := d.checkHome(who, who.home)
-	former, ok := d.Reader.(FormerHome)
+func (svc *Desk) checkActionHome(ctx context.Context, who *Caller) error {
+	misdirected := svc.checkHome(who, who.home)
+	former, ok := svc.Reader.(FormerHome)
 	if misdirected == nil || who.home != "" || !ok {
 		return misdirected
 	}
@@ -110,12 +110,12 @@ func (d *Desk) checkActionHome(ctx context.Context, who *Caller) error {
 
 // withHomeCheck runs an action on one stored object. If the object is in this region, the action
 // has its effect whatever the home is. If not, a wrong region is reported in place of a 404.
-func withHomeCheck[T any](ctx context.Context, d *Desk, who *Caller, action func() (T, error)) (result T, err error) {
-	if err := d.checkHome(who, who.home); hasCode(err, notifier.CodeInvalid) {
+func withHomeCheck[T any](ctx context.Context, svc *Desk, who *Caller, action func() (T, error)) (result T, err error) {
+	if err := svc.checkHome(who, who.home); hasCode(err, notifier.CodeInvalid) {
 		return result, err
 	}
 	if result, err = action(); hasCode(err, notifier.CodeNotFound) {
-		err = cmp.Or(d.checkActionHome(ctx, who), err)
+		err = cmp.Or(svc.checkActionHome(ctx, who), err)
 	}
 	return result, err
 }

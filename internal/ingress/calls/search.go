@@ -32,8 +32,8 @@ type Found struct {
 
 // Search returns a page of the caller's matching notifications, newest first. cursor is the
 // previous page's Next. A zero Limit selects the default.
-func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out Found, err error) {
-	if _, err := d.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
+func (svc *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out Found, err error) {
+	if _, err := svc.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
 		return out, err
 	}
 	if err := checkSearch(&s, cursor); err != nil {
@@ -45,12 +45,12 @@ func (d *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifie
 		}
 	}
 	s.Tenant, s.Types = who.Tenant, who.Types
-	ids, err := d.Searcher.Search(ctx, s)
+	ids, err := svc.Searcher.Search(ctx, s)
 	if err != nil {
 		return out, fmt.Errorf("search for notifications: %w", who.hideForeignTypes(err))
 	}
 	out.Since = s.Since.UTC()
-	if out.Notifications, err = d.readAll(ctx, who.Tenant, ids.IDs); err != nil {
+	if out.Notifications, err = svc.readAll(ctx, who.Tenant, ids.IDs); err != nil {
 		return out, err
 	}
 	if !ids.Next.IsZero() {
@@ -95,14 +95,14 @@ type batchReader interface {
 }
 
 // readAll returns notifications in the order of ids, except those that were just deleted.
-func (d *Desk) readAll(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
-	if reader, ok := d.Reader.(batchReader); ok && len(ids) > 1 {
+func (svc *Desk) readAll(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
+	if reader, ok := svc.Reader.(batchReader); ok && len(ids) > 1 {
 		if all, err := reader.Notifications(ctx, tenant, ids); !errors.Is(err, errors.ErrUnsupported) {
 			return all, err
 		}
 	}
 	for _, id := range ids {
-		n, err := d.Reader.Notification(ctx, tenant, id)
+		n, err := svc.Reader.Notification(ctx, tenant, id)
 		if e := asError(err); e != nil && e.Code == notifier.CodeNotFound {
 			continue
 		}

@@ -18,21 +18,21 @@ const (
 
 // CancelAll cancels the deliveries that a filter selects, except those in flight. If it
 // selects a whole fan-out, it first cancels the fan-out itself.
-func (d *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	if err := d.checkActionHome(ctx, who); err != nil {
+func (svc *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+	if err := svc.checkActionHome(ctx, who); err != nil {
 		return notifier.Acted{}, err
 	}
-	s, f, err := d.buildSelection(ctx, who, o)
+	s, f, err := svc.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
 	s.Since = o.Filter.Since // no default: a delivery can be scheduled weeks ahead
 	if f != nil && !o.DryRun && selectsWholeFanout(*o.Filter, f) {
-		if err := d.Fanouts.Cancel(f, who.newCancellation(o.Why)); err != nil {
+		if err := svc.Fanouts.Cancel(f, who.newCancellation(o.Why)); err != nil {
 			return notifier.Acted{}, err
 		}
 	}
-	got, err := d.Canceller.CancelAll(ctx, s, who.newCancellation(o.Why))
+	got, err := svc.Canceller.CancelAll(ctx, s, who.newCancellation(o.Why))
 	if err != nil {
 		return got, withIDField(fmt.Errorf("cancel by filter: %w", err))
 	}
@@ -40,16 +40,16 @@ func (d *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Ac
 }
 
 // ResolveAll resolves the deliveries that match a filter.
-func (d *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+func (svc *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
 	resolution, again, err := o.parseResolution(who)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	s, _, err := d.buildSelection(ctx, who, o)
+	s, _, err := svc.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	got, err := d.Resolver.ResolveAll(ctx, s, resolution, again)
+	got, err := svc.Resolver.ResolveAll(ctx, s, resolution, again)
 	if err != nil {
 		return got, withIDField(fmt.Errorf("resolve by filter: %w", err))
 	}
@@ -57,12 +57,12 @@ func (d *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.A
 }
 
 // RedriveAll redrives the deliveries that match a filter.
-func (d *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
-	s, _, err := d.buildSelection(ctx, who, o)
+func (svc *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+	s, _, err := svc.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	got, err := d.Redriver.RedriveAll(ctx, s, notifier.Redrive{ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why})
+	got, err := svc.Redriver.RedriveAll(ctx, s, notifier.Redrive{ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why})
 	if err != nil {
 		return got, withIDField(fmt.Errorf("redrive by filter: %w", err))
 	}
@@ -71,7 +71,7 @@ func (d *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.A
 
 // buildSelection validates o's filter and also returns the fan-out that it names, if any. An
 // API key that is limited to some types must name one of them, or a fan-out.
-func (d *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
+func (svc *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
 	if err := o.checkLimits(); err != nil {
 		return notifier.Selection{}, nil, err
 	}
@@ -79,7 +79,7 @@ func (d *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (notifi
 		return notifier.Selection{}, nil, invalidField("filter", "a filter is required to select deliveries")
 	}
 	s := notifier.Selection{Tenant: who.Tenant, Filter: *o.Filter, Cursor: o.Cursor, DryRun: o.DryRun, IncludeRedrivesBefore: o.IncludeRedrivesBefore}
-	f, err := d.narrowToFanout(ctx, who, "filter.fanout", &s.Filter)
+	f, err := svc.narrowToFanout(ctx, who, "filter.fanout", &s.Filter)
 	if err != nil {
 		return notifier.Selection{}, nil, err
 	}

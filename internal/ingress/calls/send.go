@@ -19,14 +19,14 @@ const (
 // Accept stores a request that passed request.Check and has an idempotency key.
 // arrived is when its body was fully read. After acceptance, the response must be a
 // success or a server error, never a client error.
-func (d *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, arrived time.Time) (notifier.Accepted, error) {
+func (svc *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, arrived time.Time) (notifier.Accepted, error) {
 	if err := who.MayType(req.Type); err != nil {
 		return notifier.Accepted{}, err
 	}
 	req.Tenant = who.Tenant
-	acc, err := d.acceptAtHome(ctx, who, req)
+	acc, err := svc.acceptAtHome(ctx, who, req)
 	if err == nil {
-		d.accept.Observe(time.Since(arrived).Seconds())
+		svc.accept.Observe(time.Since(arrived).Seconds())
 	}
 	return acc, who.hideForeignTypes(err)
 }
@@ -34,13 +34,13 @@ func (d *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, ar
 // Hold blocks until all deliveries finish, the wait times out or the server drains.
 // It returns false without waiting if MaxWaits requests are already waiting. begin
 // is called before the wait starts.
-func (d *Desk) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.Duration, begin func()) bool {
-	if d.Waiter == nil {
+func (svc *Desk) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.Duration, begin func()) bool {
+	if svc.Waiter == nil {
 		return false
 	}
 	select {
-	case d.waits <- struct{}{}:
-		defer func() { <-d.waits }()
+	case svc.waits <- struct{}{}:
+		defer func() { <-svc.waits }()
 	default:
 		return false
 	}
@@ -49,24 +49,24 @@ func (d *Desk) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.
 	defer cancel()
 	go func() {
 		select {
-		case <-d.Draining:
+		case <-svc.Draining:
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	if err := d.Waiter.Wait(ctx, who.Tenant, id); err != nil && ctx.Err() == nil {
-		d.Log.LogAttrs(ctx, slog.LevelWarn, "waiting for notification failed", slog.String("id", id.String()), slog.Any("error", err))
+	if err := svc.Waiter.Wait(ctx, who.Tenant, id); err != nil && ctx.Err() == nil {
+		svc.Log.LogAttrs(ctx, slog.LevelWarn, "waiting for notification failed", slog.String("id", id.String()), slog.Any("error", err))
 	}
 	return true
 }
 
 // Accepted returns the accepted notification. held is true if the request waited.
 // The notification is already stored, so a failed read is a server error.
-func (d *Desk) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted, held bool) (*notifier.Notification, error) {
+func (svc *Desk) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted, held bool) (*notifier.Notification, error) {
 	n := acc.Fresh
 	if held || n == nil {
 		var err error
-		if n, err = d.Reader.Notification(ctx, who.Tenant, acc.ID); err != nil {
+		if n, err = svc.Reader.Notification(ctx, who.Tenant, acc.ID); err != nil {
 			err = fmt.Errorf("read accepted notification %s: %w", acc.ID, err)
 			if e := asError(err); e != nil && !Ours(e.Code) {
 				return nil, &notifier.Error{Code: notifier.CodeInternal, Err: err}

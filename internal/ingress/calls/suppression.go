@@ -31,11 +31,11 @@ func checkSuppressionFilter(f *notifier.SuppressionFilter) error {
 }
 
 // Suppress creates a suppression for the caller's tenant.
-func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
-	if err := d.prepareSuppression(ctx, who, &s); err != nil {
+func (svc *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
+	if err := svc.prepareSuppression(ctx, who, &s); err != nil {
 		return s, err
 	}
-	created, err := d.Suppressor.Suppress(ctx, s)
+	created, err := svc.Suppressor.Suppress(ctx, s)
 	if err != nil {
 		return s, fmt.Errorf("create suppression: %w", who.hideForeignTypes(err))
 	}
@@ -43,7 +43,7 @@ func (d *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression
 }
 
 // prepareSuppression checks the limits, permissions and region for s and makes it the caller's.
-func (d *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
+func (svc *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
 	err := checkTexts(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
 		textField{"channel", string(s.Channel), request.MaxLabel}, textField{"type", s.Type, request.MaxType},
@@ -51,7 +51,7 @@ func (d *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.
 	if err := cmp.Or(err, who.MayType(s.Type)); err != nil {
 		return err
 	}
-	return d.checkActionHome(ctx, who)
+	return svc.checkActionHome(ctx, who)
 }
 
 // importer is a Suppressor that can suppress many addresses at once.
@@ -72,14 +72,14 @@ type RejectedAddress struct {
 }
 
 // SuppressAll creates a suppression like s for each valid address.
-func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
+func (svc *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
 	if len(addresses) == 0 {
 		return out, invalidField("addresses", "at least one address is required")
 	}
-	if err := d.prepareSuppression(ctx, who, &s); err != nil {
+	if err := svc.prepareSuppression(ctx, who, &s); err != nil {
 		return out, err
 	}
-	engine, ok := d.Suppressor.(importer)
+	engine, ok := svc.Suppressor.(importer)
 	if !ok {
 		return out, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support suppression imports"}
 	}
@@ -97,15 +97,15 @@ func (d *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppress
 }
 
 // Unsuppress removes a suppression.
-func (d *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (notifier.Suppression, error) {
+func (svc *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (notifier.Suppression, error) {
 	if err := CheckWhy(why); err != nil {
 		return notifier.Suppression{}, err
 	}
-	if err := d.authorizeUnsuppress(ctx, who, id); err != nil {
+	if err := svc.authorizeUnsuppress(ctx, who, id); err != nil {
 		return notifier.Suppression{}, err
 	}
-	ended, err := withHomeCheck(ctx, d, who, func() (notifier.Suppression, error) {
-		return d.Suppressor.Unsuppress(ctx, who.Tenant, id, who.Name, why)
+	ended, err := withHomeCheck(ctx, svc, who, func() (notifier.Suppression, error) {
+		return svc.Suppressor.Unsuppress(ctx, who.Tenant, id, who.Name, why)
 	})
 	if err != nil {
 		return ended, withIDField(fmt.Errorf("remove suppression: %w", err))
@@ -118,12 +118,12 @@ func (d *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (not
 }
 
 // authorizeUnsuppress checks the API key's type restriction against the suppression.
-func (d *Desk) authorizeUnsuppress(ctx context.Context, who *Caller, id string) error {
+func (svc *Desk) authorizeUnsuppress(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 {
 		return nil
 	}
 	// If the suppression is active, it is the newest one at or before its id.
-	list, err := d.Suppressor.Suppressions(ctx, notifier.SuppressionFilter{Tenant: who.Tenant, Before: id + "0", Limit: 1})
+	list, err := svc.Suppressor.Suppressions(ctx, notifier.SuppressionFilter{Tenant: who.Tenant, Before: id + "0", Limit: 1})
 	if err != nil {
 		return fmt.Errorf("find suppression: %w", err)
 	}

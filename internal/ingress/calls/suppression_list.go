@@ -14,7 +14,7 @@ const maxPageQueries = 20
 // Suppressions returns a page of the suppressions visible to the caller, newest
 // first. next is the Before of the next page, or empty on the last page. A zero
 // Limit selects the default.
-func (d *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) (page []notifier.Suppression, next string, err error) {
+func (svc *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) (page []notifier.Suppression, next string, err error) {
 	if f.Limit == 0 {
 		f.Limit = DefaultLimit
 	}
@@ -33,7 +33,7 @@ func (d *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppres
 		f.Limit = maxLimit + 1 // many of them may be of other types
 	}
 	for range maxPageQueries {
-		list, err := d.Suppressor.Suppressions(ctx, f)
+		list, err := svc.Suppressor.Suppressions(ctx, f)
 		if err != nil {
 			return nil, "", fmt.Errorf("list suppressions: %w", err)
 		}

@@ -12,11 +12,11 @@ func TestDeliveryState_Redrivable(t *testing.T) {
 		want  bool
 	}{
 		{"dead", StateDead, OrderClaimFirst, nil, true},
-		{"dead, and sent again already", StateDead, OrderSendFirst, []ActKind{ActRedrive}, false},
+		{"dead, already redriven", StateDead, OrderSendFirst, []ActKind{ActRedrive}, false},
 		{"unknown, send first", StateUnknown, OrderSendFirst, nil, true},
 		{"unknown, claim first", StateUnknown, OrderClaimFirst, nil, false},
-		{"unknown, claim first, a person says it was not sent", StateUnknown, OrderClaimFirst, []ActKind{ActNotSent}, true},
-		{"the same, and sent again already", StateUnknown, OrderClaimFirst, []ActKind{ActNotSent, ActRedrive}, false},
+		{"unknown, claim first, resolved as not sent", StateUnknown, OrderClaimFirst, []ActKind{ActNotSent}, true},
+		{"resolved as not sent, already redriven", StateUnknown, OrderClaimFirst, []ActKind{ActNotSent, ActRedrive}, false},
 		{"sent", StateSent, OrderSendFirst, nil, false},
 		{"cancelled", StateCancelled, OrderSendFirst, []ActKind{ActCancel}, false},
 	} {
@@ -30,9 +30,8 @@ func TestDeliveryState_Redrivable(t *testing.T) {
 	}
 }
 
-// The first delivery is claimed and counted as it always was; one that repeats it is
-// not, and each repeat has names of its own.
-func TestRedriven_HasAClaimAndUnitsOfItsOwn(t *testing.T) {
+// The original keeps its claim key and cap units, and each redrive gets new ones.
+func TestRedrive_HasSeparateClaimAndCapUnits(t *testing.T) {
 	t.Parallel()
 	first := Delivery{ID: DeliveryID{Notification: ID{1}}, Lane: Lane{Channel: ChannelSMS}, EffectKey: Child("x")}
 	again, third := first, first

@@ -28,7 +28,7 @@ func TestRedact(t *testing.T) {
 	}
 }
 
-// However an address comes to be printed, it is not to be read from it.
+// No fmt verb or slog handler reveals an address or its keys.
 func TestAddress_PrintsItselfRedacted(t *testing.T) {
 	t.Parallel()
 	a := notifier.Address{Value: "ada@example.com", Account: "shop", Name: "Ada Lovelace", Secret: "key-of-ada",
@@ -46,13 +46,13 @@ func TestAddress_PrintsItselfRedacted(t *testing.T) {
 	slog.New(slog.NewJSONHandler(&out, nil)).Info("sent", "to", a, "keys", a.Keys)
 	for _, secret := range []string{"ada@", "example.com", "Lovelace", "key-of-ada", "p256dh-of", "auth-of", fmt.Sprintf("%x", "ada@"), fmt.Sprintf("%x", "auth-of")} {
 		if strings.Contains(out.String(), secret) {
-			t.Errorf("%q is to be read from:\n%s", secret, out.String())
+			t.Errorf("output reveals %q:\n%s", secret, out.String())
 		}
 	}
 	if !strings.Contains(out.String(), "a…m") {
-		t.Errorf("the address is not to be recognised from:\n%s", out.String())
+		t.Errorf("output lacks the redacted address:\n%s", out.String())
 	}
-	// The ledger stores it whole.
+	// JSON is the storage format, so it must keep every field.
 	b, err := json.Marshal(a)
 	if err != nil {
 		t.Fatal(err)
@@ -63,12 +63,12 @@ func TestAddress_PrintsItselfRedacted(t *testing.T) {
 	}
 	back.RegisteredAt = a.RegisteredAt
 	if back != a {
-		t.Errorf("%s does not read back as it was", b)
+		t.Errorf("%s does not round-trip", b)
 	}
 }
 
-// What a ledger stored before there were keys is read as it was, and an address
-// without keys is stored as it was.
+// Addresses stored before Web Push keys existed still decode, and an address without keys
+// keeps the same encoding.
 func TestAddress_StoredBeforeKeys(t *testing.T) {
 	t.Parallel()
 	const stored = `{"value":"740f19e7","account":"shop"}`
@@ -77,7 +77,7 @@ func TestAddress_StoredBeforeKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	if a != (notifier.Address{Value: "740f19e7", Account: "shop"}) {
-		t.Error("got another address")
+		t.Error("the decoded address differs")
 	}
 	if b, err := json.Marshal(a); err != nil || string(b) != stored {
 		t.Errorf("got %s, %v, want %s", b, err, stored)

@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// decision is a class, and whether a route stops.
+// decision is the expected class and whether the route stops.
 type decision struct {
 	class notifier.Class
 	stop  bool

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The addresses of a channel share a unit; a repeat is another.
+// Each notification, channel and attempt number has a distinct cap unit.
 func TestCapUnit(t *testing.T) {
 	t.Parallel()
 	id := notifier.NewID(time.UnixMilli(1), 0, [8]byte{1})
@@ -20,11 +20,11 @@ func TestCapUnit(t *testing.T) {
 		notifier.CapUnit(other, notifier.ChannelAPNs, 1),
 	} {
 		if seen[u] {
-			t.Errorf("unit %q stands for two attempts", u)
+			t.Errorf("two attempts share the unit %q", u)
 		}
 		seen[u] = true
 	}
 	if !seen[id.String()+":apns:1"] {
-		t.Errorf("units are spelled otherwise: %v", seen)
+		t.Errorf("the unit format changed: %v", seen)
 	}
 }

@@ -29,7 +29,7 @@ func TestID_Layout(t *testing.T) {
 	}
 }
 
-// Ids sort by time, then by sequence, as bytes and as text.
+// The string forms of IDs sort by time and then by sequence.
 func TestID_SortsByTime(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
@@ -47,11 +47,11 @@ func TestID_SortsByTime(t *testing.T) {
 		at = at.Add(time.Millisecond)
 	}
 	if !slices.IsSorted(texts) {
-		t.Error("the texts of ids in the order of their times are not sorted")
+		t.Error("ID strings do not sort by time")
 	}
 }
 
-func TestID_OneSpelling(t *testing.T) {
+func TestParseID_RejectsNonCanonicalForms(t *testing.T) {
 	t.Parallel()
 	id := notifier.NewID(time.UnixMilli(0x0197f3a1c9b0), 7, [8]byte{1, 2, 3, 4, 5, 6, 7, 8})
 	s := id.String()
@@ -78,11 +78,11 @@ func TestDeliveryID_RoundTrip(t *testing.T) {
 			t.Errorf("ParseDeliveryID(%q): got %v, %v", d, got, err)
 		}
 		if got, err := notifier.ParseID("ntf_" + d.String()[4:]); err == nil {
-			t.Errorf("a delivery's id was read as a notification's: %v", got)
+			t.Errorf("a delivery ID was parsed as a notification ID: %v", got)
 		}
 	}
 	if d, err := notifier.ParseDeliveryID(id.String()); err == nil {
-		t.Errorf("a notification's id was read as a delivery's: %v", d)
+		t.Errorf("a notification ID was parsed as a delivery ID: %v", d)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestID_JSON(t *testing.T) {
 		t.Errorf("got %v, %v, want %v", out, err, in)
 	}
 	if err := json.Unmarshal([]byte(`{"D":"`+id.String()+`"}`), &out); err == nil {
-		t.Error("a notification's id was read into a delivery's")
+		t.Error("a notification ID was decoded as a delivery ID")
 	}
 }
 
@@ -120,7 +120,7 @@ func TestUUID(t *testing.T) {
 			t.Errorf("UUID(%q): got %s, want %s", c[0], got, c[1])
 		}
 	}
-	// What is no effect key gets a UUID all the same, and always the same one.
+	// Input that is not an effect key still yields a valid, deterministic UUID.
 	for _, s := range []string{"", "ab", "not hex"} {
 		if got := notifier.UUID(s); len(got) != 36 || got[14] != '8' || got != notifier.UUID(s) || got == notifier.UUID(s+"x") {
 			t.Errorf("UUID(%q): got %s", s, got)
@@ -137,15 +137,15 @@ func FuzzParseID(f *testing.F) {
 	f.Add(strings.ToUpper(id.String()))
 	f.Fuzz(func(t *testing.T, s string) {
 		if id, err := notifier.ParseID(s); err == nil && id.String() != s {
-			t.Errorf("ParseID(%q) prints itself %q", s, id)
+			t.Errorf("ParseID(%q) formats as %q", s, id)
 		}
 		if id, err := notifier.ParseDeliveryID(s); err == nil && id.String() != s {
-			t.Errorf("ParseDeliveryID(%q) prints itself %q", s, id)
+			t.Errorf("ParseDeliveryID(%q) formats as %q", s, id)
 		}
 	})
 }
 
-// Keys that were given out stay the same for ever: these were computed by hand,
+// Derived keys must never change between releases. The expected values come from sha256sum:
 //
 //	printf '\0\0\0\0\0\0\0\1a\0\0\0\0\0\0\0\3b/c' | sha256sum
 func TestChild_Golden(t *testing.T) {
@@ -162,8 +162,8 @@ func TestChild_Golden(t *testing.T) {
 	}
 }
 
-// Different parts never give the same key, however they are cut.
-func TestChild_CutsNeverMeet(t *testing.T) {
+// Splitting the same text into different parts yields different keys.
+func TestChild_DifferentSplitsDoNotCollide(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	seen := map[string]string{}
@@ -198,7 +198,7 @@ func TestEffectKey_DependsOnEachPart(t *testing.T) {
 		notifier.EffectKey("shoporder", "-42", notifier.ChannelAPNs, "740f"),
 	} {
 		if seen[k] || len(k) != 64 {
-			t.Errorf("effect key %q: a repeat, or not 64 hex digits", k)
+			t.Errorf("effect key %q collides or is not 64 hex digits", k)
 		}
 		seen[k] = true
 	}
@@ -208,7 +208,7 @@ func TestCheckKey(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		key  string
-		want notifier.Code // empty: allowed
+		want notifier.Code // empty if the key is valid
 	}{
 		{"a", ""},
 		{"order 42/shipped~", ""},

@@ -52,7 +52,7 @@ func TestPause_Same(t *testing.T) {
 	a := notifier.Pause{Type: "digest", Cause: notifier.PauseOperator, Until: at, Why: "a", By: "ann", ID: "pau_a"}
 	b := notifier.Pause{Type: "digest", Cause: notifier.PauseOperator, Until: at.Local(), Why: "b", By: "bob", ID: "pau_b"}
 	if !a.Same(&b) {
-		t.Error("who, why and zone make another pause of it")
+		t.Error("Same is false for pauses that differ only in ID, author, reason and time zone")
 	}
 	for name, change := range map[string]func(*notifier.Pause){
 		"type": func(p *notifier.Pause) { p.Type = "" }, "channel": func(p *notifier.Pause) { p.Channel = "sms" },
@@ -63,7 +63,7 @@ func TestPause_Same(t *testing.T) {
 	} {
 		c := b
 		if change(&c); a.Same(&c) {
-			t.Errorf("another %s makes no other pause of it", name)
+			t.Errorf("Same is true for pauses that differ in %s", name)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A forgotten return must not read as success, nor as leave to send again.
+// An unset outcome must not mean success, or that a retry is safe.
 func TestOutcome_ZeroIsUnknown(t *testing.T) {
 	t.Parallel()
 	var zero notifier.Outcome
@@ -22,7 +22,7 @@ func TestOutcome_ZeroIsUnknown(t *testing.T) {
 	}
 }
 
-func TestOutcome_Words(t *testing.T) {
+func TestOutcome_TextRoundTrip(t *testing.T) {
 	t.Parallel()
 	for o, word := range map[notifier.Outcome]string{
 		notifier.OutcomeUnknown:        "unknown",
@@ -70,7 +70,7 @@ func TestState_Finished(t *testing.T) {
 	}
 }
 
-// A notification shows the best that any delivery reached, once all have ended.
+// A notification is pending until all its deliveries finish, and then has their best state.
 func TestSummarize(t *testing.T) {
 	t.Parallel()
 	for i, best := range finished {
@@ -97,7 +97,7 @@ func TestSummarize(t *testing.T) {
 	}
 }
 
-// Who adds a reason is told of the lists that callers and openapi.json go by.
+// Every Reason constant must be in exactly one list, because callers and openapi.json use them.
 func TestReasons_EachIsInOneList(t *testing.T) {
 	t.Parallel()
 	file, err := parser.ParseFile(token.NewFileSet(), "reason.go", nil, 0)

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A suppression holds for an address however either of them is written.
+// A suppression matches every equivalent form of its address.
 func TestSuppression_MatchesEverySpelling(t *testing.T) {
 	t.Parallel()
 	for _, same := range [][]string{
@@ -23,7 +23,7 @@ func TestSuppression_MatchesEverySpelling(t *testing.T) {
 				s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: placed}}
 				d := notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: sent}}
 				if !s.Matches(&d) || s.Subject() != d.Subjects()[0] {
-					t.Errorf("what is placed for %q does not hold for %q", placed, sent)
+					t.Errorf("the suppression of %q does not match %q", placed, sent)
 				}
 			}
 		}
@@ -33,13 +33,12 @@ func TestSuppression_MatchesEverySpelling(t *testing.T) {
 	} {
 		s := notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: apart[0]}}
 		if s.Matches(&notifier.Delivery{Tenant: "shop", Address: notifier.Address{Value: apart[1]}}) {
-			t.Errorf("what is placed for %q holds for %q", apart[0], apart[1])
+			t.Errorf("the suppression of %q matches %q", apart[0], apart[1])
 		}
 	}
 }
 
-// A device is found under every subject that its token may have been suppressed
-// under, also by a version that told spellings apart.
+// Earlier releases did not lowercase device tokens. Their suppressions must still be found.
 func TestEverySubject_DeviceToken(t *testing.T) {
 	t.Parallel()
 	small := strings.Repeat("0a", 32)
@@ -53,14 +52,14 @@ func TestEverySubject_DeviceToken(t *testing.T) {
 		s := notifier.Suppression{Tenant: "shop", Address: d.Address}
 		f := notifier.SuppressionFilter{Tenant: "shop", Address: tt.value}
 		if got := s.Subject(); got != before(small) {
-			t.Errorf("%s: it is suppressed under another subject than in small letters", tt.value)
+			t.Errorf("%s: the subject differs from that of the lowercase token", tt.value)
 		}
 		for _, old := range tt.old {
 			if !slices.Contains(d.EverySubject(), before(old)) || !slices.Contains(f.EverySubject(), before(old)) {
-				t.Errorf("%s: what was suppressed as %s is not found", tt.value, old)
+				t.Errorf("%s: the suppression of %s is not found", tt.value, old)
 			}
 			if s.Address.Value = old; !s.Matches(&d) {
-				t.Errorf("%s: what was suppressed as %s does not match", tt.value, old)
+				t.Errorf("%s: the suppression of %s does not match", tt.value, old)
 			}
 		}
 	}

@@ -28,6 +28,6 @@ func TestAccountViews(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	if e.Policies() != set {
-		t.Error("the policies are not those that hold")
+		t.Error("Policies does not return the configured set")
 	}
 }

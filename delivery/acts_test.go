@@ -45,7 +45,7 @@ func wantConflict(t *testing.T, err error, words string, state notifier.State) {
 	t.Helper()
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != notifier.CodeStateConflict || !strings.Contains(e.Message, words) || e.Details["state"] != string(state) {
-		t.Errorf("got %v, want a state conflict that says %q and is %s", err, words, state)
+		t.Errorf("got %v, want a state conflict containing %q with state %s", err, words, state)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 		wantConflict(t, err, "less than an hour", notifier.StateUnknown)
 		<-time.After(time.Hour)
 		if got := w.provider.requests(); got != 1 {
-			t.Fatalf("got %d requests before anybody said anything, want 1", got)
+			t.Fatalf("got %d requests before the resolution, want 1", got)
 		}
 		for _, again := range []bool{false, true} {
 			d, already, err := w.engine.Resolve(t.Context(), "default", said)
@@ -77,7 +77,7 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 		for _, again := range []bool{false, true} {
 			d, already, err := w.redrive(id)
 			if err != nil || already != again || d.RedriveOf != id {
-				t.Errorf("got %+v, already %v, %v; want the delivery that repeats it", d, already, err)
+				t.Errorf("got %+v, already %v, %v; want the redrive", d, already, err)
 			}
 			w.all(id.Notification)
 		}
@@ -156,17 +156,17 @@ func TestCancel_WakesWaiters(t *testing.T) {
 		}
 		synctest.Wait()
 		if len(waited) != 1 {
-			t.Error("whoever waits was not woken")
+			t.Error("Wait did not return after the cancellation")
 		}
 		again, err := w.engine.Cancel(t.Context(), "default", id, by)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(first, again); diff != "" {
-			t.Errorf("the same again differs (-first +again):\n%s", diff)
+			t.Errorf("the second Cancel returned a different result (-first +second):\n%s", diff)
 		}
 		if _, err := w.engine.Cancel(t.Context(), "other", id, by); err == nil {
-			t.Error("another tenant's: got no error")
+			t.Error("cancelling as another tenant: got no error")
 		}
 	})
 }

@@ -48,7 +48,7 @@ func TestAdopt_AcceptedDeliveriesKeepTerms(t *testing.T) {
 		}
 		_, err := w.engine.Accept(t.Context(), request("alert", "b"))
 		if own, ok := errors.AsType[*notifier.Error](err); !ok || own.Code != notifier.CodeUnknownType {
-			t.Errorf("of a type that is gone: got %v, want %s", err, notifier.CodeUnknownType)
+			t.Errorf("removed type: got %v, want %s", err, notifier.CodeUnknownType)
 		}
 		w.resume(p.ID)
 		if got := w.settled(id); got.State != notifier.StateSent {

@@ -58,7 +58,7 @@ func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole b
 	})
 }
 
-// racing starts an engine over a ledger. stop ends it, and waits for its calls.
+// startEngine runs an engine on l. stop shuts it down and waits for its provider calls.
 func racing(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
 	t.Helper()
 	p = &provider{seen: make(chan effect, 2*cancelRaces)}
@@ -161,6 +161,6 @@ func checkEnd(t *testing.T, e *delivery.Engine, p *provider, told *notifier.Deli
 	is := n.Deliveries[0].State
 	agrees := told.State == is || told.State == notifier.StateSending
 	if !agrees || !(is == notifier.StateCancelled && requests == 0 || is == notifier.StateSent && requests == 1) {
-		t.Errorf("%s: was told %q, it is %s, and the provider saw %d requests", n.Key, told.State, is, requests)
+		t.Errorf("%s: Cancel returned %q, the final state is %s, and the provider received %d requests", n.Key, told.State, is, requests)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// brief is a type whose expiry equals the clock skew.
+// shortLivedPolicy expires after 20 seconds, which equals the clock skew.
 const brief = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 20s\nlease: 10s\ndata: {n: {required: true}}\n" +
 	"retry: {initial: 1s, factor: 1, max: 1s, max_attempts: 100}\n"
 
@@ -20,10 +20,10 @@ var clockRows = []struct {
 	name string
 	run  func(t *testing.T, w *world, s *sharedStore)
 }{
-	{"a message that is good for seconds is sent", func(t *testing.T, w *world, _ *sharedStore) {
+	{"a short-lived message is sent", func(t *testing.T, w *world, _ *sharedStore) {
 		w.wantSent("brief", "k")
 	}},
-	{"and lasts as long as its policy says", func(t *testing.T, w *world, _ *sharedStore) {
+	{"a message expires on time", func(t *testing.T, w *world, _ *sharedStore) {
 		w.provider.answer = answering(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable})
 		began := time.Now()
 		if got := w.settled(w.accept(request("brief", "k")).ID); got.State != notifier.StateExpired {
@@ -31,16 +31,16 @@ var clockRows = []struct {
 		}
 		wantAbout(t, "it expires after", time.Since(began), 20*time.Second)
 	}},
-	{"a provider is told for how long", func(t *testing.T, w *world, _ *sharedStore) {
+	{"the provider gets the correct time to live", func(t *testing.T, w *world, _ *sharedStore) {
 		left := make(chan time.Duration, 1)
 		w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 			left <- time.Until(c.Delivery.ExpiresAt)
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
 		w.accept(request("brief", "k"))
-		wantAbout(t, "it is good for", <-left, 20*time.Second)
+		wantAbout(t, "the time to live is", <-left, 20*time.Second)
 	}},
-	{"what a pause held goes when it is resumed", func(t *testing.T, w *world, _ *sharedStore) {
+	{"a paused delivery is sent on resume", func(t *testing.T, w *world, _ *sharedStore) {
 		p := w.pause(notifier.Pause{Type: "brief", Why: "a test"})
 		id := w.accept(request("brief", "k")).ID
 		w.putAway(id)
@@ -51,7 +51,7 @@ var clockRows = []struct {
 		}
 		wantAbout(t, "it waits after the pause for", time.Since(began), time.Second)
 	}},
-	{"an attempt takes as long as it does", func(t *testing.T, w *world, _ *sharedStore) {
+	{"an attempt's duration is correct", func(t *testing.T, w *world, _ *sharedStore) {
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			<-time.After(5 * time.Second)
 			return channels.Result{Outcome: notifier.OutcomeSent}
@@ -59,30 +59,30 @@ var clockRows = []struct {
 		a := w.attempt(w.accept(request("brief", "k")).ID)
 		wantAbout(t, "the attempt took", a.FinishedAt.Sub(*a.StartedAt), 5*time.Second)
 	}},
-	{"an account that its provider told to wait says when it goes on", func(t *testing.T, w *world, _ *sharedStore) {
+	{"a throttled account reports when it resumes", func(t *testing.T, w *world, _ *sharedStore) {
 		w.provider.answer = answering(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: 15 * time.Second, AccountWide: true})
 		id := w.accept(request("brief", "k")).ID
 		until(t, "it waits for its account", func() bool { return w.shown(id).Reason == notifier.ReasonThrottled })
 		wantAbout(t, "it waits for", w.shown(id).NextAttemptAt.Sub(w.engine.LedgerTime()), 15*time.Second)
 		wantAbout(t, "the account waits for", w.engine.AccountViews()[0].Until.Sub(w.engine.LedgerTime()), 15*time.Second)
 	}},
-	{"caps that are filled from the ledger count for their window", func(t *testing.T, w *world, s *sharedStore) {
+	{"rebuilt caps keep their window", func(t *testing.T, w *world, s *sharedStore) {
 		w.wantSent("capped", "first")
 		began := time.Now()
 		s.lose()
 		w.awaitDegraded(s.reg, "redis_data_lost")
 		if got := w.settled(w.accept(request("capped", "second")).ID); got.State != notifier.StateSent {
-			t.Errorf("got %s %s, want it sent when there is room", got.State, got.Reason)
+			t.Errorf("got %s %s, want sent once the cap allows it", got.State, got.Reason)
 		}
-		wantAbout(t, "there is room after", time.Since(began), time.Minute)
+		wantAbout(t, "the cap allows a send after", time.Since(began), time.Minute)
 	}},
-	{"what is accepted after a restored ledger was looked at is no repeat", func(t *testing.T, w *world, _ *sharedStore) {
+	{"a delivery accepted after a rewind pause is not a possible duplicate", func(t *testing.T, w *world, _ *sharedStore) {
 		p := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Why: "a test"})
 		id := w.accept(request("nudge", "before")).ID
 		<-time.After(time.Second)
 		w.resume(p.ID)
 		if got := w.attempt(id).Reason; got != notifier.ReasonLedgerRewound {
-			t.Errorf("accepted before: the reason is %q, want that it may be a repeat", got)
+			t.Errorf("accepted before the resume: got reason %q, want ledger_rewound", got)
 		}
 		if got := w.attempt(w.accept(request("nudge", "after")).ID).Reason; got != notifier.ReasonNone {
 			t.Errorf("accepted afterwards: the reason is %q, want none", got)
@@ -119,7 +119,7 @@ func TestClocks_TwentySecondsApart(t *testing.T) {
 	}
 }
 
-// attempt waits for the end of a notification and returns the first attempt of it.
+// firstAttempt waits for a notification to end and returns its first attempt.
 func (w *world) attempt(id notifier.ID) notifier.AttemptView {
 	w.t.Helper()
 	got := w.settled(id)

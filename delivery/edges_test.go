@@ -116,7 +116,7 @@ func TestClaimFirst_FullPermitWindowUsesNoAttempt(t *testing.T) {
 			}
 			for _, id := range ids {
 				if d := w.read(id); d.State == notifier.StateDead {
-					t.Fatalf("got dead %s of a provider that is only slow; attempts %+v", d.Reason, d.Attempts)
+					t.Fatalf("got dead %s although the provider is only slow; attempts %+v", d.Reason, d.Attempts)
 				}
 			}
 		}
@@ -182,7 +182,7 @@ func TestAccept_ClientDisconnectStrandsNoLease(t *testing.T) {
 		<-answered
 		got := w.accept(request("alert", "k"))
 		if !got.Replayed {
-			t.Fatal("what was committed is not known")
+			t.Fatal("the committed request was not replayed")
 		}
 		d := w.settled(got.ID)
 		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want || len(d.Attempts) != 1 {
@@ -191,7 +191,7 @@ func TestAccept_ClientDisconnectStrandsNoLease(t *testing.T) {
 	})
 }
 
-// failingRenew fails once.
+// failingRenew is a ledger whose first Renew call fails.
 type failingRenew struct {
 	*faultyLedger
 	calls atomic.Int64
@@ -199,7 +199,7 @@ type failingRenew struct {
 
 func (r *failingRenew) Renew(ctx context.Context, o notifier.Owner, h []notifier.Hold) ([]bool, error) {
 	if r.calls.Add(1) == 1 {
-		return nil, errors.New("one bad moment")
+		return nil, errors.New("transient failure")
 	}
 	return r.faultyLedger.Renew(ctx, o, h)
 }
@@ -235,7 +235,7 @@ type lossyReturn struct {
 func (l *lossyReturn) Return(ctx context.Context, o notifier.Owner, r []notifier.Return) ([]notifier.Settled, error) {
 	got, err := l.faultyLedger.Return(ctx, o, r)
 	if err == nil && !l.lost.Swap(true) {
-		return nil, errors.New("the answer was lost")
+		return nil, errors.New("response lost")
 	}
 	return got, err
 }
@@ -278,7 +278,7 @@ func total(t *testing.T, reg *prometheus.Registry, name string) (sum float64) {
 	return sum
 }
 
-// choosy is an account that rejects some addresses.
+// addressRejecter is an account that rejects every address.
 type choosy struct{ *provider }
 
 func (choosy) CheckAddress(notifier.Address) error {

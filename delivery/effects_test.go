@@ -25,7 +25,7 @@ func (s stalled) Send(ctx context.Context, c *channels.Call) channels.Result {
 }
 
 // Each delivery is counted once, with the same number of possible effects as in the API.
-func TestEffects_AsTheAPIShowsThem(t *testing.T) {
+func TestPossibleEffects_MetricMatchesAPI(t *testing.T) {
 	t.Parallel()
 	refused := result(notifier.OutcomeRejected, notifier.ReasonRefused)
 	for _, tc := range []struct {
@@ -40,7 +40,7 @@ func TestEffects_AsTheAPIShowsThem(t *testing.T) {
 		{"reply lost, then refused", "alert", []channels.Result{lostReply, refused}, 1, nil},
 		{"reply lost, then sent", "alert", []channels.Result{lostReply}, 2, nil},
 		{"every reply lost", "alert", []channels.Result{lostReply, lostReply, lostReply}, 3, nil},
-		{"a process that hung proves that it sent nothing", "alert", nil, 1, func(c *delivery.Config, p map[string]string) {
+		{"a stalled worker reports nothing sent", "alert", nil, 1, func(c *delivery.Config, p map[string]string) {
 			lapsing(c, p)
 			withLimits(func(a *delivery.Account) { a.Channel = stalled{a.Channel.(*provider)} })(c, p)
 		}},

@@ -129,7 +129,7 @@ type world struct {
 
 const template = "title: \"{{.n}}\"\nbody: hello\n"
 
-// mailTemplate returns an email template, with an unsubscribe link if the policy enables it.
+// emailTemplate returns an email template, with an unsubscribe link if the policy enables it.
 func mailTemplate(policy string) string {
 	if strings.Contains(policy, "unsubscribe: true") {
 		return "subject: \"{{.n}}\"\nhtml: <a href=\"{{.unsubscribe_url}}\">No more</a>\n"
@@ -236,7 +236,7 @@ func until(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-tick.C:
 		case <-limit:
-			t.Fatalf("waited in vain for: %s", what)
+			t.Fatalf("timed out waiting for condition: %s", what)
 		}
 	}
 }
@@ -258,7 +258,7 @@ func (w *world) accept(req notifier.Request) notifier.Accepted {
 	return got
 }
 
-// settled waits for the end of a notification and returns its only delivery.
+// waitEnded waits for a notification to end and returns its only delivery.
 func (w *world) settled(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)

@@ -75,7 +75,7 @@ const (
 
 var mixChannels = []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelEmail}
 
-// plot is one notification, with an address on each of mixChannels, and the requests for it.
+// mixCase is one notification, with an address on each of mixChannels, and its provider requests.
 type plot struct {
 	key, typ   string
 	fates      [3]fate

@@ -34,7 +34,7 @@ func withClockOff(t *testing.T, off time.Duration) option {
 	}
 }
 
-// lasting is a type whose expiry is longer than the clock skew.
+// withLongLivedType adds the type "lasting", whose expiry is longer than the clock skew.
 var lasting = withPolicy("lasting", "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 24h\nlease: 10s\ndata: {n: {required: true}}\n")
 
 // Resumed deliveries are due by the ledger's clock, even if the node's clock is behind.
@@ -62,14 +62,14 @@ func TestPause_PostponesByLedgerClock(t *testing.T) {
 	const behind = 40 * time.Minute
 	w := newWorld(t, shared, lasting, withClockOff(t, -behind))
 	end := time.Now().Add(-behind / 4)
-	until(t, "the node knows the ledger's clock, by which the end lies ahead", func() bool {
+	until(t, "the node has read the ledger's clock and accepts the pause", func() bool {
 		_, err := w.engine.Pause(t.Context(), notifier.Pause{Type: "lasting", Why: "a test", Until: end})
 		return err == nil
 	})
 	id := w.accept(request("lasting", "k")).ID
 	w.putAway(id)
 	if next := w.read(id).NextAttemptAt; next == nil || next.Before(end.Add(-time.Minute)) || next.After(end.Add(time.Minute)) {
-		t.Errorf("it is looked at again at %v, want about %v, the end of the pause", next, end)
+		t.Errorf("next attempt at %v, want about %v, the end of the pause", next, end)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestMetrics_AgesByTheLedgersClock(t *testing.T) {
 	w.accept(request("lasting", "first"))
 	<-w.provider.seen
 	w.accept(request("lasting", "second"))
-	until(t, "the one that waits is a moment old", func() bool {
+	until(t, "the due delivery is under a minute old", func() bool {
 		age := gauge(t, reg, "notifier_oldest_due_seconds")
 		return age > 0 && age < 60
 	})

@@ -61,20 +61,20 @@ func TestLookup(t *testing.T) {
 		want      ending
 		questions int64 // minimum number of lookups
 	}{
-		{"claim first, the provider has it", "nudge", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
-		{"claim first, it has it the second time", "nudge", func(n int64) (channels.Found, error) { return channels.Found{Sent: n == 2}, nil }, 1,
+		{"claim first, found", "nudge", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
+		{"claim first, found by the second lookup", "nudge", func(n int64) (channels.Found, error) { return channels.Found{Sent: n == 2}, nil }, 1,
 			ending{notifier.StateSent, "", 1, 1}, 2},
-		{"claim first, it does not know: still never again", "nudge", hasNot, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
-		{"claim first, it does not answer: asked on", "nudge", silent, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
-		{"send first, the provider has it: no repeat", "alert", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
-		{"send first, it does not know: again", "alert", hasNot, 1, ending{notifier.StateSent, "", 2, 2}, 1},
-		{"send first, it does not answer: again", "alert", silent, 1, ending{notifier.StateSent, "", 2, 2}, 1},
-		{"send first, unknowns used, and then it has it", "alert", func(n int64) (channels.Found, error) { return channels.Found{Sent: n > 1}, nil }, 2,
+		{"claim first, not found: no retry", "nudge", hasNot, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
+		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
+		{"send first, found: no retry", "alert", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
+		{"send first, not found: retried", "alert", hasNot, 1, ending{notifier.StateSent, "", 2, 2}, 1},
+		{"send first, lookup fails: retried", "alert", silent, 1, ending{notifier.StateSent, "", 2, 2}, 1},
+		{"send first, found after max_unknown", "alert", func(n int64) (channels.Found, error) { return channels.Found{Sent: n > 1}, nil }, 2,
 			ending{notifier.StateSent, "", 2, 2}, 2},
-		{"send first, listed late: no repeat", "alert", late(2), 1, ending{notifier.StateSent, "", 1, 1}, 2},
-		{"send first, not listed later either: again", "alert", late(0), 1, ending{notifier.StateSent, "", 2, 2}, 2},
+		{"send first, listed late: no retry", "alert", late(2), 1, ending{notifier.StateSent, "", 1, 1}, 2},
+		{"send first, never listed: retried", "alert", late(0), 1, ending{notifier.StateSent, "", 2, 2}, 2},
 		{"claim first, listed late", "nudge", late(3), 1, ending{notifier.StateSent, "", 1, 1}, 3},
-		{"claim first, never listed: asked three times", "nudge", late(4), 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 3},
+		{"claim first, never listed: three lookups", "nudge", late(4), 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 3},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -88,8 +88,8 @@ func TestLookup(t *testing.T) {
 				w.provider.answer = script(answers...)
 				id := w.accept(request(tc.typ, "k")).ID
 				w.settled(id)
-				until(t, "the provider was asked", func() bool { return a.questions.Load() >= tc.questions })
-				until(t, "the end that is wanted", func() bool { return w.ending(w.read(id)) == tc.want })
+				until(t, "the lookups were made", func() bool { return a.questions.Load() >= tc.questions })
+				until(t, "the expected final state", func() bool { return w.ending(w.read(id)) == tc.want })
 			})
 		})
 	}
@@ -110,14 +110,14 @@ func TestLookup_AfterARestart(t *testing.T) {
 
 		none := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{}, nil }}
 		w = openWorld(t, path, withLookups(none))
-		until(t, "the provider was asked twice", func() bool { return none.questions.Load() == 2 })
+		until(t, "two lookups were made", func() bool { return none.questions.Load() == 2 })
 		w.stop()
 		later := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
 		w = openWorld(t, path, withLookups(later))
 		other := w.accept(request("nudge", "other"))
 		w.settled(other.ID)
 		if n := later.questions.Load(); n != 0 {
-			t.Errorf("asked %d times about what had been asked to the end", n)
+			t.Errorf("got %d lookups for a delivery whose lookups were complete", n)
 		}
 		if got := w.read(id); got.State != notifier.StateUnknown {
 			t.Errorf("got %s, want unknown", got.State)
@@ -138,7 +138,7 @@ func TestLookup_Unsupported(t *testing.T) {
 		w.provider.answer = script(lostReply)
 		id := w.accept(request("nudge", "k")).ID
 		w.settled(id)
-		until(t, "nothing is open", func() bool {
+		until(t, "no lookup is pending", func() bool {
 			open, err := w.ledger.Unsettled(t.Context(), time.Now().Add(-time.Hour), 10)
 			if err != nil {
 				t.Fatal(err)
@@ -146,7 +146,7 @@ func TestLookup_Unsupported(t *testing.T) {
 			return len(open) == 0
 		})
 		if got := w.read(id); got.State != notifier.StateUnknown || a.questions.Load() != 0 {
-			t.Errorf("got %s after %d questions to another account, want unknown after none", got.State, a.questions.Load())
+			t.Errorf("got %s after %d lookups on another account, want unknown after none", got.State, a.questions.Load())
 		}
 	})
 }
@@ -179,7 +179,7 @@ func TestLookup_OneProviderUnresponsive(t *testing.T) {
 			send(strconv.Itoa(i), "shop")
 		}
 		id := send("other", "well")
-		until(t, "the other provider was asked", func() bool { return w.read(id).State == notifier.StateSent })
+		until(t, "the other provider's lookup succeeded", func() bool { return w.read(id).State == notifier.StateSent })
 	})
 }
 
@@ -197,7 +197,7 @@ func TestLookup_ListsLate(t *testing.T) {
 			t.Errorf("got %+v, want it sent with the third attempt, before it expires", got)
 		}
 		if n := a.questions.Load(); n != 4 {
-			t.Errorf("asked %d times, want twice before each of two repeats", n)
+			t.Errorf("got %d lookups, want two before each of two retries", n)
 		}
 	})
 }

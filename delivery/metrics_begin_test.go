@@ -19,7 +19,7 @@ func (unused) Backlog(context.Context) ([]notifier.Backlog, error)   { return ni
 func (unused) Unknowns(context.Context) ([]notifier.Unknowns, error) { return nil, nil }
 
 // Series are initialized for the final states and reasons that a policy can produce.
-func TestMetrics_EndsBeginAtZero(t *testing.T) {
+func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[string][]string{
 		"order: claim_first\nchannels: [{channel: apns}]\n": {

@@ -70,7 +70,7 @@ var metricRows = []struct {
 	{"notifier_possible_repeats_total", "lease_lapsed", hang},
 	{"notifier_possible_repeats_total", "ledger_rewound", func(_ *testing.T, open opener) {
 		s, ledger := newSharedStore(), &markedLedger{rewound: true}
-		s.kept = "of commits that are gone"
+		s.kept = "mark of a lost commit"
 		open(s.use, ledger.use).wantSent("alert", "k")
 	}},
 	{"notifier_possible_repeats_total", "operator", func(t *testing.T, open opener) {
@@ -207,7 +207,7 @@ type lostAccept struct {
 func (l *lostAccept) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
 	got, err := l.faultyLedger.Accept(ctx, in)
 	if err == nil && !l.lost.Swap(true) {
-		return nil, errors.New("the answer was lost")
+		return nil, errors.New("response lost")
 	}
 	return got, err
 }

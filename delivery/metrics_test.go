@@ -24,7 +24,7 @@ type metered struct {
 
 // Each metric changes when its event occurs. Counters must exist at 0 beforehand, because
 // Prometheus sees no increase in one that first appears as 1.
-func TestMetrics_EachMoves(t *testing.T) {
+func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 	t.Parallel()
 	for _, row := range metricRows {
 		t.Run(row.name+" "+row.label, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 					var series int
 					was, series = reading(t, reg, row.name, row.label)
 					if series == 0 && !slices.Contains(ledgerGauges, row.name) {
-						t.Errorf("%s with %q is not there before its event", row.name, row.label)
+						t.Errorf("%s with label %q does not exist before its event", row.name, row.label)
 					}
 					return m
 				})

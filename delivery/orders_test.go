@@ -18,7 +18,7 @@ func result(o notifier.Outcome, r notifier.Reason) channels.Result {
 	return channels.Result{Outcome: o, Reason: r}
 }
 
-// gone is a transient rejection.
+// transientRejection is a provider rejection that send_first retries.
 var gone = channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, NotFinal: true, ProviderStatus: "404"}
 
 // script returns the nth result for a message's nth call, and success after the last.
@@ -45,27 +45,27 @@ func TestOrders_EachOutcome(t *testing.T) {
 		{"sent, send first", "alert", nil, ending{notifier.StateSent, "", 1, 1}},
 		{"rejected, claim first", "nudge", []channels.Result{result(notifier.OutcomeRejected, notifier.ReasonRefused)},
 			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
-		{"refused for now, claim first: no proof, so never again", "nudge", []channels.Result{gone},
+		{"transient rejection, claim first: no retry", "nudge", []channels.Result{gone},
 			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
-		{"refused for now, send first: again, and no effect", "alert", []channels.Result{gone, gone}, ending{notifier.StateSent, "", 1, 3}},
-		{"refused for now and then for good, send first", "alert", []channels.Result{gone, result(notifier.OutcomeRejected, notifier.ReasonRefused)},
+		{"transient rejection, send first: retried, no possible effect", "alert", []channels.Result{gone, gone}, ending{notifier.StateSent, "", 1, 3}},
+		{"transient and then final rejection, send first", "alert", []channels.Result{gone, result(notifier.OutcomeRejected, notifier.ReasonRefused)},
 			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 2}},
-		{"always refused for now, send first: until max_attempts", "alert", []channels.Result{gone, gone, gone, gone, gone, gone, gone, gone, gone},
+		{"only transient rejections, send first: until max_attempts", "alert", []channels.Result{gone, gone, gone, gone, gone, gone, gone, gone, gone},
 			ending{notifier.StateDead, notifier.ReasonAttemptsUsed, 0, 8}},
-		{"reply lost, then refused for now, send first", "alert", []channels.Result{lost, gone}, ending{notifier.StateSent, "", 2, 3}},
+		{"reply lost, then transient rejection, send first", "alert", []channels.Result{lost, gone}, ending{notifier.StateSent, "", 2, 3}},
 		{"dead address, send first", "alert", []channels.Result{result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)},
 			ending{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 1}},
-		{"reply lost, claim first: never again", "nudge", []channels.Result{lost},
+		{"reply lost, claim first: no retry", "nudge", []channels.Result{lost},
 			ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}},
-		{"reply lost, send first: again", "alert", []channels.Result{lost}, ending{notifier.StateSent, "", 2, 2}},
+		{"reply lost, send first: retried", "alert", []channels.Result{lost}, ending{notifier.StateSent, "", 2, 2}},
 		{"every reply lost, send first: until max_unknown", "alert", []channels.Result{lost, lost, lost, lost},
 			ending{notifier.StateUnknown, notifier.ReasonUnknownsUsed, 3, 3}},
-		{"told to come later, claim first", "nudge", []channels.Result{busy, busy}, ending{notifier.StateSent, "", 1, 3}},
-		{"told to come later, send first: uses no attempt", "alert", []channels.Result{busy, busy, busy, busy, busy, busy, busy, busy, busy},
+		{"throttled, claim first", "nudge", []channels.Result{busy, busy}, ending{notifier.StateSent, "", 1, 3}},
+		{"throttled, send first: uses no attempt", "alert", []channels.Result{busy, busy, busy, busy, busy, busy, busy, busy, busy},
 			ending{notifier.StateSent, "", 1, 10}},
 		{"never connected, send first: uses no attempt", "alert", []channels.Result{away, away, away, away, away, away, away, away, away},
 			ending{notifier.StateSent, "", 1, 10}},
-		{"token renewed: again at once", "nudge", []channels.Result{{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, Again: true}},
+		{"token renewed: retried immediately", "nudge", []channels.Result{{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, Again: true}},
 			ending{notifier.StateSent, "", 1, 2}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -249,11 +249,11 @@ func TestCaps(t *testing.T) {
 			id := w.accept(request("alert", key(2))).ID
 			until(t, "deferred", func() bool { return w.read(id).Reason == notifier.ReasonCap })
 			if d := w.read(id); d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 50*time.Minute {
-				t.Errorf("got the next attempt at %v, want when the window has moved on", d.NextAttemptAt)
+				t.Errorf("got the next attempt at %v, want it after the cap window", d.NextAttemptAt)
 			}
 		})
 	})
-	t.Run("a repeat is another unit, a refusal with later is none", func(t *testing.T) {
+	t.Run("an unknown outcome spends a unit and throttling does not", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
@@ -266,7 +266,7 @@ func TestCaps(t *testing.T) {
 			}
 		})
 	})
-	t.Run("a refusal for now gives its unit back", func(t *testing.T) {
+	t.Run("a transient rejection refunds its unit", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
@@ -282,7 +282,7 @@ func TestCaps(t *testing.T) {
 			}
 		})
 	})
-	t.Run("filled from the ledger at the start", func(t *testing.T) {
+	t.Run("rebuilt from the ledger at startup", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
@@ -322,7 +322,7 @@ func TestDrain(t *testing.T) {
 		close(release)
 		<-stopped
 		if got := w.provider.requests(); got != 2 {
-			t.Errorf("got %d requests, want the 2 that were on the wire: no more are started", got)
+			t.Errorf("got %d requests, want only the 2 that were in flight", got)
 		}
 		w = openWorld(t, w.path)
 		for _, id := range ids {
@@ -348,7 +348,7 @@ func TestCall_AChannelThatPanicsLeavesAnUnknown(t *testing.T) {
 			t.Errorf("got %s %s, want unknown provider_error", d.State, d.Reason)
 		}
 		if d := w.settled(neighbour.ID); d.State != notifier.StateSent {
-			t.Errorf("its neighbour: got %s, want sent", d.State)
+			t.Errorf("the other delivery: got %s, want sent", d.State)
 		}
 	})
 }
@@ -365,7 +365,7 @@ func TestReady_ReportsUnconfiguredAccount(t *testing.T) {
 			shop := c.Accounts[notifier.ChannelAPNs]["shop"]
 			c.Accounts[notifier.ChannelAPNs] = map[string]delivery.Account{"renamed": shop}
 		})
-		until(t, "the account is named", func() bool {
+		until(t, "the account is reported as degraded", func() bool {
 			degraded, err := w.engine.Ready(t.Context())
 			return err == nil && cmp.Equal(degraded, []string{"account:apns.shop"})
 		})

@@ -17,13 +17,13 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// town is a world in which one account sends to many receivers, addressed by URL.
+// receiverWorld is a world in which one account sends to many receivers, addressed by URL.
 type town struct {
 	*world
 	mu sync.Mutex
 	// answers maps a host to its response. Other hosts return success.
 	answers map[string]channels.Result
-	// takes is how long each call to a receiver takes.
+	// takes maps a host to the duration of each call.
 	takes map[string]time.Duration
 	// Per host: calls in flight (calls), their peak (most), and finished calls (ended).
 	calls, most, ended map[string]int
@@ -75,7 +75,7 @@ func (w *town) says(host string, res *channels.Result) {
 	}
 }
 
-// patiently is like settled but waits long enough for a probe.
+// waitEndedAfterProbe is like waitEnded but allows enough time for a breaker probe.
 func (w *town) patiently(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	for range 10 {
@@ -96,7 +96,7 @@ func (w *town) pace(host string, takes time.Duration) {
 	w.takes[host] = takes
 }
 
-// under returns the number of calls in flight to a receiver, and had the number finished.
+// inFlight returns the number of unfinished calls to a receiver.
 func (w *town) under(host string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,13 +143,13 @@ func TestReceivers_OneIsDead(t *testing.T) {
 					for _, typ := range []string{"digest", "order"} {
 						began := time.Now()
 						if d := w.settled(w.write(typ, fmt.Sprint("alive-", i%7))); d.State != notifier.StateSent || time.Since(began) > soon {
-							t.Fatalf("round %d: a message to another is %s after %v, want sent at once", i, d.State, time.Since(began))
+							t.Fatalf("round %d: a message to a healthy receiver is %s after %v, want sent immediately", i, d.State, time.Since(began))
 						}
 					}
 					time.Sleep(15 * time.Second)
 				}
 				if gauge(t, reg, "notifier_breaker_state") != 0 || len(w.degraded()) > 0 {
-					t.Errorf("the account looks shut: %v", w.degraded())
+					t.Errorf("the account is reported as blocked: %v", w.degraded())
 				}
 				requests := w.provider.requests()
 				w.says("dead", nil)
@@ -191,7 +191,7 @@ func TestReceivers_FailuresAreIsolated(t *testing.T) {
 		res   channels.Result
 	}{
 		"503":                        {0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError)},
-		"no answer in time":          {20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
+		"timeout":                    {20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
 		"hangs up":                   {0, result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
 		"hangs up late":              {15 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
 		"no such name, or no route":  {0, result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)},
@@ -215,11 +215,11 @@ func TestReceivers_FailuresAreIsolated(t *testing.T) {
 					for _, typ := range []string{"order", "digest"} {
 						began := time.Now()
 						if d := w.settled(w.write(typ, "good")); d.State != notifier.StateSent || time.Since(began) > soon {
-							t.Errorf("%s: a message to another is %s after %v, want sent at once", typ, d.State, time.Since(began))
+							t.Errorf("%s: a message to a healthy receiver is %s after %v, want sent immediately", typ, d.State, time.Since(began))
 						}
 					}
 					if slices.Contains(w.degraded(), "account:webpush.site") {
-						t.Error("the account looks shut")
+						t.Error("the account is reported as blocked")
 					}
 					time.Sleep(5 * time.Second)
 				}
@@ -249,7 +249,7 @@ func TestReceivers_SeparateRetryBudgets(t *testing.T) {
 		until(t, "the other receiver has failed", func() bool { return w.had("good") == 1 })
 		w.says("good", nil)
 		if d := w.patiently(id); d.State != notifier.StateSent || time.Since(began) > soon {
-			t.Errorf("a message to another is %s after %v, want it sent again soon", d.State, time.Since(began))
+			t.Errorf("a message to another receiver is %s after %v, want a prompt retry", d.State, time.Since(began))
 		}
 	})
 }
@@ -291,7 +291,7 @@ func TestReceivers_NoneCanBeReached(t *testing.T) {
 			t.Errorf("all were sent after %v, want it soon after a probe", took)
 		}
 		if gauge(t, reg, "notifier_breaker_state") != 0 {
-			t.Error("the account still looks shut")
+			t.Error("the account is still reported as blocked")
 		}
 	})
 }
@@ -311,14 +311,14 @@ func TestReceivers_AllBreakersOpen(t *testing.T) {
 		}
 		until(t, "the metric has the account's breaker open", func() bool { return gauge(t, reg, "notifier_breaker_state") == 2 })
 		if got := w.degraded(); !slices.Contains(got, "account:webpush.site") {
-			t.Errorf("degraded are %v, want the account too", got)
+			t.Errorf("degraded parts are %v, want the account included", got)
 		}
 		w.says("only", nil)
 		for _, id := range ids {
 			w.patiently(id)
 		}
 		if got := w.degraded(); len(got) > 0 {
-			t.Errorf("degraded are %v after the receiver answered, want none", got)
+			t.Errorf("degraded parts are %v after the receiver recovered, want none", got)
 		}
 	})
 }
@@ -333,10 +333,10 @@ func TestReceivers_OutageLossIsLimited(t *testing.T) {
 		res   channels.Result
 		most  int
 	}{
-		"idle, 503":       {0, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 5},
-		"idle, no answer": {0, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 5},
-		"busy, 503":       {30, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 30},
-		"busy, no answer": {30, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 30},
+		"idle, 503":     {0, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 5},
+		"idle, timeout": {0, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 5},
+		"busy, 503":     {30, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 30},
+		"busy, timeout": {30, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 30},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -351,12 +351,12 @@ func TestReceivers_OutageLossIsLimited(t *testing.T) {
 				if tc.busy > 0 {
 					w.pace("dead", 5*time.Second)
 					write(1)
-					until(t, "one is under way", func() bool { return w.under("dead") == 1 })
+					until(t, "one call is in flight", func() bool { return w.under("dead") == 1 })
 					w.pace("dead", 0)
 					w.settled(w.write("digest", "dead")) // the receiver is known to be quick
 					w.pace("dead", 5*time.Second)
 					write(tc.busy - 1)
-					until(t, "all are under way", func() bool { return w.under("dead") == tc.busy })
+					until(t, "all calls are in flight", func() bool { return w.under("dead") == tc.busy })
 				}
 				w.says("dead", &tc.res)
 				w.pace("dead", tc.takes)

@@ -25,7 +25,7 @@ func withLimits(set func(*delivery.Account)) option {
 	}
 }
 
-// patient holds policy settings that outlast any outage in these tests.
+// manyRetriesPolicy allows enough attempts to outlast any outage in these tests.
 const patient = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nlease: 10s\n" +
 	"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 100, max_unknown: 100}\n"
 
@@ -73,12 +73,12 @@ func TestBreaker_Outage(t *testing.T) {
 				}
 				until(t, "the breaker is open", func() bool { return gauge(t, reg, "notifier_breaker_state") > 0 })
 				if !slices.Contains(w.degraded(), "account:apns.shop") {
-					t.Error("the account is not among what is degraded")
+					t.Error("the account is not reported as degraded")
 				}
 				began, before := time.Now(), w.provider.requests()
 				until(t, "five probes", func() bool { return w.provider.requests() >= before+slots+5 })
 				probes := int(time.Since(began)/probe) + 1
-				until(t, "one is shown to wait for the breaker", func() bool {
+				until(t, "a delivery is shown as waiting for the breaker", func() bool {
 					d := w.shown(nudges[each-1])
 					return d.State == notifier.StatePending && d.Reason == tc.why && d.NextAttemptAt == nil
 				})
@@ -105,12 +105,12 @@ func TestBreaker_Outage(t *testing.T) {
 					t.Errorf("%d claim-first deliveries are unknown, want at most %d", unknown, most)
 				}
 				if slices.Contains(w.degraded(), "account:apns.shop") || gauge(t, reg, "notifier_breaker_state") != 0 {
-					t.Error("the breaker is not closed after all was sent")
+					t.Error("the breaker is still open after the backlog was sent")
 				}
 				// Allow one lease per request, plus at most one candidate per slot for each
 				// probe.
 				if most := w.provider.requests() + (probes+6)*slots; fences > most {
-					t.Errorf("%d leases, want at most %d: what waits is left alone", fences, most)
+					t.Errorf("%d leases, want at most %d: waiting deliveries must not be leased", fences, most)
 				}
 				t.Logf("%d requests, %d unknown, %d leases for %d deliveries", w.provider.requests(), unknown, fences, 2*each)
 			})
@@ -145,7 +145,7 @@ func TestBreaker_ProbesWithSendFirst(t *testing.T) {
 		}
 		for _, id := range waiting {
 			if d := w.settled(id); d.State != notifier.StateSent {
-				t.Errorf("%s ended %s %s, want sent: it was no probe", d.ID, d.State, d.Reason)
+				t.Errorf("%s ended %s %s, want sent: it must not be used as a probe", d.ID, d.State, d.Reason)
 			}
 		}
 	})
@@ -202,7 +202,7 @@ func TestBreaker_ProbesWithSendFirstOfAnyLane(t *testing.T) {
 			over.Store(true)
 			for _, id := range digests {
 				if d := w.settled(id); d.State != notifier.StateSent {
-					t.Errorf("%d slots, digests are %s: %s ended %s %s, want sent: it was no probe", slots, c.digest, d.ID, d.State, d.Reason)
+					t.Errorf("%d slots, digests are %s: %s ended %s %s, want sent: it must not be used as a probe", slots, c.digest, d.ID, d.State, d.Reason)
 				}
 			}
 		}
@@ -224,14 +224,14 @@ func TestBreaker_SpreadsProbes(t *testing.T) {
 		for i := range waiting - 1 {
 			ids = append(ids, w.accept(request("alert", key(i))).ID)
 		}
-		until(t, "so many probes", func() bool { return w.provider.requests() >= 1+probes })
+		until(t, "all probes were sent", func() bool { return w.provider.requests() >= 1+probes })
 		var tries []int
 		for _, id := range ids {
 			tries = append(tries, len(w.shown(id).Attempts))
 		}
 		over.Store(true)
 		if least, most := slices.Min(tries), slices.Max(tries); most > least+2 {
-			t.Errorf("%v attempts of the deliveries that wait, want them spread evenly", tries)
+			t.Errorf("attempts per waiting delivery are %v, want an even spread", tries)
 		}
 	})
 }
@@ -253,9 +253,9 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
 		first := w.accept(request("nudge", "first"))
-		until(t, "the first is told so", func() bool { return w.shown(first.ID).Reason == notifier.ReasonThrottled })
+		until(t, "the first delivery is throttled", func() bool { return w.shown(first.ID).Reason == notifier.ReasonThrottled })
 		if !slices.Contains(w.degraded(), "account:apns.shop") {
-			t.Errorf("what is degraded: got %q, want the account", w.degraded())
+			t.Errorf("degraded parts are %q, want the account included", w.degraded())
 		}
 		var ids []notifier.ID
 		for i := range 20 {
@@ -273,7 +273,7 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 			t.Errorf("the next call came after %v, want %v or more", got, quiet)
 		}
 		if got := w.provider.requests(); got != 22 {
-			t.Errorf("got %d requests, want 22: one for each, and the first again", got)
+			t.Errorf("got %d requests, want 22: one per delivery and one retry", got)
 		}
 	})
 }

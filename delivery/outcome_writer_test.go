@@ -37,7 +37,7 @@ func TestOutcomeWriter_OutlastsAnOutage(t *testing.T) {
 			e, start := &Engine{log: slog.New(slog.DiscardHandler)}, time.Now()
 			_, ok := b.write(e, 1, func() time.Time { return start.Add(time.Minute) })
 			if took := time.Since(start); ok == others || others && took > 2*time.Minute {
-				t.Errorf("others are written: %v: got %v after %v", others, ok, took)
+				t.Errorf("other writes succeed = %v: got %v after %v", others, ok, took)
 			}
 			close(stop)
 			wg.Wait()

@@ -54,7 +54,7 @@ func TestLate(t *testing.T) {
 		w.accept(request("alert", "second"))
 		time.Sleep(3 * time.Second)
 		if got, err := w.engine.Late(t.Context(), time.Minute); err != nil || len(got) != 0 {
-			t.Errorf("got %+v, %v; want nothing that has waited for a minute", got, err)
+			t.Errorf("got %+v, %v; want no delivery overdue by a minute", got, err)
 		}
 		got, err := w.engine.Late(t.Context(), 2*time.Second)
 		if err != nil || !slices.ContainsFunc(got, func(b notifier.Backlog) bool {
@@ -74,7 +74,7 @@ func TestContent(t *testing.T) {
 		content, err := w.engine.Content(t.Context(), "default", id)
 		var got map[string]string
 		if err != nil || json.Unmarshal(content, &got) != nil || got["title"] != "k" || got["body"] != "hello" {
-			t.Errorf("got %s, %v; want what was rendered", content, err)
+			t.Errorf("got %s, %v; want the rendered message", content, err)
 		}
 		_, err = w.engine.Content(t.Context(), "other", id)
 		wantField(t, err, notifier.CodeNotFound, "")

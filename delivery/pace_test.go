@@ -23,17 +23,17 @@ func TestAccept_AtThePaceOfPermits(t *testing.T) {
 			return time.Since(began)
 		}
 		if took := accept(0); took != 0 {
-			t.Errorf("accepted after %s with nobody in line for a permit, want at once", took)
+			t.Errorf("accepted after %s with no permit pending, want no delay", took)
 		}
 		for i := range line {
 			accept(1 + i)
 		}
 		if took := accept(line + 1); took != most {
-			t.Errorf("accepted after %s with %d in line for a permit, want %s", took, line, most)
+			t.Errorf("accepted after %s with %d permits pending, want %s", took, line, most)
 		}
 		time.AfterFunc(most/2, func() { close(answer) })
 		if took := accept(line + 2); took < most/2 || took >= most {
-			t.Errorf("accepted after %s with permits given again after %s, want soon after them", took, most/2)
+			t.Errorf("accepted after %s when permits resumed after %s, want shortly after that", took, most/2)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// held blocks a store or channel call until the test releases it.
+// blocker blocks a store or channel call until the test releases it.
 type held struct {
 	once    sync.Once
 	reached chan struct{}
@@ -87,7 +87,7 @@ func TestPause_DuringAttempt(t *testing.T) {
 						t.Errorf("got %d requests after the pause, want none", got)
 					}
 					if n := permits.Load(); n > 0 && !atGate {
-						t.Errorf("%d permits were asked for after the pause, want none", n)
+						t.Errorf("%d permits were requested after the pause, want none", n)
 					}
 					if d := w.shown(id); d.PossibleEffects != 0 || len(d.Attempts) > 0 && !atGate {
 						t.Errorf("got %d possible effects and the attempts %+v, want none", d.PossibleEffects, d.Attempts)

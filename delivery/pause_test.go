@@ -32,7 +32,7 @@ func (w *world) resume(id string) {
 	}
 }
 
-// shown returns a delivery as the API shows it.
+// readAPI returns a notification's first delivery as the API shows it.
 func (w *world) shown(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	n, err := w.engine.Notification(w.t.Context(), "default", id)
@@ -45,14 +45,14 @@ func (w *world) shown(id notifier.ID) notifier.DeliveryState {
 // putAway waits until the ledger has stored the delivery as paused.
 func (w *world) putAway(id notifier.ID) {
 	w.t.Helper()
-	until(w.t, "it is handed back as paused", func() bool { return w.read(id).Reason == notifier.ReasonPaused })
+	until(w.t, "the delivery is requeued as paused", func() bool { return w.read(id).Reason == notifier.ReasonPaused })
 }
 
 func withRegistry(reg *prometheus.Registry) option {
 	return func(c *delivery.Config, _ map[string]string) { c.Registerer = reg }
 }
 
-// gauge is the sum of a gauge's values whose labels have all of the given values.
+// sumGauge sums the series of a gauge that have all the given label values.
 func gauge(t *testing.T, reg *prometheus.Registry, name string, labels ...string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
@@ -103,7 +103,7 @@ func TestPause_ByType(t *testing.T) {
 					}
 				}
 				if got := w.provider.requests(); got != 1 {
-					t.Errorf("got %d requests, want that of the other type", got)
+					t.Errorf("got %d requests, want 1, for the other type", got)
 				}
 				w.resume(p.ID)
 				for _, id := range ids {
@@ -163,7 +163,7 @@ func TestPause_WholeLaneIsNotLeased(t *testing.T) {
 	})
 }
 
-// Another node's pause and its end reach this one through the ledger.
+// A node applies pauses and resumes that another node wrote to the ledger.
 func TestPause_OfAnotherNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -178,15 +178,15 @@ func TestPause_OfAnotherNode(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := time.Now()
-			until(t, "it is known here", func() bool { got, err := w.engine.Ready(t.Context()); return err == nil && len(got) > 0 })
+			until(t, "this node has seen the pause", func() bool { got, err := w.engine.Ready(t.Context()); return err == nil && len(got) > 0 })
 			if took := time.Since(at); took > 2*time.Second {
-				t.Errorf("known after %s, want 2 s at most", took)
+				t.Errorf("the pause took effect after %s, want at most 2s", took)
 			}
 			id := w.accept(request("nudge", placed.ID)).ID
 			// The delivery may be leased briefly before it is requeued.
 			until(t, "it is pending and paused", func() bool { return w.shown(id).Reason == notifier.ReasonPaused })
 			if n := w.provider.requests(); n != i {
-				t.Errorf("got %d requests, want the %d of before", n, i)
+				t.Errorf("got %d requests, want only the earlier %d", n, i)
 			}
 			if _, _, err := w.ledger.Resume(t.Context(), placed.ID, "ann", ""); err != nil {
 				t.Fatal(err)
@@ -210,7 +210,7 @@ func TestPause_EndsByItself(t *testing.T) {
 			t.Errorf("the next attempt is at %v, want the end of the pause, %v", at, end)
 		}
 		if at := w.read(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > 2*time.Second {
-			t.Errorf("the row is put away until %v, want about the end of the pause, %v", at, end)
+			t.Errorf("the delivery is postponed until %v, want about the end of the pause, %v", at, end)
 		}
 		if d := w.settled(id); d.State != notifier.StateSent || time.Now().Before(end) {
 			t.Errorf("got %s at %v, want sent after %v", d.State, time.Now(), end)
@@ -298,15 +298,15 @@ func TestPause_Invalid(t *testing.T) {
 			code        notifier.Code
 			field, says string
 		}{
-			"nothing named":   {notifier.Pause{}, notifier.CodeInvalid, "type", "at least one of type, channel, account, tenant"},
-			"unknown type":    {notifier.Pause{Type: "nuge"}, notifier.CodeUnknownType, "type", "available types: alert, nudge"},
-			"unknown channel": {notifier.Pause{Channel: notifier.ChannelEmail}, notifier.CodeInvalid, "channel", "configured channels: apns"},
-			"unknown account": {notifier.Pause{Account: "main"}, notifier.CodeInvalid, "account", "configured accounts: shop"},
-			"over already":    {notifier.Pause{Type: "nudge", Until: time.Now().Add(-time.Second)}, notifier.CodeInvalid, "until", "must be in the future"},
+			"no selector":       {notifier.Pause{}, notifier.CodeInvalid, "type", "at least one of type, channel, account, tenant"},
+			"unknown type":      {notifier.Pause{Type: "nuge"}, notifier.CodeUnknownType, "type", "available types: alert, nudge"},
+			"unknown channel":   {notifier.Pause{Channel: notifier.ChannelEmail}, notifier.CodeInvalid, "channel", "configured channels: apns"},
+			"unknown account":   {notifier.Pause{Account: "main"}, notifier.CodeInvalid, "account", "configured accounts: shop"},
+			"until in the past": {notifier.Pause{Type: "nudge", Until: time.Now().Add(-time.Second)}, notifier.CodeInvalid, "until", "must be in the future"},
 		} {
 			_, err := w.engine.Pause(t.Context(), tc.p)
 			if e := wantCode(t, err, tc.code, tc.field); !strings.Contains(e.Message, tc.says) {
-				t.Errorf("%s: got %q, want it to say %q", name, e.Message, tc.says)
+				t.Errorf("%s: got %q, want it to contain %q", name, e.Message, tc.says)
 			}
 		}
 		_, err := w.engine.Resume(t.Context(), "pau_none", "ann", "")
@@ -330,7 +330,7 @@ func TestResume_RecordsFirstOperatorOnly(t *testing.T) {
 		for _, by := range []string{"ann", "bob"} {
 			got, err := w.engine.Resume(t.Context(), p.ID, by, "because of "+by)
 			if err != nil || got.EndedBy != "ann" || got.EndedWhy != "because of ann" {
-				t.Errorf("resumed by %s: got %+v, %v, want that ann ended it", by, got, err)
+				t.Errorf("resumed by %s: got %+v, %v, want EndedBy ann", by, got, err)
 			}
 		}
 		list, err := w.engine.PausesEnded(t.Context(), time.Now().Add(-time.Minute))

@@ -36,7 +36,7 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 		{"something is due", -time.Second, 0, false, fast},
 		{"something will be due", time.Hour, 0, false, slow},
 		{"every slot is taken", -time.Second, 4, false, slow},
-		{"there are no others", -time.Second, 0, true, slow},
+		{"sole owner", -time.Second, 0, true, slow},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -45,7 +45,7 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 				e := newIdleEngine(t, Config{Ledger: l, SoleOwner: c.alone}, 4)
 				for range c.used {
 					if !e.accounts[shop].Reserve(notifier.PriorityHigh) {
-						t.Fatal("got no slot of an idle account")
+						t.Fatal("could not reserve a slot on an idle account")
 					}
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second+time.Millisecond)
@@ -91,15 +91,15 @@ func TestPoll_DueByTheLedgersClock(t *testing.T) {
 				a := e.accounts[shop]
 				taken := a.Next().Lease
 				if taken.Lane != notifier.PriorityNormal || taken.N == 0 {
-					t.Fatalf("%d slots for %q, want some for what is due", taken.N, taken.Lane)
+					t.Fatalf("%d slots for %q, want some for the due lane", taken.N, taken.Lane)
 				}
 				a.Leased(taken, 0)
 				if taken := a.Next().Lease; taken.N != 0 {
-					t.Errorf("%d slots for %q, want none before its time", taken.N, taken.Lane)
+					t.Errorf("%d slots for %q, want none before the lane is due", taken.N, taken.Lane)
 				}
 				<-time.After(10 * time.Second)
 				if taken := a.Next().Lease; taken.Lane != notifier.PriorityBulk || taken.N == 0 {
-					t.Errorf("%d slots for %q, want some for what has become due", taken.N, taken.Lane)
+					t.Errorf("%d slots for %q, want some for the lane that became due", taken.N, taken.Lane)
 				}
 			})
 		})

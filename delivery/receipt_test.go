@@ -29,7 +29,7 @@ func (teller) Receipts(_ string, h http.Header, body []byte) (all []notifier.Rec
 	return all, json.Unmarshal(body, &all)
 }
 
-// withReceipts configures two teller accounts. The policies use the first.
+// withReceipts configures two accounts that accept receipts. The policies use the first.
 func withReceipts(c *delivery.Config, policies map[string]string) {
 	for name, body := range policies {
 		policies[name] = strings.Replace(body, "{channel: apns}", "{channel: apns, account: shop}", 1)
@@ -134,11 +134,11 @@ func TestReceive_Suppresses(t *testing.T) {
 		registered time.Time
 		want       notifier.SuppressionCause
 	}{
-		"dead":                       {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonInvalidAddress), time.Time{}, notifier.CauseInvalidAddress},
-		"dead before it was renewed": {notifier.Receipt{State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, At: died}, died.Add(time.Hour), ""},
-		"refused":                    {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonRefused), time.Time{}, ""},
-		"delivered":                  {said(notifier.DeliveryID{}, notifier.StateDelivered, ""), time.Time{}, ""},
-		"complaint":                  {notifier.Receipt{State: notifier.StateDelivered, Complaint: true}, time.Time{}, notifier.CauseComplaint},
+		"dead":                                   {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonInvalidAddress), time.Time{}, notifier.CauseInvalidAddress},
+		"invalid before it was registered again": {notifier.Receipt{State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, At: died}, died.Add(time.Hour), ""},
+		"refused":                                {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonRefused), time.Time{}, ""},
+		"delivered":                              {said(notifier.DeliveryID{}, notifier.StateDelivered, ""), time.Time{}, ""},
+		"complaint":                              {notifier.Receipt{State: notifier.StateDelivered, Complaint: true}, time.Time{}, notifier.CauseComplaint},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -159,13 +159,13 @@ func TestReceive_Suppresses(t *testing.T) {
 				t.Fatalf("got %+v, want one with the cause %s", list, tc.want)
 			}
 			if since := list[0].Since; tc.want == notifier.CauseInvalidAddress && (since.Before(began.Add(-time.Millisecond)) || since.After(ended)) {
-				t.Errorf("got it dead since %v, want the time of the call", since)
+				t.Errorf("got Since %v, want the time of the call", since)
 			}
 			// A duplicate receipt does not restore a suppression that an operator removed.
 			w.unsuppress(list[0].ID)
 			w.tell("apns.shop", tc.receipt)
 			if list := w.suppressions(); len(list) != 0 {
-				t.Errorf("a copy placed %+v", list)
+				t.Errorf("a duplicate receipt created %+v", list)
 			}
 		})
 	}
@@ -201,7 +201,7 @@ func TestReceive_IgnoredReceipts(t *testing.T) {
 			}
 		}
 		if got := w.read(d.ID.Notification); got.State != notifier.StateSent || len(got.Receipts) != 0 || len(w.suppressions()) != 0 {
-			t.Errorf("got %+v, want it sent as it was", got)
+			t.Errorf("got %+v, want sent with no receipts or suppressions", got)
 		}
 	})
 }
@@ -221,7 +221,7 @@ func TestReceive_UnmatchedIsAppliedLater(t *testing.T) {
 		w.stop()
 		w = openWorld(t, path, withReceipts) // matches receipts at startup
 		until(t, "the receipt found its delivery", func() bool { return w.read(d.ID.Notification).State == notifier.StateDelivered })
-		until(t, "it is kept no longer", func() bool {
+		until(t, "the stored receipt is deleted", func() bool {
 			found, _, err := w.ledger.KeptReceipts(t.Context(), time.Hour, 1)
 			return err == nil && len(found) == 0
 		})

@@ -63,7 +63,7 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 		for _, id := range ids {
 			d := w.settled(id)
 			if d.State != notifier.StateSent || d.PossibleEffects != 1 || len(d.Attempts) != 2 || d.Attempts[0].Fence >= d.Attempts[1].Fence {
-				t.Errorf("%s ended %s %s with %d possible effects after %+v; want sent, by a second attempt under a fence of its own",
+				t.Errorf("%s ended %s %s with %d possible effects after %+v; want sent by a second attempt with a new fence",
 					d.ID, d.State, d.Reason, d.PossibleEffects, d.Attempts)
 			}
 		}
@@ -91,7 +91,7 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 				until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonBackoff })
 				d := w.read(id)
 				if d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 20*time.Minute || len(d.Attempts) != 2 || w.provider.requests() != 2*(i+1) {
-					t.Errorf("%s %d: next attempt at %v after %d requests in all; want two requests each, and then the wait of the policy",
+					t.Errorf("%s %d: next attempt at %v after %d requests in total; want two requests each and then the policy's backoff",
 						typ, i, d.NextAttemptAt, w.provider.requests())
 				}
 				// The second of the two requests counts as a failure of the provider.
@@ -104,7 +104,7 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 }
 
 // An immediate resend of a rejected retry is not charged to the retry budget again.
-func TestRestart_ARetryIsOneRetry(t *testing.T) {
+func TestRestart_ResendSpendsNoRetryBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const retries = 10 // the initial retry budget of an account

@@ -42,7 +42,7 @@ func TestRetryDelay_RespectsRetryAfter(t *testing.T) {
 			t.Fatalf("after an unknown: got %v, want between 7s and 7.7s", got)
 		}
 		if got := retryDelay(l, time.Second, true); got < 3*time.Second || got > 6*time.Second {
-			t.Fatalf("after an unknown, asked back in a second: got %v, want between 3s and 6s", got)
+			t.Fatalf("after an unknown outcome with Retry-After 1s: got %v, want between 3s and 6s", got)
 		}
 	}
 }

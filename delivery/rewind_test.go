@@ -97,13 +97,13 @@ func wantRewound(t *testing.T, w *world, s *sharedStore) {
 		t.Errorf("got %s %s after it was resumed, want sent", d.State, d.Reason)
 	}
 	s.set(func() { s.kept = "" }) // the mark reappears after the next check
-	until(t, "the mark moves on", func() bool {
+	until(t, "a new mark is stored", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.kept != ""
 	})
 	if got := w.degraded(); len(got) != 0 {
-		t.Errorf("degraded are %v after it was resumed, want none", got)
+		t.Errorf("degraded parts are %v after the resume, want none", got)
 	}
 }
 
@@ -116,11 +116,11 @@ func TestRewound_AtTheStartBeforeAnyLease(t *testing.T) {
 		first.stop()
 
 		s, ledger := newSharedStore(), &markedLedger{rewound: true, forgetful: true}
-		s.kept = "of commits that are gone"
+		s.kept = "mark of a lost commit"
 		w := openWorld(t, first.path, s.use, ledger.use)
 		ledger.mu.Lock()
 		if got := ledger.asked[0]; got != s.kept {
-			t.Errorf("the ledger was asked for %q first, want what the store kept", got)
+			t.Errorf("the first mark checked was %q, want the one in the store", got)
 		}
 		ledger.mu.Unlock()
 		w.putAway(due) // leased and then requeued
@@ -151,12 +151,12 @@ func TestRewound_DetectedAfterRedisRecovers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, ledger := newSharedStore(), &markedLedger{rewound: true}
-		s.away, s.kept = true, "of commits that are gone"
+		s.away, s.kept = true, "mark of a lost commit"
 		w := newWorld(t, s.use, ledger.use)
 		w.awaitDegraded(s.reg, "redis", "caps_rebuilding")
 		ledger.mu.Lock()
 		if len(ledger.asked) != 0 {
-			t.Errorf("the ledger was asked for %q while the store was away, want nothing", ledger.asked)
+			t.Errorf("checked the marks %q while the store was unavailable, want none", ledger.asked)
 		}
 		ledger.mu.Unlock()
 		s.set(func() { s.away = false })
@@ -175,7 +175,7 @@ func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 			until(t, "it is trusted", func() bool { return ledger.trusted.Load() == n })
 		}
 		if got := w.degraded(); slices.Contains(got, "ledger_rewound") {
-			t.Errorf("degraded are %v, want no rewind", got)
+			t.Errorf("degraded parts are %v, want no ledger_rewound", got)
 		}
 	})
 }

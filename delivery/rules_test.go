@@ -44,12 +44,12 @@ func TestAdopt(t *testing.T) {
 	// This engine has no secret for unsubscribe links.
 	err = e.setRules(&request.Rules{Policies: policies(t, "third", body+"40m\nunsubscribe: true\n"), PublicURL: "https://notify.example.com"})
 	if err == nil || !strings.Contains(err.Error(), "third") {
-		t.Errorf("got %v, want the rules refused with the type's name", err)
+		t.Errorf("got %v, want an error that names the type", err)
 	}
 	err = e.setRules(&request.Rules{Policies: policies(t, "fourth", body+"50m\n"),
 		Accounts: map[notifier.Channel]map[string]channels.Channel{notifier.ChannelEmail: {"main": nil}}})
 	if err == nil || !strings.Contains(err.Error(), "email.main") {
-		t.Errorf("got %v, want the rules refused with the account's name", err)
+		t.Errorf("got %v, want an error that names the account", err)
 	}
 	want("second", "third", "30m0s")
 	// Retention does not shrink, because accepted deliveries keep their longer tombstones.

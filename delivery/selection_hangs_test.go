@@ -33,7 +33,7 @@ func TestCancelAll_LedgerHangs(t *testing.T) {
 		began := time.Now()
 		_, err := w.engine.CancelAll(t.Context(), selection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		if took := time.Since(began); err == nil || took >= 30*time.Second {
-			t.Errorf("got %v after %s, want an error before the server cuts it off", err, took)
+			t.Errorf("got %v after %s, want an error before the server's timeout", err, took)
 		}
 	})
 }

@@ -29,7 +29,7 @@ type searched struct {
 
 func (s *searched) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if s.faulty {
-		panic("a fault of ours")
+		panic("injected panic")
 	}
 	return s.faultyLedger.CancelMany(ctx, tenant, ids, by)
 }
@@ -153,7 +153,7 @@ func TestResolveAll_AndRedrive(t *testing.T) {
 		}
 		redrive, err := w.engine.RedriveAll(t.Context(), sel, notifier.Redrive{By: "ann"})
 		if err != nil || redrive.Refused != 3 || w.provider.requests() != 3 {
-			t.Errorf("without a word: got %+v, %v, and %d requests; want three refused", redrive, err, w.provider.requests())
+			t.Errorf("without a resolution: got %+v, %v, and %d requests; want three refused", redrive, err, w.provider.requests())
 		}
 		<-time.After(time.Hour)
 		sel.DryRun = true
@@ -217,6 +217,6 @@ func wantField(t *testing.T, err error, code notifier.Code, field string) {
 	t.Helper()
 	var e *notifier.Error
 	if !errors.As(err, &e) || e.Code != code || e.Field != field {
-		t.Errorf("got %v, want %s of %s", err, code, field)
+		t.Errorf("got %v, want %s for field %s", err, code, field)
 	}
 }

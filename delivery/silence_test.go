@@ -74,7 +74,7 @@ func TestLedger_HungQueriesTimeOut(t *testing.T) {
 		if d := w.settled(w.accept(request("alert", "k")).ID); d.State != notifier.StateSent {
 			t.Errorf("got %s %s, want sent", d.State, d.Reason)
 		}
-		until(t, "all are asked again", func() bool {
+		until(t, "every query was retried", func() bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return l.asked["expire"] > 1 && l.asked["lanes"] > 1 && l.asked["receipts"] > 1 && l.asked["delivery"] > 0

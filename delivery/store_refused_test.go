@@ -65,18 +65,18 @@ func TestStore_RefusedCalls(t *testing.T) {
 			w.wantSent("alert", "a")
 			waits := w.accept(request("waiter", "b")).ID
 			until(t, "it waits", func() bool { return w.read(waits).Reason == notifier.ReasonRedisDown })
-			until(t, "it is said", func() bool { return slices.Contains(w.degraded(), "redis_refuses") })
+			until(t, "redis_refuses is reported", func() bool { return slices.Contains(w.degraded(), "redis_refuses") })
 			if got := gauge(t, s.reg, "notifier_degraded", "redis_refuses"); got != 1 {
 				t.Errorf("the gauge of redis_refuses is %v, want 1", got)
 			}
 			may("+")
 			if d := w.settled(waits); d.Reason != notifier.ReasonCapped {
-				t.Errorf("with the rights: got %s %s, want it capped by what was sent meanwhile", d.State, d.Reason)
+				t.Errorf("with permissions granted: got %s %s, want capped by the earlier send", d.State, d.Reason)
 			}
 			w.wantSent("nudge", "c")
 			w.stop()
 			if n := strings.Count(log.String(), "redis rejected rates/take.lua"); n != 1 {
-				t.Errorf("the log says %d times that the script is refused, want once:\n%s", n, log.String())
+				t.Errorf("the rejected script was logged %d times, want once:\n%s", n, log.String())
 			}
 		})
 	}

@@ -128,7 +128,7 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 					for _, id := range ids {
 						d := w.settled(id)
 						if d.State != notifier.StateSent || d.PossibleEffects != 1 || len(d.Attempts) != calls {
-							t.Errorf("%s %s after %d attempts, of which %d may have arrived; want it sent by the first that was not refused", d.State, d.Reason, len(d.Attempts), d.PossibleEffects)
+							t.Errorf("%s %s after %d attempts with %d possible effects; want sent by the first attempt that was not rejected", d.State, d.Reason, len(d.Attempts), d.PossibleEffects)
 						}
 					}
 					if n := w.provider.requests(); !s.fell.Load() || n != messages*calls {
@@ -140,8 +140,8 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 	}
 }
 
-// This repeats the previous test with a real Redis and real time. On a busy machine some
-// leases may expire, but not all.
+// This is TestSendFirst_TheStoreFallsSilent with a real Redis and real time. On a busy machine
+// some leases may expire, but not all.
 func TestSendFirst_RedisFallsSilent(t *testing.T) {
 	t.Parallel()
 	for name, fall := range map[string]func(*servertest.Redis) error{"stopped": (*servertest.Redis).Pause, "killed": (*servertest.Redis).Kill} {

@@ -182,7 +182,7 @@ func (w *world) awaitDegraded(reg *prometheus.Registry, want ...string) {
 	w.t.Helper()
 	until(w.t, "degraded are "+strconv.Quote(cmp.Diff([]string(nil), want)), func() bool { return slices.Equal(w.degraded(), want) })
 	if got := gauge(w.t, reg, "notifier_degraded"); got != float64(len(want)) {
-		w.t.Errorf("the gauge says that %v parts are degraded, want %d", got, len(want))
+		w.t.Errorf("the gauge reports %v degraded parts, want %d", got, len(want))
 	}
 	for _, part := range want {
 		if got := gauge(w.t, reg, "notifier_degraded", part); got != 1 {
@@ -195,7 +195,7 @@ func (w *world) awaitDegraded(reg *prometheus.Registry, want ...string) {
 func (w *world) wantCapped(key string) {
 	w.t.Helper()
 	if d := w.settled(w.accept(request("alert", key)).ID); d.Reason != notifier.ReasonCapped {
-		w.t.Errorf("got %s %s, want it capped: the units of before count", d.State, d.Reason)
+		w.t.Errorf("got %s %s, want capped by earlier sends", d.State, d.Reason)
 	}
 }
 
@@ -224,7 +224,7 @@ func TestStore_LostDataIsRebuiltFromTheLedger(t *testing.T) {
 		s.set(func() { close(s.filling) })
 		w.awaitDegraded(s.reg, "redis_data_lost") // reported until the lost tombstones would have expired
 		if d := w.settled(id); d.Reason != notifier.ReasonCapped {
-			t.Errorf("got %s %s, want it capped by what was sent before the loss", d.State, d.Reason)
+			t.Errorf("got %s %s, want capped by the send before the data loss", d.State, d.Reason)
 		}
 	})
 }
@@ -265,7 +265,7 @@ func TestStore_LeasedWhileTheCapsAreRebuilt(t *testing.T) {
 		until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonRedisDown })
 		s.set(func() { close(s.filling) })
 		if d := w.settled(id); d.Reason != notifier.ReasonCapped {
-			t.Errorf("got %s %s, want it capped by what was sent before the loss", d.State, d.Reason)
+			t.Errorf("got %s %s, want capped by the send before the data loss", d.State, d.Reason)
 		}
 	})
 }
@@ -287,7 +287,7 @@ func TestStore_EmptyAtStartup(t *testing.T) {
 
 func TestStore_CapsAreRebuiltAfterOutage(t *testing.T) {
 	t.Parallel()
-	for name, atStart := range map[string]bool{"away while running": false, "away at the start": true} {
+	for name, atStart := range map[string]bool{"unavailable while running": false, "unavailable at startup": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -334,7 +334,7 @@ func TestStore_LaterNodesReportLoss(t *testing.T) {
 	})
 }
 
-func TestStore_LossWhileNobodyRan(t *testing.T) {
+func TestStore_LossWhileNoNodeRan(t *testing.T) {
 	t.Parallel()
 	for name, used := range map[string]bool{"a used ledger": true, "a new ledger": false} {
 		t.Run(name, func(t *testing.T) {
@@ -351,7 +351,7 @@ func TestStore_LossWhileNobodyRan(t *testing.T) {
 				w.awaitDegraded(s.reg, "redis_data_lost")
 				s.set(func() {
 					if time.Until(s.lost) <= 0 {
-						t.Error("the store was not told that it lost its data")
+						t.Error("the data-loss flag was not set in the store")
 					}
 				})
 			})
@@ -383,12 +383,12 @@ func TestStore_Settings(t *testing.T) {
 		w.awaitDegraded(s.reg, "redis_config")
 		w.wantSent("nudge", "a")
 		if got := w.engine.Faults(); len(got) != 1 || got[0] != "redis_config: maxmemory-policy is allkeys-lru" {
-			t.Errorf("got the faults %q, want what is wrong, after its part", got)
+			t.Errorf("got the faults %q, want one, prefixed with redis_config", got)
 		}
 		s.set(func() { s.faults = nil })
 		w.awaitDegraded(s.reg)
 		if got := w.engine.Faults(); len(got) != 0 {
-			t.Errorf("got the faults %q of stores that are set well", got)
+			t.Errorf("got the faults %q for a correctly configured store", got)
 		}
 	})
 }
@@ -419,7 +419,7 @@ func TestLedgerAudit_ReportsFaults(t *testing.T) {
 		})
 		w.awaitDegraded(s.reg, "ledger_config")
 		if got := w.engine.Faults(); len(got) != 1 || got[0] != "ledger_config: fsync: set it on" {
-			t.Errorf("got the faults %q, want what is wrong, after its part", got)
+			t.Errorf("got the faults %q, want one, prefixed with ledger_config", got)
 		}
 		set(nil, errAway)
 		time.Sleep(5 * time.Minute)

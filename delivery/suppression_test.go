@@ -75,7 +75,7 @@ func TestSuppression_NoCallAndNoCap(t *testing.T) {
 				// The suppression is gone, and the suppressed delivery used no cap unit.
 				got := w.ending(w.settled(w.accept(to("capped", "free", "x", time.Time{})).ID))
 				if d := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, got); d != "" {
-					t.Errorf("undone (-want +got):\n%s", d)
+					t.Errorf("after unsuppressing (-want +got):\n%s", d)
 				}
 			})
 		})
@@ -148,7 +148,7 @@ func TestInvalidation_OnlyForInvalidAddress(t *testing.T) {
 						}
 					}
 					if !tc.res.InvalidSince.IsZero() && (!s.Since.Equal(died) || !strings.Contains(s.Evidence, "dead since 2026-01-02T03:04:05Z")) {
-						t.Errorf("got it dead since %v, %q", s.Since, s.Evidence)
+						t.Errorf("got Since %v and evidence %q", s.Since, s.Evidence)
 					}
 				}
 			})
@@ -233,7 +233,7 @@ func TestInvalidation_Stop(t *testing.T) {
 		}
 		again := to("nudge", "again", list[0].Address.Value, time.Now().Add(time.Hour))
 		if got := w.ending(w.settled(w.accept(again).ID)); got.State != notifier.StateSuppressed {
-			t.Errorf("registered anew: got %s, want it suppressed: only the person takes a STOP back", got.State)
+			t.Errorf("registered again: got %s, want suppressed: only the recipient can undo a STOP", got.State)
 		}
 		w.provider.answer = nil
 		if got := w.ending(w.settled(w.accept(to("alert", "other", list[0].Address.Value, time.Time{})).ID)); got.State != notifier.StateSent {
@@ -248,7 +248,7 @@ func TestInvalidation_WithItsOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.provider.answer = script(result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress))
-		w.ledger.set(nil, func() error { return errors.New("the ledger is away") })
+		w.ledger.set(nil, func() error { return errors.New("ledger unavailable") })
 		id := w.accept(to("alert", "k", "x", time.Time{})).ID
 		until(t, "an outcome that is not written", func() bool { return w.engine.Unwritten() > 0 })
 		if got := w.suppressions(); len(got) != 0 {
@@ -270,7 +270,7 @@ func TestSuppressDelivery(t *testing.T) {
 			Address: notifier.Address{Value: "x", RegisteredAt: now}}
 		say := func(cause notifier.SuppressionCause, since time.Time) {
 			t.Helper()
-			for range 2 { // a receipt may come twice
+			for range 2 { // receipts can be duplicated
 				if err := w.engine.SuppressDelivery(t.Context(), d, cause, "a receipt", since); err != nil {
 					t.Fatal(err)
 				}
@@ -296,7 +296,7 @@ func TestSuppressDelivery(t *testing.T) {
 			say(notifier.CauseInvalidAddress, time.Time{})
 		}
 		if got := len(w.suppressions()); got > 2+10 {
-			t.Errorf("got %d suppressions, want the brake to hold", got)
+			t.Errorf("got %d suppressions, want automatic suppression suspended", got)
 		}
 	})
 }
@@ -311,17 +311,17 @@ func TestSuppress_Invalid(t *testing.T) {
 			code  notifier.Code
 			field string
 		}{
-			"about nobody":     {notifier.Suppression{Channel: notifier.ChannelAPNs}, notifier.CodeInvalid, "address"},
-			"about two":        {notifier.Suppression{Address: address, Recipient: "u_1"}, notifier.CodeInvalid, "address"},
-			"no such cause":    {notifier.Suppression{Recipient: "u_1", Cause: "dislike"}, notifier.CodeInvalid, "cause"},
-			"a dead recipient": {notifier.Suppression{Recipient: "u_1", Cause: notifier.CauseInvalidAddress}, notifier.CodeInvalid, "cause"},
-			"no such channel":  {notifier.Suppression{Address: address, Channel: "pigeon"}, notifier.CodeInvalid, "channel"},
-			"no such type":     {notifier.Suppression{Address: address, Type: "none"}, notifier.CodeUnknownType, "type"},
+			"no address or recipient":         {notifier.Suppression{Channel: notifier.ChannelAPNs}, notifier.CodeInvalid, "address"},
+			"both address and recipient":      {notifier.Suppression{Address: address, Recipient: "u_1"}, notifier.CodeInvalid, "address"},
+			"no such cause":                   {notifier.Suppression{Recipient: "u_1", Cause: "dislike"}, notifier.CodeInvalid, "cause"},
+			"invalid_address for a recipient": {notifier.Suppression{Recipient: "u_1", Cause: notifier.CauseInvalidAddress}, notifier.CodeInvalid, "cause"},
+			"no such channel":                 {notifier.Suppression{Address: address, Channel: "pigeon"}, notifier.CodeInvalid, "channel"},
+			"no such type":                    {notifier.Suppression{Address: address, Type: "none"}, notifier.CodeUnknownType, "type"},
 		} {
 			_, err := w.engine.Suppress(t.Context(), tc.s)
 			var own *notifier.Error
 			if !errors.As(err, &own) || own.Code != tc.code || own.Field != tc.field {
-				t.Errorf("%s: got %v, want %s at %s", name, err, tc.code, tc.field)
+				t.Errorf("%s: got %v, want %s for field %s", name, err, tc.code, tc.field)
 			}
 		}
 	})

@@ -51,7 +51,7 @@ func TestTallies(t *testing.T) {
 			w.settled(first.ID)
 		}
 		if got := w.tallied(); len(got) != 0 {
-			t.Errorf("got %v at once, want it with the next write", got)
+			t.Errorf("got %v immediately, want no counts before the next flush", got)
 		}
 		w.provider.answer = script(result(notifier.OutcomeRejected, notifier.ReasonRefused))
 		w.settled(w.accept(request("alert", "refused")).ID)
@@ -67,7 +67,7 @@ func TestTallies(t *testing.T) {
 		w.resume(pause.ID)
 		for range 2 {
 			if got := w.accept(request("alert", key(2))); !got.Replayed || got.ID != first.ID {
-				t.Fatalf("got %+v, want a repeat", got)
+				t.Fatalf("got %+v, want a replay", got)
 			}
 		}
 		time.Sleep(2 * time.Second)
@@ -96,7 +96,7 @@ func TestTallies_ReadTriggersFlush(t *testing.T) {
 			return err == nil && len(got) == 2
 		})
 		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("it took %s, want a second or so", took)
+			t.Errorf("counting took %s, want about a second", took)
 		}
 	})
 }
@@ -116,14 +116,14 @@ func (f *tallyFaults) AddTallies(ctx context.Context, by notifier.Owner, number 
 	}
 	err := f.faultyLedger.AddTallies(ctx, by, number, add)
 	if f.loseAnswers.Add(-1) >= 0 {
-		return errors.Join(err, errors.New("the answer was lost"))
+		return errors.Join(err, errors.New("response lost"))
 	}
 	return err
 }
 
 // Lost responses, a crash and a restart never cause double counting. Only the last seconds
 // before the crash are lost.
-func TestTallies_NeverMoreThanHappened(t *testing.T) {
+func TestTallies_NeverDoubleCount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
@@ -150,7 +150,7 @@ func TestTallies_NeverMoreThanHappened(t *testing.T) {
 		send(w, "b", 4) // counted while the first batch is retried
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		wantCount("after lost answers", 7)
+		wantCount("after lost responses", 7)
 
 		faults.dead.Store(true)
 		send(w, "lost", 5)
@@ -186,10 +186,10 @@ func TestTallies_UnknownIsCorrected(t *testing.T) {
 		then func(*world, notifier.DeliveryID)
 		want map[notifier.Tally]int64
 	}{
-		"receipt: sent":      {by(notifier.StateSent), sent},
-		"receipt: delivered": {by(notifier.StateDelivered), map[notifier.Tally]int64{nudge(notifier.StatePending, ""): 1, nudge(notifier.StateSent, ""): 1, nudge(notifier.StateDelivered, ""): 1}},
-		"a person: sent":     {word(true), sent},
-		"a person: not sent": {word(false), map[notifier.Tally]int64{nudge(notifier.StatePending, ""): 1, nudge(notifier.StateUnknown, notifier.ReasonReplyLost): 1}},
+		"receipt: sent":        {by(notifier.StateSent), sent},
+		"receipt: delivered":   {by(notifier.StateDelivered), map[notifier.Tally]int64{nudge(notifier.StatePending, ""): 1, nudge(notifier.StateSent, ""): 1, nudge(notifier.StateDelivered, ""): 1}},
+		"resolved as sent":     {word(true), sent},
+		"resolved as not sent": {word(false), map[notifier.Tally]int64{nudge(notifier.StatePending, ""): 1, nudge(notifier.StateUnknown, notifier.ReasonReplyLost): 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -68,10 +68,10 @@ func TestUnsubscribe(t *testing.T) {
 		sealed, ok := strings.CutPrefix(link, publicURL+notifier.UnsubscribePath)
 		raw, err := base64.RawURLEncoding.DecodeString(sealed)
 		if !ok || err != nil || strings.Contains(string(raw), "ann") || strings.Contains(string(raw), "digest") {
-			t.Fatalf("got %s: %q, %v; want it sealed", link, raw, err)
+			t.Fatalf("got %s: %q, %v; want an encrypted link", link, raw, err)
 		}
 		if s, err := w.engine.Unsubscription(sealed); err != nil || s.Address.Value != "ann@example.com" || len(w.suppressions()) != 0 {
-			t.Errorf("looked at: got %+v, %v, with %d suppressions, want hers and none", s, err, len(w.suppressions()))
+			t.Errorf("preview: got %+v, %v, with %d suppressions; want ann's address and no suppression", s, err, len(w.suppressions()))
 		}
 		w.stop()
 
@@ -147,7 +147,7 @@ func TestUnsubscribe_Forged(t *testing.T) {
 }
 
 // The email body is rendered once, with a placeholder for each address's link.
-func TestUnsubscribe_InTheText(t *testing.T) {
+func TestUnsubscribe_PlaceholderInBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, mailed)
@@ -163,7 +163,7 @@ func TestUnsubscribe_InTheText(t *testing.T) {
 		r := mail("digest", "own", "ann@example.com")
 		r.Data["unsubscribe_url"] = "https://evil.example"
 		if _, err := w.engine.Accept(t.Context(), r); err == nil {
-			t.Error("a request that brings its own link is accepted")
+			t.Error("a request that sets unsubscribe_url was accepted")
 		}
 	})
 }
@@ -178,7 +178,7 @@ func TestNew_LinksRequireURLAndSecret(t *testing.T) {
 	} {
 		cfg.Policies, cfg.Templates = policies, templates
 		if _, err := delivery.New(cfg); err == nil || !strings.Contains(err.Error(), "digest") {
-			t.Errorf("%s: got %v, want it refused with the type's name", name, err)
+			t.Errorf("%s: got %v, want an error that names the type", name, err)
 		}
 	}
 }

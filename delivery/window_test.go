@@ -68,14 +68,14 @@ func TestAccept_ReplayAgeAndKeyExpiry(t *testing.T) {
 		first := w.accept(request("alert", "k"))
 		w.settled(first.ID)
 		if got := w.accept(request("alert", "k")); !got.Replayed || agedBetween(t, reg, 3*day, 7*day) != 0 {
-			t.Errorf("at once: got %+v, want a repeat that is not old", got)
+			t.Errorf("immediately: got %+v, want a recent replay", got)
 		}
 		ahead.Store(int64(7*day - time.Hour))
 		if got := w.accept(request("alert", "k")); !got.Replayed || got.ID != first.ID {
-			t.Errorf("an hour before the window of seven days ends: got %+v, want a repeat of %v", got, first.ID)
+			t.Errorf("an hour before the seven-day window ends: got %+v, want a replay of %v", got, first.ID)
 		}
 		if got := agedBetween(t, reg, 3*day, 7*day); got != 1 {
-			t.Errorf("%d repeats are counted as between three and seven days old, want 1", got)
+			t.Errorf("%d replays are counted as between three and seven days old, want 1", got)
 		}
 		ahead.Store(int64(7*day + 2*time.Hour)) // the window starts when the first notification expires
 		if got := w.accept(request("alert", "k")); got.Replayed || got.ID == first.ID {

@@ -19,7 +19,7 @@ func TestCaps_RoundTrip(t *testing.T) {
 		Window: time.Hour + time.Microsecond, Then: notifier.CapSuppress}
 	for name, c := range map[string]struct {
 		caps  []notifier.Cap
-		bytes int // at most; 0: any number
+		bytes int // maximum encoded size, or 0 for no limit
 	}{
 		"none":                    {nil, 0},
 		"one":                     {[]notifier.Cap{daily}, 80},
@@ -45,7 +45,7 @@ func TestCaps_RoundTrip(t *testing.T) {
 	}
 }
 
-// Ledgers from before have all caps as JSON.
+// Older ledgers store all caps as JSON.
 func TestDecodeCaps_JSON(t *testing.T) {
 	t.Parallel()
 	got, err := ledger.DecodeCaps(`[{"name":"daily","key":"369d","slot":"adcc","limit":2,"window":10000000000,"then":"suppress"}]`)

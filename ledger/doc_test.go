@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// transition is a row of the table of transitions.
+// transition is a row of a transition table.
 type transition struct{ number, method, changes string }
 
 func transitionsIn(t *testing.T, file string, row *regexp.Regexp) (all []transition) {
@@ -24,14 +24,14 @@ func transitionsIn(t *testing.T, file string, row *regexp.Regexp) (all []transit
 	return all
 }
 
-// The table is in the package comment for who writes a ledger, and on a page for
-// who runs one. Both have the same transitions, and each is a method.
-func TestTransitions_AsOnThePage(t *testing.T) {
+// The package comment and docs/states.md list the same transitions, and each names a ledger
+// method.
+func TestTransitions_MatchDocs(t *testing.T) {
 	t.Parallel()
 	got := transitionsIn(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
 	want := transitionsIn(t, "../docs/states.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
 	if len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("the package comment has\n%q\nand the page\n%q", got, want)
+		t.Errorf("the package comment has\n%q\nbut docs/states.md has\n%q", got, want)
 	}
 	methods := map[string]bool{}
 	for _, of := range []reflect.Type{reflect.TypeFor[Ledger](), reflect.TypeFor[Redriver]()} {

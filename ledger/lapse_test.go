@@ -24,11 +24,11 @@ func TestCourse_Lapse(t *testing.T) {
 			Lapse{notifier.Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StatePending, notifier.ReasonDue}, Course{Order: claimFirst, Tries: 1}},
 		"send first": {Course{Order: sendFirst, Maybe: 1}, false, notifier.Terms{},
 			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StatePending, notifier.ReasonDue}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
-		"send first that is not to be repeated": {Course{Order: sendFirst}, false, notifier.Terms{Unknown: notifier.UnknownStop},
+		"send first with unknown: stop": {Course{Order: sendFirst}, false, notifier.Terms{Unknown: notifier.UnknownStop},
 			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, worker}, Course{Order: sendFirst, Tries: 1, Maybe: 1}},
 		"the last attempt": {Course{Order: claimFirst, Tries: 2}, false, notifier.Terms{Retry: notifier.Retry{MaxAttempts: 3}},
 			Lapse{notifier.Attempt{Outcome: unsent, Reason: lapsed}, false, notifier.StateDead, notifier.ReasonAttemptsUsed}, Course{Order: claimFirst, Tries: 3}},
-		"the last that may arrive": {Course{Order: sendFirst, Maybe: 1}, false, notifier.Terms{Retry: notifier.Retry{MaxAttempts: 1, MaxUnknown: 2}},
+		"max_unknown reached": {Course{Order: sendFirst, Maybe: 1}, false, notifier.Terms{Retry: notifier.Retry{MaxAttempts: 1, MaxUnknown: 2}},
 			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateUnknown, notifier.ReasonUnknownsUsed}, Course{Order: sendFirst, Tries: 1, Maybe: 2}},
 		"cancelled meanwhile": {Course{Order: sendFirst, Cancel: notifier.ReasonOperator}, false, notifier.Terms{Unknown: notifier.UnknownStop},
 			Lapse{notifier.Attempt{Outcome: unknown, Reason: lapsed}, true, notifier.StateCancelled, notifier.ReasonOperator},
@@ -50,8 +50,8 @@ func TestCourse_Return(t *testing.T) {
 		reason notifier.Reason
 		after  Course
 	}{
-		"nothing happened":     {Course{}, notifier.Return{}, notifier.StatePending, notifier.ReasonDue, Course{}},
-		"it says why it waits": {Course{}, notifier.Return{Reason: notifier.ReasonBreaker, Fail: true}, notifier.StatePending, notifier.ReasonBreaker, Course{Fails: 1}},
+		"nothing happened":    {Course{}, notifier.Return{}, notifier.StatePending, notifier.ReasonDue, Course{}},
+		"wait reason is kept": {Course{}, notifier.Return{Reason: notifier.ReasonBreaker, Fail: true}, notifier.StatePending, notifier.ReasonBreaker, Course{Fails: 1}},
 		"the attempts are used up": {Course{Tries: 1}, notifier.Return{Reason: notifier.ReasonBackoff, Try: true, Maybe: true},
 			notifier.StateDead, notifier.ReasonAttemptsUsed, Course{Tries: 2, Maybe: 1}},
 		"cancelled meanwhile": {Course{Cancel: notifier.ReasonCaller}, notifier.Return{Reason: notifier.ReasonBackoff},

@@ -9,16 +9,16 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// many is a ledger of notifications of one recipient, a millisecond apart from the
-// first on. Those from unlisted on and before listed are in its directory.
+// fakeLooker holds n notifications for one recipient, one millisecond apart. The search index
+// covers the positions [unlisted, listed).
 type many struct {
 	n, unlisted, listed int
 
 	fits func(i int) bool
-	// typed says which are digests; nil: all.
+	// typed reports whether a notification has the type "digest". If it is nil, all do.
 	typed  func(i int) bool
 	looked int
-	// stretch is how many notifications a stretch of the directory has; 0: ten.
+	// stretch is the number of notifications per index segment, at least 10.
 	stretch int
 }
 
@@ -83,8 +83,8 @@ func (m *many) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err erro
 func all(int) bool  { return true }
 func none(int) bool { return false }
 
-// A search that finds nothing gives up in time, and the next goes on from there.
-func TestSearch_LooksAtSoManyRows(t *testing.T) {
+// A search without matches stops at the row limit, and the next page continues from there.
+func TestSearch_StopsAtRowLimit(t *testing.T) {
 	t.Parallel()
 	m := &many{n: 2*searchRows + searchRows/2, fits: none}
 	s, pages := notifier.Search{Limit: 50}, 0
@@ -95,7 +95,7 @@ func TestSearch_LooksAtSoManyRows(t *testing.T) {
 			t.Fatalf("got %v, %v; want nothing", page.IDs, err)
 		}
 		if m.looked > searchRows+mostLook {
-			t.Errorf("page %d looked at %d rows, want some %d", pages, m.looked, searchRows)
+			t.Errorf("page %d read %d rows, want about %d", pages, m.looked, searchRows)
 		}
 		s.Before = page.Next
 		pages++
@@ -105,9 +105,9 @@ func TestSearch_LooksAtSoManyRows(t *testing.T) {
 	}
 }
 
-// Where a search gives up there may be another tenant's notification: a cursor names
-// none that was not found.
-func TestSearch_CursorsNameNobodyElses(t *testing.T) {
+// A search may stop at another tenant's notification, so a cursor must reveal only IDs that
+// were returned.
+func TestSearch_CursorHidesOtherTenantsIDs(t *testing.T) {
 	t.Parallel()
 	m := &many{n: searchRows + searchRows/2, fits: none}
 	page, err := Search(t.Context(), &notifier.Search{Limit: 50}, m)
@@ -116,21 +116,20 @@ func TestSearch_CursorsNameNobodyElses(t *testing.T) {
 	}
 	at := m.id(int(page.Next.Time().UnixMilli()) - 1000)
 	if page.Next == at {
-		t.Errorf("got the cursor %v, which is a notification", page.Next)
+		t.Errorf("the cursor %v reveals a notification ID", page.Next)
 	}
-	for _, found := range []notifier.ID{at, page.Next} { // of the same moment, or the very one
+	for _, found := range []notifier.ID{at, page.Next} { // a result in the same millisecond, or equal to the cursor
 		if got := unnamed(at, []notifier.ID{m.id(m.n), found}); got != found {
-			t.Errorf("after %v was found: got %v, want it", found, got)
+			t.Errorf("with the result %v: got the cursor %v, want that result", found, got)
 		}
 	}
 	if got := unnamed(at, []notifier.ID{m.id(m.n)}); got != page.Next {
-		t.Errorf("after a later one was found: got %v, want %v", got, page.Next)
+		t.Errorf("with only a newer result: got %v, want %v", got, page.Next)
 	}
 }
 
-// Every notification is on one page, whether it is in the directory or newer, and
-// however many there are for a name.
-func TestSearch_PagesOfOneName(t *testing.T) {
+// A search by recipient returns each notification once, for any page size and index coverage.
+func TestSearch_PaginatesByRecipient(t *testing.T) {
 	t.Parallel()
 	const n = 160
 	for _, listed := range [][2]int{{0, 0}, {0, 1}, {0, 77}, {0, n}, {30, 77}, {77, n}} {
@@ -152,20 +151,20 @@ func TestSearch_PagesOfOneName(t *testing.T) {
 				want = append(want, m.id(n-1-i))
 			}
 			if !slices.Equal(got, want) {
-				t.Errorf("%v listed, by %d: got %d notifications, want %d, the newest first", listed, limit, len(got), n)
+				t.Errorf("indexed %v, limit %d: got %d notifications, want %d, newest first", listed, limit, len(got), n)
 			}
 		}
 	}
 }
 
-// Every notification of a type is on one page, whether the type is rare in a stretch of the
-// directory or not. Where it is, the others are not looked at.
-func TestSearch_PagesOfOneType(t *testing.T) {
+// A search by type returns each notification once, whether the type is rare or common. Index
+// segments in which it is rare are not scanned.
+func TestSearch_PaginatesByType(t *testing.T) {
 	t.Parallel()
 	const n, size = 1000, 100
 	for name, typed := range map[string]func(int) bool{
-		"rare": func(i int) bool { return i%50 == 3 }, "as many as are rare": func(i int) bool { return i%size < rareTypes },
-		"one more": func(i int) bool { return i%size <= rareTypes }, "frequent": func(i int) bool { return i%2 == 0 },
+		"rare": func(i int) bool { return i%50 == 3 }, "at the rare limit": func(i int) bool { return i%size < rareTypes },
+		"above the rare limit": func(i int) bool { return i%size <= rareTypes }, "frequent": func(i int) bool { return i%2 == 0 },
 		"now and then": func(i int) bool { return i/size%3 == 1 || i%size == 0 }, "once": func(i int) bool { return i == 5 }, "never": none,
 	} {
 		for _, listed := range [][2]int{{0, 0}, {0, n - 30}, {0, n}, {300, n - size}} {
@@ -186,10 +185,10 @@ func TestSearch_PagesOfOneType(t *testing.T) {
 					}
 				}
 				if !slices.Equal(got, want) {
-					t.Errorf("%s, %v listed, by %d: got %d notifications, want %d, the newest first", name, listed, limit, len(got), len(want))
+					t.Errorf("%s, indexed %v, limit %d: got %d notifications, want %d, newest first", name, listed, limit, len(got), len(want))
 				}
 				if listed == [2]int{0, n} && (name == "once" || name == "never") && m.looked > 0 {
-					t.Errorf("%s: looked at %d notifications, want those in the directory alone", name, m.looked)
+					t.Errorf("%s: scanned %d notifications, want only index lookups", name, m.looked)
 				}
 			}
 		}
@@ -213,8 +212,7 @@ func TestStretch_Full(t *testing.T) {
 	}
 }
 
-// Names are found in the millisecond in which they were entered, however long
-// after the start of the stretch that is.
+// Find returns the exact millisecond of each entry, even long after the segment's start.
 func TestStretch_Find(t *testing.T) {
 	t.Parallel()
 	from := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Terms that differ in anything but their caps must not share a row.
+// Terms that differ in any field except Caps must have different keys.
 func TestKeyOfTerms_HasEveryField(t *testing.T) {
 	t.Parallel()
 	of := reflect.TypeFor[notifier.Terms]()
@@ -29,7 +29,7 @@ func TestKeyOfTerms_HasEveryField(t *testing.T) {
 			t.Fatalf("%s: this test has no value for it", of.Field(i).Name)
 		}
 		if got, want := KeyOfTerms(&terms) != KeyOfTerms(new(notifier.Terms)), of.Field(i).Name != "Caps"; got != want {
-			t.Errorf("%s: got another key: %v, want %v", of.Field(i).Name, got, want)
+			t.Errorf("%s: key changed = %v, want %v", of.Field(i).Name, got, want)
 		}
 	}
 }

@@ -13,13 +13,13 @@ import (
 
 var noon = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
-// after is a time so many minutes after noon.
+// minutesAfterNoon returns a timestamp for a fixture.
 func after(minutes int) *time.Time {
 	t := noon.Add(time.Duration(minutes) * time.Minute)
 	return &t
 }
 
-// call is an attempt by the owner w1.
+// newAttempt returns a one-minute attempt by the worker w1.
 func call(fence int64, outcome notifier.Outcome) notifier.AttemptView {
 	return notifier.AttemptView{Fence: fence, Worker: "w1", Outcome: outcome.String(), ProviderID: "m1", StartedAt: after(int(fence)), FinishedAt: after(int(fence) + 1)}
 }
@@ -28,7 +28,7 @@ func learned(kind notifier.EvidenceKind, a notifier.AttemptView) Learned {
 	return Learned{Kind: kind, Attempt: a}
 }
 
-// did is what a person did.
+// operatorEvidence returns the record of an operator action.
 func did(kind notifier.EvidenceKind, o notifier.Outcome) Learned {
 	return Learned{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: after(30)}, By: "ann", Why: "looked"}
 }
@@ -52,7 +52,7 @@ func TestRecords_Show(t *testing.T) {
 		state   notifier.State
 		reason  notifier.Reason
 		effects int
-		// attempts are fence and outcome of each, and a star if it was learned late.
+		// attempts lists each attempt's fence and outcome, with a star if it was reported late.
 		attempts string
 	}{
 		"waits": {record: Record{Wait: &Wait{notifier.ReasonBackoff, after(9)}, Tried: []Tried{{call(1, unsent), false}}},
@@ -71,27 +71,27 @@ func TestRecords_Show(t *testing.T) {
 			state: notifier.StateExpired, reason: notifier.ReasonTooLate},
 		"unknown": {record: Record{End: lost, Tried: swept},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, and sent as its owner says late": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, sent))}},
+		"unknown, late response says sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, and sent as the provider says": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLookup, call(1, sent))}},
+		"unknown, found by lookup": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLookup, call(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, sent as the provider says, and unknown as its owner says after that": {
+		"unknown, found by lookup, then a late unknown response": {
 			record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLookup, call(1, sent)), learned(notifier.EvidenceLate, call(1, unknown))}},
 			state:  notifier.StateSent, effects: 1, attempts: "1unknown 1sent* 1unknown*"},
-		"unknown, and its owner sent nothing": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLateUnsent, call(1, unsent))}},
+		"unknown, worker reports nothing sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLateUnsent, call(1, unsent))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, attempts: "1unknown 1not_sent*"},
 		"unknown, and refused late": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, notifier.OutcomeRejected))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown 1rejected*"},
-		"dead, and sent as its owner says late": {
+		"dead, late response says sent": {
 			record: Record{End: &End{State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, sent))}},
 			state:  notifier.StateDead, reason: notifier.ReasonAttemptsUsed, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, and a person says that it was sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, sent)}},
+		"unknown, resolved as sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, sent)}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown"},
-		"unknown, and a person says that it was not": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, unsent)}},
+		"unknown, resolved as not sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, unsent)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, and sent again by a person": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidenceRedrive, unknown)}},
+		"unknown, redriven": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidenceRedrive, unknown)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"cancelled by a person": {
+		"cancelled by an operator": {
 			record: Record{End: &End{State: notifier.StateCancelled, Reason: notifier.ReasonOperator}, Learned: []Learned{did(notifier.EvidenceCancel, unknown)}},
 			state:  notifier.StateCancelled, reason: notifier.ReasonOperator},
 		"sent, and delivered by receipt": {record: Record{End: ended(notifier.StateSent, "", sent), Learned: []Learned{receipt(notifier.StateDelivered, "")}},
@@ -122,8 +122,8 @@ func TestRecords_Show(t *testing.T) {
 	}
 }
 
-// Nothing that is recorded is lost on the way to who reads it.
-func TestRecords_ShowWhole(t *testing.T) {
+// Show copies every recorded field to the API representation.
+func TestRecords_ShowCopiesEveryField(t *testing.T) {
 	t.Parallel()
 	id := notifier.DeliveryID{Ordinal: 1}
 	delivered := receipt(notifier.StateDelivered, "")

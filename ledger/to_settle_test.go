@@ -10,9 +10,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Where as many were counted as are at most, each group of the state says that there
-// may be more.
-func TestToSettle_SaysWhereThereIsMore(t *testing.T) {
+// When a state reaches the counting limit, all of its groups have More set.
+func TestToSettle_SetsMoreAtLimit(t *testing.T) {
 	t.Parallel()
 	hour := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
 	got, err := ToSettle(func(state notifier.State, _ string, most int) ([]notifier.ToSettle, error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// blocker blocks a store or channel call until the test releases it.
+// callBlocker blocks a store or channel call until the test releases it.
 type held struct {
 	once    sync.Once
 	reached chan struct{}

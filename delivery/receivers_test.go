@@ -96,7 +96,7 @@ func (w *town) pace(host string, takes time.Duration) {
 	w.takes[host] = takes
 }
 
-// inFlight returns the number of unfinished calls to a receiver.
+// callsInFlight returns the number of unfinished calls to a receiver.
 func (w *town) under(host string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

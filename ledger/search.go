@@ -16,7 +16,7 @@ const (
 	// collectTime replaces the row limit for a bulk action, which selects as much as it can
 	// from one snapshot.
 	collectTime = 3 * time.Second
-	// leastLook and mostLook are the minimum and maximum number of notifications that a
+	// minSearchBatch and maxSearchBatch limit the number of notifications that a
 	// search requests in one batch.
 	leastLook, mostLook = 50, 5000
 	// clockSteps is how much later the timestamp in a notification ID may be than the

@@ -41,7 +41,7 @@ func (s timestamp) Minute() string {
 	return s.at.Format("2 Jan 15:04")
 }
 
-// Age returns the time elapsed since.
+// Age returns the time elapsed since s.
 func (s timestamp) Age() string { return roundDuration(s.now.Sub(s.at)) }
 
 // roundDuration formats a duration in its largest unit.

@@ -22,7 +22,7 @@ type pausesPage struct {
 	Events                   *events.Status
 	PausesError, EventsError string
 
-	// The options of the form. Type is preselected.
+	// Types and AccountNames are the options of the pause form, in which Type is preselected.
 	Types, AccountNames []string
 	Durations           []period
 	Type                string

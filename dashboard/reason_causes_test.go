@@ -19,7 +19,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Each function here causes a reason and returns once the API reports it.
+// Each function in this file makes a delivery reach one reason, and returns once the API reports
+// it.
 
 // waitForReason waits until the delivery or one of its attempts has the row's reason.
 func (n *tracked) waitForReason(t *testing.T, r *reasonRow) {
@@ -80,7 +81,8 @@ func cancelledWith(key string) func(*testing.T, *reasonEnv, *reasonRow) {
 	}
 }
 
-// pausedInTheCall pauses a type between the permit and the first byte of the request.
+// pauseDuringHandshake pauses a type after the attempt has its permit but before the request is
+// written.
 func pausedInTheCall(t *testing.T, s *reasonEnv, r *reasonRow) {
 	receiver := s.newStalledReceiver(t)
 	n := s.send(t, s.running, r, message{url: receiver.URL})

@@ -219,8 +219,8 @@ func eventually(t *testing.T, ok func() bool, describe func() string) {
 	}
 }
 
-// stalledReceiver blocks TLS handshakes. A delivery to it has its permit but has not passed
-// the gate.
+// stalledReceiver blocks TLS handshakes, which holds an attempt between its permit and the final
+// pre-send check.
 type stalledReceiver struct {
 	*httptest.Server
 	waiting atomic.Int32

@@ -24,7 +24,7 @@ type reasonRow struct {
 	// fault is injected at the provider.
 	fault simulate.Fault
 	// order, account and policy configure the row's type, and default to claim_first and the
-	// account out. The type and the recipient are named after the reason.
+	// account named "out". The type and the recipient are named after the reason.
 	order   notifier.Order
 	account string
 	policy  string

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Automatic suppression is suspended when invalid addresses exceed brakeShare of the last
-// hour's final responses, which suggests a provider fault or another app's credentials. To
-// discount small samples, the number of responses is taken to be at least brakeLeast.
+// Automatic suppression is suspended when invalid addresses exceed maxInvalidShare of the last
+// hour's final responses, which suggests a provider fault or another app's credentials. To discount
+// small samples, the number of responses is taken to be at least minBrakeSample.
 const (
 	brakeShare = 0.2
 	brakeLeast = 50
 )
 
-// Responses are counted over a sliding window of brakeHour, in buckets of brakeSlice.
+// Responses are counted over a sliding window of brakeWindow, in buckets of brakeBucketSize.
 const (
 	brakeHour   = time.Hour
 	brakeSlice  = time.Minute

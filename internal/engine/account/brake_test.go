@@ -9,7 +9,8 @@ func TestBrake(t *testing.T) {
 	t.Parallel()
 	var b brake
 	now := time.Date(2026, 12, 1, 9, 0, 30, 0, time.UTC)
-	// dead has n calls say so, and returns how many may be suppressed.
+	// dead records n invalid addresses. It returns how many may be suppressed, and how often
+	// suppression was suspended.
 	dead := func(n int) (allowed, tripped int) {
 		for range n {
 			b.countAnswered(now)
@@ -26,7 +27,7 @@ func TestBrake(t *testing.T) {
 	if allowed, tripped := dead(100); allowed != 10 || tripped != 1 || !b.isOn(now) {
 		t.Errorf("100 of 100: got %d suppressed, tripped %d times, on: %v; want a fifth of 50, once, and on", allowed, tripped, b.isOn(now))
 	}
-	// The share is that of all sends: others make room, and a lull does not.
+	// Other responses lower the share of invalid addresses, but idle time alone does not.
 	now = now.Add(30 * time.Minute)
 	for range 399 {
 		b.countAnswered(now)
@@ -41,7 +42,7 @@ func TestBrake(t *testing.T) {
 	if allowed, tripped := dead(1); allowed != 0 || tripped != 1 {
 		t.Errorf("101 of 501: got %d suppressed, tripped %d times; want none, and once more", allowed, tripped)
 	}
-	// After an hour the first are forgotten, and after two all are.
+	// Counts expire after an hour.
 	now = now.Add(brakeHour - 30*time.Minute)
 	if b.isOn(now) {
 		t.Error("1 of 401: it is still on")

@@ -43,13 +43,14 @@ const probeAgain = 200 * time.Millisecond
 //
 // While calls keep succeeding, it costs only a few atomic loads per delivery.
 type breaker struct {
-	// after and probeEvery are Limits.BreakAfter and Limits.ProbeEvery.
+	// failureThreshold and probeEvery are Limits.BreakAfter and Limits.ProbeEvery.
 	after      int
 	probeEvery time.Duration
 	state      atomic.Int32 // BreakerState
 	// row counts consecutive failures.
 	row atomic.Int32
-	// refused is true if the provider has rejected the credentials since row was last reset.
+	// credentialsRejected is true if the provider has rejected the credentials since failureStreak
+	// was last reset.
 	refused atomic.Bool
 
 	mu sync.Mutex

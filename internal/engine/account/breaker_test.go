@@ -84,8 +84,8 @@ func TestBreaker_ThatIsOffNeverOpens(t *testing.T) {
 	}
 }
 
-// An account is refused from the first refusal of its credentials on, until the provider
-// takes something again. Other faults do not end that, and do not begin it.
+// Refused is true from the first rejection of the credentials until the next healthy call. Other
+// failures neither set nor clear it.
 func TestAccount_Refused(t *testing.T) {
 	t.Parallel()
 	a := New(Limits{MaxInFlight: 9, BreakAfter: 5, ProbeEvery: time.Second})

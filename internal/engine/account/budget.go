@@ -33,12 +33,12 @@ type budget struct {
 	share float64
 
 	mu sync.Mutex
-	// firsts and retries are ring buffers of per-second counts. The at field holds the Unix time
-	// of their newest entry.
+	// firsts and retries are ring buffers of per-second counts. newestSecond is the Unix time of
+	// their newest entry.
 	firsts, retries [budgetWindow]int
 	first, retry    int // sums of firsts and retries
 	at              int64
-	// spared is the unused budgetFloor allowance. The then field holds its last update time.
+	// floorTokens is the unused budgetFloor allowance, last updated at refilledAt.
 	spared float64
 	then   time.Time
 	// next is when the last deferred retry is due.
@@ -109,7 +109,7 @@ func (b *budget) idle(now time.Time) bool {
 	return b.retry == 0 && b.spared >= budgetBurst && !b.next.After(now)
 }
 
-// turn advances the window, dropping old counts and replenishing b.spared.
+// advanceWindow drops old counts and replenishes b.floorTokens.
 func (b *budget) turn(now time.Time) {
 	second := now.Unix()
 	if b.at == 0 {

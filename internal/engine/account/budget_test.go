@@ -35,7 +35,7 @@ func TestBudget(t *testing.T) {
 		for range 1000 {
 			b.countFirst(time.Now())
 		}
-		// A tenth of a thousand, of which the last minute has seen fifteen.
+		// The budget is a tenth of 1,000 first attempts, less the 15 retries of the last minute.
 		if n, _ := take(); n != 100-budgetBurst-5 {
 			t.Errorf("after a thousand first attempts: got %d, want %d", n, 100-budgetBurst-5)
 		}
@@ -86,7 +86,7 @@ func TestBudget_None(t *testing.T) {
 	}
 }
 
-// A retry that is refused and goes again at once is one retry.
+// A retry that the provider did not process is refunded, so its immediate repetition counts once.
 func TestBudget_GivesBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -108,7 +108,8 @@ func TestBudget_GivesBack(t *testing.T) {
 	})
 }
 
-// An origin that uses up its retries leaves those of the others, however many there are.
+// An origin that exhausts its retry budget does not affect the others. Origins beyond maxOrigins
+// share one budget.
 func TestTakeRetry_OriginsHaveTheirOwn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

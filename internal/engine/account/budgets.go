@@ -12,7 +12,7 @@ type budgets struct {
 	all budget
 
 	mu sync.Mutex
-	// byOrigin holds the budgets of up to originsKept origins with recent retries.
+	// byOrigin holds the budgets of up to maxOrigins origins with recent retries.
 	byOrigin map[string]*budget
 }
 
@@ -26,7 +26,7 @@ func (b *budgets) of(origin string) *budget {
 	return &b.all
 }
 
-// forRetry is like budgets.of, but creates a missing budget if byOrigin has space.
+// forRetry is like forOrigin, but creates a missing budget if byOrigin has space.
 func (b *budgets) forRetry(origin string, now time.Time) *budget {
 	if origin == "" || b.all.share == 0 {
 		return &b.all

@@ -47,7 +47,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// The path that every delivery takes allocates nothing.
+// A successful delivery causes no allocations in the account.
 func TestAccount_ClosedCostsNoAllocation(t *testing.T) {
 	a := New(Limits{MaxInFlight: 8, BreakAfter: 5, ProbeEvery: time.Second, RetryBudget: 0.1})
 	now, lane := time.Now(), notifier.PriorityNormal
@@ -63,8 +63,8 @@ func TestAccount_ClosedCostsNoAllocation(t *testing.T) {
 	}
 }
 
-// What the engine is told of calls is what happens to the account: an outage from the
-// first fault to the probe that is answered.
+// Learn reports each change of the circuit breaker during an outage, from the first failure to the
+// successful probe.
 func TestAccount_Learn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

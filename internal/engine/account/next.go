@@ -91,8 +91,8 @@ func (a *Account) take(now time.Time) (taken Slots, sleep time.Duration) {
 	return Slots{}, sleep
 }
 
-// order returns the lanes by priority, except that a lane that is owed a slot comes first
-// (see turns).
+// laneOrder returns the lanes by priority, except that a lane that is owed a slot comes first (see
+// laneCredits).
 func (a *Account) order(now time.Time) [len(notifier.Priorities)]notifier.Priority {
 	lanes := notifier.Priorities
 	if a.turns == nil {

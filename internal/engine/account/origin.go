@@ -33,8 +33,8 @@ const (
 	// putOffMost limits the period over which due times are staggered. Once it is full, further
 	// deliveries get a random time in its second half.
 	putOffMost = 5 * time.Minute
-	// roomSoon is the shortest deferral for lack of a slot. The longest grows from roomFirst
-	// to roomMost while the origin stays congested.
+	// minSlotDeferral is the shortest deferral for lack of a slot. The longest grows from
+	// initialSlotDeferralLimit to maxSlotDeferral while the origin stays congested.
 	roomSoon  = 50 * time.Millisecond
 	roomFirst = time.Second
 	roomMost  = time.Minute
@@ -43,19 +43,20 @@ const (
 // origin holds the circuit breaker and concurrency state of one webhook or Web Push server.
 type origin struct {
 	name string
-	// visits counts the attempts for this origin, and calls counts those admitted, most recently
-	// at calledAt. The other attempts wait for the news channel to close.
+	// visits counts the attempts for this origin, and calls counts those admitted, most recently at
+	// calledAt. The other attempts wait for the stateChanged channel to close.
 	visits, calls int
 	calledAt      time.Time
 	news          chan struct{}
 
-	// row counts consecutive failures, the latest at failedAt. run is the value of origins.run
-	// when a failure last counted towards the account's breaker.
+	// failureStreak counts consecutive failures, the latest at failedAt. streakID is the value of
+	// origins.streakID when a failure last counted towards the account's breaker.
 	row      atomic.Int32
 	run      uint64
 	failedAt time.Time
 
-	// shut is true while the breaker is open. The next two fields record when and why it opened.
+	// breakerOpen is true while the breaker is open. The next two fields record when and why it
+	// opened.
 	shut  atomic.Bool
 	since time.Time
 	why   notifier.Reason
@@ -67,8 +68,8 @@ type origin struct {
 	probeBegan time.Time
 	// settles is the expected duration of a failing probe.
 	settles time.Duration
-	// next is true if a deferred delivery is scheduled to be the next probe. safer is true if
-	// that delivery is send_first.
+	// probeScheduled is true if a deferred delivery is scheduled to be the next probe.
+	// sendFirstProbe is true if that delivery is send_first.
 	next, safer bool
 	// line is when the last deferred delivery is due.
 	line time.Time
@@ -78,18 +79,18 @@ type origin struct {
 	congestedAt, backlogUntil time.Time
 	expiry                    *time.Timer
 
-	// takes is the average latency of healthy calls, and ended is the sample size.
+	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	takes time.Duration
 	ended int
-	// wire counts the calls in flight. heard is when a call last ended or wire rose from zero,
-	// as an offset from born. Only calls are timed, so that a slow ledger does not make the
-	// origin appear slow.
+	// callsInFlight counts started calls. lastActivity is when a call last ended or callsInFlight
+	// rose from zero, as an offset from createdAt. Only calls are timed, so that a slow ledger does
+	// not make the origin appear slow.
 	wire  atomic.Int32
 	heard atomic.Int64
 	born  time.Time
 }
 
-// begin records the start of a call. The hear method records its end.
+// recordCallStart counts a call as in flight until recordCallEnd.
 func (o *origin) begin(now time.Time) {
 	if o.wire.Load() == 0 {
 		o.heard.Store(int64(now.Sub(o.born)))

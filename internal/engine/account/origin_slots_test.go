@@ -8,9 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// How many calls a receiver may have at once.
-
-// crowd brings so many deliveries to an origin at once.
+// startAttempts starts n concurrent attempts to one origin.
 func (a *Account) crowd(n int) (all []*Visit) {
 	for range n {
 		v := &Visit{Origin: "x", Repeats: true}
@@ -22,7 +20,7 @@ func (a *Account) crowd(n int) (all []*Visit) {
 	return all
 }
 
-// in are those that may call.
+// admittedVisits returns the attempts that may make their call.
 func in(all []*Visit) (in []*Visit) {
 	for _, v := range all {
 		if v.in && !v.PutOff() {
@@ -32,8 +30,8 @@ func in(all []*Visit) (in []*Visit) {
 	return in
 }
 
-// A quick receiver has all the slots, a slow one a quarter of them. Until one has answered
-// it has no more than can open its breaker, and the others wait only for a moment.
+// A fast origin may use all slots, and a slow one a quarter. Until its first response, an origin
+// gets no more calls than would open its breaker, and further attempts wait only briefly.
 func TestOrigins_Slots(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ slots, first, slow int }{{1, 1, 1}, {2, 1, 1}, {8, 2, 2}, {20, 5, 5}, {100, 5, 25}} {
@@ -72,14 +70,14 @@ func TestOrigins_Slots(t *testing.T) {
 			for _, v := range all[1:tc.first] {
 				a.answered(v, well, 2*time.Second)
 			}
-			if tc.first > 1 { // else it is forgotten meanwhile
+			if tc.first > 1 { // otherwise the idle origin has been evicted
 				want("slow", a.crowd(tc.slots), tc.slow-1)
 			}
 		})
 	}
 }
 
-// A receiver that was quick and falls silent gets no more calls than a new one.
+// A fast origin that stops responding gets the concurrency limit of a new origin.
 func TestOrigins_Silence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -98,7 +96,7 @@ func TestOrigins_Silence(t *testing.T) {
 	})
 }
 
-// A ledger that takes long before each call makes no receiver slow.
+// Time spent on the ledger before a call does not count as the origin's latency.
 func TestOrigins_SlowLedger(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -118,7 +116,7 @@ func TestOrigins_SlowLedger(t *testing.T) {
 	})
 }
 
-// What is on its way to a receiver and has not called yet stops when the breaker opens.
+// Admitted attempts that have not made their call yet are deferred when the origin's breaker opens.
 func TestOrigins_ShutMeanwhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -142,8 +140,8 @@ func TestOrigins_ShutMeanwhile(t *testing.T) {
 	})
 }
 
-// A receiver that is down when it is first called costs no more calls than open its
-// breaker, however many are due at once.
+// An origin that is down from the start gets only as many calls as open its breaker, however many
+// deliveries are due.
 func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -166,12 +164,12 @@ func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 	})
 }
 
-// A delivery that has little time waits for news of its receiver no longer than that.
+// Await waits for the origin's first response no longer than its duration argument.
 func TestOrigins_AwaitWithLittleTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := receivers(100, 1)
-		a.Enter(&Visit{Origin: "x"}) // the one call that a new receiver has here, which does not begin
+		a.Enter(&Visit{Origin: "x"}) // occupies the new origin's only slot without starting a call
 		for _, has := range []time.Duration{0, 10 * time.Millisecond, time.Hour} {
 			v := &Visit{Origin: "x"}
 			a.Enter(v)

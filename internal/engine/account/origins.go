@@ -17,7 +17,7 @@ import (
 // loses its failure history.
 const originsKept = 1024
 
-// lately is how long after a call allShut treats its origin as active.
+// activeOriginWindow is how long after a call findTotalOutage treats its origin as active.
 const lately = time.Minute
 
 // Visit tracks one attempt against the limits of its origin. The engine passes it to Enter
@@ -31,7 +31,7 @@ type Visit struct {
 
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
-	// in is true once the attempt is admitted. waits is true while Await has yet to decide.
+	// admitted is true once the attempt may call. waits is true while Await has yet to decide.
 	in, waits bool
 	// why and after are the reason and delay of a deferral.
 	why   notifier.Reason
@@ -40,7 +40,8 @@ type Visit struct {
 	probe bool
 	// failing is true if PutOffShut found that the origin's latest call had failed.
 	failing bool
-	// heard is true if the call's result was conclusive, and well is true if it was healthy.
+	// conclusive is true if the call showed whether the origin works, and healthy is true if it
+	// does.
 	heard, well bool
 	took        time.Duration
 }
@@ -65,16 +66,16 @@ func (v *Visit) Failing() bool { return v.failing }
 // origins tracks an account's origins that have failures, calls in flight or a backlog. It
 // is guarded by Account.mu.
 type origins struct {
-	// after and every are Limits.BreakAfter and Limits.ProbeEvery. slots is the account's
-	// concurrency limit, and share is the limit for a slow origin.
+	// failureThreshold and probeInterval are Limits.BreakAfter and Limits.ProbeEvery. slots is the
+	// account's concurrency limit, and slowOriginSlots is the limit for a slow origin.
 	after, share, slots int
 	every               time.Duration
 	known               map[string]*origin
 	// run identifies the current streak of failures, which any healthy call ends. Each origin
 	// counts towards the account's breaker once per streak.
 	run uint64
-	// wellBy and wellAt are the origin and time of the latest healthy call. othersAt is the time
-	// of the latest healthy call to any other origin.
+	// lastHealthyOrigin and lastHealthyAt identify the latest healthy call. otherHealthyAt is the
+	// time of the latest healthy call to any other origin.
 	wellBy           string
 	wellAt, othersAt time.Time
 }

@@ -13,19 +13,20 @@ import (
 
 const lane = notifier.PriorityNormal
 
-// receivers returns an account that calls many.
+// newOriginAccount returns an account with per-origin limits, whose breakers open after the given
+// number of failures.
 func receivers(slots, after int) *Account {
 	return New(Limits{MaxInFlight: slots, BreakAfter: after, ProbeEvery: 10 * time.Second, ManyOrigins: true})
 }
 
-// visit brings a delivery to an origin as far as it may go.
+// startAttempt starts a send_first attempt, and its call unless it is deferred.
 func (a *Account) visit(origin string) *Visit {
 	v := &Visit{Origin: origin, Repeats: true}
 	a.arrive(v)
 	return v
 }
 
-// arrive lets a delivery in, if it may call, and begins the call.
+// enterAndBegin applies the origin's limits to v and starts its call unless it is deferred.
 func (a *Account) arrive(v *Visit) {
 	a.Enter(v)
 	a.begin(v)
@@ -37,14 +38,15 @@ func (a *Account) begin(v *Visit) {
 	}
 }
 
-// answered ends the visit with a call that took a while.
+// finishAttempt records the result and duration of v's call, and frees its slot.
 func (a *Account) answered(v *Visit, res *channels.Result, took time.Duration) Verdict {
 	said := a.Learn(Call{Began: time.Now().Add(-took), Visit: v, Left: true}, res)
 	a.Leave(lane, v)
 	return said
 }
 
-// call makes one call from its beginning to its end.
+// completeCall makes one attempt with the given result. It fails the test if the attempt is
+// deferred.
 func (a *Account) call(t *testing.T, origin string, res *channels.Result) Verdict {
 	t.Helper()
 	v := a.visit(origin)
@@ -54,8 +56,8 @@ func (a *Account) call(t *testing.T, origin string, res *channels.Result) Verdic
 	return a.answered(v, res, 0)
 }
 
-// One receiver's outage from the first fault to the probe that is answered. The others
-// are called all the while.
+// An origin's breaker opens, backs off and closes after a successful probe. Other origins are
+// unaffected.
 func TestOrigins_OutageOfOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -103,12 +105,12 @@ func TestOrigins_OutageOfOne(t *testing.T) {
 	})
 }
 
-// The account's breaker opens by what its receivers have in common.
+// The account's breaker opens only after consecutive failures of different origins.
 func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name   string
-		calls  string // of origins a to z; in capitals those that fail
+		calls  string // one letter per call, naming its origin; uppercase calls fail, and a dot waits for a probe
 		opened bool
 	}{
 		{"one that fails again and again", "AAAAAAAAAA", false},
@@ -144,7 +146,7 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 	}
 }
 
-// What never left says nothing about a receiver: it neither mends it nor fails it.
+// A request that was never sent counts as neither a success nor a failure of its origin.
 func TestOrigins_WhatNeverLeft(t *testing.T) {
 	t.Parallel()
 	for name, res := range map[string]*channels.Result{
@@ -167,8 +169,7 @@ func TestOrigins_WhatNeverLeft(t *testing.T) {
 	}
 }
 
-// However many wait, they come back one by one, and none is put off for longer than the
-// line is.
+// Deferred deliveries get staggered due times, which span at most maxDeferralSpread.
 func TestOrigins_Line(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -190,8 +191,8 @@ func TestOrigins_Line(t *testing.T) {
 	})
 }
 
-// A probe that fails is lost under claim-first, so send-first goes first. It is not
-// waited for in vain.
+// A failed claim_first probe may lose its message, so a send_first delivery is preferred as the
+// probe. If none arrives in time, a claim_first delivery is used.
 func TestOrigins_ProbesWithWhatIsRepeated(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -225,12 +226,12 @@ func TestOrigins_ProbesWithWhatIsRepeated(t *testing.T) {
 	})
 }
 
-// The account looks shut while all that are called are.
+// The account reports an open breaker while the breakers of all active origins are open.
 func TestOrigins_AllShut(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		name  string
-		calls string // as above; a dot is a minute
+		calls string // one letter per call, naming its origin; uppercase calls fail, and a dot is a minute
 		want  BreakerState
 	}{
 		{"none was ever called", "", BreakerClosed},
@@ -248,7 +249,7 @@ func TestOrigins_AllShut(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				a := receivers(8, 1)
-				a.breaker.after = 100 // the account's own is not in question
+				a.breaker.after = 100 // keep the account's own breaker closed
 				for _, c := range tc.calls {
 					switch {
 					case c == '.':
@@ -274,8 +275,8 @@ func TestOrigins_AllShut(t *testing.T) {
 	}
 }
 
-// Whatever happens in whichever order, no slot is lost, no probe stays, and no more is
-// remembered than what fails, and never more than so much.
+// Under random operations, no slot or probe leaks, at most maxOrigins origins are tracked, and only
+// failing ones remain in the end.
 func TestOrigins_RememberLittle(t *testing.T) {
 	t.Parallel()
 	results := []*channels.Result{well, well, lost, badKey, slowDown, result(notifier.OutcomeNotSent, notifier.ReasonGate)}
@@ -288,7 +289,7 @@ func TestOrigins_RememberLittle(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			names := 1 + random.IntN(3*originsKept)
 			a := receivers(1+random.IntN(2*originsKept), random.IntN(4))
-			a.breaker.after = 0 // else it keeps the others from being called
+			a.breaker.after = 0 // disable the account's breaker, which would block all origins
 			var under []trip
 			leave := func(v trip) {
 				if <-v.awaited; !v.PutOff() && random.IntN(10) > 0 {
@@ -338,7 +339,7 @@ func TestOrigins_RememberLittle(t *testing.T) {
 	}
 }
 
-// Among too many that fail, the one is forgotten that did so longest ago.
+// When the table is full, a newly failing origin evicts the one with the oldest failure.
 func TestOrigins_ForgetTheOldest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

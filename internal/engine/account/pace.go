@@ -16,13 +16,14 @@ type Rates interface {
 }
 
 const (
-	// paceLate is how long a token stays valid after its scheduled time, to allow for batching
-	// and scheduling delays. Each second's tokens are spread over a second plus paceLate, so
-	// late calls cannot exceed the rate limit.
+	// tokenGrace is how long a token stays valid after its scheduled time, to allow for batching
+	// and scheduling delays. Each second's tokens are spread over a second plus tokenGrace, so late
+	// calls cannot exceed the rate limit.
 	paceLate = 50 * time.Millisecond
 	// paceAtOnce limits the time span of the tokens that a process reserves in one request.
 	paceAtOnce = 100 * time.Millisecond
-	// paceTimeout limits one request to Rates. paceRefused is the retry delay after a failure.
+	// tokenRequestTimeout limits one request to Rates. tokenRetryDelay is the delay after a
+	// failure.
 	paceTimeout = 250 * time.Millisecond
 	paceRefused = 200 * time.Millisecond
 )
@@ -39,7 +40,8 @@ type starts struct {
 	at    time.Time
 	every time.Duration
 	n     int
-	// size is the number of tokens to request next, and askAt is the earliest time to do so.
+	// requestSize is the number of tokens to request next, and nextRequestAt is the earliest time
+	// to do so.
 	size  int
 	askAt time.Time
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/rates"
 )
 
-// paced is an account whose dispatchers, of one process each, lease and call in
-// no time.
+// rateLimitedCluster simulates nodes that share an account's rate limit. Their leases and calls
+// take no time.
 type paced struct {
 	t     *testing.T
 	rates *store
@@ -21,7 +21,7 @@ type paced struct {
 	all   []time.Time
 }
 
-// store hands out starts, unless it is away and answers nothing.
+// flakyRates is a rate limiter that fails while unavailable is set.
 type store struct {
 	Rates
 	away bool
@@ -42,7 +42,7 @@ func newPaced(t *testing.T, perSecond float64, nodes int) *paced {
 	return p
 }
 
-// drive lets every node call, with a backlog in some lanes, for a time.
+// runDispatchers runs every node for a duration, with an endless backlog in the given lanes.
 func (p *paced) drive(lasts time.Duration, lanes ...notifier.Priority) {
 	type wake struct{ at time.Time }
 	next := make([]wake, len(p.nodes))
@@ -75,7 +75,7 @@ func (p *paced) drive(lasts time.Duration, lanes ...notifier.Priority) {
 	}
 }
 
-// within wants no more than so many calls in any second.
+// checkRate fails the test if any one-second window contains too many calls.
 func (p *paced) within(calls []time.Time, most int) {
 	p.t.Helper()
 	for i := range calls {
@@ -104,7 +104,7 @@ func TestPace_NeverMoreInAnySecond(t *testing.T) {
 	}
 }
 
-// A quarter is high's, and of the rest the lower lanes have their turns.
+// A quarter of the rate is reserved for high priority, and no lower lane starves.
 func TestPace_Lanes(t *testing.T) {
 	t.Parallel()
 	const high, normal, bulk = notifier.PriorityHigh, notifier.PriorityNormal, notifier.PriorityBulk
@@ -130,7 +130,7 @@ func TestPace_Lanes(t *testing.T) {
 	})
 }
 
-// Starts that were taken for nothing can be used while their time lasts.
+// Unused tokens can be put back and used until they expire.
 func TestPace_GivenBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/rates"
 )
 
-// opened returns an account whose breaker has just opened.
+// newTrippedAccount returns an account whose circuit breaker has just opened.
 func opened(probeEvery time.Duration, l Limits) *Account {
 	l.BreakAfter, l.ProbeEvery = 1, probeEvery
 	a := New(l)
@@ -17,8 +17,7 @@ func opened(probeEvery time.Duration, l Limits) *Account {
 	return a
 }
 
-// A probe uses one start, however many candidates there are, and none is chosen
-// without one.
+// A probe requires exactly one rate limit token, however many candidates there are.
 func TestProbe_UsesOneStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -42,7 +41,7 @@ func TestProbe_UsesOneStart(t *testing.T) {
 	})
 }
 
-// A probe that came to no call is soon replaced, and the dispatcher is woken for it.
+// A probe that made no call wakes the dispatcher and is soon replaced.
 func TestProbe_Abandoned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -63,7 +62,7 @@ func TestProbe_Abandoned(t *testing.T) {
 	})
 }
 
-// An account that is paused is leased for neither to probe nor otherwise.
+// A paused account requests no leases, not even for probes.
 func TestAccount_Paused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -47,7 +47,7 @@ func TestAccount_Free(t *testing.T) {
 	}
 }
 
-// Too few slots to give each lane one: they take turns, and none starves.
+// With too few slots to reserve one per lane, the lanes take turns and none starves.
 func TestAccount_TurnsOverTwoSlots(t *testing.T) {
 	t.Parallel()
 	a, got := New(Limits{MaxInFlight: 2}), map[notifier.Priority]int{}
@@ -117,8 +117,8 @@ func TestAccount_NextSleepsUntilTheFirstDue(t *testing.T) {
 	})
 }
 
-// In a long line slots come free one by one. Over a shared ledger a lane gathers
-// a few of them, but never for long, and never for what is urgent.
+// Under a backlog on a shared ledger, a lane briefly waits for more free slots before leasing. The
+// high-priority lane never waits.
 func TestAccount_GathersSlots(t *testing.T) {
 	t.Parallel()
 	full := func(lane notifier.Priority, gathers bool) *Account {
@@ -130,7 +130,7 @@ func TestAccount_GathersSlots(t *testing.T) {
 		return a
 	}
 	synctest.Test(t, func(t *testing.T) {
-		a := full(notifier.PriorityBulk, true) // 11 of its 12 are in use
+		a := full(notifier.PriorityBulk, true) // 11 of the lane's 12 slots are in use
 		if next := a.Next(); next.Lease.N != 0 || next.Sleep != gatherFor {
 			t.Errorf("one slot is free: got %+v, want no slots for %v", next, gatherFor)
 		}
@@ -150,7 +150,7 @@ func TestAccount_GathersSlots(t *testing.T) {
 		if n := full(notifier.PriorityBulk, false).Next().Lease.N; n != 1 {
 			t.Errorf("a ledger of its own: got %d slots, want 1 at once", n)
 		}
-		a = full(notifier.PriorityNormal, true) // 11 of its 12 are in use
+		a = full(notifier.PriorityNormal, true) // 11 of the lane's 12 slots are in use
 		a.DueAt(notifier.PriorityBulk, time.Now())
 		a.Release(notifier.PriorityNormal)
 		a.Release(notifier.PriorityNormal)

@@ -11,8 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// People are told since when an account makes no calls, however often a probe has failed
-// or the provider has asked for more patience.
+// Since remains the start of an outage after a failed probe or an extended throttle.
 func TestAccount_View(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

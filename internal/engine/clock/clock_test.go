@@ -22,7 +22,8 @@ func TestSub_UsesClockThatAdvancedMost(t *testing.T) {
 	}
 }
 
-// The estimate is kept while responses are consistent with it, and follows clock changes.
+// The estimate of the ledger's clock is kept while query results agree with it, and follows clock
+// changes.
 func TestLedgerClock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -42,7 +42,7 @@ func toCap(c notifier.Cap) caps.Cap {
 	return caps.Cap{Name: c.Name, Key: c.Key, Slot: c.Slot, Limit: c.Limit, Window: c.Window}
 }
 
-// name returns the ID under which the frequency caps count this send. The ID changes only after
+// unitID returns the ID under which the frequency caps count this send. The ID changes only after
 // an attempt that may have reached the recipient, so retrying an unsent message does not count
 // twice.
 func (u *CapUnits) name() string { return u.lease.CapUnit(u.lease.Maybe + 1) }

@@ -22,7 +22,7 @@ import (
 const (
 	pollInterval        = 250 * time.Millisecond
 	maintenanceInterval = time.Minute
-	// batchSize limits a transaction, during which SQLite's other writes wait.
+	// batchSize limits the events per transaction, because SQLite's other writes wait for it.
 	batchSize = 500
 )
 
@@ -78,7 +78,8 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// Run works until ctx ends. A webhook in flight is then aborted, and retried by the next node.
+// Run publishes, pushes and trims events until ctx is done. A webhook in flight is then aborted,
+// and retried by the next node.
 func (s *Service) Run(ctx context.Context) {
 	if len(s.tenants) == 0 {
 		return
@@ -107,7 +108,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// step does one batch of each job, and reports whether more work is waiting.
+// runJobs does one batch of publishing and maintenance, and reports whether more work is waiting.
 func (s *Service) step(ctx context.Context) (more bool, err error) {
 	status, err := s.refreshStatus(ctx)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// Once member keys may have expired, a rerun would send duplicates and a count would be low.
+// A closed fan-out is neither reopened nor counted. Its members' idempotency keys may have expired,
+// so a rerun would send duplicates and a count would be too low.
 func TestClosedFanout(t *testing.T) {
 	l, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "ledger.db"))
 	if err != nil {

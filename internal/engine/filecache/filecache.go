@@ -17,7 +17,8 @@ import (
 
 const (
 	capacity = 64 << 20
-	// maxWait is short because a waiting attempt occupies a slot that other emails could use.
+	// maxWait limits the wait for cache capacity. It is short because a waiting attempt occupies a
+	// slot that other emails could use.
 	maxWait = time.Second
 )
 
@@ -69,7 +70,8 @@ func (c *Cache) Open(ctx context.Context, id notifier.ID) (files []notifier.Atta
 	return e.files, e.err
 }
 
-// load reserves the largest possible size until the actual size is known.
+// loadFiles reads a notification's files into e. It reserves the largest possible size until the
+// actual size is known.
 func (c *Cache) load(ctx context.Context, id notifier.ID, e *entry) (err error) {
 	if c.ledger == nil {
 		return errors.New("this ledger does not support attachments")

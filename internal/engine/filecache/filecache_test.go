@@ -31,7 +31,7 @@ func TestCache(t *testing.T) {
 				t.Fatalf("Open(%d) = %v, want %v", id, err, want)
 			}
 		}
-		open(0, l.err) // a failure keeps neither the entry nor its room
+		open(0, l.err) // a failed load is not cached and releases its capacity
 		*l = ledger{files: []notifier.Attachment{{Content: make([]byte, notifier.MaxAttachmentBytes)}}}
 		for id := range byte(fit) {
 			open(id, nil)

@@ -67,8 +67,8 @@ func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 	})
 }
 
-// RecordReceipt corrects the counts for the effects of a first receipt that RecordEnd misses,
-// because they involve no change from one final state to another.
+// RecordReceipt corrects the dashboard's counts after a first receipt that does not move its
+// delivery from one final state to another. RecordEnd handles the receipts that do.
 func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.DeliveryState) {
 	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !reach.PossiblyLost(previous) {
 		return
@@ -90,7 +90,7 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 	})
 }
 
-// supplementEnd counts the risks of a delivery that has just ended.
+// supplementEnd counts a delivery that has just ended as possibly lost or duplicated, if it is.
 func (r *Recorder) supplementEnd(e *End) {
 	switch {
 	case e.State == notifier.StateSent && e.EarlierEffects > 0 && e.LastEffect:

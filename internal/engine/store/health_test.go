@@ -57,7 +57,7 @@ func withHealth(t *testing.T, embedded bool, test func(*testing.T, *Health, *fak
 	})
 }
 
-// becomes checks that Writable returns want within the given time.
+// waitForWritable checks that Writable returns want within the given time.
 func becomes(t *testing.T, h *Health, want bool, within time.Duration) {
 	t.Helper()
 	began := time.Now()

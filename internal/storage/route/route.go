@@ -25,7 +25,8 @@ type Options struct {
 	Paused Paused
 	// Failing reports whether a lane's account is throttled or has an open circuit breaker.
 	Failing func(notifier.Lane) bool
-	// Reopen evaluates the notification even if it has no open route. A receipt needs that.
+	// Reopen evaluates the notification even if it has no open route, because a receipt can resume
+	// a closed one.
 	Reopen bool
 }
 

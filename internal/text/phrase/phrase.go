@@ -8,8 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Count returns a number of things in words, such as "1 policy" or "3 policies".
-// The thing is given in the singular.
+// Count formats n with a singular noun that it pluralizes as needed: "1 policy", "3 policies".
 func Count(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -34,8 +33,7 @@ func Printable(s string) string {
 	}, s)
 }
 
-// WithReason returns a state or an outcome with its reason in brackets, if it
-// has one.
+// WithReason formats a state or an outcome, followed by its reason in parentheses if it has one.
 func WithReason(word string, r notifier.Reason) string {
 	if r == notifier.ReasonNone {
 		return word

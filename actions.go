@@ -81,8 +81,8 @@ func (k EvidenceKind) Act(o Outcome) (act ActKind, ok bool) {
 	return "", false
 }
 
-// did reports whether an operator applied act to the delivery.
-func (d *DeliveryState) did(act ActKind) bool {
+// hasAction reports whether an operator applied act to the delivery.
+func (d *DeliveryState) hasAction(act ActKind) bool {
 	for _, a := range d.Acts {
 		if a.Act == act {
 			return true

@@ -56,13 +56,13 @@ func (d *DeliveryState) classify(order Order) Classification {
 	}
 	atMostOnce := order == OrderClaimFirst
 	// A redrive replaces the delivery, so only its possible effects still count.
-	c := Classification{Class: ClassFailed, Stop: !d.did(ActRedrive) && d.declined(atMostOnce)}
+	c := Classification{Class: ClassFailed, Stop: !d.hasAction(ActRedrive) && d.wasDeclined(atMostOnce)}
 	c.Inconclusive = d.State == StateUnknown || d.PossibleEffects > 0 && (atMostOnce || len(d.Receipts) == 0) ||
 		atMostOnce && d.Reason == ReasonRefused
 	switch {
 	case !d.State.Finished():
 		c.Class = ClassReachable
-	case c.Inconclusive && !d.did(ActNotSent):
+	case c.Inconclusive && !d.hasAction(ActNotSent):
 		c.Class, c.Stop = ClassPossiblyReached, c.Stop || atMostOnce
 	case c.Stop:
 		c.Class = ClassDeclined
@@ -70,9 +70,9 @@ func (d *DeliveryState) classify(order Order) Classification {
 	return c
 }
 
-// declined reports whether the sender or the recipient chose not to have d sent.
-func (d *DeliveryState) declined(atMostOnce bool) bool {
-	if d.did(ActCancel) {
+// wasDeclined reports whether the sender or the recipient chose not to have d sent.
+func (d *DeliveryState) wasDeclined(atMostOnce bool) bool {
+	if d.hasAction(ActCancel) {
 		return true
 	}
 	switch d.Reason {
@@ -108,5 +108,5 @@ func (d *DeliveryState) Redrivable(order Order) bool {
 	failed := d.State == StateDead || d.State == StateUnknown || d.State == StateExpired || d.State == StateRejected ||
 		d.State == StateSuppressed && d.Reason != ReasonStale
 	class := d.classify(order).Class
-	return failed && !d.did(ActRedrive) && class != ClassReached && (order == OrderSendFirst || class != ClassPossiblyReached)
+	return failed && !d.hasAction(ActRedrive) && class != ClassReached && (order == OrderSendFirst || class != ClassPossiblyReached)
 }

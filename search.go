@@ -42,13 +42,13 @@ type Filter struct {
 func (f *Filter) Picks(d *DeliveryState) bool {
 	return (f.Channel == "" || f.Channel == d.Channel) && (f.Account == "" || f.Account == d.Account) &&
 		(f.State == "" || f.State == d.State) && (f.Reason == "" || f.Reason == d.Reason) && !(f.Unfinished && d.State.Finished()) &&
-		(!f.BoundsEnd() || f.endedThen(d.EndedAt)) && !(f.Unhandled && (d.did(ActNotSent) || d.did(ActRedrive)))
+		(!f.BoundsEnd() || f.matchesEndTime(d.EndedAt)) && !(f.Unhandled && (d.hasAction(ActNotSent) || d.hasAction(ActRedrive)))
 }
 
 // BoundsEnd reports whether EndedSince or EndedUntil is set.
 func (f *Filter) BoundsEnd() bool { return !f.EndedSince.IsZero() || !f.EndedUntil.IsZero() }
 
-func (f *Filter) endedThen(at time.Time) bool {
+func (f *Filter) matchesEndTime(at time.Time) bool {
 	return !at.IsZero() && !at.Before(f.EndedSince) && (f.EndedUntil.IsZero() || at.Before(f.EndedUntil))
 }
 

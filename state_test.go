@@ -51,14 +51,14 @@ func TestOutcome_TextRoundTrip(t *testing.T) {
 	}
 }
 
-var finished = []notifier.State{
+var finalStates = []notifier.State{
 	notifier.StateDelivered, notifier.StateSent, notifier.StateUnknown, notifier.StateDead,
 	notifier.StateRejected, notifier.StateExpired, notifier.StateSuppressed, notifier.StateCancelled,
 }
 
 func TestState_Finished(t *testing.T) {
 	t.Parallel()
-	for _, s := range finished {
+	for _, s := range finalStates {
 		if !s.Finished() {
 			t.Errorf("%s is not finished", s)
 		}
@@ -73,9 +73,9 @@ func TestState_Finished(t *testing.T) {
 // A notification is pending until all its deliveries finish, and then has their best state.
 func TestSummarize(t *testing.T) {
 	t.Parallel()
-	for i, best := range finished {
+	for i, best := range finalStates {
 		counts := map[notifier.State]int{}
-		for _, s := range finished[i:] {
+		for _, s := range finalStates[i:] {
 			counts[s] = 2
 		}
 		if got := notifier.Summarize(counts); got != best {

@@ -13,7 +13,7 @@ import (
 
 // parseAction decodes the body of a cancel, resolve or redrive request, which may have only the
 // allowed fields.
-func parseAction(body []byte, allowed ...string) (o calls.Wish, home string, err error) {
+func parseAction(body []byte, allowed ...string) (o calls.ActionParams, home string, err error) {
 	d := strictjson.NewDecoder(body)
 	err = d.Document(func(name string) error {
 		if !slices.Contains(allowed, name) {
@@ -100,20 +100,20 @@ func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
 
 // readAction authorizes an action and decodes its body. served is false if the server does not
 // support the action.
-func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.Wish, error) {
+func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
 	if !served {
-		return nil, calls.Wish{}, notServed("this server does not support this action")
+		return nil, calls.ActionParams{}, notServed("this server does not support this action")
 	}
 	who, err := h.authorize(r, scope)
 	if err != nil {
-		return nil, calls.Wish{}, err
+		return nil, calls.ActionParams{}, err
 	}
 	if err := checkQuery(r, nil, nil); err != nil {
-		return nil, calls.Wish{}, err
+		return nil, calls.ActionParams{}, err
 	}
 	body, err := h.readBody(w, r)
 	if err != nil {
-		return nil, calls.Wish{}, err
+		return nil, calls.ActionParams{}, err
 	}
 	o, home, err := parseAction(body, allowed...)
 	return who.WithHome(home), o, err
@@ -129,6 +129,6 @@ type bulkResponse struct {
 	NextCursor string             `json:"next_cursor"`
 }
 
-func newBulkResponse(a *notifier.Acted, o *calls.Wish) bulkResponse {
+func newBulkResponse(a *notifier.Acted, o *calls.ActionParams) bulkResponse {
 	return bulkResponse{a.Already, a.Skipped, a.Refused, a.Refusals, o.DryRun, a.Next}
 }

@@ -110,7 +110,7 @@ type Config struct {
 	// belongs to DefaultTenant.
 	Keys []Key
 	// Ring holds API keys that are shared with the gRPC API. If it is set, Keys is ignored.
-	Ring *calls.Ring
+	Ring *calls.Keyring
 	// Limits is the capacity for batches and large bodies that the handler shares with the
 	// gRPC API. If nil, the handler has its own.
 	Limits *calls.Limits

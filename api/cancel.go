@@ -23,7 +23,7 @@ func (h *handler) cancelByID(w *recorder, r *http.Request) error {
 	if who, err = withHomeParameter(who, q); err != nil {
 		return err
 	}
-	o := calls.Wish{Why: whyParameter(q)}
+	o := calls.ActionParams{Why: whyParameter(q)}
 	if err := calls.CheckWhy(o.Why); err != nil {
 		return err
 	}
@@ -34,12 +34,12 @@ func (h *handler) cancelByID(w *recorder, r *http.Request) error {
 }
 
 // cancelOne cancels one notification by id or idempotency key.
-func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id string, o *calls.Wish) error {
+func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id string, o *calls.ActionParams) error {
 	n, err := h.svc.Cancel(r.Context(), who, id, o)
 	if err != nil {
 		return err
 	}
-	return writeJSON(w, http.StatusOK, calls.CancellationOf(n, o.DryRun))
+	return writeJSON(w, http.StatusOK, calls.NewCancelResult(n, o.DryRun))
 }
 
 // cancelAll serves POST /v1/cancellations, by key or by filter.

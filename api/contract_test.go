@@ -122,7 +122,7 @@ func (c *contract) checkExchange(r *http.Request, body string, w *httptest.Respo
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.violations = append(c.violations, fmt.Sprintf("%s %s %s\n\tgot %d %s\n\t%s",
-			r.Method, request.Clip(r.URL.RequestURI()), request.Clip(body), w.Code, request.Clip(w.Body.String()), fmt.Sprintf(format, args...)))
+			r.Method, request.Truncate(r.URL.RequestURI()), request.Truncate(body), w.Code, request.Truncate(w.Body.String()), fmt.Sprintf(format, args...)))
 	}
 	t := matchRoute(r.URL.Path)
 	op := c.findOperation(t.name, r.Method)

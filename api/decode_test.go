@@ -258,7 +258,7 @@ func TestAsError_HidesForeignErrors(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{errors.New("disk /var/lib is full"), nil,
 		&notifier.Error{Code: notifier.CodeInternal, Message: "disk /var/lib is full", Field: "path", Details: map[string]any{"path": "/var/lib"}}} {
-		if e := calls.Shown(err); e.Code != notifier.CodeInternal || strings.Contains(e.Message, "disk") || e.Field != "" || e.Details != nil {
+		if e := calls.PublicError(err); e.Code != notifier.CodeInternal || strings.Contains(e.Message, "disk") || e.Field != "" || e.Details != nil {
 			t.Errorf("%v is shown as %+v", err, e)
 		}
 	}

@@ -18,7 +18,7 @@ type handler struct {
 	cfg Config
 	log *slog.Logger
 	// svc implements the calls. The handler only decodes requests and encodes responses.
-	svc   *calls.Desk
+	svc   *calls.Service
 	slots chan struct{}
 }
 
@@ -32,9 +32,9 @@ func NewHandler(cfg Config) http.Handler {
 		cfg.Log = slog.Default()
 	}
 	if cfg.Ring == nil {
-		cfg.Ring = calls.NewRing(cfg.Keys)
+		cfg.Ring = calls.NewKeyring(cfg.Keys)
 	}
-	svc := calls.NewDesk(calls.Config{
+	svc := calls.NewService(calls.Config{
 		Accepter:   cfg.Accepter,
 		Reader:     cfg.Reader,
 		Searcher:   cfg.Searcher,
@@ -241,7 +241,7 @@ func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error)
 	if err != nil {
 		return nil, err
 	}
-	return who, who.May(scope)
+	return who, who.RequireScope(scope)
 }
 
 // notServed returns the 404 error for a feature that this server lacks.
@@ -257,7 +257,7 @@ func (h *handler) handlePanic(rec *recorder, r *http.Request, p any) {
 	h.log.LogAttrs(r.Context(), slog.LevelError, "request handler panicked",
 		slog.String("route", matchRoute(r.URL.Path).name), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
 	if rec.status == 0 {
-		writeProblem(rec, http.StatusInternalServerError, calls.Shown(nil))
+		writeProblem(rec, http.StatusInternalServerError, calls.PublicError(nil))
 		return
 	}
 	// Abort the connection, so that a partial response does not look complete.

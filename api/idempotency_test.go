@@ -52,7 +52,7 @@ func TestHeaderKey(t *testing.T) {
 				}
 				return
 			}
-			if e := calls.Shown(err); e.Code != tc.code || e.Field != tc.field {
+			if e := calls.PublicError(err); e.Code != tc.code || e.Field != tc.field {
 				t.Fatalf("got code %q, field %q; want %q, %q", e.Code, e.Field, tc.code, tc.field)
 			}
 		})
@@ -99,7 +99,7 @@ func FuzzIdempotencyKeyHeader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		key, _, err := calls.HeaderKey([]string{value})
 		if err != nil {
-			if status, again := StatusOf(calls.Shown(err).Code); status != http.StatusBadRequest || again != AgainCorrected {
+			if status, again := StatusOf(calls.PublicError(err).Code); status != http.StatusBadRequest || again != AgainCorrected {
 				t.Fatalf("%q: got %v", value, err)
 			}
 			return

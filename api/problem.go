@@ -39,10 +39,10 @@ func StatusOf(code notifier.Code) (status int, again Again) { return calls.Statu
 // writeError responds with a problem document. The cause of a server error is logged but never
 // sent.
 func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) {
-	e := calls.Shown(err)
+	e := calls.PublicError(err)
 	status, again := StatusOf(e.Code)
 	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
-		h.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "request failed",
+		h.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "request failed",
 			slog.String("method", r.Method), slog.String("route", matchRoute(r.URL.Path).name),
 			slog.String("code", string(e.Code)), slog.Any("error", err))
 	}

@@ -117,7 +117,7 @@ func protocolError(status int, value string) *notifier.Error {
 	default:
 		e.Message = "malformed HTTP request; use HTTP/1.1 with one Host header, a numeric Content-Length and no control characters in headers"
 		if cause != "" {
-			e.Message += " (" + request.Clip(cause) + ")"
+			e.Message += " (" + request.Truncate(cause) + ")"
 		}
 		if strings.Contains(cause, "Host header") {
 			e.Field = "Host"

@@ -29,7 +29,7 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 		case slices.Contains(unsupported, name):
 			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}
 		default:
-			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Clip(name),
+			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Truncate(name),
 				Message: "unknown query parameter; allowed: " + allowedList(allowed)}
 		}
 	}
@@ -52,7 +52,7 @@ func firstMalformedParameter(query string) string {
 			continue
 		}
 		if plain, err := url.QueryUnescape(name); err == nil && plain != "" {
-			return request.Clip(plain)
+			return request.Truncate(plain)
 		}
 		break
 	}

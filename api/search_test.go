@@ -56,7 +56,7 @@ func TestSearch_WithoutSinceIsTheLastSevenDays(t *testing.T) {
 	s := newSearchAPI(f)
 	began := time.Now()
 	s.doRequest("GET", "/v1/notifications", "")
-	if week := began.Add(-calls.SearchFor); f.lastSearch.Since.Before(week) || f.lastSearch.Since.After(time.Now().Add(-calls.SearchFor)) || f.lastSearch.Limit != calls.DefaultLimit {
+	if week := began.Add(-calls.DefaultSearchRange); f.lastSearch.Since.Before(week) || f.lastSearch.Since.After(time.Now().Add(-calls.DefaultSearchRange)) || f.lastSearch.Limit != calls.DefaultLimit {
 		t.Errorf("got since %s and limit %d, want a week before %s, and %d", f.lastSearch.Since, f.lastSearch.Limit, began, calls.DefaultLimit)
 	}
 	s.doRequest("GET", "/v1/notifications?until=2026-03-08T00:00:00Z", "")

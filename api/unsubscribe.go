@@ -75,7 +75,7 @@ func maskMailbox(mailbox string) string {
 // unsubscribeFailed reports invalid links and server errors as HTML pages, because recipients
 // open the link in a browser. It returns other errors to the caller.
 func (h *handler) unsubscribeFailed(w *recorder, r *http.Request, err error) error {
-	e := calls.Shown(err)
+	e := calls.PublicError(err)
 	status, _ := StatusOf(e.Code)
 	if status < http.StatusInternalServerError {
 		if e.Code == notifier.CodeNotFound {
@@ -83,7 +83,7 @@ func (h *handler) unsubscribeFailed(w *recorder, r *http.Request, err error) err
 		}
 		return err
 	}
-	h.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "unsubscribe", slog.String("code", string(e.Code)), slog.Any("error", err))
+	h.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "unsubscribe", slog.String("code", string(e.Code)), slog.Any("error", err))
 	// Unsubscribing is idempotent, so the mailbox provider can safely retry.
 	w.Header().Set("Retry-After", "60")
 	return writePage(w, http.StatusServiceUnavailable, viewUnavailable, "")

@@ -25,38 +25,38 @@ const (
 // IANA special-purpose ranges (RFC 6890 and its updates), multicast, and IPv6
 // ranges that embed an IPv4 address.
 var forbidden = [...]netip.Prefix{
-	prefix("0.0.0.0/8"),       // this network
-	prefix("10.0.0.0/8"),      // private
-	prefix("100.64.0.0/10"),   // carrier-grade NAT
-	prefix("127.0.0.0/8"),     // loopback
-	prefix("169.254.0.0/16"),  // link-local, cloud metadata
-	prefix("172.16.0.0/12"),   // private
-	prefix("192.0.0.0/24"),    // protocol assignments
-	prefix("192.0.2.0/24"),    // documentation
-	prefix("192.88.99.0/24"),  // 6to4 relays
-	prefix("192.168.0.0/16"),  // private
-	prefix("198.18.0.0/15"),   // benchmarking
-	prefix("198.51.100.0/24"), // documentation
-	prefix("203.0.113.0/24"),  // documentation
-	prefix("224.0.0.0/4"),     // multicast
-	prefix("240.0.0.0/4"),     // reserved, broadcast
-	prefix("::/96"),           // unspecified, loopback, IPv4-compatible
-	prefix("::ffff:0:0:0/96"), // IPv4-translated
-	prefix("64:ff9b::/96"),    // NAT64
-	prefix("64:ff9b:1::/48"),  // local-use NAT64
-	prefix("100::/64"),        // discard-only
-	prefix("2001::/23"),       // protocol assignments, Teredo
-	prefix("2001:db8::/32"),   // documentation
-	prefix("2002::/16"),       // 6to4
-	prefix("3fff::/20"),       // documentation
-	prefix("5f00::/16"),       // segment routing
-	prefix("fc00::/7"),        // unique local
-	prefix("fe80::/10"),       // link-local
-	prefix("fec0::/10"),       // site-local
-	prefix("ff00::/8"),        // multicast
+	mustParsePrefix("0.0.0.0/8"),       // this network
+	mustParsePrefix("10.0.0.0/8"),      // private
+	mustParsePrefix("100.64.0.0/10"),   // carrier-grade NAT
+	mustParsePrefix("127.0.0.0/8"),     // loopback
+	mustParsePrefix("169.254.0.0/16"),  // link-local, cloud metadata
+	mustParsePrefix("172.16.0.0/12"),   // private
+	mustParsePrefix("192.0.0.0/24"),    // protocol assignments
+	mustParsePrefix("192.0.2.0/24"),    // documentation
+	mustParsePrefix("192.88.99.0/24"),  // 6to4 relays
+	mustParsePrefix("192.168.0.0/16"),  // private
+	mustParsePrefix("198.18.0.0/15"),   // benchmarking
+	mustParsePrefix("198.51.100.0/24"), // documentation
+	mustParsePrefix("203.0.113.0/24"),  // documentation
+	mustParsePrefix("224.0.0.0/4"),     // multicast
+	mustParsePrefix("240.0.0.0/4"),     // reserved, broadcast
+	mustParsePrefix("::/96"),           // unspecified, loopback, IPv4-compatible
+	mustParsePrefix("::ffff:0:0:0/96"), // IPv4-translated
+	mustParsePrefix("64:ff9b::/96"),    // NAT64
+	mustParsePrefix("64:ff9b:1::/48"),  // local-use NAT64
+	mustParsePrefix("100::/64"),        // discard-only
+	mustParsePrefix("2001::/23"),       // protocol assignments, Teredo
+	mustParsePrefix("2001:db8::/32"),   // documentation
+	mustParsePrefix("2002::/16"),       // 6to4
+	mustParsePrefix("3fff::/20"),       // documentation
+	mustParsePrefix("5f00::/16"),       // segment routing
+	mustParsePrefix("fc00::/7"),        // unique local
+	mustParsePrefix("fe80::/10"),       // link-local
+	mustParsePrefix("fec0::/10"),       // site-local
+	mustParsePrefix("ff00::/8"),        // multicast
 }
 
-func prefix(s string) netip.Prefix { return netip.MustParsePrefix(s) }
+func mustParsePrefix(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 
 // Forbidden reports whether ip is invalid or outside the public internet.
 // IPv4-mapped IPv6 addresses are treated as IPv4.

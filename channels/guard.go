@@ -101,7 +101,7 @@ func (g *Guard) Answer() *Answer {
 // recordError records the first transport error.
 func (g *Guard) recordError(err error) { g.fault.CompareAndSwap(nil, &err) }
 
-func (g *Guard) err() error {
+func (g *Guard) recordedError() error {
 	if p := g.fault.Load(); p != nil {
 		return *p
 	}

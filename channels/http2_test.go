@@ -26,7 +26,7 @@ func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []int{1, 7} {
 		var now, most atomic.Int32
-		s, c := serveLimited(t, limit, func(http.ResponseWriter, *http.Request) {
+		s, c := startStreamLimitedServer(t, limit, func(http.ResponseWriter, *http.Request) {
 			n := now.Add(1)
 			defer now.Add(-1)
 			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
@@ -55,7 +55,7 @@ func TestNewClient_MoreCallsThanStreams(t *testing.T) {
 	}
 }
 
-func serveLimited(t *testing.T, streams int, handler http.HandlerFunc) (*server, *http.Client) {
+func startStreamLimitedServer(t *testing.T, streams int, handler http.HandlerFunc) (*server, *http.Client) {
 	t.Helper()
 	s := newServer(handler)
 	s.EnableHTTP2 = true
@@ -153,7 +153,7 @@ func TestNewClient_Draining(t *testing.T) {
 		s := httptest.NewUnstartedServer(nil)
 		s.TLS = &tls.Config{NextProtos: []string{http2.NextProtoTLS}}
 		s.Config.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
-			http2.NextProtoTLS: func(_ *http.Server, c *tls.Conn, _ http.Handler) { serveUpTo(c, test.last, test.code) },
+			http2.NextProtoTLS: func(_ *http.Server, c *tls.Conn, _ http.Handler) { serveUntilStream(c, test.last, test.code) },
 		}
 		s.StartTLS()
 		t.Cleanup(s.Close)
@@ -171,9 +171,9 @@ func TestNewClient_Draining(t *testing.T) {
 	}
 }
 
-// serveUpTo responds with 200 to streams up to last, and with GOAWAY to later ones.
+// serveUntilStream responds with 200 to streams up to last, and with GOAWAY to later ones.
 // Write errors are ignored because they also fail the next read.
-func serveUpTo(c net.Conn, last uint32, code http2.ErrCode) {
+func serveUntilStream(c net.Conn, last uint32, code http2.ErrCode) {
 	if _, err := io.ReadFull(c, make([]byte, len(http2.ClientPreface))); err != nil {
 		return
 	}

@@ -26,7 +26,7 @@ func TransportResult(err error, g *Guard) Result {
 	if g == nil {
 		return Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate, ProviderStatus: errNoGuard.Error()}
 	}
-	if first := g.err(); first != nil {
+	if first := g.recordedError(); first != nil {
 		err = first
 	}
 	res := Result{ProviderStatus: shortError(err)}
@@ -40,13 +40,13 @@ func TransportResult(err error, g *Guard) Result {
 	case g.gotConn.Load() == 0:
 		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonUnreachable
 	case g.firstByte.Load() > 0:
-		res.Reason = lostReason(err)
+		res.Reason = classifyLostResponse(err)
 	case unprocessed:
 		res.Outcome, res.Reason, res.Again = notifier.OutcomeNotSent, notifier.ReasonUnreachable, true
-	case refusedCertificate(err):
+	case isCertificateRejection(err):
 		res.Outcome, res.Reason = notifier.OutcomeNotSent, notifier.ReasonBadCredentials
 	default:
-		res.Reason = lostReason(err)
+		res.Reason = classifyLostResponse(err)
 	}
 	res.Draining = res.Again && proof.Draining
 	return res
@@ -66,8 +66,8 @@ func ClassifyStatus(status int) (notifier.Outcome, notifier.Reason) {
 	}
 }
 
-// lostReason distinguishes a timeout from a broken connection.
-func lostReason(err error) notifier.Reason {
+// classifyLostResponse distinguishes a timeout from a broken connection.
+func classifyLostResponse(err error) notifier.Reason {
 	var ne net.Error
 	if errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &ne) && ne.Timeout()) {
 		return notifier.ReasonTimeOut
@@ -75,10 +75,10 @@ func lostReason(err error) notifier.Reason {
 	return notifier.ReasonReplyLost
 }
 
-// refusedCertificate reports whether the peer rejected the client certificate. In
+// isCertificateRejection reports whether the peer rejected the client certificate. In
 // TLS 1.3 the alert arrives after the first request is written (RFC 8446 section
 // 4.4.2.4), but the server never handles that request.
-func refusedCertificate(err error) bool {
+func isCertificateRejection(err error) bool {
 	var op *net.OpError
 	var alert tls.AlertError
 	if !errors.As(err, &op) || op.Op != "remote error" || errors.As(err, &alert) {

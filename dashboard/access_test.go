@@ -29,8 +29,8 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *config.Project)) {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			_, text := simulated(t, dir)
-			p := load(t, dir, config.FileName, fstest.MapFS{
+			_, text := startSimulator(t, dir)
+			p := loadProject(t, dir, config.FileName, fstest.MapFS{
 				config.FileName:              {Data: []byte(text + "\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
 				"policies/login.yaml":        {Data: loginPolicy(", code: true")},
 				"templates/login/email.yaml": {Data: []byte("subject: Login\ntext: '{{.pin}}'\nhtml: '<p>{{.pin}}</p>'\n")},
@@ -64,10 +64,10 @@ func TestSignOut_RevokesCopiedCookie(t *testing.T) {
 		user, colleague := nodes[0].signIn(t), nodes[0].signIn(t)
 		copied := maps.Clone(user.cookies)
 		wantStatus(copied, http.StatusOK)
-		user.send(t, "/policies", "", nil).wantText(t, http.StatusOK, "Sign in")
+		user.submitForm(t, "/policies", "", nil).wantText(t, http.StatusOK, "Sign in")
 		wantStatus(copied, http.StatusUnauthorized)
 
-		nodes[0].signIn(t).send(t, "/policies", "", nil) // prunes only outdated revocations
+		nodes[0].signIn(t).submitForm(t, "/policies", "", nil) // prunes only outdated revocations
 		nodes[0].end()
 		nodes[0] = startService(t, p, service.Options{})
 		wantStatus(copied, http.StatusUnauthorized)
@@ -102,7 +102,7 @@ func TestSession_LedgerOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		store := &stallingSessions{revoked: map[[32]byte]bool{}}
-		cfg := newFake(t).config(keys()...)
+		cfg := newFake(t).config(testAPIKeys()...)
 		cfg.Sessions = store
 		user, copied := newSite(cfg), newSite(cfg)
 		signIn := func() {
@@ -113,7 +113,7 @@ func TestSession_LedgerOutage(t *testing.T) {
 		}
 		signIn()
 		copied.cookies = maps.Clone(user.cookies)
-		user.send(t, "/", "", nil)
+		user.submitForm(t, "/", "", nil)
 		signIn()
 
 		store.stalled = true
@@ -123,11 +123,11 @@ func TestSession_LedgerOutage(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		user.get(t, "/").wantText(t, http.StatusUnauthorized)
 		signIn()
-		user.send(t, "/", "", nil).wantText(t, http.StatusServiceUnavailable, "Signing out failed")
+		user.submitForm(t, "/", "", nil).wantText(t, http.StatusServiceUnavailable, "Signing out failed")
 
 		store.stalled = false
 		copied.cookies = maps.Clone(user.cookies)
-		user.send(t, "/", "", nil).wantText(t, http.StatusOK, "Sign in")
+		user.submitForm(t, "/", "", nil).wantText(t, http.StatusOK, "Sign in")
 		copied.get(t, "/").wantText(t, http.StatusUnauthorized)
 	})
 }
@@ -144,7 +144,7 @@ func TestContent_StaysSecretAfterPolicyChange(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(p.PoliciesDir, "login.yaml"), loginPolicy(options), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if err := node.service.Reload(t.Context(), load(t, filepath.Dir(p.Source), config.FileName, nil)); err != nil {
+			if err := node.service.Reload(t.Context(), loadProject(t, filepath.Dir(p.Source), config.FileName, nil)); err != nil {
 				t.Fatal(err)
 			}
 			var n notifier.Notification

@@ -67,24 +67,24 @@ func availableActions(n *notifier.Notification, d *notifier.DeliveryState, detai
 // It returns "" if there is no such cause.
 func redriveBlocker(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, bulk bool) string {
 	switch {
-	case details.ContentRemoved || erased(n):
+	case details.ContentRemoved || isErased(n):
 		return "the content has been removed"
 	case details.Suppression != "":
 		return "the suppression " + details.Suppression + " is still active"
 	}
 	if err := reach.CheckRedrive(n.Order, n.Deliveries, int(d.ID.Ordinal), bulk); err != nil {
-		return calls.Shown(err).Message
+		return calls.PublicError(err).Message
 	}
 	return ""
 }
 
 // parseAction returns the action with the given value, and its parameters from a form.
-func parseAction(value string, form url.Values, now time.Time) (action, *calls.Wish, error) {
+func parseAction(value string, form url.Values, now time.Time) (action, *calls.ActionParams, error) {
 	for _, a := range allActions {
 		if a.Value != value {
 			continue
 		}
-		params := &calls.Wish{Why: form.Get("why"), Force: form.Get("force") != ""}
+		params := &calls.ActionParams{Why: form.Get("why"), Force: form.Get("force") != ""}
 		if a.resolves {
 			params.Sent, params.Redrive = &a.sent, a.Redrives
 		}
@@ -97,7 +97,7 @@ func parseAction(value string, form url.Values, now time.Time) (action, *calls.W
 		}
 		return a, params, calls.CheckWhy(params.Why)
 	}
-	return action{}, nil, invalid("", "Choose an action.")
+	return action{}, nil, invalidFieldError("", "Choose an action.")
 }
 
 // submitNotification cancels a notification, or resolves or redrives one of its deliveries.
@@ -121,12 +121,12 @@ func (d *Dashboard) submitNotification(v *request, form url.Values) (result, err
 }
 
 func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
-	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.Wish{Why: why})
+	n, err := d.desk.Cancel(v.Context(), v.who, v.rest, &calls.ActionParams{Why: why})
 	if err != nil {
 		return result{}, err
 	}
 	out := result{to: notificationPath + n.ID.String(), flash: "Too late to cancel: all deliveries are in flight or finished."}
-	if c := calls.CancellationOf(n, false); c.Cancelled > 0 {
+	if c := calls.NewCancelResult(n, false); c.Cancelled > 0 {
 		out.flash = fmt.Sprintf("Cancelled %d of %s.", c.Cancelled, countOf(int64(len(c.Deliveries)), ""))
 	}
 	return out, nil

@@ -40,12 +40,12 @@ func healthAlert(blocks bool, text string) alert {
 	return a
 }
 
-// alerts returns the current problems, most urgent first. A failed query is a problem too,
+// collectAlerts returns the current problems, most urgent first. A failed query is a problem too,
 // so an empty result means that everything was checked.
-func (d *Dashboard) alerts(v *request, queue func() (*queueView, error)) []alert {
-	groups := async(func() ([]notifier.ToSettle, error) { return d.groups(v) })
+func (d *Dashboard) collectAlerts(v *request, queue func() (*queueView, error)) []alert {
+	groups := async(func() ([]notifier.ToSettle, error) { return d.listGroups(v) })
 	all := d.pauseAlerts(v)
-	for _, p := range d.health(v) {
+	for _, p := range d.listDegradations(v) {
 		all = append(all, healthAlert(p.Blocking, p.Problem))
 	}
 	all = append(all, d.accountAlerts(v.now)...)
@@ -64,7 +64,7 @@ func (d *Dashboard) alerts(v *request, queue func() (*queueView, error)) []alert
 }
 
 func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
-	if !d.seesPauses(v) {
+	if !d.mayListPauses(v) {
 		return nil
 	}
 	pauses, err := d.desk.Pauses(v.Context(), v.who, false)

@@ -10,7 +10,7 @@ import (
 // the browser's.
 func async[T any](query func() (T, error)) (wait func() (T, error)) {
 	wait = sync.OnceValues(func() (T, error) {
-		return recovering(context.Background(), func(context.Context) (T, error) { return query() })
+		return runRecovered(context.Background(), func(context.Context) (T, error) { return query() })
 	})
 	go func() { _, _ = wait() }()
 	return wait

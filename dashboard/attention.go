@@ -66,15 +66,15 @@ func parseGroupID(id string) (g group, err error) {
 	g.Type, g.Channel, g.Account = q.Get("type"), notifier.Channel(q.Get("channel")), q.Get("account")
 	g.State, g.Reason = notifier.State(q.Get("state")), notifier.Reason(q.Get("reason"))
 	if err != nil || g.Type == "" || g.State != notifier.StateUnknown && g.State != notifier.StateDead && !g.isUnreached() {
-		return g, invalid("", "The form does not identify a group. Reload the page.")
+		return g, invalidFieldError("", "The form does not identify a group. Reload the page.")
 	}
 	return g, nil
 }
 
-// groups returns the groups of the types that the caller may access.
-func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
+// listGroups returns the groups of the types that the caller may access.
+func (d *Dashboard) listGroups(v *request) ([]notifier.ToSettle, error) {
 	if d.cfg.Settler == nil {
-		return nil, unsupported("listing unresolved deliveries")
+		return nil, unsupportedError("listing unresolved deliveries")
 	}
 	all, err := d.unresolved.get(v.Context(), v.who.Tenant, func(ctx context.Context) ([]notifier.ToSettle, error) {
 		return d.cfg.Settler.ToSettle(ctx, v.who.Tenant)
@@ -82,7 +82,7 @@ func (d *Dashboard) groups(v *request) ([]notifier.ToSettle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(g notifier.ToSettle) bool { return v.who.MayType(g.Type) != nil }), nil
+	return slices.DeleteFunc(slices.Clone(all), func(g notifier.ToSettle) bool { return v.who.RequireType(g.Type) != nil }), nil
 }
 
 type attentionPage struct {
@@ -94,7 +94,7 @@ type attentionPage struct {
 // showAttention lists the groups, by state with unknown first and then newest first, or shows one of them.
 func (d *Dashboard) showAttention(v *request) (result, error) {
 	q := v.URL.Query()
-	all, err := d.groups(v)
+	all, err := d.listGroups(v)
 	body := &attentionPage{Type: q.Get("type"), Error: d.sectionError(v, err)}
 	for _, unresolved := range all {
 		g := group{unresolved}

@@ -80,8 +80,8 @@ type operator struct {
 
 func (o *operator) handleFailures() {
 	o.s.providers.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
-	o.finish("note", "unknown", "unknown-group")
-	o.finish("alert", "dead", "dead-group")
+	o.sendAndWait("note", "unknown", "unknown-group")
+	o.sendAndWait("alert", "dead", "dead-group")
 	o.s.providers.SetFaults(nil)
 
 	o.open("unknown", "Outcome unknown: the connection closed")
@@ -155,8 +155,8 @@ func (o *operator) callAPI(method, path, body string, out any) {
 	(&running{url: o.s.url}).callAPI(o.t, apiKey, method, path, body, out)
 }
 
-// finish sends notifications and waits for their outcomes.
-func (o *operator) finish(typ string, keys ...string) {
+// sendAndWait sends notifications and waits for their outcomes.
+func (o *operator) sendAndWait(typ string, keys ...string) {
 	for _, key := range keys {
 		o.s.send(o.t, typ, key, "/"+key)
 		o.waitUntilFinished(key)
@@ -203,7 +203,7 @@ func (o *operator) waitForText(text string) {
 
 // checkDensity checks that a laptop's window shows at least 18 notifications.
 func checkDensity(t *testing.T, ctx context.Context) {
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	f.notifications = slices.Repeat(f.notifications, 5)
 	s := httptest.NewServer(dashboard.New(f.config()))
 	defer s.Close()
@@ -216,7 +216,7 @@ func checkDensity(t *testing.T, ctx context.Context) {
 // No page overflows its window or has a serious accessibility violation, in either color scheme.
 func TestBrowser_Accessible(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := httptest.NewServer(dashboard.New(f.config()))
 	t.Cleanup(s.Close)
 	axe, err := os.ReadFile("testdata/axe-core-4.14.1/axe.min.js")

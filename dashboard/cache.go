@@ -86,7 +86,7 @@ func (c *cache[T]) refresh(ctx context.Context, e *cacheEntry[T], query func(con
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	began := time.Now()
-	value, err := recovering(ctx, query)
+	value, err := runRecovered(ctx, query)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.value, e.err, e.at, e.took = value, err, time.Now(), time.Since(began)
@@ -94,9 +94,9 @@ func (c *cache[T]) refresh(ctx context.Context, e *cacheEntry[T], query func(con
 	e.refreshing = nil
 }
 
-// recovering runs query and converts a panic to an error. net/http recovers only from panics
+// runRecovered runs query and converts a panic to an error. net/http recovers only from panics
 // in the goroutine of the handler.
-func recovering[T any](ctx context.Context, query func(context.Context) (T, error)) (value T, err error) {
+func runRecovered[T any](ctx context.Context, query func(context.Context) (T, error)) (value T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())

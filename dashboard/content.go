@@ -32,8 +32,8 @@ const contentRemoved = "The content has been removed."
 
 const contentUnavailable = "The content is temporarily unavailable."
 
-// content returns a delivery's message unless it may contain secrets.
-func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState) *contentView {
+// loadContent returns a delivery's message unless it may contain secrets.
+func (d *Dashboard) loadContent(ctx context.Context, v *request, n *notifier.Notification, delivery *notifier.DeliveryState) *contentView {
 	if reason := d.whyHidden(n.Type); reason != "" {
 		return &contentView{Hidden: reason}
 	}
@@ -46,13 +46,13 @@ func (d *Dashboard) content(ctx context.Context, v *request, n *notifier.Notific
 	c, err := d.cfg.Archive.Content(ctx, v.who.Tenant, delivery.ID)
 	apiErr, ok := errors.AsType[*notifier.Error](err)
 	if ok && apiErr.Code == notifier.CodeForbidden {
-		return &contentView{Hidden: sentence(apiErr.Message)}
+		return &contentView{Hidden: formatSentence(apiErr.Message)}
 	}
 	if ok && apiErr.Code == notifier.CodeNotFound || err == nil && len(c) == 0 {
 		return &contentView{Hidden: contentRemoved}
 	}
 	if err != nil {
-		d.report(v.Request, err)
+		d.reportError(v.Request, err)
 		return &contentView{Hidden: contentUnavailable}
 	}
 	view := parseContent(delivery.Channel, c)

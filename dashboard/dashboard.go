@@ -1,7 +1,7 @@
 // Package dashboard serves the web console, where operators monitor deliveries, investigate
 // notifications and act on failures.
 //
-// Like the HTTP and gRPC APIs, it delegates authorization and actions to a calls.Desk. Pages
+// Like the HTTP and gRPC APIs, it delegates authorization and actions to a calls.Service. Pages
 // are rendered on the server, load no external resources and work without JavaScript. All
 // links and redirects are relative, so a reverse proxy can serve them under any path.
 package dashboard
@@ -64,7 +64,7 @@ type inspector interface {
 // Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.
 type Config struct {
 	// Desk and its Ring are required.
-	Desk     *calls.Desk
+	Desk     *calls.Service
 	Tallier  Tallier
 	Settler  Settler
 	Archive  Archive
@@ -90,7 +90,7 @@ type Config struct {
 // Dashboard serves the pages.
 type Dashboard struct {
 	cfg    Config
-	desk   *calls.Desk
+	desk   *calls.Service
 	signer signer
 	log    *slog.Logger
 	assets map[string]asset
@@ -137,14 +137,14 @@ func (d *Dashboard) policy(name string) *policy.Policy {
 	return nil
 }
 
-// types returns the message types that the caller may access.
-func (d *Dashboard) types(who *calls.Caller) (names []string) {
+// allowedTypes returns the message types that the caller may access.
+func (d *Dashboard) allowedTypes(who *calls.Caller) (names []string) {
 	set := d.policies()
 	if set == nil {
 		return nil
 	}
 	for _, name := range set.Types() {
-		if who.MayType(name) == nil {
+		if who.RequireType(name) == nil {
 			names = append(names, name)
 		}
 	}

@@ -43,7 +43,7 @@ func TestPages(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			f := incident(t, time.Now())
+			f := newIncidentFake(t, time.Now())
 			f.broken = tc.broken
 			cfg := f.config()
 			tc.change(&cfg)
@@ -54,7 +54,7 @@ func TestPages(t *testing.T) {
 				if want := tc.broken != nil && reads; (w.Code != http.StatusOK) != want {
 					t.Errorf("%s: got status %d: %s", path, w.Code, w.text("main"))
 				}
-				if n := len(w.all("h1")); n != 1 {
+				if n := len(w.findElements("h1")); n != 1 {
 					t.Errorf("%s: got %d headings, want 1", path, n)
 				}
 				if strings.Contains(w.Body.String(), "10.0.0.7") || strings.Contains(w.Body.String(), "ann@example.com") {
@@ -68,7 +68,7 @@ func TestPages(t *testing.T) {
 func TestOverview(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	f := incident(t, now)
+	f := newIncidentFake(t, now)
 	s := newSite(f.config())
 	s.get(t, "/?range=15m").wantText(t, http.StatusOK, "Finished 1,203 deliveries Sent 1,200")
 	s.get(t, "/?range=7d").wantText(t, http.StatusOK, "Finished 322,807 deliveries")
@@ -99,7 +99,7 @@ func TestOverview(t *testing.T) {
 // The search field opens a notification by ID or key, or lists a recipient's.
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
 	n := f.notifications[0]
 	page := "/notifications/" + n.ID.String()
@@ -118,7 +118,7 @@ func TestSearch(t *testing.T) {
 		return "q=u_42&within=1h&day=" + n.AcceptedAt.UTC().AddDate(0, 0, days).Format(time.DateOnly)
 	}
 	for query, want := range map[string]int{"q=u_42": 2, "": 6, "state=unknown": 3, "type=login_code": 1, "q=nobody": 0, day(-2): 0, day(1): 0} {
-		if got := s.get(t, "/notifications?"+query).rows(); got != want {
+		if got := s.get(t, "/notifications?"+query).countRows(); got != want {
 			t.Errorf("%q: got %d rows, want %d", query, got, want)
 		}
 	}
@@ -134,7 +134,7 @@ func TestNotification(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(12 * time.Hour) // until noon
-		f := incident(t, time.Now())
+		f := newIncidentFake(t, time.Now())
 		s := newSite(f.config())
 		page := func(i int) response { return s.get(t, "/notifications/"+f.notifications[i].ID.String()) }
 		unknown := "Outcome unknown: the connection closed before the response arrived"
@@ -156,7 +156,7 @@ func TestNotification_Redriven(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	now := time.Now()
-	n := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
+	n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, State: notifier.StateUnknown, Reason: notifier.ReasonTimeOut, PossibleEffects: 1,
 			Acts: []notifier.ActView{{At: now, Act: notifier.ActNotSent, By: "ann"}, {At: now, Act: notifier.ActRedrive, By: "ann"}}},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, State: notifier.StateSent, PossibleEffects: 1})
@@ -171,10 +171,10 @@ func TestNotification_Redriven(t *testing.T) {
 // The preview has no scripts, remote resources or links.
 func TestEmailPreview(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
 	n := f.notifications[1]
-	frame := s.get(t, "/notifications/"+n.ID.String()).all("iframe")[0]
+	frame := s.get(t, "/notifications/"+n.ID.String()).findElements("iframe")[0]
 	if _, there := attrs(frame)["sandbox"]; !there || attr(frame, "sandbox") != "" {
 		t.Errorf("the frame is not sandboxed: %v", frame.Attr)
 	}
@@ -195,7 +195,7 @@ func TestEmailPreview(t *testing.T) {
 // Each action reaches the engine once, with its reason, and is confirmed.
 func TestActions(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
 	unknown, waiting, many := f.notifications[1], f.notifications[4], f.notifications[5]
 	page := func(n *notifier.Notification) string { return "/notifications/" + n.ID.String() }
@@ -208,15 +208,15 @@ func TestActions(t *testing.T) {
 		return v
 	}
 	resolve := "resolve " + unknown.Deliveries[0].ID.String()
-	s.send(t, page(unknown), resolve, with("found", "sent", "force", "yes")).wantText(t, http.StatusOK, "Delivery resolved as sent.")
-	s.send(t, page(unknown), resolve, with("found", "again")).wantText(t, http.StatusOK, "Delivery redriven.")
-	s.send(t, page(many), "redrive "+many.Deliveries[1].ID.String(), why).wantText(t, http.StatusOK, "Delivery redriven.")
-	s.send(t, page(waiting), "cancel", why).wantText(t, http.StatusOK, "Too late to cancel")
-	s.send(t, "/pauses", "resume pau_a1", why).wantText(t, http.StatusOK, "Resumed: type price_drop.")
-	s.send(t, "/pauses", "pause", with("type", "login_code", "until", "1h")).wantText(t, http.StatusOK, "Paused: type login_code.", "loopback in their log")
+	s.submitForm(t, page(unknown), resolve, with("found", "sent", "force", "yes")).wantText(t, http.StatusOK, "Delivery resolved as sent.")
+	s.submitForm(t, page(unknown), resolve, with("found", "again")).wantText(t, http.StatusOK, "Delivery redriven.")
+	s.submitForm(t, page(many), "redrive "+many.Deliveries[1].ID.String(), why).wantText(t, http.StatusOK, "Delivery redriven.")
+	s.submitForm(t, page(waiting), "cancel", why).wantText(t, http.StatusOK, "Too late to cancel")
+	s.submitForm(t, "/pauses", "resume pau_a1", why).wantText(t, http.StatusOK, "Resumed: type price_drop.")
+	s.submitForm(t, "/pauses", "pause", with("type", "login_code", "until", "1h")).wantText(t, http.StatusOK, "Paused: type login_code.", "loopback in their log")
 	want := []string{"resolve as sent by force: in their log", "resolve as not sent: in their log", "redrive: in their log", "redrive: in their log",
 		"cancel by loopback: in their log", "resume pau_a1 by loopback: in their log", "pause login_code by loopback: in their log"}
-	if diff := cmp.Diff(want, f.done()); diff != "" {
+	if diff := cmp.Diff(want, f.recordedActions()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -224,16 +224,16 @@ func TestActions(t *testing.T) {
 // A group action applies to exactly the deliveries of the group.
 func TestActions_Group(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	other := f.notifications[3]
 	other.Deliveries[0].Account = "second"
 	s := newSite(f.config())
 	page := s.get(t, "/attention").link("Review")
-	form := formWith(t, s.get(t, page), "weekly_digest")
-	s.send(t, page, form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Note: is required")
-	s.send(t, page, form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
-	s.send(t, page, form, url.Values{"act": {"not_sent"}, "why": {"not in their log"}}).wantText(t, http.StatusOK, "2 weekly_digest deliveries resolved as not sent.")
-	if diff := cmp.Diff([]string{"resolve as not sent: not in their log", "resolve as not sent: not in their log"}, f.done()); diff != "" {
+	form := findFormName(t, s.get(t, page), "weekly_digest")
+	s.submitForm(t, page, form, url.Values{"act": {"not_sent"}}).wantText(t, http.StatusBadRequest, "Note: is required")
+	s.submitForm(t, page, form, url.Values{"why": {"x"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
+	s.submitForm(t, page, form, url.Values{"act": {"not_sent"}, "why": {"not in their log"}}).wantText(t, http.StatusOK, "2 weekly_digest deliveries resolved as not sent.")
+	if diff := cmp.Diff([]string{"resolve as not sent: not in their log", "resolve as not sent: not in their log"}, f.recordedActions()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -241,27 +241,27 @@ func TestActions_Group(t *testing.T) {
 // An invalid form changes nothing, shows the error and keeps the input.
 func TestActions_InvalidForms(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
-	w := s.send(t, "/pauses", "pause", url.Values{"why": {"the shop is closed"}})
+	w := s.submitForm(t, "/pauses", "pause", url.Values{"why": {"the shop is closed"}})
 	w.wantText(t, http.StatusBadRequest, "Choose a type, a channel or an account to pause.")
 	if !strings.Contains(w.Body.String(), `value="the shop is closed"`) {
 		t.Error("the input was lost")
 	}
 	page := "/notifications/" + f.notifications[1].ID.String()
 	resolve := "resolve " + f.notifications[1].Deliveries[0].ID.String()
-	s.send(t, page, resolve, nil).wantText(t, http.StatusBadRequest, "Choose an action.")
-	s.send(t, page, resolve, url.Values{"found": {"sent"}, "why": {strings.Repeat("x", calls.MaxWhy+1)}}).wantText(t, http.StatusBadRequest, "Note: must be at most 1024 bytes")
-	s.send(t, page, resolve, url.Values{"found": {"again"}, "expires": {"never"}}).wantText(t, http.StatusBadRequest, "Expires: must be one of 1h, 24h.")
-	s.send(t, page, resolve, url.Values{"form": {"burn"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
-	if got := f.done(); len(got) > 0 {
+	s.submitForm(t, page, resolve, nil).wantText(t, http.StatusBadRequest, "Choose an action.")
+	s.submitForm(t, page, resolve, url.Values{"found": {"sent"}, "why": {strings.Repeat("x", calls.MaxWhy+1)}}).wantText(t, http.StatusBadRequest, "Note: must be at most 1024 bytes")
+	s.submitForm(t, page, resolve, url.Values{"found": {"again"}, "expires": {"never"}}).wantText(t, http.StatusBadRequest, "Expires: must be one of 1h, 24h.")
+	s.submitForm(t, page, resolve, url.Values{"form": {"burn"}}).wantText(t, http.StatusBadRequest, "Choose an action.")
+	if got := f.recordedActions(); len(got) > 0 {
 		t.Errorf("got %q done", got)
 	}
 }
 
 func TestPaths_OfEarlierReleases(t *testing.T) {
 	t.Parallel()
-	s := newSite(incident(t, time.Now()).config())
+	s := newSite(newIncidentFake(t, time.Now()).config())
 	for path, want := range map[string]string{"/find?state=unknown": "Notifications", "/settle?type=weekly_digest": "Needs attention", "/stopped": "Pauses"} {
 		if got := s.get(t, path).text("h1"); got != want {
 			t.Errorf("%s: got %q, want %q", path, got, want)

@@ -23,7 +23,7 @@ func TestNotification_UnusualSummaries(t *testing.T) {
 		"Not sent: the notification has no addresses":     nil,
 		"Sent to 0 of 2 addresses, 1 unknown, 1 not sent": {unknown, settled},
 	} {
-		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, deliveries...)
+		n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, deliveries...)
 		if got := newSite(f.config()).get(t, "/notifications/"+n.ID.String()).text("h1"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -70,7 +70,7 @@ func TestBacklog_Unreadable(t *testing.T) {
 // Counts that reached the limit are shown as lower bounds.
 func TestAttention_TruncatedCounts(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	f.toSettle[1].More = true
 	s := newSite(f.config())
 	s.get(t, "/").wantText(t, http.StatusOK, "At least 1,204 order_shipped deliveries ran out of attempts (oldest over 3 h)")
@@ -79,11 +79,11 @@ func TestAttention_TruncatedCounts(t *testing.T) {
 
 func TestAttention_Pages(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	f.toSettle = slices.Repeat(f.toSettle, 15)
 	s := newSite(f.config())
 	for path, want := range map[string]int{"/attention": 25, s.get(t, "/attention").link("Older"): 5, "/attention?cursor=30": 25, "/attention?cursor=-1": 25} {
-		if got := s.get(t, path).rows(); got != want {
+		if got := s.get(t, path).countRows(); got != want {
 			t.Errorf("%s: got %d rows, want %d", path, got, want)
 		}
 	}

@@ -9,19 +9,19 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-func invalid(field, message string) error {
+func invalidFieldError(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }
 
-func unsupported(feature string) error {
+func unsupportedError(feature string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Message: "this server does not support " + feature}
 }
 
-// report logs a server-side error, and returns the form of err that is safe to display.
-func (d *Dashboard) report(r *http.Request, err error) *notifier.Error {
-	e := calls.Shown(err)
-	if calls.Ours(e.Code) && r.Context().Err() == nil {
-		d.log.LogAttrs(r.Context(), calls.LevelOf(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
+// reportError logs a server-side error, and returns the form of err that is safe to display.
+func (d *Dashboard) reportError(r *http.Request, err error) *notifier.Error {
+	e := calls.PublicError(err)
+	if calls.IsServerError(e.Code) && r.Context().Err() == nil {
+		d.log.LogAttrs(r.Context(), calls.LogLevel(e.Code), "dashboard request failed", slog.String("code", string(e.Code)), slog.Any("error", err))
 	}
 	return e
 }
@@ -31,7 +31,7 @@ func (d *Dashboard) sectionError(v *request, err error) string {
 	if err == nil {
 		return ""
 	}
-	return errorText(d.report(v.Request, err))
+	return errorText(d.reportError(v.Request, err))
 }
 
 // errorText formats an error as a sentence that names the invalid field.
@@ -41,11 +41,11 @@ func errorText(e *notifier.Error) string {
 	}
 	switch field := strings.TrimPrefix(e.Field, "filter."); field {
 	case "", "id", "path", "Authorization", "Host":
-		return sentence(e.Message)
+		return formatSentence(e.Message)
 	case "why", "evidence":
-		return sentence("note: " + e.Message) // the label of both fields
+		return formatSentence("note: " + e.Message) // the label of both fields
 	default:
-		return sentence(field + ": " + e.Message)
+		return formatSentence(field + ": " + e.Message)
 	}
 }
 

@@ -57,14 +57,14 @@ func (f *fake) record(words string) {
 	f.acts = append(f.acts, words)
 }
 
-func (f *fake) done() []string {
+func (f *fake) recordedActions() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.acts)
 }
 
-// add stores a notification and fills in its derived fields.
-func (f *fake) add(n notifier.Notification, deliveries ...notifier.DeliveryState) *notifier.Notification {
+// addNotification stores a notification and fills in its derived fields.
+func (f *fake) addNotification(n notifier.Notification, deliveries ...notifier.DeliveryState) *notifier.Notification {
 	f.next++
 	n.ID = notifier.NewID(n.AcceptedAt, f.next, [8]byte{})
 	n.Tenant, n.Counts = calls.DefaultTenant, map[notifier.State]int{}
@@ -120,8 +120,8 @@ func (f *fake) Search(_ context.Context, s notifier.Search) (page notifier.Page,
 	return page, f.broken
 }
 
-// read simulates the latency and failure of a ledger query.
-func (f *fake) read(ctx context.Context) error {
+// simulateRead simulates the latency and failure of a ledger query.
+func (f *fake) simulateRead(ctx context.Context) error {
 	select {
 	case <-time.After(f.slow):
 		return f.broken
@@ -136,15 +136,15 @@ func (f *fake) Tallies(ctx context.Context, tenant string, _ time.Time, _ time.D
 	if tenant != calls.DefaultTenant {
 		return nil, nil
 	}
-	return f.tallies, f.read(ctx)
+	return f.tallies, f.simulateRead(ctx)
 }
 
 func (f *fake) ToSettle(ctx context.Context, _ string) ([]notifier.ToSettle, error) {
-	return f.toSettle, f.read(ctx)
+	return f.toSettle, f.simulateRead(ctx)
 }
 
 func (f *fake) Content(ctx context.Context, _ string, id notifier.DeliveryID) (notifier.Content, error) {
-	err := f.read(ctx)
+	err := f.simulateRead(ctx)
 	if c, ok := f.contents[id]; ok || err != nil {
 		return c, err
 	}
@@ -152,7 +152,7 @@ func (f *fake) Content(ctx context.Context, _ string, id notifier.DeliveryID) (n
 }
 
 func (f *fake) Late(ctx context.Context, _ time.Duration) ([]notifier.Backlog, error) {
-	return f.backlog, f.read(ctx)
+	return f.backlog, f.simulateRead(ctx)
 }
 
 func (f *fake) AccountViews() []notifier.AccountView { return f.accounts }
@@ -176,7 +176,9 @@ func (f *fake) Resume(_ context.Context, id, by, why string) (notifier.Pause, er
 	return p, nil
 }
 
-func (f *fake) Pauses(ctx context.Context) ([]notifier.Pause, error) { return f.pauses, f.read(ctx) }
+func (f *fake) Pauses(ctx context.Context) ([]notifier.Pause, error) {
+	return f.pauses, f.simulateRead(ctx)
+}
 func (f *fake) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error) {
 	return nil, f.broken
 }
@@ -212,7 +214,7 @@ func (f *fake) Resolve(_ context.Context, _ string, r notifier.Resolution) (*not
 }
 
 func (f *fake) ResolveAll(ctx context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (a notifier.Acted, err error) {
-	for _, id := range f.selected(s) {
+	for _, id := range f.selectDeliveries(s) {
 		r.ID = id
 		_, _, err = f.Resolve(ctx, s.Tenant, r)
 		if a.Done++; again != nil {
@@ -222,8 +224,8 @@ func (f *fake) ResolveAll(ctx context.Context, s notifier.Selection, r notifier.
 	return a, err
 }
 
-// selected returns the deliveries that a bulk action applies to.
-func (f *fake) selected(s notifier.Selection) (ids []notifier.DeliveryID) {
+// selectDeliveries returns the deliveries that a bulk action applies to.
+func (f *fake) selectDeliveries(s notifier.Selection) (ids []notifier.DeliveryID) {
 	for _, n := range f.notifications {
 		for i := range n.Deliveries {
 			if n.Type == s.Type && s.Picks(&n.Deliveries[i]) {
@@ -240,7 +242,7 @@ func (f *fake) Redrive(_ context.Context, _ string, r notifier.Redrive) (*notifi
 }
 
 func (f *fake) RedriveAll(ctx context.Context, s notifier.Selection, r notifier.Redrive) (a notifier.Acted, err error) {
-	for _, id := range f.selected(s) {
+	for _, id := range f.selectDeliveries(s) {
 		r.ID = id
 		_, _, err = f.Redrive(ctx, s.Tenant, r)
 		a.Done++
@@ -257,7 +259,7 @@ type fakeSuppressor struct {
 }
 
 func (s fakeSuppressor) Suppressions(ctx context.Context, _ notifier.SuppressionFilter) ([]notifier.Suppression, error) {
-	return s.f.suppressions, s.f.read(ctx)
+	return s.f.suppressions, s.f.simulateRead(ctx)
 }
 
 type fakeFanouts struct {
@@ -266,7 +268,7 @@ type fakeFanouts struct {
 }
 
 func (s fakeFanouts) Recent(ctx context.Context, _ string, _ int) ([]fanout.Fanout, error) {
-	return slices.Clone(s.f.fanouts), s.f.read(ctx)
+	return slices.Clone(s.f.fanouts), s.f.simulateRead(ctx)
 }
 
 func (s fakeFanouts) Find(context.Context, string, string) (*fanout.Fanout, error) {
@@ -274,7 +276,7 @@ func (s fakeFanouts) Find(context.Context, string, string) (*fanout.Fanout, erro
 }
 
 func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Progress, error) {
-	if err := s.f.read(ctx); err != nil {
+	if err := s.f.simulateRead(ctx); err != nil {
 		return nil, err
 	}
 	return &fanout.Progress{Recipients: 1000, Counts: map[notifier.State]int{notifier.StateSent: 600, notifier.StatePending: 400}}, nil
@@ -282,9 +284,9 @@ func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Pr
 
 // config returns the configuration of a dashboard over f.
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
-	desk := calls.NewDesk(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
+	desk := calls.NewService(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
 		Suppressor: fakeSuppressor{f: f}, Fanouts: fakeFanouts{f: f},
-		Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})
+		Ring: calls.NewKeyring(keys), Log: slog.New(slog.DiscardHandler)})
 	return dashboard.Config{Desk: desk, Tallier: f, Settler: f, Archive: f, Accounts: f, Queue: f, Policies: f,
 		Secret: []byte("the same on all nodes"), Log: slog.New(slog.DiscardHandler)}
 }

@@ -11,8 +11,8 @@ import (
 const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
  "html": "<h1 style='color:#0a0'>Your week</h1><p>Three <a href='https://example.com/1'>articles</a>.</p><img src='https://example.com/pixel.png' alt=''><script>alert(1)</script>"}`
 
-// incident returns a fake with many simultaneous problems.
-func incident(t testing.TB, now time.Time) *fake {
+// newIncidentFake returns a fake with many simultaneous problems.
+func newIncidentFake(t testing.TB, now time.Time) *fake {
 	t.Helper()
 	f := newFake(t)
 	ago := func(d time.Duration) *time.Time { at := now.Add(-d); return &at }
@@ -20,20 +20,20 @@ func incident(t testing.TB, now time.Time) *fake {
 		return notifier.AttemptView{Fence: 1, StartedAt: ago(back), FinishedAt: ago(back - 2*time.Second), Outcome: outcome.String(), Reason: r,
 			ProviderStatus: status, ProviderID: "8d5b1f5e", Worker: "node-1/7f3a"}
 	}
-	sent := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_42", AcceptedAt: now.Add(-5 * time.Minute), Repeats: 2},
+	sent := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_42", AcceptedAt: now.Add(-5 * time.Minute), Repeats: 2},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", Address: "740f…19e7", State: notifier.StateSent, PossibleEffects: 1,
 			Attempts: []notifier.AttemptView{attempt(5*time.Minute, notifier.OutcomeSent, "", "200")}})
 	f.contents[sent.Deliveries[0].ID] = notifier.Content(`{"push_type":"alert","payload":{"aps":{"alert":{"title":"Now 20 % off","body":"The lamp that you like costs 40 €."}},"url":"https://shop.example/lamp"}}`)
 	for _, who := range []string{"u_7", "u_8", "u_9"} {
-		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: who, AcceptedAt: now.Add(-12 * time.Minute)},
+		n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: who, AcceptedAt: now.Add(-12 * time.Minute)},
 			notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: "main", Address: "a…m", State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 				PossibleEffects: 1, Attempts: []notifier.AttemptView{attempt(12*time.Minute, notifier.OutcomeUnknown, notifier.ReasonReplyLost, "")}})
 		f.contents[n.Deliveries[0].ID] = notifier.Content(digestEmail)
 	}
 	next := now.Add(9 * time.Minute)
-	f.add(notifier.Notification{Type: "login_code", Recipient: "ann@example.com", AcceptedAt: now.Add(-time.Minute)},
+	f.addNotification(notifier.Notification{Type: "login_code", Recipient: "ann@example.com", AcceptedAt: now.Add(-time.Minute)},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", Address: "9a01…77c2", State: notifier.StatePending, Reason: notifier.ReasonThrottled, NextAttemptAt: &next})
-	f.add(notifier.Notification{Type: "order_shipped", Recipient: "u_42", AcceptedAt: now.Add(-3 * time.Hour)},
+	f.addNotification(notifier.Notification{Type: "order_shipped", Recipient: "u_42", AcceptedAt: now.Add(-3 * time.Hour)},
 		notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", Address: "740f…19e7", State: notifier.StateSent, PossibleEffects: 2,
 			Attempts: []notifier.AttemptView{attempt(3*time.Hour, notifier.OutcomeUnknown, notifier.ReasonTimeOut, ""), attempt(179*time.Minute, notifier.OutcomeSent, "", "200")}},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, Account: "main", Address: "+1…0", State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed,

@@ -113,8 +113,8 @@ func link(path string, params ...string) string {
 	return strings.TrimSuffix(path+"?"+q.Encode(), "?")
 }
 
-// sentence capitalizes s and ends it with a period.
-func sentence(s string) string {
+// formatSentence capitalizes s and ends it with a period.
+func formatSentence(s string) string {
 	if s == "" {
 		return ""
 	}
@@ -126,8 +126,8 @@ func sentence(s string) string {
 	return s + "."
 }
 
-// toneOf returns the CSS class that colors a state.
-func toneOf(s notifier.State) string {
+// stateClass returns the CSS class that colors a state.
+func stateClass(s notifier.State) string {
 	switch s {
 	case notifier.StatePending, notifier.StateSending:
 		return "wait"

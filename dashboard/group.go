@@ -25,9 +25,9 @@ type groupPage struct {
 
 func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 	filter := g.filter()
-	found, err := d.search(v, *filter, "")
+	found, err := d.searchNotifications(v, *filter, "")
 	for err == nil && len(found.Notifications) == 0 && found.Next != "" { // the search stopped at its row limit
-		found, err = d.search(v, *filter, found.Next)
+		found, err = d.searchNotifications(v, *filter, found.Next)
 	}
 	if err != nil {
 		return result{}, err
@@ -45,13 +45,13 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 			}
 			var details admin.Details
 			if !body.Redrivable { // one redrivable delivery is enough to offer the action
-				details = d.inspect(ctx, v, delivery)
+				details = d.loadDetails(ctx, v, delivery)
 			}
 			actions, blocker := availableActions(n, delivery, details, true)
 			if !body.Redrivable {
 				body.Redrivable, body.RedriveBlocker = blocker == "", blocker
 			}
-			body.Expired, body.MayHaveArrived = body.Expired || expired(n, v.now), body.MayHaveArrived || delivery.PossibleEffects > 0
+			body.Expired, body.MayHaveArrived = body.Expired || isExpired(n, v.now), body.MayHaveArrived || delivery.PossibleEffects > 0
 			available = append(available, actions...)
 		}
 	}
@@ -70,13 +70,13 @@ func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
 		return result{}, err
 	}
 	if params.Why == "" {
-		return result{}, invalid("why", "is required, and is stored with each delivery")
+		return result{}, invalidFieldError("why", "is required, and is stored with each delivery")
 	}
 	// The cutoff is the time at which the form was rendered, so submitting it twice selects
 	// the same deliveries.
 	if cutoff := form.Get("include_redrives_before"); cutoff != "" && a.Redrives {
 		if params.IncludeRedrivesBefore, err = time.Parse(time.RFC3339, cutoff); err != nil {
-			return result{}, invalid("", "The form is invalid. Reload the page.")
+			return result{}, invalidFieldError("", "The form is invalid. Reload the page.")
 		}
 	}
 	params.Filter = g.filter()

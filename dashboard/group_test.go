@@ -21,23 +21,23 @@ func TestActions_GroupOnService(t *testing.T) {
 		var list struct{ Notifications []notifier.Notification }
 		by.callAPI(t, apiKey, http.MethodGet, "/v1/notifications?key="+key, "", &list)
 		last = &tracked{by: by, id: list.Notifications[0].ID.String()}
-		last.until(t, "it has ended", ended)
+		last.waitUntil(t, "it has ended", hasEnded)
 	}
 	s.providers.SetFaults(nil)
 
 	p := by.signIn(t)
 	page := "/notifications/" + last.id
-	p.send(t, page, formWith(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "Delivery resolved as not sent.")
+	p.submitForm(t, page, findFormName(t, p.get(t, page), "resolve "), url.Values{"found": {"not_sent"}, "force": {"yes"}}).wantText(t, http.StatusOK, "Delivery resolved as not sent.")
 	page = p.get(t, "/attention").link("Review")
 	group := p.get(t, page)
 	list := p.get(t, group.link("View all"))
-	if list.rows() != 2 {
+	if list.countRows() != 2 {
 		t.Errorf("want the two of the group: %s", list.text("main"))
 	}
-	form := formWith(t, group, "note")
+	form := findFormName(t, group, "note")
 	again := url.Values{"act": {"again"}, "why": {"not in their log"}}
-	p.send(t, page, form, again).wantText(t, http.StatusOK, "0 note deliveries redriven. 2 rejected: ")
+	p.submitForm(t, page, form, again).wantText(t, http.StatusOK, "0 note deliveries redriven. 2 rejected: ")
 	again.Set("force", "yes")
-	p.send(t, page, form, again).wantText(t, http.StatusOK, "2 note deliveries redriven.")
+	p.submitForm(t, page, form, again).wantText(t, http.StatusOK, "2 note deliveries redriven.")
 	eventually(t, func() bool { return len(s.providers.Effects()) == 5 }, func() string { return "three were sent, and two of them again" })
 }

@@ -30,16 +30,16 @@ var degradations = map[string]degradation{
 	"invalidation:":   {"automatic suppression stopped after too many invalid addresses", "Check the account's app, key and environment, and the provider's status.", false},
 }
 
-// health returns this node's problems, except for the accounts and pauses that the caller
+// listDegradations returns this node's problems, except for the accounts and pauses that the caller
 // can see in full.
-func (d *Dashboard) health(v *request) (problems []degradation) {
+func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
 	components, err := d.desk.Ready(v.Context())
 	if err != nil {
-		problems = append(problems, degradation{"Not accepting notifications: " + strings.TrimSuffix(d.report(v.Request, err).Message, "."), "Check the server log.", true})
+		problems = append(problems, degradation{"Not accepting notifications: " + strings.TrimSuffix(d.reportError(v.Request, err).Message, "."), "Check the server log.", true})
 	}
 	for _, component := range components {
 		isComponent := func(a notifier.AccountView) bool { return component == "account:"+string(a.Channel)+"."+a.Name }
-		if component == "paused" && d.seesPauses(v) || slices.ContainsFunc(d.accounts(), isComponent) {
+		if component == "paused" && d.mayListPauses(v) || slices.ContainsFunc(d.accounts(), isComponent) {
 			continue
 		}
 		problems = append(problems, explainDegradation(component))

@@ -21,8 +21,8 @@ var hostile = []string{
 	`&type=login_code#x?note=1`, `{{.Token}}`, `javascript:alert(1)`, `</script><!--`, `%22%3E%00`, `../../v1/pauses`,
 }
 
-// withText returns a fake with text in every field that holds external input.
-func withText(t *testing.T, text string, now time.Time) *fake {
+// newFakeWithText returns a fake with text in every field that holds external input.
+func newFakeWithText(t *testing.T, text string, now time.Time) *fake {
 	t.Helper()
 	f := newFake(t)
 	quoted, err := json.Marshal(text)
@@ -34,8 +34,8 @@ func withText(t *testing.T, text string, now time.Time) *fake {
 	one := notifier.DeliveryState{Channel: notifier.ChannelEmail, Account: text, Address: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 		PossibleEffects: 1, Attempts: []notifier.AttemptView{attempt}, Acts: []notifier.ActView{{At: now, Act: notifier.ActCancel, By: text, Why: text}},
 		Receipts: []notifier.ReceiptView{{At: now, State: notifier.StateSent, ProviderStatus: text, ProviderID: text}}}
-	f.add(notifier.Notification{Type: text, Recipient: text, Key: text, AcceptedAt: now}, one)
-	known := f.add(notifier.Notification{Type: "price_drop", Recipient: text, Key: "k", AcceptedAt: now}, one)
+	f.addNotification(notifier.Notification{Type: text, Recipient: text, Key: text, AcceptedAt: now}, one)
+	known := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: text, Key: "k", AcceptedAt: now}, one)
 	f.contents[known.Deliveries[0].ID] = notifier.Content(`{"subject": ` + string(quoted) + `, "text": ` + string(quoted) + `, "from": ` + string(quoted) + `}`)
 	f.toSettle = []notifier.ToSettle{{Type: text, Channel: notifier.ChannelEmail, Account: text, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost,
 		Hour: at.UTC().Truncate(time.Hour), Count: 1, Oldest: at}}
@@ -49,9 +49,9 @@ func withText(t *testing.T, text string, now time.Time) *fake {
 	return f
 }
 
-// skeleton returns a page's elements, attribute names and link targets, without text or
+// pageStructure returns a page's elements, attribute names and link targets, without text or
 // parameter values.
-func skeleton(a response) (all []string) {
+func pageStructure(a response) (all []string) {
 	for n := range a.page.Descendants() {
 		if n.Type != html.ElementNode {
 			continue
@@ -86,22 +86,22 @@ func linkTarget(address string) string {
 func TestPages_EscapeUntrustedText(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	plain := withText(t, "harmless", now)
+	plain := newFakeWithText(t, "harmless", now)
 	usual := newSite(plain.config())
 	for _, text := range hostile {
-		f := withText(t, text, now)
+		f := newFakeWithText(t, text, now)
 		s := newSite(f.config())
 		for _, path := range append(pathsOf(plain), "/notifications?q={}", "/notifications?type={}&state={}&within={}&cursor={}", "/attention?type={}", "/pauses?type={}", "/suppressions?address={}&cursor={}", "/notifications?account={}", "/?range={}", "/?note={}", "/sign-in?next={}") {
 			want := usual.get(t, strings.ReplaceAll(path, "{}", "harmless"))
 			got := s.get(t, strings.ReplaceAll(path, "{}", url.QueryEscape(text)))
-			if diff := cmp.Diff(skeleton(want), skeleton(got)); diff != "" {
+			if diff := cmp.Diff(pageStructure(want), pageStructure(got)); diff != "" {
 				t.Errorf("%q changes %s:\n%s", text, path, diff)
 			}
 			if diff := cmp.Diff(want.Header(), got.Header()); diff != "" {
 				t.Errorf("%q changes the headers of %s:\n%s", text, path, diff)
 			}
 		}
-		w := s.send(t, "/pauses", "resume pau_1", url.Values{"why": {"x"}})
+		w := s.submitForm(t, "/pauses", "resume pau_1", url.Values{"why": {"x"}})
 		w.wantText(t, http.StatusOK, strings.Join(strings.Fields("Resumed: type "+text), " "))
 	}
 }

@@ -65,20 +65,20 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		return result{}, err
 	}
 	s := &summarizer{now: v.now, policy: d.policy(n.Type)}
-	body := &notificationPage{Notification: n, Summary: s.notification(n), Expired: expired(n, v.now), Erased: erased(n),
+	body := &notificationPage{Notification: n, Summary: s.describeNotification(n), Expired: isExpired(n, v.now), Erased: isErased(n),
 		Identifiers: []identifier{{"ID", n.ID.String()}}}
 	ctx, cancel := context.WithTimeout(v.Context(), contentTimeout)
 	defer cancel()
 	for i := range n.Deliveries {
 		delivery := &n.Deliveries[i]
 		body.Cancellable = body.Cancellable || !delivery.State.Finished()
-		details := d.inspect(ctx, v, delivery)
+		details := d.loadDetails(ctx, v, delivery)
 		card := newDeliveryCard(n, delivery, details, s)
 		switch {
 		case details.ContentRemoved || body.Erased:
 			card.Content = &contentView{Hidden: contentRemoved}
 		case v.Header.Get(refreshHeader) == "":
-			if card.Content = d.content(ctx, v, n, delivery); card.Content.Hidden == contentUnavailable {
+			if card.Content = d.loadContent(ctx, v, n, delivery); card.Content.Hidden == contentUnavailable {
 				cancel()
 			}
 		}
@@ -88,21 +88,21 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 	return result{page: "notification", title: body.Summary, body: body}, err
 }
 
-// inspect returns a delivery's details, which are empty if they cannot be read.
-func (d *Dashboard) inspect(ctx context.Context, v *request, delivery *notifier.DeliveryState) admin.Details {
+// loadDetails returns a delivery's details, which are empty if they cannot be read.
+func (d *Dashboard) loadDetails(ctx context.Context, v *request, delivery *notifier.DeliveryState) admin.Details {
 	if d.cfg.Inspector == nil || ctx.Err() != nil {
 		return admin.Details{}
 	}
 	details, err := d.cfg.Inspector.Inspect(ctx, v.who.Tenant, delivery)
 	if err != nil {
-		d.report(v.Request, err)
+		d.reportError(v.Request, err)
 	}
 	return details
 }
 
 func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, s *summarizer) deliveryCard {
-	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.delivery(d), Step: reach.DescribeHop(n, d),
-		Identifiers: identifiersOf(d, details), Timeline: timeline(n, d)}
+	c := deliveryCard{DeliveryState: d, MaskedAddress: d.Address, Summary: s.describeDelivery(d), Step: reach.DescribeHop(n, d),
+		Identifiers: identifiersOf(d, details), Timeline: buildTimeline(n, d)}
 	if details.Address != "" {
 		c.MaskedAddress = maskAddress(details.Address)
 	}
@@ -113,9 +113,9 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
 		// The general advice would claim that nothing arrived, even if another step did.
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
-		c.Advice = advice(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
+		c.Advice = formatAdvice(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
 	case d.Reason != notifier.ReasonNone:
-		c.Advice = advice(d.Reason, d.PossibleEffects)
+		c.Advice = formatAdvice(d.Reason, d.PossibleEffects)
 	}
 	var actions []action
 	actions, c.RedriveBlocker = availableActions(n, d, details, false)
@@ -150,10 +150,10 @@ func identifiersOf(d *notifier.DeliveryState, details admin.Details) (ids []iden
 	return ids
 }
 
-// erased reports whether the recipient's data was erased. Every request has a recipient.
-func erased(n *notifier.Notification) bool { return n.Recipient == "" }
+// isErased reports whether the recipient's data was erased. Every request has a recipient.
+func isErased(n *notifier.Notification) bool { return n.Recipient == "" }
 
-func expired(n *notifier.Notification, now time.Time) bool {
+func isExpired(n *notifier.Notification, now time.Time) bool {
 	return !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
 }
 

@@ -28,14 +28,14 @@ func notificationRows(notifications []*notifier.Notification, now time.Time) (ro
 	for _, n := range notifications {
 		row := notificationRow{Notification: n, Accepted: newTimestamp(n.AcceptedAt, now)}
 		for i := range n.Deliveries {
-			row.add(&n.Deliveries[i])
+			row.addDelivery(&n.Deliveries[i])
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-func (r *notificationRow) add(d *notifier.DeliveryState) {
+func (r *notificationRow) addDelivery(d *notifier.DeliveryState) {
 	for _, a := range d.Attempts {
 		if !a.Late {
 			r.Attempts++

@@ -40,7 +40,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 	} {
 		for _, state := range []notifier.State{notifier.StateDead, notifier.StateUnknown} {
 			f, now := newFake(t), time.Now()
-			n := f.add(notifier.Notification{Type: tc.typ, Recipient: tc.recipient, AcceptedAt: now},
+			n := f.addNotification(notifier.Notification{Type: tc.typ, Recipient: tc.recipient, AcceptedAt: now},
 				notifier.DeliveryState{Channel: notifier.ChannelAPNs, Hop: 1, State: state, EndedAt: now},
 				notifier.DeliveryState{Channel: notifier.ChannelSMS, Hop: 2, State: tc.nextStep})
 			if tc.nextStep == notifier.StateSuppressed {
@@ -66,7 +66,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 func TestNotification_Timeline(t *testing.T) {
 	t.Parallel()
 	f, now := newFake(t), time.Now()
-	n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now, Attachments: []notifier.AttachmentView{{Filename: "week.pdf"}}},
+	n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now, Attachments: []notifier.AttachmentView{{Filename: "week.pdf"}}},
 		notifier.DeliveryState{Channel: notifier.ChannelSMS, State: notifier.StateDelivered,
 			Attempts: []notifier.AttemptView{{FinishedAt: &now, Outcome: "unknown", Reason: notifier.ReasonWorkerLost}, {FinishedAt: &now, Outcome: "sent", Late: true}},
 			Receipts: []notifier.ReceiptView{{At: now, State: notifier.StateDelivered}}})
@@ -78,7 +78,7 @@ func TestNotification_LookupMiss(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[string]string{"": "Lookup: not found in the records of the SMS provider", channels.ErrNoLookup.Error(): "Lookup skipped"} {
 		f, now := newFake(t), time.Now()
-		n := f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, notifier.DeliveryState{
+		n := f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: now}, notifier.DeliveryState{
 			Channel: notifier.ChannelSMS, State: notifier.StateUnknown, LookupMiss: &notifier.AttemptView{FinishedAt: &now, ProviderStatus: status}})
 		newSite(f.config()).get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, want)
 	}
@@ -92,7 +92,7 @@ func TestNotification_MessageIDAndErasure(t *testing.T) {
 		var n notifier.Notification
 		node.callAPI(t, apiKey, http.MethodPost, "/v1/notifications",
 			`{"key": "k", "type": "login", "recipient": "u", "to": {"email": [{"address": "ann@example.com"}]}, "data": {"pin": "1"}}`, &n)
-		(&tracked{by: node, id: n.ID.String()}).until(t, "it has ended", ended)
+		(&tracked{by: node, id: n.ID.String()}).waitUntil(t, "it has ended", hasEnded)
 		user, path := node.signIn(t), "/notifications/"+n.ID.String()
 		page := user.get(t, path)
 		page.wantText(t, http.StatusOK, "email.main a***@example.com", `"address": "a***@example.com"`, "Message-ID <")

@@ -17,12 +17,12 @@ const scriptTimeout = 20 * time.Second
 func TestPages_LedgerHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := incident(t, time.Now())
+		f := newIncidentFake(t, time.Now())
 		var many []notifier.DeliveryState
 		for range 20 {
 			many = append(many, notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent, PossibleEffects: 1})
 		}
-		f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now()}, many...)
+		f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now()}, many...)
 		f.slow = 10 * time.Second // as long as the engine waits
 		s := newSite(f.config())
 		for _, path := range pathsOf(f) {
@@ -37,7 +37,7 @@ func TestPages_LedgerHangs(t *testing.T) {
 
 func TestNotification_RefreshOmitsContent(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	path := "/notifications/" + f.notifications[0].ID.String()
 	s := newSite(f.config())
 	s.get(t, path).wantText(t, http.StatusOK, "Timeline", "Now 20 % off")

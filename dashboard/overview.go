@@ -34,9 +34,9 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	stats := async(func() (*statistics, error) { return d.statistics(v, selected) })
-	queue := async(func() (*queueView, error) { return d.queue(v) })
-	alerts := d.alerts(v, queue)
+	stats := async(func() (*statistics, error) { return d.loadStatistics(v, selected) })
+	queue := async(func() (*queueView, error) { return d.loadQueue(v) })
+	alerts := d.collectAlerts(v, queue)
 	visible := min(len(alerts), maxAlerts)
 	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.accounts()}
 	if q, err := queue(); err == nil && q != nil && q.Counted { // an error is among the alerts
@@ -47,9 +47,9 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 	return result{page: "overview", title: "Overview", body: body}, nil
 }
 
-// stepFor returns the interval of the charts. Beyond an hour, it is a multiple of 15 minutes,
+// chartInterval returns the interval of the charts. Beyond an hour, it is a multiple of 15 minutes,
 // for which the ledger stores sums.
-func stepFor(length time.Duration) time.Duration {
+func chartInterval(length time.Duration) time.Duration {
 	switch {
 	case length <= time.Hour:
 		return time.Minute
@@ -59,12 +59,12 @@ func stepFor(length time.Duration) time.Duration {
 	return 2 * time.Hour
 }
 
-// statistics returns the figures of the types that the caller may access.
-func (d *Dashboard) statistics(v *request, p period) (*statistics, error) {
+// loadStatistics returns the figures of the types that the caller may access.
+func (d *Dashboard) loadStatistics(v *request, p period) (*statistics, error) {
 	if d.cfg.Tallier == nil {
-		return nil, unsupported("statistics")
+		return nil, unsupportedError("statistics")
 	}
-	step := stepFor(p.length)
+	step := chartInterval(p.length)
 	since := v.now.UTC().Truncate(step).Add(step - p.length)
 	tallies, err := d.tallies.get(v.Context(), p.Value+" "+v.who.Tenant, func(ctx context.Context) ([]notifier.Tally, error) {
 		ordinary, err := d.cfg.Tallier.Tallies(ctx, v.who.Tenant, since, step)
@@ -77,7 +77,7 @@ func (d *Dashboard) statistics(v *request, p period) (*statistics, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := summarize(tallies, v.who, since, step, int(p.length/step))
+	s := sumTallies(tallies, v.who, since, step, int(p.length/step))
 	for _, t := range s.Types {
 		if policy := d.policy(t.Type); policy != nil {
 			t.Order = policy.Order

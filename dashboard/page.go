@@ -39,8 +39,8 @@ type page struct {
 }
 
 func (p *page) setCaller(d *Dashboard, who *calls.Caller, session string) {
-	p.Who, p.HasSession, p.Token = who, who != nil && session != "", d.token(session)
-	p.MayOperate = who != nil && who.May(calls.ScopeOperate) == nil
+	p.Who, p.HasSession, p.Token = who, who != nil && session != "", d.csrfToken(session)
+	p.MayOperate = who != nil && who.RequireScope(calls.ScopeOperate) == nil
 }
 
 // Now returns when the page was rendered.
@@ -95,7 +95,7 @@ func newSelect(label, name, selected string, options []string) selectField {
 	return selectField{label, name, selected, options}
 }
 
-func names[T ~string](values []T) []string {
+func toStrings[T ~string](values []T) []string {
 	out := make([]string, len(values))
 	for i, v := range values {
 		out[i] = string(v)
@@ -118,7 +118,7 @@ func parsePeriod(field, value string, options []period) (period, error) {
 		}
 		allowed = append(allowed, o.Value)
 	}
-	return period{}, invalid(field, "must be one of "+strings.Join(allowed, ", "))
+	return period{}, invalidFieldError(field, "must be one of "+strings.Join(allowed, ", "))
 }
 
 // refreshHeader marks the requests of dashboard.js, which needs no layout.
@@ -148,18 +148,18 @@ var templateFuncs = template.FuncMap{
 	"duration":    formatDuration,
 	"round":       roundDuration,
 	"plural":      plural,
-	"tone":        toneOf,
+	"tone":        stateClass,
 	"guarantee":   guaranteeOf,
 	"mask":        maskAddresses,
 	"maskAddress": maskAddress,
 	"pauseScope":  pauseScope,
 	"select":      newSelect,
 	"reasons":     searchableReasons,
-	"channels":    func() []string { return names(notifier.Channels[:]) },
-	"states":      func() []string { return names(notifier.States[:]) },
-	"causes":      func() []string { return names(notifier.SuppressionCauses[:]) },
-	"meaning":     func(r notifier.Reason) string { return sentence(reasons[r].meaning) },
-	"nextStep":    func(r notifier.Reason) string { return sentence(reasons[r].nextStep) },
+	"channels":    func() []string { return toStrings(notifier.Channels[:]) },
+	"states":      func() []string { return toStrings(notifier.States[:]) },
+	"causes":      func() []string { return toStrings(notifier.SuppressionCauses[:]) },
+	"meaning":     func(r notifier.Reason) string { return formatSentence(reasons[r].meaning) },
+	"nextStep":    func(r notifier.Reason) string { return formatSentence(reasons[r].nextStep) },
 }
 
 //go:embed pages

@@ -30,7 +30,7 @@ type pausesPage struct {
 
 func (d *Dashboard) showPauses(v *request) (result, error) {
 	feed := async(func() (*events.Status, error) { return d.eventStatus(v) })
-	body := &pausesPage{Problems: d.health(v), Accounts: d.accounts(), Types: d.types(v.who), Durations: pauseDurations}
+	body := &pausesPage{Problems: d.listDegradations(v), Accounts: d.accounts(), Types: d.allowedTypes(v.who), Durations: pauseDurations}
 	if typ := v.URL.Query().Get("type"); slices.Contains(body.Types, typ) {
 		body.Type = typ
 	}
@@ -40,7 +40,7 @@ func (d *Dashboard) showPauses(v *request) (result, error) {
 		}
 	}
 	var err error
-	if body.PausesError = "Listing pauses requires the operate scope."; d.seesPauses(v) {
+	if body.PausesError = "Listing pauses requires the operate scope."; d.mayListPauses(v) {
 		body.Pauses, err = d.desk.Pauses(v.Context(), v.who, false)
 		body.PausesError = d.sectionError(v, err)
 	}
@@ -56,15 +56,15 @@ func (d *Dashboard) eventStatus(v *request) (*events.Status, error) {
 	switch status, err := d.cfg.Events.Status(v.Context(), v.who.Tenant); {
 	case err == nil:
 		return &status, nil
-	case calls.Shown(err).Code == notifier.CodeNotFound:
+	case calls.PublicError(err).Code == notifier.CodeNotFound:
 		return nil, nil
 	default:
 		return nil, err
 	}
 }
 
-// seesPauses reports whether the caller may list pauses.
-func (d *Dashboard) seesPauses(v *request) bool { return d.desk.Pauser != nil && v.mayOperate() }
+// mayListPauses reports whether the caller may list pauses.
+func (d *Dashboard) mayListPauses(v *request) bool { return d.desk.Pauser != nil && v.mayOperate() }
 
 // pauseScope describes the deliveries that a pause applies to.
 func pauseScope(p notifier.Pause) string {
@@ -83,7 +83,7 @@ func pauseScope(p notifier.Pause) string {
 // submitPause creates or ends a pause.
 func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 	if d.desk.Pauser == nil {
-		return result{}, unsupported("pauses")
+		return result{}, unsupportedError("pauses")
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "resume "); ok {
 		p, err := d.desk.Resume(v.Context(), v.who, id, form.Get("why"))
@@ -91,7 +91,7 @@ func (d *Dashboard) submitPause(v *request, form url.Values) (result, error) {
 	}
 	p := notifier.Pause{Type: form.Get("type"), Channel: notifier.Channel(form.Get("channel")), Account: form.Get("account"), Why: form.Get("why")}
 	if !p.Selects() {
-		return result{}, invalid("", "Choose a type, a channel or an account to pause.")
+		return result{}, invalidFieldError("", "Choose a type, a channel or an account to pause.")
 	}
 	if form.Get("until") != "" {
 		duration, err := parsePeriod("until", form.Get("until"), pauseDurations)

@@ -42,7 +42,7 @@ func (r policyRow) CapDescriptions() []string { return describeCaps(r.Policy) }
 
 func (d *Dashboard) showPolicies(v *request) (result, error) {
 	body := &policiesPage{}
-	for _, name := range d.types(v.who) {
+	for _, name := range d.allowedTypes(v.who) {
 		p := d.policy(name)
 		if p == nil {
 			continue // removed by a concurrent reload

@@ -36,9 +36,9 @@ type queueRow struct {
 	Path       string
 }
 
-// queue returns nil unless the caller may read metrics, because the queue spans tenants.
-func (d *Dashboard) queue(v *request) (*queueView, error) {
-	if d.cfg.Queue == nil || v.who.May(calls.ScopeMetrics) != nil {
+// loadQueue returns nil unless the caller may read metrics, because the queue spans tenants.
+func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
+	if d.cfg.Queue == nil || v.who.RequireScope(calls.ScopeMetrics) != nil {
 		return nil, nil
 	}
 	counter, counted := d.cfg.Queue.(backlogCounter)

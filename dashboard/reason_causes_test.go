@@ -25,33 +25,33 @@ import (
 // waitForReason waits until the delivery or one of its attempts has the row's reason.
 func (n *tracked) waitForReason(t *testing.T, r *reasonRow) {
 	t.Helper()
-	n.until(t, "the reason is "+string(r.reason), func(d *notifier.DeliveryState) bool {
+	n.waitUntil(t, "the reason is "+string(r.reason), func(d *notifier.DeliveryState) bool {
 		return d.Reason == r.reason || slices.ContainsFunc(d.Attempts, func(a notifier.AttemptView) bool { return a.Reason == r.reason })
 	})
 }
 
-func ended(d *notifier.DeliveryState) bool { return d.State.Finished() }
+func hasEnded(d *notifier.DeliveryState) bool { return d.State.Finished() }
 
 func sendOne(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{}).waitForReason(t, r)
 }
 
-// secondOfTwo sends a second notification after the first has ended.
-func secondOfTwo(t *testing.T, s *reasonEnv, r *reasonRow) {
-	s.send(t, s.running, r, message{key: string(r.reason) + "/first"}).until(t, "the first has ended", ended)
+// sendSecondNotification sends a second notification after the first has ended.
+func sendSecondNotification(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.send(t, s.running, r, message{key: string(r.reason) + "/first"}).waitUntil(t, "the first has ended", hasEnded)
 	sendOne(t, s, r)
 }
 
-func forTomorrow(t *testing.T, s *reasonEnv, r *reasonRow) {
+func scheduleForTomorrow(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(24*time.Hour).Format(time.RFC3339) + `"`}).waitForReason(t, r)
 }
 
-func bySMS(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendSMS(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{number: "+4930123456"}).waitForReason(t, r)
 }
 
-// toUntrustedServer sends to a receiver with an untrusted certificate.
-func toUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
+// sendToUntrustedServer sends to a receiver with an untrusted certificate.
+func sendToUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
 	stranger := s.newStalledReceiver(t)
 	stranger.open()
 	s.send(t, s.running, r, message{url: stranger.URL}).waitForReason(t, r)
@@ -62,18 +62,18 @@ func (s *reasonEnv) pause(t *testing.T, r *reasonRow) {
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/pauses", `{"type": "`+string(r.reason)+`", "why": "a test"}`, &notifier.Pause{})
 }
 
-func whilePaused(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendWhilePaused(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.pause(t, r)
 	sendOne(t, s, r)
 }
 
-func afterSuppression(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendAfterSuppression(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "`+string(r.reason)+`"}`, &notifier.Suppression{})
 	sendOne(t, s, r)
 }
 
-// cancelledWith cancels a scheduled notification with an API key.
-func cancelledWith(key string) func(*testing.T, *reasonEnv, *reasonRow) {
+// cancelWithKey cancels a scheduled notification with an API key.
+func cancelWithKey(key string) func(*testing.T, *reasonEnv, *reasonRow) {
 	return func(t *testing.T, s *reasonEnv, r *reasonRow) {
 		n := s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
 		s.callAPI(t, key, http.MethodDelete, "/v1/notifications/"+n.id+"?why=a+test", "", &struct{}{})
@@ -83,7 +83,7 @@ func cancelledWith(key string) func(*testing.T, *reasonEnv, *reasonRow) {
 
 // pauseDuringHandshake pauses a type after the attempt has its permit but before the request is
 // written.
-func pausedInTheCall(t *testing.T, s *reasonEnv, r *reasonRow) {
+func pauseDuringHandshake(t *testing.T, s *reasonEnv, r *reasonRow) {
 	receiver := s.newStalledReceiver(t)
 	n := s.send(t, s.running, r, message{url: receiver.URL})
 	eventually(t, func() bool { return receiver.waiting.Load() > 0 }, func() string { return "the receiver is called" })
@@ -92,8 +92,10 @@ func pausedInTheCall(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n.waitForReason(t, r)
 }
 
-// byEarlierProcess waits for a reason that runEarlierProcesses caused.
-func byEarlierProcess(t *testing.T, s *reasonEnv, r *reasonRow) { s.sentFor(r).waitForReason(t, r) }
+// waitForEarlierProcess waits for a reason that runEarlierProcesses caused.
+func waitForEarlierProcess(t *testing.T, s *reasonEnv, r *reasonRow) {
+	s.latestNotification(r).waitForReason(t, r)
+}
 
 // permits is the size of an account's permit window.
 const permits = 32
@@ -104,14 +106,14 @@ const permits = 32
 func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
 	t.Helper()
 	first := startService(t, p, service.Options{Restored: true})
-	s.rewound(t, first)
+	s.sendAfterRestore(t, first)
 
 	receiver := s.newStalledReceiver(t)
 	drained := rowOf(notifier.ReasonDrain)
 	s.send(t, first, drained, message{key: "before", recipient: "others", url: receiver.URL, copies: permits})
 	eventually(t, func() bool { return receiver.waiting.Load() == permits }, func() string { return "all permits are ahead of their calls" })
 	for _, r := range []notifier.Reason{notifier.ReasonDrain, notifier.ReasonLeaseLapsed, notifier.ReasonWorkerLost} {
-		s.send(t, first, rowOf(r), message{url: receiver.URL}).until(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
+		s.send(t, first, rowOf(r), message{url: receiver.URL}).waitUntil(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
 	}
 	first.stop()
 	again := s.request(drained, message{url: receiver.URL})
@@ -140,8 +142,8 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
 	}
 }
 
-// rewound sends a notification during the pause that follows a restore, then resumes.
-func (s *reasonEnv) rewound(t *testing.T, by *running) {
+// sendAfterRestore sends a notification during the pause that follows a restore, then resumes.
+func (s *reasonEnv) sendAfterRestore(t *testing.T, by *running) {
 	t.Helper()
 	n := s.send(t, by, rowOf(notifier.ReasonLedgerRewound), message{})
 	var paused struct{ Pauses []notifier.Pause }
@@ -150,40 +152,40 @@ func (s *reasonEnv) rewound(t *testing.T, by *running) {
 		t.Fatalf("got the pauses %+v, want one", paused)
 	}
 	by.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+paused.Pauses[0].ID+"?why=a+test", "", &struct{}{})
-	n.until(t, "it is sent", ended)
+	n.waitUntil(t, "it is sent", hasEnded)
 }
 
 func rowOf(reason notifier.Reason) *reasonRow {
 	return &reasonRows[slices.IndexFunc(reasonRows, func(r reasonRow) bool { return r.reason == reason })]
 }
 
-// node starts a service on Postgres and Redis.
-func (s *reasonEnv) node(t *testing.T, redis *servertest.Redis) (*running, *config.Project) {
+// startNode starts a service on Postgres and Redis.
+func (s *reasonEnv) startNode(t *testing.T, redis *servertest.Redis) (*running, *config.Project) {
 	t.Helper()
 	text := strings.Replace(s.config, "ledger: sqlite:notifier.db", "ledger: "+servertest.SharedPostgres(t).Database(t)+"\nclaims: "+redis.URL(), 1)
 	name := filepath.Base(t.Name()) + ".yaml"
-	p := load(t, s.dir, name, fstest.MapFS{name: {Data: []byte(text)}})
+	p := loadProject(t, s.dir, name, fstest.MapFS{name: {Data: []byte(text)}})
 	if _, err := service.Migrate(t.Context(), p.Settings); err != nil {
 		t.Fatal(err)
 	}
 	return startService(t, p, service.Options{}), p
 }
 
-func withoutRedis(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendWithoutRedis(t *testing.T, s *reasonEnv, r *reasonRow) {
 	redis := servertest.NewRedis(t)
-	node, _ := s.node(t, redis)
+	node, _ := s.startNode(t, redis)
 	if err := redis.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	s.send(t, node, r, message{}).waitForReason(t, r)
 }
 
-// besideClaim makes an attempt find the claim of a crashed node.
-func besideClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
+// sendAgainstHeldClaim makes an attempt find the claim of a crashed node.
+func sendAgainstHeldClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
 	redis := servertest.NewRedis(t)
-	node, p := s.node(t, redis)
+	node, p := s.startNode(t, redis)
 	n := s.send(t, node, r, message{})
-	n.until(t, "one attempt has ended", func(d *notifier.DeliveryState) bool { return len(d.Attempts) > 0 && d.State == notifier.StatePending })
+	n.waitUntil(t, "one attempt has ended", func(d *notifier.DeliveryState) bool { return len(d.Attempts) > 0 && d.State == notifier.StatePending })
 
 	l, err := postgres.Open(t.Context(), p.Ledger)
 	if err != nil {
@@ -199,14 +201,14 @@ func besideClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n.waitForReason(t, r)
 }
 
-// forgotten erases a scheduled notification.
-func forgotten(t *testing.T, s *reasonEnv, r *reasonRow) {
+// eraseScheduled erases a scheduled notification.
+func eraseScheduled(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n := s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})
 	n.waitForReason(t, r)
 }
 
-// toUnlistedHost sends to a host name that is not on the allowlist.
-func toUnlistedHost(t *testing.T, s *reasonEnv, r *reasonRow) {
+// sendToUnlistedHost sends to a host name that is not on the allowlist.
+func sendToUnlistedHost(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{url: strings.Replace(s.providers.HTTPURL(), "127.0.0.1", "localhost", 1)}).waitForReason(t, r)
 }

@@ -52,7 +52,7 @@ type tracked struct {
 func newReasonEnv(t *testing.T) *reasonEnv {
 	t.Helper()
 	s := &reasonEnv{dir: t.TempDir(), sent: map[notifier.Reason]*tracked{}}
-	s.providers, s.config = simulated(t, s.dir)
+	s.providers, s.config = startSimulator(t, s.dir)
 	for name, more := range map[string]string{
 		"slow": "allow_private: true, max_per_second: 0.01", "broken": "allow_private: true, breaker: {after: 1, probe: 1h}",
 		"pair": "allow_private: true, max_in_flight: 2, ca_file: " + s.providers.CAFile(),
@@ -67,7 +67,7 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	var faults []simulate.Fault
 	for i := range reasonRows {
 		r := &reasonRows[i]
-		files["policies/"+string(r.reason)+".yaml"] = &fstest.MapFile{Data: []byte(r.typeFile())}
+		files["policies/"+string(r.reason)+".yaml"] = &fstest.MapFile{Data: []byte(r.policyFile())}
 		if f := r.fault; f.Kind != "" {
 			if f.Channel == "" {
 				f.Channel, f.Address = "webhook", "/"+string(r.reason)
@@ -76,7 +76,7 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 		}
 	}
 	s.providers.SetFaults(faults)
-	p := load(t, s.dir, config.FileName, files)
+	p := loadProject(t, s.dir, config.FileName, files)
 	s.runEarlierProcesses(t, p)
 	s.running = startService(t, p, service.Options{})
 	for _, one := range s.sent {
@@ -85,8 +85,8 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	return s
 }
 
-// typeFile returns the policy of the row's type. Its delays outlast the test.
-func (r *reasonRow) typeFile() string {
+// policyFile returns the policy of the row's type. Its delays outlast the test.
+func (r *reasonRow) policyFile() string {
 	text := "order: " + string(cmp.Or(r.order, notifier.OrderClaimFirst)) + "\n" + r.policy + "\n"
 	for _, line := range []string{"channels: [{channel: webhook, template: note, account: " + cmp.Or(r.account, "out") + "}]", "retry: {initial: 1h}", "expires_after: 24h"} {
 		if field, _, _ := strings.Cut(line, ":"); !strings.HasPrefix(r.policy, field+":") {
@@ -104,7 +104,7 @@ func (s *running) signIn(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	p := &site{httputil.NewSingleHostReverseProxy(to), map[string]string{}}
-	p.send(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK)
+	p.submitForm(t, "/", "", url.Values{"key": {apiKey}}).wantText(t, http.StatusOK)
 	return p
 }
 
@@ -184,15 +184,15 @@ func (s *reasonEnv) send(t *testing.T, by *running, r *reasonRow, o message) *tr
 	return one
 }
 
-// sentFor returns the row's latest notification.
-func (s *reasonEnv) sentFor(r *reasonRow) *tracked {
+// latestNotification returns the row's latest notification.
+func (s *reasonEnv) latestNotification(r *reasonRow) *tracked {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sent[r.reason]
 }
 
-// until waits until the notification's first delivery satisfies ok.
-func (n *tracked) until(t *testing.T, what string, ok func(*notifier.DeliveryState) bool) {
+// waitUntil waits until the notification's first delivery satisfies ok.
+func (n *tracked) waitUntil(t *testing.T, what string, ok func(*notifier.DeliveryState) bool) {
 	t.Helper()
 	var now notifier.Notification
 	eventually(t, func() bool {

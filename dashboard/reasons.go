@@ -64,11 +64,11 @@ var reasons = map[notifier.Reason]explanation{
 // searchableReasons returns the reasons that a delivery can have, sorted by name.
 func searchableReasons() []string {
 	all := slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:])
-	return slices.Sorted(slices.Values(names(all)))
+	return slices.Sorted(slices.Values(toStrings(all)))
 }
 
-// advice states a reason, the number of possible effects and the next step.
-func advice(r notifier.Reason, effects int) string {
+// formatAdvice states a reason, the number of possible effects and the next step.
+func formatAdvice(r notifier.Reason, effects int) string {
 	return fmt.Sprintf("%s: %s; %s.", r, describeEffects(effects), reasons[r].nextStep)
 }
 

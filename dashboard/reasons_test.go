@@ -27,14 +27,14 @@ func TestNotification_EveryReason(t *testing.T) {
 	}
 	for effects, words := range []string{"nothing has reached the recipient", "the message may have arrived once", "the message may have arrived up to 2 times"} {
 		for r, state := range states {
-			n := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: time.Now()},
+			n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: time.Now()},
 				notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: state, Reason: r, PossibleEffects: effects})
 			s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, fmt.Sprintf("%s: %s; ", r, words))
 		}
 	}
 	now := time.Now()
 	for _, r := range notifier.AttemptReasons {
-		n := f.add(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
+		n := f.addNotification(notifier.Notification{Type: "price_drop", Recipient: "u_1", AcceptedAt: now},
 			notifier.DeliveryState{Channel: notifier.ChannelAPNs, Account: "shop", State: notifier.StatePending, Reason: notifier.ReasonBackoff,
 				Attempts: []notifier.AttemptView{{StartedAt: &now, FinishedAt: &now, Outcome: "not_sent", Reason: r}}})
 		s.get(t, "/notifications/"+n.ID.String()).wantText(t, http.StatusOK, string(r)+": nothing has reached the recipient; ")

@@ -12,9 +12,9 @@ import (
 // confirmOriginalDuringRedrive redrives an unknown delivery during a pause, then
 // records a late success for the original before resuming.
 func confirmOriginalDuringRedrive(t *testing.T, s *reasonEnv, r *reasonRow) {
-	node, project := s.node(t, servertest.NewRedis(t))
+	node, project := s.startNode(t, servertest.NewRedis(t))
 	n := s.send(t, node, r, message{})
-	n.until(t, "the original has finished", ended)
+	n.waitUntil(t, "the original has finished", hasEnded)
 	deliveries := func() []notifier.DeliveryState {
 		var got notifier.Notification
 		node.callAPI(t, apiKey, http.MethodGet, "/v1/notifications/"+n.id, "", &got)
@@ -41,5 +41,5 @@ func confirmOriginalDuringRedrive(t *testing.T, s *reasonEnv, r *reasonRow) {
 	}
 
 	node.callAPI(t, apiKey, http.MethodDelete, "/v1/pauses/"+pause.ID+"?why=a+test", "", &struct{}{})
-	eventually(t, func() bool { return ended(&deliveries()[1]) }, func() string { return "the redrive has finished" })
+	eventually(t, func() bool { return hasEnded(&deliveries()[1]) }, func() string { return "the redrive has finished" })
 }

@@ -30,7 +30,7 @@ func TestNotification_ExplainsRoute(t *testing.T) {
 	} {
 		tc.push.Channel, tc.push.Account, tc.push.Hop = notifier.ChannelAPNs, "main", 1
 		tc.sms.Channel, tc.sms.Account, tc.sms.Hop = notifier.ChannelSMS, "main", 2
-		n := f.add(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()}, tc.push, tc.sms)
+		n := f.addNotification(notifier.Notification{Type: "login_code", Recipient: "u_1", AcceptedAt: time.Now()}, tc.push, tc.sms)
 		page := s.get(t, "/notifications/"+n.ID.String())
 		page.wantText(t, http.StatusOK, tc.want...)
 		if text := page.text("main"); strings.Contains(text, "next attempt") || strings.Contains(text, "this redrive") || strings.Contains(text, "gave_up: nothing") {
@@ -40,8 +40,8 @@ func TestNotification_ExplainsRoute(t *testing.T) {
 	s.get(t, "/policies").wantText(t, http.StatusOK, "apns (for up to 20 s), together with fcm, then sms")
 }
 
-// quietNow returns a policy line with quiet hours that include the current time.
-func quietNow() string {
+// quietHoursNow returns a policy line with quiet hours that include the current time.
+func quietHoursNow() string {
 	now := time.Now().UTC()
 	return fmt.Sprintf("quiet_hours: {from: %q, to: %q, zone: UTC}", now.Add(-time.Hour).Format("15:04"), now.Add(3*time.Hour).Format("15:04"))
 }
@@ -50,12 +50,12 @@ func (s *reasonEnv) sendVersion(t *testing.T, r *reasonRow, version int) *tracke
 	return s.send(t, s.running, r, message{key: fmt.Sprint(r.reason, version), more: fmt.Sprintf(`, "entity": "e", "version": %d`, version)})
 }
 
-func afterNewerVersion(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendAfterNewerVersion(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.sendVersion(t, r, 2)
 	s.sendVersion(t, r, 1).waitForReason(t, r)
 }
 
-func whileOlderVersionInFlight(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendWhileOlderVersionInFlight(t *testing.T, s *reasonEnv, r *reasonRow) {
 	occupySlot := func(o message) {
 		receiver := s.newStalledReceiver(t)
 		o.url = receiver.URL
@@ -70,7 +70,7 @@ func whileOlderVersionInFlight(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.sendVersion(t, r, 2).waitForReason(t, r)
 }
 
-func behindPausedStep(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendBehindPausedStep(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.pause(t, r)
 	s.send(t, s.running, r, message{fallback: "+4930123457"})
 }

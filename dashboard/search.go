@@ -17,7 +17,7 @@ const pageSize = 50
 
 var searchRanges = []period{
 	{"15m", "Last 15 min", 15 * time.Minute}, {"1h", "Last hour", time.Hour}, {"6h", "Last 6 hours", 6 * time.Hour},
-	{"24h", "Last 24 hours", 24 * time.Hour}, {"7d", "Last 7 days", calls.SearchFor}, {"30d", "Last 30 days", 30 * 24 * time.Hour},
+	{"24h", "Last 24 hours", 24 * time.Hour}, {"7d", "Last 7 days", calls.DefaultSearchRange}, {"30d", "Last 30 days", 30 * 24 * time.Hour},
 }
 
 type searchPage struct {
@@ -76,7 +76,7 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 		return result{to: to}, nil
 	}
 	q.Set("within", cmp.Or(q.Get("within"), "7d"))
-	body := &searchPage{Query: q, Types: d.types(v.who), Ranges: searchRanges}
+	body := &searchPage{Query: q, Types: d.allowedTypes(v.who), Ranges: searchRanges}
 	out := result{page: "search", title: "Notifications", body: body}
 	for _, name := range []string{"fanout", "account", "ended"} {
 		if q.Get(name) != "" {
@@ -84,11 +84,11 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 		}
 	}
 	filter, scope, err := parseFilter(q, v.now)
-	var found calls.Found
+	var found calls.SearchResult
 	if err == nil {
-		found, err = d.search(v, filter, q.Get("cursor"))
+		found, err = d.searchNotifications(v, filter, q.Get("cursor"))
 	}
-	if err != nil && calls.Ours(calls.Shown(err).Code) {
+	if err != nil && calls.IsServerError(calls.PublicError(err).Code) {
 		return result{}, err
 	}
 	body.Invalid = d.sectionError(v, err)
@@ -137,12 +137,12 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 	switch {
 	case q.Get("day") != "":
 		if f.Since, err = time.Parse(time.DateOnly, q.Get("day")); err != nil {
-			return f, "", invalid("day", "must be a date such as "+now.UTC().Format(time.DateOnly))
+			return f, "", invalidFieldError("day", "must be a date such as "+now.UTC().Format(time.DateOnly))
 		}
 		f.Until, scope = f.Since.AddDate(0, 0, 1), "Accepted on "+f.Since.Format("2 Jan 2006")
 	case err != nil:
 		return f, "", err
-	case within.length != calls.SearchFor:
+	case within.length != calls.DefaultSearchRange:
 		f.Since = now.Add(-within.length)
 	case f.Fanout != "":
 		scope = "Members of the fan-out"
@@ -151,7 +151,7 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 	}
 	if q.Get("ended") != "" {
 		if f.EndedSince, err = time.Parse(time.RFC3339, q.Get("ended")); err != nil {
-			return f, "", invalid("ended", "must be a time such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
+			return f, "", invalidFieldError("ended", "must be a time such as "+now.UTC().Truncate(time.Hour).Format(time.RFC3339))
 		}
 		f.EndedUntil, f.Unhandled = f.EndedSince.Add(time.Hour), true
 		scope = "Unresolved, ended between " + newTimestamp(f.EndedSince, now).Minute() + " and " + newTimestamp(f.EndedUntil, now).Minute()
@@ -159,10 +159,10 @@ func parseFilter(q url.Values, now time.Time) (f notifier.Filter, scope string, 
 	return f, scope, nil
 }
 
-// search returns a page of matches. A recipient that looks like an address also matches addresses.
-func (d *Dashboard) search(v *request, f notifier.Filter, cursor string) (calls.Found, error) {
+// searchNotifications returns a page of matches. A recipient that looks like an address also matches addresses.
+func (d *Dashboard) searchNotifications(v *request, f notifier.Filter, cursor string) (calls.SearchResult, error) {
 	if d.desk.Searcher == nil {
-		return calls.Found{}, unsupported("search, except by ID and idempotency key")
+		return calls.SearchResult{}, unsupportedError("search, except by ID and idempotency key")
 	}
 	s := notifier.Search{Limit: pageSize, Filter: f}
 	found, err := d.desk.Search(v.Context(), v.who, cursor, s)
@@ -176,7 +176,7 @@ func (d *Dashboard) search(v *request, f notifier.Filter, cursor string) (calls.
 
 // mergePages combines two searches up to the newer of their cursors. Older matches are left
 // for the next page.
-func mergePages(a, b calls.Found) calls.Found {
+func mergePages(a, b calls.SearchResult) calls.SearchResult {
 	newestFirst := func(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
 	end, _ := notifier.ParseID(a.Next) // zero, the oldest ID, on the last page
 	if other, _ := notifier.ParseID(b.Next); newestFirst(other, end) < 0 {

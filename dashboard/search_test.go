@@ -13,15 +13,15 @@ import (
 func TestSearch_RemovedType(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
-	f.add(notifier.Notification{Type: "retired", Recipient: "u_1", AcceptedAt: time.Now()}, notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
+	f.addNotification(notifier.Notification{Type: "retired", Recipient: "u_1", AcceptedAt: time.Now()}, notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent})
 	w := newSite(f.config()).get(t, "/notifications?type=retired")
 	w.wantText(t, http.StatusOK, "retired u_1")
-	for _, option := range all(w.all("select")[0], "option") {
+	for _, option := range findDescendants(w.findElements("select")[0], "option") {
 		if _, chosen := attrs(option)["selected"]; chosen && textOf(option) == "retired" {
 			return
 		}
 	}
-	t.Errorf("the form does not name the type: %s", textOf(w.all("select")[0]))
+	t.Errorf("the form does not name the type: %s", textOf(w.findElements("select")[0]))
 }
 
 // searches returns fixed results for a recipient search and an address search.
@@ -37,10 +37,10 @@ func (s searches) Search(_ context.Context, query notifier.Search) (notifier.Pag
 // Address and recipient matches are merged, even if one search stops at its row limit.
 func TestSearch_Address(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	ids := make([]notifier.ID, 4) // the newest first
 	for i := range ids {
-		ids[i] = f.add(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now().Add(-time.Duration(i) * time.Hour)},
+		ids[i] = f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now().Add(-time.Duration(i) * time.Hour)},
 			notifier.DeliveryState{Channel: notifier.ChannelEmail, State: notifier.StateSent}).ID
 	}
 	for name, c := range map[string]struct {
@@ -57,7 +57,7 @@ func TestSearch_Address(t *testing.T) {
 		w := newSite(cfg).get(t, "/notifications?q=ann%40example.com")
 		w.wantText(t, http.StatusOK)
 		older := w.link("Older") != ""
-		if rows := w.rows(); rows != c.rows || older != c.more {
+		if rows := w.countRows(); rows != c.rows || older != c.more {
 			t.Errorf("%s: got %d rows, more %v; want %d, %v", name, rows, older, c.rows, c.more)
 		}
 	}

@@ -26,8 +26,8 @@ func FromHere(r *http.Request) bool {
 	return err == nil && u.Host == r.Host
 }
 
-// token returns a session's CSRF token.
-func (d *Dashboard) token(session string) string { return d.signer.sign("form", session) }
+// csrfToken returns a session's CSRF token.
+func (d *Dashboard) csrfToken(session string) string { return d.signer.sign("form", session) }
 
 // readForm parses a form and verifies its origin and token.
 func (d *Dashboard) readForm(w http.ResponseWriter, r *http.Request, session string) (url.Values, error) {

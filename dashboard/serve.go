@@ -32,7 +32,7 @@ type request struct {
 	now  time.Time
 }
 
-func (v *request) mayOperate() bool { return v.who.May(calls.ScopeOperate) == nil }
+func (v *request) mayOperate() bool { return v.who.RequireScope(calls.ScopeOperate) == nil }
 
 // result is a handler's response: a page, a redirect or an email preview.
 type result struct {
@@ -104,11 +104,11 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 		return err
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPost {
-		return invalid("", "The method must be GET, HEAD or POST.")
+		return invalidFieldError("", "The method must be GET, HEAD or POST.")
 	}
 	who, session, err := d.signedIn(r, p.now)
 	if err != nil {
-		p.Problem = errorText(d.report(r, err))
+		p.Problem = errorText(d.reportError(r, err))
 	}
 	p.setCaller(d, who, session)
 	switch {
@@ -119,7 +119,7 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	case who == nil:
 		return d.promptSignIn(w, r, p)
 	}
-	if err := who.May(calls.ScopeRead); err != nil {
+	if err := who.RequireScope(calls.ScopeRead); err != nil {
 		return err
 	}
 	e, rest := endpointOf(r.URL.Path)
@@ -128,13 +128,13 @@ func (d *Dashboard) serve(w http.ResponseWriter, r *http.Request, p *page) error
 	}
 	v := &request{Request: r, who: who, rest: rest, now: p.now}
 	if r.Method == http.MethodPost {
-		return d.submit(w, v, e, p, session)
+		return d.handleForm(w, v, e, p, session)
 	}
 	p.Flash = d.readFlash(r.URL.Query().Get("note"), session, p.now)
-	return d.show(w, v, e, p, http.StatusOK)
+	return d.renderPage(w, v, e, p, http.StatusOK)
 }
 
-func (d *Dashboard) show(w http.ResponseWriter, v *request, e *endpoint, p *page, status int) error {
+func (d *Dashboard) renderPage(w http.ResponseWriter, v *request, e *endpoint, p *page, status int) error {
 	res, err := e.show(d, v)
 	switch {
 	case err != nil:
@@ -148,14 +148,14 @@ func (d *Dashboard) show(w http.ResponseWriter, v *request, e *endpoint, p *page
 	return p.write(w, v.Request, status, res)
 }
 
-// submit handles a form. After an error, it shows the form's page again with the input.
-func (d *Dashboard) submit(w http.ResponseWriter, v *request, e *endpoint, p *page, session string) error {
+// handleForm handles a form. After an error, it shows the form's page again with the input.
+func (d *Dashboard) handleForm(w http.ResponseWriter, v *request, e *endpoint, p *page, session string) error {
 	if e.submit == nil {
-		return invalid("", "This page does not accept forms.")
+		return invalidFieldError("", "This page does not accept forms.")
 	}
 	form, err := d.readForm(w, v.Request, session)
 	if err == nil {
-		err = v.who.May(calls.ScopeOperate)
+		err = v.who.RequireScope(calls.ScopeOperate)
 	}
 	var res result
 	if err == nil {
@@ -166,9 +166,9 @@ func (d *Dashboard) submit(w http.ResponseWriter, v *request, e *endpoint, p *pa
 		redirect(w, v.Request, d.withFlash(res.to, session, res.flash, p.now))
 		return nil
 	}
-	public := d.report(v.Request, err)
+	public := d.reportError(v.Request, err)
 	p.Problem, p.submitted = errorText(public), form
-	if showErr := d.show(w, v, e, p, statusOf(public)); showErr != nil {
+	if showErr := d.renderPage(w, v, e, p, statusOf(public)); showErr != nil {
 		return errors.Join(err, showErr)
 	}
 	return nil
@@ -187,7 +187,7 @@ func redirect(w http.ResponseWriter, r *http.Request, path string) {
 }
 
 func (d *Dashboard) writeError(w http.ResponseWriter, r *http.Request, p *page, err error) {
-	e := d.report(r, err)
+	e := d.reportError(r, err)
 	p.Problem = errorText(e)
 	if err := p.write(w, r, statusOf(e), result{page: "error", title: http.StatusText(statusOf(e))}); err != nil {
 		d.log.LogAttrs(r.Context(), slog.LevelError, "failed to render dashboard page", slog.Any("error", err))

@@ -33,10 +33,10 @@ type server struct {
 func startServer(t *testing.T) *server {
 	t.Helper()
 	dir := t.TempDir()
-	providers, text := simulated(t, dir)
+	providers, text := startSimulator(t, dir)
 	body := "body: {text: \"{{.text}}\"}\n"
 	common := "channels: [{channel: webhook}]\ndata: {text: {required: true}}\nexpires_after: 1h\n"
-	return &server{run(t, load(t, dir, config.FileName, fstest.MapFS{
+	return &server{runService(t, loadProject(t, dir, config.FileName, fstest.MapFS{
 		config.FileName:               {Data: []byte(text + "\ntenants: {default: {events: {}}}\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
 		"policies/note.yaml":          {Data: []byte("order: claim_first\n" + common)},
 		"policies/alert.yaml":         {Data: []byte("order: send_first\nretry: {max_attempts: 1, max_unknown: 2}\n" + common)},
@@ -44,8 +44,8 @@ func startServer(t *testing.T) *server {
 	})), providers}
 }
 
-// simulated starts simulated providers and returns a configuration that uses them.
-func simulated(t *testing.T, dir string) (*simulate.Server, string) {
+// startSimulator starts simulated providers and returns a configuration that uses them.
+func startSimulator(t *testing.T, dir string) (*simulate.Server, string) {
 	t.Helper()
 	providers, err := simulate.Start(simulate.Config{Dir: dir})
 	if err != nil {
@@ -67,8 +67,8 @@ func keyLine(name, secret, scopes string) string {
 	return "  - {name: " + name + ", tenant: default, scopes: [" + scopes + "], sha256: " + hex.EncodeToString(sum[:]) + "}\n"
 }
 
-// load writes a project's files and loads its configuration.
-func load(t *testing.T, dir, name string, files fstest.MapFS) *config.Project {
+// loadProject writes a project's files and loads its configuration.
+func loadProject(t *testing.T, dir, name string, files fstest.MapFS) *config.Project {
 	t.Helper()
 	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)
@@ -83,8 +83,8 @@ func load(t *testing.T, dir, name string, files fstest.MapFS) *config.Project {
 	return p
 }
 
-// run starts a service and returns its URL.
-func run(t *testing.T, p *config.Project) string {
+// runService starts a service and returns its URL.
+func runService(t *testing.T, p *config.Project) string {
 	t.Helper()
 	return startService(t, p, service.Options{}).url
 }

@@ -48,9 +48,9 @@ func (d *Dashboard) cookieName() string {
 	return "notifier"
 }
 
-// cookie returns the session cookie. An empty value deletes it. The cookie is also Secure
+// sessionCookie returns the session cookie. An empty value deletes it. The cookie is also Secure
 // behind a proxy that terminates TLS.
-func (d *Dashboard) cookie(r *http.Request, value string) *http.Cookie {
+func (d *Dashboard) sessionCookie(r *http.Request, value string) *http.Cookie {
 	c := &http.Cookie{Name: d.cookieName(), Value: value, Path: "/", MaxAge: int(sessionTime.Seconds()),
 		HttpOnly: true, Secure: d.cfg.TLS || r.Header.Get("X-Forwarded-Proto") == "https", SameSite: http.SameSiteStrictMode}
 	if value == "" {
@@ -91,7 +91,7 @@ func (d *Dashboard) signedIn(r *http.Request, now time.Time) (who *calls.Caller,
 	if end, err := strconv.ParseInt(expiry, 10, 64); err != nil || now.Unix() >= end {
 		return nil, "", nil
 	}
-	who = d.desk.Ring.Holder(func(sum [sha256.Size]byte) bool { return d.signer.verify(mac, "session", payload, keyHash(sum)) })
+	who = d.desk.Ring.FindCaller(func(sum [sha256.Size]byte) bool { return d.signer.verify(mac, "session", payload, keyHash(sum)) })
 	if who == nil {
 		return nil, "", nil
 	}

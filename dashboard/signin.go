@@ -54,17 +54,17 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 	key := strings.TrimSpace(form.Get("key"))
 	who, err := d.desk.Ring.Authenticate([]string{"Bearer " + key}, r.Host)
 	if err == nil {
-		err = who.May(calls.ScopeRead)
+		err = who.RequireScope(calls.ScopeRead)
 	}
 	if err != nil {
-		e := d.report(r, err)
+		e := d.reportError(r, err)
 		p.Problem = errorText(e)
 		if key == "" {
 			p.Problem = "Enter an API key."
 		}
 		return p.write(w, r, statusOf(e), prompt)
 	}
-	http.SetCookie(w, d.cookie(r, d.newSession(r.Context(), key, p.now)))
+	http.SetCookie(w, d.sessionCookie(r, d.newSession(r.Context(), key, p.now)))
 	redirect(w, r, next)
 	return nil
 }
@@ -79,7 +79,7 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, ses
 		if err := d.revokeSession(r.Context(), session, p.now); err != nil {
 			return err
 		}
-		http.SetCookie(w, d.cookie(r, ""))
+		http.SetCookie(w, d.sessionCookie(r, ""))
 	}
 	redirect(w, r, signInPath)
 	return nil

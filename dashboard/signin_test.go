@@ -14,40 +14,40 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// key is an API key whose secret is its name.
-func key(name string, types []string, scopes ...calls.Scope) calls.Key {
+// newAPIKey is an API key whose secret is its name.
+func newAPIKey(name string, types []string, scopes ...calls.Scope) calls.Key {
 	sum := sha256.Sum256([]byte(name))
 	return calls.Key{Name: name, Tenant: calls.DefaultTenant, Scopes: scopes, Types: types, SHA256: hex.EncodeToString(sum[:])}
 }
 
-func keys() []calls.Key {
-	return []calls.Key{key("looks", nil, calls.ScopeRead), key("acts", nil, calls.ScopeRead, calls.ScopeOperate),
-		key("sends", nil, calls.ScopeSend), key("digests", []string{"weekly_*"}, calls.ScopeRead, calls.ScopeOperate)}
+func testAPIKeys() []calls.Key {
+	return []calls.Key{newAPIKey("looks", nil, calls.ScopeRead), newAPIKey("acts", nil, calls.ScopeRead, calls.ScopeOperate),
+		newAPIKey("sends", nil, calls.ScopeSend), newAPIKey("digests", []string{"weekly_*"}, calls.ScopeRead, calls.ScopeOperate)}
 }
 
 func TestSignIn(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
-	s := newSite(f.config(keys()...))
+	f := newIncidentFake(t, time.Now())
+	s := newSite(f.config(testAPIKeys()...))
 	for _, path := range pathsOf(f) {
 		s.get(t, path).wantText(t, http.StatusUnauthorized, "Sign in")
 	}
-	s.send(t, "/attention", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
-	s.send(t, "/attention", "", nil).wantText(t, http.StatusUnauthorized, "Enter an API key.")
-	s.send(t, "/attention", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read scope; the API key has send.")
+	s.submitForm(t, "/attention", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
+	s.submitForm(t, "/attention", "", nil).wantText(t, http.StatusUnauthorized, "Enter an API key.")
+	s.submitForm(t, "/attention", "", url.Values{"key": {"sends"}}).wantText(t, http.StatusForbidden, "This request requires the read scope; the API key has send.")
 	if len(s.cookies) > 0 {
 		t.Errorf("got the cookies %v without a key", s.cookies)
 	}
 	// Signing in leads to the requested page.
-	s.send(t, "/attention?type=weekly_digest", "", url.Values{"key": {" looks "}}).wantText(t, http.StatusOK, "Only weekly_digest is shown")
-	s.send(t, "/", "", nil) // signs out
+	s.submitForm(t, "/attention?type=weekly_digest", "", url.Values{"key": {" looks "}}).wantText(t, http.StatusOK, "Only weekly_digest is shown")
+	s.submitForm(t, "/", "", nil) // signs out
 	s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 }
 
 func TestSignIn_NoOpenRedirect(t *testing.T) {
 	t.Parallel()
 	for _, next := range []string{"https://example.com/", "//example.com", `/\example.com`, "/v1/notifications", "/assets/../../other", "javascript:alert(1)", ""} {
-		s := newSite(newFake(t).config(keys()...))
+		s := newSite(newFake(t).config(testAPIKeys()...))
 		w := s.do(t, http.MethodPost, "/sign-in", url.Values{"token": {s.get(t, "/").token()}, "next": {next}, "key": {"looks"}})
 		if got := w.Header().Get("Location"); w.Code != http.StatusSeeOther || got != "/" {
 			t.Errorf("%q: got %d to %q, want /", next, w.Code, got)
@@ -60,14 +60,14 @@ func TestSession(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t)
-		cfg := f.config(keys()...)
+		cfg := f.config(testAPIKeys()...)
 		s := newSite(cfg)
-		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
-		other := newSite(f.config(keys()...))
+		s.submitForm(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
+		other := newSite(f.config(testAPIKeys()...))
 		other.cookies = s.cookies
 		other.get(t, "/").wantText(t, http.StatusOK, "No problems detected")
 		for _, value := range s.cookies {
-			if strings.Contains(value, "looks") || strings.Contains(value, keys()[0].SHA256) {
+			if strings.Contains(value, "looks") || strings.Contains(value, testAPIKeys()[0].SHA256) {
 				t.Errorf("the cookie reveals the key: %s", value)
 			}
 		}
@@ -76,8 +76,8 @@ func TestSession(t *testing.T) {
 		time.Sleep(time.Second)
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 
-		s.send(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
-		cfg.Desk.Ring.Replace(keys()[1:])
+		s.submitForm(t, "/", "", url.Values{"key": {"looks"}}).wantText(t, http.StatusOK, "No problems detected")
+		cfg.Desk.Ring.Replace(testAPIKeys()[1:])
 		s.get(t, "/").wantText(t, http.StatusUnauthorized, "Sign in")
 	})
 }
@@ -85,7 +85,7 @@ func TestSession(t *testing.T) {
 func TestSession_Cookie(t *testing.T) {
 	t.Parallel()
 	for _, tls := range []bool{false, true} {
-		cfg := newFake(t).config(keys()...)
+		cfg := newFake(t).config(testAPIKeys()...)
 		cfg.TLS = tls
 		s := newSite(cfg)
 		token := s.get(t, "/").token()
@@ -104,8 +104,8 @@ func TestSession_Cookie(t *testing.T) {
 // A cross-site link carries no cookie, so the page reloads itself.
 func TestSignIn_FromAnotherSite(t *testing.T) {
 	t.Parallel()
-	s := newSite(newFake(t).config(keys()...))
-	s.send(t, "/", "", url.Values{"key": {"looks"}})
+	s := newSite(newFake(t).config(testAPIKeys()...))
+	s.submitForm(t, "/", "", url.Values{"key": {"looks"}})
 	mine := s.cookies
 	s.cookies = map[string]string{}
 	w := s.do(t, http.MethodGet, "/notifications?q=a%26b", nil, "Sec-Fetch-Site", "cross-site")
@@ -119,16 +119,16 @@ func TestSignIn_FromAnotherSite(t *testing.T) {
 // An API key has the same permissions as in the API.
 func TestScopes(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	enter := func(name string) *site {
-		s := newSite(f.config(keys()...))
-		s.send(t, "/", "", url.Values{"key": {name}})
+		s := newSite(f.config(testAPIKeys()...))
+		s.submitForm(t, "/", "", url.Values{"key": {name}})
 		return s
 	}
 	looks, acts, digests := enter("looks"), enter("acts"), enter("digests")
 	for _, path := range pathsOf(f) {
-		if w := looks.get(t, path); w.Code != http.StatusOK || len(w.all("form")) > 2 { // search and sign-out
-			t.Errorf("%s: got %d and %d forms for a read-only key", path, w.Code, len(w.all("form")))
+		if w := looks.get(t, path); w.Code != http.StatusOK || len(w.findElements("form")) > 2 { // search and sign-out
+			t.Errorf("%s: got %d and %d forms for a read-only key", path, w.Code, len(w.findElements("form")))
 		}
 		acts.get(t, path).wantText(t, http.StatusOK)
 	}
@@ -147,8 +147,8 @@ func TestScopes(t *testing.T) {
 	}
 	digests.get(t, "/fanouts").wantText(t, http.StatusOK, "No fan-outs")
 	digests.get(t, "/fanouts?id="+f.fanouts[0].ID).wantText(t, http.StatusForbidden)
-	digests.send(t, "/pauses", "pause", url.Values{"type": {"order_shipped"}}).wantText(t, http.StatusForbidden, "this API key cannot access this message type")
-	if got := f.done(); len(got) > 0 {
+	digests.submitForm(t, "/pauses", "pause", url.Values{"type": {"order_shipped"}}).wantText(t, http.StatusForbidden, "this API key cannot access this message type")
+	if got := f.recordedActions(); len(got) > 0 {
 		t.Errorf("got %q done", got)
 	}
 }
@@ -163,7 +163,7 @@ func TestHost(t *testing.T) {
 
 func TestForms_RejectCrossSite(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
 	token := url.Values{"token": {s.get(t, "/pauses").token()}, "form": {"pause"}, "type": {"login_code"}}
 	for name, headers := range map[string][]string{
@@ -182,7 +182,7 @@ func TestForms_RejectCrossSite(t *testing.T) {
 	}
 	s.do(t, http.MethodPost, "/policies", token).wantText(t, http.StatusBadRequest, "This page does not accept forms.")
 	s.do(t, http.MethodDelete, "/pauses", nil).wantText(t, http.StatusBadRequest, "The method must be GET")
-	if got := f.done(); len(got) > 0 {
+	if got := f.recordedActions(); len(got) > 0 {
 		t.Errorf("got %q done", got)
 	}
 	for _, headers := range [][]string{{"Sec-Fetch-Site", "", "Origin", "null"}, {"Sec-Fetch-Site", "", "Origin", "http://localhost"}} {
@@ -194,7 +194,7 @@ func TestForms_RejectCrossSite(t *testing.T) {
 
 func TestHeaders(t *testing.T) {
 	t.Parallel()
-	f := incident(t, time.Now())
+	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
 	for _, path := range append(pathsOf(f), "/nothing", "/assets/style.css", "/assets/nothing") {
 		h := s.get(t, path).Header()

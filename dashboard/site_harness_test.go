@@ -87,17 +87,17 @@ func resolveLink(t testing.TB, from *http.Request, link string) string {
 	return strings.TrimPrefix(to.String(), proxyPrefix)
 }
 
-// rows returns the number of body rows in all tables.
-func (a response) rows() (n int) {
-	for _, body := range a.all("tbody") {
-		n += len(all(body, "tr"))
+// countRows returns the number of body rows in all tables.
+func (a response) countRows() (n int) {
+	for _, body := range a.findElements("tbody") {
+		n += len(findDescendants(body, "tr"))
 	}
 	return n
 }
 
 // link returns the target of the first link with a text, or "".
 func (a response) link(text string) string {
-	return linkOn(a, func(n *html.Node) bool { return textOf(n) == text })
+	return findLink(a, func(n *html.Node) bool { return textOf(n) == text })
 }
 
 func (s *site) get(t testing.TB, path string) response {
@@ -105,13 +105,13 @@ func (s *site) get(t testing.TB, path string) response {
 	return s.do(t, http.MethodGet, path, nil)
 }
 
-// send submits the named form of a page, or its first POST form, and follows the redirect.
-func (s *site) send(t testing.TB, path, name string, fields url.Values) response {
+// submitForm submits the named form of a page, or its first POST form, and follows the redirect.
+func (s *site) submitForm(t testing.TB, path, name string, fields url.Values) response {
 	t.Helper()
 	from := s.get(t, path)
-	for _, form := range from.all("form") {
+	for _, form := range from.findElements("form") {
 		sent := url.Values{}
-		for _, input := range all(form, "input") {
+		for _, input := range findDescendants(form, "input") {
 			if attr(input, "type") == "hidden" {
 				sent.Set(attr(input, "name"), attr(input, "value"))
 			}
@@ -136,8 +136,8 @@ func (s *site) send(t testing.TB, path, name string, fields url.Values) response
 	return response{}
 }
 
-// all returns the descendants with a tag name.
-func all(under *html.Node, kind string) (found []*html.Node) {
+// findDescendants returns the descendants with a tag name.
+func findDescendants(under *html.Node, kind string) (found []*html.Node) {
 	for n := range under.Descendants() {
 		if n.Type == html.ElementNode && n.Data == kind {
 			found = append(found, n)
@@ -146,7 +146,7 @@ func all(under *html.Node, kind string) (found []*html.Node) {
 	return found
 }
 
-func (a response) all(kind string) []*html.Node { return all(a.page, kind) }
+func (a response) findElements(kind string) []*html.Node { return findDescendants(a.page, kind) }
 
 func attr(n *html.Node, name string) string {
 	at := slices.IndexFunc(n.Attr, func(a html.Attribute) bool { return a.Key == name })
@@ -169,7 +169,7 @@ func textOf(under *html.Node) string {
 
 // text returns the text of the first element with a tag name.
 func (a response) text(kind string) string {
-	if found := a.all(kind); len(found) > 0 {
+	if found := a.findElements(kind); len(found) > 0 {
 		return textOf(found[0])
 	}
 	return ""
@@ -177,7 +177,7 @@ func (a response) text(kind string) string {
 
 // token returns the page's CSRF token.
 func (a response) token() string {
-	for _, input := range a.all("input") {
+	for _, input := range a.findElements("input") {
 		if attr(input, "name") == "token" {
 			return attr(input, "value")
 		}
@@ -207,10 +207,10 @@ func attrs(n *html.Node) map[string]string {
 	return all
 }
 
-// formWith returns the first form name that contains word.
-func formWith(t testing.TB, a response, word string) string {
+// findFormName returns the first form name that contains word.
+func findFormName(t testing.TB, a response, word string) string {
 	t.Helper()
-	for _, input := range a.all("input") {
+	for _, input := range a.findElements("input") {
 		if attr(input, "name") == "form" && strings.Contains(attr(input, "value"), word) {
 			return attr(input, "value")
 		}

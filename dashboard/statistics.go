@@ -115,14 +115,14 @@ type interval struct {
 	figures
 }
 
-// summarize sums the tallies that the caller may access over n intervals.
-func summarize(tallies []notifier.Tally, who *calls.Caller, since time.Time, step time.Duration, n int) *statistics {
+// sumTallies sums the tallies that the caller may access over n intervals.
+func sumTallies(tallies []notifier.Tally, who *calls.Caller, since time.Time, step time.Duration, n int) *statistics {
 	s := &statistics{Step: step, Intervals: make([]interval, n)}
 	byType := map[string]*typeFigures{}
 	for i := range tallies {
 		t := &tallies[i]
 		at := int(t.From.Sub(since) / step)
-		if t.From.Before(since) || at >= n || who.MayType(t.Type) != nil {
+		if t.From.Before(since) || at >= n || who.RequireType(t.Type) != nil {
 			continue
 		}
 		if byType[t.Type] == nil {

@@ -18,10 +18,10 @@ type summarizer struct {
 	policy *policy.Policy
 }
 
-func (s *summarizer) clock(t time.Time) string { return newTimestamp(t, s.now).Clock() }
+func (s *summarizer) formatTime(t time.Time) string { return newTimestamp(t, s.now).Clock() }
 
-// notification summarizes the deliveries to the main recipients. A redrive replaces its original.
-func (s *summarizer) notification(n *notifier.Notification) string {
+// describeNotification summarizes the deliveries to the main recipients. A redrive replaces its original.
+func (s *summarizer) describeNotification(n *notifier.Notification) string {
 	var current []*notifier.DeliveryState
 	before := 0 // possible effects of redriven deliveries
 	for i := range n.Deliveries {
@@ -37,7 +37,7 @@ func (s *summarizer) notification(n *notifier.Notification) string {
 	if len(current) == 1 {
 		all := *current[0]
 		all.PossibleEffects += before
-		return s.delivery(&all)
+		return s.describeDelivery(&all)
 	}
 	if len(current) == 0 {
 		return "Not sent: the notification has no addresses"
@@ -97,53 +97,53 @@ func routeSummary(deliveries []*notifier.DeliveryState) string {
 	return "Sent by " + strings.Join(slices.Compact(sent), " and ") + doubt
 }
 
-// delivery states whether a delivery was sent, how many times, and why not.
-func (s *summarizer) delivery(d *notifier.DeliveryState) string {
+// describeDelivery states whether a delivery was sent, how many times, and why not.
+func (s *summarizer) describeDelivery(d *notifier.DeliveryState) string {
 	switch d.State {
 	case notifier.StateSent:
-		return s.sent(d)
+		return s.describeSent(d)
 	case notifier.StateDelivered:
-		return s.delivered(d)
+		return s.describeDelivered(d)
 	case notifier.StateSending:
-		return s.sending(d)
+		return s.describeSending(d)
 	case notifier.StateUnknown:
 		if by := reach.Action(d, notifier.ActNotSent).By; by != "" {
 			return "Resolved as not sent by " + by
 		}
-		return "Outcome unknown" + ": " + s.why(d)
+		return "Outcome unknown" + ": " + s.describeReason(d)
 	case notifier.StatePending:
 		if d.PossibleEffects == 0 {
-			return "Pending: " + s.why(d)
+			return "Pending: " + s.describeReason(d)
 		}
-		return capitalize(describeEffects(d.PossibleEffects)) + " and will be retried: " + s.why(d)
+		return capitalize(describeEffects(d.PossibleEffects)) + " and will be retried: " + s.describeReason(d)
 	case notifier.StateRejected, notifier.StateSuppressed, notifier.StateExpired, notifier.StateDead, notifier.StateCancelled:
 	}
 	if d.Arrived() {
 		return "Sent, as the provider confirmed after the delivery had ended"
 	}
 	if !reach.MayHaveArrived(d) {
-		return "Not sent: " + s.why(d)
+		return "Not sent: " + s.describeReason(d)
 	}
-	return capitalize(describeEffects(d.PossibleEffects)) + " and will not be retried: " + s.why(d)
+	return capitalize(describeEffects(d.PossibleEffects)) + " and will not be retried: " + s.describeReason(d)
 }
 
-func capitalize(s string) string { return strings.TrimSuffix(sentence(s), ".") }
+func capitalize(s string) string { return strings.TrimSuffix(formatSentence(s), ".") }
 
-// times appends the number of possible copies if there can be more than one.
-func times(s string, n int) string {
+// appendCopyCount appends the number of possible copies if there can be more than one.
+func appendCopyCount(s string, n int) string {
 	if n > 1 {
 		return fmt.Sprintf("%s up to %d times", s, n)
 	}
 	return s
 }
 
-func (s *summarizer) sent(d *notifier.DeliveryState) string {
+func (s *summarizer) describeSent(d *notifier.DeliveryState) string {
 	text := "Sent once"
 	if d.PossibleEffects > 1 {
-		text = times("Sent, and may have arrived", d.PossibleEffects)
+		text = appendCopyCount("Sent, and may have arrived", d.PossibleEffects)
 	}
 	if at := sentAt(d); !at.IsZero() {
-		return text + "; accepted by " + providers[d.Channel] + " at " + s.clock(at)
+		return text + "; accepted by " + providers[d.Channel] + " at " + s.formatTime(at)
 	}
 	if by := reach.Action(d, notifier.ActSent).By; by != "" {
 		return "Resolved as sent by " + by
@@ -151,33 +151,33 @@ func (s *summarizer) sent(d *notifier.DeliveryState) string {
 	return text
 }
 
-func (s *summarizer) delivered(d *notifier.DeliveryState) string {
+func (s *summarizer) describeDelivered(d *notifier.DeliveryState) string {
 	text := "Delivered"
 	for _, r := range d.Receipts {
 		if r.State == notifier.StateDelivered {
-			text = "Delivered at " + s.clock(r.At)
+			text = "Delivered at " + s.formatTime(r.At)
 			break
 		}
 	}
 	if d.PossibleEffects > 1 {
-		return times(text+", and may have arrived", d.PossibleEffects)
+		return appendCopyCount(text+", and may have arrived", d.PossibleEffects)
 	}
 	return text
 }
 
-func (s *summarizer) sending(d *notifier.DeliveryState) string {
+func (s *summarizer) describeSending(d *notifier.DeliveryState) string {
 	text := "In flight"
 	if n := len(d.Attempts); n > 0 && d.Attempts[n-1].StartedAt != nil {
-		text = "In flight since " + s.clock(*d.Attempts[n-1].StartedAt)
+		text = "In flight since " + s.formatTime(*d.Attempts[n-1].StartedAt)
 	}
 	if d.PossibleEffects > 1 {
-		return times(text+", and may have arrived", d.PossibleEffects)
+		return appendCopyCount(text+", and may have arrived", d.PossibleEffects)
 	}
 	return text
 }
 
-// why describes the reason and, for a pending delivery, the time of the next attempt.
-func (s *summarizer) why(d *notifier.DeliveryState) string {
+// describeReason describes the reason and, for a pending delivery, the time of the next attempt.
+func (s *summarizer) describeReason(d *notifier.DeliveryState) string {
 	switch {
 	case d.Reason == notifier.ReasonNextChannel:
 		return reasons[d.Reason].meaning // it has no attempt scheduled
@@ -190,18 +190,18 @@ func (s *summarizer) why(d *notifier.DeliveryState) string {
 	}
 	if d.Reason == notifier.ReasonCap || d.Reason == notifier.ReasonCapped {
 		next = " until "
-		if names := s.caps(d); names != "" {
+		if names := s.describeFrequencyCaps(d); names != "" {
 			why = "frequency cap " + names + " is reached"
 		}
 	}
 	if d.State == notifier.StatePending && d.NextAttemptAt != nil && d.NextAttemptAt.After(s.now) {
-		why += next + s.clock(*d.NextAttemptAt)
+		why += next + s.formatTime(*d.NextAttemptAt)
 	}
 	return why
 }
 
-// caps names the frequency caps that can have stopped a delivery.
-func (s *summarizer) caps(d *notifier.DeliveryState) string {
+// describeFrequencyCaps names the frequency caps that can have stopped a delivery.
+func (s *summarizer) describeFrequencyCaps(d *notifier.DeliveryState) string {
 	if s.policy == nil {
 		return ""
 	}

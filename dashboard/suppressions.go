@@ -22,17 +22,17 @@ type suppressionRow struct {
 
 func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	q := v.trimmedQuery()
-	body := &suppressionsPage{Query: q, Types: d.types(v.who)}
+	body := &suppressionsPage{Query: q, Types: d.allowedTypes(v.who)}
 	out := result{page: "suppressions", title: "Suppressions", body: body}
 	if d.desk.Suppressor == nil {
-		body.Error = d.sectionError(v, unsupported("suppressions"))
+		body.Error = d.sectionError(v, unsupportedError("suppressions"))
 		return out, nil
 	}
 	list, next, err := d.desk.Suppressions(v.Context(), v.who, notifier.SuppressionFilter{Address: q.Get("address"), Recipient: q.Get("recipient"),
 		Channel: notifier.Channel(q.Get("channel")), Type: q.Get("type"), Cause: notifier.SuppressionCause(q.Get("cause")), Before: q.Get("cursor"), Limit: pageSize})
 	body.Pager, body.Error = newPager(suppressionsPath, q, next), d.sectionError(v, err)
 	for _, s := range list {
-		body.Rows = append(body.Rows, suppressionRow{s, v.mayOperate() && v.who.MayType(s.Type) == nil})
+		body.Rows = append(body.Rows, suppressionRow{s, v.mayOperate() && v.who.RequireType(s.Type) == nil})
 	}
 	return out, nil
 }
@@ -40,7 +40,7 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 // submitSuppression adds or removes a suppression.
 func (d *Dashboard) submitSuppression(v *request, form url.Values) (result, error) {
 	if d.desk.Suppressor == nil {
-		return result{}, unsupported("suppressions")
+		return result{}, unsupportedError("suppressions")
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "remove "); ok {
 		_, err := d.desk.Unsuppress(v.Context(), v.who, id, form.Get("why"))

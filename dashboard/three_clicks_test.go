@@ -40,31 +40,31 @@ const (
 
 var reasonRows = []reasonRow{
 	// Pending.
-	{reason: notifier.ReasonDue, account: "slow", cause: secondOfTwo,
+	{reason: notifier.ReasonDue, account: "slow", cause: sendSecondNotification,
 		advice: noEffect + "if this persists, check that a node is running and that the account's limits are high enough."},
-	{reason: notifier.ReasonScheduled, cause: forTomorrow, advice: noEffect + automatic},
+	{reason: notifier.ReasonScheduled, cause: scheduleForTomorrow, advice: noEffect + automatic},
 	{reason: notifier.ReasonBackoff, cause: sendOne, order: notifier.OrderSendFirst, fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "see the last attempt for the error."},
 	{reason: notifier.ReasonThrottled, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
-	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: secondOfTwo,
+	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
 		advice: noEffect + "check the last error, your network and the provider's status page."},
-	{reason: notifier.ReasonBadCredentials, cause: bySMS, policy: "channels: [{channel: sms, template: note}]",
+	{reason: notifier.ReasonBadCredentials, cause: sendSMS, policy: "channels: [{channel: sms, template: note}]",
 		fault:  simulate.Fault{Channel: "sms", Kind: simulate.FaultStatus, Status: http.StatusUnauthorized},
 		advice: noEffect + "fix the account's key, password or sender."},
-	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: secondOfTwo, advice: noEffect + automatic},
-	{reason: notifier.ReasonPaused, cause: whilePaused, advice: noEffect + "review or resume the pause on the Pauses page."},
-	{reason: notifier.ReasonRedisDown, cause: withoutRedis, advice: noEffect + "restore Redis."},
-	{reason: notifier.ReasonQuietHours, policy: quietNow(), cause: sendOne, advice: noEffect + automatic},
-	{reason: notifier.ReasonEntityBusy, account: "pair", cause: whileOlderVersionInFlight, advice: noEffect + automatic},
-	{reason: notifier.ReasonNextChannel, cause: behindPausedStep, advice: noEffect + automatic,
+	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: sendSecondNotification, advice: noEffect + automatic},
+	{reason: notifier.ReasonPaused, cause: sendWhilePaused, advice: noEffect + "review or resume the pause on the Pauses page."},
+	{reason: notifier.ReasonRedisDown, cause: sendWithoutRedis, advice: noEffect + "restore Redis."},
+	{reason: notifier.ReasonQuietHours, policy: quietHoursNow(), cause: sendOne, advice: noEffect + automatic},
+	{reason: notifier.ReasonEntityBusy, account: "pair", cause: sendWhileOlderVersionInFlight, advice: noEffect + automatic},
+	{reason: notifier.ReasonNextChannel, cause: sendBehindPausedStep, advice: noEffect + automatic,
 		policy: "channels: [{channel: webhook, template: note, account: out, give_up_after: 1h}, {channel: sms, template: note}]\nroute: first"},
 
 	// Unknown outcomes.
 	{reason: notifier.ReasonReplyLost, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonTimeOut, cause: sendOne, policy: "channels: [{channel: webhook, template: note, account: out, send_timeout: 1s}]", fault: simulate.Fault{Kind: simulate.FaultHang}, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonProviderError, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusBadGateway}, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonWorkerLost, account: "late", cause: byEarlierProcess, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonWorkerLost, account: "late", cause: waitForEarlierProcess, advice: oneEffect + checkLog},
 	{reason: notifier.ReasonUnknownsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_unknown: 1}", fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
 
 	// Other outcomes.
@@ -74,29 +74,29 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonForbiddenAddress, cause: sendOne, account: "strict", advice: noEffect + "if this is intended, set allow_private on the account."},
 	{reason: notifier.ReasonBadContent, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
 		advice: noEffect + "fix the template and send a new notification."},
-	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: secondOfTwo,
+	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: sendSecondNotification,
 		advice: noEffect + noAction},
-	{reason: notifier.ReasonSuppression, cause: afterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
-	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: whilePaused,
+	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
+	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: sendWhilePaused,
 		advice: noEffect + "check for pauses, outages and low account limits."},
 	{reason: notifier.ReasonAttemptsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "fix the cause of the failed attempts, then redrive."},
-	{reason: notifier.ReasonCaller, cause: cancelledWith(appKey), advice: noEffect + noAction},
-	{reason: notifier.ReasonOperator, cause: cancelledWith(apiKey), advice: noEffect + noAction},
-	{reason: notifier.ReasonStale, cause: afterNewerVersion, advice: noEffect + noAction},
+	{reason: notifier.ReasonCaller, cause: cancelWithKey(appKey), advice: noEffect + noAction},
+	{reason: notifier.ReasonOperator, cause: cancelWithKey(apiKey), advice: noEffect + noAction},
+	{reason: notifier.ReasonStale, cause: sendAfterNewerVersion, advice: noEffect + noAction},
 	{reason: notifier.ReasonGaveUp, cause: confirmOriginalDuringRedrive, order: notifier.OrderSendFirst, policy: "unknown: stop", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: noEffect + noAction},
-	{reason: notifier.ReasonNotAllowed, cause: toUnlistedHost, advice: noEffect + noAction},
-	{reason: notifier.ReasonForgotten, cause: forgotten, advice: noEffect + noAction},
+	{reason: notifier.ReasonNotAllowed, cause: sendToUnlistedHost, advice: noEffect + noAction},
+	{reason: notifier.ReasonForgotten, cause: eraseScheduled, advice: noEffect + noAction},
 
 	// Attempts only.
-	{reason: notifier.ReasonUnreachable, cause: toUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
-	{reason: notifier.ReasonGate, account: "late", cause: pausedInTheCall, advice: noEffect + automatic},
-	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: byEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
-	{reason: notifier.ReasonDrain, account: "late", cause: byEarlierProcess, advice: noEffect + automatic},
-	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: besideClaim,
+	{reason: notifier.ReasonUnreachable, cause: sendToUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
+	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: noEffect + automatic},
+	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: waitForEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
+	{reason: notifier.ReasonDrain, account: "late", cause: waitForEarlierProcess, advice: noEffect + automatic},
+	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
 		advice: noEffect + automatic},
-	{reason: notifier.ReasonLedgerRewound, cause: byEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},
+	{reason: notifier.ReasonLedgerRewound, cause: waitForEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},
 }
 
 // Given a recipient and a day, the explanation of any reason is three clicks away.
@@ -121,12 +121,12 @@ func TestThreeClicks(t *testing.T) {
 // checkFindable navigates to the row's notification, with and without the reason filter.
 func (s *reasonEnv) checkFindable(t *testing.T, row *reasonRow) {
 	t.Helper()
-	sent := s.sentFor(row)
+	sent := s.latestNotification(row)
 	want, query := string(row.reason)+": "+row.advice, map[string]string{"q": string(row.reason), "day": sent.day}
 	if row.reason == notifier.ReasonForgotten { // the recipient is erased
 		query["q"], query["reason"] = "", string(row.reason)
 	}
-	if got := adviceOn(sent.open(t, query), row.reason); got != want {
+	if got := findAdvice(sent.open(t, query), row.reason); got != want {
 		t.Errorf("got the sentence %q\nwant %q", got, want)
 	}
 	if !slices.Contains(notifier.AttemptReasons[:], row.reason) {
@@ -146,21 +146,21 @@ func (n *tracked) open(t *testing.T, query map[string]string) response {
 		}
 		at = p.get(t, to)
 	}
-	click(linkOn(at, func(a *html.Node) bool { return textOf(a) == "Notifications" }))
+	click(findLink(at, func(a *html.Node) bool { return textOf(a) == "Notifications" }))
 	click(searchURL(t, at, query))
 	for {
-		to := linkOn(at, func(a *html.Node) bool { return attr(a, "href") == "/notifications/"+n.id })
+		to := findLink(at, func(a *html.Node) bool { return attr(a, "href") == "/notifications/"+n.id })
 		if to != "" {
 			click(to)
 			return at
 		}
-		click(linkOn(at, func(a *html.Node) bool { return textOf(a) == "Older" }))
+		click(findLink(at, func(a *html.Node) bool { return textOf(a) == "Older" }))
 	}
 }
 
-// linkOn returns the target of the first matching link, or "".
-func linkOn(a response, match func(*html.Node) bool) string {
-	if links := a.all("a"); slices.ContainsFunc(links, match) {
+// findLink returns the target of the first matching link, or "".
+func findLink(a response, match func(*html.Node) bool) string {
+	if links := a.findElements("a"); slices.ContainsFunc(links, match) {
 		return attr(links[slices.IndexFunc(links, match)], "href")
 	}
 	return ""
@@ -171,13 +171,13 @@ func searchURL(t *testing.T, a response, fields map[string]string) string {
 	t.Helper()
 	q := url.Values{}
 	for name, value := range fields {
-		typed := slices.ContainsFunc(a.all("input"), func(n *html.Node) bool { return attr(n, "name") == name })
-		if !typed && !slices.Contains(choices(a, name), value) {
+		typed := slices.ContainsFunc(a.findElements("input"), func(n *html.Node) bool { return attr(n, "name") == name })
+		if !typed && !slices.Contains(selectOptions(a, name), value) {
 			t.Fatalf("cannot filter by %s %s", name, value)
 		}
 		q.Set(name, value)
 	}
-	for _, form := range a.all("form") {
+	for _, form := range a.findElements("form") {
 		if attr(form, "role") == "search" {
 			return attr(form, "action") + "?" + q.Encode()
 		}
@@ -186,11 +186,11 @@ func searchURL(t *testing.T, a response, fields map[string]string) string {
 	return ""
 }
 
-// choices returns the options of a select element.
-func choices(a response, field string) (texts []string) {
-	for _, list := range a.all("select") {
+// selectOptions returns the options of a select element.
+func selectOptions(a response, field string) (texts []string) {
+	for _, list := range a.findElements("select") {
 		if attr(list, "name") == field {
-			for _, option := range all(list, "option") {
+			for _, option := range findDescendants(list, "option") {
 				texts = append(texts, textOf(option))
 			}
 		}
@@ -198,10 +198,10 @@ func choices(a response, field string) (texts []string) {
 	return texts
 }
 
-// adviceOn returns a page's advice for a reason.
-func adviceOn(a response, r notifier.Reason) string {
+// findAdvice returns a page's advice for a reason.
+func findAdvice(a response, r notifier.Reason) string {
 	for _, kind := range []string{"p", "small"} {
-		for _, n := range a.all(kind) {
+		for _, n := range a.findElements(kind) {
 			if got := textOf(n); strings.HasPrefix(got, string(r)+": ") && strings.Contains(got, ";") {
 				return got
 			}

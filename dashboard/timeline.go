@@ -26,8 +26,8 @@ var actionTitles = map[notifier.ActKind]string{
 var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.ReasonLeaseLapsed, notifier.ReasonGate, notifier.ReasonDrain,
 	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonForbiddenAddress, notifier.ReasonRedisDown, notifier.ReasonPaused}
 
-// timeline returns a delivery's history, oldest first.
-func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
+// buildTimeline returns a delivery's history, oldest first.
+func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
 	all := []event{creationEvent(n, d)}
 	endExplained := d.EndedAt.IsZero() || d.State == notifier.StateSent || len(d.Receipts) > 0 || reach.Has(d, notifier.ActCancel)
 	for i := range d.Attempts {
@@ -36,13 +36,13 @@ func timeline(n *notifier.Notification, d *notifier.DeliveryState) []event {
 		all, endExplained = append(all, e), endExplained || d.Attempts[i].Reason == d.Reason
 	}
 	if !endExplained {
-		all = append(all, event{At: d.EndedAt, Tone: toneOf(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
+		all = append(all, event{At: d.EndedAt, Tone: stateClass(d.State), Title: fmt.Sprintf("Ended as %s (%s)", d.State, d.Reason)})
 	}
 	if miss := d.LookupMiss; miss != nil && miss.FinishedAt != nil {
 		all = append(all, lookupMissEvent(providers[d.Channel], miss))
 	}
 	for _, r := range d.Receipts {
-		e := event{At: r.At, Tone: toneOf(r.State), Title: "Receipt: " + string(r.State), Detail: maskAddresses(r.ProviderStatus)}
+		e := event{At: r.At, Tone: stateClass(r.State), Title: "Receipt: " + string(r.State), Detail: maskAddresses(r.ProviderStatus)}
 		if r.Complaint {
 			e.Tone, e.Title = "bad", "Receipt: spam complaint"
 		}
@@ -100,7 +100,7 @@ func attemptEvent(provider string, a *notifier.AttemptView) event {
 		e.Title += " (late response)"
 	}
 	if slices.Contains(notifier.AttemptReasons[:], a.Reason) {
-		e.Advice = advice(a.Reason, effects)
+		e.Advice = formatAdvice(a.Reason, effects)
 	} else if a.Reason != notifier.ReasonNone {
 		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the delivery has the advice
 	}

@@ -108,7 +108,7 @@ func newNotification(in *notifier.Intent, stored *notifier.Stored) *notifier.Not
 			Segments: notifier.Segments(d.Lane.Channel, d.Content),
 			Attempts: []notifier.AttemptView{}, Hop: d.Terms.Hop, Copy: d.Terms.Copy,
 		}
-		if until, why := deferral(in, i, stored.AcceptedAt); why != notifier.ReasonNone {
+		if until, why := deferredUntil(in, i, stored.AcceptedAt); why != notifier.ReasonNone {
 			at := until.UTC()
 			n.Deliveries[i].Reason, n.Deliveries[i].NextAttemptAt = why, &at
 		}
@@ -116,10 +116,10 @@ func newNotification(in *notifier.Intent, stored *notifier.Stored) *notifier.Not
 	return n
 }
 
-// deferral returns the time until which in.Deliveries[i] must wait, and the reason: either its
+// deferredUntil returns the time until which in.Deliveries[i] must wait, and the reason: either its
 // route tries another channel first, or quiet hours apply. If neither delays the delivery, the
 // reason is ReasonNone. now is the time of acceptance.
-func deferral(in *notifier.Intent, i int, now time.Time) (time.Time, notifier.Reason) {
+func deferredUntil(in *notifier.Intent, i int, now time.Time) (time.Time, notifier.Reason) {
 	if t := &in.Deliveries[i].Terms; t.Hop > 1 || !t.Quiet.IsZero() {
 		d := notifier.Delivery{Terms: *t, SendAt: in.SendAt, ExpiresAt: in.ExpiresAt}
 		if due, reason := d.FirstDue(now); reason == notifier.ReasonNextChannel || reason == notifier.ReasonQuietHours {
@@ -145,7 +145,7 @@ func (e *Engine) reserveSlots(in *notifier.Intent, now clock.Reading) []slot {
 	}
 	var slots []slot
 	for i := range in.Deliveries {
-		if _, why := deferral(in, i, e.ledger.Clock.FromLocal(now.Time())); why != notifier.ReasonNone {
+		if _, why := deferredUntil(in, i, e.ledger.Clock.FromLocal(now.Time())); why != notifier.ReasonNone {
 			break
 		}
 		if in.Deliveries[i].Terms.Fanout {
@@ -184,7 +184,7 @@ func (e *Engine) startAccepted(in *notifier.Intent, stored *notifier.Stored, slo
 		due = e.ledger.Clock.ToLocal(in.SendAt)
 	}
 	for i := len(stored.Leased); i < len(in.Deliveries); i++ {
-		if _, why := deferral(in, i, stored.AcceptedAt); why != notifier.ReasonNone {
+		if _, why := deferredUntil(in, i, stored.AcceptedAt); why != notifier.ReasonNone {
 			continue // the poll or the route wakes the dispatcher
 		}
 		lane := in.Deliveries[i].Lane
@@ -212,7 +212,7 @@ func (e *Engine) handleReplay(req *notifier.Request, in *notifier.Intent, first 
 // must succeed even if the policy has changed or its expiry has passed since, so the
 // validation error is returned only if the idempotency key is new.
 func (e *Engine) replayOrReject(req *notifier.Request, invalid error) (notifier.Accepted, error) {
-	in, err := request.Repeat(req)
+	in, err := request.ReplayIntent(req)
 	if err != nil {
 		return notifier.Accepted{}, invalid
 	}

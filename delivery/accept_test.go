@@ -29,24 +29,24 @@ func TestAccept_RepeatsMakeNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		first := w.accept(request("nudge", "k"))
+		first := w.accept(newRequest("nudge", "k"))
 		for range 4 {
-			if got := w.accept(request("nudge", "k")); got.ID != first.ID || !got.Replayed || len(got.Ignored) > 0 {
+			if got := w.accept(newRequest("nudge", "k")); got.ID != first.ID || !got.Replayed || len(got.Ignored) > 0 {
 				t.Errorf("got %+v, want a replay of %s", got, first.ID)
 			}
 		}
 		var wg sync.WaitGroup
 		for range 20 {
 			wg.Go(func() {
-				got, err := w.engine.Accept(t.Context(), request("nudge", "at once"))
+				got, err := w.engine.Accept(t.Context(), newRequest("nudge", "at once"))
 				if err != nil {
 					t.Error(err)
 				}
-				w.settled(got.ID)
+				w.waitEnded(got.ID)
 			})
 		}
 		wg.Wait()
-		w.settled(first.ID)
+		w.waitEnded(first.ID)
 		if got := w.provider.requests(); got != 2 {
 			t.Errorf("got %d requests for two keys, want 2", got)
 		}
@@ -61,8 +61,8 @@ func TestAccept_ReusedKeyDifferentRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		first := w.accept(request("nudge", "k"))
-		other := request("alert", "k")
+		first := w.accept(newRequest("nudge", "k"))
+		other := newRequest("alert", "k")
 		other.Data["n"] = "something else"
 		_, err := w.engine.Accept(t.Context(), other)
 		e := wantCode(t, err, notifier.CodeKeyReused, "key")
@@ -76,8 +76,8 @@ func TestAccept_ReplayKeepsFirstAddressAndSchedule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		first := w.accept(request("nudge", "k"))
-		again := request("nudge", "k")
+		first := w.accept(newRequest("nudge", "k"))
+		again := newRequest("nudge", "k")
 		again.To = map[notifier.Channel][]notifier.Address{notifier.ChannelAPNs: {{Value: "another"}}}
 		again.SendAt = time.Now().Add(time.Hour)
 		got := w.accept(again)
@@ -91,11 +91,11 @@ func TestAccept_ReplaySucceedsAfterPolicyChange(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.ExpiresAt = time.Now().Add(300 * time.Millisecond)
 		first := w.accept(req)
-		w.settled(first.ID)
-		until(t, "the expiry", func() bool { return time.Now().After(req.ExpiresAt) })
+		w.waitEnded(first.ID)
+		waitUntil(t, "the expiry", func() bool { return time.Now().After(req.ExpiresAt) })
 		if got := w.accept(req); got.ID != first.ID || !got.Replayed {
 			t.Errorf("after the expiry: got %+v, want a replay", got)
 		}
@@ -107,7 +107,7 @@ func TestAccept_ReplaySucceedsAfterPolicyChange(t *testing.T) {
 		if got := w.accept(req); got.ID != first.ID || !got.Replayed {
 			t.Errorf("under a stricter policy: got %+v, want a replay", got)
 		}
-		_, err := w.engine.Accept(t.Context(), request("nudge", "new"))
+		_, err := w.engine.Accept(t.Context(), newRequest("nudge", "new"))
 		wantCode(t, err, notifier.CodeDataMissing, "data.more")
 		req.Data["n"] = "changed"
 		_, err = w.engine.Accept(t.Context(), req)
@@ -144,12 +144,12 @@ func TestAccept_Invalid(t *testing.T) {
 		{"too far ahead", func(r *notifier.Request) { r.SendAt = time.Now().Add(85 * time.Hour) }, notifier.CodeInvalid, "send_at"},
 		{"expired", func(r *notifier.Request) { r.ExpiresAt = time.Now().Add(-time.Second) }, notifier.CodeInvalid, "expires_at"},
 	} {
-		req := request("nudge", "refused")
+		req := newRequest("nudge", "refused")
 		tc.change(&req)
 		_, err := w.engine.Accept(t.Context(), req)
 		t.Run(tc.name, func(t *testing.T) { wantCode(t, err, tc.code, tc.field) })
 	}
-	if got := w.accept(request("nudge", "refused")); got.Replayed {
+	if got := w.accept(newRequest("nudge", "refused")); got.Replayed {
 		t.Error("the key of a refused request is not free")
 	}
 }
@@ -159,7 +159,7 @@ func TestAccept_OneMailboxInTwoSpellings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.To[notifier.ChannelAPNs] = []notifier.Address{{Value: "Ann@example.com"}, {Value: "bob@example.com"}, {Value: "ann@EXAMPLE.com"}}
 		got := w.accept(req)
 		if err := w.engine.Wait(t.Context(), "default", got.ID); err != nil {
@@ -179,7 +179,7 @@ func TestAccept_OneTokenInTwoSpellings(t *testing.T) {
 		w := newWorld(t)
 		capitals := strings.Repeat("0A", 32)
 		registered := time.Now().Add(-time.Hour).Round(time.Microsecond)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.To[notifier.ChannelAPNs] = []notifier.Address{
 			{Value: capitals, RegisteredAt: registered.Add(-time.Hour)}, {Value: strings.ToLower(capitals), RegisteredAt: registered},
 			{Value: "fcm:0A"}, {Value: "fcm:0a"},
@@ -214,7 +214,7 @@ func TestAccept_SendAtAndUnusedChannels(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.To[notifier.ChannelWebhook] = []notifier.Address{{Value: "https://example.com"}}
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], req.To[notifier.ChannelAPNs][0])
 		req.SendAt = time.Now().Add(400 * time.Millisecond)
@@ -222,10 +222,10 @@ func TestAccept_SendAtAndUnusedChannels(t *testing.T) {
 		if d := cmp.Diff([]string{"to.webhook"}, got.Ignored); d != "" {
 			t.Errorf("ignored (-want +got):\n%s", d)
 		}
-		if d := w.read(got.ID); d.State != notifier.StatePending || d.Reason != notifier.ReasonScheduled {
+		if d := w.readStored(got.ID); d.State != notifier.StatePending || d.Reason != notifier.ReasonScheduled {
 			t.Errorf("got %s %s, want pending scheduled", d.State, d.Reason)
 		}
-		w.settled(got.ID)
+		w.waitEnded(got.ID)
 		if time.Now().Before(req.SendAt) {
 			t.Error("sent before send_at")
 		}
@@ -236,7 +236,7 @@ func TestAccept_FreshMatchesStored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.SendAt = time.Now().Add(time.Hour).Round(time.Microsecond)
 		req.ExpiresAt = req.SendAt.Add(time.Hour)
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: "a second phone of the same person"})
@@ -265,7 +265,7 @@ func TestAccept_ExpiryBeyondPolicy(t *testing.T) {
 			"sooner": {30 * time.Minute, 30 * time.Minute, nil},
 			"later":  {90 * time.Minute, time.Hour, []string{"expires_at"}}, // expires_after: 1h
 		} {
-			req := request("alert", name)
+			req := newRequest("alert", name)
 			req.SendAt = time.Now().Add(10 * time.Minute)
 			req.ExpiresAt = req.SendAt.Add(c.ahead)
 			got := w.accept(req)
@@ -288,7 +288,7 @@ func TestAccept_BlankRecipient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		for _, who := range []string{"", " ", "\u00a0\u2003"} {
-			req := request("alert", "k")
+			req := newRequest("alert", "k")
 			req.Recipient = who
 			_, err := w.engine.Accept(t.Context(), req)
 			wantCode(t, err, notifier.CodeInvalid, "recipient")

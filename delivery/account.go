@@ -79,10 +79,10 @@ func openAccounts(cfg *Config) (map[account.Key]*liveAccount, error) {
 	return accounts, nil
 }
 
-// visits returns the records that track each attempt against the limits of its destination
+// destinationVisits returns the records that track each attempt against the limits of its destination
 // server. Only webhook and Web Push accounts call many servers, so it returns nil for other
 // accounts.
-func (a *liveAccount) visits(attempts []*work) (visits []*account.Visit) {
+func (a *liveAccount) destinationVisits(attempts []*work) (visits []*account.Visit) {
 	if !account.HasManyOrigins(a.key.Channel) {
 		return nil
 	}
@@ -92,8 +92,8 @@ func (a *liveAccount) visits(attempts []*work) (visits []*account.Visit) {
 	return visits
 }
 
-// blocked reports whether a circuit breaker or throttling prevents this attempt's call.
-func (w *work) blocked(now time.Time) bool {
+// isBlocked reports whether a circuit breaker or throttling prevents this attempt's call.
+func (w *work) isBlocked(now time.Time) bool {
 	return w.unusedCandidate || w.visit.PutOff() || !w.account.MayCall(w.probe, now)
 }
 
@@ -106,7 +106,7 @@ func (w *work) blockedReason() (reason notifier.Reason, delay time.Duration) {
 		return w.account.Wait(&w.visit)
 	}
 	now := time.Now()
-	if reason, _ := w.account.ShutBy(now); reason != notifier.ReasonNone && w.blocked(now) {
+	if reason, _ := w.account.ShutBy(now); reason != notifier.ReasonNone && w.isBlocked(now) {
 		return reason, 0
 	}
 	return notifier.ReasonDue, 0

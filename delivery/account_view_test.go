@@ -11,7 +11,7 @@ import (
 // Accounts are sorted by channel and name.
 func TestAccountViews(t *testing.T) {
 	t.Parallel()
-	set := policies(t, "note", "order: claim_first\nchannels: [{channel: email, account: main}]\n")
+	set := loadPolicy(t, "note", "order: claim_first\nchannels: [{channel: email, account: main}]\n")
 	one := Account{MaxInFlight: 1}
 	e, err := New(Config{Policies: set, Accounts: map[notifier.Channel]map[string]Account{
 		notifier.ChannelEmail: {"main": one, "bulk": one}, notifier.ChannelAPNs: {"shop": one},

@@ -51,7 +51,7 @@ func TestCancelAll_DeliveryChangesStateAfterTheSearch(t *testing.T) {
 	}{
 		"back to pending":           {"", throttled, notifier.Acted{Done: 1}},
 		"back to pending, by state": {notifier.StatePending, throttled, notifier.Acted{Done: 1}},
-		"sent":                      {"", result(notifier.OutcomeSent, ""), notifier.Acted{Refused: 1}},
+		"sent":                      {"", newResult(notifier.OutcomeSent, ""), notifier.Acted{Refused: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -66,9 +66,9 @@ func TestCancelAll_DeliveryChangesStateAfterTheSearch(t *testing.T) {
 					<-respond
 					return tc.result
 				}
-				w.accept(request("nudge", "k"))
+				w.accept(newRequest("nudge", "k"))
 				<-w.provider.seen
-				got, err := w.engine.CancelAll(t.Context(), selection(notifier.Filter{State: tc.state}), notifier.Cancellation{Reason: notifier.ReasonOperator})
+				got, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{State: tc.state}), notifier.Cancellation{Reason: notifier.ReasonOperator})
 				w.wantActed(got, err, tc.want)
 				time.Sleep(3 * time.Minute)
 				if n := w.provider.requests(); n != 1 {
@@ -83,16 +83,16 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("nudge", defaultPolicies["nudge"]+"dedupe_window: 2000h\n"))
-		scheduled := request("nudge", "scheduled")
-		scheduled.SendAt = time.Now().Add(2 * calls.SearchFor)
+		scheduled := newRequest("nudge", "scheduled")
+		scheduled.SendAt = time.Now().Add(2 * calls.DefaultSearchRange)
 		w.accept(scheduled)
-		w.settled(w.accept(request("nudge", "old")).ID)
+		w.waitEnded(w.accept(newRequest("nudge", "old")).ID)
 		w.stop()
-		time.Sleep(calls.SearchFor + time.Hour)
+		time.Sleep(calls.DefaultSearchRange + time.Hour)
 		w = openWorld(t, w.path)
-		w.settled(w.accept(request("nudge", "new")).ID)
+		w.waitEnded(w.accept(newRequest("nudge", "new")).ID)
 
-		desk := &calls.Desk{Config: calls.Config{Reader: w.engine, Searcher: w.engine, Canceller: w.engine}}
+		desk := &calls.Service{Config: calls.Config{Reader: w.engine, Searcher: w.engine, Canceller: w.engine}}
 		who := &calls.Caller{Tenant: "default"}
 		for _, tc := range []struct {
 			filter notifier.Filter
@@ -122,7 +122,7 @@ func TestDefaultTimeRange_IncludesUnfinishedDeliveries(t *testing.T) {
 				}
 			}
 		}
-		got, err := desk.CancelAll(t.Context(), who, &calls.Wish{Filter: &notifier.Filter{Recipient: "u_1"}})
+		got, err := desk.CancelAll(t.Context(), who, &calls.ActionParams{Filter: &notifier.Filter{Recipient: "u_1"}})
 		w.wantActed(got, err, notifier.Acted{Done: 1})
 	})
 }
@@ -131,15 +131,15 @@ func TestRedriveAll_SkipsItsOwnOutput(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"unknown: stop\n"))
-		w.provider.answer = script(lostReply, lostReply, lostReply, lostReply)
-		id := w.accept(request("alert", "k")).ID
-		w.all(id)
-		s := selection(notifier.Filter{})
+		w.provider.answer = scriptResults(lostReply, lostReply, lostReply, lostReply)
+		id := w.accept(newRequest("alert", "k")).ID
+		w.waitDeliveries(id)
+		s := newSelection(notifier.Filter{})
 		redrive := func(want notifier.Acted, requests int) {
 			t.Helper()
 			got, err := w.engine.RedriveAll(t.Context(), s, notifier.Redrive{})
 			w.wantActed(got, err, want)
-			if w.all(id); w.provider.requests() != requests {
+			if w.waitDeliveries(id); w.provider.requests() != requests {
 				t.Errorf("the provider received %d requests, want %d", w.provider.requests(), requests)
 			}
 		}
@@ -147,7 +147,7 @@ func TestRedriveAll_SkipsItsOwnOutput(t *testing.T) {
 		redrive(notifier.Acted{Already: 1, Skipped: 1}, 2)
 		got, err := w.engine.ResolveAll(t.Context(), s, notifier.Resolution{Force: true}, &notifier.Redrive{})
 		w.wantActed(got, err, notifier.Acted{Done: 1, Skipped: 1})
-		if acts := w.all(id)[1].Acts; len(acts) > 0 {
+		if acts := w.waitDeliveries(id)[1].Acts; len(acts) > 0 {
 			t.Errorf("the skipped delivery was changed: %+v", acts)
 		}
 		s.IncludeRedrivesBefore = time.Now().Add(time.Second)
@@ -163,10 +163,10 @@ func TestRedriveAll_SelectsRejectedOnlyByName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(result(notifier.OutcomeRejected, notifier.ReasonRefused))
-		id := w.accept(request("nudge", "k")).ID
-		w.all(id)
-		s := selection(notifier.Filter{Reason: notifier.ReasonRefused})
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeRejected, notifier.ReasonRefused))
+		id := w.accept(newRequest("nudge", "k")).ID
+		w.waitDeliveries(id)
+		s := newSelection(notifier.Filter{Reason: notifier.ReasonRefused})
 		got, err := w.engine.RedriveAll(t.Context(), s, notifier.Redrive{})
 		w.wantActed(got, err, notifier.Acted{})
 		got, err = w.engine.ResolveAll(t.Context(), s, notifier.Resolution{}, &notifier.Redrive{})
@@ -177,7 +177,7 @@ func TestRedriveAll_SelectsRejectedOnlyByName(t *testing.T) {
 		}
 		got, err = w.engine.ResolveAll(t.Context(), s, notifier.Resolution{}, &notifier.Redrive{})
 		w.wantActed(got, err, notifier.Acted{Done: 1, Redriven: 1})
-		if d := w.all(id)[1]; d.State != notifier.StateSent || w.provider.requests() != 2 {
+		if d := w.waitDeliveries(id)[1]; d.State != notifier.StateSent || w.provider.requests() != 2 {
 			t.Errorf("the redrive ended %s after %d requests, want sent after 2", d.State, w.provider.requests())
 		}
 	})
@@ -187,19 +187,19 @@ func TestRedriveAll_SelectsRejectedOnlyByName(t *testing.T) {
 // unreadable when the last one is first leased.
 func TestRedrive_LateReceiptForTheOriginal(t *testing.T) {
 	t.Parallel()
-	stopped := ending{notifier.StateSuppressed, notifier.ReasonGaveUp, 0, 2}
+	stopped := endSummary{notifier.StateSuppressed, notifier.ReasonGaveUp, 0, 2}
 	for _, typ := range []string{"alert", "nudge"} {
-		for receipt, want := range map[notifier.State]ending{
+		for receipt, want := range map[notifier.State]endSummary{
 			notifier.StateSent: stopped, notifier.StateDelivered: stopped, notifier.StateRejected: {notifier.StateSent, "", 1, 3},
 		} {
 			t.Run(typ+"/"+string(receipt), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					l := &interceptedLedger{}
 					w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"unknown: stop\n"), withReceipts, l.install)
-					w.provider.answer = script(lostReply, lostReply)
-					id := w.accept(request(typ, "k")).ID
+					w.provider.answer = scriptResults(lostReply, lostReply)
+					id := w.accept(newRequest(typ, "k")).ID
 					for i := range 2 {
-						last := w.all(id)[i].ID
+						last := w.waitDeliveries(id)[i].ID
 						l.unreadable.Store(i == 1)
 						if _, _, err := w.engine.Resolve(t.Context(), "default", notifier.Resolution{ID: last, Force: true}); err != nil {
 							t.Fatal(err)
@@ -209,9 +209,9 @@ func TestRedrive_LateReceiptForTheOriginal(t *testing.T) {
 						}
 					}
 					time.Sleep(5 * time.Second)
-					w.tell("apns.shop", said(notifier.DeliveryID{Notification: id}, receipt, ""))
+					w.postReceipt("apns.shop", newReceipt(notifier.DeliveryID{Notification: id}, receipt, ""))
 					l.unreadable.Store(false)
-					if got := w.ending(w.all(id)[2]); got != want {
+					if got := w.summarizeEnd(w.waitDeliveries(id)[2]); got != want {
 						t.Errorf("got %+v, want %+v", got, want)
 					}
 				})

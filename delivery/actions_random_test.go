@@ -27,7 +27,7 @@ func TestOperatorActions_Random(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
 		p := &lossyProvider{effects: map[notifier.DeliveryID]int{}}
-		e, _, stop := racing(t, l, sole, func(c *delivery.Config, policies map[string]string) {
+		e, _, stop := startEngine(t, l, sole, func(c *delivery.Config, policies map[string]string) {
 			policies["alert"] = strings.Replace(policies["alert"], "max_unknown: 3", "max_unknown: 2", 1)
 			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: p}
 		})
@@ -35,7 +35,7 @@ func TestOperatorActions_Random(t *testing.T) {
 		o := &randomOperator{world: &world{t: t, engine: e}, log: p, rand: rand.New(rand.NewPCG(*actionsSeed, 0)),
 			frozen: map[notifier.DeliveryID]int{}}
 		for round := range 8 {
-			o.runRound("u_" + key(round))
+			o.runRound("u_" + numberedKey(round))
 		}
 		stop()
 		for _, problem := range l.Check(context.Background()) {
@@ -50,14 +50,14 @@ func TestOperatorActions_Random(t *testing.T) {
 
 // lossyProvider logs the messages that it accepts, and loses most of its responses.
 type lossyProvider struct {
-	teller
+	receiptProvider
 	mu      sync.Mutex
 	effects map[notifier.DeliveryID]int
 }
 
 func (p *lossyProvider) Send(_ context.Context, c *channels.Call) channels.Result {
 	if c.Guard.Pass() != nil {
-		return result(notifier.OutcomeNotSent, notifier.ReasonGate)
+		return newResult(notifier.OutcomeNotSent, notifier.ReasonGate)
 	}
 	h := fnv.New64a()
 	h.Write(append([]byte(c.Delivery.Key+c.Delivery.Address.Value), byte(c.Delivery.ID.Ordinal), byte(c.Fence)))
@@ -67,13 +67,13 @@ func (p *lossyProvider) Send(_ context.Context, c *channels.Call) channels.Resul
 	case 0, 1:
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable, Again: true}
 	case 2:
-		return result(notifier.OutcomeRejected, notifier.ReasonRefused)
+		return newResult(notifier.OutcomeRejected, notifier.ReasonRefused)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.effects[c.Delivery.ID]++
 	if roll == 3 {
-		return result(notifier.OutcomeSent, "")
+		return newResult(notifier.OutcomeSent, "")
 	}
 	return lostReply
 }
@@ -101,7 +101,7 @@ func (o *randomOperator) runRound(recipient string) {
 	o.recipient, o.ids = recipient, nil
 	o.send()
 	o.drain()
-	steps := []func(uint64){o.receive, o.cancel, o.resolve, o.resolve, o.redriveSome, o.actWhilePaused}
+	steps := []func(uint64){o.postRandomReceipts, o.cancel, o.resolve, o.resolve, o.redriveSome, o.actWhilePaused}
 	for _, i := range o.rand.Perm(len(steps)) {
 		steps[i](o.rand.Uint64())
 	}
@@ -125,8 +125,8 @@ func (o *randomOperator) runRound(recipient string) {
 	}
 }
 
-// check fails the test on any error except a state conflict, which random actions often cause.
-func (o *randomOperator) check(err error) {
+// requireNoErrorButConflict fails the test on any error except a state conflict, which random actions often cause.
+func (o *randomOperator) requireNoErrorButConflict(err error) {
 	o.t.Helper()
 	if e, ok := errors.AsType[*notifier.Error](err); err != nil && (!ok || e.Code != notifier.CodeStateConflict) {
 		o.t.Fatal(err)
@@ -135,7 +135,7 @@ func (o *randomOperator) check(err error) {
 
 func (o *randomOperator) notification(id notifier.ID) *notifier.Notification {
 	n, err := o.engine.Notification(o.t.Context(), "default", id)
-	o.check(err)
+	o.requireNoErrorButConflict(err)
 	return n
 }
 
@@ -146,7 +146,7 @@ func (o *randomOperator) deliveries() (all []notifier.DeliveryState) {
 	return all
 }
 
-func (o *randomOperator) pick(choice uint64) notifier.DeliveryID {
+func (o *randomOperator) pickDelivery(choice uint64) notifier.DeliveryID {
 	all := o.deliveries()
 	return all[choice>>8%uint64(len(all))].ID
 }
@@ -154,13 +154,13 @@ func (o *randomOperator) pick(choice uint64) notifier.DeliveryID {
 // drain waits until all deliveries have finished.
 func (o *randomOperator) drain() {
 	for _, id := range o.ids {
-		o.all(id)
+		o.waitDeliveries(id)
 	}
 }
 
 func (o *randomOperator) send() {
 	for _, typ := range []string{"alert", "nudge", "nudge"} {
-		req := request(typ, o.recipient+key(len(o.ids)))
+		req := newRequest(typ, o.recipient+numberedKey(len(o.ids)))
 		req.Recipient = o.recipient
 		if o.rand.IntN(4) == 0 {
 			req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: "tablet"})
@@ -174,53 +174,53 @@ func (o *randomOperator) actWhilePaused(choice uint64) {
 	o.send()
 	o.drain()
 	p, err := o.engine.Pause(o.t.Context(), notifier.Pause{Channel: notifier.ChannelAPNs, Cause: notifier.PauseOperator, By: "operator"})
-	o.check(err)
-	o.bulk(o.selection(choice), func(s notifier.Selection) (notifier.Acted, error) {
+	o.requireNoErrorButConflict(err)
+	o.runBulkAction(o.selection(choice), func(s notifier.Selection) (notifier.Acted, error) {
 		return o.engine.ResolveAll(o.t.Context(), s, notifier.Resolution{Force: true}, &notifier.Redrive{})
 	})
 	o.send()
-	o.receive(o.rand.Uint64())
+	o.postRandomReceipts(o.rand.Uint64())
 	if o.rand.IntN(3) == 0 {
 		o.cancel(o.rand.Uint64())
 	}
 	_, err = o.engine.Resume(o.t.Context(), p.ID, "operator", "")
-	o.check(err)
+	o.requireNoErrorButConflict(err)
 }
 
-// receive posts receipts for about half of the messages in the provider's log. A redrive
+// postRandomReceipts posts receipts for about half of the messages in the provider's log. A redrive
 // that is waiting after its original's receipt was acknowledged must never be sent.
-func (o *randomOperator) receive(choice uint64) {
+func (o *randomOperator) postRandomReceipts(choice uint64) {
 	effects := o.log.snapshot()
 	for i, original := range o.deliveries() {
 		if effects[original.ID] == 0 || choice>>(i%64)&1 == 0 {
 			continue
 		}
-		o.tell("apns.shop", said(original.ID, notifier.StateDelivered, ""))
+		o.postReceipt("apns.shop", newReceipt(original.ID, notifier.StateDelivered, ""))
 		parent := original.ID
 		for _, d := range o.notification(parent.Notification).Deliveries {
 			if d.RedriveOf != parent {
 				continue
 			}
 			if parent = d.ID; d.State == notifier.StatePending {
-				o.freeze(&d)
+				o.markStopped(&d)
 				o.seen.stoppedByReceipt++
 			}
 		}
 	}
 }
 
-// freeze records that d must start no further attempt.
-func (o *randomOperator) freeze(d *notifier.DeliveryState) {
+// markStopped records that d must start no further attempt.
+func (o *randomOperator) markStopped(d *notifier.DeliveryState) {
 	if _, ok := o.frozen[d.ID]; !ok {
 		o.frozen[d.ID] = d.PossibleEffects
 	}
 }
 
-// bulk follows the cursor of an action by filter, and returns the totals.
-func (o *randomOperator) bulk(s notifier.Selection, call func(notifier.Selection) (notifier.Acted, error)) (done, refused int) {
+// runBulkAction follows the cursor of an action by filter, and returns the totals.
+func (o *randomOperator) runBulkAction(s notifier.Selection, call func(notifier.Selection) (notifier.Acted, error)) (done, refused int) {
 	for more := true; more; more = s.Cursor != "" {
 		got, err := call(s)
-		o.check(err)
+		o.requireNoErrorButConflict(err)
 		done, refused, s.Cursor = done+got.Done, refused+got.Refused, got.Next
 		o.seen.skipped += got.Skipped
 	}
@@ -236,11 +236,11 @@ func (o *randomOperator) cancel(choice uint64) {
 		tooLate := 0
 		if choice&1 == 0 {
 			n, err := o.engine.Cancel(o.t.Context(), "default", o.ids[len(o.ids)-1], by)
-			o.check(err)
+			o.requireNoErrorButConflict(err)
 			matched, tooLate = n.Deliveries, n.Counts[notifier.StateSending]
 		} else {
 			var done int
-			done, tooLate = o.bulk(selection(notifier.Filter{Recipient: o.recipient}), func(s notifier.Selection) (notifier.Acted, error) {
+			done, tooLate = o.runBulkAction(newSelection(notifier.Filter{Recipient: o.recipient}), func(s notifier.Selection) (notifier.Acted, error) {
 				return o.engine.CancelAll(o.t.Context(), s, by)
 			})
 			matched = o.deliveries()
@@ -248,7 +248,7 @@ func (o *randomOperator) cancel(choice uint64) {
 		}
 		o.seen.tooLate += tooLate
 		for _, d := range matched {
-			if o.freeze(&d); d.State.Finished() {
+			if o.markStopped(&d); d.State.Finished() {
 				continue
 			}
 			flagged := slices.ContainsFunc(d.Acts, func(a notifier.ActView) bool { return a.Act == notifier.ActCancel })
@@ -260,7 +260,7 @@ func (o *randomOperator) cancel(choice uint64) {
 }
 
 func (o *randomOperator) selection(choice uint64) notifier.Selection {
-	s := selection(notifier.Filter{Recipient: o.recipient})
+	s := newSelection(notifier.Filter{Recipient: o.recipient})
 	if choice&2 == 0 {
 		s.IncludeRedrivesBefore = time.Now()
 	}
@@ -271,32 +271,32 @@ func (o *randomOperator) selection(choice uint64) notifier.Selection {
 }
 
 func (o *randomOperator) resolve(choice uint64) {
-	s, r := o.selection(choice), notifier.Resolution{ID: o.pick(choice), Force: true, Sent: choice&0x70 == 0}
+	s, r := o.selection(choice), notifier.Resolution{ID: o.pickDelivery(choice), Force: true, Sent: choice&0x70 == 0}
 	o.runAndRetry(func() {
 		if choice&1 == 0 {
-			o.bulk(s, func(s notifier.Selection) (notifier.Acted, error) {
+			o.runBulkAction(s, func(s notifier.Selection) (notifier.Acted, error) {
 				return o.engine.ResolveAll(o.t.Context(), s, r, &notifier.Redrive{})
 			})
 			return
 		}
 		_, _, err := o.engine.Resolve(o.t.Context(), "default", r)
-		o.check(err)
+		o.requireNoErrorButConflict(err)
 		_, _, err = o.redrive(r.ID)
-		o.check(err)
+		o.requireNoErrorButConflict(err)
 	})
 }
 
 func (o *randomOperator) redriveSome(choice uint64) {
-	s, id := o.selection(choice), o.pick(choice)
+	s, id := o.selection(choice), o.pickDelivery(choice)
 	o.runAndRetry(func() {
 		if choice&1 == 0 {
-			o.bulk(s, func(s notifier.Selection) (notifier.Acted, error) {
+			o.runBulkAction(s, func(s notifier.Selection) (notifier.Acted, error) {
 				return o.engine.RedriveAll(o.t.Context(), s, notifier.Redrive{})
 			})
 			return
 		}
 		_, _, err := o.redrive(id)
-		o.check(err)
+		o.requireNoErrorButConflict(err)
 	})
 }
 

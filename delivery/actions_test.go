@@ -14,10 +14,10 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// unknown accepts a claim-first delivery whose reply is lost.
-func (w *world) unknown(key string) notifier.DeliveryID {
+// acceptUnknown accepts a claim-first delivery whose reply is lost.
+func (w *world) acceptUnknown(key string) notifier.DeliveryID {
 	w.t.Helper()
-	d := w.settled(w.accept(request("nudge", key)).ID)
+	d := w.waitEnded(w.accept(newRequest("nudge", key)).ID)
 	if d.State != notifier.StateUnknown {
 		w.t.Fatalf("got %s, want unknown", d.State)
 	}
@@ -28,8 +28,8 @@ func (w *world) redrive(id notifier.DeliveryID) (*notifier.DeliveryState, bool, 
 	return w.engine.Redrive(w.t.Context(), "default", notifier.Redrive{ID: id, By: "ann", Why: "mended"})
 }
 
-// all waits for the end of a notification and returns its deliveries.
-func (w *world) all(id notifier.ID) []notifier.DeliveryState {
+// waitDeliveries waits for the end of a notification and returns its deliveries.
+func (w *world) waitDeliveries(id notifier.ID) []notifier.DeliveryState {
 	w.t.Helper()
 	if err := w.engine.Wait(w.t.Context(), "default", id); err != nil {
 		w.t.Fatalf("wait: %v", err)
@@ -55,8 +55,8 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(lostReply)
-		id := w.unknown("k")
+		w.provider.answer = scriptResults(lostReply)
+		id := w.acceptUnknown("k")
 		for range 3 {
 			_, _, err := w.redrive(id)
 			wantConflict(t, err, "never sends twice", notifier.StateUnknown)
@@ -79,9 +79,9 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 			if err != nil || already != again || d.RedriveOf != id {
 				t.Errorf("got %+v, already %v, %v; want the redrive", d, already, err)
 			}
-			w.all(id.Notification)
+			w.waitDeliveries(id.Notification)
 		}
-		got := w.all(id.Notification)
+		got := w.waitDeliveries(id.Notification)
 		if len(got) != 2 || got[0].State != notifier.StateUnknown || got[1].State != notifier.StateSent {
 			t.Errorf("got %+v, want unknown, and sent", got)
 		}
@@ -97,18 +97,18 @@ func TestRedrive_NeverPastACap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"caps: [{name: few, per: [recipient], limit: 4, window: 24h}]\n"))
-		w.provider.answer = script(lostReply, lostReply, lostReply)
-		id := w.settled(w.accept(request("alert", "k")).ID).ID // three attempts spend three cap units
+		w.provider.answer = scriptResults(lostReply, lostReply, lostReply)
+		id := w.waitEnded(w.accept(newRequest("alert", "k")).ID).ID // three attempts spend three cap units
 		first, _, err := w.redrive(id)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := w.all(id.Notification)[1]; got.State != notifier.StateSent {
+		if got := w.waitDeliveries(id.Notification)[1]; got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want the fourth unit spent", got.State, got.Reason)
 		}
 		_, _, err = w.redrive(first.ID)
 		wantConflict(t, err, "dead or unknown", notifier.StateSent)
-		if d := w.settled(w.accept(request("alert", "next")).ID); d.Reason != notifier.ReasonCapped {
+		if d := w.waitEnded(w.accept(newRequest("alert", "next")).ID); d.Reason != notifier.ReasonCapped {
 			t.Errorf("the next ended %s %s, want capped", d.State, d.Reason)
 		}
 	})
@@ -124,7 +124,7 @@ func TestCancel_InFlight(t *testing.T) {
 			<-let
 			return lostReply
 		}
-		id := w.accept(request("alert", "k")).ID
+		id := w.accept(newRequest("alert", "k")).ID
 		<-w.provider.seen
 		by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann", Why: "a slip"}
 		n, err := w.engine.Cancel(t.Context(), "default", id, by)
@@ -132,7 +132,7 @@ func TestCancel_InFlight(t *testing.T) {
 			t.Errorf("got %+v, %v; want it still sending", n, err)
 		}
 		close(let)
-		if got, want := w.ending(w.settled(id)), (ending{notifier.StateCancelled, notifier.ReasonOperator, 1, 1}); got != want {
+		if got, want := w.summarizeEnd(w.waitEnded(id)), (endSummary{notifier.StateCancelled, notifier.ReasonOperator, 1, 1}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
@@ -143,7 +143,7 @@ func TestCancel_WakesWaiters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("alert", "k")
+		req := newRequest("alert", "k")
 		req.SendAt = time.Now().Add(time.Hour)
 		id := w.accept(req).ID
 		waited := make(chan error, 1)

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-func versioned(key string, version int64) notifier.Request {
-	req := request("note", key)
+func versionedRequest(key string, version int64) notifier.Request {
+	req := newRequest("note", key)
 	req.Entity, req.Version = "order-1", version
 	return req
 }
@@ -36,14 +36,14 @@ func TestEntityVersions(t *testing.T) {
 		// With a single attempt, any wait that used one would end the delivery.
 		policy := "channels: [{channel: apns}]\nexpires_after: 1h\nretry: {max_attempts: 1, max_unknown: 1}\norder: " + order
 		runScenario(t, order+"/lower and equal versions are stale", policy, func(s *scenario) {
-			s.wantEnd(s.send(versioned("v2", 2)), "sent")
-			s.wantEnd(s.send(versioned("v1", 1)), "suppressed stale")
-			s.wantEnd(s.send(versioned("again", 2)), "suppressed stale")
+			s.wantEnd(s.send(versionedRequest("v2", 2)), "sent")
+			s.wantEnd(s.send(versionedRequest("v1", 1)), "suppressed stale")
+			s.wantEnd(s.send(versionedRequest("again", 2)), "suppressed stale")
 			s.wantCalls("v2:shop", 0)
 		})
 		runScenario(t, order+"/waits for the call in flight", policy, func(s *scenario) {
 			s.respond(respondRetryAfter(3 * time.Second).after(5 * time.Second))
-			older, newer := s.send(versioned("v1", 1)), s.send(versioned("v2", 2))
+			older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 			s.wantStates(newer, "pending entity_busy")
 			s.wantEnd(newer, "sent")
 			s.wantEnd(older, "suppressed stale")
@@ -51,8 +51,8 @@ func TestEntityVersions(t *testing.T) {
 		})
 		runScenario(t, order+"/a superseded redrive is stale", policy, func(s *scenario) {
 			s.respond(respondBadContent)
-			older := s.send(versioned("v1", 1))
-			s.wantEnd(s.send(versioned("v2", 2)), "sent")
+			older := s.send(versionedRequest("v1", 1))
+			s.wantEnd(s.send(versionedRequest("v2", 2)), "sent")
 			if err := s.redriveFirst(older); err != nil {
 				s.t.Fatal(err)
 			}
@@ -60,7 +60,7 @@ func TestEntityVersions(t *testing.T) {
 			s.wantCalls("v1:shop v2:shop", 0)
 		})
 		runScenario(t, order+"/a failed admission is retried", policy, func(s *scenario) {
-			s.wantEnd(s.send(versioned("v1", 1)), "sent")
+			s.wantEnd(s.send(versionedRequest("v1", 1)), "sent")
 			s.wantCalls("v1:shop", time.Second)
 		}, func(_ *testing.T, c *delivery.Config) {
 			c.Ledger = &failFirstAdmit{faultyLedger: c.Ledger.(*faultyLedger)}
@@ -74,21 +74,21 @@ func TestEntityVersions_PermitOutlastsLease(t *testing.T) {
 	const policy = "order: claim_first\nlease: 4s\nchannels: [{channel: apns, send_timeout: 10m}]\nexpires_after: 1h"
 	runScenario(t, "a request that hangs", policy, func(s *scenario) {
 		s.respond(respondOK.after(time.Minute))
-		older, newer := s.send(versioned("v1", 1)), s.send(versioned("v2", 2))
+		older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 		s.wantEnd(newer, "sent")
 		s.wantEnd(older, "sent")
 		s.wantCalls("v1:shop v2:shop", 4*time.Second)
 	})
 	runScenario(t, "a stalled request never follows its successor", policy, func(s *scenario) {
 		s.respond(respondOK.connectingFor(time.Minute))
-		older, newer := s.send(versioned("v1", 1)), s.send(versioned("v2", 2))
+		older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 		s.wantEnd(newer, "sent")
 		s.wantEnd(older, "suppressed stale")
 		s.wantCalls("v2:shop", 4*time.Second)
 	})
 	runScenario(t, "a stalled request without a successor is retried", policy, func(s *scenario) {
 		s.respond(respondOK.connectingFor(time.Minute))
-		s.wantEnd(s.send(versioned("v1", 1)), "sent")
+		s.wantEnd(s.send(versionedRequest("v1", 1)), "sent")
 		s.wantCalls("v1:shop", time.Minute)
 	})
 }

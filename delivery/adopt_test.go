@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// with returns the default policies with one of them replaced.
-func with(typ, body string) map[string]string {
+// policiesWith returns the default policies with one of them replaced.
+func policiesWith(typ, body string) map[string]string {
 	bodies := map[string]string{typ: body}
 	for name, text := range defaultPolicies {
 		if name != typ {
@@ -27,7 +27,7 @@ func TestAdopt_LongerCapWindowCountsEarlierSends(t *testing.T) {
 		w.wantSent("alert", "a")
 		w.stop()
 		w = openWorld(t, w.path)
-		policies, templates := load(t, with("alert", cappedAlert))
+		policies, templates := loadPoliciesAndTemplates(t, policiesWith("alert", cappedAlert))
 		if err := w.engine.Adopt(t.Context(), policies, templates); err != nil {
 			t.Fatal(err)
 		}
@@ -41,17 +41,17 @@ func TestAdopt_AcceptedDeliveriesKeepTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("other", defaultPolicies["nudge"]))
 		p := w.pause(notifier.Pause{Type: "alert", Why: "a test"})
-		id := w.accept(request("alert", "a")).ID
-		policies, templates := load(t, map[string]string{"other": defaultPolicies["nudge"]})
+		id := w.accept(newRequest("alert", "a")).ID
+		policies, templates := loadPoliciesAndTemplates(t, map[string]string{"other": defaultPolicies["nudge"]})
 		if err := w.engine.Adopt(t.Context(), policies, templates); err != nil {
 			t.Fatal(err)
 		}
-		_, err := w.engine.Accept(t.Context(), request("alert", "b"))
+		_, err := w.engine.Accept(t.Context(), newRequest("alert", "b"))
 		if own, ok := errors.AsType[*notifier.Error](err); !ok || own.Code != notifier.CodeUnknownType {
 			t.Errorf("removed type: got %v, want %s", err, notifier.CodeUnknownType)
 		}
 		w.resume(p.ID)
-		if got := w.settled(id); got.State != notifier.StateSent {
+		if got := w.waitEnded(id); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want it sent", got.State, got.Reason)
 		}
 		w.wantSent("other", "c")

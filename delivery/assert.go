@@ -53,7 +53,7 @@ func newAssertions(failed *prometheus.CounterVec, log *slog.Logger) *assertions 
 	return &assertions{failed: failed, log: log}
 }
 
-func (a *assertions) fail(name assertion, h notifier.Hold) {
+func (a *assertions) reportViolation(name assertion, h notifier.Hold) {
 	a.failed.WithLabelValues(string(name)).Inc()
 	a.log.Error("assertion failed", "assertion", string(name), "delivery", h.ID.String(), "fence", h.Fence)
 	if Strict {
@@ -82,6 +82,6 @@ func (a *assertions) recordCall(h notifier.Hold) {
 	a.current[h] = struct{}{}
 	a.mu.Unlock()
 	if inCurrent || inPrevious {
-		a.fail(assertPermitTwice, h)
+		a.reportViolation(assertPermitTwice, h)
 	}
 }

@@ -16,10 +16,10 @@ func TestAccept_AtThePaceOfPermits(t *testing.T) {
 		const line, most = 40, 100 * time.Millisecond
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.SoleOwner = false })
 		answer := make(chan struct{})
-		w.ledger.set(func() error { <-answer; return nil }, nil)
+		w.ledger.setFaults(func() error { <-answer; return nil }, nil)
 		accept := func(n int) time.Duration {
 			began := time.Now()
-			w.accept(request("nudge", key(n)))
+			w.accept(newRequest("nudge", numberedKey(n)))
 			return time.Since(began)
 		}
 		if took := accept(0); took != 0 {

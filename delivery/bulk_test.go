@@ -23,14 +23,14 @@ func TestBulkActions_LedgerWithOnlyPublicInterfaces(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ public }{c.Ledger.(public)} })
-		w.provider.answer = script(lostReply)
+		w.provider.answer = scriptResults(lostReply)
 		for i := range 25 { // more than one page
-			req := request("alert", key(i))
+			req := newRequest("alert", numberedKey(i))
 			req.SendAt = time.Now().Add(time.Hour)
 			w.accept(req)
 		}
-		w.unknown("lost")
-		all := selection(notifier.Filter{})
+		w.acceptUnknown("lost")
+		all := newSelection(notifier.Filter{})
 		got, err := w.engine.CancelAll(t.Context(), all, notifier.Cancellation{Reason: notifier.ReasonCaller})
 		w.wantActed(got, err, notifier.Acted{Done: 25})
 		got, err = w.engine.ResolveAll(t.Context(), all, notifier.Resolution{Force: true}, &notifier.Redrive{})
@@ -45,13 +45,13 @@ var bulkSize = flag.Int("bulk", 600, "the number of rows in TestBulkActions_AtSc
 func TestBulkActions_AtScale(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
-		e, _, stop := racing(t, l, sole)
+		e, _, stop := startEngine(t, l, sole)
 		defer stop()
 		ctx, n := t.Context(), *bulkSize
 		accepting := acceptScheduled(t, e, n)
 		t.Logf("accept %d: %.2f s", n, accepting.Seconds())
 		measure := func(name string, f notifier.Filter, call func(notifier.Selection) (notifier.Acted, error)) {
-			sel, done, began := selection(f), 0, time.Now()
+			sel, done, began := newSelection(f), 0, time.Now()
 			for more := true; more; more = sel.Cursor != "" {
 				got, err := call(sel)
 				if err != nil {
@@ -98,7 +98,7 @@ func acceptScheduled(t *testing.T, e *delivery.Engine, n int) time.Duration {
 	for first := range 100 {
 		callers.Go(func() {
 			for i := first; i < n && !t.Failed(); i += 100 {
-				req := request("alert", key(i))
+				req := newRequest("alert", numberedKey(i))
 				req.SendAt = began.Add(time.Hour)
 				if _, err := e.Accept(t.Context(), req); err != nil {
 					t.Error(err)
@@ -116,9 +116,9 @@ func storeUnknown(t *testing.T, l delivery.Ledger, n int) {
 	for first := 0; first < n; first += 200 {
 		var intents []notifier.Intent
 		for i := first; i < min(n, first+200); i++ {
-			intents = append(intents, notifier.Intent{Tenant: "default", Key: "lost-" + key(i), Type: "alert", Order: notifier.OrderSendFirst,
+			intents = append(intents, notifier.Intent{Tenant: "default", Key: "lost-" + numberedKey(i), Type: "alert", Order: notifier.OrderSendFirst,
 				Lease:      notifier.FirstLease{Owner: "test", Count: 1},
-				Deliveries: []notifier.Delivery{{Lane: lane, EffectKey: key(i), Content: []byte("{}"), Terms: notifier.Terms{Lease: time.Hour}}}})
+				Deliveries: []notifier.Delivery{{Lane: lane, EffectKey: numberedKey(i), Content: []byte("{}"), Terms: notifier.Terms{Lease: time.Hour}}}})
 		}
 		stored, err := l.Accept(t.Context(), intents)
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	e, l := w.e, w.lease
 	if l.Order == notifier.OrderClaimFirst && !w.permitted {
-		e.asserts.fail(assertNoPermit, l.Hold())
+		e.asserts.reportViolation(assertNoPermit, l.Hold())
 	}
 	e.asserts.recordCall(l.Hold())
 	ctx := e.deadlines.WithTimeout(e.callCtx, l.Terms.SendTimeout)
@@ -28,18 +28,18 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	stopRenewing := w.startRenewing()
 
 	w.faultPoint(callBefore)
-	res := w.send(ctx)
+	res := w.callChannel(ctx)
 	ended := time.Now()
 	w.faultPoint(callAfter)
 
 	w.leavePermitWindow()
 	stopRenewing()
 	if w.guard.HiddenResend() {
-		e.asserts.fail(assertHiddenResend, l.Hold())
+		e.asserts.reportViolation(assertHiddenResend, l.Hold())
 	}
 	pass := w.gatePass.Load()
 	if res.Outcome == notifier.OutcomeSent && (pass == nil || pass.slack < 0) {
-		e.asserts.fail(assertLateByte, l.Hold())
+		e.asserts.reportViolation(assertLateByte, l.Hold())
 	}
 	w.updateAccount(&res)
 	w.suppression = e.suppressions.ForResult(l, &res, w.callStart)
@@ -65,9 +65,9 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	return res, a
 }
 
-// send calls the channel. A panic in the channel is recovered and treated as an unknown
+// callChannel calls the channel. A panic in the channel is recovered and treated as an unknown
 // outcome, because the request may already have been sent.
-func (w *work) send(ctx context.Context) (res channels.Result) {
+func (w *work) callChannel(ctx context.Context) (res channels.Result) {
 	defer func() {
 		if p := recover(); p != nil {
 			w.e.log.Error("channel panicked", "channel", string(w.account.key.Channel), "delivery", w.lease.ID.String(),

@@ -59,19 +59,19 @@ func onBothLedgers(t *testing.T, test func(t *testing.T, l checkedLedger, sole b
 }
 
 // startEngine runs an engine on l. stop shuts it down and waits for its provider calls.
-func racing(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
+func startEngine(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *delivery.Engine, p *provider, stop func()) {
 	t.Helper()
 	p = &provider{seen: make(chan effect, 2*cancelRaces)}
 	cfg := delivery.Config{
 		Ledger: l, Claims: claims.NewMemory(), Caps: caps.NewMemory(), SoleOwner: sole,
-		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: kind{notifier.ChannelAPNs}},
+		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: p}}},
 	}
 	policies := maps.Clone(defaultPolicies)
 	for _, o := range opts {
 		o(&cfg, policies)
 	}
-	cfg.Policies, cfg.Templates = load(t, policies)
+	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, policies)
 	e, err := delivery.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func racing(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *deli
 	ctx, end := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- e.Run(ctx) }()
-	until(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
+	waitUntil(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
 	return e, p, sync.OnceFunc(func() {
 		end()
 		if err := <-ended; err != nil {
@@ -89,7 +89,7 @@ func racing(t *testing.T, l delivery.Ledger, sole bool, opts ...option) (e *deli
 }
 
 func raceCancellations(t *testing.T, l checkedLedger, sole bool) {
-	e, p, stop := racing(t, l, sole)
+	e, p, stop := startEngine(t, l, sole)
 	defer stop()
 	ctx := t.Context()
 	told := make([]notifier.DeliveryState, cancelRaces)
@@ -99,7 +99,7 @@ func raceCancellations(t *testing.T, l checkedLedger, sole bool) {
 		places <- struct{}{}
 		racers.Go(func() {
 			defer func() { <-places }()
-			req := request([]string{"alert", "nudge"}[i%2], key(i))
+			req := newRequest([]string{"alert", "nudge"}[i%2], numberedKey(i))
 			if i%5 < 2 { // scheduled deliveries are leased by the dispatcher, not on acceptance
 				req.SendAt = time.Now().Add(time.Duration(i%3) * time.Millisecond)
 			}

@@ -117,7 +117,7 @@ func (w *work) handleClaimAhead(ans *claims.Answer) {
 	if w.e.cfg.SoleOwner && ans.Status == claims.StatusConflict {
 		// Two owners have the same fence, although only this process uses the ledger. That is a
 		// bug.
-		w.e.asserts.fail(assertClaimConflict, w.lease.Hold())
+		w.e.asserts.reportViolation(assertClaimConflict, w.lease.Hold())
 	}
 	w.e.log.Warn("claim is newer than the lease; the ledger may have lost commits", "delivery", w.lease.ID.String(), "fence", w.lease.Fence,
 		"claimed", ans.Fence, "by", ans.By, "cause", string(stats.CauseRewound))

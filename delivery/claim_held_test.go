@@ -31,13 +31,13 @@ func TestClaim_RetryNoticesLateRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		w := newWorld(t, func(c *delivery.Config, files map[string]string) {
-			s.use(c, files)
+			s.installInto(c, files)
 			c.Claims = lateRelease{s.claims.Memory, time.Now().Add(time.Second)}
 		})
-		id := w.accept(request("nudge", "a")).ID
+		id := w.accept(newRequest("nudge", "a")).ID
 		time.Sleep(time.Minute)
-		d := w.settled(id)
-		if diff := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, w.ending(d)); diff != "" {
+		d := w.waitEnded(id)
+		if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {
 			t.Fatalf("(-want +got)\n%s", diff)
 		}
 		first, last := d.Attempts[0], d.Attempts[len(d.Attempts)-1]

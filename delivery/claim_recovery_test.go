@@ -29,9 +29,9 @@ func TestClaim_RetryReleasesUnsentHolder(t *testing.T) {
 	for _, order := range []string{"claim_first", "send_first"} {
 		runScenario(t, order, "channels: [{channel: apns}]\nexpires_after: 10m\norder: "+order, func(s *scenario) {
 			s.respond(respondRetryAfter(30 * time.Second))
-			id := s.send(request("note", "k"))
+			id := s.send(newRequest("note", "k"))
 			s.wantEnd(id, "sent")
-			if attempts := s.read(id).Attempts; len(attempts) != 2 {
+			if attempts := s.readStored(id).Attempts; len(attempts) != 2 {
 				s.t.Errorf("got the attempts %+v, want the unsent one and its retry", attempts)
 			}
 		}, func(_ *testing.T, c *delivery.Config) {
@@ -63,7 +63,7 @@ func TestRouteTombstone(t *testing.T) {
 			s.respond(before...)
 			s.wantEnd(s.send(noteRequest("k")), end)
 			s.restoreEmptyLedger(policy, cfg)
-			s.locked(func() { s.calls, s.start = nil, time.Now() })
+			s.withLock(func() { s.calls, s.start = nil, time.Now() })
 			retry(s)
 		}, func(_ *testing.T, c *delivery.Config) { cfg, c.SoleOwner = c, false })
 	}

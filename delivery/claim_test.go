@@ -71,7 +71,7 @@ func newStore() *store {
 	return s
 }
 
-func (s *store) use(c *delivery.Config, _ map[string]string) {
+func (s *store) installInto(c *delivery.Config, _ map[string]string) {
 	c.Claims, c.Caps, c.SoleOwner, c.Registerer = &s.claims, &s.caps, false, s.reg
 }
 
@@ -98,17 +98,17 @@ func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStore()
 				s.away.Store(true)
-				w := newWorld(t, withPolicy(c.typ, c.policy), s.use)
-				id := w.accept(request(c.typ, "a")).ID
+				w := newWorld(t, withPolicy(c.typ, c.policy), s.installInto)
+				id := w.accept(newRequest(c.typ, "a")).ID
 				if !c.proceeds {
-					until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonRedisDown })
+					waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonRedisDown })
 					if n := w.provider.requests(); n != 0 {
 						t.Fatalf("got %d requests while the store is away, want 0", n)
 					}
 					s.away.Store(false)
 				}
-				d := w.settled(id)
-				if diff := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, w.ending(d)); diff != "" {
+				d := w.waitEnded(id)
+				if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {
 					t.Errorf("(-want +got)\n%s", diff)
 				}
 				if n := len(d.Attempts); n != 1 {
@@ -124,20 +124,20 @@ func TestStoreUnavailable_UncountedAttemptsMetric(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
 		s.away.Store(true)
-		w := newWorld(t, withPolicy("alert", cappedAlert), s.use)
+		w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto)
 		for _, key := range []string{"a", "b"} {
-			if d := w.settled(w.accept(request("alert", key)).ID); d.State != notifier.StateSent {
+			if d := w.waitEnded(w.accept(newRequest("alert", key)).ID); d.State != notifier.StateSent {
 				t.Errorf("got %s %s, want sent beyond the cap", d.State, d.Reason)
 			}
 		}
-		if got := counter(t, s.reg, "notifier_caps_uncounted_total", "one"); got != 2 {
+		if got := sumCounterByLabel(t, s.reg, "notifier_caps_uncounted_total", "one"); got != 2 {
 			t.Errorf("got %v uncounted attempts of the cap, want 2", got)
 		}
 	})
 }
 
-// counter sums a counter's values with a label value.
-func counter(t *testing.T, reg *prometheus.Registry, name, label string) (sum float64) {
+// sumCounterByLabel sums a counter's values with a label value.
+func sumCounterByLabel(t *testing.T, reg *prometheus.Registry, name, label string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -166,7 +166,7 @@ func effectKey(key string) string {
 func TestTombstone_EndsDeliveryThatLedgerLost(t *testing.T) {
 	t.Parallel()
 	for _, typ := range []string{"alert", "nudge"} {
-		for outcome, want := range map[notifier.Outcome]ending{
+		for outcome, want := range map[notifier.Outcome]endSummary{
 			notifier.OutcomeSent:    {notifier.StateSent, "", 1, 0},
 			notifier.OutcomeUnknown: {notifier.StateUnknown, notifier.ReasonWorkerLost, 1, 0},
 		} {
@@ -178,9 +178,9 @@ func TestTombstone_EndsDeliveryThatLedgerLost(t *testing.T) {
 					if err := s.claims.Settle(t.Context(), gone, outcome.String(), time.Hour); err != nil {
 						t.Fatal(err)
 					}
-					w := newWorld(t, s.use)
-					d := w.settled(w.accept(request(typ, "a")).ID)
-					if diff := cmp.Diff(want, w.ending(d)); diff != "" {
+					w := newWorld(t, s.installInto)
+					d := w.waitEnded(w.accept(newRequest(typ, "a")).ID)
+					if diff := cmp.Diff(want, w.summarizeEnd(d)); diff != "" {
 						t.Errorf("(-want +got)\n%s", diff)
 					}
 					if len(d.Attempts) != 1 || d.Attempts[0].Reason != notifier.ReasonLedgerRewound {
@@ -205,11 +205,11 @@ func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 				if _, err := s.claims.Acquire(t.Context(), ahead, 1500*time.Millisecond); err != nil {
 					t.Fatal(err)
 				}
-				w := newWorld(t, s.use)
+				w := newWorld(t, s.installInto)
 				began := time.Now()
-				id := w.accept(request("nudge", "a")).ID
-				d := w.settled(id)
-				if diff := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, w.ending(d)); diff != "" {
+				id := w.accept(newRequest("nudge", "a")).ID
+				d := w.waitEnded(id)
+				if diff := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, w.summarizeEnd(d)); diff != "" {
 					t.Errorf("(-want +got)\n%s", diff)
 				}
 				if waited := time.Since(began); waited < time.Second {
@@ -220,15 +220,15 @@ func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 	}
 }
 
-// sharing is a ledger that several engines use.
-type sharing struct{ *faultyLedger }
+// sharedLedger is a ledger that several engines use.
+type sharedLedger struct{ *faultyLedger }
 
 func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore()
-		first := newWorld(t, s.use)
-		engines := []*delivery.Engine{first.engine, second(t, first, s)}
+		first := newWorld(t, s.installInto)
+		engines := []*delivery.Engine{first.engine, startSecondEngine(t, first, s)}
 		const n = 60
 		ids := make([]notifier.ID, n)
 		var mu sync.Mutex
@@ -237,7 +237,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 			typ := []string{"alert", "nudge"}[i%2]
 			for _, e := range engines {
 				all.Go(func() {
-					got, err := e.Accept(t.Context(), request(typ, key(i)))
+					got, err := e.Accept(t.Context(), newRequest(typ, numberedKey(i)))
 					if err != nil {
 						t.Error(err)
 					}
@@ -252,7 +252,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 			all.Wait()
 		}
 		for i, id := range ids {
-			if d := first.settled(id); d.State != notifier.StateSent {
+			if d := first.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("notification %d: got %s %s, want sent", i, d.State, d.Reason)
 			}
 		}
@@ -262,20 +262,20 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 	})
 }
 
-// second starts another engine that shares the world's ledger, store and provider. It stops
+// startSecondEngine starts another engine that shares the world's ledger, store and provider. It stops
 // before the world does.
-func second(t *testing.T, w *world, s *store) *delivery.Engine {
+func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 	t.Helper()
 	bodies := map[string]string{}
 	for name, body := range defaultPolicies {
 		bodies[name] = body
 	}
 	cfg := delivery.Config{
-		Ledger: sharing{w.ledger}, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
-		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: kind{notifier.ChannelAPNs}},
+		Ledger: sharedLedger{w.ledger}, Claims: &s.claims, Caps: &s.caps, Drain: 5 * time.Second,
+		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
 	}
-	cfg.Policies, cfg.Templates = load(t, bodies)
+	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, bodies)
 	e, err := delivery.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -292,6 +292,6 @@ func second(t *testing.T, w *world, s *store) *delivery.Engine {
 	stopFirst := w.stop
 	w.stop = func() { stop(); stopFirst() }
 	t.Cleanup(stop)
-	until(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
+	waitUntil(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
 	return e
 }

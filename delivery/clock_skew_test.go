@@ -11,7 +11,7 @@ import (
 )
 
 // shortLivedPolicy expires after 20 seconds, which equals the clock skew.
-const brief = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 20s\nlease: 10s\ndata: {n: {required: true}}\n" +
+const shortLivedPolicy = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 20s\nlease: 10s\ndata: {n: {required: true}}\n" +
 	"retry: {initial: 1s, factor: 1, max: 1s, max_attempts: 100}\n"
 
 // clockRows lists the cases in which ledger time is compared with a node's, a client's or a
@@ -24,9 +24,9 @@ var clockRows = []struct {
 		w.wantSent("brief", "k")
 	}},
 	{"a message expires on time", func(t *testing.T, w *world, _ *sharedStore) {
-		w.provider.answer = answering(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable})
+		w.provider.answer = alwaysRespond(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable})
 		began := time.Now()
-		if got := w.settled(w.accept(request("brief", "k")).ID); got.State != notifier.StateExpired {
+		if got := w.waitEnded(w.accept(newRequest("brief", "k")).ID); got.State != notifier.StateExpired {
 			t.Errorf("got %s %s, want it expired", got.State, got.Reason)
 		}
 		wantAbout(t, "it expires after", time.Since(began), 20*time.Second)
@@ -37,16 +37,16 @@ var clockRows = []struct {
 			left <- time.Until(c.Delivery.ExpiresAt)
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
-		w.accept(request("brief", "k"))
+		w.accept(newRequest("brief", "k"))
 		wantAbout(t, "the time to live is", <-left, 20*time.Second)
 	}},
 	{"a paused delivery is sent on resume", func(t *testing.T, w *world, _ *sharedStore) {
 		p := w.pause(notifier.Pause{Type: "brief", Why: "a test"})
-		id := w.accept(request("brief", "k")).ID
-		w.putAway(id)
+		id := w.accept(newRequest("brief", "k")).ID
+		w.waitPaused(id)
 		began := time.Now()
 		w.resume(p.ID)
-		if got := w.settled(id); got.State != notifier.StateSent {
+		if got := w.waitEnded(id); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want it sent", got.State, got.Reason)
 		}
 		wantAbout(t, "it waits after the pause for", time.Since(began), time.Second)
@@ -56,45 +56,45 @@ var clockRows = []struct {
 			<-time.After(5 * time.Second)
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
-		a := w.attempt(w.accept(request("brief", "k")).ID)
+		a := w.firstAttempt(w.accept(newRequest("brief", "k")).ID)
 		wantAbout(t, "the attempt took", a.FinishedAt.Sub(*a.StartedAt), 5*time.Second)
 	}},
 	{"a throttled account reports when it resumes", func(t *testing.T, w *world, _ *sharedStore) {
-		w.provider.answer = answering(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: 15 * time.Second, AccountWide: true})
-		id := w.accept(request("brief", "k")).ID
-		until(t, "it waits for its account", func() bool { return w.shown(id).Reason == notifier.ReasonThrottled })
-		wantAbout(t, "it waits for", w.shown(id).NextAttemptAt.Sub(w.engine.LedgerTime()), 15*time.Second)
+		w.provider.answer = alwaysRespond(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: 15 * time.Second, AccountWide: true})
+		id := w.accept(newRequest("brief", "k")).ID
+		waitUntil(t, "it waits for its account", func() bool { return w.readAPI(id).Reason == notifier.ReasonThrottled })
+		wantAbout(t, "it waits for", w.readAPI(id).NextAttemptAt.Sub(w.engine.LedgerTime()), 15*time.Second)
 		wantAbout(t, "the account waits for", w.engine.AccountViews()[0].Until.Sub(w.engine.LedgerTime()), 15*time.Second)
 	}},
 	{"rebuilt caps keep their window", func(t *testing.T, w *world, s *sharedStore) {
 		w.wantSent("capped", "first")
 		began := time.Now()
-		s.lose()
+		s.loseData()
 		w.awaitDegraded(s.reg, "redis_data_lost")
-		if got := w.settled(w.accept(request("capped", "second")).ID); got.State != notifier.StateSent {
+		if got := w.waitEnded(w.accept(newRequest("capped", "second")).ID); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want sent once the cap allows it", got.State, got.Reason)
 		}
 		wantAbout(t, "the cap allows a send after", time.Since(began), time.Minute)
 	}},
 	{"a delivery accepted after a rewind pause is not a possible duplicate", func(t *testing.T, w *world, _ *sharedStore) {
 		p := w.pause(notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound, Why: "a test"})
-		id := w.accept(request("nudge", "before")).ID
+		id := w.accept(newRequest("nudge", "before")).ID
 		<-time.After(time.Second)
 		w.resume(p.ID)
-		if got := w.attempt(id).Reason; got != notifier.ReasonLedgerRewound {
+		if got := w.firstAttempt(id).Reason; got != notifier.ReasonLedgerRewound {
 			t.Errorf("accepted before the resume: got reason %q, want ledger_rewound", got)
 		}
-		if got := w.attempt(w.accept(request("nudge", "after")).ID).Reason; got != notifier.ReasonNone {
+		if got := w.firstAttempt(w.accept(newRequest("nudge", "after")).ID).Reason; got != notifier.ReasonNone {
 			t.Errorf("accepted afterwards: the reason is %q, want none", got)
 		}
 	}},
 	{"an address that was dead and is registered again is another one", func(t *testing.T, w *world, _ *sharedStore) {
-		w.provider.answer = answering(channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress})
-		w.settled(w.accept(to("brief", "dead", "token", time.Now())).ID)
+		w.provider.answer = alwaysRespond(channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress})
+		w.waitEnded(w.accept(requestTo("brief", "dead", "token", time.Now())).ID)
 		w.suppress(notifier.Suppression{Address: notifier.Address{Value: "token"}, Channel: notifier.ChannelAPNs, Cause: notifier.CauseInvalidAddress})
 		w.provider.answer = nil
 		<-time.After(time.Second)
-		if got := w.settled(w.accept(to("brief", "again", "token", time.Now())).ID); got.State != notifier.StateSent {
+		if got := w.waitEnded(w.accept(requestTo("brief", "again", "token", time.Now())).ID); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want it sent", got.State, got.Reason)
 		}
 	}},
@@ -109,8 +109,8 @@ func TestClocks_TwentySecondsApart(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					s := newSharedStore()
-					w := newWorld(t, withPolicy("brief", brief), withPolicy("capped", defaultPolicies["alert"]+
-						"caps: [{name: one, per: [recipient], limit: 1, window: 1m, then: defer}]\n"), s.use, withClockOff(t, off))
+					w := newWorld(t, withPolicy("brief", shortLivedPolicy), withPolicy("capped", defaultPolicies["alert"]+
+						"caps: [{name: one, per: [recipient], limit: 1, window: 1m, then: defer}]\n"), s.installInto, withClockOffset(t, off))
 					w.awaitDegraded(s.reg)
 					row.run(t, w, s)
 				})
@@ -120,16 +120,16 @@ func TestClocks_TwentySecondsApart(t *testing.T) {
 }
 
 // firstAttempt waits for a notification to end and returns its first attempt.
-func (w *world) attempt(id notifier.ID) notifier.AttemptView {
+func (w *world) firstAttempt(id notifier.ID) notifier.AttemptView {
 	w.t.Helper()
-	got := w.settled(id)
+	got := w.waitEnded(id)
 	if len(got.Attempts) == 0 {
 		w.t.Fatalf("it ended %s %s without an attempt", got.State, got.Reason)
 	}
 	return got.Attempts[0]
 }
 
-func answering(r channels.Result) func(context.Context, int, *channels.Call) channels.Result {
+func alwaysRespond(r channels.Result) func(context.Context, int, *channels.Call) channels.Result {
 	return func(context.Context, int, *channels.Call) channels.Result { return r }
 }
 

@@ -11,17 +11,17 @@ const (
 	partLedgerConfig = "ledger_config"
 )
 
-// part is a component that /readyz and the notifier_degraded metric report on.
-type part struct {
+// componentHealth is a component that /readyz and the notifier_degraded metric report on.
+type componentHealth struct {
 	name     string
 	degraded bool
 }
 
-// parts returns the health of Redis, the ledger's settings and the pauses, followed by an entry
+// checkComponents returns the health of Redis, the ledger's settings and the pauses, followed by an entry
 // for each account problem.
-func (e *Engine) parts() []part {
+func (e *Engine) checkComponents() []componentHealth {
 	redis := e.monitor.Status()
-	parts := []part{
+	parts := []componentHealth{
 		{"redis", redis.Down},
 		{"redis_refuses", redis.Rejecting},
 		{partRedisConfig, len(redis.Faults) > 0},
@@ -36,13 +36,13 @@ func (e *Engine) parts() []part {
 		accounts = append(accounts, *missing...)
 	}
 	for _, name := range accounts {
-		parts = append(parts, part{name, true})
+		parts = append(parts, componentHealth{name, true})
 	}
 	return parts
 }
 
 func (e *Engine) degradedParts() (names []string) {
-	for _, p := range e.parts() {
+	for _, p := range e.checkComponents() {
 		if p.degraded {
 			names = append(names, p.name)
 		}
@@ -72,7 +72,7 @@ func (degradedCollector) Describe(ch chan<- *prometheus.Desc) { ch <- degradedDe
 
 // Collect implements prometheus.Collector.
 func (c degradedCollector) Collect(ch chan<- prometheus.Metric) {
-	for _, p := range c.e.parts() {
+	for _, p := range c.e.checkComponents() {
 		value := 0.0
 		if p.degraded {
 			value = 1

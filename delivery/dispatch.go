@@ -74,7 +74,7 @@ func (e *Engine) leaseAndStart(a *liveAccount, slots account.Slots) error {
 		a.Leased(slots, 0)
 		return err
 	}
-	a.Enter(a.visits(attempts)...)
+	a.Enter(a.destinationVisits(attempts)...)
 	for _, w := range attempts {
 		e.startAttempt(w)
 	}
@@ -98,7 +98,7 @@ func (e *Engine) leaseDeliveries(a *liveAccount, slots account.Slots) ([]*work, 
 		return nil, err
 	}
 	if len(leased) > slots.N {
-		e.asserts.fail(assertExtraLeases, leased[slots.N].Hold())
+		e.asserts.reportViolation(assertExtraLeases, leased[slots.N].Hold())
 	}
 	attempts := make([]*work, len(leased))
 	for i := range leased {
@@ -127,7 +127,7 @@ func (e *Engine) startProbe(a *liveAccount, next account.Next) (sleep time.Durat
 			return 0, err
 		}
 		candidates = append(candidates, leased...)
-		a.PutOffShut(a.visits(leased)...)
+		a.PutOffShut(a.destinationVisits(leased)...)
 		for _, w := range leased {
 			if !w.visit.PutOff() && (chosen == nil || w.betterProbeThan(chosen)) {
 				chosen = w

@@ -68,13 +68,13 @@ func (p *provider) requests() int {
 	return len(p.log)
 }
 
-// kind is a channel kind that accepts any address and content.
-type kind struct{ channel notifier.Channel }
+// fakeKind is a channel kind that accepts any address and content.
+type fakeKind struct{ channel notifier.Channel }
 
-func (k kind) Channel() notifier.Channel           { return k.channel }
-func (k kind) SendTimeout() time.Duration          { return 20 * time.Second }
-func (kind) CheckAddress(a notifier.Address) error { return nil }
-func (kind) Prepare(f map[string]any) (notifier.Content, error) {
+func (k fakeKind) Channel() notifier.Channel           { return k.channel }
+func (k fakeKind) SendTimeout() time.Duration          { return 20 * time.Second }
+func (fakeKind) CheckAddress(a notifier.Address) error { return nil }
+func (fakeKind) Prepare(f map[string]any) (notifier.Content, error) {
 	return json.Marshal(f)
 }
 
@@ -86,7 +86,7 @@ type faultyLedger struct {
 	complete func() error // instead of the write
 }
 
-func (f *faultyLedger) set(permit, complete func() error) {
+func (f *faultyLedger) setFaults(permit, complete func() error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.permit, f.complete = permit, complete
@@ -130,7 +130,7 @@ type world struct {
 const template = "title: \"{{.n}}\"\nbody: hello\n"
 
 // emailTemplate returns an email template, with an unsubscribe link if the policy enables it.
-func mailTemplate(policy string) string {
+func emailTemplate(policy string) string {
 	if strings.Contains(policy, "unsubscribe: true") {
 		return "subject: \"{{.n}}\"\nhtml: <a href=\"{{.unsubscribe_url}}\">No more</a>\n"
 	}
@@ -178,13 +178,13 @@ func openWorld(t *testing.T, path string, opts ...option) *world {
 	}
 	cfg := delivery.Config{
 		Ledger: w.ledger, Claims: claims.NewMemory(), Caps: caps.NewMemory(), SoleOwner: true, Drain: 5 * time.Second,
-		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: kind{notifier.ChannelAPNs}},
+		Kinds:    map[notifier.Channel]channels.Kind{notifier.ChannelAPNs: fakeKind{notifier.ChannelAPNs}},
 		Accounts: map[notifier.Channel]map[string]delivery.Account{notifier.ChannelAPNs: {"shop": {Channel: w.provider}}},
 	}
 	for _, o := range opts {
 		o(&cfg, bodies)
 	}
-	cfg.Policies, cfg.Templates = load(t, bodies)
+	cfg.Policies, cfg.Templates = loadPoliciesAndTemplates(t, bodies)
 	if w.engine, err = delivery.New(cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -204,17 +204,17 @@ func openWorld(t *testing.T, path string, opts ...option) *world {
 		}
 	})
 	t.Cleanup(w.stop)
-	until(t, "ready", func() bool { _, err := w.engine.Ready(ctx); return err == nil })
+	waitUntil(t, "ready", func() bool { _, err := w.engine.Ready(ctx); return err == nil })
 	return w
 }
 
-func load(t *testing.T, bodies map[string]string) (*policy.Set, *templates.Set) {
+func loadPoliciesAndTemplates(t *testing.T, bodies map[string]string) (*policy.Set, *templates.Set) {
 	t.Helper()
 	fsys := fstest.MapFS{}
 	for name, body := range bodies {
 		fsys["policies/"+name+".yaml"] = &fstest.MapFile{Data: []byte(body)}
 		fsys["templates/"+name+"/push.yaml"] = &fstest.MapFile{Data: []byte(template)}
-		fsys["templates/"+name+"/email.yaml"] = &fstest.MapFile{Data: []byte(mailTemplate(body))}
+		fsys["templates/"+name+"/email.yaml"] = &fstest.MapFile{Data: []byte(emailTemplate(body))}
 	}
 	ps, problems := policy.Load(fsys, "policies")
 	ts, more := templates.Load(fsys, "templates")
@@ -226,8 +226,8 @@ func load(t *testing.T, bodies map[string]string) (*policy.Set, *templates.Set) 
 	return ps, ts
 }
 
-// until polls a condition until it is true.
-func until(t *testing.T, what string, ok func() bool) {
+// waitUntil polls a condition until it is true.
+func waitUntil(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -241,7 +241,7 @@ func until(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-func request(typ, key string) notifier.Request {
+func newRequest(typ, key string) notifier.Request {
 	return notifier.Request{
 		Tenant: "default", Key: key, Type: typ, Recipient: "u_1",
 		To:   map[notifier.Channel][]notifier.Address{notifier.ChannelAPNs: {{Value: "token-of-" + key}}},
@@ -259,17 +259,17 @@ func (w *world) accept(req notifier.Request) notifier.Accepted {
 }
 
 // waitEnded waits for a notification to end and returns its only delivery.
-func (w *world) settled(id notifier.ID) notifier.DeliveryState {
+func (w *world) waitEnded(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
 	defer cancel()
 	if err := w.engine.Wait(ctx, "default", id); err != nil {
 		w.t.Fatalf("wait: %v", err)
 	}
-	return w.read(id)
+	return w.readStored(id)
 }
 
-func (w *world) read(id notifier.ID) notifier.DeliveryState {
+func (w *world) readStored(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	n, err := w.ledger.Notification(w.t.Context(), "default", id)
 	if err != nil {
@@ -281,16 +281,16 @@ func (w *world) read(id notifier.ID) notifier.DeliveryState {
 	return n.Deliveries[0]
 }
 
-// ending summarizes a finished delivery for comparison.
-type ending struct {
+// endSummary summarizes a finished delivery for comparison.
+type endSummary struct {
 	State    notifier.State
 	Reason   notifier.Reason
 	Possible int
 	Requests int
 }
 
-func (w *world) ending(d notifier.DeliveryState) ending {
-	return ending{d.State, d.Reason, d.PossibleEffects, w.provider.requests()}
+func (w *world) summarizeEnd(d notifier.DeliveryState) endSummary {
+	return endSummary{d.State, d.Reason, d.PossibleEffects, w.provider.requests()}
 }
 
-func key(i int) string { return "k-" + strconv.Itoa(i) }
+func numberedKey(i int) string { return "k-" + strconv.Itoa(i) }

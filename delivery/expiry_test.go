@@ -31,8 +31,8 @@ func withClock(t *testing.T, now func() time.Time) option {
 	}
 }
 
-// agedBetween returns the number of replays whose age is between two histogram bounds.
-func agedBetween(t *testing.T, reg *prometheus.Registry, above, most time.Duration) (n uint64) {
+// countReplaysByAge returns the number of replays whose age is between two histogram bounds.
+func countReplaysByAge(t *testing.T, reg *prometheus.Registry, above, most time.Duration) (n uint64) {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -65,32 +65,32 @@ func TestAccept_ReplayAgeAndKeyExpiry(t *testing.T) {
 		var ahead atomic.Int64
 		reg := prometheus.NewRegistry()
 		w := newWorld(t, withRegistry(reg), withClock(t, func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }))
-		first := w.accept(request("alert", "k"))
-		w.settled(first.ID)
-		if got := w.accept(request("alert", "k")); !got.Replayed || agedBetween(t, reg, 3*day, 7*day) != 0 {
+		first := w.accept(newRequest("alert", "k"))
+		w.waitEnded(first.ID)
+		if got := w.accept(newRequest("alert", "k")); !got.Replayed || countReplaysByAge(t, reg, 3*day, 7*day) != 0 {
 			t.Errorf("immediately: got %+v, want a recent replay", got)
 		}
 		ahead.Store(int64(7*day - time.Hour))
-		if got := w.accept(request("alert", "k")); !got.Replayed || got.ID != first.ID {
+		if got := w.accept(newRequest("alert", "k")); !got.Replayed || got.ID != first.ID {
 			t.Errorf("an hour before the seven-day window ends: got %+v, want a replay of %v", got, first.ID)
 		}
-		if got := agedBetween(t, reg, 3*day, 7*day); got != 1 {
+		if got := countReplaysByAge(t, reg, 3*day, 7*day); got != 1 {
 			t.Errorf("%d replays are counted as between three and seven days old, want 1", got)
 		}
 		ahead.Store(int64(7*day + 2*time.Hour)) // the window starts when the first notification expires
-		if got := w.accept(request("alert", "k")); got.Replayed || got.ID == first.ID {
+		if got := w.accept(newRequest("alert", "k")); got.Replayed || got.ID == first.ID {
 			t.Errorf("past the window: got %+v, want a new notification", got)
 		}
 	})
 }
 
-// behind is a ledger whose clock is behind the local one.
-type behind struct {
+// laggingLedger is a ledger whose clock is behind the local one.
+type laggingLedger struct {
 	*faultyLedger
 	by time.Duration
 }
 
-func (b *behind) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
+func (b *laggingLedger) Accept(ctx context.Context, in []notifier.Intent) ([]notifier.Stored, error) {
 	for i := range in {
 		in[i].ExpiresAt, in[i].Lease = in[i].ExpiresAt.Add(-b.by), notifier.FirstLease{}
 		for j := range in[i].Deliveries {
@@ -105,9 +105,9 @@ func TestExpiry_ByTheLedgersClock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const by = 2 * time.Hour
-		w := newWorld(t, shared, withClock(t, func() time.Time { return time.Now().Add(-by) }),
-			func(c *delivery.Config, _ map[string]string) { c.Ledger = &behind{c.Ledger.(*faultyLedger), by} })
-		if got := w.settled(w.accept(request("alert", "k")).ID); got.State != notifier.StateSent {
+		w := newWorld(t, withSharedLedger, withClock(t, func() time.Time { return time.Now().Add(-by) }),
+			func(c *delivery.Config, _ map[string]string) { c.Ledger = &laggingLedger{c.Ledger.(*faultyLedger), by} })
+		if got := w.waitEnded(w.accept(newRequest("alert", "k")).ID); got.State != notifier.StateSent {
 			t.Errorf("got %s %s, want it sent", got.State, got.Reason)
 		}
 	})

@@ -24,11 +24,11 @@ var featuresSeed = flag.Uint64("features.seed", 1, "seed of TestFeatures_Random"
 func TestFeatures_Random(t *testing.T) {
 	t.Parallel()
 	onBothLedgers(t, func(t *testing.T, l checkedLedger, sole bool) {
-		m := &featureMix{world: &world{t: t}, rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole, byKey: map[string]*plot{}}
+		m := &featureMix{world: &world{t: t}, rand: rand.New(rand.NewPCG(*featuresSeed, 0)), store: l, sole: sole, byKey: map[string]*mixCase{}}
 		m.restart()
 		defer func() { m.stop() }()
 		for i := range 110 {
-			m.submit(m.drawPlot(i))
+			m.submit(m.drawCase(i))
 		}
 		// Faults outlast two deadlines, so that routes try all their hops.
 		for step := range 40 {
@@ -41,7 +41,7 @@ func TestFeatures_Random(t *testing.T) {
 			}
 			time.Sleep(mixDeadline / 8)
 		}
-		m.locked(func() { m.recovered = time.Now() })
+		m.withLock(func() { m.recovered = time.Now() })
 		m.drain()
 		for _, p := range m.plots {
 			m.checkDelivered(p)
@@ -76,7 +76,7 @@ const (
 var mixChannels = []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelEmail}
 
 // mixCase is one notification, with an address on each of mixChannels, and its provider requests.
-type plot struct {
+type mixCase struct {
 	key, typ   string
 	fates      [3]fate
 	hops       [3]int
@@ -97,12 +97,12 @@ type mixRequest struct {
 	fate              fate
 }
 
-func (p *plot) String() string {
+func (p *mixCase) String() string {
 	return fmt.Sprintf("%s (%s, %v, bcc %t)", p.key, p.typ, p.fates, p.bcc)
 }
 
 // hopsReached returns the hops on which the main recipient got the message.
-func (p *plot) hopsReached() (hops []int) {
+func (p *mixCase) hopsReached() (hops []int) {
 	for _, r := range p.requests {
 		if r.arrived && !r.isCopy && !slices.Contains(hops, r.hop) {
 			hops = append(hops, r.hop)
@@ -114,18 +114,18 @@ func (p *plot) hopsReached() (hops []int) {
 // featureMix drives the engine and is the provider of all its accounts.
 type featureMix struct {
 	*world
-	teller
+	receiptProvider
 	rand  *rand.Rand
 	store checkedLedger
 	sole  bool
-	plots []*plot
+	plots []*mixCase
 
 	mu                  sync.Mutex
-	byKey               map[string]*plot
+	byKey               map[string]*mixCase
 	recovered, redriven time.Time
 }
 
-func (m *featureMix) locked(f func()) {
+func (m *featureMix) withLock(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f()
@@ -137,7 +137,7 @@ func (m *featureMix) restart() {
 	if m.stop != nil {
 		m.stop()
 	}
-	m.engine, _, m.stop = racing(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
+	m.engine, _, m.stop = startEngine(m.t, m.store, m.sole, func(c *delivery.Config, policies map[string]string) {
 		common := fmt.Sprintf("expires_after: 1h\nlease: %s\nroute: first\ndata: {n: {required: true}}\ncaps: [{name: few, limit: 2, window: 1h}]\n"+
 			"retry: {initial: 300ms, factor: 1, max_attempts: 50, max_unknown: 5}\nchannels:\n", mixLease)
 		hop := func(channel, account string) string {
@@ -152,15 +152,15 @@ func (m *featureMix) restart() {
 			policies[order+"_bulk"] = head + "priority: bulk\n" + common + hop("apns", "slow") + hop("fcm", "shop") + email
 		}
 		for _, ch := range mixChannels {
-			c.Kinds[ch], c.Accounts[ch] = kind{ch}, map[string]delivery.Account{"shop": {Channel: m}}
+			c.Kinds[ch], c.Accounts[ch] = fakeKind{ch}, map[string]delivery.Account{"shop": {Channel: m}}
 		}
 		c.Accounts[notifier.ChannelAPNs]["slow"], c.Drain = delivery.Account{Channel: m, MaxPerSecond: 4}, time.Minute
 		c.Rates = rates.NewMemory()
 	})
 }
 
-func (m *featureMix) drawPlot(i int) *plot {
-	p := &plot{key: key(i), typ: "send_first", hops: [3]int{1, 2, 3}, bcc: m.rand.IntN(4) == 0, fixes: m.rand.IntN(8) == 0}
+func (m *featureMix) drawCase(i int) *mixCase {
+	p := &mixCase{key: numberedKey(i), typ: "send_first", hops: [3]int{1, 2, 3}, bcc: m.rand.IntN(4) == 0, fixes: m.rand.IntN(8) == 0}
 	if m.rand.IntN(3) == 0 {
 		p.typ = "claim_first"
 	}
@@ -181,8 +181,8 @@ func (m *featureMix) drawPlot(i int) *plot {
 	return p
 }
 
-func (m *featureMix) submit(p *plot) {
-	req := request(p.typ, p.key)
+func (m *featureMix) submit(p *mixCase) {
+	req := newRequest(p.typ, p.key)
 	req.Recipient = p.key
 	for i, ch := range mixChannels {
 		address := notifier.Address{Value: fmt.Sprintf("%s.%s@example.com", p.key, ch)}
@@ -200,15 +200,15 @@ func (m *featureMix) submit(p *plot) {
 		req.Entity, req.Version = "order", 1
 		wrong := req
 		wrong.Key, wrong.SendAt = "wrong-"+p.key, time.Now().Add(time.Minute)
-		m.cancel(&plot{id: m.accept(wrong).ID})
+		m.cancel(&mixCase{id: m.accept(wrong).ID})
 	}
-	m.locked(func() { m.byKey[p.key], m.plots = p, append(m.plots, p) })
+	m.withLock(func() { m.byKey[p.key], m.plots = p, append(m.plots, p) })
 	p.id = m.accept(req).ID
 }
 
 func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Result) {
 	if c.Guard.Pass() != nil {
-		return result(notifier.OutcomeNotSent, notifier.ReasonGate)
+		return newResult(notifier.OutcomeNotSent, notifier.ReasonGate)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -220,7 +220,7 @@ func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Res
 	case r.isCopy || r.redriven:
 		r.arrived = true
 	case r.fate == fateOutage && faulty:
-		res = result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
+		res = newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
 	case r.fate == fateErrors && faulty:
 		res = lostReply
 	case r.fate == fateLostReply:
@@ -228,7 +228,7 @@ func (m *featureMix) Send(_ context.Context, c *channels.Call) (res channels.Res
 	case r.fate == fateBounce:
 		r.reports = true
 	case r.fate == fateRejected:
-		res = result(notifier.OutcomeRejected, notifier.ReasonBadContent)
+		res = newResult(notifier.OutcomeRejected, notifier.ReasonBadContent)
 	default:
 		r.arrived = true
 	}
@@ -249,10 +249,10 @@ func (m *featureMix) notification(id notifier.ID) *notifier.Notification {
 	return n
 }
 
-// forbid makes later requests fail the test, except allowed ones and those already in flight.
-func (m *featureMix) forbid(p *plot, cause string, allowed func(mixRequest) bool) {
+// forbidRequests makes later requests fail the test, except allowed ones and those already in flight.
+func (m *featureMix) forbidRequests(p *mixCase, cause string, allowed func(mixRequest) bool) {
 	n := m.notification(p.id)
-	m.locked(func() {
+	m.withLock(func() {
 		p.forbidden = append(p.forbidden, func(r mixRequest) string {
 			if i := int(r.id.Ordinal); allowed(r) || i < len(n.Deliveries) && n.Deliveries[i].State == notifier.StateSending {
 				return ""
@@ -262,12 +262,12 @@ func (m *featureMix) forbid(p *plot, cause string, allowed func(mixRequest) bool
 	})
 }
 
-func (m *featureMix) cancel(p *plot) {
+func (m *featureMix) cancel(p *mixCase) {
 	if _, err := m.engine.Cancel(m.t.Context(), "default", p.id, notifier.Cancellation{Reason: notifier.ReasonCaller}); err != nil {
 		m.t.Fatal(err)
 	}
 	p.cancelled = true
-	m.forbid(p, "a cancel", func(mixRequest) bool { return false })
+	m.forbidRequests(p, "a cancel", func(mixRequest) bool { return false })
 }
 
 // postReceipts posts each receipt twice, once its attempt is recorded. It reports whether any
@@ -275,7 +275,7 @@ func (m *featureMix) cancel(p *plot) {
 func (m *featureMix) postReceipts() (outstanding bool) {
 	for _, p := range m.plots {
 		var requests []mixRequest
-		m.locked(func() { requests = slices.Clone(p.requests) })
+		m.withLock(func() { requests = slices.Clone(p.requests) })
 		for i, r := range requests {
 			if outstanding = outstanding || r.reports; !r.reports {
 				continue
@@ -288,10 +288,10 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 			if !r.arrived {
 				receipt.State, receipt.Reason = notifier.StateRejected, notifier.ReasonRefused
 			}
-			m.tell(string(d.Channel)+".shop", receipt, receipt)
-			m.locked(func() { p.requests[i].reports = false })
+			m.postReceipt(string(d.Channel)+".shop", receipt, receipt)
+			m.withLock(func() { p.requests[i].reports = false })
 			if r.arrived {
-				m.forbid(p, "a delivered receipt", func(later mixRequest) bool { return slices.Contains(p.hopsReached(), later.hop) })
+				m.forbidRequests(p, "a delivered receipt", func(later mixRequest) bool { return slices.Contains(p.hopsReached(), later.hop) })
 			}
 		}
 	}
@@ -303,7 +303,7 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 func (m *featureMix) drain() {
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		m.postReceipts()
-		i := slices.IndexFunc(m.plots, func(p *plot) bool { return m.notification(p.id).State == notifier.StatePending })
+		i := slices.IndexFunc(m.plots, func(p *mixCase) bool { return m.notification(p.id).State == notifier.StatePending })
 		switch {
 		case i < 0 && !m.postReceipts():
 			return
@@ -315,7 +315,7 @@ func (m *featureMix) drain() {
 
 // checkDelivered requires that a send_first message arrived if any hop works and no earlier one
 // was unsubscribed, and that a bulk message used its first channel.
-func (m *featureMix) checkDelivered(p *plot) {
+func (m *featureMix) checkDelivered(p *mixCase) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := m.notification(p.id)
@@ -338,13 +338,13 @@ func (m *featureMix) checkDelivered(p *plot) {
 func (m *featureMix) redriveFailures() {
 	for _, p := range m.plots {
 		if n := m.notification(p.id); n.State == notifier.StateSent || n.State == notifier.StateDelivered {
-			m.forbid(p, "the notification arrived", func(r mixRequest) bool { return slices.Contains(p.hopsReached(), r.hop) })
+			m.forbidRequests(p, "the notification arrived", func(r mixRequest) bool { return slices.Contains(p.hopsReached(), r.hop) })
 		}
 	}
-	m.locked(func() { m.redriven = time.Now() })
+	m.withLock(func() { m.redriven = time.Now() })
 	for range 2 {
 		for _, f := range []notifier.Filter{{State: notifier.StateRejected}, {Reason: notifier.ReasonGaveUp}} {
-			for s, more := selection(f), true; more; more = s.Cursor != "" {
+			for s, more := newSelection(f), true; more; more = s.Cursor != "" {
 				acted, err := m.engine.RedriveAll(m.t.Context(), s, notifier.Redrive{By: "operator"})
 				if s.Cursor = acted.Next; err != nil {
 					m.t.Fatal(err)
@@ -356,7 +356,7 @@ func (m *featureMix) redriveFailures() {
 }
 
 // checkNothingExtra looks for requests that the recipient should not have got.
-func (m *featureMix) checkNothingExtra(p *plot) {
+func (m *featureMix) checkNothingExtra(p *mixCase) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := m.notification(p.id)

@@ -33,7 +33,7 @@ func (w *work) precheck() error {
 		// Check the lease before the delivery's expiry. If the local clock jumps forward, both
 		// may appear to have run out, and the delivery should then be requeued instead of ended.
 		return errLeaseExpiring
-	case w.expired(now):
+	case w.isExpired(now):
 		return errExpired
 	case w.resendUnsafe(now):
 		return errResendUnsafe
@@ -49,7 +49,7 @@ func (w *work) precheck() error {
 		return errPausesStale
 	case w.quietDelay() > 0:
 		return errQuietHours
-	case w.blocked(now.Time()):
+	case w.isBlocked(now.Time()):
 		return errBlocked
 	}
 	return nil
@@ -103,7 +103,7 @@ func (w *work) checkGate() error {
 	switch {
 	case slack < 0:
 		return errLeaseExpiring
-	case w.expired(now):
+	case w.isExpired(now):
 		return errExpired
 	case w.resendUnsafe(now):
 		return errResendUnsafe
@@ -115,7 +115,7 @@ func (w *work) checkGate() error {
 		return errPaused
 	case w.quietDelay() > 0:
 		return errQuietHours
-	case w.blocked(now.Time()):
+	case w.isBlocked(now.Time()):
 		return errBlocked
 	}
 	w.gatePass.Store(&gatePass{at: now.Time(), slack: slack})
@@ -136,9 +136,9 @@ type gatePass struct {
 // scheduling delay does not push the request past the end of the lease.
 func safetyMargin(lease time.Duration) time.Duration { return min(500*time.Millisecond, lease/8) }
 
-// expired reports whether the delivery has expired. It compares durations since the start
+// isExpired reports whether the delivery has expired. It compares durations since the start
 // of the lease, so skew between the local and ledger clocks does not matter.
-func (w *work) expired(now clock.Reading) bool {
+func (w *work) isExpired(now clock.Reading) bool {
 	return now.Sub(w.initialLease.Start) >= w.lease.ExpiresAt.Sub(w.lease.LeasedAt)
 }
 

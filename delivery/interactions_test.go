@@ -19,8 +19,8 @@ import (
 
 // This file contains regression tests for interactions between parts of the engine.
 
-// shared configures the engine for a shared ledger, so that claims expire with their leases.
-func shared(c *delivery.Config, _ map[string]string) { c.SoleOwner = false }
+// withSharedLedger configures the engine for a shared ledger, so that claims expire with their leases.
+func withSharedLedger(c *delivery.Config, _ map[string]string) { c.SoleOwner = false }
 
 const cappedNudge = "order: claim_first\nchannels: [{channel: apns}]\nlease: 1s\ndata: {n: {required: true}}\n" +
 	"retry: {initial: 10ms, factor: 1, max: 10ms}\ncaps: [{name: one, per: [recipient], limit: 1, window: 1h, then: suppress}]\n"
@@ -65,44 +65,44 @@ func TestCaps_AFencedOffAttemptKeepsItsSuccessorsUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		counted := &countedCaps{Memory: caps.NewMemory(), spends: map[string]int{}}
 		stalled := &stalledPermit{hold: make(chan struct{})}
-		w := newWorld(t, withPolicy("nudge", cappedNudge), shared, func(c *delivery.Config, _ map[string]string) {
+		w := newWorld(t, withPolicy("nudge", cappedNudge), withSharedLedger, func(c *delivery.Config, _ map[string]string) {
 			c.Caps = counted
 			stalled.faultyLedger = c.Ledger.(*faultyLedger)
 			c.Ledger = stalled
 		})
-		first := w.accept(request("nudge", "a"))
-		holder := w.read(first.ID).ID.String()
-		until(t, "the second fence has spent the unit", func() bool { return counted.count(holder) == 2 })
+		first := w.accept(newRequest("nudge", "a"))
+		holder := w.readStored(first.ID).ID.String()
+		waitUntil(t, "the second fence has spent the unit", func() bool { return counted.count(holder) == 2 })
 		close(stalled.hold)
-		if d := w.settled(first.ID); d.State != notifier.StateSent {
+		if d := w.waitEnded(first.ID); d.State != notifier.StateSent {
 			t.Fatalf("got %s %s, want sent", d.State, d.Reason)
 		}
-		if d := w.settled(w.accept(request("nudge", "b")).ID); d.Reason != notifier.ReasonCapped {
+		if d := w.waitEnded(w.accept(newRequest("nudge", "b")).ID); d.Reason != notifier.ReasonCapped {
 			t.Errorf("got %s %s for a second message under a cap of one, want capped", d.State, d.Reason)
 		}
 	})
 }
 
-// silent is a provider whose calls hang before they reach the gate.
-type silent struct{}
+// hangingProvider is a provider whose calls hang before they reach the gate.
+type hangingProvider struct{}
 
-func (silent) Send(ctx context.Context, c *channels.Call) channels.Result {
+func (hangingProvider) Send(ctx context.Context, c *channels.Call) channels.Result {
 	<-ctx.Done()
 	return channels.TransportResult(ctx.Err(), c.Guard)
 }
-func (silent) Close() error { return nil }
+func (hangingProvider) Close() error { return nil }
 
 func TestClaimFirst_FullPermitWindowUsesNoAttempt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("nudge", "order: claim_first\nchannels: [{channel: apns, send_timeout: 2500ms}]\nlease: 1s\n"+
 			"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 2}\n"),
-			shared, func(c *delivery.Config, _ map[string]string) {
-				c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: silent{}, MaxInFlight: 400}
+			withSharedLedger, func(c *delivery.Config, _ map[string]string) {
+				c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: hangingProvider{}, MaxInFlight: 400}
 			})
 		ids := make([]notifier.ID, 100)
 		for i := range ids {
-			ids[i] = w.accept(request("nudge", key(i))).ID
+			ids[i] = w.accept(newRequest("nudge", numberedKey(i))).ID
 		}
 		// Keep the permit window full for longer than max_attempts leases.
 		enough := time.After(4 * time.Second)
@@ -115,7 +115,7 @@ func TestClaimFirst_FullPermitWindowUsesNoAttempt(t *testing.T) {
 				waiting = false
 			}
 			for _, id := range ids {
-				if d := w.read(id); d.State == notifier.StateDead {
+				if d := w.readStored(id); d.State == notifier.StateDead {
 					t.Fatalf("got dead %s although the provider is only slow; attempts %+v", d.Reason, d.Attempts)
 				}
 			}
@@ -148,10 +148,10 @@ func TestAccept_HighPriorityDoesNotWaitForOtherCommits(t *testing.T) {
 			c.Ledger = held
 		})
 		// The delay ensures that this goroutine is receiving when the commit signals.
-		time.AfterFunc(time.Millisecond, func() { _, _ = w.engine.Accept(t.Context(), request("nudge", "slow")) })
+		time.AfterFunc(time.Millisecond, func() { _, _ = w.engine.Accept(t.Context(), newRequest("nudge", "slow")) })
 		<-held.committed
 		release := time.AfterFunc(time.Second, func() { close(held.hold) })
-		d := w.settled(w.accept(request("code", "urgent")).ID)
+		d := w.waitEnded(w.accept(newRequest("code", "urgent")).ID)
 		if !release.Stop() {
 			t.Fatal("the high-priority notification waited for another commit")
 		}
@@ -174,19 +174,19 @@ func TestAccept_ClientDisconnectStrandsNoLease(t *testing.T) {
 		answered := make(chan struct{})
 		go func() {
 			defer close(answered)
-			_, _ = w.engine.Accept(ctx, request("alert", "k")) // the client has gone, so the result is ignored
+			_, _ = w.engine.Accept(ctx, newRequest("alert", "k")) // the client has gone, so the result is ignored
 		}()
 		<-held.committed
 		hangUp()
 		close(held.hold)
 		<-answered
-		got := w.accept(request("alert", "k"))
+		got := w.accept(newRequest("alert", "k"))
 		if !got.Replayed {
 			t.Fatal("the committed request was not replayed")
 		}
-		d := w.settled(got.ID)
-		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want || len(d.Attempts) != 1 {
-			t.Errorf("got %+v in %d attempts, want %+v in one", w.ending(d), len(d.Attempts), want)
+		d := w.waitEnded(got.ID)
+		if want := (endSummary{notifier.StateSent, "", 1, 1}); w.summarizeEnd(d) != want || len(d.Attempts) != 1 {
+			t.Errorf("got %+v in %d attempts, want %+v in one", w.summarizeEnd(d), len(d.Attempts), want)
 		}
 	})
 }
@@ -207,7 +207,7 @@ func (r *failingRenew) Renew(ctx context.Context, o notifier.Owner, h []notifier
 func TestSendFirst_OneFailedRenewalStartsNoSecondCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, shared, withPolicy("alert", "order: send_first\nchannels: [{channel: apns, send_timeout: 12s}]\nexpires_after: 1h\n"+
+		w := newWorld(t, withSharedLedger, withPolicy("alert", "order: send_first\nchannels: [{channel: apns, send_timeout: 12s}]\nexpires_after: 1h\n"+
 			"lease: 1500ms\ndata: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n"),
 			func(c *delivery.Config, _ map[string]string) {
 				c.Ledger = &failingRenew{faultyLedger: c.Ledger.(*faultyLedger)}
@@ -217,11 +217,11 @@ func TestSendFirst_OneFailedRenewalStartsNoSecondCall(t *testing.T) {
 			case <-time.After(4 * time.Second):
 			case <-ctx.Done():
 			}
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
-		d := w.settled(w.accept(request("alert", "k")).ID)
-		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want {
-			t.Errorf("got %+v, want %+v", w.ending(d), want)
+		d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
+		if want := (endSummary{notifier.StateSent, "", 1, 1}); w.summarizeEnd(d) != want {
+			t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 		}
 	})
 }
@@ -250,19 +250,19 @@ func TestMetrics_FinalUnknownIsCountedOnce(t *testing.T) {
 				c.Registerer = reg
 				c.Ledger = &lossyReturn{faultyLedger: c.Ledger.(*faultyLedger)}
 			})
-		w.provider.answer = script(result(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
-		w.settled(w.accept(request("alert", "k")).ID)
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
+		w.waitEnded(w.accept(newRequest("alert", "k")).ID)
 		w.stop()
 		for name, want := range map[string]float64{"notifier_possible_repeats_total": 0, "notifier_finished_total": 1} {
-			if got := total(t, reg, name); got != want {
+			if got := sumCounter(t, reg, name); got != want {
 				t.Errorf("%s: got %v, want %v", name, got, want)
 			}
 		}
 	})
 }
 
-// total sums a counter over its labels.
-func total(t *testing.T, reg *prometheus.Registry, name string) (sum float64) {
+// sumCounter sums a counter over its labels.
+func sumCounter(t *testing.T, reg *prometheus.Registry, name string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -279,9 +279,9 @@ func total(t *testing.T, reg *prometheus.Registry, name string) (sum float64) {
 }
 
 // addressRejecter is an account that rejects every address.
-type choosy struct{ *provider }
+type addressRejecter struct{ *provider }
 
-func (choosy) CheckAddress(notifier.Address) error {
+func (addressRejecter) CheckAddress(notifier.Address) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: "secret", Message: "the account has no such secret"}
 }
 
@@ -290,9 +290,9 @@ func TestAccept_AccountRejectsAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
 			shop := c.Accounts[notifier.ChannelAPNs]["shop"]
-			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: choosy{shop.Channel.(*provider)}}
+			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: addressRejecter{shop.Channel.(*provider)}}
 		})
-		_, err := w.engine.Accept(t.Context(), request("nudge", "k"))
+		_, err := w.engine.Accept(t.Context(), newRequest("nudge", "k"))
 		wantCode(t, err, notifier.CodeInvalid, "to.apns[0].secret")
 	})
 }
@@ -302,8 +302,8 @@ func TestRead_LedgerUnavailable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		id := w.accept(request("alert", "a")).ID
-		w.settled(id)
+		id := w.accept(newRequest("alert", "a")).ID
+		w.waitEnded(id)
 		away, cancel := context.WithCancel(t.Context())
 		cancel()
 		var own *notifier.Error

@@ -40,13 +40,13 @@ func TestKeyedResend(t *testing.T) {
 		runScenario(t, name, policy, func(s *scenario) {
 			s.respond(respondLost)
 			id := s.send(noteRequest("k"))
-			s.locked(func() { change(s) })
+			s.withLock(func() { change(s) })
 			s.wantEnd(id, unknown)
 			s.wantCalls(once, 0)
 		})
 	}
 	runScenario(t, "no window", policy, func(s *scenario) {
-		s.locked(func() { s.window = 0 })
+		s.withLock(func() { s.window = 0 })
 		s.respond(respondLost)
 		s.wantStates(s.send(noteRequest("k")), unknown)
 	})

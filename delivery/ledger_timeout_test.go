@@ -11,15 +11,15 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// silentLedger hangs on the first query of each kind, like a connection to a host that lost
+// hangingLedger hangs on the first query of each kind, like a connection to a host that lost
 // power.
-type silentLedger struct {
+type hangingLedger struct {
 	*faultyLedger
 	mu    sync.Mutex
 	asked map[string]int
 }
 
-func (s *silentLedger) question(ctx context.Context, kind string) error {
+func (s *hangingLedger) hangOnFirstQuery(ctx context.Context, kind string) error {
 	s.mu.Lock()
 	s.asked[kind]++
 	first := s.asked[kind] == 1
@@ -31,29 +31,29 @@ func (s *silentLedger) question(ctx context.Context, kind string) error {
 	return ctx.Err()
 }
 
-func (s *silentLedger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
-	if err := s.question(ctx, "expire"); err != nil {
+func (s *hangingLedger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
+	if err := s.hangOnFirstQuery(ctx, "expire"); err != nil {
 		return nil, err
 	}
 	return s.faultyLedger.Expire(ctx, limit)
 }
 
-func (s *silentLedger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
-	if err := s.question(ctx, "lanes"); err != nil {
+func (s *hangingLedger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
+	if err := s.hangOnFirstQuery(ctx, "lanes"); err != nil {
 		return nil, err
 	}
 	return s.faultyLedger.Lanes(ctx)
 }
 
-func (s *silentLedger) KeptReceipts(ctx context.Context, keep time.Duration, limit int) ([]notifier.Receipt, int, error) {
-	if err := s.question(ctx, "receipts"); err != nil {
+func (s *hangingLedger) KeptReceipts(ctx context.Context, keep time.Duration, limit int) ([]notifier.Receipt, int, error) {
+	if err := s.hangOnFirstQuery(ctx, "receipts"); err != nil {
 		return nil, 0, err
 	}
 	return s.faultyLedger.KeptReceipts(ctx, keep, limit)
 }
 
-func (s *silentLedger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
-	if err := s.question(ctx, "delivery"); err != nil {
+func (s *hangingLedger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
+	if err := s.hangOnFirstQuery(ctx, "delivery"); err != nil {
 		return nil, nil, err
 	}
 	return s.faultyLedger.Delivery(ctx, id)
@@ -63,18 +63,18 @@ func (s *silentLedger) Delivery(ctx context.Context, id notifier.DeliveryID) (*n
 func TestLedger_HungQueriesTimeOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var l *silentLedger
+		var l *hangingLedger
 		w := newWorld(t, withReceipts, func(c *delivery.Config, _ map[string]string) {
 			ledger, _ := c.Ledger.(*faultyLedger)
 			// Let the startup sweep succeed, and hang on later queries.
-			l = &silentLedger{faultyLedger: ledger, asked: map[string]int{"expire": -1}}
+			l = &hangingLedger{faultyLedger: ledger, asked: map[string]int{"expire": -1}}
 			c.Ledger = l
 		})
-		w.provider.answer = script(lostReply) // forces a retry, which first checks for receipts
-		if d := w.settled(w.accept(request("alert", "k")).ID); d.State != notifier.StateSent {
+		w.provider.answer = scriptResults(lostReply) // forces a retry, which first checks for receipts
+		if d := w.waitEnded(w.accept(newRequest("alert", "k")).ID); d.State != notifier.StateSent {
 			t.Errorf("got %s %s, want sent", d.State, d.Reason)
 		}
-		until(t, "every query was retried", func() bool {
+		waitUntil(t, "every query was retried", func() bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return l.asked["expire"] > 1 && l.asked["lanes"] > 1 && l.asked["receipts"] > 1 && l.asked["delivery"] > 0

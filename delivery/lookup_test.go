@@ -16,15 +16,15 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// asked is a provider that supports lookups.
-type asked struct {
+// lookupProvider is a provider that supports lookups.
+type lookupProvider struct {
 	*provider
-	questions atomic.Int64
-	answer    func(n int64) (channels.Found, error)
+	lookupCount atomic.Int64
+	answer      func(n int64) (channels.Found, error)
 }
 
-func (a *asked) Lookup(context.Context, *notifier.Delivery, time.Time) (channels.Found, error) {
-	return a.answer(a.questions.Add(1))
+func (a *lookupProvider) Lookup(context.Context, *notifier.Delivery, time.Time) (channels.Found, error) {
+	return a.answer(a.lookupCount.Add(1))
 }
 
 const (
@@ -33,7 +33,7 @@ const (
 	lookupNudge = "order: claim_first\nchannels: [{channel: apns}]\nlease: 10s\nunknown: lookup\ndata: {n: {required: true}}\n"
 )
 
-func withLookups(a *asked) option {
+func withLookups(a *lookupProvider) option {
 	return func(c *delivery.Config, p map[string]string) {
 		p["alert"], p["nudge"] = lookupAlert, lookupNudge
 		a.provider, _ = c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*provider)
@@ -42,7 +42,7 @@ func withLookups(a *asked) option {
 	}
 }
 
-var lostReply = result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
+var lostReply = newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 
 func TestLookup(t *testing.T) {
 	t.Parallel()
@@ -58,38 +58,38 @@ func TestLookup(t *testing.T) {
 		name, typ string
 		answer    func(int64) (channels.Found, error)
 		lost      int
-		want      ending
+		want      endSummary
 		questions int64 // minimum number of lookups
 	}{
-		{"claim first, found", "nudge", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
+		{"claim first, found", "nudge", has, 1, endSummary{notifier.StateSent, "", 1, 1}, 1},
 		{"claim first, found by the second lookup", "nudge", func(n int64) (channels.Found, error) { return channels.Found{Sent: n == 2}, nil }, 1,
-			ending{notifier.StateSent, "", 1, 1}, 2},
-		{"claim first, not found: no retry", "nudge", hasNot, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
-		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
-		{"send first, found: no retry", "alert", has, 1, ending{notifier.StateSent, "", 1, 1}, 1},
-		{"send first, not found: retried", "alert", hasNot, 1, ending{notifier.StateSent, "", 2, 2}, 1},
-		{"send first, lookup fails: retried", "alert", silent, 1, ending{notifier.StateSent, "", 2, 2}, 1},
+			endSummary{notifier.StateSent, "", 1, 1}, 2},
+		{"claim first, not found: no retry", "nudge", hasNot, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 2},
+		{"claim first, lookup fails: lookup is retried", "nudge", silent, 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 5},
+		{"send first, found: no retry", "alert", has, 1, endSummary{notifier.StateSent, "", 1, 1}, 1},
+		{"send first, not found: retried", "alert", hasNot, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
+		{"send first, lookup fails: retried", "alert", silent, 1, endSummary{notifier.StateSent, "", 2, 2}, 1},
 		{"send first, found after max_unknown", "alert", func(n int64) (channels.Found, error) { return channels.Found{Sent: n > 1}, nil }, 2,
-			ending{notifier.StateSent, "", 2, 2}, 2},
-		{"send first, listed late: no retry", "alert", late(2), 1, ending{notifier.StateSent, "", 1, 1}, 2},
-		{"send first, never listed: retried", "alert", late(0), 1, ending{notifier.StateSent, "", 2, 2}, 2},
-		{"claim first, listed late", "nudge", late(3), 1, ending{notifier.StateSent, "", 1, 1}, 3},
-		{"claim first, never listed: three lookups", "nudge", late(4), 1, ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 3},
+			endSummary{notifier.StateSent, "", 2, 2}, 2},
+		{"send first, listed late: no retry", "alert", late(2), 1, endSummary{notifier.StateSent, "", 1, 1}, 2},
+		{"send first, never listed: retried", "alert", late(0), 1, endSummary{notifier.StateSent, "", 2, 2}, 2},
+		{"claim first, listed late", "nudge", late(3), 1, endSummary{notifier.StateSent, "", 1, 1}, 3},
+		{"claim first, never listed: three lookups", "nudge", late(4), 1, endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}, 3},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				a := &asked{answer: tc.answer}
+				a := &lookupProvider{answer: tc.answer}
 				w := newWorld(t, withLookups(a))
 				var answers []channels.Result
 				for range tc.lost {
 					answers = append(answers, lostReply)
 				}
-				w.provider.answer = script(answers...)
-				id := w.accept(request(tc.typ, "k")).ID
-				w.settled(id)
-				until(t, "the lookups were made", func() bool { return a.questions.Load() >= tc.questions })
-				until(t, "the expected final state", func() bool { return w.ending(w.read(id)) == tc.want })
+				w.provider.answer = scriptResults(answers...)
+				id := w.accept(newRequest(tc.typ, "k")).ID
+				w.waitEnded(id)
+				waitUntil(t, "the lookups were made", func() bool { return a.lookupCount.Load() >= tc.questions })
+				waitUntil(t, "the expected final state", func() bool { return w.summarizeEnd(w.readStored(id)) == tc.want })
 			})
 		})
 	}
@@ -101,25 +101,25 @@ func TestLookup_AfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
 		w := openWorld(t, path, withPolicy("nudge", lookupNudge)) // this provider has no lookups
-		w.provider.answer = script(lostReply)
-		id := w.accept(request("nudge", "k")).ID
-		if got := w.settled(id); got.State != notifier.StateUnknown {
+		w.provider.answer = scriptResults(lostReply)
+		id := w.accept(newRequest("nudge", "k")).ID
+		if got := w.waitEnded(id); got.State != notifier.StateUnknown {
 			t.Fatalf("got %s, want unknown", got.State)
 		}
 		w.stop()
 
-		none := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{}, nil }}
+		none := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{}, nil }}
 		w = openWorld(t, path, withLookups(none))
-		until(t, "two lookups were made", func() bool { return none.questions.Load() == 2 })
+		waitUntil(t, "two lookups were made", func() bool { return none.lookupCount.Load() == 2 })
 		w.stop()
-		later := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
+		later := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
 		w = openWorld(t, path, withLookups(later))
-		other := w.accept(request("nudge", "other"))
-		w.settled(other.ID)
-		if n := later.questions.Load(); n != 0 {
+		other := w.accept(newRequest("nudge", "other"))
+		w.waitEnded(other.ID)
+		if n := later.lookupCount.Load(); n != 0 {
 			t.Errorf("got %d lookups for a delivery whose lookups were complete", n)
 		}
-		if got := w.read(id); got.State != notifier.StateUnknown {
+		if got := w.readStored(id); got.State != notifier.StateUnknown {
 			t.Errorf("got %s, want unknown", got.State)
 		}
 	})
@@ -129,24 +129,24 @@ func TestLookup_AfterARestart(t *testing.T) {
 func TestLookup_Unsupported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
+		a := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
 		w := newWorld(t, withLookups(a), func(c *delivery.Config, p map[string]string) {
 			c.Accounts[notifier.ChannelAPNs]["mute"] = delivery.Account{Channel: a.provider}
 			p["alert"] = strings.Replace(lookupAlert, "{channel: apns}", "{channel: apns, account: shop}", 1)
 			p["nudge"] = strings.Replace(lookupNudge, "{channel: apns}", "{channel: apns, account: mute}", 1)
 		})
-		w.provider.answer = script(lostReply)
-		id := w.accept(request("nudge", "k")).ID
-		w.settled(id)
-		until(t, "no lookup is pending", func() bool {
+		w.provider.answer = scriptResults(lostReply)
+		id := w.accept(newRequest("nudge", "k")).ID
+		w.waitEnded(id)
+		waitUntil(t, "no lookup is pending", func() bool {
 			open, err := w.ledger.Unsettled(t.Context(), time.Now().Add(-time.Hour), 10)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return len(open) == 0
 		})
-		if got := w.read(id); got.State != notifier.StateUnknown || a.questions.Load() != 0 {
-			t.Errorf("got %s after %d lookups on another account, want unknown after none", got.State, a.questions.Load())
+		if got := w.readStored(id); got.State != notifier.StateUnknown || a.lookupCount.Load() != 0 {
+			t.Errorf("got %s after %d lookups on another account, want unknown after none", got.State, a.lookupCount.Load())
 		}
 	})
 }
@@ -156,30 +156,30 @@ func TestLookup_Unsupported(t *testing.T) {
 func TestLookup_OneProviderUnresponsive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		dead := &asked{answer: func(n int64) (channels.Found, error) {
+		dead := &lookupProvider{answer: func(n int64) (channels.Found, error) {
 			if n%2 == 0 {
 				return channels.Found{}, nil
 			}
 			return channels.Found{}, errors.New("503")
 		}}
-		well := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
+		well := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{Sent: true}, nil }}
 		w := newWorld(t, withLookups(dead), func(c *delivery.Config, _ map[string]string) {
 			well.provider = dead.provider
 			c.Accounts[notifier.ChannelAPNs]["well"] = delivery.Account{Channel: well}
 		})
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result { return lostReply }
 		send := func(key, account string) notifier.ID {
-			req := request("nudge", key)
+			req := newRequest("nudge", key)
 			req.To[notifier.ChannelAPNs][0].Account = account
 			id := w.accept(req).ID
-			w.settled(id)
+			w.waitEnded(id)
 			return id
 		}
 		for i := range 250 {
 			send(strconv.Itoa(i), "shop")
 		}
 		id := send("other", "well")
-		until(t, "the other provider's lookup succeeded", func() bool { return w.read(id).State == notifier.StateSent })
+		waitUntil(t, "the other provider's lookup succeeded", func() bool { return w.readStored(id).State == notifier.StateSent })
 	})
 }
 
@@ -188,24 +188,24 @@ func TestLookup_OneProviderUnresponsive(t *testing.T) {
 func TestLookup_ListsLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := &asked{answer: func(int64) (channels.Found, error) { return channels.Found{AskAgain: time.Hour}, nil }}
+		a := &lookupProvider{answer: func(int64) (channels.Found, error) { return channels.Found{AskAgain: time.Hour}, nil }}
 		w := newWorld(t, withLookups(a), func(_ *delivery.Config, p map[string]string) {
 			p["alert"] = strings.NewReplacer("max_unknown: 2", "max_unknown: 3", "expires_after: 1h", "expires_after: 20s").Replace(lookupAlert)
 		})
-		w.provider.answer = script(lostReply, lostReply)
-		if got := w.ending(w.settled(w.accept(request("alert", "k")).ID)); got != (ending{notifier.StateSent, "", 3, 3}) {
+		w.provider.answer = scriptResults(lostReply, lostReply)
+		if got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID)); got != (endSummary{notifier.StateSent, "", 3, 3}) {
 			t.Errorf("got %+v, want it sent with the third attempt, before it expires", got)
 		}
-		if n := a.questions.Load(); n != 4 {
+		if n := a.lookupCount.Load(); n != 4 {
 			t.Errorf("got %d lookups, want two before each of two retries", n)
 		}
 	})
 }
 
-// hanging is a provider whose lookups hang.
-type hanging struct{ *provider }
+// hangingLookups is a provider whose lookups hang.
+type hangingLookups struct{ *provider }
 
-func (hanging) Lookup(ctx context.Context, _ *notifier.Delivery, _ time.Time) (channels.Found, error) {
+func (hangingLookups) Lookup(ctx context.Context, _ *notifier.Delivery, _ time.Time) (channels.Found, error) {
 	<-ctx.Done()
 	return channels.Found{}, ctx.Err()
 }
@@ -216,10 +216,10 @@ func TestLookup_HangsBeforeRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", strings.Replace(lookupAlert, "lease: 10s", "lease: 1s", 1)), func(c *delivery.Config, _ map[string]string) {
 			p, _ := c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*provider)
-			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: hanging{p}}
+			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: hangingLookups{p}}
 		})
-		w.provider.answer = script(lostReply)
-		if got := w.ending(w.settled(w.accept(request("alert", "k")).ID)); got != (ending{notifier.StateSent, "", 2, 2}) {
+		w.provider.answer = scriptResults(lostReply)
+		if got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID)); got != (endSummary{notifier.StateSent, "", 2, 2}) {
 			t.Errorf("got %+v, want it sent with the second attempt", got)
 		}
 	})

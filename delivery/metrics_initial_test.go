@@ -12,11 +12,11 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// unused is an empty ledger.
-type unused struct{ Ledger }
+// emptyLedger is an empty ledger.
+type emptyLedger struct{ Ledger }
 
-func (unused) Backlog(context.Context) ([]notifier.Backlog, error)   { return nil, nil }
-func (unused) Unknowns(context.Context) ([]notifier.Unknowns, error) { return nil, nil }
+func (emptyLedger) Backlog(context.Context) ([]notifier.Backlog, error)   { return nil, nil }
+func (emptyLedger) Unknowns(context.Context) ([]notifier.Unknowns, error) { return nil, nil }
 
 // Series are initialized for the final states and reasons that a policy can produce.
 func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
@@ -36,7 +36,7 @@ func TestMetrics_FinalStatesStartAtZero(t *testing.T) {
 		},
 	} {
 		reg := prometheus.NewRegistry()
-		if _, err := New(Config{Ledger: unused{}, Policies: policies(t, "note", policy), Registerer: reg}); err != nil {
+		if _, err := New(Config{Ledger: emptyLedger{}, Policies: loadPolicy(t, "note", policy), Registerer: reg}); err != nil {
 			t.Fatal(err)
 		}
 		families, err := reg.Gather()

@@ -16,10 +16,10 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// metered is a world with a metrics registry and the API's request-handling layer.
-type metered struct {
+// meteredWorld is a world with a metrics registry and the API's request-handling layer.
+type meteredWorld struct {
 	*world
-	desk *calls.Desk
+	desk *calls.Service
 }
 
 // Each metric changes when its event occurs. Counters must exist at 0 beforehand, because
@@ -32,18 +32,18 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				reg := prometheus.NewRegistry()
 				var was float64
-				row.event(t, func(opts ...option) *metered {
+				row.event(t, func(opts ...option) *meteredWorld {
 					w := newWorld(t, append(opts, withRegistry(reg))...)
-					m := &metered{w, calls.NewDesk(calls.Config{Accepter: w.engine, Registerer: reg})}
+					m := &meteredWorld{w, calls.NewService(calls.Config{Accepter: w.engine, Registerer: reg})}
 					var series int
-					was, series = reading(t, reg, row.name, row.label)
+					was, series = readMetric(t, reg, row.name, row.label)
 					if series == 0 && !slices.Contains(ledgerGauges, row.name) {
 						t.Errorf("%s with label %q does not exist before its event", row.name, row.label)
 					}
 					return m
 				})
-				until(t, row.name+" moves", func() bool {
-					is, _ := reading(t, reg, row.name, row.label)
+				waitUntil(t, row.name+" moves", func() bool {
+					is, _ := readMetric(t, reg, row.name, row.label)
 					return is != was
 				})
 				wantKnownLabels(t, reg)
@@ -62,7 +62,7 @@ func TestMetrics_EachHasARow(t *testing.T) {
 	if _, err := delivery.New(delivery.Config{Policies: new(policy.Set), Registerer: reg}); err != nil {
 		t.Fatal(err)
 	}
-	calls.NewDesk(calls.Config{Registerer: reg})
+	calls.NewService(calls.Config{Registerer: reg})
 	found := make(chan *prometheus.Desc)
 	go func() { reg.Describe(found); close(found) }()
 	there, rows := map[string]bool{}, map[string]bool{}
@@ -77,9 +77,9 @@ func TestMetrics_EachHasARow(t *testing.T) {
 	}
 }
 
-// reading sums the series of a metric that have the given label value, and counts them. For a
+// readMetric sums the series of a metric that have the given label value, and counts them. For a
 // histogram it sums the number of observations.
-func reading(t *testing.T, reg *prometheus.Registry, name, value string) (sum float64, series int) {
+func readMetric(t *testing.T, reg *prometheus.Registry, name, value string) (sum float64, series int) {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -109,13 +109,13 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	t.Helper()
 	known := map[string][]string{
 		"type": {"alert", "nudge", "unknown"}, "account": {"shop", "other"}, "cap": {"one"},
-		"channel": words(notifier.Channels[:]), "state": words(notifier.States[:]),
-		"reason":  append(words(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
+		"channel": toStrings(notifier.Channels[:]), "state": toStrings(notifier.States[:]),
+		"reason":  append(toStrings(slices.Concat(notifier.WaitReasons[:], notifier.EndReasons[:], notifier.AttemptReasons[:])), ""),
 		"outcome": {"unknown", "sent", "rejected", "invalid_address", "not_sent"},
 		"order":   {"claim_first", "send_first"}, "effects": {"0", "1", "2", "more"},
 		"priority":  {"high", "normal", "bulk"},
 		"hop":       {"api", "claim", "receipt"},
-		"cause":     append(words(notifier.PauseCauses[:]), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
+		"cause":     append(toStrings(notifier.PauseCauses[:]), "reply_lost", "lease_lapsed", "ledger_rewound", "operator"),
 		"assertion": {"hidden_resend", "permit_twice", "call_without_permit", "late_first_byte", "claim_conflict", "unasked_answer"},
 		"part": {"redis", "redis_refuses", "redis_config", "ledger_config", "redis_data_lost", "caps_rebuilding", "paused", "ledger_rewound",
 			"account:apns.shop"},
@@ -135,7 +135,7 @@ func wantKnownLabels(t *testing.T, reg *prometheus.Registry) {
 	}
 }
 
-func words[W ~string](all []W) []string {
+func toStrings[W ~string](all []W) []string {
 	out := make([]string, len(all))
 	for i, w := range all {
 		out[i] = string(w)

@@ -14,66 +14,66 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-func result(o notifier.Outcome, r notifier.Reason) channels.Result {
+func newResult(o notifier.Outcome, r notifier.Reason) channels.Result {
 	return channels.Result{Outcome: o, Reason: r}
 }
 
 // transientRejection is a provider rejection that send_first retries.
-var gone = channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, NotFinal: true, ProviderStatus: "404"}
+var transientRejection = channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, NotFinal: true, ProviderStatus: "404"}
 
-// script returns the nth result for a message's nth call, and success after the last.
-func script(results ...channels.Result) func(context.Context, int, *channels.Call) channels.Result {
+// scriptResults returns the nth result for a message's nth call, and success after the last.
+func scriptResults(results ...channels.Result) func(context.Context, int, *channels.Call) channels.Result {
 	return func(_ context.Context, n int, _ *channels.Call) channels.Result {
 		if n <= len(results) {
 			return results[n-1]
 		}
-		return result(notifier.OutcomeSent, "")
+		return newResult(notifier.OutcomeSent, "")
 	}
 }
 
 func TestOrders_EachOutcome(t *testing.T) {
 	t.Parallel()
-	lost := result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
+	lost := newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 	busy := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: 20 * time.Millisecond}
-	away := result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
+	away := newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
 	for _, tc := range []struct {
 		name, typ string
 		answers   []channels.Result
-		want      ending
+		want      endSummary
 	}{
-		{"sent, claim first", "nudge", nil, ending{notifier.StateSent, "", 1, 1}},
-		{"sent, send first", "alert", nil, ending{notifier.StateSent, "", 1, 1}},
-		{"rejected, claim first", "nudge", []channels.Result{result(notifier.OutcomeRejected, notifier.ReasonRefused)},
-			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
-		{"transient rejection, claim first: no retry", "nudge", []channels.Result{gone},
-			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
-		{"transient rejection, send first: retried, no possible effect", "alert", []channels.Result{gone, gone}, ending{notifier.StateSent, "", 1, 3}},
-		{"transient and then final rejection, send first", "alert", []channels.Result{gone, result(notifier.OutcomeRejected, notifier.ReasonRefused)},
-			ending{notifier.StateRejected, notifier.ReasonRefused, 0, 2}},
-		{"only transient rejections, send first: until max_attempts", "alert", []channels.Result{gone, gone, gone, gone, gone, gone, gone, gone, gone},
-			ending{notifier.StateDead, notifier.ReasonAttemptsUsed, 0, 8}},
-		{"reply lost, then transient rejection, send first", "alert", []channels.Result{lost, gone}, ending{notifier.StateSent, "", 2, 3}},
-		{"dead address, send first", "alert", []channels.Result{result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)},
-			ending{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 1}},
+		{"sent, claim first", "nudge", nil, endSummary{notifier.StateSent, "", 1, 1}},
+		{"sent, send first", "alert", nil, endSummary{notifier.StateSent, "", 1, 1}},
+		{"rejected, claim first", "nudge", []channels.Result{newResult(notifier.OutcomeRejected, notifier.ReasonRefused)},
+			endSummary{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
+		{"transient rejection, claim first: no retry", "nudge", []channels.Result{transientRejection},
+			endSummary{notifier.StateRejected, notifier.ReasonRefused, 0, 1}},
+		{"transient rejection, send first: retried, no possible effect", "alert", []channels.Result{transientRejection, transientRejection}, endSummary{notifier.StateSent, "", 1, 3}},
+		{"transient and then final rejection, send first", "alert", []channels.Result{transientRejection, newResult(notifier.OutcomeRejected, notifier.ReasonRefused)},
+			endSummary{notifier.StateRejected, notifier.ReasonRefused, 0, 2}},
+		{"only transient rejections, send first: until max_attempts", "alert", []channels.Result{transientRejection, transientRejection, transientRejection, transientRejection, transientRejection, transientRejection, transientRejection, transientRejection, transientRejection},
+			endSummary{notifier.StateDead, notifier.ReasonAttemptsUsed, 0, 8}},
+		{"reply lost, then transient rejection, send first", "alert", []channels.Result{lost, transientRejection}, endSummary{notifier.StateSent, "", 2, 3}},
+		{"dead address, send first", "alert", []channels.Result{newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)},
+			endSummary{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 1}},
 		{"reply lost, claim first: no retry", "nudge", []channels.Result{lost},
-			ending{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}},
-		{"reply lost, send first: retried", "alert", []channels.Result{lost}, ending{notifier.StateSent, "", 2, 2}},
+			endSummary{notifier.StateUnknown, notifier.ReasonReplyLost, 1, 1}},
+		{"reply lost, send first: retried", "alert", []channels.Result{lost}, endSummary{notifier.StateSent, "", 2, 2}},
 		{"every reply lost, send first: until max_unknown", "alert", []channels.Result{lost, lost, lost, lost},
-			ending{notifier.StateUnknown, notifier.ReasonUnknownsUsed, 3, 3}},
-		{"throttled, claim first", "nudge", []channels.Result{busy, busy}, ending{notifier.StateSent, "", 1, 3}},
+			endSummary{notifier.StateUnknown, notifier.ReasonUnknownsUsed, 3, 3}},
+		{"throttled, claim first", "nudge", []channels.Result{busy, busy}, endSummary{notifier.StateSent, "", 1, 3}},
 		{"throttled, send first: uses no attempt", "alert", []channels.Result{busy, busy, busy, busy, busy, busy, busy, busy, busy},
-			ending{notifier.StateSent, "", 1, 10}},
+			endSummary{notifier.StateSent, "", 1, 10}},
 		{"never connected, send first: uses no attempt", "alert", []channels.Result{away, away, away, away, away, away, away, away, away},
-			ending{notifier.StateSent, "", 1, 10}},
+			endSummary{notifier.StateSent, "", 1, 10}},
 		{"token renewed: retried immediately", "nudge", []channels.Result{{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, Again: true}},
-			ending{notifier.StateSent, "", 1, 2}},
+			endSummary{notifier.StateSent, "", 1, 2}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				w.provider.answer = script(tc.answers...)
-				got := w.ending(w.settled(w.accept(request(tc.typ, "k")).ID))
+				w.provider.answer = scriptResults(tc.answers...)
+				got := w.summarizeEnd(w.waitEnded(w.accept(newRequest(tc.typ, "k")).ID))
 				if d := cmp.Diff(tc.want, got); d != "" {
 					t.Errorf("ending (-want +got):\n%s", d)
 				}
@@ -87,9 +87,9 @@ func TestSendFirst_TransientRejectionKeepsBreakerClosed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withBreaker(1, 1))
-		w.provider.answer = script(gone, gone)
-		got := w.ending(w.settled(w.accept(request("alert", "k")).ID))
-		if want := (ending{notifier.StateSent, "", 1, 3}); got != want {
+		w.provider.answer = scriptResults(transientRejection, transientRejection)
+		got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID))
+		if want := (endSummary{notifier.StateSent, "", 1, 3}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
@@ -99,9 +99,9 @@ func TestSendFirst_UnknownStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"unknown: stop\n"))
-		w.provider.answer = script(result(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
-		got := w.ending(w.settled(w.accept(request("alert", "k")).ID))
-		if want := (ending{notifier.StateUnknown, notifier.ReasonTimeOut, 1, 1}); got != want {
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
+		got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID))
+		if want := (endSummary{notifier.StateUnknown, notifier.ReasonTimeOut, 1, 1}); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	})
@@ -111,8 +111,8 @@ func TestOrders_EveryAttemptHasTheSameIDsAndANewFence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(result(notifier.OutcomeUnknown, ""), result(notifier.OutcomeUnknown, ""))
-		w.settled(w.accept(request("alert", "k")).ID)
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, ""), newResult(notifier.OutcomeUnknown, ""))
+		w.waitEnded(w.accept(newRequest("alert", "k")).ID)
 		first := w.provider.log[0]
 		for i, e := range w.provider.log {
 			if e.key != first.key || e.delivery != first.delivery {
@@ -131,16 +131,16 @@ func TestClaimFirst_UnconfirmedPermitIsNotUsed(t *testing.T) {
 		w := newWorld(t)
 		// The first two permits are committed, but their responses are lost.
 		lost := 2
-		w.ledger.set(func() error {
+		w.ledger.setFaults(func() error {
 			if lost == 0 {
 				return nil
 			}
 			lost--
 			return errors.New("connection lost after the commit")
 		}, nil)
-		d := w.settled(w.accept(request("nudge", "k")).ID)
-		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want {
-			t.Errorf("got %+v, want %+v", w.ending(d), want)
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
+		if want := (endSummary{notifier.StateSent, "", 1, 1}); w.summarizeEnd(d) != want {
+			t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 		}
 		if got := w.provider.log[0].fence; got != 3 {
 			t.Errorf("got the call under fence %d, want 3: the first two permits are never used", got)
@@ -153,16 +153,16 @@ func TestSendFirst_TombstonePreventsDuplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"tombstone: 1h\n"))
 		failing := true
-		w.ledger.set(nil, func() error {
+		w.ledger.setFaults(nil, func() error {
 			if failing {
 				failing = false
 				return errors.New("disk full")
 			}
 			return nil
 		})
-		d := w.settled(w.accept(request("alert", "k")).ID)
-		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want {
-			t.Errorf("got %+v, want %+v: an outcome that could not be written is written later", w.ending(d), want)
+		d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
+		if want := (endSummary{notifier.StateSent, "", 1, 1}); w.summarizeEnd(d) != want {
+			t.Errorf("got %+v, want %+v: an outcome that could not be written is written later", w.summarizeEnd(d), want)
 		}
 	})
 }
@@ -172,7 +172,7 @@ func TestDispatch_NothingIsLeasedWhileAnOutcomeCannotBeWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		full, mended := errors.New("disk full"), make(chan struct{})
-		w.ledger.set(nil, func() error {
+		w.ledger.setFaults(nil, func() error {
 			select {
 			case <-mended:
 				return nil
@@ -180,16 +180,16 @@ func TestDispatch_NothingIsLeasedWhileAnOutcomeCannotBeWritten(t *testing.T) {
 				return full
 			}
 		})
-		first := w.accept(request("nudge", "k-1"))
+		first := w.accept(newRequest("nudge", "k-1"))
 		<-w.provider.seen
-		until(t, "the failed write", func() bool { return w.engine.Unwritten() > 0 })
-		second := w.accept(request("nudge", "k-2"))
-		if d := w.read(second.ID); d.State != notifier.StatePending || len(d.Attempts) > 0 {
+		waitUntil(t, "the failed write", func() bool { return w.engine.Unwritten() > 0 })
+		second := w.accept(newRequest("nudge", "k-2"))
+		if d := w.readStored(second.ID); d.State != notifier.StatePending || len(d.Attempts) > 0 {
 			t.Errorf("got %s with %d attempts while outcomes cannot be written, want pending without", d.State, len(d.Attempts))
 		}
 		close(mended)
 		for _, id := range []notifier.ID{first.ID, second.ID} {
-			if d := w.settled(id); d.State != notifier.StateSent {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("got %s once the ledger writes again, want sent", d.State)
 			}
 		}
@@ -203,14 +203,14 @@ func TestCall_ALongCallRenewsItsLease(t *testing.T) {
 		w.provider.answer = func(ctx context.Context, _ int, _ *channels.Call) channels.Result {
 			select {
 			case <-time.After(3 * time.Second): // more than three leases
-				return result(notifier.OutcomeSent, "")
+				return newResult(notifier.OutcomeSent, "")
 			case <-ctx.Done():
-				return result(notifier.OutcomeUnknown, notifier.ReasonTimeOut)
+				return newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut)
 			}
 		}
-		d := w.settled(w.accept(request("alert", "k")).ID)
-		if want := (ending{notifier.StateSent, "", 1, 1}); w.ending(d) != want {
-			t.Errorf("got %+v, want %+v", w.ending(d), want)
+		d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
+		if want := (endSummary{notifier.StateSent, "", 1, 1}); w.summarizeEnd(d) != want {
+			t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 		}
 		if len(d.Attempts) != 1 || d.Attempts[0].Fence != 1 {
 			t.Errorf("got the attempts %+v, want one under fence 1", d.Attempts)
@@ -230,7 +230,7 @@ func TestCaps(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
 			want := []notifier.State{notifier.StateSent, notifier.StateSent, notifier.StateSuppressed}
 			for i, s := range want {
-				if d := w.settled(w.accept(request("alert", key(i))).ID); d.State != s {
+				if d := w.waitEnded(w.accept(newRequest("alert", numberedKey(i))).ID); d.State != s {
 					t.Errorf("notification %d: got %s %s, want %s", i, d.State, d.Reason, s)
 				}
 			}
@@ -244,11 +244,11 @@ func TestCaps(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("defer"))
 			for i := range 2 {
-				w.settled(w.accept(request("alert", key(i))).ID)
+				w.waitEnded(w.accept(newRequest("alert", numberedKey(i))).ID)
 			}
-			id := w.accept(request("alert", key(2))).ID
-			until(t, "deferred", func() bool { return w.read(id).Reason == notifier.ReasonCap })
-			if d := w.read(id); d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 50*time.Minute {
+			id := w.accept(newRequest("alert", numberedKey(2))).ID
+			waitUntil(t, "deferred", func() bool { return w.readStored(id).Reason == notifier.ReasonCap })
+			if d := w.readStored(id); d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 50*time.Minute {
 				t.Errorf("got the next attempt at %v, want it after the cap window", d.NextAttemptAt)
 			}
 		})
@@ -257,12 +257,12 @@ func TestCaps(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
-			w.provider.answer = script(
+			w.provider.answer = scriptResults(
 				channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: time.Millisecond},
-				result(notifier.OutcomeUnknown, ""), result(notifier.OutcomeUnknown, ""))
-			d := w.settled(w.accept(request("alert", "k")).ID)
-			if want := (ending{notifier.StateSuppressed, notifier.ReasonCapped, 2, 3}); w.ending(d) != want {
-				t.Errorf("got %+v, want %+v", w.ending(d), want)
+				newResult(notifier.OutcomeUnknown, ""), newResult(notifier.OutcomeUnknown, ""))
+			d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
+			if want := (endSummary{notifier.StateSuppressed, notifier.ReasonCapped, 2, 3}); w.summarizeEnd(d) != want {
+				t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 			}
 		})
 	})
@@ -270,13 +270,13 @@ func TestCaps(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
-			w.provider.answer = script(gone, gone, gone)
-			d := w.settled(w.accept(request("alert", "k")).ID)
-			if want := (ending{notifier.StateSent, "", 1, 4}); w.ending(d) != want {
-				t.Errorf("got %+v, want %+v", w.ending(d), want)
+			w.provider.answer = scriptResults(transientRejection, transientRejection, transientRejection)
+			d := w.waitEnded(w.accept(newRequest("alert", "k")).ID)
+			if want := (endSummary{notifier.StateSent, "", 1, 4}); w.summarizeEnd(d) != want {
+				t.Errorf("got %+v, want %+v", w.summarizeEnd(d), want)
 			}
 			for i, want := range []notifier.State{notifier.StateSent, notifier.StateSuppressed} {
-				if d := w.settled(w.accept(request("alert", key(i))).ID); d.State != want {
+				if d := w.waitEnded(w.accept(newRequest("alert", numberedKey(i))).ID); d.State != want {
 					t.Errorf("notification %d after it: got %s %s, want %s", i+1, d.State, d.Reason, want)
 				}
 			}
@@ -287,11 +287,11 @@ func TestCaps(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, capped("suppress"))
 			for i := range 2 {
-				w.settled(w.accept(request("alert", key(i))).ID)
+				w.waitEnded(w.accept(newRequest("alert", numberedKey(i))).ID)
 			}
 			w.stop()
 			w = openWorld(t, w.path, capped("suppress"))
-			if d := w.settled(w.accept(request("alert", key(2))).ID); d.Reason != notifier.ReasonCapped {
+			if d := w.waitEnded(w.accept(newRequest("alert", numberedKey(2))).ID); d.Reason != notifier.ReasonCapped {
 				t.Errorf("got %s %s after a restart, want capped", d.State, d.Reason)
 			}
 		})
@@ -305,18 +305,18 @@ func TestDrain(t *testing.T) {
 		release := make(chan struct{})
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			<-release
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
 		var ids []notifier.ID
 		for i := range 5 {
-			ids = append(ids, w.accept(request("nudge", key(i))).ID)
+			ids = append(ids, w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
 		<-w.provider.seen
 		<-w.provider.seen
 		stopped := make(chan struct{})
 		go func() { w.stop(); close(stopped) }()
-		until(t, "draining", func() bool { _, err := w.engine.Ready(t.Context()); return err != nil })
-		if _, err := w.engine.Accept(t.Context(), request("nudge", "late")); err == nil {
+		waitUntil(t, "draining", func() bool { _, err := w.engine.Ready(t.Context()); return err != nil })
+		if _, err := w.engine.Accept(t.Context(), newRequest("nudge", "late")); err == nil {
 			t.Error("accepted while draining")
 		}
 		close(release)
@@ -326,7 +326,7 @@ func TestDrain(t *testing.T) {
 		}
 		w = openWorld(t, w.path)
 		for _, id := range ids {
-			if d := w.settled(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
+			if d := w.waitEnded(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
 				t.Errorf("got %s with %d possible effects after the restart, want sent with 1", d.State, d.PossibleEffects)
 			}
 		}
@@ -341,13 +341,13 @@ func TestCall_AChannelThatPanicsLeavesAnUnknown(t *testing.T) {
 			if c.Delivery.Key == "poison" {
 				panic("a library's bug")
 			}
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
-		poison, neighbour := w.accept(request("nudge", "poison")), w.accept(request("nudge", "k"))
-		if d := w.settled(poison.ID); d.State != notifier.StateUnknown || d.Reason != notifier.ReasonProviderError {
+		poison, neighbour := w.accept(newRequest("nudge", "poison")), w.accept(newRequest("nudge", "k"))
+		if d := w.waitEnded(poison.ID); d.State != notifier.StateUnknown || d.Reason != notifier.ReasonProviderError {
 			t.Errorf("got %s %s, want unknown provider_error", d.State, d.Reason)
 		}
-		if d := w.settled(neighbour.ID); d.State != notifier.StateSent {
+		if d := w.waitEnded(neighbour.ID); d.State != notifier.StateSent {
 			t.Errorf("the other delivery: got %s, want sent", d.State)
 		}
 	})
@@ -357,7 +357,7 @@ func TestReady_ReportsUnconfiguredAccount(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.SendAt = time.Now().Add(time.Hour)
 		id := w.accept(req).ID
 		w.stop()
@@ -365,11 +365,11 @@ func TestReady_ReportsUnconfiguredAccount(t *testing.T) {
 			shop := c.Accounts[notifier.ChannelAPNs]["shop"]
 			c.Accounts[notifier.ChannelAPNs] = map[string]delivery.Account{"renamed": shop}
 		})
-		until(t, "the account is reported as degraded", func() bool {
+		waitUntil(t, "the account is reported as degraded", func() bool {
 			degraded, err := w.engine.Ready(t.Context())
 			return err == nil && cmp.Equal(degraded, []string{"account:apns.shop"})
 		})
-		if d := w.read(id); d.State != notifier.StatePending {
+		if d := w.readStored(id); d.State != notifier.StatePending {
 			t.Errorf("got %s, want pending", d.State)
 		}
 	})

@@ -26,11 +26,11 @@ func withLimits(set func(*delivery.Account)) option {
 }
 
 // manyRetriesPolicy allows enough attempts to outlast any outage in these tests.
-const patient = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nlease: 10s\n" +
+const manyRetriesPolicy = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nlease: 10s\n" +
 	"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 100, max_unknown: 100}\n"
 
-// outage makes the provider return the given result until the test ends the outage.
-func (w *world) outage(res channels.Result) (over *atomic.Bool) {
+// startOutage makes the provider return the given result until the test ends the outage.
+func (w *world) startOutage(res channels.Result) (over *atomic.Bool) {
 	over = new(atomic.Bool)
 	w.provider.mu.Lock()
 	defer w.provider.mu.Unlock()
@@ -54,38 +54,38 @@ func TestBreaker_Outage(t *testing.T) {
 		res  channels.Result
 		why  notifier.Reason
 	}{
-		{"500", result(notifier.OutcomeUnknown, notifier.ReasonProviderError), notifier.ReasonBreaker},
-		{"dial refused", result(notifier.OutcomeNotSent, notifier.ReasonUnreachable), notifier.ReasonBreaker},
-		{"bad key", result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials), notifier.ReasonBadCredentials},
+		{"500", newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), notifier.ReasonBreaker},
+		{"dial refused", newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable), notifier.ReasonBreaker},
+		{"bad key", newResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials), notifier.ReasonBadCredentials},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				reg := prometheus.NewRegistry()
-				w := newWorld(t, withPolicy("alert", patient), withRegistry(reg), withLimits(func(a *delivery.Account) {
+				w := newWorld(t, withPolicy("alert", manyRetriesPolicy), withRegistry(reg), withLimits(func(a *delivery.Account) {
 					a.MaxInFlight, a.Breaker = slots, delivery.Breaker{After: after, Probe: probe}
 				}))
-				over := w.outage(tc.res)
+				over := w.startOutage(tc.res)
 				var nudges, alerts []notifier.ID
 				for i := range each {
-					nudges = append(nudges, w.accept(request("nudge", "n"+key(i))).ID)
-					alerts = append(alerts, w.accept(request("alert", "a"+key(i))).ID)
+					nudges = append(nudges, w.accept(newRequest("nudge", "n"+numberedKey(i))).ID)
+					alerts = append(alerts, w.accept(newRequest("alert", "a"+numberedKey(i))).ID)
 				}
-				until(t, "the breaker is open", func() bool { return gauge(t, reg, "notifier_breaker_state") > 0 })
-				if !slices.Contains(w.degraded(), "account:apns.shop") {
+				waitUntil(t, "the breaker is open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") > 0 })
+				if !slices.Contains(w.listDegraded(), "account:apns.shop") {
 					t.Error("the account is not reported as degraded")
 				}
 				began, before := time.Now(), w.provider.requests()
-				until(t, "five probes", func() bool { return w.provider.requests() >= before+slots+5 })
+				waitUntil(t, "five probes", func() bool { return w.provider.requests() >= before+slots+5 })
 				probes := int(time.Since(began)/probe) + 1
-				until(t, "a delivery is shown as waiting for the breaker", func() bool {
-					d := w.shown(nudges[each-1])
+				waitUntil(t, "a delivery is shown as waiting for the breaker", func() bool {
+					d := w.readAPI(nudges[each-1])
 					return d.State == notifier.StatePending && d.Reason == tc.why && d.NextAttemptAt == nil
 				})
 				over.Store(true)
 				unknown, fences := 0, 0
 				for _, id := range nudges {
-					d := w.settled(id)
+					d := w.waitEnded(id)
 					if d.State == notifier.StateUnknown {
 						unknown++
 					} else if d.State != notifier.StateSent {
@@ -94,7 +94,7 @@ func TestBreaker_Outage(t *testing.T) {
 					fences += int(d.Attempts[len(d.Attempts)-1].Fence)
 				}
 				for _, id := range alerts {
-					d := w.settled(id)
+					d := w.waitEnded(id)
 					if d.State != notifier.StateSent {
 						t.Errorf("%s ended %s %s, want sent", d.ID, d.State, d.Reason)
 					}
@@ -104,7 +104,7 @@ func TestBreaker_Outage(t *testing.T) {
 				if most := slots + after + probes + 2; unknown > most {
 					t.Errorf("%d claim-first deliveries are unknown, want at most %d", unknown, most)
 				}
-				if slices.Contains(w.degraded(), "account:apns.shop") || gauge(t, reg, "notifier_breaker_state") != 0 {
+				if slices.Contains(w.listDegraded(), "account:apns.shop") || sumGauge(t, reg, "notifier_breaker_state") != 0 {
 					t.Error("the breaker is still open after the backlog was sent")
 				}
 				// Allow one lease per request, plus at most one candidate per slot for each
@@ -124,27 +124,27 @@ func TestBreaker_ProbesWithSendFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
-		w := newWorld(t, withPolicy("alert", patient), withRegistry(reg), withLimits(func(a *delivery.Account) {
+		w := newWorld(t, withPolicy("alert", manyRetriesPolicy), withRegistry(reg), withLimits(func(a *delivery.Account) {
 			a.MaxInFlight, a.Breaker = 8, delivery.Breaker{After: 1, Probe: 300 * time.Millisecond}
 		}))
-		over := w.outage(result(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
-		first := w.accept(request("nudge", "first"))
-		until(t, "the breaker is open", func() bool { return gauge(t, reg, "notifier_breaker_state") == 2 })
+		over := w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
+		first := w.accept(newRequest("nudge", "first"))
+		waitUntil(t, "the breaker is open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") == 2 })
 		var waiting []notifier.ID
 		for i := range 5 {
-			waiting = append(waiting, w.accept(request("nudge", key(i))).ID)
+			waiting = append(waiting, w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
-		alert := w.accept(request("alert", "alert"))
-		until(t, "two probes", func() bool { return w.provider.requests() >= 3 })
+		alert := w.accept(newRequest("alert", "alert"))
+		waitUntil(t, "two probes", func() bool { return w.provider.requests() >= 3 })
 		over.Store(true)
-		if d := w.settled(alert.ID); d.State != notifier.StateSent || len(d.Attempts) < 2 {
+		if d := w.waitEnded(alert.ID); d.State != notifier.StateSent || len(d.Attempts) < 2 {
 			t.Errorf("the send-first delivery ended %s after %d attempts, want sent after the probes", d.State, len(d.Attempts))
 		}
-		if d := w.settled(first.ID); d.State != notifier.StateUnknown {
+		if d := w.waitEnded(first.ID); d.State != notifier.StateUnknown {
 			t.Errorf("the first ended %s, want unknown: it opened the breaker", d.State)
 		}
 		for _, id := range waiting {
-			if d := w.settled(id); d.State != notifier.StateSent {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("%s ended %s %s, want sent: it must not be used as a probe", d.ID, d.State, d.Reason)
 			}
 		}
@@ -156,19 +156,19 @@ func TestBreaker_ProbesWithSendFirst(t *testing.T) {
 func TestBreaker_ProbesWithTheLeastUrgent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withPolicy("alert", patient+"priority: high\n"), withPolicy("news", patient+"priority: bulk\n"), withLimits(func(a *delivery.Account) {
+		w := newWorld(t, withPolicy("alert", manyRetriesPolicy+"priority: high\n"), withPolicy("news", manyRetriesPolicy+"priority: bulk\n"), withLimits(func(a *delivery.Account) {
 			a.MaxInFlight, a.Breaker = 8, delivery.Breaker{After: 1, Probe: 50 * time.Millisecond}
 		}))
-		over := w.outage(result(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
-		w.accept(request("news", "first"))
-		until(t, "the breaker is open", func() bool { return slices.Contains(w.degraded(), "account:apns.shop") })
+		over := w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
+		w.accept(newRequest("news", "first"))
+		waitUntil(t, "the breaker is open", func() bool { return slices.Contains(w.listDegraded(), "account:apns.shop") })
 		for i := range 4 {
-			w.accept(request("news", key(i))) // enough that one is always due
+			w.accept(newRequest("news", numberedKey(i))) // enough that one is always due
 		}
-		alert := w.accept(request("alert", "alert"))
-		until(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
+		alert := w.accept(newRequest("alert", "alert"))
+		waitUntil(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
 		over.Store(true)
-		if d := w.settled(alert.ID); d.State != notifier.StateSent || len(d.Attempts) != 1 {
+		if d := w.waitEnded(alert.ID); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 			t.Errorf("the urgent one ended %s after %d attempts, want sent by its first", d.State, len(d.Attempts))
 		}
 	})
@@ -184,24 +184,24 @@ func TestBreaker_ProbesWithSendFirstOfAnyLane(t *testing.T) {
 			alerts, digest string
 		}{{1, "high", "bulk"}, {2, "high", "bulk"}, {8, "high", "bulk"}, {1, "bulk", "high"}, {2, "bulk", "high"}} {
 			slots := c.slots
-			w := newWorld(t, withPolicy("alert", patient+"priority: "+c.alerts+"\n"),
-				withPolicy("digest", strings.Replace(patient, "send_first", "claim_first", 1)+"priority: "+c.digest+"\n"), withLimits(func(a *delivery.Account) {
+			w := newWorld(t, withPolicy("alert", manyRetriesPolicy+"priority: "+c.alerts+"\n"),
+				withPolicy("digest", strings.Replace(manyRetriesPolicy, "send_first", "claim_first", 1)+"priority: "+c.digest+"\n"), withLimits(func(a *delivery.Account) {
 					a.MaxInFlight, a.Breaker = slots, delivery.Breaker{After: 1, Probe: 50 * time.Millisecond}
 				}))
-			over := w.outage(result(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
-			w.accept(request("alert", "first"))
-			until(t, "the breaker is open", func() bool { return slices.Contains(w.degraded(), "account:apns.shop") })
+			over := w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
+			w.accept(newRequest("alert", "first"))
+			waitUntil(t, "the breaker is open", func() bool { return slices.Contains(w.listDegraded(), "account:apns.shop") })
 			for i := range 4 {
-				w.accept(request("alert", key(i))) // enough that one is always due
+				w.accept(newRequest("alert", numberedKey(i))) // enough that one is always due
 			}
 			var digests []notifier.ID
 			for i := range 3 * slots {
-				digests = append(digests, w.accept(request("digest", "d"+key(i))).ID)
+				digests = append(digests, w.accept(newRequest("digest", "d"+numberedKey(i))).ID)
 			}
-			until(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
+			waitUntil(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
 			over.Store(true)
 			for _, id := range digests {
-				if d := w.settled(id); d.State != notifier.StateSent {
+				if d := w.waitEnded(id); d.State != notifier.StateSent {
 					t.Errorf("%d slots, digests are %s: %s ended %s %s, want sent: it must not be used as a probe", slots, c.digest, d.ID, d.State, d.Reason)
 				}
 			}
@@ -214,20 +214,20 @@ func TestBreaker_ProbesWithSendFirstOfAnyLane(t *testing.T) {
 func TestBreaker_SpreadsProbes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withPolicy("alert", patient), withLimits(func(a *delivery.Account) {
+		w := newWorld(t, withPolicy("alert", manyRetriesPolicy), withLimits(func(a *delivery.Account) {
 			a.MaxInFlight, a.Breaker = 16, delivery.Breaker{After: 1, Probe: 80 * time.Millisecond}
 		}))
-		over := w.outage(result(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
+		over := w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut))
 		const waiting, probes = 6, 15
-		ids := []notifier.ID{w.accept(request("alert", "first")).ID}
-		until(t, "the breaker is open", func() bool { return slices.Contains(w.degraded(), "account:apns.shop") })
+		ids := []notifier.ID{w.accept(newRequest("alert", "first")).ID}
+		waitUntil(t, "the breaker is open", func() bool { return slices.Contains(w.listDegraded(), "account:apns.shop") })
 		for i := range waiting - 1 {
-			ids = append(ids, w.accept(request("alert", key(i))).ID)
+			ids = append(ids, w.accept(newRequest("alert", numberedKey(i))).ID)
 		}
-		until(t, "all probes were sent", func() bool { return w.provider.requests() >= 1+probes })
+		waitUntil(t, "all probes were sent", func() bool { return w.provider.requests() >= 1+probes })
 		var tries []int
 		for _, id := range ids {
-			tries = append(tries, len(w.shown(id).Attempts))
+			tries = append(tries, len(w.readAPI(id).Attempts))
 		}
 		over.Store(true)
 		if least, most := slices.Min(tries), slices.Max(tries); most > least+2 {
@@ -252,20 +252,20 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 			mu[1].CompareAndSwap(0, now)
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
-		first := w.accept(request("nudge", "first"))
-		until(t, "the first delivery is throttled", func() bool { return w.shown(first.ID).Reason == notifier.ReasonThrottled })
-		if !slices.Contains(w.degraded(), "account:apns.shop") {
-			t.Errorf("degraded parts are %q, want the account included", w.degraded())
+		first := w.accept(newRequest("nudge", "first"))
+		waitUntil(t, "the first delivery is throttled", func() bool { return w.readAPI(first.ID).Reason == notifier.ReasonThrottled })
+		if !slices.Contains(w.listDegraded(), "account:apns.shop") {
+			t.Errorf("degraded parts are %q, want the account included", w.listDegraded())
 		}
 		var ids []notifier.ID
 		for i := range 20 {
-			ids = append(ids, w.accept(request("nudge", key(i))).ID)
+			ids = append(ids, w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
-		if d := w.shown(ids[19]); d.State == notifier.StatePending && (d.Reason != notifier.ReasonThrottled || d.NextAttemptAt == nil) {
+		if d := w.readAPI(ids[19]); d.State == notifier.StatePending && (d.Reason != notifier.ReasonThrottled || d.NextAttemptAt == nil) {
 			t.Errorf("a delivery that waits is shown as %s, next attempt %v; want throttled and a time", d.Reason, d.NextAttemptAt)
 		}
 		for _, id := range append(ids, first.ID) {
-			if d := w.settled(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
+			if d := w.waitEnded(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
 				t.Errorf("%s ended %s with %d possible effects, want sent with one", d.ID, d.State, d.PossibleEffects)
 			}
 		}
@@ -287,14 +287,14 @@ func TestRetryBudget_HoldsBackAndUsesNoAttempt(t *testing.T) {
 		two := "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1h\nlease: 10s\n" +
 			"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 2, max_unknown: 2}\n"
 		w := newWorld(t, withRegistry(reg), withPolicy("alert", two), withLimits(func(a *delivery.Account) { a.RetryBudget = 0.1 }))
-		w.provider.answer = script(result(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
 		began := time.Now()
 		var ids []notifier.ID
 		for i := range n {
-			ids = append(ids, w.accept(request("alert", key(i))).ID)
+			ids = append(ids, w.accept(newRequest("alert", numberedKey(i))).ID)
 		}
 		for _, id := range ids {
-			if d := w.settled(id); d.State != notifier.StateSent || len(d.Attempts) != 2 {
+			if d := w.waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 2 {
 				t.Errorf("%s ended %s after %d attempts, want sent after two", d.ID, d.State, len(d.Attempts))
 			}
 		}
@@ -304,7 +304,7 @@ func TestRetryBudget_HoldsBackAndUsesNoAttempt(t *testing.T) {
 		if took := time.Since(began); took < 2*time.Second {
 			t.Errorf("all retries were made within %v, want the last of them after more than two seconds", took)
 		}
-		if got := counter(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got < 3 {
+		if got := sumCounterByLabel(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got < 3 {
 			t.Errorf("got %v retries held back, want three or more", got)
 		}
 	})

@@ -34,8 +34,8 @@ type endLine struct {
 	Delivery string `json:"delivery"`
 }
 
-// endLines parses those lines from a log and drops the fields that all of them share.
-func endLines(t *testing.T, log string, d notifier.DeliveryState) (all []endLine) {
+// parseEndLines parses those lines from a log and drops the fields that all of them share.
+func parseEndLines(t *testing.T, log string, d notifier.DeliveryState) (all []endLine) {
 	t.Helper()
 	for text := range strings.Lines(log) {
 		var l endLine
@@ -54,7 +54,7 @@ func endLines(t *testing.T, log string, d notifier.DeliveryState) (all []endLine
 	return all
 }
 
-func ended(level string, s notifier.State, r notifier.Reason, typ, status string) endLine {
+func endedLogLine(level string, s notifier.State, r notifier.Reason, typ, status string) endLine {
 	return endLine{Level: level, Msg: "delivery ended", State: string(s), Reason: string(r), Type: typ, Status: status}
 }
 
@@ -75,19 +75,19 @@ func TestLog_OneLinePerFailedDelivery(t *testing.T) {
 		{name: "sent", typ: "alert"},
 		{name: "sent after an outage", typ: "nudge", answers: []channels.Result{unprocessed, unprocessed, unprocessed}},
 		{name: "rejected", typ: "alert", answers: []channels.Result{answer(notifier.OutcomeRejected, notifier.ReasonBadContent, "400 token-of-k is too long")},
-			want: []endLine{ended("WARN", notifier.StateRejected, notifier.ReasonBadContent, "alert", "400 … is too long")}},
+			want: []endLine{endedLogLine("WARN", notifier.StateRejected, notifier.ReasonBadContent, "alert", "400 … is too long")}},
 		{name: "a dead address", typ: "nudge", answers: []channels.Result{answer(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "410 Unregistered")},
-			want: []endLine{ended("INFO", notifier.StateRejected, notifier.ReasonInvalidAddress, "nudge", "410 Unregistered")}},
+			want: []endLine{endedLogLine("INFO", notifier.StateRejected, notifier.ReasonInvalidAddress, "nudge", "410 Unregistered")}},
 		{name: "unknown", typ: "nudge", answers: []channels.Result{lost},
-			want: []endLine{ended("WARN", notifier.StateUnknown, notifier.ReasonProviderError, "nudge", "500")}},
+			want: []endLine{endedLogLine("WARN", notifier.StateUnknown, notifier.ReasonProviderError, "nudge", "500")}},
 		{name: "unknown three times", typ: "alert", answers: []channels.Result{lost, lost, lost},
-			want: []endLine{ended("WARN", notifier.StateUnknown, notifier.ReasonUnknownsUsed, "alert", "500")}},
+			want: []endLine{endedLogLine("WARN", notifier.StateUnknown, notifier.ReasonUnknownsUsed, "alert", "500")}},
 		{name: "attempts used up", typ: "alert", policy: twice + "retry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 2, max_unknown: 3}\n",
 			answers: []channels.Result{lost, lost},
-			want:    []endLine{ended("WARN", notifier.StateDead, notifier.ReasonAttemptsUsed, "alert", "500")}},
+			want:    []endLine{endedLogLine("WARN", notifier.StateDead, notifier.ReasonAttemptsUsed, "alert", "500")}},
 		{name: "rejected by receipt", typ: "nudge", then: func(w *world, d notifier.DeliveryState) {
-			w.tell("apns.shop", notifier.Receipt{Delivery: d.ID, State: notifier.StateRejected, Reason: notifier.ReasonRefused, ProviderStatus: "undelivered token-of-k"})
-		}, want: []endLine{ended("WARN", notifier.StateRejected, notifier.ReasonRefused, "nudge", "undelivered …")}},
+			w.postReceipt("apns.shop", notifier.Receipt{Delivery: d.ID, State: notifier.StateRejected, Reason: notifier.ReasonRefused, ProviderStatus: "undelivered token-of-k"})
+		}, want: []endLine{endedLogLine("WARN", notifier.StateRejected, notifier.ReasonRefused, "nudge", "undelivered …")}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -98,13 +98,13 @@ func TestLog_OneLinePerFailedDelivery(t *testing.T) {
 					options = append([]option{withPolicy(tc.typ, tc.policy)}, options...)
 				}
 				w := newWorld(t, options...)
-				w.provider.answer = script(tc.answers...)
-				d := w.settled(w.accept(request(tc.typ, "k")).ID)
+				w.provider.answer = scriptResults(tc.answers...)
+				d := w.waitEnded(w.accept(newRequest(tc.typ, "k")).ID)
 				if tc.then != nil {
 					tc.then(w, d)
 				}
 				w.stop()
-				if diff := cmp.Diff(tc.want, endLines(t, log.String(), d)); diff != "" {
+				if diff := cmp.Diff(tc.want, parseEndLines(t, log.String(), d)); diff != "" {
 					t.Errorf("(-want +got):\n%s", diff)
 				}
 				if strings.Contains(log.String(), "token-of-k") {
@@ -120,17 +120,17 @@ func TestLog_ResponseAfterSweep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		w := newWorld(t, shared, func(c *delivery.Config, _ map[string]string) { c.Log = slog.New(slog.NewJSONHandler(&log, nil)) })
+		w := newWorld(t, withSharedLedger, func(c *delivery.Config, _ map[string]string) { c.Log = slog.New(slog.NewJSONHandler(&log, nil)) })
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			time.Sleep(time.Minute) // ignore the context's deadline
 			return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, ProviderStatus: "403 token-of-k", ProviderID: "m-1"}
 		}
-		d := w.settled(w.accept(request("nudge", "k")).ID)
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
 		time.Sleep(time.Minute)
 		w.stop()
-		want := []endLine{ended("WARN", notifier.StateUnknown, notifier.ReasonWorkerLost, "nudge", ""),
+		want := []endLine{endedLogLine("WARN", notifier.StateUnknown, notifier.ReasonWorkerLost, "nudge", ""),
 			{Level: "WARN", Msg: "provider responded after the lease was lost", Outcome: "rejected", Reason: "refused", Type: "nudge", Status: "403 …", Provider: "m-1"}}
-		if diff := cmp.Diff(want, endLines(t, log.String(), d)); diff != "" {
+		if diff := cmp.Diff(want, parseEndLines(t, log.String(), d)); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	})

@@ -20,9 +20,9 @@ func TestToSettle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(result(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost))
 		at := time.Now().UTC()
-		d := w.settled(w.accept(request("nudge", "k")).ID)
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
 		got, err := w.engine.ToSettle(t.Context(), "default")
 		if err != nil || len(got) != 1 {
 			t.Fatalf("got %+v, %v; want one group", got, err)
@@ -48,10 +48,10 @@ func TestLate(t *testing.T) {
 		w := newWorld(t, withSlots(1))
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			time.Sleep(10 * time.Second)
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
-		w.accept(request("alert", "first"))
-		w.accept(request("alert", "second"))
+		w.accept(newRequest("alert", "first"))
+		w.accept(newRequest("alert", "second"))
 		time.Sleep(3 * time.Second)
 		if got, err := w.engine.Late(t.Context(), time.Minute); err != nil || len(got) != 0 {
 			t.Errorf("got %+v, %v; want no delivery overdue by a minute", got, err)
@@ -70,7 +70,7 @@ func TestContent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withPolicy("login", strings.Replace(defaultPolicies["alert"], "{required: true}", "{required: true, code: true}", 1)))
-		id := notifier.DeliveryID{Notification: w.accept(request("alert", "k")).ID}
+		id := notifier.DeliveryID{Notification: w.accept(newRequest("alert", "k")).ID}
 		content, err := w.engine.Content(t.Context(), "default", id)
 		var got map[string]string
 		if err != nil || json.Unmarshal(content, &got) != nil || got["title"] != "k" || got["body"] != "hello" {
@@ -81,7 +81,7 @@ func TestContent(t *testing.T) {
 		id.Ordinal = 1
 		_, err = w.engine.Content(t.Context(), "default", id)
 		wantField(t, err, notifier.CodeNotFound, "")
-		_, err = w.engine.Content(t.Context(), "default", notifier.DeliveryID{Notification: w.accept(request("login", "1234")).ID})
+		_, err = w.engine.Content(t.Context(), "default", notifier.DeliveryID{Notification: w.accept(newRequest("login", "1234")).ID})
 		wantField(t, err, notifier.CodeForbidden, "")
 	})
 }
@@ -108,8 +108,8 @@ func TestOverview_UnsupportedByLedger(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ delivery.Ledger }{c.Ledger} })
-		id := w.accept(request("alert", "k")).ID
-		w.settled(id)
+		id := w.accept(newRequest("alert", "k")).ID
+		w.waitEnded(id)
 		_, err := w.engine.Tallies(t.Context(), "default", time.Now(), time.Minute)
 		wantField(t, err, notifier.CodeNotFound, "path")
 		_, err = w.engine.ToSettle(t.Context(), "default")

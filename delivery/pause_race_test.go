@@ -16,16 +16,18 @@ import (
 )
 
 // callBlocker blocks a store or channel call until the test releases it.
-type held struct {
+type callBlocker struct {
 	once    sync.Once
 	reached chan struct{}
 	let     chan struct{}
 }
 
-func newHeld() *held { return &held{reached: make(chan struct{}), let: make(chan struct{})} }
+func newCallBlocker() *callBlocker {
+	return &callBlocker{reached: make(chan struct{}), let: make(chan struct{})}
+}
 
-// stop blocks the first caller.
-func (h *held) stop() {
+// blockOnce blocks the first caller.
+func (h *callBlocker) blockOnce() {
 	h.once.Do(func() {
 		close(h.reached)
 		<-h.let
@@ -34,23 +36,23 @@ func (h *held) stop() {
 
 type heldClaims struct {
 	*claims.Memory
-	held *held
+	held *callBlocker
 }
 
 func (h *heldClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
 	a, err := h.Memory.Acquire(ctx, c, ttl)
-	h.held.stop()
+	h.held.blockOnce()
 	return a, err
 }
 
 // heldChannel blocks before the gate, like a slow connection.
 type heldChannel struct {
 	channels.Channel
-	held *held
+	held *callBlocker
 }
 
 func (h *heldChannel) Send(ctx context.Context, c *channels.Call) channels.Result {
-	h.held.stop()
+	h.held.blockOnce()
 	return h.Channel.Send(ctx, c)
 }
 
@@ -64,7 +66,7 @@ func TestPause_DuringAttempt(t *testing.T) {
 			t.Run(typ+" "+name, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					h := newHeld()
+					h := newCallBlocker()
 					counted := &countedCaps{Memory: caps.NewMemory(), spends: map[string]int{}}
 					w := newWorld(t, withPolicy(typ, defaultPolicies[typ]+capped), func(c *delivery.Config, _ map[string]string) {
 						c.Caps = counted
@@ -77,27 +79,27 @@ func TestPause_DuringAttempt(t *testing.T) {
 						c.Accounts[notifier.ChannelAPNs]["shop"] = shop
 					})
 					var permits atomic.Int64
-					w.ledger.set(func() error { permits.Add(1); return nil }, nil)
-					id := w.accept(request(typ, "k")).ID
+					w.ledger.setFaults(func() error { permits.Add(1); return nil }, nil)
+					id := w.accept(newRequest(typ, "k")).ID
 					<-h.reached
 					p := w.pause(notifier.Pause{Type: typ})
 					close(h.let)
-					w.putAway(id)
+					w.waitPaused(id)
 					if got := w.provider.requests(); got != 0 {
 						t.Errorf("got %d requests after the pause, want none", got)
 					}
 					if n := permits.Load(); n > 0 && !atGate {
 						t.Errorf("%d permits were requested after the pause, want none", n)
 					}
-					if d := w.shown(id); d.PossibleEffects != 0 || len(d.Attempts) > 0 && !atGate {
+					if d := w.readAPI(id); d.PossibleEffects != 0 || len(d.Attempts) > 0 && !atGate {
 						t.Errorf("got %d possible effects and the attempts %+v, want none", d.PossibleEffects, d.Attempts)
 					}
 					w.resume(p.ID)
-					if d := w.settled(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
+					if d := w.waitEnded(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
 						t.Errorf("got %s %s with %d possible effects, want sent with 1", d.State, d.Reason, d.PossibleEffects)
 					}
 					// The cap's only unit is now spent, so the next delivery is denied.
-					if d := w.settled(w.accept(request(typ, "next")).ID); d.Reason != notifier.ReasonCapped {
+					if d := w.waitEnded(w.accept(newRequest(typ, "next")).ID); d.Reason != notifier.ReasonCapped {
 						t.Errorf("the next ended %s %s, want capped", d.State, d.Reason)
 					}
 				})
@@ -110,20 +112,20 @@ func TestPause_DuringAttempt(t *testing.T) {
 func TestPause_ComesWhileTheNodeDrains(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newHeld()
+		h := newCallBlocker()
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
 			shop := c.Accounts[notifier.ChannelAPNs]["shop"]
 			shop.Channel = &heldChannel{shop.Channel, h}
 			c.Accounts[notifier.ChannelAPNs]["shop"] = shop
 		})
-		w.accept(request("nudge", "k"))
+		w.accept(newRequest("nudge", "k"))
 		<-h.reached
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
 			w.stop()
 		}()
-		until(t, "it drains", func() bool { _, err := w.engine.Ready(t.Context()); return err != nil })
+		waitUntil(t, "it drains", func() bool { _, err := w.engine.Ready(t.Context()); return err != nil })
 		if _, err := w.ledger.Pause(t.Context(), notifier.Pause{Type: "nudge", Cause: notifier.PauseOperator}); err != nil {
 			t.Fatal(err)
 		}
@@ -144,8 +146,8 @@ func TestPause_SpendsNoCap(t *testing.T) {
 		w := newWorld(t, withPolicy("alert", defaultPolicies["alert"]+"caps: [{name: one, per: [recipient], limit: 1, window: 1h}]\n"),
 			func(c *delivery.Config, _ map[string]string) { c.Caps = counted })
 		w.pause(notifier.Pause{Type: "alert"})
-		id := w.accept(request("alert", "k")).ID
-		w.putAway(id)
+		id := w.accept(newRequest("alert", "k")).ID
+		w.waitPaused(id)
 		counted.mu.Lock()
 		defer counted.mu.Unlock()
 		if len(counted.spends) != 0 {
@@ -157,12 +159,12 @@ func TestPause_SpendsNoCap(t *testing.T) {
 // lateReturns blocks the first write that requeues a delivery as paused.
 type lateReturns struct {
 	*faultyLedger
-	held *held
+	held *callBlocker
 }
 
 func (l *lateReturns) Return(ctx context.Context, o notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
 	if back[0].Reason == notifier.ReasonPaused {
-		l.held.stop()
+		l.held.blockOnce()
 	}
 	return l.faultyLedger.Return(ctx, o, back)
 }
@@ -171,12 +173,12 @@ func (l *lateReturns) Return(ctx context.Context, o notifier.Owner, back []notif
 func TestPause_RequeuedAfterResume(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newHeld()
+		h := newCallBlocker()
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
 			c.Ledger = &lateReturns{c.Ledger.(*faultyLedger), h}
 		})
 		p := w.pause(notifier.Pause{Type: "nudge"})
-		id := w.accept(request("nudge", "k")).ID
+		id := w.accept(newRequest("nudge", "k")).ID
 		<-h.reached
 		w.resume(p.ID)
 		swept, err := w.ledger.Sweep(t.Context(), 100, false) // has no effect, because the delivery is leased
@@ -184,8 +186,8 @@ func TestPause_RequeuedAfterResume(t *testing.T) {
 			t.Fatalf("got %+v, %v; want nothing swept", swept, err)
 		}
 		close(h.let)
-		w.putAway(id)
-		if d := w.settled(id); d.State != notifier.StateSent {
+		w.waitPaused(id)
+		if d := w.waitEnded(id); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}
 	})

@@ -33,7 +33,7 @@ func (w *world) resume(id string) {
 }
 
 // readAPI returns a notification's first delivery as the API shows it.
-func (w *world) shown(id notifier.ID) notifier.DeliveryState {
+func (w *world) readAPI(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	n, err := w.engine.Notification(w.t.Context(), "default", id)
 	if err != nil {
@@ -42,10 +42,10 @@ func (w *world) shown(id notifier.ID) notifier.DeliveryState {
 	return n.Deliveries[0]
 }
 
-// putAway waits until the ledger has stored the delivery as paused.
-func (w *world) putAway(id notifier.ID) {
+// waitPaused waits until the ledger has stored the delivery as paused.
+func (w *world) waitPaused(id notifier.ID) {
 	w.t.Helper()
-	until(w.t, "the delivery is requeued as paused", func() bool { return w.read(id).Reason == notifier.ReasonPaused })
+	waitUntil(w.t, "the delivery is requeued as paused", func() bool { return w.readStored(id).Reason == notifier.ReasonPaused })
 }
 
 func withRegistry(reg *prometheus.Registry) option {
@@ -53,7 +53,7 @@ func withRegistry(reg *prometheus.Registry) option {
 }
 
 // sumGauge sums the series of a gauge that have all the given label values.
-func gauge(t *testing.T, reg *prometheus.Registry, name string, labels ...string) (sum float64) {
+func sumGauge(t *testing.T, reg *prometheus.Registry, name string, labels ...string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -87,18 +87,18 @@ func TestPause_ByType(t *testing.T) {
 				p := w.pause(notifier.Pause{Type: typ, Why: "a test"})
 				var ids []notifier.ID
 				for i := range 50 {
-					got := w.accept(request(typ, key(i)))
+					got := w.accept(newRequest(typ, numberedKey(i)))
 					if d := got.Fresh.Deliveries[0]; d.State != notifier.StatePending || d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil {
 						t.Fatalf("accepted as %s %s, next attempt %v; want pending paused without a time", d.State, d.Reason, d.NextAttemptAt)
 					}
 					ids = append(ids, got.ID)
 				}
-				if d := w.settled(w.accept(request(other, "other")).ID); d.State != notifier.StateSent {
+				if d := w.waitEnded(w.accept(newRequest(other, "other")).ID); d.State != notifier.StateSent {
 					t.Errorf("the other type ended %s, want sent", d.State)
 				}
 				for _, id := range ids {
-					w.putAway(id)
-					if d := w.shown(id); d.State != notifier.StatePending || d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil || len(d.Attempts) != 0 {
+					w.waitPaused(id)
+					if d := w.readAPI(id); d.State != notifier.StatePending || d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil || len(d.Attempts) != 0 {
 						t.Fatalf("got %+v, want pending paused without attempts or a time", d)
 					}
 				}
@@ -107,7 +107,7 @@ func TestPause_ByType(t *testing.T) {
 				}
 				w.resume(p.ID)
 				for _, id := range ids {
-					if d := w.settled(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
+					if d := w.waitEnded(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
 						t.Errorf("got %s with %d possible effects, want sent with 1", d.State, d.PossibleEffects)
 					}
 				}
@@ -126,13 +126,13 @@ func TestPause_WholeLaneIsNotLeased(t *testing.T) {
 		w := newWorld(t, withRegistry(reg))
 		p := w.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
 		w.pause(notifier.Pause{Account: "shop", Type: "nudge"})
-		id := w.accept(request("nudge", "k")).ID
+		id := w.accept(newRequest("nudge", "k")).ID
 		// Long enough for two polls of the lanes.
-		until(t, "the gauge counts it", func() bool { return gauge(t, reg, "notifier_deliveries", "apns", "pending", "paused") == 1 })
-		if got := gauge(t, reg, "notifier_deliveries", "due"); got != 0 {
+		waitUntil(t, "the gauge counts it", func() bool { return sumGauge(t, reg, "notifier_deliveries", "apns", "pending", "paused") == 1 })
+		if got := sumGauge(t, reg, "notifier_deliveries", "due"); got != 0 {
 			t.Errorf("%v deliveries count as due, want none", got)
 		}
-		if d := w.read(id); d.Reason != notifier.ReasonDue || len(d.Attempts) != 0 {
+		if d := w.readStored(id); d.Reason != notifier.ReasonDue || len(d.Attempts) != 0 {
 			t.Errorf("the row is %s with %d attempts, want untouched", d.Reason, len(d.Attempts))
 		}
 		if n, err := w.engine.ByKey(t.Context(), "default", "k"); err != nil || n.Deliveries[0].Reason != notifier.ReasonPaused {
@@ -141,23 +141,23 @@ func TestPause_WholeLaneIsNotLeased(t *testing.T) {
 		if got, err := w.engine.Ready(t.Context()); err != nil || !cmp.Equal(got, []string{"paused"}) {
 			t.Errorf("ready: got %v, %v; want paused", got, err)
 		}
-		if got := gauge(t, reg, "notifier_pauses", "operator"); got != 2 {
+		if got := sumGauge(t, reg, "notifier_pauses", "operator"); got != 2 {
 			t.Errorf("got %v pauses in the gauge, want 2", got)
 		}
 		w.resume(p.ID)
-		w.putAway(id) // the other pause still applies
+		w.waitPaused(id) // the other pause still applies
 		list, err := w.engine.Pauses(t.Context())
 		if err != nil || len(list) != 1 {
 			t.Fatalf("got %+v, %v; want the other pause", list, err)
 		}
 		w.resume(list[0].ID)
-		if d := w.settled(id); d.State != notifier.StateSent {
+		if d := w.waitEnded(id); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}
 		if got, err := w.engine.Ready(t.Context()); err != nil || len(got) != 0 {
 			t.Errorf("ready: got %v, %v; want nothing degraded", got, err)
 		}
-		if got := gauge(t, reg, "notifier_pauses"); got != 0 {
+		if got := sumGauge(t, reg, "notifier_pauses"); got != 0 {
 			t.Errorf("got %v pauses in the gauge, want none", got)
 		}
 	})
@@ -178,20 +178,20 @@ func TestPause_OfAnotherNode(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := time.Now()
-			until(t, "this node has seen the pause", func() bool { got, err := w.engine.Ready(t.Context()); return err == nil && len(got) > 0 })
+			waitUntil(t, "this node has seen the pause", func() bool { got, err := w.engine.Ready(t.Context()); return err == nil && len(got) > 0 })
 			if took := time.Since(at); took > 2*time.Second {
 				t.Errorf("the pause took effect after %s, want at most 2s", took)
 			}
-			id := w.accept(request("nudge", placed.ID)).ID
+			id := w.accept(newRequest("nudge", placed.ID)).ID
 			// The delivery may be leased briefly before it is requeued.
-			until(t, "it is pending and paused", func() bool { return w.shown(id).Reason == notifier.ReasonPaused })
+			waitUntil(t, "it is pending and paused", func() bool { return w.readAPI(id).Reason == notifier.ReasonPaused })
 			if n := w.provider.requests(); n != i {
 				t.Errorf("got %d requests, want only the earlier %d", n, i)
 			}
 			if _, _, err := w.ledger.Resume(t.Context(), placed.ID, "ann", ""); err != nil {
 				t.Fatal(err)
 			}
-			if d := w.settled(id); d.State != notifier.StateSent {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("got %s, want sent", d.State)
 			}
 		}
@@ -204,15 +204,15 @@ func TestPause_EndsByItself(t *testing.T) {
 		w := newWorld(t)
 		end := time.Now().Add(1500 * time.Millisecond)
 		w.pause(notifier.Pause{Type: "alert", Until: end})
-		id := w.accept(request("alert", "k")).ID
-		w.putAway(id)
-		if at := w.shown(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > time.Millisecond {
+		id := w.accept(newRequest("alert", "k")).ID
+		w.waitPaused(id)
+		if at := w.readAPI(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > time.Millisecond {
 			t.Errorf("the next attempt is at %v, want the end of the pause, %v", at, end)
 		}
-		if at := w.read(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > 2*time.Second {
+		if at := w.readStored(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > 2*time.Second {
 			t.Errorf("the delivery is postponed until %v, want about the end of the pause, %v", at, end)
 		}
-		if d := w.settled(id); d.State != notifier.StateSent || time.Now().Before(end) {
+		if d := w.waitEnded(id); d.State != notifier.StateSent || time.Now().Before(end) {
 			t.Errorf("got %s at %v, want sent after %v", d.State, time.Now(), end)
 		}
 	})
@@ -223,20 +223,20 @@ func TestPause_DeliveriesStillExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		byType := w.pause(notifier.Pause{Type: "nudge"})
-		req := request("nudge", "k")
+		req := newRequest("nudge", "k")
 		req.ExpiresAt = time.Now().Add(time.Second)
 		id := w.accept(req).ID
 		lane := w.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
 		req.Key = "untouched"
 		untouched := w.accept(req).ID
 		for _, id := range []notifier.ID{id, untouched} {
-			if d := w.settled(id); d.State != notifier.StateExpired || d.Reason != notifier.ReasonTooLate {
+			if d := w.waitEnded(id); d.State != notifier.StateExpired || d.Reason != notifier.ReasonTooLate {
 				t.Errorf("got %s %s, want expired too_late", d.State, d.Reason)
 			}
 		}
 		w.resume(byType.ID)
 		w.resume(lane.ID)
-		if d := w.settled(w.accept(request("nudge", "next")).ID); d.State != notifier.StateSent {
+		if d := w.waitEnded(w.accept(newRequest("nudge", "next")).ID); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}
 		if got := w.provider.requests(); got != 1 {
@@ -250,18 +250,18 @@ func TestPause_SurvivesRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		p := w.pause(notifier.Pause{Type: "nudge"})
-		away := w.accept(request("nudge", "away")).ID
-		w.putAway(away)
+		away := w.accept(newRequest("nudge", "away")).ID
+		w.waitPaused(away)
 		w.stop()
 		w = openWorld(t, w.path)
-		fresh := w.accept(request("nudge", "fresh")).ID
-		w.putAway(fresh)
+		fresh := w.accept(newRequest("nudge", "fresh")).ID
+		w.waitPaused(fresh)
 		if got := w.provider.requests(); got != 0 {
 			t.Errorf("got %d requests after the restart, want none", got)
 		}
 		w.resume(p.ID)
 		for _, id := range []notifier.ID{away, fresh} {
-			if d := w.settled(id); d.State != notifier.StateSent {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("got %s, want sent", d.State)
 			}
 		}
@@ -274,8 +274,8 @@ func TestPause_ResumedAndKilled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		p := w.pause(notifier.Pause{Type: "nudge"})
-		id := w.accept(request("nudge", "k")).ID
-		w.putAway(id)
+		id := w.accept(newRequest("nudge", "k")).ID
+		w.waitPaused(id)
 		w.stop()
 		// Write the resume without rescheduling any delivery.
 		w = openWorld(t, w.path, func(c *delivery.Config, _ map[string]string) {
@@ -283,7 +283,7 @@ func TestPause_ResumedAndKilled(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
-		if d := w.settled(id); d.State != notifier.StateSent {
+		if d := w.waitEnded(id); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}
 	})

@@ -46,14 +46,14 @@ func TestClaimFirst_PermitWindow(t *testing.T) {
 		})
 		ids := make([]notifier.ID, messages)
 		for i := range ids {
-			ids[i] = w.accept(request("nudge", key(i))).ID
+			ids[i] = w.accept(newRequest("nudge", numberedKey(i))).ID
 		}
-		until(t, "one batch has its permits", func() bool { return slow.ahead.Load() == batch })
+		waitUntil(t, "one batch has its permits", func() bool { return slow.ahead.Load() == batch })
 		close(slow.connected)
-		until(t, "all are on the wire at once", func() bool { return slow.onWire.Load() == messages })
+		waitUntil(t, "all are on the wire at once", func() bool { return slow.onWire.Load() == messages })
 		close(slow.answered)
 		for _, id := range ids {
-			if d := w.settled(id); d.State != notifier.StateSent {
+			if d := w.waitEnded(id); d.State != notifier.StateSent {
 				t.Errorf("%s ended %s %s", d.ID, d.State, d.Reason)
 			}
 		}

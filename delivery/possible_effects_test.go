@@ -14,10 +14,10 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// stalled is a provider whose first call reaches the gate after its lease has expired.
-type stalled struct{ *provider }
+// stalledProvider is a provider whose first call reaches the gate after its lease has expired.
+type stalledProvider struct{ *provider }
 
-func (s stalled) Send(ctx context.Context, c *channels.Call) channels.Result {
+func (s stalledProvider) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if c.Fence == 1 {
 		<-time.After(4 * time.Second)
 	}
@@ -27,7 +27,7 @@ func (s stalled) Send(ctx context.Context, c *channels.Call) channels.Result {
 // Each delivery is counted once, with the same number of possible effects as in the API.
 func TestPossibleEffects_MetricMatchesAPI(t *testing.T) {
 	t.Parallel()
-	refused := result(notifier.OutcomeRejected, notifier.ReasonRefused)
+	refused := newResult(notifier.OutcomeRejected, notifier.ReasonRefused)
 	for _, tc := range []struct {
 		name, typ string
 		answers   []channels.Result
@@ -41,8 +41,8 @@ func TestPossibleEffects_MetricMatchesAPI(t *testing.T) {
 		{"reply lost, then sent", "alert", []channels.Result{lostReply}, 2, nil},
 		{"every reply lost", "alert", []channels.Result{lostReply, lostReply, lostReply}, 3, nil},
 		{"a stalled worker reports nothing sent", "alert", nil, 1, func(c *delivery.Config, p map[string]string) {
-			lapsing(c, p)
-			withLimits(func(a *delivery.Account) { a.Channel = stalled{a.Channel.(*provider)} })(c, p)
+			withExpiringFirstLease(c, p)
+			withLimits(func(a *delivery.Account) { a.Channel = stalledProvider{a.Channel.(*provider)} })(c, p)
 		}},
 		{"expired", "alert", nil, 0, func(_ *delivery.Config, p map[string]string) {
 			p["alert"] = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 1ns\nlease: 10s\ndata: {n: {required: true}}\n"
@@ -57,14 +57,14 @@ func TestPossibleEffects_MetricMatchesAPI(t *testing.T) {
 					opts = append(opts, tc.with)
 				}
 				w := newWorld(t, opts...)
-				answers := script(tc.answers...)
+				answers := scriptResults(tc.answers...)
 				w.provider.answer = func(ctx context.Context, n int, c *channels.Call) channels.Result {
 					if tc.with != nil {
 						<-time.After(5 * time.Second) // wait for the late report that nothing was sent
 					}
 					return answers(ctx, n, c)
 				}
-				d := w.settled(w.accept(request(tc.typ, "k")).ID)
+				d := w.waitEnded(w.accept(newRequest(tc.typ, "k")).ID)
 				if d.PossibleEffects != tc.want {
 					t.Errorf("the API shows %d possible effects, want %d", d.PossibleEffects, tc.want)
 				}
@@ -72,8 +72,8 @@ func TestPossibleEffects_MetricMatchesAPI(t *testing.T) {
 				if tc.want > 2 {
 					label = "more"
 				}
-				until(t, "it is counted", func() bool { all, _ := reading(t, reg, "notifier_reconciled_deliveries", ""); return all > 0 })
-				if got, _ := reading(t, reg, "notifier_reconciled_deliveries", label); got != 1 {
+				waitUntil(t, "it is counted", func() bool { all, _ := readMetric(t, reg, "notifier_reconciled_deliveries", ""); return all > 0 })
+				if got, _ := readMetric(t, reg, "notifier_reconciled_deliveries", label); got != 1 {
 					t.Errorf("it is not counted with %s effects", label)
 				}
 			})

@@ -27,9 +27,9 @@ const (
 		"data: {n: {required: true}}\nretry: {initial: 1h, factor: 1, max: 1h, max_attempts: 1, max_unknown: 1}\n"
 )
 
-// refuses makes the provider reject each delivery as unprocessed the given number of times.
-func refuses(times int) func(context.Context, int, *channels.Call) channels.Result {
-	return script(slices.Repeat([]channels.Result{unprocessed}, times)...)
+// rejectAsUnprocessed makes the provider reject each delivery as unprocessed the given number of times.
+func rejectAsUnprocessed(times int) func(context.Context, int, *channels.Call) channels.Result {
+	return scriptResults(slices.Repeat([]channels.Result{unprocessed}, times)...)
 }
 
 func withBreaker(slots, after int) option {
@@ -50,7 +50,7 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 		underWay.Add(2 * each)
 		w.provider.answer = func(_ context.Context, n int, _ *channels.Call) channels.Result {
 			if n > 1 {
-				return result(notifier.OutcomeSent, "")
+				return newResult(notifier.OutcomeSent, "")
 			}
 			underWay.Done()
 			underWay.Wait()
@@ -58,10 +58,10 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 		}
 		var ids []notifier.ID
 		for i := range each {
-			ids = append(ids, w.accept(request("nudge", "n"+key(i))).ID, w.accept(request("alert", "a"+key(i))).ID)
+			ids = append(ids, w.accept(newRequest("nudge", "n"+numberedKey(i))).ID, w.accept(newRequest("alert", "a"+numberedKey(i))).ID)
 		}
 		for _, id := range ids {
-			d := w.settled(id)
+			d := w.waitEnded(id)
 			if d.State != notifier.StateSent || d.PossibleEffects != 1 || len(d.Attempts) != 2 || d.Attempts[0].Fence >= d.Attempts[1].Fence {
 				t.Errorf("%s ended %s %s with %d possible effects after %+v; want sent by a second attempt with a new fence",
 					d.ID, d.State, d.Reason, d.PossibleEffects, d.Attempts)
@@ -70,10 +70,10 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 		if got := w.provider.requests(); got != 4*each {
 			t.Errorf("got %d requests, want one for each attempt: %d", got, 4*each)
 		}
-		if slices.Contains(w.degraded(), "account:apns.shop") {
+		if slices.Contains(w.listDegraded(), "account:apns.shop") {
 			t.Error("the breaker is open: a restart counts as a failure")
 		}
-		if got := counter(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got != 0 {
+		if got := sumCounterByLabel(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got != 0 {
 			t.Errorf("the retry budget held back %v deliveries, want none", got)
 		}
 	})
@@ -85,17 +85,17 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, typ := range []string{"nudge", "alert"} {
 			w := newWorld(t, withPolicy("nudge", onceClaimFirst), withPolicy("alert", onceSendFirst), withBreaker(8, 2))
-			w.provider.answer = refuses(20)
+			w.provider.answer = rejectAsUnprocessed(20)
 			for i := range 2 {
-				id := w.accept(request(typ, key(i))).ID
-				until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonBackoff })
-				d := w.read(id)
+				id := w.accept(newRequest(typ, numberedKey(i))).ID
+				waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonBackoff })
+				d := w.readStored(id)
 				if d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 20*time.Minute || len(d.Attempts) != 2 || w.provider.requests() != 2*(i+1) {
 					t.Errorf("%s %d: next attempt at %v after %d requests in total; want two requests each and then the policy's backoff",
 						typ, i, d.NextAttemptAt, w.provider.requests())
 				}
 				// The second of the two requests counts as a failure of the provider.
-				if open := slices.Contains(w.degraded(), "account:apns.shop"); open != (i == 1) {
+				if open := slices.Contains(w.listDegraded(), "account:apns.shop"); open != (i == 1) {
 					t.Errorf("%s %d: the breaker is open: %v, want it to open with the second delivery", typ, i, open)
 				}
 			}
@@ -110,17 +110,17 @@ func TestRestart_ResendSpendsNoRetryBudget(t *testing.T) {
 		const retries = 10 // the initial retry budget of an account
 		reg := prometheus.NewRegistry()
 		w := newWorld(t, withRegistry(reg), withBreaker(retries, 0))
-		w.provider.answer = script(result(notifier.OutcomeUnknown, notifier.ReasonReplyLost), unprocessed)
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost), unprocessed)
 		var ids []notifier.ID
 		for i := range retries {
-			ids = append(ids, w.accept(request("alert", key(i))).ID)
+			ids = append(ids, w.accept(newRequest("alert", numberedKey(i))).ID)
 		}
 		for _, id := range ids {
-			if d := w.settled(id); d.State != notifier.StateSent || len(d.Attempts) != 3 {
+			if d := w.waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 3 {
 				t.Errorf("%s ended %s after %d attempts, want sent after 3", d.ID, d.State, len(d.Attempts))
 			}
 		}
-		if got := counter(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got != 0 {
+		if got := sumCounterByLabel(t, reg, "notifier_retry_budget_exhausted_total", "shop"); got != 0 {
 			t.Errorf("the retry budget held back %v retries, want none", got)
 		}
 	})
@@ -133,13 +133,13 @@ func TestRestart_AServerThatRefusesEverythingOpensTheBreaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slots, after, line = 4, 3, 100
 		w := newWorld(t, withPolicy("nudge", onceClaimFirst), withBreaker(slots, after))
-		w.provider.answer = refuses(5)
+		w.provider.answer = rejectAsUnprocessed(5)
 		p := w.pause(notifier.Pause{Type: "nudge", Why: "to make a line"})
 		for i := range line {
-			w.accept(request("nudge", key(i)))
+			w.accept(newRequest("nudge", numberedKey(i)))
 		}
 		w.resume(p.ID)
-		until(t, "the breaker is open", func() bool { return slices.Contains(w.degraded(), "account:apns.shop") })
+		waitUntil(t, "the breaker is open", func() bool { return slices.Contains(w.listDegraded(), "account:apns.shop") })
 		if got, most := w.provider.requests(), 2*slots+after; got > most {
 			t.Errorf("got %d requests before the breaker opened, want at most %d", got, most)
 		}

@@ -19,11 +19,11 @@ func TestQuietHours(t *testing.T) {
 			if d := got.Fresh.Deliveries[0]; describeStates(got.Fresh) != "pending quiet_hours" || !d.NextAttemptAt.Equal(s.start.Add(to)) {
 				s.t.Errorf("accepted as %s until %v", d.Reason, d.NextAttemptAt)
 			}
-			if d := s.settled(got.ID); d.Attempts[0].Fence != 1 {
+			if d := s.waitEnded(got.ID); d.Attempts[0].Fence != 1 {
 				s.t.Error("the delivery was leased during quiet hours")
 			}
 			s.wantCalls("k:shop", 10*time.Second)
-		}, func(t *testing.T, c *delivery.Config) { withClockOff(t, to-10*time.Second)(c, nil) })
+		}, func(t *testing.T, c *delivery.Config) { withClockOffset(t, to-10*time.Second)(c, nil) })
 		runScenario(t, order+"/retry", policy, func(s *scenario) {
 			s.respond(respondRetryAfter(from))
 			id := s.send(noteRequest("k"))

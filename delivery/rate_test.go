@@ -41,7 +41,7 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	var ids [2][]notifier.ID
 	for n := range each {
 		for i, w := range ws {
-			ids[i] = append(ids[i], w.accept(request("nudge", key(n))).ID)
+			ids[i] = append(ids[i], w.accept(newRequest("nudge", numberedKey(n))).ID)
 		}
 	}
 	var order []int
@@ -58,7 +58,7 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 			t.Errorf("engine %d made %d of the first %d calls", i, got, each)
 		}
 		for _, id := range ids[i] {
-			if d := ws[i].settled(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
+			if d := ws[i].waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 				t.Errorf("%s ended %s after %d attempts, want sent after one", d.ID, d.State, len(d.Attempts))
 			}
 		}

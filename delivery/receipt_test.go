@@ -19,10 +19,10 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// teller is a provider whose callbacks are JSON receipts with a dummy signature.
-type teller struct{ *provider }
+// receiptProvider is a provider whose callbacks are JSON receipts with a dummy signature.
+type receiptProvider struct{ *provider }
 
-func (teller) Receipts(_ string, h http.Header, body []byte) (all []notifier.Receipt, err error) {
+func (receiptProvider) Receipts(_ string, h http.Header, body []byte) (all []notifier.Receipt, err error) {
 	if h.Get("Signed") == "" {
 		return nil, &notifier.Error{Code: notifier.CodeUnauthenticated, Message: "who are you?"}
 	}
@@ -35,11 +35,11 @@ func withReceipts(c *delivery.Config, policies map[string]string) {
 		policies[name] = strings.Replace(body, "{channel: apns}", "{channel: apns, account: shop}", 1)
 	}
 	p, _ := c.Accounts[notifier.ChannelAPNs]["shop"].Channel.(*provider)
-	c.Accounts[notifier.ChannelAPNs] = map[string]delivery.Account{"shop": {Channel: teller{p}}, "other": {Channel: teller{p}}}
+	c.Accounts[notifier.ChannelAPNs] = map[string]delivery.Account{"shop": {Channel: receiptProvider{p}}, "other": {Channel: receiptProvider{p}}}
 }
 
-// tell simulates one provider callback for an account.
-func (w *world) tell(account string, r ...notifier.Receipt) {
+// postReceipt simulates one provider callback for an account.
+func (w *world) postReceipt(account string, r ...notifier.Receipt) {
 	w.t.Helper()
 	body, err := json.Marshal(r)
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *world) tell(account string, r ...notifier.Receipt) {
 	}
 }
 
-func said(id notifier.DeliveryID, s notifier.State, r notifier.Reason) notifier.Receipt {
+func newReceipt(id notifier.DeliveryID, s notifier.State, r notifier.Reason) notifier.Receipt {
 	return notifier.Receipt{Delivery: id, State: s, Reason: r, ProviderStatus: "5 " + string(r), ProviderID: "m-1"}
 }
 
@@ -59,8 +59,8 @@ func TestReceive_ResolvesUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		w := newWorld(t, withReceipts, withRegistry(reg))
-		w.provider.answer = script(lostReply)
-		d := w.settled(w.accept(request("nudge", "k")).ID)
+		w.provider.answer = scriptResults(lostReply)
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
 		if d.State != notifier.StateUnknown {
 			t.Fatalf("got %s, want unknown", d.State)
 		}
@@ -68,20 +68,20 @@ func TestReceive_ResolvesUnknown(t *testing.T) {
 			{notifier.StateSent, notifier.StateSent}, {notifier.StateDelivered, notifier.StateDelivered},
 			{notifier.StateDelivered, notifier.StateDelivered}, {notifier.StateSent, notifier.StateDelivered},
 		} {
-			w.tell("apns.shop", said(d.ID, step.says, ""))
-			if got := w.ending(w.read(d.ID.Notification)); got != (ending{step.want, "", 1, 1}) {
+			w.postReceipt("apns.shop", newReceipt(d.ID, step.says, ""))
+			if got := w.summarizeEnd(w.readStored(d.ID.Notification)); got != (endSummary{step.want, "", 1, 1}) {
 				t.Errorf("after %s: got %+v, want %s", step.says, got, step.want)
 			}
 		}
 		for label, want := range map[string]float64{"unknown": 1, "sent": 1, "delivered": 1} {
-			if got := counter(t, reg, "notifier_finished_total", label); got != want {
+			if got := sumCounterByLabel(t, reg, "notifier_finished_total", label); got != want {
 				t.Errorf("finished as %s: got %v, want %v", label, got, want)
 			}
 		}
-		if got := counter(t, reg, "notifier_repeats_total", "receipt"); got != 2 {
+		if got := sumCounterByLabel(t, reg, "notifier_repeats_total", "receipt"); got != 2 {
 			t.Errorf("got %v repeats, want 2", got)
 		}
-		if got := gauge(t, reg, "notifier_unknown_deliveries"); got != 0 {
+		if got := sumGauge(t, reg, "notifier_unknown_deliveries"); got != 0 {
 			t.Errorf("got %v unknown deliveries, want none", got)
 		}
 	})
@@ -96,14 +96,14 @@ func TestReceive_BeforeTheOutcome(t *testing.T) {
 		answer channels.Result
 		says   notifier.State
 		reason notifier.Reason
-		want   ending
+		want   endSummary
 	}{
-		"send first, lost":             {"alert", lostReply, notifier.StateSent, "", ending{notifier.StateSent, "", 1, 1}},
-		"send first, lost, delivered":  {"alert", lostReply, notifier.StateDelivered, "", ending{notifier.StateDelivered, "", 1, 1}},
-		"send first, lost, refused":    {"alert", lostReply, notifier.StateRejected, notifier.ReasonRefused, ending{notifier.StateRejected, notifier.ReasonRefused, 1, 1}},
-		"send first, sent":             {"alert", result(notifier.OutcomeSent, ""), notifier.StateDelivered, "", ending{notifier.StateDelivered, "", 1, 1}},
-		"claim first, lost, delivered": {"nudge", lostReply, notifier.StateDelivered, "", ending{notifier.StateDelivered, "", 1, 1}},
-		"claim first, sent":            {"nudge", result(notifier.OutcomeSent, ""), notifier.StateDelivered, "", ending{notifier.StateDelivered, "", 1, 1}},
+		"send first, lost":             {"alert", lostReply, notifier.StateSent, "", endSummary{notifier.StateSent, "", 1, 1}},
+		"send first, lost, delivered":  {"alert", lostReply, notifier.StateDelivered, "", endSummary{notifier.StateDelivered, "", 1, 1}},
+		"send first, lost, refused":    {"alert", lostReply, notifier.StateRejected, notifier.ReasonRefused, endSummary{notifier.StateRejected, notifier.ReasonRefused, 1, 1}},
+		"send first, sent":             {"alert", newResult(notifier.OutcomeSent, ""), notifier.StateDelivered, "", endSummary{notifier.StateDelivered, "", 1, 1}},
+		"claim first, lost, delivered": {"nudge", lostReply, notifier.StateDelivered, "", endSummary{notifier.StateDelivered, "", 1, 1}},
+		"claim first, sent":            {"nudge", newResult(notifier.OutcomeSent, ""), notifier.StateDelivered, "", endSummary{notifier.StateDelivered, "", 1, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -111,14 +111,14 @@ func TestReceive_BeforeTheOutcome(t *testing.T) {
 				reg := prometheus.NewRegistry()
 				w := newWorld(t, withReceipts, withRegistry(reg))
 				w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
-					w.tell("apns.shop", said(c.Delivery.ID, tc.says, tc.reason))
+					w.postReceipt("apns.shop", newReceipt(c.Delivery.ID, tc.says, tc.reason))
 					return tc.answer
 				}
-				d := w.settled(w.accept(request(tc.typ, "k")).ID)
-				if diff := cmp.Diff(tc.want, w.ending(d)); diff != "" {
+				d := w.waitEnded(w.accept(newRequest(tc.typ, "k")).ID)
+				if diff := cmp.Diff(tc.want, w.summarizeEnd(d)); diff != "" {
 					t.Errorf("(-want +got):\n%s", diff)
 				}
-				if got := counter(t, reg, "notifier_finished_total", string(tc.want.State)); got != 1 {
+				if got := sumCounterByLabel(t, reg, "notifier_finished_total", string(tc.want.State)); got != 1 {
 					t.Errorf("finished as %s: got %v, want 1", tc.want.State, got)
 				}
 			})
@@ -134,21 +134,21 @@ func TestReceive_Suppresses(t *testing.T) {
 		registered time.Time
 		want       notifier.SuppressionCause
 	}{
-		"dead":                                   {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonInvalidAddress), time.Time{}, notifier.CauseInvalidAddress},
+		"dead":                                   {newReceipt(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonInvalidAddress), time.Time{}, notifier.CauseInvalidAddress},
 		"invalid before it was registered again": {notifier.Receipt{State: notifier.StateRejected, Reason: notifier.ReasonInvalidAddress, At: died}, died.Add(time.Hour), ""},
-		"refused":                                {said(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonRefused), time.Time{}, ""},
-		"delivered":                              {said(notifier.DeliveryID{}, notifier.StateDelivered, ""), time.Time{}, ""},
+		"refused":                                {newReceipt(notifier.DeliveryID{}, notifier.StateRejected, notifier.ReasonRefused), time.Time{}, ""},
+		"delivered":                              {newReceipt(notifier.DeliveryID{}, notifier.StateDelivered, ""), time.Time{}, ""},
 		"complaint":                              {notifier.Receipt{State: notifier.StateDelivered, Complaint: true}, time.Time{}, notifier.CauseComplaint},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, withReceipts)
 			began := time.Now()
-			d := w.settled(w.accept(to("nudge", "k", "x", tc.registered)).ID)
+			d := w.waitEnded(w.accept(requestTo("nudge", "k", "x", tc.registered)).ID)
 			ended := time.Now()
 			tc.receipt.Delivery = d.ID
-			w.tell("apns.shop", tc.receipt)
-			list := w.suppressions()
+			w.postReceipt("apns.shop", tc.receipt)
+			list := w.listSuppressions()
 			if tc.want == "" {
 				if len(list) != 0 {
 					t.Fatalf("got %+v, want none", list)
@@ -163,8 +163,8 @@ func TestReceive_Suppresses(t *testing.T) {
 			}
 			// A duplicate receipt does not restore a suppression that an operator removed.
 			w.unsuppress(list[0].ID)
-			w.tell("apns.shop", tc.receipt)
-			if list := w.suppressions(); len(list) != 0 {
+			w.postReceipt("apns.shop", tc.receipt)
+			if list := w.listSuppressions(); len(list) != 0 {
 				t.Errorf("a duplicate receipt created %+v", list)
 			}
 		})
@@ -176,10 +176,10 @@ func TestReceive_SuppressionBrakeApplies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, withReceipts)
 		for i := range 20 {
-			d := w.settled(w.accept(request("nudge", key(i))).ID)
-			w.tell("apns.shop", said(d.ID, notifier.StateRejected, notifier.ReasonInvalidAddress))
+			d := w.waitEnded(w.accept(newRequest("nudge", numberedKey(i))).ID)
+			w.postReceipt("apns.shop", newReceipt(d.ID, notifier.StateRejected, notifier.ReasonInvalidAddress))
 		}
-		if n := len(w.suppressions()); n != 10 {
+		if n := len(w.listSuppressions()); n != 10 {
 			t.Errorf("got %d suppressions, want 10 and then no more", n)
 		}
 	})
@@ -190,9 +190,9 @@ func TestReceive_IgnoredReceipts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
 		w := openWorld(t, path, withReceipts)
-		d := w.settled(w.accept(request("nudge", "k")).ID)
-		w.tell("apns.other", said(d.ID, notifier.StateRejected, notifier.ReasonInvalidAddress))
-		w.tell("apns.shop", said(notifier.DeliveryID{Notification: notifier.ID{1}}, notifier.StateDelivered, ""))
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
+		w.postReceipt("apns.other", newReceipt(d.ID, notifier.StateRejected, notifier.ReasonInvalidAddress))
+		w.postReceipt("apns.shop", newReceipt(notifier.DeliveryID{Notification: notifier.ID{1}}, notifier.StateDelivered, ""))
 		for account, want := range map[string]notifier.Code{"apns.shop": notifier.CodeUnauthenticated, "apns": notifier.CodeNotFound,
 			"apns.none": notifier.CodeNotFound, "sms.shop": notifier.CodeNotFound, "": notifier.CodeNotFound} {
 			var e *notifier.Error
@@ -200,7 +200,7 @@ func TestReceive_IgnoredReceipts(t *testing.T) {
 				t.Errorf("%q: got %v, want %s", account, err, want)
 			}
 		}
-		if got := w.read(d.ID.Notification); got.State != notifier.StateSent || len(got.Receipts) != 0 || len(w.suppressions()) != 0 {
+		if got := w.readStored(d.ID.Notification); got.State != notifier.StateSent || len(got.Receipts) != 0 || len(w.listSuppressions()) != 0 {
 			t.Errorf("got %+v, want sent with no receipts or suppressions", got)
 		}
 	})
@@ -212,16 +212,16 @@ func TestReceive_UnmatchedIsAppliedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
 		w := openWorld(t, path, withReceipts)
-		d := w.settled(w.accept(request("nudge", "k")).ID)
-		r := said(d.ID, notifier.StateDelivered, "")
+		d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
+		r := newReceipt(d.ID, notifier.StateDelivered, "")
 		r.Channel, r.Account = notifier.ChannelAPNs, "shop"
 		if err := w.ledger.KeepReceipt(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 		w.stop()
 		w = openWorld(t, path, withReceipts) // matches receipts at startup
-		until(t, "the receipt found its delivery", func() bool { return w.read(d.ID.Notification).State == notifier.StateDelivered })
-		until(t, "the stored receipt is deleted", func() bool {
+		waitUntil(t, "the receipt found its delivery", func() bool { return w.readStored(d.ID.Notification).State == notifier.StateDelivered })
+		waitUntil(t, "the stored receipt is deleted", func() bool {
 			found, _, err := w.ledger.KeptReceipts(t.Context(), time.Hour, 1)
 			return err == nil && len(found) == 0
 		})

@@ -18,7 +18,7 @@ import (
 )
 
 // receiverWorld is a world in which one account sends to many receivers, addressed by URL.
-type town struct {
+type receiverWorld struct {
 	*world
 	mu sync.Mutex
 	// answers maps a host to its response. Other hosts return success.
@@ -34,17 +34,17 @@ type town struct {
 // interval, so an open account breaker fails the test.
 const soon = 5 * time.Second
 
-func newTown(t *testing.T, slots, after int, opts ...option) *town {
+func newReceiverWorld(t *testing.T, slots, after int, opts ...option) *receiverWorld {
 	t.Helper()
 	toURL := func(policy string) string { return strings.Replace(policy, "channel: apns", "channel: webpush", 1) }
-	opts = append([]option{withPolicy("order", toURL(patient)), withPolicy("digest", toURL(strings.Replace(patient, "send_first", "claim_first", 1))),
+	opts = append([]option{withPolicy("order", toURL(manyRetriesPolicy)), withPolicy("digest", toURL(strings.Replace(manyRetriesPolicy, "send_first", "claim_first", 1))),
 		func(c *delivery.Config, _ map[string]string) {
-			c.Kinds[notifier.ChannelWebPush] = kind{notifier.ChannelWebPush}
+			c.Kinds[notifier.ChannelWebPush] = fakeKind{notifier.ChannelWebPush}
 			c.Accounts[notifier.ChannelWebPush] = map[string]delivery.Account{"site": {
 				Channel: c.Accounts[notifier.ChannelAPNs]["shop"].Channel, MaxInFlight: slots, Breaker: delivery.Breaker{After: after, Probe: 10 * time.Second},
 			}}
 		}}, opts...)
-	w := &town{world: newWorld(t, opts...), answers: map[string]channels.Result{}, takes: map[string]time.Duration{},
+	w := &receiverWorld{world: newWorld(t, opts...), answers: map[string]channels.Result{}, takes: map[string]time.Duration{},
 		calls: map[string]int{}, most: map[string]int{}, ended: map[string]int{}}
 	w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 		host := strings.Split(c.Delivery.Address.Value, "/")[2]
@@ -66,8 +66,8 @@ func newTown(t *testing.T, slots, after int, opts ...option) *town {
 	return w
 }
 
-// says sets a receiver's response. nil means success.
-func (w *town) says(host string, res *channels.Result) {
+// setResponse sets a receiver's response. nil means success.
+func (w *receiverWorld) setResponse(host string, res *channels.Result) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if delete(w.answers, host); res != nil {
@@ -76,7 +76,7 @@ func (w *town) says(host string, res *channels.Result) {
 }
 
 // waitEndedAfterProbe is like waitEnded but allows enough time for a breaker probe.
-func (w *town) patiently(id notifier.ID) notifier.DeliveryState {
+func (w *receiverWorld) waitEndedAfterProbe(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	for range 10 {
 		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
@@ -86,32 +86,32 @@ func (w *town) patiently(id notifier.ID) notifier.DeliveryState {
 			break
 		}
 	}
-	return w.settled(id)
+	return w.waitEnded(id)
 }
 
-// pace sets how long each call to a receiver takes from now on.
-func (w *town) pace(host string, takes time.Duration) {
+// setLatency sets how long each call to a receiver takes from now on.
+func (w *receiverWorld) setLatency(host string, takes time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.takes[host] = takes
 }
 
 // callsInFlight returns the number of unfinished calls to a receiver.
-func (w *town) under(host string) int {
+func (w *receiverWorld) callsInFlight(host string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.calls[host]
 }
 
-func (w *town) had(host string) int {
+func (w *receiverWorld) finishedCalls(host string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.ended[host]
 }
 
-func (w *town) write(typ, host string) notifier.ID {
+func (w *receiverWorld) sendTo(typ, host string) notifier.ID {
 	w.last++
-	req := request(typ, key(w.last))
+	req := newRequest(typ, numberedKey(w.last))
 	req.To = map[notifier.Channel][]notifier.Address{notifier.ChannelWebPush: {{Value: fmt.Sprintf("https://%s/%d", host, w.last)}}}
 	return w.accept(req).ID
 }
@@ -125,38 +125,38 @@ func TestReceivers_OneIsDead(t *testing.T) {
 		takes time.Duration
 		res   channels.Result
 	}{
-		"503":                         {16, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError)},
-		"no answer":                   {16, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
-		"dial refused, one at a time": {1, 0, result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)},
+		"503":                         {16, 0, newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)},
+		"no answer":                   {16, 20 * time.Second, newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
+		"dial refused, one at a time": {1, 0, newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				const after, rounds = 5, 20
 				reg := prometheus.NewRegistry()
-				w := newTown(t, tc.slots, after, withRegistry(reg))
-				w.says("dead", &tc.res)
-				w.pace("dead", tc.takes)
+				w := newReceiverWorld(t, tc.slots, after, withRegistry(reg))
+				w.setResponse("dead", &tc.res)
+				w.setLatency("dead", tc.takes)
 				var waiting []notifier.ID
 				for i := range rounds {
-					waiting = append(waiting, w.write("digest", "dead"), w.write("order", "dead"))
+					waiting = append(waiting, w.sendTo("digest", "dead"), w.sendTo("order", "dead"))
 					for _, typ := range []string{"digest", "order"} {
 						began := time.Now()
-						if d := w.settled(w.write(typ, fmt.Sprint("alive-", i%7))); d.State != notifier.StateSent || time.Since(began) > soon {
+						if d := w.waitEnded(w.sendTo(typ, fmt.Sprint("alive-", i%7))); d.State != notifier.StateSent || time.Since(began) > soon {
 							t.Fatalf("round %d: a message to a healthy receiver is %s after %v, want sent immediately", i, d.State, time.Since(began))
 						}
 					}
 					time.Sleep(15 * time.Second)
 				}
-				if gauge(t, reg, "notifier_breaker_state") != 0 || len(w.degraded()) > 0 {
-					t.Errorf("the account is reported as blocked: %v", w.degraded())
+				if sumGauge(t, reg, "notifier_breaker_state") != 0 || len(w.listDegraded()) > 0 {
+					t.Errorf("the account is reported as blocked: %v", w.listDegraded())
 				}
 				requests := w.provider.requests()
-				w.says("dead", nil)
-				w.pace("dead", 0)
+				w.setResponse("dead", nil)
+				w.setLatency("dead", 0)
 				unknown, fences := 0, 0
 				for _, id := range waiting {
-					d := w.patiently(id)
+					d := w.waitEndedAfterProbe(id)
 					switch {
 					case d.State == notifier.StateUnknown:
 						unknown++
@@ -184,41 +184,41 @@ func TestReceivers_OneIsDead(t *testing.T) {
 // No kind of failure at one receiver delays other receivers or blocks the account.
 func TestReceivers_FailuresAreIsolated(t *testing.T) {
 	t.Parallel()
-	throttled := result(notifier.OutcomeNotSent, notifier.ReasonThrottled)
+	throttled := newResult(notifier.OutcomeNotSent, notifier.ReasonThrottled)
 	throttled.RetryAfter = time.Hour
 	for name, tc := range map[string]struct {
 		takes time.Duration
 		res   channels.Result
 	}{
-		"503":                        {0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError)},
-		"timeout":                    {20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
-		"hangs up":                   {0, result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
-		"hangs up late":              {15 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
-		"no such name, or no route":  {0, result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)},
-		"wants a client certificate": {0, result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)},
+		"503":                        {0, newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)},
+		"timeout":                    {20 * time.Second, newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut)},
+		"hangs up":                   {0, newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
+		"hangs up late":              {15 * time.Second, newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)},
+		"no such name, or no route":  {0, newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)},
+		"wants a client certificate": {0, newResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)},
 		"429 for an hour":            {0, throttled},
-		"moved":                      {0, result(notifier.OutcomeRejected, notifier.ReasonRefused)},
-		"gone":                       {0, result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)},
-		"slow":                       {10 * time.Second, result(notifier.OutcomeSent, notifier.ReasonNone)},
+		"moved":                      {0, newResult(notifier.OutcomeRejected, notifier.ReasonRefused)},
+		"gone":                       {0, newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)},
+		"slow":                       {10 * time.Second, newResult(notifier.OutcomeSent, notifier.ReasonNone)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newTown(t, 8, 5)
-				w.says("bad", &tc.res)
-				w.pace("bad", tc.takes)
+				w := newReceiverWorld(t, 8, 5)
+				w.setResponse("bad", &tc.res)
+				w.setLatency("bad", tc.takes)
 				for range 3 {
 					for range 8 {
-						w.write("order", "bad")
-						w.write("digest", "bad")
+						w.sendTo("order", "bad")
+						w.sendTo("digest", "bad")
 					}
 					for _, typ := range []string{"order", "digest"} {
 						began := time.Now()
-						if d := w.settled(w.write(typ, "good")); d.State != notifier.StateSent || time.Since(began) > soon {
+						if d := w.waitEnded(w.sendTo(typ, "good")); d.State != notifier.StateSent || time.Since(began) > soon {
 							t.Errorf("%s: a message to a healthy receiver is %s after %v, want sent immediately", typ, d.State, time.Since(began))
 						}
 					}
-					if slices.Contains(w.degraded(), "account:webpush.site") {
+					if slices.Contains(w.listDegraded(), "account:webpush.site") {
 						t.Error("the account is reported as blocked")
 					}
 					time.Sleep(5 * time.Second)
@@ -232,23 +232,23 @@ func TestReceivers_FailuresAreIsolated(t *testing.T) {
 func TestReceivers_SeparateRetryBudgets(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newTown(t, 16, 5, func(c *delivery.Config, _ map[string]string) {
+		w := newReceiverWorld(t, 16, 5, func(c *delivery.Config, _ map[string]string) {
 			site := c.Accounts[notifier.ChannelWebPush]["site"]
 			site.RetryBudget = channels.DefaultRetryBudget
 			c.Accounts[notifier.ChannelWebPush]["site"] = site
 		})
-		w.says("moved", &gone)
+		w.setResponse("moved", &transientRejection)
 		for range 60 {
-			w.write("order", "moved")
+			w.sendTo("order", "moved")
 		}
-		until(t, "the receiver has been tried again", func() bool { return w.had("moved") > 70 })
-		failed := result(notifier.OutcomeUnknown, notifier.ReasonProviderError)
-		w.says("good", &failed)
+		waitUntil(t, "the receiver has been tried again", func() bool { return w.finishedCalls("moved") > 70 })
+		failed := newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError)
+		w.setResponse("good", &failed)
 		began := time.Now()
-		id := w.write("order", "good")
-		until(t, "the other receiver has failed", func() bool { return w.had("good") == 1 })
-		w.says("good", nil)
-		if d := w.patiently(id); d.State != notifier.StateSent || time.Since(began) > soon {
+		id := w.sendTo("order", "good")
+		waitUntil(t, "the other receiver has failed", func() bool { return w.finishedCalls("good") == 1 })
+		w.setResponse("good", nil)
+		if d := w.waitEndedAfterProbe(id); d.State != notifier.StateSent || time.Since(began) > soon {
 			t.Errorf("a message to another receiver is %s after %v, want a prompt retry", d.State, time.Since(began))
 		}
 	})
@@ -261,36 +261,36 @@ func TestReceivers_NoneCanBeReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const receivers, after = 12, 5
 		reg := prometheus.NewRegistry()
-		w := newTown(t, 16, after, withRegistry(reg))
-		away := result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
+		w := newReceiverWorld(t, 16, after, withRegistry(reg))
+		away := newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
 		each := func(do func(host string)) {
 			for i := range receivers {
 				do(fmt.Sprint("shop-", i))
 			}
 		}
-		each(func(host string) { w.says(host, &away) })
+		each(func(host string) { w.setResponse(host, &away) })
 		var ids []notifier.ID
 		for range 3 {
-			each(func(host string) { ids = append(ids, w.write("digest", host), w.write("order", host)) })
+			each(func(host string) { ids = append(ids, w.sendTo("digest", host), w.sendTo("order", host)) })
 		}
-		until(t, "the account's breaker is open", func() bool { return gauge(t, reg, "notifier_breaker_state") == 2 })
+		waitUntil(t, "the account's breaker is open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") == 2 })
 		time.Sleep(time.Second)
 		before := w.provider.requests()
 		time.Sleep(time.Minute)
 		if calls := w.provider.requests() - before; calls < 5 || calls > 7 {
 			t.Errorf("%d calls in a minute, want a probe every ten seconds", calls)
 		}
-		each(func(host string) { w.says(host, nil) })
+		each(func(host string) { w.setResponse(host, nil) })
 		began := time.Now()
 		for _, id := range ids {
-			if d := w.patiently(id); d.State != notifier.StateSent {
+			if d := w.waitEndedAfterProbe(id); d.State != notifier.StateSent {
 				t.Errorf("%s ended %s %s, want sent", d.ID, d.State, d.Reason)
 			}
 		}
 		if took := time.Since(began); took > time.Minute {
 			t.Errorf("all were sent after %v, want it soon after a probe", took)
 		}
-		if gauge(t, reg, "notifier_breaker_state") != 0 {
+		if sumGauge(t, reg, "notifier_breaker_state") != 0 {
 			t.Error("the account is still reported as blocked")
 		}
 	})
@@ -302,22 +302,22 @@ func TestReceivers_AllBreakersOpen(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
-		w := newTown(t, 8, 3, withRegistry(reg))
-		away := result(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
-		w.says("only", &away)
+		w := newReceiverWorld(t, 8, 3, withRegistry(reg))
+		away := newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable)
+		w.setResponse("only", &away)
 		var ids []notifier.ID
 		for range 5 {
-			ids = append(ids, w.write("order", "only"))
+			ids = append(ids, w.sendTo("order", "only"))
 		}
-		until(t, "the metric has the account's breaker open", func() bool { return gauge(t, reg, "notifier_breaker_state") == 2 })
-		if got := w.degraded(); !slices.Contains(got, "account:webpush.site") {
+		waitUntil(t, "the metric has the account's breaker open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") == 2 })
+		if got := w.listDegraded(); !slices.Contains(got, "account:webpush.site") {
 			t.Errorf("degraded parts are %v, want the account included", got)
 		}
-		w.says("only", nil)
+		w.setResponse("only", nil)
 		for _, id := range ids {
-			w.patiently(id)
+			w.waitEndedAfterProbe(id)
 		}
-		if got := w.degraded(); len(got) > 0 {
+		if got := w.listDegraded(); len(got) > 0 {
 			t.Errorf("degraded parts are %v after the receiver recovered, want none", got)
 		}
 	})
@@ -333,40 +333,40 @@ func TestReceivers_OutageLossIsLimited(t *testing.T) {
 		res   channels.Result
 		most  int
 	}{
-		"idle, 503":     {0, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 5},
-		"idle, timeout": {0, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 5},
-		"busy, 503":     {30, 0, result(notifier.OutcomeUnknown, notifier.ReasonProviderError), 30},
-		"busy, timeout": {30, 20 * time.Second, result(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 30},
+		"idle, 503":     {0, 0, newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), 5},
+		"idle, timeout": {0, 20 * time.Second, newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 5},
+		"busy, 503":     {30, 0, newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), 30},
+		"busy, timeout": {30, 20 * time.Second, newResult(notifier.OutcomeUnknown, notifier.ReasonTimeOut), 30},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newTown(t, 40, 5)
+				w := newReceiverWorld(t, 40, 5)
 				var ids []notifier.ID
 				write := func(n int) {
 					for range n {
-						ids = append(ids, w.write("digest", "dead"))
+						ids = append(ids, w.sendTo("digest", "dead"))
 					}
 				}
 				if tc.busy > 0 {
-					w.pace("dead", 5*time.Second)
+					w.setLatency("dead", 5*time.Second)
 					write(1)
-					until(t, "one call is in flight", func() bool { return w.under("dead") == 1 })
-					w.pace("dead", 0)
-					w.settled(w.write("digest", "dead")) // the receiver is known to be quick
-					w.pace("dead", 5*time.Second)
+					waitUntil(t, "one call is in flight", func() bool { return w.callsInFlight("dead") == 1 })
+					w.setLatency("dead", 0)
+					w.waitEnded(w.sendTo("digest", "dead")) // the receiver is known to be quick
+					w.setLatency("dead", 5*time.Second)
 					write(tc.busy - 1)
-					until(t, "all calls are in flight", func() bool { return w.under("dead") == tc.busy })
+					waitUntil(t, "all calls are in flight", func() bool { return w.callsInFlight("dead") == tc.busy })
 				}
-				w.says("dead", &tc.res)
-				w.pace("dead", tc.takes)
+				w.setResponse("dead", &tc.res)
+				w.setLatency("dead", tc.takes)
 				write(60)
 				const probes = 3 // after 10, 30 and 70 seconds, or later if each times out
 				time.Sleep(90 * time.Second)
-				w.says("dead", nil)
+				w.setResponse("dead", nil)
 				unknown := 0
 				for _, id := range ids {
-					if d := w.patiently(id); d.State == notifier.StateUnknown {
+					if d := w.waitEndedAfterProbe(id); d.State == notifier.StateUnknown {
 						unknown++
 					} else if d.State != notifier.StateSent {
 						t.Errorf("%s ended %s %s, want sent or unknown", d.ID, d.State, d.Reason)
@@ -386,25 +386,25 @@ func TestReceivers_OneIsSlow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const slots, n = 20, 60
-		w := newTown(t, slots, 5)
-		w.pace("slow", 3*time.Second)
-		w.pace("quick", 100*time.Millisecond)
+		w := newReceiverWorld(t, slots, 5)
+		w.setLatency("slow", 3*time.Second)
+		w.setLatency("quick", 100*time.Millisecond)
 		began := time.Now()
 		var slow, quick []notifier.ID
 		for range n {
-			slow = append(slow, w.write("order", "slow"))
+			slow = append(slow, w.sendTo("order", "slow"))
 		}
 		for range n {
-			quick = append(quick, w.write("digest", "quick"))
+			quick = append(quick, w.sendTo("digest", "quick"))
 		}
 		for _, id := range quick {
-			w.settled(id)
+			w.waitEnded(id)
 		}
-		if had := w.had("slow"); had > n/2 {
+		if had := w.finishedCalls("slow"); had > n/2 {
 			t.Errorf("the slow receiver had %d of %d messages before the quick one had all", had, n)
 		}
 		for _, id := range slow {
-			if d := w.settled(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
+			if d := w.waitEnded(id); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 				t.Errorf("%s ended %s after %d attempts, want sent by the first", d.ID, d.State, len(d.Attempts))
 			}
 		}

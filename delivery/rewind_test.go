@@ -30,7 +30,7 @@ type markedLedger struct {
 	asked []string
 }
 
-func (m *markedLedger) use(c *delivery.Config, _ map[string]string) {
+func (m *markedLedger) installInto(c *delivery.Config, _ map[string]string) {
 	m.faultyLedger = c.Ledger.(*faultyLedger)
 	c.Ledger = m
 }
@@ -81,9 +81,9 @@ func (m *markedLedger) rewind() {
 func wantRewound(t *testing.T, w *world, s *sharedStore) {
 	t.Helper()
 	w.awaitDegraded(s.reg, "paused", "ledger_rewound")
-	held := w.accept(request("nudge", "held")).ID
+	held := w.accept(newRequest("nudge", "held")).ID
 	w.wantSent("alert", "goes on")
-	w.putAway(held) // it may have been leased briefly when the other pause ended
+	w.waitPaused(held) // it may have been leased briefly when the other pause ended
 	list, err := w.engine.Pauses(t.Context())
 	if err != nil || len(list) != 1 {
 		t.Fatalf("got the pauses %+v, %v; want one", list, err)
@@ -93,16 +93,16 @@ func wantRewound(t *testing.T, w *world, s *sharedStore) {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 	w.resume(list[0].ID)
-	if d := w.settled(held); d.State != notifier.StateSent {
+	if d := w.waitEnded(held); d.State != notifier.StateSent {
 		t.Errorf("got %s %s after it was resumed, want sent", d.State, d.Reason)
 	}
-	s.set(func() { s.kept = "" }) // the mark reappears after the next check
-	until(t, "a new mark is stored", func() bool {
+	s.withLock(func() { s.kept = "" }) // the mark reappears after the next check
+	waitUntil(t, "a new mark is stored", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.kept != ""
 	})
-	if got := w.degraded(); len(got) != 0 {
+	if got := w.listDegraded(); len(got) != 0 {
 		t.Errorf("degraded parts are %v after the resume, want none", got)
 	}
 }
@@ -112,24 +112,24 @@ func TestRewound_AtTheStartBeforeAnyLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first := newWorld(t)
 		persons := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs}) // its rows stay due
-		due := first.accept(request("nudge", "a")).ID
+		due := first.accept(newRequest("nudge", "a")).ID
 		first.stop()
 
 		s, ledger := newSharedStore(), &markedLedger{rewound: true, forgetful: true}
 		s.kept = "mark of a lost commit"
-		w := openWorld(t, first.path, s.use, ledger.use)
+		w := openWorld(t, first.path, s.installInto, ledger.installInto)
 		ledger.mu.Lock()
 		if got := ledger.asked[0]; got != s.kept {
 			t.Errorf("the first mark checked was %q, want the one in the store", got)
 		}
 		ledger.mu.Unlock()
-		w.putAway(due) // leased and then requeued
+		w.waitPaused(due) // leased and then requeued
 		w.resume(persons.ID)
 		if n := w.provider.requests(); n != 0 {
 			t.Errorf("got %d requests, want none before it is resumed", n)
 		}
 		wantRewound(t, w, s)
-		if d := w.settled(due); d.State != notifier.StateSent {
+		if d := w.waitEnded(due); d.State != notifier.StateSent {
 			t.Errorf("got %s %s after it was resumed, want sent", d.State, d.Reason)
 		}
 	})
@@ -139,7 +139,7 @@ func TestRewound_WhileRunning(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, ledger := newSharedStore(), &markedLedger{}
-		w := newWorld(t, s.use, ledger.use)
+		w := newWorld(t, s.installInto, ledger.installInto)
 		w.awaitDegraded(s.reg)
 		ledger.rewind()
 		wantRewound(t, w, s)
@@ -152,14 +152,14 @@ func TestRewound_DetectedAfterRedisRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ledger := newSharedStore(), &markedLedger{rewound: true}
 		s.away, s.kept = true, "mark of a lost commit"
-		w := newWorld(t, s.use, ledger.use)
+		w := newWorld(t, s.installInto, ledger.installInto)
 		w.awaitDegraded(s.reg, "redis", "caps_rebuilding")
 		ledger.mu.Lock()
 		if len(ledger.asked) != 0 {
 			t.Errorf("checked the marks %q while the store was unavailable, want none", ledger.asked)
 		}
 		ledger.mu.Unlock()
-		s.set(func() { s.away = false })
+		s.withLock(func() { s.away = false })
 		wantRewound(t, w, s)
 	})
 }
@@ -169,12 +169,12 @@ func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, ledger := newSharedStore(), &markedLedger{}
-		w := newWorld(t, s.use, ledger.use)
+		w := newWorld(t, s.installInto, ledger.installInto)
 		for n := int64(1); n < 3; n++ {
 			ledger.changes.Store(n)
-			until(t, "it is trusted", func() bool { return ledger.trusted.Load() == n })
+			waitUntil(t, "it is trusted", func() bool { return ledger.trusted.Load() == n })
 		}
-		if got := w.degraded(); slices.Contains(got, "ledger_rewound") {
+		if got := w.listDegraded(); slices.Contains(got, "ledger_rewound") {
 			t.Errorf("degraded parts are %v, want no ledger_rewound", got)
 		}
 	})

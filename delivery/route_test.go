@@ -78,7 +78,7 @@ func TestRoute(t *testing.T) {
 		s.wantEnd(s.send(req), gaveUp+", sent")
 		s.wantCalls("both:shop both:shop fcm:shop fcm:main", deadline)
 	}, func(_ *testing.T, c *delivery.Config) {
-		c.Kinds[notifier.ChannelFCM], c.Accounts[notifier.ChannelFCM] = kind{notifier.ChannelFCM}, c.Accounts[notifier.ChannelAPNs]
+		c.Kinds[notifier.ChannelFCM], c.Accounts[notifier.ChannelFCM] = fakeKind{notifier.ChannelFCM}, c.Accounts[notifier.ChannelAPNs]
 	})
 	runScenario(t, "capped", sendFirst+pushThenEmail+onePerHour, func(s *scenario) {
 		s.send(noteRequest("k"))
@@ -104,7 +104,7 @@ func TestRoute(t *testing.T) {
 		id := s.send(noteRequest("k"))
 		s.wantEnd(id, "rejected bad_content, unknown reply_lost")
 		pause := s.pause(notifier.Pause{Type: "note", Why: "a test"})
-		receipt := said(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered, "")
+		receipt := newReceipt(notifier.DeliveryID{Notification: id, Ordinal: 1}, notifier.StateDelivered, "")
 		_, _, err := s.engine.Resolve(s.t.Context(), "default", notifier.Resolution{ID: receipt.Delivery, Force: true})
 		err = errors.Join(err, s.redriveFirst(id), s.ledger.Witness(s.t.Context(), "m-1", []notifier.Evidence{receipt.Evidence()}))
 		if err != nil {
@@ -118,7 +118,7 @@ func TestRoute(t *testing.T) {
 		ids := make([]notifier.ID, 300) // more than one batch of due routes
 		for i := range ids {
 			s.respond(down)
-			ids[i] = s.send(noteRequest(key(i)))
+			ids[i] = s.send(noteRequest(numberedKey(i)))
 		}
 		time.Sleep(deadline + 1500*time.Millisecond)
 		for _, id := range ids {
@@ -157,13 +157,13 @@ func TestRoute_UnreachedNeedsAttention(t *testing.T) {
 		if e, ok := errors.AsType[*notifier.Error](s.redriveFirst(id)); !ok || e.Code != notifier.CodeStateConflict || e.Details["suppression"] != blocker.ID {
 			s.t.Errorf("redrive: got %+v, want a conflict that names %s", e, blocker.ID)
 		}
-		if _, err := s.engine.RedriveAll(ctx, selection(notifier.Filter{State: notifier.StateSuppressed}), notifier.Redrive{}); err == nil {
+		if _, err := s.engine.RedriveAll(ctx, newSelection(notifier.Filter{State: notifier.StateSuppressed}), notifier.Redrive{}); err == nil {
 			s.t.Error("a bulk redrive of suppressed deliveries was accepted without a reason")
 		}
 		if _, err := s.engine.Unsuppress(ctx, "default", blocker.ID, "ann", ""); err != nil {
 			s.t.Fatal(err)
 		}
-		acted, err := s.engine.RedriveAll(ctx, selection(notifier.Filter{Reason: notifier.ReasonSuppression}), notifier.Redrive{})
+		acted, err := s.engine.RedriveAll(ctx, newSelection(notifier.Filter{Reason: notifier.ReasonSuppression}), notifier.Redrive{})
 		if err != nil || acted.Done != 1 || acted.Already != 1 || acted.Refused != 1 {
 			s.t.Errorf("bulk redrive: got %+v, %v; want one restart, and the unsubscribed delivery refused", acted, err)
 		}

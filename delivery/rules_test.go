@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-func policies(t *testing.T, name, body string) *policy.Set {
+func loadPolicy(t *testing.T, name, body string) *policy.Set {
 	t.Helper()
 	set, problems := policy.Load(fstest.MapFS{"policies/" + name + ".yaml": {Data: []byte(body)}}, "policies")
 	for _, p := range problems {
@@ -26,7 +26,7 @@ func policies(t *testing.T, name, body string) *policy.Set {
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	const body = "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ntombstone: "
-	e, err := New(Config{Policies: policies(t, "first", body+"20m\n")})
+	e, err := New(Config{Policies: loadPolicy(t, "first", body+"20m\n")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,23 +37,23 @@ func TestAdopt(t *testing.T) {
 		}
 	}
 	want("first", "second", "20m0s")
-	if err := e.setRules(&request.Rules{Policies: policies(t, "second", body+"30m\n")}); err != nil {
+	if err := e.setRules(&request.Rules{Policies: loadPolicy(t, "second", body+"30m\n")}); err != nil {
 		t.Fatal(err)
 	}
 	want("second", "first", "30m0s")
 	// This engine has no secret for unsubscribe links.
-	err = e.setRules(&request.Rules{Policies: policies(t, "third", body+"40m\nunsubscribe: true\n"), PublicURL: "https://notify.example.com"})
+	err = e.setRules(&request.Rules{Policies: loadPolicy(t, "third", body+"40m\nunsubscribe: true\n"), PublicURL: "https://notify.example.com"})
 	if err == nil || !strings.Contains(err.Error(), "third") {
 		t.Errorf("got %v, want an error that names the type", err)
 	}
-	err = e.setRules(&request.Rules{Policies: policies(t, "fourth", body+"50m\n"),
+	err = e.setRules(&request.Rules{Policies: loadPolicy(t, "fourth", body+"50m\n"),
 		Accounts: map[notifier.Channel]map[string]channels.Channel{notifier.ChannelEmail: {"main": nil}}})
 	if err == nil || !strings.Contains(err.Error(), "email.main") {
 		t.Errorf("got %v, want an error that names the account", err)
 	}
 	want("second", "third", "30m0s")
 	// Retention does not shrink, because accepted deliveries keep their longer tombstones.
-	if err := e.Adopt(t.Context(), policies(t, "fifth", body+"15m\n"), nil); err != nil {
+	if err := e.Adopt(t.Context(), loadPolicy(t, "fifth", body+"15m\n"), nil); err != nil {
 		t.Fatal(err)
 	}
 	want("fifth", "second", "30m0s")

@@ -62,7 +62,7 @@ func runScenario(t *testing.T, name, policy string, test func(*scenario), config
 		synctest.Test(t, func(t *testing.T) {
 			s := &scenario{start: time.Now(), window: 20 * time.Second}
 			s.world = newWorld(t, withPolicy("note", policy+"\ndata: {n: {required: true}}\n"), func(c *delivery.Config, _ map[string]string) {
-				c.Kinds[notifier.ChannelEmail] = kind{notifier.ChannelEmail}
+				c.Kinds[notifier.ChannelEmail] = fakeKind{notifier.ChannelEmail}
 				c.Accounts = map[notifier.Channel]map[string]delivery.Account{
 					notifier.ChannelAPNs:  {"shop": {Channel: s}},
 					notifier.ChannelEmail: {"main": {Channel: s}, "backup": {Channel: s}},
@@ -76,7 +76,7 @@ func runScenario(t *testing.T, name, policy string, test func(*scenario), config
 	})
 }
 
-func (s *scenario) locked(f func()) {
+func (s *scenario) withLock(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
@@ -84,7 +84,7 @@ func (s *scenario) locked(f func()) {
 
 func (s *scenario) Send(_ context.Context, c *channels.Call) channels.Result {
 	r := respondOK
-	s.locked(func() {
+	s.withLock(func() {
 		if len(s.responses) > 0 {
 			r, s.responses = s.responses[0], s.responses[1:]
 		}
@@ -93,7 +93,7 @@ func (s *scenario) Send(_ context.Context, c *channels.Call) channels.Result {
 	if c.Guard.Pass() != nil {
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate}
 	}
-	s.locked(func() {
+	s.withLock(func() {
 		s.calls = append(s.calls, loggedCall{c.Delivery.Key + ":" + c.Delivery.Lane.Account, time.Since(s.start)})
 	})
 	time.Sleep(r.wait)
@@ -103,16 +103,16 @@ func (s *scenario) Send(_ context.Context, c *channels.Call) channels.Result {
 func (s *scenario) Close() error { return nil }
 
 func (s *scenario) KeyWindow() (window time.Duration, scope string) {
-	s.locked(func() { window, scope = s.window, s.scope })
+	s.withLock(func() { window, scope = s.window, s.scope })
 	return window, scope
 }
 
 // respond scripts the next provider calls.
-func (s *scenario) respond(r ...response) { s.locked(func() { s.responses = r }) }
+func (s *scenario) respond(r ...response) { s.withLock(func() { s.responses = r }) }
 
 // noteRequest returns a request with a push and an email address.
 func noteRequest(key string) notifier.Request {
-	req := request("note", key)
+	req := newRequest("note", key)
 	req.To[notifier.ChannelEmail] = []notifier.Address{{Value: "ann@example.com"}}
 	return req
 }

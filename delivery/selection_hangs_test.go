@@ -31,7 +31,7 @@ func TestCancelAll_LedgerHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = stuckLedger{c.Ledger.(*faultyLedger)} })
 		began := time.Now()
-		_, err := w.engine.CancelAll(t.Context(), selection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
+		_, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		if took := time.Since(began); err == nil || took >= 30*time.Second {
 			t.Errorf("got %v after %s, want an error before the server's timeout", err, took)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/action"
 )
 
-// searched wraps the real ledger with a search that returns the given IDs, two per page.
-type searched struct {
+// fakeSearchLedger wraps the real ledger with a search that returns the given IDs, two per page.
+type fakeSearchLedger struct {
 	*faultyLedger
 	mu    sync.Mutex
 	ids   []notifier.ID // the newest first
@@ -27,14 +27,14 @@ type searched struct {
 	faulty bool
 }
 
-func (s *searched) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
+func (s *fakeSearchLedger) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	if s.faulty {
 		panic("injected panic")
 	}
 	return s.faultyLedger.CancelMany(ctx, tenant, ids, by)
 }
 
-func (s *searched) Search(ctx context.Context, q notifier.Search) (notifier.Page, error) {
+func (s *fakeSearchLedger) Search(ctx context.Context, q notifier.Search) (notifier.Page, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked = append(s.asked, q)
@@ -59,27 +59,27 @@ func (s *searched) Search(ctx context.Context, q notifier.Search) (notifier.Page
 	return page, nil
 }
 
-// newSearched returns a world in which alerts wait for an hour and nudges end as unknown.
-func newSearched(t *testing.T, alerts, nudges int) (*world, *searched) {
-	s := &searched{}
+// newSearchWorld returns a world in which alerts wait for an hour and nudges end as unknown.
+func newSearchWorld(t *testing.T, alerts, nudges int) (*world, *fakeSearchLedger) {
+	s := &fakeSearchLedger{}
 	w := newWorld(t, func(c *delivery.Config, _ map[string]string) {
 		s.faultyLedger = c.Ledger.(*faultyLedger)
 		c.Ledger = s
 	})
-	w.provider.answer = script(lostReply)
+	w.provider.answer = scriptResults(lostReply)
 	for i := range alerts {
-		req := request("alert", "a-"+key(i))
+		req := newRequest("alert", "a-"+numberedKey(i))
 		req.SendAt = time.Now().Add(time.Hour)
 		s.ids = append(s.ids, w.accept(req).ID)
 	}
 	for i := range nudges {
-		s.ids = append(s.ids, w.unknown("n-"+key(i)).Notification)
+		s.ids = append(s.ids, w.acceptUnknown("n-"+numberedKey(i)).Notification)
 	}
 	slices.Reverse(s.ids)
 	return w, s
 }
 
-func selection(f notifier.Filter) notifier.Selection {
+func newSelection(f notifier.Filter) notifier.Selection {
 	return notifier.Selection{Tenant: "default", Filter: f}
 }
 
@@ -96,9 +96,9 @@ func (w *world) wantActed(got notifier.Acted, err error, want notifier.Acted) {
 func TestCancelAll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, _ := newSearched(t, 5, 1)
+		w, _ := newSearchWorld(t, 5, 1)
 		by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann"}
-		s := selection(notifier.Filter{Type: "alert"})
+		s := newSelection(notifier.Filter{Type: "alert"})
 		for _, dry := range []bool{true, false} {
 			s.DryRun = dry
 			got, err := w.engine.CancelAll(t.Context(), s, by)
@@ -113,9 +113,9 @@ func TestCancelAll(t *testing.T) {
 func TestCancelAll_Panic(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, ledger := newSearched(t, 2, 0)
+		w, ledger := newSearchWorld(t, 2, 0)
 		ledger.faulty = true
-		_, err := w.engine.CancelAll(t.Context(), selection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonOperator})
+		_, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{Type: "alert"}), notifier.Cancellation{Reason: notifier.ReasonOperator})
 		if err == nil {
 			t.Error("got no error")
 		}
@@ -126,12 +126,12 @@ func TestCancelAll_Panic(t *testing.T) {
 func TestCancelAll_ByAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, s := newSearched(t, 0, 0)
-		req := request("alert", "two")
+		w, s := newSearchWorld(t, 0, 0)
+		req := newRequest("alert", "two")
 		req.SendAt = time.Now().Add(time.Hour)
 		req.To[notifier.ChannelAPNs] = append(req.To[notifier.ChannelAPNs], notifier.Address{Value: "another"})
 		s.ids = []notifier.ID{w.accept(req).ID}
-		got, err := w.engine.CancelAll(t.Context(), selection(notifier.Filter{Address: "another"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
+		got, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{Address: "another"}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		w.wantActed(got, err, notifier.Acted{Done: 1})
 		n, err := w.engine.Notification(t.Context(), "default", s.ids[0])
 		if err != nil || n.Deliveries[0].State != notifier.StatePending || n.Deliveries[1].State != notifier.StateCancelled {
@@ -144,8 +144,8 @@ func TestCancelAll_ByAddress(t *testing.T) {
 func TestResolveAll_AndRedrive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, s := newSearched(t, 1, 3)
-		sel := selection(notifier.Filter{Type: "nudge"})
+		w, s := newSearchWorld(t, 1, 3)
+		sel := newSelection(notifier.Filter{Type: "nudge"})
 		said := notifier.Resolution{By: "ann"}
 		got, err := w.engine.ResolveAll(t.Context(), sel, said, &notifier.Redrive{By: "ann"})
 		if err != nil || got.Refused != 3 || got.Done != 0 || len(got.Refusals) != 1 || got.Refusals[0].Count != 3 {
@@ -163,7 +163,7 @@ func TestResolveAll_AndRedrive(t *testing.T) {
 		got, err = w.engine.ResolveAll(t.Context(), sel, said, &notifier.Redrive{By: "ann"})
 		w.wantActed(got, err, notifier.Acted{Done: 3, Redriven: 3})
 		for _, id := range s.ids[:3] {
-			if d := w.all(id); len(d) != 2 || d[1].State != notifier.StateSent {
+			if d := w.waitDeliveries(id); len(d) != 2 || d[1].State != notifier.StateSent {
 				t.Errorf("got %+v, want it sent again", d)
 			}
 		}
@@ -178,9 +178,9 @@ func TestResolveAll_AndRedrive(t *testing.T) {
 func TestCancelAll_ContinuesFromCursor(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, s := newSearched(t, 7, 0)
+		w, s := newSearchWorld(t, 7, 0)
 		s.takes = 6 * time.Second
-		sel := selection(notifier.Filter{Type: "alert"})
+		sel := newSelection(notifier.Filter{Type: "alert"})
 		var done []int
 		for more := true; more; more = sel.Cursor != "" {
 			got, err := w.engine.CancelAll(t.Context(), sel, notifier.Cancellation{Reason: notifier.ReasonCaller})
@@ -199,13 +199,13 @@ func TestSelections_Invalid(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		plain := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Ledger = struct{ delivery.Ledger }{c.Ledger} })
-		_, err := plain.engine.CancelAll(t.Context(), selection(notifier.Filter{}), notifier.Cancellation{Reason: notifier.ReasonCaller})
+		_, err := plain.engine.CancelAll(t.Context(), newSelection(notifier.Filter{}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		wantField(t, err, notifier.CodeUnsupportedField, "filter")
-		w, _ := newSearched(t, 0, 0)
-		_, err = w.engine.CancelAll(t.Context(), selection(notifier.Filter{State: notifier.StateSent}), notifier.Cancellation{Reason: notifier.ReasonCaller})
+		w, _ := newSearchWorld(t, 0, 0)
+		_, err = w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{State: notifier.StateSent}), notifier.Cancellation{Reason: notifier.ReasonCaller})
 		wantField(t, err, notifier.CodeInvalid, "filter.state")
 		for _, cursor := range []string{"x", "2", "-1", "0.", "0.ntf_x"} {
-			s := selection(notifier.Filter{})
+			s := newSelection(notifier.Filter{})
 			s.Cursor = cursor
 			_, err := w.engine.CancelAll(t.Context(), s, notifier.Cancellation{Reason: notifier.ReasonCaller})
 			wantField(t, err, notifier.CodeInvalid, "cursor")

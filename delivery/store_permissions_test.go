@@ -57,20 +57,20 @@ func TestStore_RefusedCalls(t *testing.T) {
 			may("-")
 			var log bytes.Buffer
 			s, run := newSharedStore(), redisscript.NewRunner(client)
-			w := newWorld(t, withPolicy("alert", cappedAlert), withPolicy("waiter", cappedWaiter), s.use,
+			w := newWorld(t, withPolicy("alert", cappedAlert), withPolicy("waiter", cappedWaiter), s.installInto,
 				withLimits(func(a *delivery.Account) { a.MaxPerSecond = 100 }), func(c *delivery.Config, _ map[string]string) {
 					c.Claims, c.Caps, c.Rates = claims.NewRedis(run, "ledger"), caps.NewRedis(run, "ledger"), rates.NewRedis(run, "ledger")
 					c.Store, c.Log = refusingStore{s, run}, slog.New(slog.NewTextHandler(&log, nil))
 				})
 			w.wantSent("alert", "a")
-			waits := w.accept(request("waiter", "b")).ID
-			until(t, "it waits", func() bool { return w.read(waits).Reason == notifier.ReasonRedisDown })
-			until(t, "redis_refuses is reported", func() bool { return slices.Contains(w.degraded(), "redis_refuses") })
-			if got := gauge(t, s.reg, "notifier_degraded", "redis_refuses"); got != 1 {
+			waits := w.accept(newRequest("waiter", "b")).ID
+			waitUntil(t, "it waits", func() bool { return w.readStored(waits).Reason == notifier.ReasonRedisDown })
+			waitUntil(t, "redis_refuses is reported", func() bool { return slices.Contains(w.listDegraded(), "redis_refuses") })
+			if got := sumGauge(t, s.reg, "notifier_degraded", "redis_refuses"); got != 1 {
 				t.Errorf("the gauge of redis_refuses is %v, want 1", got)
 			}
 			may("+")
-			if d := w.settled(waits); d.Reason != notifier.ReasonCapped {
+			if d := w.waitEnded(waits); d.Reason != notifier.ReasonCapped {
 				t.Errorf("with permissions granted: got %s %s, want capped by the earlier send", d.State, d.Reason)
 			}
 			w.wantSent("nudge", "c")

@@ -46,22 +46,22 @@ func newSharedStore() *sharedStore {
 	return &sharedStore{Memory: claims.NewMemory(), caps: caps.NewMemory(), intact: true, reg: prometheus.NewRegistry()}
 }
 
-func (s *sharedStore) use(c *delivery.Config, _ map[string]string) {
-	c.Claims, c.Caps, c.Store, c.SoleOwner, c.Registerer = claimsOf{s}, capsOf{s}, s, false, s.reg
+func (s *sharedStore) installInto(c *delivery.Config, _ map[string]string) {
+	c.Claims, c.Caps, c.Store, c.SoleOwner, c.Registerer = sharedClaims{s}, sharedCaps{s}, s, false, s.reg
 }
 
-func (s *sharedStore) set(change func()) {
+func (s *sharedStore) withLock(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
 }
 
-func (s *sharedStore) lose() {
-	s.set(func() { s.caps, s.intact, s.lost = caps.NewMemory(), false, time.Time{} })
+func (s *sharedStore) loseData() {
+	s.withLock(func() { s.caps, s.intact, s.lost = caps.NewMemory(), false, time.Time{} })
 }
 
-// reach returns the caps, or an error while the store is unavailable.
-func (s *sharedStore) reach() (*caps.Memory, error) {
+// capsIfAvailable returns the caps, or an error while the store is unavailable.
+func (s *sharedStore) capsIfAvailable() (*caps.Memory, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.away {
@@ -71,7 +71,7 @@ func (s *sharedStore) reach() (*caps.Memory, error) {
 }
 
 func (s *sharedStore) Audit(context.Context) ([]string, error) {
-	_, err := s.reach()
+	_, err := s.capsIfAvailable()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mute {
@@ -81,7 +81,7 @@ func (s *sharedStore) Audit(context.Context) ([]string, error) {
 }
 
 func (s *sharedStore) Intact(context.Context) (bool, error) {
-	_, err := s.reach()
+	_, err := s.capsIfAvailable()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.intact, err
@@ -110,7 +110,7 @@ func (s *sharedStore) Filled(ctx context.Context) error {
 }
 
 func (s *sharedStore) Lost(_ context.Context, lasts time.Duration) (time.Duration, error) {
-	if _, err := s.reach(); err != nil {
+	if _, err := s.capsIfAvailable(); err != nil {
 		return 0, err
 	}
 	s.mu.Lock()
@@ -122,7 +122,7 @@ func (s *sharedStore) Lost(_ context.Context, lasts time.Duration) (time.Duratio
 }
 
 func (s *sharedStore) Mark(_ context.Context, was, is string) (string, error) {
-	if _, err := s.reach(); err != nil {
+	if _, err := s.capsIfAvailable(); err != nil {
 		return "", err
 	}
 	s.mu.Lock()
@@ -133,42 +133,42 @@ func (s *sharedStore) Mark(_ context.Context, was, is string) (string, error) {
 	return s.kept, nil
 }
 
-type claimsOf struct{ *sharedStore }
+type sharedClaims struct{ *sharedStore }
 
-func (c claimsOf) Acquire(ctx context.Context, of claims.Claim, ttl time.Duration) (claims.Answer, error) {
-	if _, err := c.reach(); err != nil {
+func (c sharedClaims) Acquire(ctx context.Context, of claims.Claim, ttl time.Duration) (claims.Answer, error) {
+	if _, err := c.capsIfAvailable(); err != nil {
 		return claims.Answer{}, err
 	}
 	return c.Memory.Acquire(ctx, of, ttl)
 }
 
-type capsOf struct{ s *sharedStore }
+type sharedCaps struct{ s *sharedStore }
 
-func (c capsOf) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
-	m, err := c.s.reach()
+func (c sharedCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
+	m, err := c.s.capsIfAvailable()
 	if err != nil {
 		return caps.Decision{}, err
 	}
 	return m.Spend(ctx, unit, holder, of)
 }
 
-func (c capsOf) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
-	m, err := c.s.reach()
+func (c sharedCaps) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
+	m, err := c.s.capsIfAvailable()
 	if err != nil {
 		return err
 	}
 	return m.Refund(ctx, unit, holder, of)
 }
 
-func (c capsOf) Fill(ctx context.Context, of caps.Cap, unit, holder string, at time.Time) error {
-	m, err := c.s.reach()
+func (c sharedCaps) Fill(ctx context.Context, of caps.Cap, unit, holder string, at time.Time) error {
+	m, err := c.s.capsIfAvailable()
 	if err != nil {
 		return err
 	}
 	return m.Fill(ctx, of, unit, holder, at)
 }
 
-func (w *world) degraded() []string {
+func (w *world) listDegraded() []string {
 	w.t.Helper()
 	parts, err := w.engine.Ready(w.t.Context())
 	if err != nil {
@@ -180,12 +180,12 @@ func (w *world) degraded() []string {
 // awaitDegraded waits until Ready and the gauge report exactly these parts as degraded.
 func (w *world) awaitDegraded(reg *prometheus.Registry, want ...string) {
 	w.t.Helper()
-	until(w.t, "degraded are "+strconv.Quote(cmp.Diff([]string(nil), want)), func() bool { return slices.Equal(w.degraded(), want) })
-	if got := gauge(w.t, reg, "notifier_degraded"); got != float64(len(want)) {
+	waitUntil(w.t, "degraded are "+strconv.Quote(cmp.Diff([]string(nil), want)), func() bool { return slices.Equal(w.listDegraded(), want) })
+	if got := sumGauge(w.t, reg, "notifier_degraded"); got != float64(len(want)) {
 		w.t.Errorf("the gauge reports %v degraded parts, want %d", got, len(want))
 	}
 	for _, part := range want {
-		if got := gauge(w.t, reg, "notifier_degraded", part); got != 1 {
+		if got := sumGauge(w.t, reg, "notifier_degraded", part); got != 1 {
 			w.t.Errorf("the gauge of %s is %v, want 1", part, got)
 		}
 	}
@@ -194,14 +194,14 @@ func (w *world) awaitDegraded(reg *prometheus.Registry, want ...string) {
 // wantCapped checks that a frequency cap stops the next notification.
 func (w *world) wantCapped(key string) {
 	w.t.Helper()
-	if d := w.settled(w.accept(request("alert", key)).ID); d.Reason != notifier.ReasonCapped {
+	if d := w.waitEnded(w.accept(newRequest("alert", key)).ID); d.Reason != notifier.ReasonCapped {
 		w.t.Errorf("got %s %s, want capped by earlier sends", d.State, d.Reason)
 	}
 }
 
 func (w *world) wantSent(typ, key string) {
 	w.t.Helper()
-	if d := w.settled(w.accept(request(typ, key)).ID); d.State != notifier.StateSent {
+	if d := w.waitEnded(w.accept(newRequest(typ, key)).ID); d.State != notifier.StateSent {
 		w.t.Errorf("got %s %s, want sent", d.State, d.Reason)
 	}
 }
@@ -210,34 +210,34 @@ func TestStore_LostDataIsRebuiltFromTheLedger(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
-		w := newWorld(t, withPolicy("alert", cappedWaiter), s.use)
+		w := newWorld(t, withPolicy("alert", cappedWaiter), s.installInto)
 		w.awaitDegraded(s.reg)
 		w.wantSent("alert", "a")
-		s.set(func() { s.filling = make(chan struct{}) })
-		s.lose()
+		s.withLock(func() { s.filling = make(chan struct{}) })
+		s.loseData()
 		w.awaitDegraded(s.reg, "redis_data_lost", "caps_rebuilding")
 		// A rebuild counts leased deliveries as spent, because they may be in flight.
-		until(t, "the ledger has been read", func() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.held })
+		waitUntil(t, "the ledger has been read", func() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.held })
 		// During the rebuild, types that wait for Redis are not sent.
-		id := w.accept(request("alert", "b")).ID
-		until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonRedisDown })
-		s.set(func() { close(s.filling) })
+		id := w.accept(newRequest("alert", "b")).ID
+		waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonRedisDown })
+		s.withLock(func() { close(s.filling) })
 		w.awaitDegraded(s.reg, "redis_data_lost") // reported until the lost tombstones would have expired
-		if d := w.settled(id); d.Reason != notifier.ReasonCapped {
+		if d := w.waitEnded(id); d.Reason != notifier.ReasonCapped {
 			t.Errorf("got %s %s, want capped by the send before the data loss", d.State, d.Reason)
 		}
 	})
 }
 
 type heldStore struct {
-	claimsOf
-	held *held
+	sharedClaims
+	held *callBlocker
 }
 
 func (h *heldStore) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
-	a, err := h.claimsOf.Acquire(ctx, c, ttl)
+	a, err := h.sharedClaims.Acquire(ctx, c, ttl)
 	if h.held != nil {
-		h.held.stop()
+		h.held.blockOnce()
 	}
 	return a, err
 }
@@ -248,23 +248,23 @@ func TestStore_LeasedWhileTheCapsAreRebuilt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, claiming := newSharedStore(), &heldStore{}
-		w := newWorld(t, withPolicy("alert", cappedWaiter), s.use, func(c *delivery.Config, _ map[string]string) {
-			claiming.claimsOf, _ = c.Claims.(claimsOf)
+		w := newWorld(t, withPolicy("alert", cappedWaiter), s.installInto, func(c *delivery.Config, _ map[string]string) {
+			claiming.sharedClaims, _ = c.Claims.(sharedClaims)
 			c.Claims = claiming
 		})
 		w.awaitDegraded(s.reg)
 		w.wantSent("alert", "a")
-		h := newHeld()
+		h := newCallBlocker()
 		claiming.held = h
-		id := w.accept(request("alert", "b")).ID
+		id := w.accept(newRequest("alert", "b")).ID
 		<-h.reached
-		s.set(func() { s.filling = make(chan struct{}) })
-		s.lose()
-		until(t, "the ledger has been read", func() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.held })
+		s.withLock(func() { s.filling = make(chan struct{}) })
+		s.loseData()
+		waitUntil(t, "the ledger has been read", func() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.held })
 		close(h.let)
-		until(t, "it waits", func() bool { return w.read(id).Reason == notifier.ReasonRedisDown })
-		s.set(func() { close(s.filling) })
-		if d := w.settled(id); d.Reason != notifier.ReasonCapped {
+		waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonRedisDown })
+		s.withLock(func() { close(s.filling) })
+		if d := w.waitEnded(id); d.Reason != notifier.ReasonCapped {
 			t.Errorf("got %s %s, want capped by the send before the data loss", d.State, d.Reason)
 		}
 	})
@@ -274,10 +274,10 @@ func TestStore_EmptyAtStartup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
-		s.lose()
-		w := newWorld(t, s.use)
+		s.loseData()
+		w := newWorld(t, s.installInto)
 		w.awaitDegraded(s.reg)
-		s.set(func() {
+		s.withLock(func() {
 			if s.fills != 1 || !s.intact {
 				t.Errorf("filled %d times, want once", s.fills)
 			}
@@ -293,11 +293,11 @@ func TestStore_CapsAreRebuiltAfterOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSharedStore()
 				s.away = atStart
-				w := newWorld(t, withPolicy("alert", cappedAlert), s.use)
-				s.set(func() { s.away = true })
-				until(t, "redis is degraded", func() bool { return slices.Contains(w.degraded(), "redis") })
+				w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto)
+				s.withLock(func() { s.away = true })
+				waitUntil(t, "redis is degraded", func() bool { return slices.Contains(w.listDegraded(), "redis") })
 				w.wantSent("alert", "a") // uncounted
-				s.set(func() { s.away = false })
+				s.withLock(func() { s.away = false })
 				w.awaitDegraded(s.reg)
 				w.wantCapped("b")
 			})
@@ -311,8 +311,8 @@ func TestStore_NeverFilledIsNotLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
 		s.intact, s.refuse = false, 2
-		w := newWorld(t, s.use)
-		until(t, "it is filled", func() bool { return !slices.Contains(w.degraded(), "caps_rebuilding") })
+		w := newWorld(t, s.installInto)
+		waitUntil(t, "it is filled", func() bool { return !slices.Contains(w.listDegraded(), "caps_rebuilding") })
 		w.awaitDegraded(s.reg)
 	})
 }
@@ -323,14 +323,14 @@ func TestStore_LaterNodesReportLoss(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
-		w := newWorld(t, s.use)
-		s.lose()
+		w := newWorld(t, s.installInto)
+		s.loseData()
 		w.awaitDegraded(s.reg, "redis_data_lost")
 		s.reg = prometheus.NewRegistry()
-		newWorld(t, s.use).awaitDegraded(s.reg, "redis_data_lost")
-		s.set(func() { s.lost = time.Time{} })
+		newWorld(t, s.installInto).awaitDegraded(s.reg, "redis_data_lost")
+		s.withLock(func() { s.lost = time.Time{} })
 		s.reg = prometheus.NewRegistry()
-		newWorld(t, s.use).awaitDegraded(s.reg)
+		newWorld(t, s.installInto).awaitDegraded(s.reg)
 	})
 }
 
@@ -341,15 +341,15 @@ func TestStore_LossWhileNoNodeRan(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newSharedStore()
-				s.lose()
+				s.loseData()
 				m := &markedLedger{used: used}
-				w := newWorld(t, s.use, m.use)
+				w := newWorld(t, s.installInto, m.installInto)
 				if !used {
 					w.awaitDegraded(s.reg)
 					return
 				}
 				w.awaitDegraded(s.reg, "redis_data_lost")
-				s.set(func() {
+				s.withLock(func() {
 					if time.Until(s.lost) <= 0 {
 						t.Error("the data-loss flag was not set in the store")
 					}
@@ -363,12 +363,12 @@ func TestStore_FailedRebuildIsRetried(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
-		w := newWorld(t, withPolicy("alert", cappedAlert), s.use)
+		w := newWorld(t, withPolicy("alert", cappedAlert), s.installInto)
 		w.wantSent("alert", "a")
-		s.set(func() { s.away = true })
-		s.lose()
-		until(t, "redis is degraded", func() bool { return slices.Contains(w.degraded(), "redis") })
-		s.set(func() { s.away = false })
+		s.withLock(func() { s.away = true })
+		s.loseData()
+		waitUntil(t, "redis is degraded", func() bool { return slices.Contains(w.listDegraded(), "redis") })
+		s.withLock(func() { s.away = false })
 		w.awaitDegraded(s.reg, "redis_data_lost")
 		w.wantCapped("b")
 	})
@@ -379,13 +379,13 @@ func TestStore_Settings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
 		s.faults = []string{"maxmemory-policy is allkeys-lru"}
-		w := newWorld(t, s.use)
+		w := newWorld(t, s.installInto)
 		w.awaitDegraded(s.reg, "redis_config")
 		w.wantSent("nudge", "a")
 		if got := w.engine.Faults(); len(got) != 1 || got[0] != "redis_config: maxmemory-policy is allkeys-lru" {
 			t.Errorf("got the faults %q, want one, prefixed with redis_config", got)
 		}
-		s.set(func() { s.faults = nil })
+		s.withLock(func() { s.faults = nil })
 		w.awaitDegraded(s.reg)
 		if got := w.engine.Faults(); len(got) != 0 {
 			t.Errorf("got the faults %q for a correctly configured store", got)
@@ -399,9 +399,9 @@ func TestStore_UnreadableSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedStore()
 		s.mute = true
-		w := newWorld(t, s.use)
+		w := newWorld(t, s.installInto)
 		w.awaitDegraded(s.reg, "redis_config")
-		s.set(func() { s.mute = false })
+		s.withLock(func() { s.mute = false })
 		w.awaitDegraded(s.reg)
 	})
 }
@@ -414,7 +414,7 @@ func TestLedgerAudit_ReportsFaults(t *testing.T) {
 		var mu sync.Mutex
 		found, failed := []string{"fsync: set it on"}, error(nil)
 		set := func(f []string, err error) { mu.Lock(); defer mu.Unlock(); found, failed = f, err }
-		w := newWorld(t, s.use, func(c *delivery.Config, _ map[string]string) {
+		w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) {
 			c.LedgerAudit = func(context.Context) ([]string, error) { mu.Lock(); defer mu.Unlock(); return found, failed }
 		})
 		w.awaitDegraded(s.reg, "ledger_config")

@@ -16,16 +16,16 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// silence is a claim and cap store that stops responding from a chosen call on. Each call then
+// hangingStore is a claim and cap store that stops responding from a chosen call on. Each call then
 // blocks until its context is done.
-type silence struct {
+type hangingStore struct {
 	claims delivery.Claims
 	caps   delivery.Caps
 	from   string
 	fell   atomic.Bool
 }
 
-func (s *silence) hear(ctx context.Context, word string) error {
+func (s *hangingStore) maybeHang(ctx context.Context, word string) error {
 	if word == s.from {
 		s.fell.Store(true)
 	}
@@ -36,54 +36,54 @@ func (s *silence) hear(ctx context.Context, word string) error {
 	return ctx.Err()
 }
 
-type silentClaims struct{ *silence }
+type hangingClaims struct{ *hangingStore }
 
-func (s silentClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
-	if err := s.hear(ctx, "acquire"); err != nil {
+func (s hangingClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Duration) (claims.Answer, error) {
+	if err := s.maybeHang(ctx, "acquire"); err != nil {
 		return claims.Answer{}, err
 	}
 	return s.claims.Acquire(ctx, c, ttl)
 }
 
-func (s silentClaims) Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (bool, error) {
-	if err := s.hear(ctx, "renew"); err != nil {
+func (s hangingClaims) Renew(ctx context.Context, c claims.Claim, ttl time.Duration) (bool, error) {
+	if err := s.maybeHang(ctx, "renew"); err != nil {
 		return false, err
 	}
 	return s.claims.Renew(ctx, c, ttl)
 }
 
-func (s silentClaims) Release(ctx context.Context, c claims.Claim) error {
-	if err := s.hear(ctx, "release"); err != nil {
+func (s hangingClaims) Release(ctx context.Context, c claims.Claim) error {
+	if err := s.maybeHang(ctx, "release"); err != nil {
 		return err
 	}
 	return s.claims.Release(ctx, c)
 }
 
-func (s silentClaims) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
-	if err := s.hear(ctx, "settle"); err != nil {
+func (s hangingClaims) Settle(ctx context.Context, c claims.Claim, outcome string, ttl time.Duration) error {
+	if err := s.maybeHang(ctx, "settle"); err != nil {
 		return err
 	}
 	return s.claims.Settle(ctx, c, outcome, ttl)
 }
 
-type silentCaps struct{ *silence }
+type hangingCaps struct{ *hangingStore }
 
-func (s silentCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
-	if err := s.hear(ctx, "spend"); err != nil {
+func (s hangingCaps) Spend(ctx context.Context, unit, holder string, of []caps.Cap) (caps.Decision, error) {
+	if err := s.maybeHang(ctx, "spend"); err != nil {
 		return caps.Decision{}, err
 	}
 	return s.caps.Spend(ctx, unit, holder, of)
 }
 
-func (s silentCaps) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
-	if err := s.hear(ctx, "refund"); err != nil {
+func (s hangingCaps) Refund(ctx context.Context, unit, holder string, of []caps.Cap) error {
+	if err := s.maybeHang(ctx, "refund"); err != nil {
 		return err
 	}
 	return s.caps.Refund(ctx, unit, holder, of)
 }
 
-func (s silentCaps) Fill(ctx context.Context, of caps.Cap, unit, holder string, at time.Time) error {
-	if err := s.hear(ctx, "fill"); err != nil {
+func (s hangingCaps) Fill(ctx context.Context, of caps.Cap, unit, holder string, at time.Time) error {
+	if err := s.maybeHang(ctx, "fill"); err != nil {
 		return err
 	}
 	return s.caps.Fill(ctx, of, unit, holder, at)
@@ -101,14 +101,14 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 			t.Run(lease.String()+", "+from, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					s := &silence{from: from, claims: claims.NewMemory(), caps: caps.NewMemory()}
+					s := &hangingStore{from: from, claims: claims.NewMemory(), caps: caps.NewMemory()}
 					w := newWorld(t, withPolicy("alert", cappedOnce+"lease: "+lease.String()+"\n"), func(c *delivery.Config, _ map[string]string) {
-						c.Claims, c.Caps, c.SoleOwner = silentClaims{s}, silentCaps{s}, false
+						c.Claims, c.Caps, c.SoleOwner = hangingClaims{s}, hangingCaps{s}, false
 					})
 					w.provider.answer = func(_ context.Context, n int, _ *channels.Call) channels.Result {
 						time.Sleep(lease * 19 / 10)
 						if n == 1 && from == "refund" {
-							return gone
+							return transientRejection
 						}
 						return channels.Result{Outcome: notifier.OutcomeSent}
 					}
@@ -116,8 +116,8 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 					const messages = 10
 					var ids []notifier.ID
 					for i := range messages {
-						req := request("alert", key(i))
-						req.Recipient = key(i)
+						req := newRequest("alert", numberedKey(i))
+						req.Recipient = numberedKey(i)
 						ids = append(ids, w.accept(req).ID)
 						time.Sleep(time.Second / messages)
 					}
@@ -126,7 +126,7 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 						calls = 2
 					}
 					for _, id := range ids {
-						d := w.settled(id)
+						d := w.waitEnded(id)
 						if d.State != notifier.StateSent || d.PossibleEffects != 1 || len(d.Attempts) != calls {
 							t.Errorf("%s %s after %d attempts with %d possible effects; want sent by the first attempt that was not rejected", d.State, d.Reason, len(d.Attempts), d.PossibleEffects)
 						}
@@ -163,13 +163,13 @@ func TestSendFirst_RedisFallsSilent(t *testing.T) {
 			}
 			var ids []notifier.ID
 			for i := range 20 {
-				req := request("alert", key(i))
-				req.Recipient = key(i)
+				req := newRequest("alert", numberedKey(i))
+				req.Recipient = numberedKey(i)
 				ids = append(ids, w.accept(req).ID)
 			}
 			first := 0
 			for _, id := range ids {
-				if d := w.settled(id); d.State == notifier.StateSent && len(d.Attempts) == 1 {
+				if d := w.waitEnded(id); d.State == notifier.StateSent && len(d.Attempts) == 1 {
 					first++
 				}
 			}

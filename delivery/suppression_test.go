@@ -35,7 +35,7 @@ func (w *world) unsuppress(id string) {
 	}
 }
 
-func (w *world) suppressions() []notifier.Suppression {
+func (w *world) listSuppressions() []notifier.Suppression {
 	w.t.Helper()
 	got, err := w.engine.Suppressions(w.t.Context(), notifier.SuppressionFilter{Tenant: "default", Limit: 1000})
 	if err != nil {
@@ -44,14 +44,14 @@ func (w *world) suppressions() []notifier.Suppression {
 	return got
 }
 
-// to returns a request for one address with the given registration time.
-func to(typ, key, address string, registered time.Time) notifier.Request {
-	r := request(typ, key)
+// requestTo returns a request for one address with the given registration time.
+func requestTo(typ, key, address string, registered time.Time) notifier.Request {
+	r := newRequest(typ, key)
 	r.To[notifier.ChannelAPNs] = []notifier.Address{{Value: address, RegisteredAt: registered}}
 	return r
 }
 
-var suppressedEnd = ending{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression}
+var suppressedEnd = endSummary{State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression}
 
 func TestSuppression_NoCallAndNoCap(t *testing.T) {
 	t.Parallel()
@@ -66,15 +66,15 @@ func TestSuppression_NoCallAndNoCap(t *testing.T) {
 				person := w.suppress(notifier.Suppression{Recipient: "u_1", Type: "capped"})
 				w.suppress(notifier.Suppression{Recipient: "u_1", Type: "nudge"})
 				for i, over := range []string{address.ID, person.ID} {
-					got := w.ending(w.settled(w.accept(to("capped", key(i), "x", time.Time{})).ID))
+					got := w.summarizeEnd(w.waitEnded(w.accept(requestTo("capped", numberedKey(i), "x", time.Time{})).ID))
 					if d := cmp.Diff(suppressedEnd, got); d != "" {
 						t.Errorf("(-want +got):\n%s", d)
 					}
 					w.unsuppress(over)
 				}
 				// The suppression is gone, and the suppressed delivery used no cap unit.
-				got := w.ending(w.settled(w.accept(to("capped", "free", "x", time.Time{})).ID))
-				if d := cmp.Diff(ending{notifier.StateSent, "", 1, 1}, got); d != "" {
+				got := w.summarizeEnd(w.waitEnded(w.accept(requestTo("capped", "free", "x", time.Time{})).ID))
+				if d := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, got); d != "" {
 					t.Errorf("after unsuppressing (-want +got):\n%s", d)
 				}
 			})
@@ -92,10 +92,10 @@ func TestSuppression_BetweenAttempts(t *testing.T) {
 			if n == 1 {
 				w.suppress(notifier.Suppression{Recipient: "u_1"})
 			}
-			return result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
+			return newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 		}
-		got := w.ending(w.settled(w.accept(request("alert", "k")).ID))
-		if d := cmp.Diff(ending{notifier.StateSuppressed, notifier.ReasonSuppression, 1, 1}, got); d != "" {
+		got := w.summarizeEnd(w.waitEnded(w.accept(newRequest("alert", "k")).ID))
+		if d := cmp.Diff(endSummary{notifier.StateSuppressed, notifier.ReasonSuppression, 1, 1}, got); d != "" {
 			t.Errorf("(-want +got):\n%s", d)
 		}
 	})
@@ -120,21 +120,21 @@ func TestInvalidation_OnlyForInvalidAddress(t *testing.T) {
 		{"410, registered after", gone, died.Add(time.Millisecond), 0},
 		{"dead, no time given", undated, died, 1},
 		{"dead, no time given, registered in the future", undated, time.Now().Add(time.Hour), 1}, // a future registration time is treated as now
-		{"bad payload", result(notifier.OutcomeRejected, notifier.ReasonBadContent), time.Time{}, 0},
-		{"refused, by the address alone", result(notifier.OutcomeRejected, notifier.ReasonInvalidAddress), time.Time{}, 0},
-		{"500", result(notifier.OutcomeUnknown, notifier.ReasonProviderError), time.Time{}, 0},
+		{"bad payload", newResult(notifier.OutcomeRejected, notifier.ReasonBadContent), time.Time{}, 0},
+		{"refused, by the address alone", newResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress), time.Time{}, 0},
+		{"500", newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), time.Time{}, 0},
 		{"429", busy, time.Time{}, 0},
 	} {
 		for _, typ := range []string{"nudge", "alert"} {
 			t.Run(tc.name+", "+typ, func(t *testing.T) {
 				t.Parallel()
 				w := newWorld(t)
-				w.provider.answer = script(tc.res)
-				d := w.settled(w.accept(to(typ, "k", "x", tc.registered)).ID)
+				w.provider.answer = scriptResults(tc.res)
+				d := w.waitEnded(w.accept(requestTo(typ, "k", "x", tc.registered)).ID)
 				if tc.res.Outcome == notifier.OutcomeInvalidAddress && d.State != notifier.StateRejected {
 					t.Errorf("got %s, want it rejected", d.State)
 				}
-				list := w.suppressions()
+				list := w.listSuppressions()
 				if len(list) != tc.want {
 					t.Fatalf("got %+v, want %d", list, tc.want)
 				}
@@ -162,21 +162,21 @@ func TestInvalidation_LastsUntilRegisteredAgain(t *testing.T) {
 	w := newWorld(t)
 	w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 		if c.Delivery.Address.RegisteredAt.IsZero() {
-			return result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)
+			return newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)
 		}
-		return result(notifier.OutcomeSent, "")
+		return newResult(notifier.OutcomeSent, "")
 	}
-	want := func(key string, registered time.Time, want ending) {
+	want := func(key string, registered time.Time, want endSummary) {
 		t.Helper()
-		if d := cmp.Diff(want, w.ending(w.settled(w.accept(to("alert", key, "x", registered)).ID))); d != "" {
+		if d := cmp.Diff(want, w.summarizeEnd(w.waitEnded(w.accept(requestTo("alert", key, "x", registered)).ID))); d != "" {
 			t.Errorf("%s (-want +got):\n%s", key, d)
 		}
 	}
-	want("first", time.Time{}, ending{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 1})
-	want("second", time.Time{}, ending{notifier.StateSuppressed, notifier.ReasonSuppression, 0, 1})
-	want("anew", time.Now().Add(time.Minute), ending{notifier.StateSent, "", 1, 2})
-	w.unsuppress(w.suppressions()[0].ID)
-	want("free", time.Time{}, ending{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 3})
+	want("first", time.Time{}, endSummary{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 1})
+	want("second", time.Time{}, endSummary{notifier.StateSuppressed, notifier.ReasonSuppression, 0, 1})
+	want("anew", time.Now().Add(time.Minute), endSummary{notifier.StateSent, "", 1, 2})
+	w.unsuppress(w.listSuppressions()[0].ID)
+	want("free", time.Time{}, endSummary{notifier.StateRejected, notifier.ReasonInvalidAddress, 0, 3})
 }
 
 func TestInvalidation_Brake(t *testing.T) {
@@ -186,25 +186,25 @@ func TestInvalidation_Brake(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		w := newWorld(t, func(c *delivery.Config, _ map[string]string) { c.Registerer = reg })
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
-			return result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)
+			return newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress)
 		}
 		ids := make([]notifier.ID, all)
 		for i := range ids {
-			ids[i] = w.accept(request([]string{"alert", "nudge"}[i%2], key(i))).ID
+			ids[i] = w.accept(newRequest([]string{"alert", "nudge"}[i%2], numberedKey(i))).ID
 		}
 		for _, id := range ids {
-			if d := w.settled(id); d.State != notifier.StateRejected {
+			if d := w.waitEnded(id); d.State != notifier.StateRejected {
 				t.Fatalf("got %s, want all rejected", d.State)
 			}
 		}
-		if got := len(w.suppressions()); got != 10 {
+		if got := len(w.listSuppressions()); got != 10 {
 			t.Errorf("got %d suppressions of %d dead addresses, want a fifth of 50", got, all)
 		}
 		const part = "invalidation:apns.shop"
-		if got := w.degraded(); !slices.Contains(got, part) {
+		if got := w.listDegraded(); !slices.Contains(got, part) {
 			t.Errorf("degraded: got %v, want %s", got, part)
 		}
-		if got := gauge(t, reg, "notifier_degraded", part); got != 1 {
+		if got := sumGauge(t, reg, "notifier_degraded", part); got != 1 {
 			t.Errorf("notifier_degraded of it: got %v, want 1", got)
 		}
 	})
@@ -220,23 +220,23 @@ func TestInvalidation_Stop(t *testing.T) {
 			return channels.Result{Outcome: notifier.OutcomeInvalidAddress, Reason: notifier.ReasonInvalidAddress, Cause: notifier.CauseStop, ProviderStatus: "400 21610"}
 		}
 		for i := range all {
-			w.settled(w.accept(request("nudge", key(i))).ID)
+			w.waitEnded(w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
-		list := w.suppressions()
+		list := w.listSuppressions()
 		for _, s := range list {
 			if s.Cause != notifier.CauseStop || s.Type != "nudge" || s.By != notifier.ByProvider || !strings.HasPrefix(s.Evidence, "400 21610; dlv_") {
 				t.Errorf("got %+v", s)
 			}
 		}
-		if len(list) != all || slices.Contains(w.degraded(), "invalidation:apns.shop") {
-			t.Errorf("got %d suppressions, degraded %v; want %d, and no brake", len(list), w.degraded(), all)
+		if len(list) != all || slices.Contains(w.listDegraded(), "invalidation:apns.shop") {
+			t.Errorf("got %d suppressions, degraded %v; want %d, and no brake", len(list), w.listDegraded(), all)
 		}
-		again := to("nudge", "again", list[0].Address.Value, time.Now().Add(time.Hour))
-		if got := w.ending(w.settled(w.accept(again).ID)); got.State != notifier.StateSuppressed {
+		again := requestTo("nudge", "again", list[0].Address.Value, time.Now().Add(time.Hour))
+		if got := w.summarizeEnd(w.waitEnded(w.accept(again).ID)); got.State != notifier.StateSuppressed {
 			t.Errorf("registered again: got %s, want suppressed: only the recipient can undo a STOP", got.State)
 		}
 		w.provider.answer = nil
-		if got := w.ending(w.settled(w.accept(to("alert", "other", list[0].Address.Value, time.Time{})).ID)); got.State != notifier.StateSent {
+		if got := w.summarizeEnd(w.waitEnded(w.accept(requestTo("alert", "other", list[0].Address.Value, time.Time{})).ID)); got.State != notifier.StateSent {
 			t.Errorf("another type: got %s, want it sent", got.State)
 		}
 	})
@@ -247,16 +247,16 @@ func TestInvalidation_WithItsOutcome(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress))
-		w.ledger.set(nil, func() error { return errors.New("ledger unavailable") })
-		id := w.accept(to("alert", "k", "x", time.Time{})).ID
-		until(t, "an outcome that is not written", func() bool { return w.engine.Unwritten() > 0 })
-		if got := w.suppressions(); len(got) != 0 {
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress))
+		w.ledger.setFaults(nil, func() error { return errors.New("ledger unavailable") })
+		id := w.accept(requestTo("alert", "k", "x", time.Time{})).ID
+		waitUntil(t, "an outcome that is not written", func() bool { return w.engine.Unwritten() > 0 })
+		if got := w.listSuppressions(); len(got) != 0 {
 			t.Errorf("got %+v before the outcome", got)
 		}
-		w.ledger.set(nil, nil)
-		if d := w.settled(id); d.State != notifier.StateRejected || len(w.suppressions()) != 1 {
-			t.Errorf("got %s with %d suppressions, want it rejected, with one", d.State, len(w.suppressions()))
+		w.ledger.setFaults(nil, nil)
+		if d := w.waitEnded(id); d.State != notifier.StateRejected || len(w.listSuppressions()) != 1 {
+			t.Errorf("got %s with %d suppressions, want it rejected, with one", d.State, len(w.listSuppressions()))
 		}
 	})
 }
@@ -277,13 +277,13 @@ func TestSuppressDelivery(t *testing.T) {
 			}
 		}
 		say(notifier.CauseInvalidAddress, now.Add(-time.Second))
-		if got := w.suppressions(); len(got) != 0 {
+		if got := w.listSuppressions(); len(got) != 0 {
 			t.Errorf("registered later: got %+v, want none", got)
 		}
 		say(notifier.CauseInvalidAddress, now)
 		say(notifier.CauseComplaint, time.Time{})
 		var got []string
-		for _, s := range w.suppressions() {
+		for _, s := range w.listSuppressions() {
 			got = append(got, fmt.Sprint(s.Cause, " ", s.Address.Value, " ", s.Channel, " ", s.Evidence, " ", s.By))
 		}
 		slices.Sort(got)
@@ -292,10 +292,10 @@ func TestSuppressDelivery(t *testing.T) {
 		}
 		d.Address = notifier.Address{}
 		for i := range 100 {
-			d.Address.Value = key(i)
+			d.Address.Value = numberedKey(i)
 			say(notifier.CauseInvalidAddress, time.Time{})
 		}
-		if got := len(w.suppressions()); got > 2+10 {
+		if got := len(w.listSuppressions()); got > 2+10 {
 			t.Errorf("got %d suppressions, want automatic suppression suspended", got)
 		}
 	})

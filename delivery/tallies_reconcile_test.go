@@ -28,7 +28,7 @@ func TestTallies_MatchReconciliation(t *testing.T) {
 		w.provider.answer = func(_ context.Context, n int, call *channels.Call) channels.Result {
 			random := rand.New(rand.NewPCG(uint64(n), 3))
 			if random.IntN(5) == 0 {
-				w.tell("apns.shop", said(call.Delivery.ID, receiptStates[random.IntN(3)], ""))
+				w.postReceipt("apns.shop", newReceipt(call.Delivery.ID, receiptStates[random.IntN(3)], ""))
 			}
 			time.Sleep(time.Millisecond)
 			if random.IntN(2) == 0 {
@@ -38,12 +38,12 @@ func TestTallies_MatchReconciliation(t *testing.T) {
 		}
 		want := reconcile.NewRow("", "")
 		for i := range 100 {
-			id := w.settled(w.accept(request([]string{"nudge", "alert", "dies", "capped"}[i%4], key(i))).ID).ID
+			id := w.waitEnded(w.accept(newRequest([]string{"nudge", "alert", "dies", "capped"}[i%4], numberedKey(i))).ID).ID
 			// The ledger rejects some of these actions, which must leave the counts unchanged.
 			for range random.IntN(3) {
 				time.Sleep(time.Second)
 				if random.IntN(2) == 0 {
-					w.tell("apns.shop", said(id, receiptStates[random.IntN(3)], ""))
+					w.postReceipt("apns.shop", newReceipt(id, receiptStates[random.IntN(3)], ""))
 				} else {
 					_, _, _ = w.engine.Resolve(t.Context(), "default", notifier.Resolution{ID: id, Sent: random.IntN(3) == 0, Force: true})
 				}

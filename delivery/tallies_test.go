@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// tallied returns the ledger's tallies summed over time.
-func (w *world) tallied() map[notifier.Tally]int64 {
+// sumTallies returns the ledger's tallies summed over time.
+func (w *world) sumTallies() map[notifier.Tally]int64 {
 	w.t.Helper()
 	got, err := w.ledger.Tallies(w.t.Context(), "default", time.Time{}, time.Minute)
 	if err != nil {
@@ -34,8 +34,8 @@ func (w *world) tallied() map[notifier.Tally]int64 {
 	return sums
 }
 
-// kindOf identifies one tally of the alert type.
-func kindOf(s notifier.State, r notifier.Reason) notifier.Tally {
+// alertTally identifies one tally of the alert type.
+func alertTally(s notifier.State, r notifier.Reason) notifier.Tally {
 	return notifier.Tally{Type: "alert", Channel: notifier.ChannelAPNs, State: s, Reason: r}
 }
 
@@ -44,40 +44,40 @@ func TestTallies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.provider.answer = script(result(notifier.OutcomeSent, ""))
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeSent, ""))
 		var first notifier.Accepted
 		for i := range 3 {
-			first = w.accept(request("alert", key(i)))
-			w.settled(first.ID)
+			first = w.accept(newRequest("alert", numberedKey(i)))
+			w.waitEnded(first.ID)
 		}
-		if got := w.tallied(); len(got) != 0 {
+		if got := w.sumTallies(); len(got) != 0 {
 			t.Errorf("got %v immediately, want no counts before the next flush", got)
 		}
-		w.provider.answer = script(result(notifier.OutcomeRejected, notifier.ReasonRefused))
-		w.settled(w.accept(request("alert", "refused")).ID)
-		later := request("alert", "later")
+		w.provider.answer = scriptResults(newResult(notifier.OutcomeRejected, notifier.ReasonRefused))
+		w.waitEnded(w.accept(newRequest("alert", "refused")).ID)
+		later := newRequest("alert", "later")
 		later.SendAt = time.Now().Add(time.Minute)
 		if _, err := w.engine.Cancel(t.Context(), "default", w.accept(later).ID, notifier.Cancellation{Reason: notifier.ReasonCaller}); err != nil {
 			t.Fatal(err)
 		}
-		soon := request("alert", "too late")
+		soon := newRequest("alert", "too late")
 		soon.SendAt, soon.ExpiresAt = time.Now().Add(2*time.Second), time.Now().Add(3*time.Second)
 		pause := w.pause(notifier.Pause{Type: "alert", Why: "to have it expire"})
-		w.settled(w.accept(soon).ID)
+		w.waitEnded(w.accept(soon).ID)
 		w.resume(pause.ID)
 		for range 2 {
-			if got := w.accept(request("alert", key(2))); !got.Replayed || got.ID != first.ID {
+			if got := w.accept(newRequest("alert", numberedKey(2))); !got.Replayed || got.ID != first.ID {
 				t.Fatalf("got %+v, want a replay", got)
 			}
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		want := map[notifier.Tally]int64{
-			kindOf(notifier.StatePending, ""): 6, kindOf(notifier.StateSent, ""): 3, {Type: "alert"}: 2,
-			kindOf(notifier.StateRejected, notifier.ReasonRefused): 1, kindOf(notifier.StateCancelled, notifier.ReasonCaller): 1,
-			kindOf(notifier.StateExpired, notifier.ReasonTooLate): 1,
+			alertTally(notifier.StatePending, ""): 6, alertTally(notifier.StateSent, ""): 3, {Type: "alert"}: 2,
+			alertTally(notifier.StateRejected, notifier.ReasonRefused): 1, alertTally(notifier.StateCancelled, notifier.ReasonCaller): 1,
+			alertTally(notifier.StateExpired, notifier.ReasonTooLate): 1,
 		}
-		if diff := cmp.Diff(want, w.tallied()); diff != "" {
+		if diff := cmp.Diff(want, w.sumTallies()); diff != "" {
 			t.Errorf("counted (-want +got):\n%s", diff)
 		}
 	})
@@ -90,8 +90,8 @@ func TestTallies_ReadTriggersFlush(t *testing.T) {
 		w := newWorld(t)
 		time.Sleep(2 * time.Second)
 		began := time.Now()
-		w.settled(w.accept(request("alert", "a")).ID)
-		until(t, "it is counted", func() bool {
+		w.waitEnded(w.accept(newRequest("alert", "a")).ID)
+		waitUntil(t, "it is counted", func() bool {
 			got, err := w.engine.Tallies(t.Context(), "default", began, time.Minute)
 			return err == nil && len(got) == 2
 		})
@@ -134,13 +134,13 @@ func TestTallies_NeverDoubleCount(t *testing.T) {
 		})
 		send := func(w *world, prefix string, n int) {
 			for i := range n {
-				w.settled(w.accept(request("alert", prefix+key(i))).ID)
+				w.waitEnded(w.accept(newRequest("alert", prefix+numberedKey(i))).ID)
 			}
 		}
 		wantCount := func(when string, n int64) {
 			t.Helper()
-			want := map[notifier.Tally]int64{kindOf(notifier.StatePending, ""): n, kindOf(notifier.StateSent, ""): n}
-			if diff := cmp.Diff(want, w.tallied()); diff != "" {
+			want := map[notifier.Tally]int64{alertTally(notifier.StatePending, ""): n, alertTally(notifier.StateSent, ""): n}
+			if diff := cmp.Diff(want, w.sumTallies()); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", when, diff)
 			}
 		}
@@ -173,7 +173,7 @@ func TestTallies_UnknownIsCorrected(t *testing.T) {
 	}
 	sent := map[notifier.Tally]int64{nudge(notifier.StatePending, ""): 1, nudge(notifier.StateSent, ""): 1}
 	by := func(s notifier.State) func(*world, notifier.DeliveryID) {
-		return func(w *world, id notifier.DeliveryID) { w.tell("apns.shop", said(id, s, "")) }
+		return func(w *world, id notifier.DeliveryID) { w.postReceipt("apns.shop", newReceipt(id, s, "")) }
 	}
 	word := func(sent bool) func(*world, notifier.DeliveryID) {
 		return func(w *world, id notifier.DeliveryID) {
@@ -195,12 +195,12 @@ func TestTallies_UnknownIsCorrected(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, withReceipts)
-				w.provider.answer = script(lostReply)
-				d := w.settled(w.accept(request("nudge", "k")).ID)
+				w.provider.answer = scriptResults(lostReply)
+				d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID)
 				time.Sleep(5 * time.Minute) // the counts are written and a new minute has begun
 				tc.then(w, d.ID)
 				time.Sleep(time.Minute)
-				got := w.tallied()
+				got := w.sumTallies()
 				maps.DeleteFunc(got, func(_ notifier.Tally, n int64) bool { return n == 0 })
 				if diff := cmp.Diff(tc.want, got); diff != "" {
 					t.Errorf("counted (-want +got):\n%s", diff)
@@ -214,17 +214,17 @@ func TestTallies_UnknownIsCorrected(t *testing.T) {
 func TestTallies_LateResponse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, shared)
+		w := newWorld(t, withSharedLedger)
 		w.provider.answer = func(context.Context, int, *channels.Call) channels.Result {
 			time.Sleep(time.Minute)
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
-		if d := w.settled(w.accept(request("nudge", "k")).ID); d.State != notifier.StateUnknown {
+		if d := w.waitEnded(w.accept(newRequest("nudge", "k")).ID); d.State != notifier.StateUnknown {
 			t.Fatalf("got %s, want unknown", d.State)
 		}
 		time.Sleep(2 * time.Minute)
 		unknown, sent := int64(0), int64(0)
-		for kind, n := range w.tallied() {
+		for kind, n := range w.sumTallies() {
 			if kind.State == notifier.StateUnknown {
 				unknown += n
 			}

@@ -23,28 +23,28 @@ const (
 		"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 8, max_unknown: 3}\n"
 )
 
-// mailed adds an email channel with unsubscribe links.
-func mailed(c *delivery.Config, policies map[string]string) {
+// withEmailLinks adds an email channel with unsubscribe links.
+func withEmailLinks(c *delivery.Config, policies map[string]string) {
 	policies["digest"] = digest
 	policies["notes"] = strings.Replace(digest, "unsubscribe: true\n", "", 1)
 	policies["news"] = digest
-	c.Kinds[notifier.ChannelEmail] = kind{notifier.ChannelEmail}
+	c.Kinds[notifier.ChannelEmail] = fakeKind{notifier.ChannelEmail}
 	c.Accounts[notifier.ChannelEmail] = map[string]delivery.Account{"main": {Channel: c.Accounts[notifier.ChannelAPNs]["shop"].Channel}}
 	c.PublicURL, c.LinkSecret = publicURL, c.Ledger.(*faultyLedger).LinkSecret()
 }
 
-// linkOf sends an email and returns its unsubscribe link.
-func (w *world) linkOf(typ, key, address string) string {
+// sendAndReadLink sends an email and returns its unsubscribe link.
+func (w *world) sendAndReadLink(typ, key, address string) string {
 	w.t.Helper()
 	var links []string
 	w.provider.answer = func(_ context.Context, n int, c *channels.Call) channels.Result {
 		links = append(links, c.Unsubscribe)
 		if n < 3 {
-			return result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
+			return newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
 		}
-		return result(notifier.OutcomeSent, "")
+		return newResult(notifier.OutcomeSent, "")
 	}
-	if d := w.settled(w.accept(mail(typ, key, address)).ID); d.State != notifier.StateSent {
+	if d := w.waitEnded(w.accept(emailRequest(typ, key, address)).ID); d.State != notifier.StateSent {
 		w.t.Fatalf("got %s, want it sent", d.State)
 	}
 	if links = slices.Compact(links); len(links) != 1 {
@@ -53,8 +53,8 @@ func (w *world) linkOf(typ, key, address string) string {
 	return links[0]
 }
 
-func mail(typ, key, address string) notifier.Request {
-	r := request(typ, key)
+func emailRequest(typ, key, address string) notifier.Request {
+	r := newRequest(typ, key)
 	r.To = map[notifier.Channel][]notifier.Address{notifier.ChannelEmail: {{Value: address}}}
 	return r
 }
@@ -63,20 +63,20 @@ func TestUnsubscribe(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "notifier.db")
-		w := openWorld(t, path, mailed)
-		link := w.linkOf("digest", "k", "ann@example.com")
+		w := openWorld(t, path, withEmailLinks)
+		link := w.sendAndReadLink("digest", "k", "ann@example.com")
 		sealed, ok := strings.CutPrefix(link, publicURL+notifier.UnsubscribePath)
 		raw, err := base64.RawURLEncoding.DecodeString(sealed)
 		if !ok || err != nil || strings.Contains(string(raw), "ann") || strings.Contains(string(raw), "digest") {
 			t.Fatalf("got %s: %q, %v; want an encrypted link", link, raw, err)
 		}
-		if s, err := w.engine.Unsubscription(sealed); err != nil || s.Address.Value != "ann@example.com" || len(w.suppressions()) != 0 {
-			t.Errorf("preview: got %+v, %v, with %d suppressions; want ann's address and no suppression", s, err, len(w.suppressions()))
+		if s, err := w.engine.Unsubscription(sealed); err != nil || s.Address.Value != "ann@example.com" || len(w.listSuppressions()) != 0 {
+			t.Errorf("preview: got %+v, %v, with %d suppressions; want ann's address and no suppression", s, err, len(w.listSuppressions()))
 		}
 		w.stop()
 
 		// The link works in a later process that has neither the delivery nor its type.
-		w = openWorld(t, path, mailed, func(_ *delivery.Config, policies map[string]string) { delete(policies, "digest") })
+		w = openWorld(t, path, withEmailLinks, func(_ *delivery.Config, policies map[string]string) { delete(policies, "digest") })
 		var first notifier.Suppression
 		for range 3 {
 			s, err := w.engine.Unsubscribe(t.Context(), sealed, "by hand")
@@ -85,7 +85,7 @@ func TestUnsubscribe(t *testing.T) {
 			}
 			first = s
 		}
-		list := w.suppressions()
+		list := w.listSuppressions()
 		if len(list) != 1 {
 			t.Fatalf("got %+v, want one", list)
 		}
@@ -100,7 +100,7 @@ func TestUnsubscribe(t *testing.T) {
 		}
 		w.stop()
 
-		w = openWorld(t, path, mailed)
+		w = openWorld(t, path, withEmailLinks)
 		for key, want := range map[string]struct {
 			typ, address string
 			state        notifier.State
@@ -109,7 +109,7 @@ func TestUnsubscribe(t *testing.T) {
 			"of bob":      {"digest", "bob@example.com", notifier.StateSent},
 			"of the news": {"news", "ann@example.com", notifier.StateSent},
 		} {
-			if d := w.settled(w.accept(mail(want.typ, key, want.address)).ID); d.State != want.state {
+			if d := w.waitEnded(w.accept(emailRequest(want.typ, key, want.address)).ID); d.State != want.state {
 				t.Errorf("%s: got %s, want %s", key, d.State, want.state)
 			}
 		}
@@ -120,13 +120,13 @@ func TestUnsubscribe(t *testing.T) {
 func TestUnsubscribe_Forged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w, other := newWorld(t, mailed), newWorld(t, mailed)
-		if got := w.linkOf("notes", "plain", "ann@example.com"); got != "" {
+		w, other := newWorld(t, withEmailLinks), newWorld(t, withEmailLinks)
+		if got := w.sendAndReadLink("notes", "plain", "ann@example.com"); got != "" {
 			t.Errorf("a type without unsubscribe: got %q, want no link", got)
 		}
 		end := func(link string) string { return link[strings.LastIndexByte(link, '/')+1:] }
-		ann, bob := end(w.linkOf("digest", "a", "ann@example.com")), end(w.linkOf("digest", "b", "bob@example.com"))
-		forged := []string{"", "x", "====", ann[:len(ann)-1], ann + "A", ann[:40] + bob[40:], end(other.linkOf("digest", "a", "ann@example.com")),
+		ann, bob := end(w.sendAndReadLink("digest", "a", "ann@example.com")), end(w.sendAndReadLink("digest", "b", "bob@example.com"))
+		forged := []string{"", "x", "====", ann[:len(ann)-1], ann + "A", ann[:40] + bob[40:], end(other.sendAndReadLink("digest", "a", "ann@example.com")),
 			channels.UnsubscribeSlot, strings.ToLower(ann), base64.RawURLEncoding.EncodeToString(make([]byte, 100))}
 		for i := range ann {
 			swapped := []byte(ann)
@@ -140,7 +140,7 @@ func TestUnsubscribe_Forged(t *testing.T) {
 				t.Errorf("%q: got %v, want it not found", link, err)
 			}
 		}
-		if got := w.suppressions(); len(got) != 0 {
+		if got := w.listSuppressions(); len(got) != 0 {
 			t.Errorf("got %+v, want none", got)
 		}
 	})
@@ -150,17 +150,17 @@ func TestUnsubscribe_Forged(t *testing.T) {
 func TestUnsubscribe_PlaceholderInBody(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, mailed)
+		w := newWorld(t, withEmailLinks)
 		var content string
 		w.provider.answer = func(_ context.Context, _ int, c *channels.Call) channels.Result {
 			content = string(c.Delivery.Content)
-			return result(notifier.OutcomeSent, "")
+			return newResult(notifier.OutcomeSent, "")
 		}
-		w.settled(w.accept(mail("digest", "k", "ann@example.com")).ID)
+		w.waitEnded(w.accept(emailRequest("digest", "k", "ann@example.com")).ID)
 		if want := publicURL + notifier.UnsubscribePath + channels.UnsubscribeSlot; !strings.Contains(content, want) {
 			t.Errorf("got %s, want %s in it", content, want)
 		}
-		r := mail("digest", "own", "ann@example.com")
+		r := emailRequest("digest", "own", "ann@example.com")
 		r.Data["unsubscribe_url"] = "https://evil.example"
 		if _, err := w.engine.Accept(t.Context(), r); err == nil {
 			t.Error("a request that sets unsubscribe_url was accepted")
@@ -171,7 +171,7 @@ func TestUnsubscribe_PlaceholderInBody(t *testing.T) {
 // New fails if a policy enables unsubscribe links without a public URL or a secret.
 func TestNew_LinksRequireURLAndSecret(t *testing.T) {
 	t.Parallel()
-	policies, templates := load(t, map[string]string{"digest": digest})
+	policies, templates := loadPoliciesAndTemplates(t, map[string]string{"digest": digest})
 	for name, cfg := range map[string]delivery.Config{
 		"no URL":    {LinkSecret: make([]byte, 32)},
 		"no secret": {PublicURL: publicURL},

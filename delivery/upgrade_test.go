@@ -28,7 +28,7 @@ func TestAccept_RequiresFinishedUpgrade(t *testing.T) {
 		policy string
 		req    notifier.Request
 	}{
-		"entity":       {push, versioned("new", 1)},
+		"entity":       {push, versionedRequest("new", 1)},
 		"route":        {pushThenEmail, noteRequest("new")},
 		"quiet hours":  {push + quietSecondMinute, noteRequest("new")},
 		"complaints":   {push + "ignore_complaints: true\n", noteRequest("new")},
@@ -37,7 +37,7 @@ func TestAccept_RequiresFinishedUpgrade(t *testing.T) {
 		l := new(upgradingLedger)
 		runScenario(t, name, base+push, func(s *scenario) {
 			s.send(noteRequest("old"))
-			policies, templates := load(s.t, with("note", base+tc.policy+"data: {n: {required: true}}\n"))
+			policies, templates := loadPoliciesAndTemplates(s.t, policiesWith("note", base+tc.policy+"data: {n: {required: true}}\n"))
 			if err := s.engine.Adopt(s.t.Context(), policies, templates); err != nil {
 				s.t.Fatal(err)
 			}

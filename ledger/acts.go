@@ -57,7 +57,7 @@ func Said(sent bool) notifier.Outcome {
 	return notifier.OutcomeNotSent
 }
 
-func conflict(field, message string) error {
+func stateConflict(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeStateConflict, Field: field, Message: message}
 }
 
@@ -71,15 +71,15 @@ func (s *Standing) Resolve(r *notifier.Resolution, now time.Time) (already bool,
 	case s.Said == Said(r.Sent).String():
 		return true, nil
 	case s.Said != "":
-		return false, conflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
+		return false, stateConflict("sent", "the delivery was already resolved the opposite way, and a resolution is final")
 	case s.State == "":
-		return false, conflict("", "the delivery has not ended yet, so it cannot be resolved")
+		return false, stateConflict("", "the delivery has not ended yet, so it cannot be resolved")
 	case !unknown && (r.Sent || !failed):
-		return false, conflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
+		return false, stateConflict("", "the outcome is known: a delivery can be resolved as sent only if its state is unknown, and as not sent only if it is unknown, dead, rejected, expired or blocked by a suppression, a cap or the allowlist")
 	case s.Settled:
-		return false, conflict("", "the outcome has since become known: the provider accepted the message")
+		return false, stateConflict("", "the outcome has since become known: the provider accepted the message")
 	case unknown && !r.Force && now.Before(s.FinishedAt.Add(SettleAfter)):
-		return false, conflict("force", "the attempt ended less than an hour ago and the provider may still respond: wait, or use force")
+		return false, stateConflict("force", "the attempt ended less than an hour ago and the provider may still respond: wait, or use force")
 	}
 	return false, nil
 }
@@ -93,19 +93,19 @@ func (s *Standing) Redrive(r *notifier.Redrive, now time.Time) (expires time.Tim
 	d := notifier.DeliveryState{State: s.State, Reason: s.Reason, PossibleEffects: s.Maybe}
 	switch {
 	case s.State == "":
-		err = conflict("", "the delivery has not ended yet, so it cannot be redriven")
+		err = stateConflict("", "the delivery has not ended yet, so it cannot be redriven")
 	case !d.Redrivable(notifier.OrderSendFirst):
-		err = conflict("", "only suppressed, expired, rejected, dead or unknown deliveries can be redriven, and not stale ones")
+		err = stateConflict("", "only suppressed, expired, rejected, dead or unknown deliveries can be redriven, and not stale ones")
 	case s.Settled:
-		err = conflict("", "the outcome has since become known: the provider accepted the message")
+		err = stateConflict("", "the outcome has since become known: the provider accepted the message")
 	case s.NoContent:
-		err = conflict("", "the content has been removed by retention.content or because the recipient was forgotten: send a new notification")
+		err = stateConflict("", "the content has been removed by retention.content or because the recipient was forgotten: send a new notification")
 	case !d.Redrivable(s.Order) && s.Said != notifier.OutcomeNotSent.String():
-		err = conflict("", "the message may have arrived, and claim_first never sends twice: first resolve the delivery as not sent")
+		err = stateConflict("", "the message may have arrived, and claim_first never sends twice: first resolve the delivery as not sent")
 	case !expires.IsZero() && !expires.After(now) && !r.ExpiresAt.IsZero():
 		err = &notifier.Error{Code: notifier.CodeInvalid, Field: "expires_at", Message: "must be in the future"}
 	case !expires.IsZero() && !expires.After(now):
-		err = conflict("expires_at", "the notification has expired: set a new expiry to redrive it")
+		err = stateConflict("expires_at", "the notification has expired: set a new expiry to redrive it")
 	}
 	return expires, err
 }

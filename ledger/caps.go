@@ -27,8 +27,8 @@ func EncodeCaps(caps []notifier.Cap) (string, error) {
 	b := make([]byte, 0, 256)
 	for i := range caps {
 		c := &caps[i]
-		key, ok := appendDigits(make([]byte, 0, 32), c.Key)
-		if !ok || c.Key == "" || !isWord(c.Name) || !isWord(c.Slot) || !isWord(string(c.Then)) {
+		key, ok := appendHex(make([]byte, 0, 32), c.Key)
+		if !ok || c.Key == "" || !isCompactField(c.Name) || !isCompactField(c.Slot) || !isCompactField(string(c.Then)) {
 			b, err := json.Marshal(caps)
 			if err != nil {
 				return "", fmt.Errorf("encode caps: %w", err)
@@ -89,8 +89,8 @@ func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield 
 	return nil
 }
 
-// isWord reports whether s can be a field in the compact format without being split or
+// isCompactField reports whether s can be a field in the compact format without being split or
 // mistaken for JSON.
-func isWord(s string) bool {
+func isCompactField(s string) bool {
 	return s != "" && s[0] != '[' && !strings.ContainsFunc(s, unicode.IsSpace)
 }

@@ -44,17 +44,17 @@ func (e Entry) Number() uint32 {
 }
 
 // RecipientEntry returns the entry for a tenant's recipient.
-func RecipientEntry(tenant, recipient string) Entry { return entryOf(tenant, "r", recipient) }
+func RecipientEntry(tenant, recipient string) Entry { return hashEntry(tenant, "r", recipient) }
 
 // AddressEntry returns the entry for a tenant's address, normalized by
 // notifier.Folded.
 func AddressEntry(tenant, address string) Entry {
-	return entryOf(tenant, "a", notifier.Folded(address))
+	return hashEntry(tenant, "a", notifier.Folded(address))
 }
 
-// entryOf hashes strings into a search index key. It uses the fast FNV-1a hash, because
+// hashEntry hashes strings into a search index key. It uses the fast FNV-1a hash, because
 // the SQLite ledger calls it twice for every accepted notification.
-func entryOf(words ...string) Entry {
+func hashEntry(words ...string) Entry {
 	const offset, prime = 14695981039346656037, 1099511628211
 	h := uint64(offset)
 	for _, word := range words {
@@ -95,7 +95,7 @@ func (s *Stretch) Add(id notifier.ID, tenant, recipient, address string) {
 func (s *Stretch) Enter(id notifier.ID, names ...Entry) {
 	at := id.Time().UnixMilli() - s.From
 	for _, e := range names {
-		entry := e.at(at)
+		entry := e.encodeWithOffset(at)
 		if page := s.Pages[e.Page]; !bytes.HasSuffix(page, entry[:]) { // consecutive deliveries often share a recipient
 			s.Pages[e.Page] = append(page, entry[:]...)
 		}

@@ -12,7 +12,7 @@ import (
 // transition is a row of a transition table.
 type transition struct{ number, method, changes string }
 
-func transitionsIn(t *testing.T, file string, row *regexp.Regexp) (all []transition) {
+func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []transition) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -28,8 +28,8 @@ func transitionsIn(t *testing.T, file string, row *regexp.Regexp) (all []transit
 // method.
 func TestTransitions_MatchDocs(t *testing.T) {
 	t.Parallel()
-	got := transitionsIn(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
-	want := transitionsIn(t, "../docs/states.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
+	got := parseTransitions(t, "doc.go", regexp.MustCompile(`(?m)^//\t(T[0-9]+'?) +(\w+) +(.+?)  `))
+	want := parseTransitions(t, "../docs/states.md", regexp.MustCompile(`(?m)^\| \*\*(T[0-9]+'?)\*\* (\w+) \| (.+?) \|`))
 	if len(want) == 0 || !slices.Equal(got, want) {
 		t.Errorf("the package comment has\n%q\nbut docs/states.md has\n%q", got, want)
 	}

@@ -35,9 +35,9 @@ type Course struct {
 // Return updates the attempt counters when a worker requeues a delivery, and returns the
 // delivery's next state (transitions T7 and T7').
 func (c *Course) Return(b *notifier.Return, retry notifier.Retry) (notifier.State, notifier.Reason) {
-	c.Tries += count(b.Try)
-	c.Maybe += count(b.Maybe)
-	c.Fails += count(b.Fail)
+	c.Tries += boolToInt(b.Try)
+	c.Maybe += boolToInt(b.Maybe)
+	c.Fails += boolToInt(b.Fail)
 	state, reason := Next(retry, c.Tries, c.Maybe, c.Cancel)
 	if state == notifier.StatePending && b.Reason != notifier.ReasonNone {
 		reason = b.Reason
@@ -81,7 +81,7 @@ func (c *Course) Lapse(permitted bool, t *notifier.Terms) Lapse {
 		l.Attempt.Outcome = notifier.OutcomeUnknown
 	}
 	c.Tries++
-	c.Maybe += count(l.Maybe)
+	c.Maybe += boolToInt(l.Maybe)
 	l.State, l.Reason = Next(t.Retry, c.Tries, c.Maybe, c.Cancel)
 	keyed := t.Unknown == notifier.UnknownResendKeyed
 	stop := t.Unknown == notifier.UnknownStop || keyed && t.KeyWindow == 0

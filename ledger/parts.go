@@ -25,15 +25,15 @@ func EncodeParts(parts map[string]string) []byte {
 // appendValue appends a length-prefixed value. The prefix's lowest bit is 0 for text
 // and 1 for decoded hex.
 func appendValue(b []byte, v string) []byte {
-	if short, ok := appendDigits(binary.AppendUvarint(b, uint64(len(v)/2)<<1|1), v); ok {
+	if short, ok := appendHex(binary.AppendUvarint(b, uint64(len(v)/2)<<1|1), v); ok {
 		return short
 	}
 	return append(binary.AppendUvarint(b, uint64(len(v))<<1), v...)
 }
 
-// appendDigits appends the bytes that s encodes and reports whether s is lowercase
+// appendHex appends the bytes that s encodes and reports whether s is lowercase
 // hex.
-func appendDigits(b []byte, s string) ([]byte, bool) {
+func appendHex(b []byte, s string) ([]byte, bool) {
 	for i := range len(s) {
 		if s[i] < 'a' && s[i] > '9' {
 			return b, false
@@ -67,7 +67,7 @@ func DecodeParts(b []byte) (map[string]string, error) {
 	for range n {
 		var k, v string
 		var ok bool
-		if k, b, ok = cut(b); !ok {
+		if k, b, ok = cutString(b); !ok {
 			return nil, errParts
 		}
 		if v, b, ok = cutValue(b); !ok {
@@ -78,8 +78,8 @@ func DecodeParts(b []byte) (map[string]string, error) {
 	return parts, nil
 }
 
-// cut decodes a length-prefixed string from the start of b.
-func cut(b []byte) (s string, rest []byte, ok bool) {
+// cutString decodes a length-prefixed string from the start of b.
+func cutString(b []byte) (s string, rest []byte, ok bool) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n > uint64(len(b)-size) {
 		return "", nil, false

@@ -18,11 +18,11 @@ const (
 	collectTime = 3 * time.Second
 	// minSearchBatch and maxSearchBatch limit the number of notifications that a
 	// search requests in one batch.
-	leastLook, mostLook = 50, 5000
-	// clockSteps is how much later the timestamp in a notification ID may be than the
+	minSearchBatch, maxSearchBatch = 50, 5000
+	// maxIDClockDrift is how much later the timestamp in a notification ID may be than the
 	// notification's acceptance time. The two can differ because ID timestamps keep
 	// increasing when the clock is set back.
-	clockSteps = 2 * time.Second
+	maxIDClockDrift = 2 * time.Second
 )
 
 // Range is the half-open ID interval [From, To).
@@ -83,8 +83,8 @@ func Lowest(ms int64) (id notifier.ID) {
 	return id
 }
 
-// searched returns the ID range that s covers.
-func searched(s *notifier.Search) Range {
+// searchRange returns the ID range that s covers.
+func searchRange(s *notifier.Search) Range {
 	in := Range{To: s.Before}
 	if in.To.IsZero() {
 		in.To = Lowest(1<<48 - 1)
@@ -93,43 +93,43 @@ func searched(s *notifier.Search) Range {
 		in.From = Lowest(s.Since.UnixMilli())
 	}
 	if !s.Until.IsZero() {
-		if end := Lowest(s.Until.Add(clockSteps).UnixMilli() + 1); compare(end, in.To) < 0 {
+		if end := Lowest(s.Until.Add(maxIDClockDrift).UnixMilli() + 1); compareIDs(end, in.To) < 0 {
 			in.To = end
 		}
 	}
 	return in
 }
 
-// wholeMicros rounds t up to the stored precision of one microsecond.
-func wholeMicros(t time.Time) time.Time {
+// ceilMicros rounds t up to the stored precision of one microsecond.
+func ceilMicros(t time.Time) time.Time {
 	if whole := t.Truncate(time.Microsecond); whole.Before(t) {
 		return whole.Add(time.Microsecond)
 	}
 	return t
 }
 
-func compare(a, b notifier.ID) int { return slices.Compare(a[:], b[:]) }
+func compareIDs(a, b notifier.ID) int { return slices.Compare(a[:], b[:]) }
 
 // Search returns a page of matching notifications. One call reads at most about 50,000
 // rows.
 func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Page, err error) {
 	switch {
 	case s.Recipient != "" || s.Address != "":
-		l, err = newNamed(ctx, s, l)
+		l, err = newIndexSearch(ctx, s, l)
 	case s.Type != "" && SourcesOf(s).All:
-		l, err = newTyped(ctx, s, l)
+		l, err = newTypeSearch(ctx, s, l)
 	}
 	if err != nil {
 		return page, err
 	}
-	s.Since, s.Until = wholeMicros(s.Since), wholeMicros(s.Until)
-	limit, in, rows := max(1, s.Limit), searched(s), 0
+	s.Since, s.Until = ceilMicros(s.Since), ceilMicros(s.Until)
+	limit, in, rows := max(1, s.Limit), searchRange(s), 0
 	for n, began := limit+1, time.Now(); ; {
-		got, err := l.Older(ctx, in, min(max(n, leastLook), mostLook))
+		got, err := l.Older(ctx, in, min(max(n, minSearchBatch), maxSearchBatch))
 		if err != nil {
 			return notifier.Page{}, err
 		}
-		found, read, err := matching(ctx, s, l, got.IDs)
+		found, read, err := filterCandidates(ctx, s, l, got.IDs)
 		if err != nil {
 			return notifier.Page{}, err
 		}
@@ -142,11 +142,11 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 		if s.Collect != nil && !s.Unreached { // the dashboard's count keeps the row limit
 			rows = 0
 		}
-		if got.Next.IsZero() || compare(got.Next, in.From) <= 0 {
+		if got.Next.IsZero() || compareIDs(got.Next, in.From) <= 0 {
 			return page, nil
 		}
 		if in.To = got.Next; len(page.IDs) == limit || rows >= searchRows || s.Collect != nil && time.Since(began) >= collectTime {
-			page.Next = unnamed(in.To, page.IDs)
+			page.Next = maskCursor(in.To, page.IDs)
 			return page, nil
 		}
 		// Double the batch size, within the remaining row budget.
@@ -154,11 +154,11 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 	}
 }
 
-// unnamed returns the pagination cursor for a search that stopped at the ID next. That
+// maskCursor returns the pagination cursor for a search that stopped at the ID next. That
 // ID may belong to another tenant, so its random bits are overwritten with ones to hide
 // it. If the next page would then repeat this page's last result, the cursor is that
 // result's ID instead.
-func unnamed(next notifier.ID, found []notifier.ID) notifier.ID {
+func maskCursor(next notifier.ID, found []notifier.ID) notifier.ID {
 	if n := len(found); n > 0 && [8]byte(found[n-1][:8]) == [8]byte(next[:8]) {
 		return found[n-1]
 	}
@@ -166,8 +166,8 @@ func unnamed(next notifier.ID, found []notifier.ID) notifier.ID {
 	return next
 }
 
-// matching returns the IDs that match s, newest first, and the number of rows read.
-func matching(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.ID) (found []notifier.ID, rows int, err error) {
+// filterCandidates returns the IDs that match s, newest first, and the number of rows read.
+func filterCandidates(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.ID) (found []notifier.ID, rows int, err error) {
 	if len(ids) == 0 {
 		return nil, 0, nil
 	}
@@ -177,17 +177,17 @@ func matching(ctx context.Context, s *notifier.Search, l Looker, ids []notifier.
 	}
 	for i := range seen {
 		rows += len(seen[i].Deliveries)
-		if !WantsDeliveries(s) || matches(s, &seen[i]) {
+		if !WantsDeliveries(s) || matchesSearch(s, &seen[i]) {
 			found = append(found, seen[i].ID)
 		}
 	}
-	slices.SortFunc(found, func(a, b notifier.ID) int { return compare(b, a) })
+	slices.SortFunc(found, func(a, b notifier.ID) int { return compareIDs(b, a) })
 	return slices.Compact(found), rows, nil
 }
 
-// matches reports whether any single delivery of n satisfies the whole filter.
+// matchesSearch reports whether any single delivery of n satisfies the whole filter.
 // It passes each such delivery to s.Collect.
-func matches(s *notifier.Search, n *Seen) (found bool) {
+func matchesSearch(s *notifier.Search, n *Seen) (found bool) {
 	if s.Unreached && !reach.Unreached(&n.Notification) {
 		return false
 	}

@@ -6,45 +6,45 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// pagesAtOnce is the number of search index pages read per query.
-const pagesAtOnce = 500
+// pagesPerQuery is the number of search index pages read per query.
+const pagesPerQuery = 500
 
-// named finds notifications by recipient or address. It uses the search index (see
+// indexSearch finds notifications by recipient or address. It uses the search index (see
 // directory.go) and scans the ranges that the index does not cover.
-type named struct {
+type indexSearch struct {
 	Looker
 	entry Entry
 	// listed is the range that the search index covers.
 	listed Range
 }
 
-func newNamed(ctx context.Context, s *notifier.Search, l Looker) (*named, error) {
+func newIndexSearch(ctx context.Context, s *notifier.Search, l Looker) (*indexSearch, error) {
 	entry := RecipientEntry(s.Tenant, s.Recipient)
 	if s.Recipient == "" {
 		entry = AddressEntry(s.Tenant, s.Address)
 	}
 	from, to, err := l.Listed(ctx)
-	return &named{Looker: l, entry: entry, listed: Range{Lowest(from), Lowest(to)}}, err
+	return &indexSearch{Looker: l, entry: entry, listed: Range{Lowest(from), Lowest(to)}}, err
 }
 
 // Older returns the next batch of candidates, newest first. It uses the search index for the
 // range that it covers, and scans newer and older notifications directly.
-func (d *named) Older(ctx context.Context, in Range, n int) (Older, error) {
-	if compare(in.To, d.listed.To) > 0 {
-		return d.walk(ctx, Range{later(in.From, d.listed.To), in.To}, n)
+func (d *indexSearch) Older(ctx context.Context, in Range, n int) (Older, error) {
+	if compareIDs(in.To, d.listed.To) > 0 {
+		return d.scanUnindexed(ctx, Range{laterID(in.From, d.listed.To), in.To}, n)
 	}
-	if compare(in.To, d.listed.From) <= 0 {
+	if compareIDs(in.To, d.listed.From) <= 0 {
 		return d.Looker.Older(ctx, in, n)
 	}
-	out, err := d.entries(ctx, Range{later(in.From, d.listed.From), in.To}, n)
+	out, err := d.lookUpIndex(ctx, Range{laterID(in.From, d.listed.From), in.To}, n)
 	if out.Next.IsZero() {
 		out.Next = d.listed.From
 	}
 	return out, err
 }
 
-// walk scans the notifications that are too recent to be in the search index.
-func (d *named) walk(ctx context.Context, in Range, n int) (Older, error) {
+// scanUnindexed scans the notifications that are too recent to be in the search index.
+func (d *indexSearch) scanUnindexed(ctx context.Context, in Range, n int) (Older, error) {
 	out, err := d.Looker.Older(ctx, in, n)
 	if out.Next.IsZero() {
 		out.Next = d.listed.To
@@ -52,25 +52,25 @@ func (d *named) walk(ctx context.Context, in Range, n int) (Older, error) {
 	return out, err
 }
 
-func later(a, b notifier.ID) notifier.ID {
-	if compare(a, b) > 0 {
+func laterID(a, b notifier.ID) notifier.ID {
+	if compareIDs(a, b) > 0 {
 		return a
 	}
 	return b
 }
 
-// entries looks up d.entry in the search index.
-func (d *named) entries(ctx context.Context, in Range, n int) (Older, error) {
-	pages, err := d.Pages(ctx, d.entry.Page, in, pagesAtOnce)
+// lookUpIndex looks up d.entry in the search index.
+func (d *indexSearch) lookUpIndex(ctx context.Context, in Range, n int) (Older, error) {
+	pages, err := d.Pages(ctx, d.entry.Page, in, pagesPerQuery)
 	if err != nil {
 		return Older{}, err
 	}
-	return d.listedOn(ctx, pages, len(pages) < pagesAtOnce, in, n)
+	return d.candidatesFromPages(ctx, pages, len(pages) < pagesPerQuery, in, n)
 }
 
-// listedOn returns the notifications that the given index pages list for the recipient,
+// candidatesFromPages returns the notifications that the given index pages list for the recipient,
 // address or type being searched. last is true if there are no older pages to read.
-func (d *named) listedOn(ctx context.Context, pages []Page, last bool, in Range, n int) (Older, error) {
+func (d *indexSearch) candidatesFromPages(ctx context.Context, pages []Page, last bool, in Range, n int) (Older, error) {
 	out := Older{Rows: len(pages)}
 	var at []int64
 	for i := 0; i < len(pages) && len(at) < n; i++ {
@@ -94,7 +94,7 @@ func (d *named) listedOn(ctx context.Context, pages []Page, last bool, in Range,
 	}
 	ids, err := d.Accepted(ctx, at)
 	for _, id := range ids {
-		if compare(id, in.To) < 0 && compare(id, in.From) >= 0 {
+		if compareIDs(id, in.To) < 0 && compareIDs(id, in.From) >= 0 {
 			out.IDs = append(out.IDs, id)
 		}
 	}

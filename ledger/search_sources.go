@@ -34,15 +34,15 @@ func SourcesOf(s *notifier.Search) Sources {
 	case s.Reason != "":
 		return Sources{Reason: s.Reason}
 	case s.State == notifier.StateDelivered:
-		return Sources{Said: []notifier.EvidenceKind{receiptOf(notifier.StateDelivered), notifier.EvidenceComplaint}}
+		return Sources{Said: []notifier.EvidenceKind{receiptKind(notifier.StateDelivered), notifier.EvidenceComplaint}}
 	case s.State == notifier.StateRejected:
-		return Sources{Ended: s.State, Said: []notifier.EvidenceKind{receiptOf(notifier.StateRejected)}}
+		return Sources{Ended: s.State, Said: []notifier.EvidenceKind{receiptKind(notifier.StateRejected)}}
 	case s.State == notifier.StateSent, s.State == "":
 		return Sources{All: true}
 	}
 	return Sources{Ended: s.State}
 }
 
-func receiptOf(s notifier.State) notifier.EvidenceKind {
+func receiptKind(s notifier.State) notifier.EvidenceKind {
 	return (&notifier.Receipt{State: s}).Kind()
 }

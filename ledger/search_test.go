@@ -11,7 +11,7 @@ import (
 
 // fakeLooker holds n notifications for one recipient, one millisecond apart. The search index
 // covers the positions [unlisted, listed).
-type many struct {
+type fakeLooker struct {
 	n, unlisted, listed int
 
 	fits func(i int) bool
@@ -22,38 +22,38 @@ type many struct {
 	stretch int
 }
 
-func (m *many) id(i int) notifier.ID { return Lowest(int64(1000 + i)) }
+func (m *fakeLooker) idAt(i int) notifier.ID { return Lowest(int64(1000 + i)) }
 
-func (m *many) Older(_ context.Context, in Range, n int) (out Older, err error) {
-	for i := min(m.n, int(in.To.Time().UnixMilli())-1000) - 1; i >= 0 && compare(m.id(i), in.From) >= 0; i-- {
+func (m *fakeLooker) Older(_ context.Context, in Range, n int) (out Older, err error) {
+	for i := min(m.n, int(in.To.Time().UnixMilli())-1000) - 1; i >= 0 && compareIDs(m.idAt(i), in.From) >= 0; i-- {
 		if out.Rows == n {
-			out.Next = m.id(i + 1)
+			out.Next = m.idAt(i + 1)
 			break
 		}
-		out.Rows, out.IDs = out.Rows+1, append(out.IDs, m.id(i))
+		out.Rows, out.IDs = out.Rows+1, append(out.IDs, m.idAt(i))
 	}
 	m.looked += out.Rows
 	return out, nil
 }
 
-func (m *many) Listed(context.Context) (from, to int64, err error) {
+func (m *fakeLooker) Listed(context.Context) (from, to int64, err error) {
 	if m.listed == 0 {
 		return 0, 0, nil
 	}
 	return int64(1000 + m.unlisted), int64(1000 + m.listed), nil
 }
 
-func (m *many) Pages(_ context.Context, number int, in Range, n int) (pages []Page, err error) {
+func (m *fakeLooker) Pages(_ context.Context, number int, in Range, n int) (pages []Page, err error) {
 	size := max(10, m.stretch)
 	for from := (m.listed - 1) / size * size; from >= 0 && len(pages) < n; from -= size {
 		s := Stretch{From: int64(1000 + from), To: int64(1000 + min(from+size, m.listed))}
 		for i := from; i < from+size && i < m.listed; i++ {
 			if i >= m.unlisted {
-				s.Add(m.id(i), "shop", "u_1", "")
+				s.Add(m.idAt(i), "shop", "u_1", "")
 				if m.typed == nil || m.typed(i) {
-					s.AddType(m.id(i), "shop", "digest")
+					s.AddType(m.idAt(i), "shop", "digest")
 				} else {
-					s.AddType(m.id(i), "shop", "order_shipped")
+					s.AddType(m.idAt(i), "shop", "order_shipped")
 				}
 			}
 		}
@@ -64,14 +64,14 @@ func (m *many) Pages(_ context.Context, number int, in Range, n int) (pages []Pa
 	return pages, nil
 }
 
-func (m *many) Accepted(_ context.Context, at []int64) (ids []notifier.ID, err error) {
+func (m *fakeLooker) Accepted(_ context.Context, at []int64) (ids []notifier.ID, err error) {
 	for _, ms := range at {
 		ids = append(ids, Lowest(ms))
 	}
 	return ids, nil
 }
 
-func (m *many) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err error) {
+func (m *fakeLooker) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err error) {
 	for _, id := range ids {
 		if m.fits(int(id.Time().UnixMilli()) - 1000) {
 			seen = append(seen, Seen{Notification: notifier.Notification{ID: id}})
@@ -80,13 +80,13 @@ func (m *many) Read(_ context.Context, ids []notifier.ID) (seen []Seen, err erro
 	return seen, nil
 }
 
-func all(int) bool  { return true }
-func none(int) bool { return false }
+func matchAll(int) bool  { return true }
+func matchNone(int) bool { return false }
 
 // A search without matches stops at the row limit, and the next page continues from there.
 func TestSearch_StopsAtRowLimit(t *testing.T) {
 	t.Parallel()
-	m := &many{n: 2*searchRows + searchRows/2, fits: none}
+	m := &fakeLooker{n: 2*searchRows + searchRows/2, fits: matchNone}
 	s, pages := notifier.Search{Limit: 50}, 0
 	for pages == 0 || !s.Before.IsZero() {
 		m.looked = 0
@@ -94,7 +94,7 @@ func TestSearch_StopsAtRowLimit(t *testing.T) {
 		if err != nil || len(page.IDs) != 0 {
 			t.Fatalf("got %v, %v; want nothing", page.IDs, err)
 		}
-		if m.looked > searchRows+mostLook {
+		if m.looked > searchRows+maxSearchBatch {
 			t.Errorf("page %d read %d rows, want about %d", pages, m.looked, searchRows)
 		}
 		s.Before = page.Next
@@ -109,21 +109,21 @@ func TestSearch_StopsAtRowLimit(t *testing.T) {
 // were returned.
 func TestSearch_CursorHidesOtherTenantsIDs(t *testing.T) {
 	t.Parallel()
-	m := &many{n: searchRows + searchRows/2, fits: none}
+	m := &fakeLooker{n: searchRows + searchRows/2, fits: matchNone}
 	page, err := Search(t.Context(), &notifier.Search{Limit: 50}, m)
 	if err != nil || page.Next.IsZero() {
 		t.Fatalf("got %v, %v; want a page that is not the last", page, err)
 	}
-	at := m.id(int(page.Next.Time().UnixMilli()) - 1000)
+	at := m.idAt(int(page.Next.Time().UnixMilli()) - 1000)
 	if page.Next == at {
 		t.Errorf("the cursor %v reveals a notification ID", page.Next)
 	}
 	for _, found := range []notifier.ID{at, page.Next} { // a result in the same millisecond, or equal to the cursor
-		if got := unnamed(at, []notifier.ID{m.id(m.n), found}); got != found {
+		if got := maskCursor(at, []notifier.ID{m.idAt(m.n), found}); got != found {
 			t.Errorf("with the result %v: got the cursor %v, want that result", found, got)
 		}
 	}
-	if got := unnamed(at, []notifier.ID{m.id(m.n)}); got != page.Next {
+	if got := maskCursor(at, []notifier.ID{m.idAt(m.n)}); got != page.Next {
 		t.Errorf("with only a newer result: got %v, want %v", got, page.Next)
 	}
 }
@@ -134,7 +134,7 @@ func TestSearch_PaginatesByRecipient(t *testing.T) {
 	const n = 160
 	for _, listed := range [][2]int{{0, 0}, {0, 1}, {0, 77}, {0, n}, {30, 77}, {77, n}} {
 		for _, limit := range []int{1, 7, 49, 50, 51, n - 1, n, n + 1} {
-			m := &many{n: n, unlisted: listed[0], listed: listed[1], fits: all}
+			m := &fakeLooker{n: n, unlisted: listed[0], listed: listed[1], fits: matchAll}
 			s := notifier.Search{Tenant: "shop", Filter: notifier.Filter{Recipient: "u_1"}, Limit: limit}
 			var got, want []notifier.ID
 			for {
@@ -148,7 +148,7 @@ func TestSearch_PaginatesByRecipient(t *testing.T) {
 				}
 			}
 			for i := range n {
-				want = append(want, m.id(n-1-i))
+				want = append(want, m.idAt(n-1-i))
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("indexed %v, limit %d: got %d notifications, want %d, newest first", listed, limit, len(got), n)
@@ -163,13 +163,13 @@ func TestSearch_PaginatesByType(t *testing.T) {
 	t.Parallel()
 	const n, size = 1000, 100
 	for name, typed := range map[string]func(int) bool{
-		"rare": func(i int) bool { return i%50 == 3 }, "at the rare limit": func(i int) bool { return i%size < rareTypes },
-		"above the rare limit": func(i int) bool { return i%size <= rareTypes }, "frequent": func(i int) bool { return i%2 == 0 },
-		"now and then": func(i int) bool { return i/size%3 == 1 || i%size == 0 }, "once": func(i int) bool { return i == 5 }, "never": none,
+		"rare": func(i int) bool { return i%50 == 3 }, "at the rare limit": func(i int) bool { return i%size < maxRareCount },
+		"above the rare limit": func(i int) bool { return i%size <= maxRareCount }, "frequent": func(i int) bool { return i%2 == 0 },
+		"now and then": func(i int) bool { return i/size%3 == 1 || i%size == 0 }, "once": func(i int) bool { return i == 5 }, "never": matchNone,
 	} {
 		for _, listed := range [][2]int{{0, 0}, {0, n - 30}, {0, n}, {300, n - size}} {
 			for _, limit := range []int{1, 7, 50, n} {
-				m := &many{n: n, unlisted: listed[0], listed: listed[1], stretch: size, fits: typed, typed: typed}
+				m := &fakeLooker{n: n, unlisted: listed[0], listed: listed[1], stretch: size, fits: typed, typed: typed}
 				s := notifier.Search{Tenant: "shop", Filter: notifier.Filter{Type: "digest"}, Limit: limit}
 				var got, want []notifier.ID
 				for pages := 0; pages == 0 || !s.Before.IsZero(); pages++ {
@@ -181,7 +181,7 @@ func TestSearch_PaginatesByType(t *testing.T) {
 				}
 				for i := range n {
 					if typed(n - 1 - i) {
-						want = append(want, m.id(n-1-i))
+						want = append(want, m.idAt(n-1-i))
 					}
 				}
 				if !slices.Equal(got, want) {

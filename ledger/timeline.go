@@ -110,7 +110,7 @@ type attemptKey struct {
 	owner string
 }
 
-func keyOf(a *notifier.AttemptView) attemptKey { return attemptKey{a.Fence, a.Worker} }
+func newAttemptKey(a *notifier.AttemptView) attemptKey { return attemptKey{a.Fence, a.Worker} }
 
 // build fills in the delivery's API representation. It processes evidence first, because
 // evidence can change how attempts and the outcome are shown. Attempts are sorted by
@@ -122,15 +122,15 @@ func (t *timeline) build(order notifier.Order) error {
 		Hop: d.Terms.Hop, Copy: d.Terms.Copy, RedriveOf: d.RedriveOf, Segments: notifier.Segments(d.Lane.Channel, d.Content), Attempts: []notifier.AttemptView{},
 	}
 	for i := range t.of.Learned {
-		if err := t.learned(&t.of.Learned[i]); err != nil {
+		if err := t.addEvidence(&t.of.Learned[i]); err != nil {
 			return err
 		}
 	}
 	for i := range t.of.Tried {
-		t.tried(&t.of.Tried[i])
+		t.addEarlierAttempt(&t.of.Tried[i])
 	}
 	if t.of.End != nil {
-		if err := t.end(t.of.End); err != nil {
+		if err := t.setOutcome(t.of.End); err != nil {
 			return err
 		}
 	}
@@ -143,27 +143,27 @@ func (t *timeline) build(order notifier.Order) error {
 	if l := t.of.Lease; l != nil {
 		// An in-flight attempt counts in PossibleEffects if its provider call may have started.
 		t.shown.State = notifier.StateSending
-		t.attempt(&l.Attempt, MayBeArriving(order, l.Permitted))
+		t.addAttempt(&l.Attempt, MayBeArriving(order, l.Permitted))
 	}
 	slices.SortStableFunc(t.shown.Attempts, func(a, b notifier.AttemptView) int {
-		return cmp.Or(cmp.Compare(a.Fence, b.Fence), cmp.Compare(count(a.Late), count(b.Late)))
+		return cmp.Or(cmp.Compare(a.Fence, b.Fence), cmp.Compare(boolToInt(a.Late), boolToInt(b.Late)))
 	})
 	return nil
 }
 
-// attempt appends a to the delivery's timeline. If the message may have arrived (maybe),
+// addAttempt appends a to the delivery's timeline. If the message may have arrived (maybe),
 // it also increments the delivery's PossibleEffects.
-func (t *timeline) attempt(a *notifier.AttemptView, maybe bool) {
+func (t *timeline) addAttempt(a *notifier.AttemptView, maybe bool) {
 	t.shown.Attempts = append(t.shown.Attempts, *a)
-	t.shown.PossibleEffects += count(maybe)
+	t.shown.PossibleEffects += boolToInt(maybe)
 }
 
-// learned adds a receipt, operator action, late response or provider lookup result to
+// addEvidence adds a receipt, operator action, late response or provider lookup result to
 // the delivery's timeline.
-func (t *timeline) learned(l *Learned) error {
-	a, came := l.Attempt, timeOf(l.Attempt.FinishedAt)
+func (t *timeline) addEvidence(l *Learned) error {
+	a, came := l.Attempt, timeOrZero(l.Attempt.FinishedAt)
 	if state, ok := l.Kind.Receipt(); ok {
-		t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: cmp.Or(timeOf(a.StartedAt), came), State: state, Reason: a.Reason,
+		t.shown.Receipts = append(t.shown.Receipts, notifier.ReceiptView{At: cmp.Or(timeOrZero(a.StartedAt), came), State: state, Reason: a.Reason,
 			Complaint: l.Kind == notifier.EvidenceComplaint, ProviderStatus: a.ProviderStatus, ProviderID: a.ProviderID})
 		return nil
 	}
@@ -180,23 +180,23 @@ func (t *timeline) learned(l *Learned) error {
 		t.shown.Acts = append(t.shown.Acts, notifier.ActView{Act: act, At: came, By: l.By, Why: l.Why})
 		return nil
 	}
-	t.last[keyOf(&a)] = l.Kind
+	t.last[newAttemptKey(&a)] = l.Kind
 	a.Late = true
-	t.attempt(&a, false)
+	t.addAttempt(&a, false)
 	return nil
 }
 
-// tried adds a finished attempt to the timeline. The attempt is excluded from
+// addEarlierAttempt adds a finished attempt to the timeline. The attempt is excluded from
 // PossibleEffects if its worker later reported that nothing was sent.
-func (t *timeline) tried(a *Tried) {
-	t.attempt(&a.Attempt, a.Maybe && t.last[keyOf(&a.Attempt)] != notifier.EvidenceLateUnsent)
+func (t *timeline) addEarlierAttempt(a *Tried) {
+	t.addAttempt(&a.Attempt, a.Maybe && t.last[newAttemptKey(&a.Attempt)] != notifier.EvidenceLateUnsent)
 }
 
-// end sets the delivery's final state, taking later evidence such as receipts into
+// setOutcome sets the delivery's final state, taking later evidence such as receipts into
 // account. It also adds the last provider request, if any, to the timeline.
-func (t *timeline) end(end *End) error {
-	t.shown.State, t.shown.Reason = settle(end.State, end.Reason, end.Attempt.ProviderID, t.sent, t.shown.Receipts)
-	t.shown.EndedAt = timeOf(end.Attempt.FinishedAt)
+func (t *timeline) setOutcome(end *End) error {
+	t.shown.State, t.shown.Reason = displayedState(end.State, end.Reason, end.Attempt.ProviderID, t.sent, t.shown.Receipts)
+	t.shown.EndedAt = timeOrZero(end.Attempt.FinishedAt)
 	if !end.Called {
 		if end.Reason == notifier.ReasonSuppression {
 			t.shown.Cause = notifier.SuppressionCause(end.Attempt.Reason) // see CallOf
@@ -207,14 +207,14 @@ func (t *timeline) end(end *End) error {
 	if err := how.UnmarshalText([]byte(end.Attempt.Outcome)); err != nil {
 		return err
 	}
-	t.attempt(&end.Attempt, MayHaveArrived(how))
+	t.addAttempt(&end.Attempt, MayHaveArrived(how))
 	return nil
 }
 
-// settle returns the state and reason to display for a finished delivery. It first
+// displayedState returns the state and reason to display for a finished delivery. It first
 // changes an unknown state to sent if evidence confirmed the send, and then applies the
 // provider's receipts. message is the provider's message ID.
-func settle(state notifier.State, reason notifier.Reason, message string, sent bool, receipts []notifier.ReceiptView) (notifier.State, notifier.Reason) {
+func displayedState(state notifier.State, reason notifier.Reason, message string, sent bool, receipts []notifier.ReceiptView) (notifier.State, notifier.Reason) {
 	if state == notifier.StateUnknown && sent {
 		state, reason = notifier.StateSent, notifier.ReasonNone
 	}
@@ -259,17 +259,17 @@ func Shown(state notifier.State, reason notifier.Reason, message string, said []
 		e := notifier.Evidence{Kind: one.Kind, Attempt: notifier.Attempt{Outcome: one.Outcome}}
 		sent = sent || e.Settles()
 	}
-	return settle(state, reason, message, sent, receipts)
+	return displayedState(state, reason, message, sent, receipts)
 }
 
-func timeOf(t *time.Time) time.Time {
+func timeOrZero(t *time.Time) time.Time {
 	if t == nil {
 		return time.Time{}
 	}
 	return *t
 }
 
-func count(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}

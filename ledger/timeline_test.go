@@ -14,38 +14,38 @@ import (
 var noon = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
 // minutesAfterNoon returns a timestamp for a fixture.
-func after(minutes int) *time.Time {
+func minutesAfterNoon(minutes int) *time.Time {
 	t := noon.Add(time.Duration(minutes) * time.Minute)
 	return &t
 }
 
 // newAttempt returns a one-minute attempt by the worker w1.
-func call(fence int64, outcome notifier.Outcome) notifier.AttemptView {
-	return notifier.AttemptView{Fence: fence, Worker: "w1", Outcome: outcome.String(), ProviderID: "m1", StartedAt: after(int(fence)), FinishedAt: after(int(fence) + 1)}
+func newAttempt(fence int64, outcome notifier.Outcome) notifier.AttemptView {
+	return notifier.AttemptView{Fence: fence, Worker: "w1", Outcome: outcome.String(), ProviderID: "m1", StartedAt: minutesAfterNoon(int(fence)), FinishedAt: minutesAfterNoon(int(fence) + 1)}
 }
 
-func learned(kind notifier.EvidenceKind, a notifier.AttemptView) Learned {
+func newEvidence(kind notifier.EvidenceKind, a notifier.AttemptView) Learned {
 	return Learned{Kind: kind, Attempt: a}
 }
 
 // operatorEvidence returns the record of an operator action.
-func did(kind notifier.EvidenceKind, o notifier.Outcome) Learned {
-	return Learned{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: after(30)}, By: "ann", Why: "looked"}
+func operatorEvidence(kind notifier.EvidenceKind, o notifier.Outcome) Learned {
+	return Learned{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: minutesAfterNoon(30)}, By: "ann", Why: "looked"}
 }
 
-func receipt(s notifier.State, reason notifier.Reason) Learned {
+func receiptEvidence(s notifier.State, reason notifier.Reason) Learned {
 	kind := (&notifier.Receipt{State: s}).Kind()
-	return learned(kind, notifier.AttemptView{Worker: "m1", ProviderID: "m1", Outcome: notifier.OutcomeUnknown.String(), Reason: reason, FinishedAt: after(20)})
+	return newEvidence(kind, notifier.AttemptView{Worker: "m1", ProviderID: "m1", Outcome: notifier.OutcomeUnknown.String(), Reason: reason, FinishedAt: minutesAfterNoon(20)})
 }
 
 func TestRecords_Show(t *testing.T) {
 	t.Parallel()
 	const sent, unsent, unknown = notifier.OutcomeSent, notifier.OutcomeNotSent, notifier.OutcomeUnknown
 	ended := func(s notifier.State, r notifier.Reason, o notifier.Outcome) *End {
-		return &End{State: s, Reason: r, Called: true, Attempt: call(2, o)}
+		return &End{State: s, Reason: r, Called: true, Attempt: newAttempt(2, o)}
 	}
 	lost := &End{State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
-	swept := []Tried{{call(1, unknown), true}}
+	swept := []Tried{{newAttempt(1, unknown), true}}
 	for name, c := range map[string]struct {
 		record  Record
 		order   notifier.Order // empty: send_first
@@ -55,7 +55,7 @@ func TestRecords_Show(t *testing.T) {
 		// attempts lists each attempt's fence and outcome, with a star if it was reported late.
 		attempts string
 	}{
-		"waits": {record: Record{Wait: &Wait{notifier.ReasonBackoff, after(9)}, Tried: []Tried{{call(1, unsent), false}}},
+		"waits": {record: Record{Wait: &Wait{notifier.ReasonBackoff, minutesAfterNoon(9)}, Tried: []Tried{{newAttempt(1, unsent), false}}},
 			state: notifier.StatePending, reason: notifier.ReasonBackoff, attempts: "1not_sent"},
 		"leased, claim first": {record: Record{Lease: &Lease{Attempt: notifier.AttemptView{Fence: 1}}}, order: notifier.OrderClaimFirst,
 			state: notifier.StateSending, attempts: "1"},
@@ -71,35 +71,35 @@ func TestRecords_Show(t *testing.T) {
 			state: notifier.StateExpired, reason: notifier.ReasonTooLate},
 		"unknown": {record: Record{End: lost, Tried: swept},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, late response says sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, sent))}},
+		"unknown, late response says sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLate, newAttempt(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, found by lookup": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLookup, call(1, sent))}},
+		"unknown, found by lookup": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLookup, newAttempt(1, sent))}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown 1sent*"},
 		"unknown, found by lookup, then a late unknown response": {
-			record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLookup, call(1, sent)), learned(notifier.EvidenceLate, call(1, unknown))}},
+			record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLookup, newAttempt(1, sent)), newEvidence(notifier.EvidenceLate, newAttempt(1, unknown))}},
 			state:  notifier.StateSent, effects: 1, attempts: "1unknown 1sent* 1unknown*"},
-		"unknown, worker reports nothing sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLateUnsent, call(1, unsent))}},
+		"unknown, worker reports nothing sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLateUnsent, newAttempt(1, unsent))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, attempts: "1unknown 1not_sent*"},
-		"unknown, and refused late": {record: Record{End: lost, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, notifier.OutcomeRejected))}},
+		"unknown, and refused late": {record: Record{End: lost, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLate, newAttempt(1, notifier.OutcomeRejected))}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown 1rejected*"},
 		"dead, late response says sent": {
-			record: Record{End: &End{State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}, Tried: swept, Learned: []Learned{learned(notifier.EvidenceLate, call(1, sent))}},
+			record: Record{End: &End{State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}, Tried: swept, Learned: []Learned{newEvidence(notifier.EvidenceLate, newAttempt(1, sent))}},
 			state:  notifier.StateDead, reason: notifier.ReasonAttemptsUsed, effects: 1, attempts: "1unknown 1sent*"},
-		"unknown, resolved as sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, sent)}},
+		"unknown, resolved as sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(notifier.EvidencePerson, sent)}},
 			state: notifier.StateSent, effects: 1, attempts: "1unknown"},
-		"unknown, resolved as not sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidencePerson, unsent)}},
+		"unknown, resolved as not sent": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(notifier.EvidencePerson, unsent)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
-		"unknown, redriven": {record: Record{End: lost, Tried: swept, Learned: []Learned{did(notifier.EvidenceRedrive, unknown)}},
+		"unknown, redriven": {record: Record{End: lost, Tried: swept, Learned: []Learned{operatorEvidence(notifier.EvidenceRedrive, unknown)}},
 			state: notifier.StateUnknown, reason: notifier.ReasonWorkerLost, effects: 1, attempts: "1unknown"},
 		"cancelled by an operator": {
-			record: Record{End: &End{State: notifier.StateCancelled, Reason: notifier.ReasonOperator}, Learned: []Learned{did(notifier.EvidenceCancel, unknown)}},
+			record: Record{End: &End{State: notifier.StateCancelled, Reason: notifier.ReasonOperator}, Learned: []Learned{operatorEvidence(notifier.EvidenceCancel, unknown)}},
 			state:  notifier.StateCancelled, reason: notifier.ReasonOperator},
-		"sent, and delivered by receipt": {record: Record{End: ended(notifier.StateSent, "", sent), Learned: []Learned{receipt(notifier.StateDelivered, "")}},
+		"sent, and delivered by receipt": {record: Record{End: ended(notifier.StateSent, "", sent), Learned: []Learned{receiptEvidence(notifier.StateDelivered, "")}},
 			state: notifier.StateDelivered, effects: 1, attempts: "2sent"},
 		"unknown, and rejected by receipt": {
-			record: Record{End: lost, Tried: swept, Learned: []Learned{receipt(notifier.StateRejected, notifier.ReasonInvalidAddress)}},
+			record: Record{End: lost, Tried: swept, Learned: []Learned{receiptEvidence(notifier.StateRejected, notifier.ReasonInvalidAddress)}},
 			state:  notifier.StateRejected, reason: notifier.ReasonInvalidAddress, effects: 1, attempts: "1unknown"},
-		"a receipt came before the outcome": {record: Record{Lease: &Lease{Attempt: notifier.AttemptView{Fence: 1}}, Learned: []Learned{receipt(notifier.StateDelivered, "")}},
+		"a receipt came before the outcome": {record: Record{Lease: &Lease{Attempt: notifier.AttemptView{Fence: 1}}, Learned: []Learned{receiptEvidence(notifier.StateDelivered, "")}},
 			state: notifier.StateSending, effects: 1, attempts: "1"},
 	} {
 		n := notifier.Notification{Order: c.order}
@@ -113,7 +113,7 @@ func TestRecords_Show(t *testing.T) {
 		d := n.Deliveries[0]
 		var attempts []string
 		for _, a := range d.Attempts {
-			attempts = append(attempts, string(rune('0'+a.Fence))+a.Outcome+strings.Repeat("*", count(a.Late)))
+			attempts = append(attempts, string(rune('0'+a.Fence))+a.Outcome+strings.Repeat("*", boolToInt(a.Late)))
 		}
 		if got := strings.Join(attempts, " "); d.State != c.state || d.Reason != c.reason || d.PossibleEffects != c.effects || got != c.attempts {
 			t.Errorf("%s: got %q, %q, %d effects, attempts %q; want %q, %q, %d, %q", name,
@@ -126,34 +126,34 @@ func TestRecords_Show(t *testing.T) {
 func TestRecords_ShowCopiesEveryField(t *testing.T) {
 	t.Parallel()
 	id := notifier.DeliveryID{Ordinal: 1}
-	delivered := receipt(notifier.StateDelivered, "")
-	delivered.Attempt.ProviderStatus, delivered.Attempt.StartedAt = "ok", after(19)
-	complaint := receipt(notifier.StateDelivered, "")
+	delivered := receiptEvidence(notifier.StateDelivered, "")
+	delivered.Attempt.ProviderStatus, delivered.Attempt.StartedAt = "ok", minutesAfterNoon(19)
+	complaint := receiptEvidence(notifier.StateDelivered, "")
 	complaint.Kind = notifier.EvidenceComplaint
 	n := notifier.Notification{Order: notifier.OrderSendFirst}
 	err := Records{
-		{Wait: &Wait{notifier.ReasonScheduled, after(5)}},
+		{Wait: &Wait{notifier.ReasonScheduled, minutesAfterNoon(5)}},
 		{
 			Delivery: notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main"}, Address: notifier.Address{Value: "+15555550100"},
 				CollapseID: "order-42", Content: json.RawMessage(`{"segments":3}`), RedriveOf: notifier.DeliveryID{Ordinal: 7}},
-			Learned: []Learned{delivered, complaint, did(notifier.EvidenceRedrive, notifier.OutcomeUnknown)},
-			End:     &End{State: notifier.StateSent, Called: true, Attempt: call(1, notifier.OutcomeSent)},
+			Learned: []Learned{delivered, complaint, operatorEvidence(notifier.EvidenceRedrive, notifier.OutcomeUnknown)},
+			End:     &End{State: notifier.StateSent, Called: true, Attempt: newAttempt(1, notifier.OutcomeSent)},
 		},
 	}.Show(&n)
 	want := notifier.Notification{
 		Order: notifier.OrderSendFirst, State: notifier.StatePending, Counts: map[notifier.State]int{notifier.StatePending: 1, notifier.StateDelivered: 1},
 		Deliveries: []notifier.DeliveryState{
-			{State: notifier.StatePending, Reason: notifier.ReasonScheduled, NextAttemptAt: after(5), Attempts: []notifier.AttemptView{}, Address: notifier.Redact("")},
+			{State: notifier.StatePending, Reason: notifier.ReasonScheduled, NextAttemptAt: minutesAfterNoon(5), Attempts: []notifier.AttemptView{}, Address: notifier.Redact("")},
 			{
 				ID: id, Channel: notifier.ChannelSMS, Account: "main", Address: notifier.Redact("+15555550100"), State: notifier.StateDelivered,
 				RedriveOf: notifier.DeliveryID{Ordinal: 7}, PossibleEffects: 1, CollapseID: "order-42", Segments: 3,
-				Attempts: []notifier.AttemptView{call(1, notifier.OutcomeSent)},
+				Attempts: []notifier.AttemptView{newAttempt(1, notifier.OutcomeSent)},
 				Receipts: []notifier.ReceiptView{
-					{At: *after(19), State: notifier.StateDelivered, ProviderStatus: "ok", ProviderID: "m1"},
-					{At: *after(20), State: notifier.StateDelivered, Complaint: true, ProviderID: "m1"},
+					{At: *minutesAfterNoon(19), State: notifier.StateDelivered, ProviderStatus: "ok", ProviderID: "m1"},
+					{At: *minutesAfterNoon(20), State: notifier.StateDelivered, Complaint: true, ProviderID: "m1"},
 				},
-				Acts:    []notifier.ActView{{At: *after(30), Act: notifier.ActRedrive, By: "ann", Why: "looked"}},
-				EndedAt: *call(1, notifier.OutcomeSent).FinishedAt,
+				Acts:    []notifier.ActView{{At: *minutesAfterNoon(30), Act: notifier.ActRedrive, By: "ann", Why: "looked"}},
+				EndedAt: *newAttempt(1, notifier.OutcomeSent).FinishedAt,
 			},
 		},
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// mostToSettle limits the deliveries counted per state, to keep the dashboard
+// maxToSettle limits the deliveries counted per state, to keep the dashboard
 // responsive.
-const mostToSettle = 10_000
+const maxToSettle = 10_000
 
 // ToSettle returns grouped counts of the unknown and dead deliveries that need an
 // operator's attention. Ledgers use it to implement ToSettler.
@@ -23,7 +23,7 @@ func ToSettle(group func(state notifier.State, handled string, most int) ([]noti
 		state   notifier.State
 		handled string
 	}{{notifier.StateUnknown, HandledSQL}, {notifier.StateDead, dismissedSQL}} {
-		got, err := group(of.state, of.handled, mostToSettle)
+		got, err := group(of.state, of.handled, maxToSettle)
 		if err != nil {
 			return nil, err
 		}
@@ -32,7 +32,7 @@ func ToSettle(group func(state notifier.State, handled string, most int) ([]noti
 			counted += got[i].Count
 		}
 		for i := range got {
-			got[i].State, got[i].More = of.state, counted >= mostToSettle
+			got[i].State, got[i].More = of.state, counted >= maxToSettle
 		}
 		all = append(all, got...)
 	}

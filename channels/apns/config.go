@@ -88,4 +88,4 @@ func (c Config) loadKey() (*token.Token, error) {
 	return &token.Token{AuthKey: key, KeyID: c.KeyID, TeamID: c.TeamID}, nil
 }
 
-func isVisible(r rune) bool { return r > 0x20 && r < 0x7f }
+func isVisibleASCII(r rune) bool { return r > 0x20 && r < 0x7f }

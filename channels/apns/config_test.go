@@ -39,14 +39,14 @@ func writePEM(t *testing.T, kind string, der []byte) string {
 	return path
 }
 
-func goodConfig(t *testing.T) Config {
+func validConfig(t *testing.T) Config {
 	t.Helper()
 	return Config{KeyFile: keyFile(t, elliptic.P256()), KeyID: "ABCDE12345", TeamID: "FGHIJ67890", Topic: "com.example.app", Environment: "sandbox"}
 }
 
 func TestConfig_Validate(t *testing.T) {
 	t.Parallel()
-	if wrong := goodConfig(t).Validate(); len(wrong) > 0 {
+	if wrong := validConfig(t).Validate(); len(wrong) > 0 {
 		t.Errorf("a good configuration: %v", wrong)
 	}
 	bad := Config{AccountConfig: channels.AccountConfig{Endpoint: "http://127.0.0.1:1", AllowPrivate: true, Breaker: channels.BreakerConfig{After: new(0)}}, KeyID: "short", Topic: "a b"}
@@ -61,7 +61,7 @@ func TestConfig_Validate(t *testing.T) {
 		t.Error("a sender was made of a bad configuration")
 	}
 	for name, path := range map[string]string{"missing": "/nonexistent.p8", "wrong curve": keyFile(t, elliptic.P384()), "no key": writePEM(t, "PRIVATE KEY", []byte("x"))} {
-		cfg := goodConfig(t)
+		cfg := validConfig(t)
 		cfg.KeyFile = path
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: got %v, want an error that names the file", name, err)
@@ -92,7 +92,7 @@ func TestConfig_KeyAsSaved(t *testing.T) {
 		"Google's key":           {`{"type": "service_account", "private_key": "x"}`, "a Google service account key file"},
 		"nothing":                {"", "empty"},
 	} {
-		cfg := goodConfig(t)
+		cfg := validConfig(t)
 		cfg.KeyFile = filepath.Join(t.TempDir(), "AuthKey.p8")
 		if err := os.WriteFile(cfg.KeyFile, []byte(test.text), 0o600); err != nil {
 			t.Fatal(err)

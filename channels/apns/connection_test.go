@@ -47,10 +47,10 @@ func TestSender_RetiresConnection(t *testing.T) {
 				}
 			})
 			s, d := a.newSender(t), newDelivery(t, map[string]any{"title": "T"})
-			if got := send(t, s, d, 1); got.Outcome == notifier.OutcomeSent {
+			if got := sendAttempt(t, s, d, 1); got.Outcome == notifier.OutcomeSent {
 				t.Fatalf("got %+v, want it refused", got)
 			}
-			if got := send(t, s, d, 2); (got.Outcome == notifier.OutcomeSent) != test.left {
+			if got := sendAttempt(t, s, d, 2); (got.Outcome == notifier.OutcomeSent) != test.left {
 				t.Errorf("the next attempt: got %+v, want it on another connection: %v", got, test.left)
 			}
 		})

@@ -17,8 +17,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// plainClient returns an apns2 client with its default transport, which trusts the simulator's CA.
-func plainClient(t *testing.T, s *simulate.Server) *apns2.Client {
+// newStockClient returns an apns2 client with its default transport, which trusts the simulator's CA.
+func newStockClient(t *testing.T, s *simulate.Server) *apns2.Client {
 	t.Helper()
 	f := s.Files()
 	key, err := token.AuthKeyFromFile(f.APNsKeyFile)
@@ -46,7 +46,7 @@ func TestSimulator_PlainClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	c := plainClient(t, s)
+	c := newStockClient(t, s)
 	device, payload := testAddress(s, 1).Value, `{"aps":{"alert":"Hello"}}`
 	for _, test := range []struct {
 		name   string

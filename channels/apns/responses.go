@@ -131,7 +131,7 @@ func findRule(status int, name string) (notifier.Outcome, notifier.Reason) {
 // classifyResponse converts an APNs response to a result and reports whether our authentication
 // token has expired. If the body cannot be parsed, only the HTTP status is used.
 func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, expired bool) {
-	body := refusalOf(a.Body)
+	body := parseErrorBody(a.Body)
 	res.Outcome, res.Reason = findRule(a.Status, body.Reason)
 	// APNs always includes a reason, so a rejection without one comes from a proxy and
 	// may be transient.
@@ -154,9 +154,9 @@ type errorBody struct {
 	Timestamp int64  `json:"timestamp"` // Unix milliseconds; only with status 410
 }
 
-func isAppleError(body []byte) bool { return refusalOf(body).Reason != "" }
+func isAppleError(body []byte) bool { return parseErrorBody(body).Reason != "" }
 
-func refusalOf(body []byte) errorBody {
+func parseErrorBody(body []byte) errorBody {
 	if len(body) == 0 {
 		return errorBody{}
 	}

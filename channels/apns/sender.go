@@ -97,7 +97,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 func (s *Sender) newNotification(d *notifier.Delivery, pushType string) *apns2.Notification {
 	n := &apns2.Notification{
 		DeviceToken: spelling.DeviceToken(d.Address.Value), Topic: s.topic,
-		ApnsID: notifier.UUID(d.EffectKey), Expiration: expiration(d.ExpiresAt),
+		ApnsID: notifier.UUID(d.EffectKey), Expiration: expirationHeader(d.ExpiresAt),
 	}
 	switch {
 	case s.topicPushType != "":
@@ -121,11 +121,11 @@ func (s *Sender) newAttempt(c *channels.Call, payload []byte, bearer string) *at
 	return a
 }
 
-// expiration returns t as the value of the apns-expiration header. The result is at
+// expirationHeader returns t as the value of the apns-expiration header. The result is at
 // least one second after the Unix epoch, because the apns2 library omits the header
 // for earlier times. If the time is in the past, Apple tries to deliver the push only
 // once.
-func expiration(t time.Time) time.Time { return time.Unix(max(1, t.Unix()), 0) }
+func expirationHeader(t time.Time) time.Time { return time.Unix(max(1, t.Unix()), 0) }
 
 // maxCollapseBytes is the longest apns-collapse-id.
 const maxCollapseBytes = 64

@@ -21,12 +21,12 @@ import (
 func TestExpiration_NeverZero(t *testing.T) {
 	t.Parallel()
 	for _, zero := range []time.Time{{}, time.Unix(0, 0), time.Unix(-5, 0), time.Unix(0, 999)} {
-		if got := expiration(zero).Unix(); got != 1 {
+		if got := expirationHeader(zero).Unix(); got != 1 {
 			t.Errorf("%v: got %v, want one second into 1970", zero, got)
 		}
 	}
 	at := time.Unix(1764553976, 5)
-	if got := expiration(at).Unix(); got != 1764553976 {
+	if got := expirationHeader(at).Unix(); got != 1764553976 {
 		t.Errorf("got %v, want %v", got, at.Unix())
 	}
 }
@@ -60,7 +60,7 @@ func serveApple(t *testing.T, answer http.HandlerFunc) *recordingServer {
 
 func (a *recordingServer) newSender(t *testing.T) *Sender {
 	t.Helper()
-	cfg := goodConfig(t)
+	cfg := validConfig(t)
 	cfg.AccountConfig = channels.AccountConfig{Endpoint: a.URL, AllowPrivate: true, CAFile: writePEM(t, "CERTIFICATE", a.Certificate().Raw)}
 	s, err := New(cfg)
 	if err != nil {
@@ -87,7 +87,7 @@ func newDelivery(t *testing.T, fields map[string]any) *notifier.Delivery {
 	}
 }
 
-func send(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.Result {
+func sendAttempt(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -99,11 +99,11 @@ func TestSender_Request(t *testing.T) {
 	a := serveApple(t, func(w http.ResponseWriter, r *http.Request) { w.Header().Set("apns-id", r.Header.Get("apns-id")) })
 	s := a.newSender(t)
 	d := newDelivery(t, map[string]any{"title": "<&>", "body": "語🎉\u2028"})
-	got := send(t, s, d, 3)
+	got := sendAttempt(t, s, d, 3)
 	if want := (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: notifier.UUID(d.EffectKey)}); got != want {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
-	if r := send(t, s, newDelivery(t, map[string]any{"data": map[string]any{"a": 1}}), 1); r.Outcome != notifier.OutcomeSent {
+	if r := sendAttempt(t, s, newDelivery(t, map[string]any{"data": map[string]any{"a": 1}}), 1); r.Outcome != notifier.OutcomeSent {
 		t.Fatalf("background: got %+v", r)
 	}
 	if a.bodies[0] != string(payloadOf(t, d.Content)) || a.requests[0].ContentLength != int64(len(a.bodies[0])) {
@@ -133,7 +133,7 @@ func TestSender_Request(t *testing.T) {
 
 func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 	t.Parallel()
-	s, err := New(goodConfig(t))
+	s, err := New(validConfig(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 		got = r
 		return nil, io.EOF
 	})}
-	send(t, s, newDelivery(t, map[string]any{"title": "T"}), 1)
+	sendAttempt(t, s, newDelivery(t, map[string]any{"title": "T"}), 1)
 	if addr := channels.HostPort(got.URL); addr != "api.push.apple.com:443" && addr != "api.sandbox.push.apple.com:443" {
 		t.Errorf("Apple is at %s", addr)
 	}
@@ -162,7 +162,7 @@ func TestSender_BrokenContent(t *testing.T) {
 	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})
 	d := newDelivery(t, map[string]any{"title": "T"})
 	d.Content = notifier.Content(`{"title":"T"}`)
-	if got := send(t, a.newSender(t), d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || len(a.bodies) != 0 {
+	if got := sendAttempt(t, a.newSender(t), d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || len(a.bodies) != 0 {
 		t.Errorf("got %+v after %d requests, want rejected, bad_content after none", got, len(a.bodies))
 	}
 }
@@ -193,12 +193,12 @@ func TestSender_ExpiredToken(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range calls {
 		wg.Go(func() {
-			r := send(t, s, d, int64(i))
+			r := sendAttempt(t, s, d, int64(i))
 			for again := 0; r.Again && again < 2; again++ {
 				if r.Outcome != notifier.OutcomeNotSent {
 					t.Errorf("call %d: got %+v, want not_sent", i, r)
 				}
-				r = send(t, s, d, int64(100+i))
+				r = sendAttempt(t, s, d, int64(100+i))
 			}
 			if r.Outcome != notifier.OutcomeSent {
 				t.Errorf("call %d: got %+v, want sent", i, r)
@@ -226,7 +226,7 @@ func TestSender_TokenFromTheFuture(t *testing.T) {
 	key, late := s.key, time.Now().Add(5*time.Hour)
 	old := signToken(t, key, late)
 	key.Bearer, key.IssuedAt = old, late.Unix()
-	if got := send(t, s, newDelivery(t, map[string]any{"title": "T"}), 1); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, s, newDelivery(t, map[string]any{"title": "T"}), 1); got.Outcome != notifier.OutcomeSent {
 		t.Fatalf("got %+v, want sent", got)
 	}
 	if a.requests[0].Header.Get("Authorization") == "bearer "+old {
@@ -256,13 +256,13 @@ func TestSender_Unreachable(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Close()
-	cfg := goodConfig(t)
+	cfg := validConfig(t)
 	cfg.Endpoint = "https://" + l.Addr().String()
 	s, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := send(t, s, newDelivery(t, map[string]any{"title": "T"}), 1)
+	got := sendAttempt(t, s, newDelivery(t, map[string]any{"title": "T"}), 1)
 	if got.Outcome != notifier.OutcomeNotSent || !strings.Contains(got.ProviderStatus, "not on the public internet") {
 		t.Errorf("got %+v, want not_sent with the reason that loopback needs allow_private", got)
 	}

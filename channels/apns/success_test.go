@@ -40,7 +40,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
 			a := serveApple(t, answer)
-			got := send(t, a.newSender(t), newDelivery(t, map[string]any{"title": "Hello"}), 1)
+			got := sendAttempt(t, a.newSender(t), newDelivery(t, map[string]any{"title": "Hello"}), 1)
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			if got.Outcome != notifier.OutcomeSent || len(a.requests) != 1 {

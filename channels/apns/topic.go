@@ -31,7 +31,7 @@ func (c Config) topicPushType() apns2.EPushType {
 }
 
 func (c Config) checkTopic() *channels.FieldError {
-	if c.Topic == "" || strings.TrimFunc(c.Topic, isVisible) != "" {
+	if c.Topic == "" || strings.TrimFunc(c.Topic, isVisibleASCII) != "" {
 		return channels.Wrong("topic", "invalid topic %q: must be a bundle ID such as com.example.app", c.Topic)
 	}
 	for _, suffix := range unsupportedSuffixes {

@@ -11,7 +11,7 @@ import (
 func TestTopic_SelectsPushType(t *testing.T) {
 	t.Parallel()
 	server := serveApple(t, func(http.ResponseWriter, *http.Request) {})
-	cfg := goodConfig(t)
+	cfg := validConfig(t)
 	cfg.AccountConfig = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true, CAFile: writePEM(t, "CERTIFICATE", server.Certificate().Raw)}
 	for _, tc := range []struct {
 		suffix     string
@@ -32,7 +32,7 @@ func TestTopic_SelectsPushType(t *testing.T) {
 		if s, err := New(cfg); err != nil {
 			got = err.Error()
 		} else {
-			send(t, s, newDelivery(t, map[string]any{"data": map[string]any{"caller": "Ann"}}), 1)
+			sendAttempt(t, s, newDelivery(t, map[string]any{"data": map[string]any{"caller": "Ann"}}), 1)
 			s.Close()
 			server.mu.Lock()
 			h := server.requests[len(server.requests)-1].Header

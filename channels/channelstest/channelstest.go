@@ -86,12 +86,12 @@ func Run(t *testing.T, s Subject) {
 	t.Run("answers", func(t *testing.T) { t.Parallel(); s.testResponses(t) })
 	t.Run("gate/refuses_alone", func(t *testing.T) { t.Parallel(); s.testBlockedRequest(t) })
 	t.Run("gate/hurts_no_neighbour", func(t *testing.T) { t.Parallel(); s.testBlockedConcurrently(t) })
-	t.Run("gate/looks_once", func(t *testing.T) { t.Parallel(); s.looksOnce(t) })
-	t.Run("gate/none", func(t *testing.T) { t.Parallel(); s.noGuard(t) })
-	t.Run("context/ended_before", func(t *testing.T) { t.Parallel(); s.endedBefore(t) })
+	t.Run("gate/looks_once", func(t *testing.T) { t.Parallel(); s.testSinglePreSendCheck(t) })
+	t.Run("gate/none", func(t *testing.T) { t.Parallel(); s.testMissingGuard(t) })
+	t.Run("context/ended_before", func(t *testing.T) { t.Parallel(); s.testCanceledContext(t) })
 	t.Run("provider/unreachable", func(t *testing.T) { t.Parallel(); s.testUnreachable(t) })
-	t.Run("collapse/any_text", func(t *testing.T) { t.Parallel(); s.anyCollapseID(t) })
-	t.Run("content/same_bytes", func(t *testing.T) { t.Parallel(); s.sameContent(t) })
+	t.Run("collapse/any_text", func(t *testing.T) { t.Parallel(); s.testCollapseIDs(t) })
+	t.Run("content/same_bytes", func(t *testing.T) { t.Parallel(); s.testDeterministicPrepare(t) })
 }
 
 // harness is a test fixture with a dedicated simulator and a sender.

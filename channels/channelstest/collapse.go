@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// collapseTexts returns test collapse IDs: format and length edge cases, and
+// sampleCollapseIDs returns test collapse IDs: format and length edge cases, and
 // random Unicode strings.
-func collapseTexts() []string {
+func sampleCollapseIDs() []string {
 	texts := []string{"order-42", "order-42 ", " order-42", "ORDER-42", "a\r\nb: c", "a\x00", "\x7f", "\u0085", "\u2028", "語", "🎉", "é", "e\u0301",
 		"a,b;c=\"d\"", "%s{{.}}", "<a@b>"}
 	for _, n := range []int{32, 64, 65, 1000} {
@@ -32,12 +32,12 @@ func collapseTexts() []string {
 	return texts
 }
 
-// anyCollapseID checks that every collapse ID is accepted, is encoded
+// testCollapseIDs checks that every collapse ID is accepted, is encoded
 // identically on a retry, and does not collide with another.
-func (s *Subject) anyCollapseID(t *testing.T) {
+func (s *Subject) testCollapseIDs(t *testing.T) {
 	b := s.newHarness(t)
 	texts := map[string]string{} // delivery ID → collapse ID
-	for i, text := range collapseTexts() {
+	for i, text := range sampleCollapseIDs() {
 		d := b.newDelivery(i)
 		d.CollapseID = text
 		texts[d.ID.String()] = text

@@ -80,9 +80,9 @@ func (s *Subject) testBlockedConcurrently(t *testing.T) {
 	}
 }
 
-// looksOnce verifies that the channel runs the pre-send check (Guard.Look) exactly
+// testSinglePreSendCheck verifies that the channel runs the pre-send check (Guard.Look) exactly
 // once per attempt.
-func (s *Subject) looksOnce(t *testing.T) {
+func (s *Subject) testSinglePreSendCheck(t *testing.T) {
 	b := s.newHarness(t)
 	var looks atomic.Int32
 	got := b.sendAttempt(b.newDelivery(1), 1, 0, func() error { looks.Add(1); return nil })
@@ -91,9 +91,9 @@ func (s *Subject) looksOnce(t *testing.T) {
 	}
 }
 
-// noGuard checks that a call without a Guard sends nothing and reports the
+// testMissingGuard checks that a call without a Guard sends nothing and reports the
 // missing Guard.
-func (s *Subject) noGuard(t *testing.T) {
+func (s *Subject) testMissingGuard(t *testing.T) {
 	b := s.newHarness(t)
 	d := b.newDelivery(1)
 	got := b.sender.Send(t.Context(), &channels.Call{Delivery: d, Fence: 1})
@@ -106,8 +106,8 @@ func (s *Subject) noGuard(t *testing.T) {
 	b.mustSend(d, 2)
 }
 
-// endedBefore checks that nothing is sent if the context is already canceled.
-func (s *Subject) endedBefore(t *testing.T) {
+// testCanceledContext checks that nothing is sent if the context is already canceled.
+func (s *Subject) testCanceledContext(t *testing.T) {
 	b := s.newHarness(t)
 	d := b.newDelivery(1)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -138,8 +138,8 @@ func (s *Subject) testUnreachable(t *testing.T) {
 	}
 }
 
-// sameContent checks that Kind.Prepare is deterministic.
-func (s *Subject) sameContent(t *testing.T) {
+// testDeterministicPrepare checks that Kind.Prepare is deterministic.
+func (s *Subject) testDeterministicPrepare(t *testing.T) {
 	first, err := s.Kind.Prepare(s.Fields)
 	if err != nil {
 		t.Fatalf("prepare: %v", err)

@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// encode builds an email twice, checks its size and lines, and parses it.
-func encode(t *testing.T, s *Sender, c content, files ...notifier.Attachment) *mail.Message {
+// buildAndCheckEmail builds an email twice, checks its size and lines, and parses it.
+func buildAndCheckEmail(t *testing.T, s *Sender, c content, files ...notifier.Attachment) *mail.Message {
 	t.Helper()
 	d := testDelivery
 	d.Terms.Attachments = len(files) > 0
@@ -94,7 +94,7 @@ func TestAttachments_Structure(t *testing.T) {
 		"related(html inline)":                                      {"", "h", []notifier.Attachment{logo}},
 		"mixed(related(alternative(plain html) inline) attachment)": {"t", "h", []notifier.Attachment{logo, csv}},
 	} {
-		m := encode(t, shop, content{Subject: "s", Text: tc.text, HTML: tc.html}, tc.files...)
+		m := buildAndCheckEmail(t, shop, content{Subject: "s", Text: tc.text, HTML: tc.html}, tc.files...)
 		if got, files := mimeStructure(t, textproto.MIMEHeader(m.Header), m.Body); got != want || !cmp.Equal(files, tc.files) {
 			t.Errorf("got %s with %q, want %s", got, files, want)
 		}
@@ -107,7 +107,7 @@ func TestAttachments_NameHeaders(t *testing.T) {
 		"O'Brien.pdf": {`attachment; filename="O'Brien.pdf"`, `application/pdf; name="O'Brien.pdf"`},
 		"l'été.pdf":   {`attachment; filename*=utf-8''l%27%C3%A9t%C3%A9.pdf`, `application/pdf; name="=?utf-8?b?bCfDqXTDqS5wZGY=?="`},
 	} {
-		m := encode(t, shop, content{Subject: "s", Text: "t"}, notifier.Attachment{Filename: name, ContentType: "application/pdf; name=other", Content: []byte("x")})
+		m := buildAndCheckEmail(t, shop, content{Subject: "s", Text: "t"}, notifier.Attachment{Filename: name, ContentType: "application/pdf; name=other", Content: []byte("x")})
 		body, _ := io.ReadAll(m.Body)
 		unfolded := strings.ReplaceAll(string(body), "\r\n ", " ")
 		if !strings.Contains(unfolded, "Content-Disposition: "+want[0]+"\r\n") || !strings.Contains(unfolded, "Content-Type: "+want[1]+"\r\n") {
@@ -137,7 +137,7 @@ func TestTemplateHeaders(t *testing.T) {
 	if err := c.setHeaders(map[string]any{"x-id": "other", "X-Number": int64(7), "X-Empty": " ", "X-Null": nil}); err != nil {
 		t.Fatal(err)
 	}
-	h := encode(t, &Sender{from: shop.from, id: customHeader{"X-Id", idPlaceholder}}, c).Header
+	h := buildAndCheckEmail(t, &Sender{from: shop.from, id: customHeader{"X-Id", idPlaceholder}}, c).Header
 	if !slices.Equal(h["X-Id"], []string{testDelivery.ID.String()}) || h.Get("X-Number") != "7" || h["X-Empty"] != nil || h["X-Null"] != nil {
 		t.Errorf("got %v", h)
 	}
@@ -167,7 +167,7 @@ func FuzzEmailStructure(f *testing.F) {
 				request.Check(&notifier.Request{Type: "t", Recipient: "r", Attachments: []notifier.Attachment{file}}) != nil {
 				continue
 			}
-			m := encode(t, shop, c, file)
+			m := buildAndCheckEmail(t, shop, c, file)
 			value, _ := new(mime.WordDecoder).DecodeHeader(m.Header.Get(header))
 			cc, _ := m.Header.AddressList("Cc")
 			if !slices.Equal(slices.Sorted(maps.Keys(m.Header)), wantHeaders) || value != c.Headers[header] || len(cc) != 2 || cc[0].Name != v[4] {
@@ -201,7 +201,7 @@ func TestPostmarkKeepsMessageID(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := encode(t, s, content{Subject: "s", Text: "t", Headers: tc.headers}).Header["X-Pm-Keepid"]; !slices.Equal(got, tc.want) {
+		if got := buildAndCheckEmail(t, s, content{Subject: "s", Text: "t", Headers: tc.headers}).Header["X-Pm-Keepid"]; !slices.Equal(got, tc.want) {
 			t.Errorf("%+v: got %q", tc, got)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // Check connects to the server, authenticates if the account has a user, and disconnects
 // without sending an email.
 func (s *Sender) Check(ctx context.Context) error {
-	c, at, err := dial(ctx, s.server, s.tls)
+	c, at, err := openSession(ctx, s.server, s.tls)
 	if err != nil {
 		res := classifyError(ctx, at, err, "")
 		return fmt.Errorf("%s: %s", res.Reason, res.ProviderStatus)

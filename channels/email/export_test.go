@@ -36,13 +36,13 @@ func Plain(t *testing.T, sim *simulate.Server) string {
 			if err != nil {
 				return
 			}
-			go relay(client, sim.SMTPAddr(), trust)
+			go forwardConnection(client, sim.SMTPAddr(), trust)
 		}
 	}()
 	return l.Addr().String()
 }
 
-func relay(client net.Conn, to string, trust *tls.Config) {
+func forwardConnection(client net.Conn, to string, trust *tls.Config) {
 	defer client.Close()
 	up, err := net.Dial("tcp", to)
 	if err != nil {

@@ -99,15 +99,15 @@ func (l *lines) Read(b []byte) (int, error) {
 		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			line = []byte(string(line) + crlf)
 		}
-		l.rest = l.normalize(line)
+		l.rest = l.normalizeReply(line)
 	}
 	n := copy(b, l.rest)
 	l.rest = l.rest[n:]
 	return n, nil
 }
 
-// normalize rewrites a reply line for go-smtp and updates the pending command.
-func (l *lines) normalize(line []byte) []byte {
+// normalizeReply rewrites a reply line for go-smtp and updates the pending command.
+func (l *lines) normalizeReply(line []byte) []byte {
 	if codes := bytes.TrimRight(line, crlf); codesAlone.Match(codes) {
 		line = []byte(string(codes) + " " + crlf)
 	}

@@ -68,7 +68,7 @@ func startAuthServer(t *testing.T, auth string, answer func(line string) string)
 	return l.Addr().String(), said
 }
 
-func b64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+func encodeBase64(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
 // Microsoft 365 does not offer PLAIN, and the LOGIN prompts vary between servers.
 func TestSend_LogsInAsTheServerOffers(t *testing.T) {
@@ -78,9 +78,9 @@ func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 		auth, ask string
 		want      []string
 	}{
-		{"AUTH PLAIN LOGIN", "", []string{"AUTH PLAIN " + b64("\x00shop\x00"+password)}},
-		{"AUTH LOGIN XOAUTH2", "Username:", []string{"AUTH LOGIN", b64("shop"), b64(password)}},
-		{"AUTH CRAM-MD5 login", "User Name\x00", []string{"AUTH LOGIN", b64("shop"), b64(password)}},
+		{"AUTH PLAIN LOGIN", "", []string{"AUTH PLAIN " + encodeBase64("\x00shop\x00"+password)}},
+		{"AUTH LOGIN XOAUTH2", "Username:", []string{"AUTH LOGIN", encodeBase64("shop"), encodeBase64(password)}},
+		{"AUTH CRAM-MD5 login", "User Name\x00", []string{"AUTH LOGIN", encodeBase64("shop"), encodeBase64(password)}},
 	} {
 		t.Run(tt.auth, func(t *testing.T) {
 			t.Parallel()
@@ -88,7 +88,7 @@ func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 				if line == tt.want[len(tt.want)-1] {
 					return "235 2.7.0 Ok"
 				}
-				return "334 " + b64(tt.ask)
+				return "334 " + encodeBase64(tt.ask)
 			})
 			sender := openSender(t, email.Config{SMTP: "smtp://shop:" + password + "@" + addr, TLS: "none", From: "no-reply@example.com"})
 			defer sender.Close()
@@ -109,7 +109,7 @@ func TestSend_LoginRefused(t *testing.T) {
 	const password = "hunter2hunter2"
 	for _, tt := range []struct{ auth, reply, want string }{
 		{"AUTH GSSAPI XOAUTH2", "", `the SMTP server offers "GSSAPI XOAUTH2", but the account requires PLAIN or LOGIN`},
-		{"AUTH PLAIN", "535 5.7.8 Bad line: AUTH PLAIN " + b64("\x00shop\x00"+password), "535 5.7.8 Bad line: AUTH PLAIN …"},
+		{"AUTH PLAIN", "535 5.7.8 Bad line: AUTH PLAIN " + encodeBase64("\x00shop\x00"+password), "535 5.7.8 Bad line: AUTH PLAIN …"},
 		{"AUTH PLAIN", "535 5.7.8 Not the password of shop: " + password, "535 5.7.8 Not the password of shop: …"},
 	} {
 		addr, _ := startAuthServer(t, tt.auth, func(string) string { return tt.reply })

@@ -81,7 +81,7 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	w.writeHeader("Date", dateHeader(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
 	w.writeHeader("Message-ID", messageID(d.EffectKey, from.Address))
 	if s.postmark {
-		w.writeKeepID(c.Headers)
+		w.writePostmarkKeepID(c.Headers)
 	}
 	if root := threadID(d); root != "" {
 		w.writeHeader("References", messageID(root, from.Address))
@@ -92,7 +92,7 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	}
 	w.writeHeader("X-Delivery", d.ID.String())
 	w.writeCustomHeader(s.id, idPlaceholder, d.ID.String())
-	if w.writeCustomHeader(s.key, keyPlaceholder, plainKey(d.EffectKey)); s.key.name == "" {
+	if w.writeCustomHeader(s.key, keyPlaceholder, headerSafeKey(d.EffectKey)); s.key.name == "" {
 		w.writeHeader("X-Attempt", strconv.FormatInt(call.Fence, 10))
 	}
 	s.writeTemplateHeaders(w, c.Headers, token)
@@ -124,12 +124,12 @@ func dateHeader(d *notifier.Delivery) time.Time {
 // duplicates.
 func messageID(effectKey, from string) string {
 	_, domain, _ := strings.Cut(from, "@")
-	return "<" + plainKey(effectKey) + "@" + domain + ">"
+	return "<" + headerSafeKey(effectKey) + "@" + domain + ">"
 }
 
-// plainKey returns the delivery's idempotency key in a form that is safe in an email
+// headerSafeKey returns the delivery's idempotency key in a form that is safe in an email
 // header. A key with unsafe characters is replaced by its hash.
-func plainKey(effectKey string) string {
+func headerSafeKey(effectKey string) string {
 	if !isDotAtom(effectKey) || strings.ContainsFunc(effectKey, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return notifier.Child(effectKey)
 	}
@@ -195,16 +195,16 @@ func (w *writer) writeFolded(name string, words []string) {
 
 // writeTextHeader writes a free-text header field, using RFC 2047 encoding if necessary.
 func (w *writer) writeTextHeader(name, s string) {
-	if !isPlain(s) {
+	if !needsNoEncoding(s) {
 		s = encodedWords(s, name)
 	}
 	w.writeHeader(name, s)
 }
 
-// isPlain reports whether s can appear in an email header without encoding. That
+// needsNoEncoding reports whether s can appear in an email header without encoding. That
 // requires short, printable ASCII words separated by single spaces, and no "=?", which
 // marks the start of encoded text.
-func isPlain(s string) bool {
+func needsNoEncoding(s string) bool {
 	for word := range strings.SplitSeq(s, " ") {
 		if word == "" || len(word) > foldAt/2 || strings.ContainsFunc(word, func(r rune) bool { return r <= ' ' || r > '~' }) {
 			return false
@@ -256,7 +256,7 @@ func mailboxWords(field string, a *mail.Address) []string {
 	var words []string
 	switch {
 	case a.Name == "":
-	case isPlain(a.Name):
+	case needsNoEncoding(a.Name):
 		words = strings.Split(`"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(a.Name)+`"`, " ")
 	default:
 		words = strings.Split(encodedWords(a.Name, field), " ")

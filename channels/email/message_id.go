@@ -28,8 +28,8 @@ func isPostmark(receiptProvider, smtpHost string) bool {
 	return receiptProvider == string(mailevent.Postmark) || strings.HasSuffix(strings.ToLower(smtpHost), ".postmarkapp.com")
 }
 
-// writeKeepID makes Postmark keep the Message-ID, unless the template sets that header itself.
-func (w *writer) writeKeepID(templateHeaders map[string]string) {
+// writePostmarkKeepID makes Postmark keep the Message-ID, unless the template sets that header itself.
+func (w *writer) writePostmarkKeepID(templateHeaders map[string]string) {
 	for name := range templateHeaders {
 		if strings.EqualFold(name, postmarkKeepID) {
 			return

@@ -289,7 +289,7 @@ func TestOpening_LeavesTimeForTheDot(t *testing.T) {
 		11 * time.Minute: 2 * time.Minute,
 		time.Minute:      30 * time.Second,
 	} {
-		if got := openingTime(total); got != want {
+		if got := sessionOpenTimeout(total); got != want {
 			t.Errorf("%v: got %v, want %v", total, got, want)
 		}
 	}

@@ -17,11 +17,11 @@ import (
 
 // The two secrets of an account during a rotation, and an unrelated one.
 var (
-	oldSecret, newSecret = secretOf("o"), secretOf("n")
-	foreignSecret        = secretOf("x")
+	oldSecret, newSecret = testSecret("o"), testSecret("n")
+	foreignSecret        = testSecret("x")
 )
 
-func secretOf(s string) string {
+func testSecret(s string) string {
 	return "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat(s, 32)))
 }
 

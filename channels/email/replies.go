@@ -64,11 +64,11 @@ var replies = [...]replyRule{
 	{stageConnect, stageDot, 0, smtp.EnhancedCode{5, 4, 5}, notifier.OutcomeNotSent, notifier.ReasonThrottled},
 }
 
-// byClass classifies an SMTP reply code by its first digit. A 5xx before the RCPT
+// classifyByFirstDigit classifies an SMTP reply code by its first digit. A 5xx before the RCPT
 // command is an account error, because the recipient has not been named yet. An
 // unexpected code gives an unknown outcome if the whole email was transmitted, and
 // not_sent otherwise.
-func byClass(at stage, code int) (notifier.Outcome, notifier.Reason) {
+func classifyByFirstDigit(at stage, code int) (notifier.Outcome, notifier.Reason) {
 	switch class := code / 100; {
 	case class == 4:
 		return notifier.OutcomeNotSent, notifier.ReasonThrottled
@@ -84,10 +84,10 @@ func byClass(at stage, code int) (notifier.Outcome, notifier.Reason) {
 	return notifier.OutcomeUnknown, notifier.ReasonProviderError
 }
 
-// byTable returns the outcome and reason for an SMTP reply, based only on its status
+// classifyByCode returns the outcome and reason for an SMTP reply, based only on its status
 // codes. A code without a specific rule is classified by its first digit.
-func byTable(at stage, reply *smtp.SMTPError) (notifier.Outcome, notifier.Reason) {
-	outcome, reason := byClass(at, reply.Code)
+func classifyByCode(at stage, reply *smtp.SMTPError) (notifier.Outcome, notifier.Reason) {
+	outcome, reason := classifyByFirstDigit(at, reply.Code)
 	for _, r := range replies {
 		if at >= r.from && at <= r.to && (r.code == 0 || r.code == reply.Code) &&
 			(r.enhanced == smtp.EnhancedCode{} || r.enhanced == reply.EnhancedCode) && reply.Code/100 == 5 {
@@ -100,8 +100,8 @@ func byTable(at stage, reply *smtp.SMTPError) (notifier.Outcome, notifier.Reason
 // classifyReply maps a reply to a result, using both its codes and its text.
 func classifyReply(at stage, reply *smtp.SMTPError, to string) channels.Result {
 	var res channels.Result
-	res.Outcome, res.Reason = byTable(at, reply)
-	f, accountError := accountFault(at, reply, to)
+	res.Outcome, res.Reason = classifyByCode(at, reply)
+	f, accountError := findAccountFault(at, reply, to)
 	text, permanent := replyText(reply), reply.Code/100 == 5
 	switch {
 	case at == stageDot && mayBeForwarded(reply, accountError):
@@ -123,9 +123,9 @@ func classifyReply(at stage, reply *smtp.SMTPError, to string) channels.Result {
 var (
 	// upstreamFailureText matches replies in which an SMTP proxy reports that its
 	// connection to the server behind it failed.
-	upstreamFailureText = oneOf(`\btime[d -]*out\b`, `deadline exceeded`, `lost connection`, `broken pipe`, `\beof\b`,
+	upstreamFailureText = compileAlternatives(`\btime[d -]*out\b`, `deadline exceeded`, `lost connection`, `broken pipe`, `\beof\b`,
 		`connection (?:was )?(?:lost|reset|closed|dropped)`, `\bno (?:response|reply)\b`, `queue file write error`)
-	greylistText = oneOf(`gr[ae]y[ -]?list`)
+	greylistText = compileAlternatives(`gr[ae]y[ -]?list`)
 )
 
 // mayBeForwarded reports whether a fully transmitted email may be delivered despite an

@@ -59,12 +59,12 @@ var accountPhrases = []struct {
 	fault fault
 }{
 	// A per-second rate limit was exceeded.
-	{oneOf(
+	{compileAlternatives(
 		`(?:sending|send|message) rate exceeded`,
 		`(?:exceeded|reached|only|too many|limit)`+near+`per second\b`,
 	), fault{reason: notifier.ReasonThrottled, wait: time.Second}},
 	// A quota or another rate limit was exceeded.
-	{oneOf(
+	{compileAlternatives(
 		period+near+bound, bound+near+period,
 		`\byou(?:r|'ve)?\b`+near+`(?:exceeded|reached|used up)`+near+bound,
 		bound+near+`your (?:account|domain|plan|tenant)\b`,
@@ -78,29 +78,29 @@ var accountPhrases = []struct {
 		`too many requests`, `too (?:fast|quickly|frequently)\b`, `slow down`,
 	), fault{reason: notifier.ReasonThrottled}},
 	// The server does not allow this account to relay email to other domains.
-	{oneOf(
+	{compileAlternatives(
 		`relay(?:ing)?`+near+`(?:denied|disallowed|prohibited|rejected|refused|`+not+`)`,
 		`(?:unable|refus\w+|denie[sd]|do(?:es)? not|`+not+`) (?:to )?relay`,
 		`credentials for relay`,
 	), fault{reason: notifier.ReasonBadCredentials}},
 	// The client is not authenticated, or its IP address is blocked.
-	{oneOf(
+	{compileAlternatives(
 		`authentication (?:is )?(?:required|needed)`, `auth(?:enticate)? (?:required|first)`, `must (?:first )?authenticate`,
 		`not authenticated`, `unauthenticated`, `not logged in`,
 		`client host\b`, `unauthori[sz]ed ip\b`, `from this ip\b`,
 		`(?:blocked|denied|rejected|refused|listed)`+near+`your ip\b`, `\byour ip`+near+`(?:blocked|denied|rejected|refused|listed|blacklisted|`+not+`)`,
 	), fault{reason: notifier.ReasonBadCredentials}},
 	// The account is suspended.
-	{oneOf(
+	{compileAlternatives(
 		`(?:sending|outgoing|outbound)`+near+stopped,
 		`\byour (?:[\w-]+ ){0,3}(?:account|domain|tenant|server|organi[sz]ation|subscription)`+near+stopped,
 		`account (?:is )?(?:pending approval|under review)`,
 		`outgoing mail hold`, `outboundspam`, `bad outbound`,
 	), fault{reason: notifier.ReasonBadCredentials}},
 	// The account is in a sandbox that allows only approved recipients.
-	{oneOf(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), fault{reason: notifier.ReasonBadCredentials}},
+	{compileAlternatives(`sandbox`, `test(?:ing)? (?:purposes|e-?mails)`, `authori[sz]ed recipients`), fault{reason: notifier.ReasonBadCredentials}},
 	// The account may not use this From address.
-	{oneOf(
+	{compileAlternatives(
 		`sender (?:address )?(?:is )?(?:rejected|denied|refused|invalid|not (?:valid|verified|found)|`+not+`)`, `sender verify failed`,
 		`(?:not|n't|denied|unable|permissions?)`+near+`send(?:ing)? (?:as|on behalf|from)\b`, `sendasdenied`,
 		not+` to (?:send|perform|use)`, `not owned by`, `not one of your`, `not belong to`,
@@ -110,7 +110,9 @@ var accountPhrases = []struct {
 	), fault{reason: notifier.ReasonBadCredentials, sender: true}},
 }
 
-func oneOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
+func compileAlternatives(patterns ...string) *regexp.Regexp {
+	return regexp.MustCompile(strings.Join(patterns, "|"))
+}
 
 const (
 	// near matches up to 60 characters within a sentence. Patterns use it to require that
@@ -137,23 +139,23 @@ var (
 
 	// senderText matches SMTP replies that are about our account or From address, rather
 	// than about the recipient.
-	senderText = oneOf(`\bsend(?:er|ing)\b`, `submission`, `\bout(?:going|bound|mail)`, `authenticat`, `relay limit`, `too many requests`,
+	senderText = compileAlternatives(`\bsend(?:er|ing)\b`, `submission`, `\bout(?:going|bound|mail)`, `authenticat`, `relay limit`, `too many requests`,
 		`\byou(?: have|'ve) (?:exceeded|reached)`, `\byour (?:account|domain|plan|tenant)\b`)
 	// recipientText matches text that explicitly refers to the recipient.
-	recipientText = oneOf(`you (?:are trying|tried) to (?:reach|contact)`, `to send (?:\S+ ){0,3}to (?:this|the|that|these|any of)\b`,
+	recipientText = compileAlternatives(`you (?:are trying|tried) to (?:reach|contact)`, `to send (?:\S+ ){0,3}to (?:this|the|that|these|any of)\b`,
 		`\breceiv(?:e|ing)\b`, `restriction check`, `\brecipient(?:'s| thread| has| is)\b`,
 		`\b(?:for|to|by) (?:this |that |the )?(?:recipient|destination)(?:$|[^\w ]| address| domain)`, `\bto (?:this|that) (?:user|address|mailbox)\b`)
-	unknownUserText = oneOf(`\b(?:user|recipient|mailbox) (?:is |was )?(?:unknown|not found)`, `\b(?:unknown|no such) (?:user|recipient|mailbox)`,
+	unknownUserText = compileAlternatives(`\b(?:user|recipient|mailbox) (?:is |was )?(?:unknown|not found)`, `\b(?:unknown|no such) (?:user|recipient|mailbox)`,
 		`\b(?:user|recipient|mailbox|account|address)`+near+`does(?: not|n't) exist`)
-	fullMailboxText = oneOf(`(?:mail ?box|inbox|mailfolder)`+near+`(?:full|over|quota|exceeded)\b`, `over[ -]?quota`, `storage`, `disk (?:quota|space)`)
+	fullMailboxText = compileAlternatives(`(?:mail ?box|inbox|mailfolder)`+near+`(?:full|over|quota|exceeded)\b`, `over[ -]?quota`, `storage`, `disk (?:quota|space)`)
 	// contentText matches a rejection of the message's size or content.
-	contentText = oneOf(`\bsize\b`, `mailsize`, `too (?:big|large)\b`, `\b(?:virus|malware|attachment)\b`)
+	contentText = compileAlternatives(`\bsize\b`, `mailsize`, `too (?:big|large)\b`, `\b(?:virus|malware|attachment)\b`)
 	// connectionLimitText matches SMTP replies about too many connections. The account can
 	// keep sending on connections that are already open.
-	connectionLimitText = oneOf(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`)
+	connectionLimitText = compileAlternatives(`(?:too many|concurrent|simultaneous|number of)`+near+`connections\b`, `connections? (?:limit|rate|per)\b`)
 	// otherCauseText matches rejections for reasons such as spam or a quota, which do not
 	// mean that the recipient's address is invalid.
-	otherCauseText = oneOf(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
+	otherCauseText = compileAlternatives(`quota`, `\bspam\b`, `\bblocked\b`, `(?:block|black|gr[ae]y)[ -]?list`, `\b(?:policy|reputation|spf|dkim|dmarc)\b`,
 		`temporar`, `try (?:again )?later`)
 
 	// stoppedAccountText matches phrases such as "account suspended". They are taken to
@@ -174,9 +176,9 @@ func replyText(reply *smtp.SMTPError) string {
 	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
 }
 
-// accountFault returns the account error that a reply reports. ok is false if the reply is
+// findAccountFault returns the account error that a reply reports. ok is false if the reply is
 // not a failure, or concerns only this message, its recipient or its connection.
-func accountFault(at stage, reply *smtp.SMTPError, recipient string) (f fault, ok bool) {
+func findAccountFault(at stage, reply *smtp.SMTPError, recipient string) (f fault, ok bool) {
 	if class := reply.Code / 100; class != 4 && class != 5 {
 		return f, false
 	}

@@ -122,7 +122,7 @@ func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result 
 		res.AddressOnly = s.templateSenderRejected(&res, m.from, at)
 		return res
 	}
-	res, ok := c.deliver(ctx, open, call.Guard, m)
+	res, ok := c.transmitMessage(ctx, open, call.Guard, m)
 	res.AddressOnly = s.templateSenderRejected(&res, m.from, stageDot)
 	if s.webhook != nil && !s.webhook.UsesReplyID() {
 		// An ID that no event uses would count as a second copy of the email and keep the
@@ -178,10 +178,10 @@ func transmitContext(ctx context.Context) (context.Context, context.CancelFunc) 
 	if !ok {
 		return context.WithTimeout(ctx, openTimeout)
 	}
-	return context.WithTimeout(ctx, openingTime(time.Until(deadline)))
+	return context.WithTimeout(ctx, sessionOpenTimeout(time.Until(deadline)))
 }
 
-func openingTime(total time.Duration) time.Duration {
+func sessionOpenTimeout(total time.Duration) time.Duration {
 	return min(total/2, max(total-dotTimeout, openTimeout))
 }
 
@@ -199,7 +199,7 @@ func (s *Sender) beginTransaction(ctx context.Context, m *message) (*session, st
 			return nil, at, err
 		}
 	}
-	c, at, err := dial(ctx, s.server, s.tls)
+	c, at, err := openSession(ctx, s.server, s.tls)
 	if err != nil {
 		return nil, at, err
 	}

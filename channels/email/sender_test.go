@@ -172,7 +172,7 @@ func (p *proxy) closeConnections() {
 	p.open = nil
 }
 
-func (p *proxy) connections() int {
+func (p *proxy) connectionCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.count
@@ -193,14 +193,14 @@ func TestSend_KeepsConnections(t *testing.T) {
 			t.Fatalf("mail %d: got %+v, want sent", i, got)
 		}
 	}
-	if n := p.connections(); n != 1 {
+	if n := p.connectionCount(); n != 1 {
 		t.Errorf("three mails took %d connections, want 1", n)
 	}
 	p.closeConnections()
 	if got := sendAttempt(t, sender, smallDelivery(t), 2*time.Minute, nil); got.Outcome != notifier.OutcomeSent {
 		t.Errorf("after the cut: got %+v, want sent", got)
 	}
-	if n := p.connections(); n != 2 {
+	if n := p.connectionCount(); n != 2 {
 		t.Errorf("got %d connections, want 2", n)
 	}
 	if e := s.Effects(); len(e) != 4 {

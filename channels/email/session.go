@@ -51,8 +51,8 @@ func (w *wire) Read(b []byte) (int, error) {
 	return w.Conn.Read(b)
 }
 
-// dial connects, negotiates TLS and authenticates. The session is then ready for MAIL.
-func dial(ctx context.Context, srv server, t *tls.Config) (*session, stage, error) {
+// openSession connects, negotiates TLS and authenticates. The session is then ready for MAIL.
+func openSession(ctx context.Context, srv server, t *tls.Config) (*session, stage, error) {
 	nc, err := channels.Dialer(true)(ctx, "tcp", srv.addr)
 	if err != nil {
 		return nil, stageConnect, err
@@ -154,11 +154,11 @@ func (c *session) sendEnvelope(ctx context.Context, m *message) (stage, error) {
 	return stageContent, nil
 }
 
-// deliver writes the email, runs g's pre-send check, and then sends the "." line that
+// transmitMessage writes the email, runs g's pre-send check, and then sends the "." line that
 // completes the email. It reports whether the connection can be reused. If the
 // connection closes before that line, the server discards the email (RFC 5321 section
 // 4.1.1.4).
-func (c *session) deliver(ctx, open context.Context, g *channels.Guard, m *message) (channels.Result, bool) {
+func (c *session) transmitMessage(ctx, open context.Context, g *channels.Guard, m *message) (channels.Result, bool) {
 	stop := context.AfterFunc(open, func() { _ = c.wire.Close() })
 	err := m.writeTo(c.data)
 	if !stop() && err == nil {

@@ -48,7 +48,7 @@ func TestDeliver_DotWriteFails(t *testing.T) {
 		}
 		// The pre-send check is the last step before the dot.
 		g := &channels.Guard{Look: func() error { return c.wire.Close() }}
-		got, usable := c.deliver(t.Context(), t.Context(), g, m)
+		got, usable := c.transmitMessage(t.Context(), t.Context(), g, m)
 		if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonUnreachable || usable {
 			t.Errorf("%s: got %+v, usable %v; want not_sent, unreachable, not usable", mode, got, usable)
 		}

@@ -22,7 +22,7 @@ func (s *Sender) Check(ctx context.Context) error {
 	for again := 0; ; again++ {
 		token, err := s.tokens.currentToken(ctx)
 		if err != nil {
-			res := withoutToken(err, time.Now())
+			res := classifyTokenError(err, time.Now())
 			return fmt.Errorf("%s: %s", res.Reason, res.ProviderStatus)
 		}
 		//lint:ignore SA1019 the check relies on FCM's response to an invalid token

@@ -98,7 +98,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err != nil {
 		return nil, err
 	}
-	size, err := p.sizeOnTheWire()
+	size, err := p.encodedSize()
 	if err != nil {
 		return nil, push.Failed("data", "cannot encode the payload as JSON", err)
 	}
@@ -112,10 +112,10 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	return p.encode()
 }
 
-// sizeOnTheWire returns the JSON size of p after an attempt adds the deduplication ID
+// encodedSize returns the JSON size of p after an attempt adds the deduplication ID
 // and the longest possible collapse ID. It counts the whole JSON to be safe, because
 // Google does not document which parts count toward its size limit.
-func (p *payload) sizeOnTheWire() (int, error) {
+func (p *payload) encodedSize() (int, error) {
 	whole := *p
 	whole.Data = map[string]string{idField: notifier.UUID("")}
 	for k, v := range p.Data {

@@ -155,7 +155,7 @@ func TestKind_PrepareLimit(t *testing.T) {
 		if err != nil || json.Unmarshal(first, &p) != nil {
 			t.Fatal(err)
 		}
-		frame, err := p.sizeOnTheWire()
+		frame, err := p.encodedSize()
 		if err != nil {
 			t.Fatal(err)
 		}

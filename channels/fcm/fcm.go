@@ -40,7 +40,7 @@ func (Kind) CheckAddress(a notifier.Address) error {
 		return invalidField("token", "a registration token is required")
 	case len(token) > maxTokenBytes:
 		return invalidField("token", fmt.Sprintf("the registration token has %d bytes; at most %d are allowed", len(token), maxTokenBytes))
-	case strings.TrimFunc(token, isVisible) != "":
+	case strings.TrimFunc(token, isVisibleASCII) != "":
 		return invalidField("token", "the registration token must be printable ASCII without spaces")
 	case a.Secret != "":
 		return invalidField("secret", "must be omitted for a device token")
@@ -48,7 +48,7 @@ func (Kind) CheckAddress(a notifier.Address) error {
 	return nil
 }
 
-func isVisible(r rune) bool { return r > 0x20 && r < 0x7f }
+func isVisibleASCII(r rune) bool { return r > 0x20 && r < 0x7f }
 
 func invalidField(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}

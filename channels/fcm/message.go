@@ -44,9 +44,9 @@ func attemptMessage(d *notifier.Delivery, now time.Time) (*messaging.Message, er
 	}
 	m.Data[idField] = notifier.UUID(d.EffectKey)
 	ttl := min(max(d.ExpiresAt.Sub(now).Truncate(time.Second), 0), maxTTL)
-	forAndroid(m, d, ttl)
-	forApple(m, d)
-	forBrowsers(m, d, ttl)
+	setAndroidFields(m, d, ttl)
+	setAPNsFields(m, d)
+	setWebPushFields(m, d, ttl)
 	return m, nil
 }
 
@@ -55,14 +55,14 @@ func attemptMessage(d *notifier.Delivery, now time.Time) (*messaging.Message, er
 // https://firebase.google.com/docs/cloud-messaging/migrate/tokens-to-fids
 var installationID = regexp.MustCompile(`^[c-f][A-Za-z0-9_-]{21}$`)
 
-// forAndroid sets the TTL, the priority, and the tag that makes a notification replace
+// setAndroidFields sets the TTL, the priority, and the tag that makes a notification replace
 // an earlier one on the device.
 //
 // It leaves collapse_key unset, so FCM stores every data-only message while a device
 // is offline. For visible notifications FCM ignores collapse_key, and may store only
 // the latest one.
 // https://firebase.google.com/docs/cloud-messaging/customize-messages/collapsible-message-types
-func forAndroid(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
+func setAndroidFields(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
 	if m.Android == nil {
 		m.Android = &messaging.AndroidConfig{}
 	}
@@ -81,9 +81,9 @@ func forAndroid(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
 	m.Android.Notification.Tag = collapseTag(d)
 }
 
-// forApple sets the headers that FCM forwards to APNs.
+// setAPNsFields sets the headers that FCM forwards to APNs.
 // https://developer.apple.com/documentation/usernotifications/sending-notification-requests-to-apns
-func forApple(m *messaging.Message, d *notifier.Delivery) {
+func setAPNsFields(m *messaging.Message, d *notifier.Delivery) {
 	if m.APNS == nil {
 		m.APNS = &messaging.APNSConfig{}
 	}
@@ -117,9 +117,9 @@ func keepStoredSound(aps *messaging.Aps, content notifier.Content) {
 	aps.CriticalSound, aps.CustomData["sound"] = nil, stored.APNs.Payload.APS["sound"]
 }
 
-// forBrowsers sets the options that FCM forwards to Web Push services (RFC 8030
+// setWebPushFields sets the options that FCM forwards to Web Push services (RFC 8030
 // section 5).
-func forBrowsers(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
+func setWebPushFields(m *messaging.Message, d *notifier.Delivery, ttl time.Duration) {
 	if m.Webpush == nil {
 		m.Webpush = &messaging.WebpushConfig{}
 	}

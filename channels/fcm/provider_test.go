@@ -137,8 +137,8 @@ func newDelivery(t *testing.T) *notifier.Delivery {
 	}
 }
 
-// send makes one attempt and fails the test if the SDK tries a second request.
-func send(t *testing.T, s *Sender, d *notifier.Delivery) channels.Result {
+// sendAttempt makes one attempt and fails the test if the SDK tries a second request.
+func sendAttempt(t *testing.T, s *Sender, d *notifier.Delivery) channels.Result {
 	t.Helper()
 	g := &channels.Guard{}
 	r := s.Send(t.Context(), &channels.Call{Delivery: d, Fence: 3, Guard: g})

@@ -154,11 +154,11 @@ func (r *reply) errorCode() string {
 	return code
 }
 
-// oneTarget reports whether the exceeded quota applies only to one device or one FCM
+// isPerTargetQuota reports whether the exceeded quota applies only to one device or one FCM
 // topic (a group of subscribed devices). Any other quota is assumed to apply to the
 // whole Firebase project.
 // https://firebase.google.com/docs/cloud-messaging/throttling-and-quotas
-func (r *reply) oneTarget() bool {
+func (r *reply) isPerTargetQuota() bool {
 	for _, d := range r.Error.Details {
 		for _, v := range d.Exceeded {
 			if said := strings.ToLower(v.Subject + " " + v.Description); strings.Contains(said, "device") || strings.Contains(said, "topic") {
@@ -193,7 +193,7 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, u
 	if !ok && a.Status == http.StatusTooManyRequests {
 		res.RetryAfter = quotaWait
 	}
-	res.AccountWide = a.Status == http.StatusTooManyRequests && !body.oneTarget()
+	res.AccountWide = a.Status == http.StatusTooManyRequests && !body.isPerTargetQuota()
 	res.AddressOnly = row.code == thirdParty
 	return res, a.Status == http.StatusUnauthorized && row.code == ""
 }

@@ -20,9 +20,9 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// plainSDK returns an SDK client with its default retries and transport, and the simulator's
+// newStockSDK returns an SDK client with its default retries and transport, and the simulator's
 // credentials. h2 selects HTTP/2.
-func plainSDK(t *testing.T, s *simulate.Server, h2 bool) *messaging.Client {
+func newStockSDK(t *testing.T, s *simulate.Server, h2 bool) *messaging.Client {
 	t.Helper()
 	pem, err := os.ReadFile(s.CAFile())
 	if err != nil {
@@ -70,7 +70,7 @@ func TestSimulator_PlainSDK(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startSimulator(t)
-			c := plainSDK(t, s, h2)
+			c := newStockSDK(t, s, h2)
 			token := testAddress(s, 1).Value
 			send := func(m *messaging.Message) (string, error) { return c.Send(t.Context(), m) }
 			hello := &messaging.Message{Token: token, Notification: &messaging.Notification{Title: "Hello"}, Data: map[string]string{"a": "1"}}

@@ -78,7 +78,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	token, err := s.tokens.currentToken(ctx)
 	if err != nil {
 		c.Guard.ProveUnsent()
-		return withoutToken(err, time.Now())
+		return classifyTokenError(err, time.Now())
 	}
 	// Build the message only now. Fetching the access token can be slow, and the message's
 	// TTL must reflect the time that is left.

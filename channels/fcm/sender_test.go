@@ -23,7 +23,7 @@ func TestSender_Request(t *testing.T) {
 	g := serveGoogle(t, respondAccepted, nil)
 	s := g.newSender(t)
 	d := newDelivery(t)
-	got := send(t, s, d)
+	got := sendAttempt(t, s, d)
 	if want := (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "projects/demo-shop/messages/0:1"}); got != want {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
@@ -95,7 +95,7 @@ func TestSender_SDKSendsOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, test.answer, nil)
-			if got := send(t, g.newSender(t), newDelivery(t)); got.Outcome != test.outcome {
+			if got := sendAttempt(t, g.newSender(t), newDelivery(t)); got.Outcome != test.outcome {
 				t.Errorf("got %+v, want %v", got, test.outcome)
 			}
 			if n := g.requestCount(); n != 1 {
@@ -142,7 +142,7 @@ func TestSender_BrokenContent(t *testing.T) {
 	for _, content := range []string{`{"push_type":"alert"}`, `not JSON`, `{"notification":{"title":"T","image":"i.png"}}`} {
 		d := newDelivery(t)
 		d.Content = notifier.Content(content)
-		got := send(t, s, d)
+		got := sendAttempt(t, s, d)
 		if got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || got.ProviderStatus == "" {
 			t.Errorf("%s: got %+v, want rejected, bad_content", content, got)
 		}
@@ -168,12 +168,12 @@ func TestSender_RefusedToken(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
-			r := send(t, s, d)
+			r := sendAttempt(t, s, d)
 			for again := 0; r.Again && again < 3; again++ {
 				if r.Outcome != notifier.OutcomeNotSent {
 					t.Errorf("got %+v, want not_sent", r)
 				}
-				r = send(t, s, d)
+				r = sendAttempt(t, s, d)
 			}
 			if r.Outcome != notifier.OutcomeSent {
 				t.Errorf("got %+v, want sent", r)
@@ -193,11 +193,11 @@ func TestSender_EveryTokenRefused(t *testing.T) {
 	g := serveGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, nil)
 	s := g.newSender(t)
 	d := newDelivery(t)
-	if r := send(t, s, d); !r.Again || r.Outcome != notifier.OutcomeNotSent {
+	if r := sendAttempt(t, s, d); !r.Again || r.Outcome != notifier.OutcomeNotSent {
 		t.Errorf("the first time: got %+v, want not_sent, again", r)
 	}
 	for range 5 {
-		if r := send(t, s, d); r.Again || r.Outcome != notifier.OutcomeNotSent || r.Reason != notifier.ReasonBadCredentials {
+		if r := sendAttempt(t, s, d); r.Again || r.Outcome != notifier.OutcomeNotSent || r.Reason != notifier.ReasonBadCredentials {
 			t.Errorf("after that: got %+v, want not_sent, bad_credentials", r)
 		}
 	}
@@ -236,7 +236,7 @@ func TestSender_NoToken(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, respondAccepted, test.grant)
-			got := send(t, g.newSender(t), newDelivery(t))
+			got := sendAttempt(t, g.newSender(t), newDelivery(t))
 			if got.Outcome != notifier.OutcomeNotSent || got.Reason != test.reason || got.RetryAfter != test.after || !strings.HasPrefix(got.ProviderStatus, test.words) {
 				t.Errorf("got %+v, want not_sent, %s after %v: %s", got, test.reason, test.after, test.words)
 			}
@@ -267,7 +267,7 @@ func TestSender_TokenTooLate(t *testing.T) {
 		t.Errorf("got %+v, want not_sent, unreachable", got)
 	}
 	close(release)
-	if got := send(t, s, d); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, s, d); got.Outcome != notifier.OutcomeSent {
 		t.Errorf("got %+v, want sent", got)
 	}
 	if n := g.grants.Load(); n != 1 {

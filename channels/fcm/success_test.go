@@ -44,7 +44,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, answer, nil)
-			if got := send(t, g.newSender(t), newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
+			if got := sendAttempt(t, g.newSender(t), newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
 				t.Errorf("got %+v after %d requests, want sent after 1", got, g.requestCount())
 			}
 		})
@@ -75,7 +75,7 @@ func TestTokens_EveryForm(t *testing.T) {
 			t.Parallel()
 			g := serveGoogle(t, respondAccepted, test.grant)
 			s := g.newSender(t)
-			if got := send(t, s, newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
+			if got := sendAttempt(t, s, newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
 				t.Fatalf("got %+v after %d requests, want sent after 1", got, g.requestCount())
 			}
 			if got := g.requests[0].Header.Get("Authorization"); got != "Bearer ya29.1" {

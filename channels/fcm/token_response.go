@@ -24,7 +24,7 @@ func (p plainTokens) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxTokenAnswer))
-	if plain := plainToken(body); plain != nil {
+	if plain := sanitizeTokenResponse(body); plain != nil {
 		body, err = plain, nil
 	}
 	if err != nil {
@@ -40,10 +40,10 @@ func (p plainTokens) CloseIdleConnections() {
 	}
 }
 
-// plainToken returns JSON containing only the response's access_token and
+// sanitizeTokenResponse returns JSON containing only the response's access_token and
 // expires_in, or nil if there is no token. It keeps the fields that precede a
 // syntax error.
-func plainToken(answer []byte) []byte {
+func sanitizeTokenResponse(answer []byte) []byte {
 	var token struct {
 		AccessToken string `json:"access_token"`
 		ExpiresIn   int64  `json:"expires_in,omitempty"`

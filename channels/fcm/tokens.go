@@ -160,10 +160,10 @@ func (t *tokens) recordAccepted(used string) {
 	}
 }
 
-// withoutToken converts a failed token fetch into a not-sent result,
+// classifyTokenError converts a failed token fetch into a not-sent result,
 // distinguishing bad credentials from rate limits and transient failures.
 // https://developers.google.com/identity/protocols/oauth2/service-account#error-codes
-func withoutToken(err error, now time.Time) channels.Result {
+func classifyTokenError(err error, now time.Time) channels.Result {
 	res := channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable,
 		ProviderStatus: channels.ShortStatus("no access token: " + err.Error())}
 	var refused *oauth2.RetrieveError

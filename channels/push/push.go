@@ -32,7 +32,7 @@ func Read(fields map[string]any) (*Message, error) {
 	m := &Message{}
 	for name, value := range fields {
 		var ok bool
-		switch dst := m.text(name); {
+		switch dst := m.stringField(name); {
 		case value == nil:
 			continue
 		case dst != nil:
@@ -40,7 +40,7 @@ func Read(fields map[string]any) (*Message, error) {
 				return nil, Failed(name, fmt.Sprintf("must be a string, got %T", value), nil)
 			}
 		case name == "badge":
-			if m.Badge, ok = number(value); !ok {
+			if m.Badge, ok = parseBadgeCount(value); !ok {
 				return nil, Failed(name, fmt.Sprintf("must be a non-negative 32-bit integer, got %v", value), nil)
 			}
 		case name == "data":
@@ -72,8 +72,8 @@ func (m *Message) readOptions(group string, value any) error {
 	return nil
 }
 
-// text returns a pointer to the named string field, or nil if there is none.
-func (m *Message) text(name string) *string {
+// stringField returns a pointer to the named string field, or nil if there is none.
+func (m *Message) stringField(name string) *string {
 	switch name {
 	case "title":
 		return &m.Title
@@ -92,8 +92,8 @@ func (m *Message) text(name string) *string {
 	}
 }
 
-// number parses the count shown on an app icon from a number or numeric string.
-func number(v any) (*int, bool) {
+// parseBadgeCount parses the count shown on an app icon from a number or numeric string.
+func parseBadgeCount(v any) (*int, bool) {
 	s := strings.TrimSpace(fmt.Sprint(v))
 	if f, ok := v.(float64); ok {
 		s = strconv.FormatFloat(f, 'f', -1, 64)

@@ -67,7 +67,7 @@ func (s *apnsServer) mayTakeEffect(a *response) bool {
 	return a.mayTakeEffect() && (a.status != 404 || a.reason == "BadPath") // a 404 without the reason BadPath simulates a wrong endpoint
 }
 
-func (s *apnsServer) faultResponse(f *Fault, ok *response) *response { return f.httpAnswer(ok) }
+func (s *apnsServer) faultResponse(f *Fault, ok *response) *response { return f.httpResponse(ok) }
 
 // handleRequest validates a complete push and returns its log entry and response.
 func (s *apnsServer) handleRequest(p *push, who *provider, now time.Time) (*Entry, *response) {

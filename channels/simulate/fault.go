@@ -255,9 +255,9 @@ func (fs *faults) set(list []Fault) {
 	fs.rand = rand.New(rand.NewPCG(fs.seed, 0))
 }
 
-// all returns the faults that are still active. In each, Times is the number of
+// activeFaults returns the faults that are still active. In each, Times is the number of
 // requests that it will still affect, or zero for no limit.
-func (fs *faults) all() []Fault {
+func (fs *faults) activeFaults() []Fault {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	list := []Fault{}

@@ -33,7 +33,7 @@ func TestFaults_InOrderWithTimes(t *testing.T) {
 	if diff := cmp.Diff([]int{500, 429, 0, 429, 0, 410, 410}, got); diff != "" {
 		t.Errorf("statuses (-want +got):\n%s", diff)
 	}
-	if left := fs.all(); len(left) != 1 || left[0].Status != 410 {
+	if left := fs.activeFaults(); len(left) != 1 || left[0].Status != 410 {
 		t.Errorf("left: got %+v, want the last one", left)
 	}
 }

@@ -72,7 +72,7 @@ func (s *fcmServer) faultResponse(f *Fault, ok *response) *response {
 	case f.Kind == FaultDeadToken:
 		return fcmError(http.StatusNotFound, unregistered, "Requested entity was not found.")
 	case f.Kind == FaultRedirect || f.HTML:
-		return f.httpAnswer(ok)
+		return f.httpResponse(ok)
 	case f.Status/100 == 2:
 		a := *ok
 		a.status = f.Status

@@ -40,8 +40,8 @@ func fcmSchema(path string) ([]string, bool) {
 	return nil, false
 }
 
-// ofStrings reports whether the field at path is a map of strings.
-func ofStrings(path string) bool {
+// isStringMap reports whether the field at path is a map of strings.
+func isStringMap(path string) bool {
 	switch path {
 	case "message.data", "message.android.data", "message.webpush.data", "message.webpush.headers", "message.apns.headers":
 		return true
@@ -52,7 +52,7 @@ func ofStrings(path string) bool {
 // validateSchema validates object against the schema and returns it with snake_case
 // field names, or an error response. It also accepts camelCase names.
 func validateSchema(path string, object map[string]any) (map[string]any, *response) {
-	if ofStrings(path) {
+	if isStringMap(path) {
 		return object, checkStrings(path, object)
 	}
 	names, known := fcmSchema(path)
@@ -68,7 +68,7 @@ func validateSchema(path string, object map[string]any) (map[string]any, *respon
 		below := strings.TrimPrefix(path+"."+name, ".")
 		inner, isObject := value.(map[string]any)
 		_, wantsObject := fcmSchema(below)
-		wantsObject = wantsObject || ofStrings(below) || name == "payload"
+		wantsObject = wantsObject || isStringMap(below) || name == "payload"
 		switch {
 		case value == nil:
 			continue

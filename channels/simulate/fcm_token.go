@@ -75,13 +75,13 @@ func (s *fcmServer) checkAssertion(assertion string, now time.Time) (code, why s
 	case iat.After(now.Add(assertionSkew)) || exp.Before(now.Add(-assertionSkew)) || exp.Sub(iat) > assertionLife || !exp.After(iat):
 		return "invalid_grant", "Invalid JWT: Token must be a short-lived token (60 minutes) and in a reasonable timeframe. " +
 			"Check your iat and exp values in the JWT claim."
-	case !slices.ContainsFunc(strings.Fields(claims.Scope), opensMessaging):
+	case !slices.ContainsFunc(strings.Fields(claims.Scope), isMessagingScope):
 		return "invalid_scope", "Invalid OAuth scope or ID token audience provided."
 	}
 	return "", ""
 }
 
-func opensMessaging(scope string) bool {
+func isMessagingScope(scope string) bool {
 	return scope == "https://www.googleapis.com/auth/firebase.messaging" || scope == "https://www.googleapis.com/auth/cloud-platform"
 }
 

@@ -62,7 +62,7 @@ func Init(dir string, cfg Config) (Files, error) {
 	}
 	files, err := readSettings(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		files, err = makeFirst(dir)
+		files, err = generateInitialFiles(dir)
 	}
 	if err != nil {
 		return Files{}, err
@@ -70,9 +70,9 @@ func Init(dir string, cfg Config) (Files, error) {
 	return files.generateMissing(dir, cfg)
 }
 
-// makeFirst generates the certificates and the APNs, webhook and SMTP
+// generateInitialFiles generates the certificates and the APNs, webhook and SMTP
 // credentials for a new directory. It does not write the settings file.
-func makeFirst(dir string) (Files, error) {
+func generateInitialFiles(dir string) (Files, error) {
 	if err := makeCertificates(dir); err != nil {
 		return Files{}, err
 	}

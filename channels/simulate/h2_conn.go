@@ -105,7 +105,7 @@ func (c *h2Conn) serve() {
 	})
 	c.readLoop()
 	close(c.readEnded)
-	c.end()
+	c.markEnded()
 	<-written
 }
 
@@ -117,17 +117,17 @@ func (c *h2Conn) queueWrite(o op) {
 		c.ops = append(c.ops, o)
 	}
 	c.mu.Unlock()
-	c.signal()
+	c.wakeWriter()
 }
 
-func (c *h2Conn) end() {
+func (c *h2Conn) markEnded() {
 	c.mu.Lock()
 	c.ended = true
 	c.mu.Unlock()
-	c.signal()
+	c.wakeWriter()
 }
 
-func (c *h2Conn) signal() {
+func (c *h2Conn) wakeWriter() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -320,7 +320,7 @@ func (c *h2Conn) finishRequest(p *push) error {
 	if p.fault != nil && p.fault.Kind == FaultDropBefore {
 		return errDrop
 	}
-	c.handle(p)
+	c.processRequest(p)
 	return nil
 }
 

@@ -7,11 +7,11 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// handle processes a complete request. It runs on the reading goroutine, so
+// processRequest processes a complete request. It runs on the reading goroutine, so
 // requests are processed in arrival order.
-func (c *h2Conn) handle(p *push) {
+func (c *h2Conn) processRequest(p *push) {
 	e, a := c.svc.handleRequest(p, &c.who, time.Now())
-	c.srv.watchedPush(e, p)
+	c.srv.reportPushRequest(e, p)
 	if p.fault != nil && a.status == http.StatusOK {
 		c.injectFault(p, e, a)
 		return
@@ -68,7 +68,7 @@ func (c *h2Conn) injectFault(p *push, e *Entry, a *response) {
 		c.logThenQueue(e, p, a, func(w *h2Writer) error { return w.writeTruncated(p.id, a) })
 	case FaultCutHeaders:
 		e.Answer = "cut_headers"
-		c.logThenQueue(e, p, a, func(w *h2Writer) error { return w.cutHeaders(p.id) })
+		c.logThenQueue(e, p, a, func(w *h2Writer) error { return w.writeTruncatedHeaders(p.id) })
 	case FaultMalformed:
 		e.Answer = "malformed"
 		c.logThenQueue(e, p, a, func(w *h2Writer) error { return w.writeMalformed(p.id) })
@@ -118,9 +118,9 @@ func (c *h2Conn) goAway(p *push, e *Entry, a *response) {
 	})
 }
 
-// httpAnswer returns the default HTTP response for a fault that simulates a given
+// httpResponse returns the default HTTP response for a fault that simulates a given
 // status, an invalid address or a redirect.
-func (f *Fault) httpAnswer(ok *response) *response {
+func (f *Fault) httpResponse(ok *response) *response {
 	switch f.Kind {
 	case FaultDeadToken:
 		return &response{status: 410, id: ok.id, reason: "Unregistered", timestamp: time.Now().Add(-time.Hour).UnixMilli()}

@@ -48,7 +48,7 @@ func (w *h2Writer) run() {
 			w.linger()
 		}
 		if err != nil || ended {
-			w.end()
+			w.markEnded()
 			return
 		}
 	}
@@ -124,8 +124,8 @@ func (w *h2Writer) writeTruncated(id uint32, a *response) error {
 	return errDrop
 }
 
-// cutHeaders sends an incomplete header block and drops the connection.
-func (w *h2Writer) cutHeaders(id uint32) error {
+// writeTruncatedHeaders sends an incomplete header block and drops the connection.
+func (w *h2Writer) writeTruncatedHeaders(id uint32) error {
 	w.hdr.Reset()
 	w.encodeField(":status", "200")
 	if err := w.fr.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: w.hdr.Bytes()}); err != nil {

@@ -70,13 +70,13 @@ func (h http1) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	e, a := h.svc.handleRequest(p, &provider{}, time.Now())
-	h.srv.watchedPush(e, p)
+	h.srv.reportPushRequest(e, p)
 	if p.fault != nil && a.status == http.StatusOK {
 		h.injectFault(w, r, p, e, a)
 		return
 	}
 	h.logRequest(p, e, a)
-	writeAnswer(w, a)
+	writeResponse(w, a)
 }
 
 // logRequest writes e to the log, dropping the connection if that fails. Call it
@@ -102,12 +102,12 @@ func (h http1) injectFault(w http.ResponseWriter, r *http.Request, p *push, e *E
 		a = h.svc.faultResponse(f, a)
 		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.status == 200), e.MayTakeEffect && h.svc.mayTakeEffect(a)
 		h.logRequest(p, e, a)
-		writeAnswer(w, a)
+		writeResponse(w, a)
 		return
 	case FaultDelay:
 		h.logRequest(p, e, a)
 		if h.srv.sleep(f.Delay) {
-			writeAnswer(w, a)
+			writeResponse(w, a)
 			return
 		}
 	case FaultTruncate, FaultCutHeaders, FaultMalformed:
@@ -130,7 +130,7 @@ func (h http1) injectFault(w http.ResponseWriter, r *http.Request, p *push, e *E
 	panic(http.ErrAbortHandler)
 }
 
-func writeAnswer(w http.ResponseWriter, a *response) {
+func writeResponse(w http.ResponseWriter, a *response) {
 	head := w.Header()
 	head.Set("Content-Type", "application/json; charset=utf-8")
 	if a.html {

@@ -37,7 +37,7 @@ type heldLog struct {
 	err              error
 }
 
-func (h *heldLog) letGo() { h.once.Do(func() { close(h.release) }) }
+func (h *heldLog) unblockWrites() { h.once.Do(func() { close(h.release) }) }
 
 func (h *heldLog) Write(b []byte) (int, error) {
 	h.writing <- struct{}{}
@@ -48,7 +48,7 @@ func (h *heldLog) Write(b []byte) (int, error) {
 	return h.WriteCloser.Write(b)
 }
 
-func startHeld(t *testing.T, err error) (*Server, *heldLog) {
+func startWithBlockedLog(t *testing.T, err error) (*Server, *heldLog) {
 	t.Helper()
 	h := &heldLog{writing: make(chan struct{}, 100), release: make(chan struct{}), err: err}
 	s, startErr := Start(Config{Dir: t.TempDir(), wrapLog: func(w io.WriteCloser) io.WriteCloser { h.WriteCloser = w; return h }})
@@ -56,7 +56,7 @@ func startHeld(t *testing.T, err error) (*Server, *heldLog) {
 		t.Fatal(startErr)
 	}
 	t.Cleanup(func() {
-		h.letGo()
+		h.unblockWrites()
 		_ = s.Close()
 	})
 	return s, h
@@ -88,7 +88,7 @@ func TestLog_EntryPrecedesResponse(t *testing.T) {
 	for _, channel := range []string{"apns", "email", "webhook"} {
 		t.Run(channel, func(t *testing.T) {
 			t.Parallel()
-			s, h := startHeld(t, nil)
+			s, h := startWithBlockedLog(t, nil)
 			send := providerSenders(t, s)[channel]
 			answered := make(chan error, 1)
 			go func() { answered <- send() }()
@@ -104,7 +104,7 @@ func TestLog_EntryPrecedesResponse(t *testing.T) {
 				t.Errorf("answered (%v) before the line was written", err)
 			default:
 			}
-			h.letGo()
+			h.unblockWrites()
 			if err := <-answered; err != nil {
 				t.Errorf("send: %v", err)
 			}
@@ -120,8 +120,8 @@ func TestLog_NoResponseIfLoggingFails(t *testing.T) {
 	for _, channel := range []string{"apns", "email", "webhook"} {
 		t.Run(channel, func(t *testing.T) {
 			t.Parallel()
-			s, h := startHeld(t, errors.New("disk full"))
-			h.letGo()
+			s, h := startWithBlockedLog(t, errors.New("disk full"))
+			h.unblockWrites()
 			if err := providerSenders(t, s)[channel](); err == nil {
 				t.Error("a request whose line could not be written was answered")
 			}
@@ -131,7 +131,7 @@ func TestLog_NoResponseIfLoggingFails(t *testing.T) {
 
 func TestLog_SharedWrites(t *testing.T) {
 	t.Parallel()
-	s, h := startHeld(t, nil)
+	s, h := startWithBlockedLog(t, nil)
 	c := newAPNsClient(t, s)
 	const n = 50
 	answers := make(chan error, n)
@@ -147,7 +147,7 @@ func TestLog_SharedWrites(t *testing.T) {
 		defer s.journal.mu.Unlock()
 		return len(s.journal.queue) == n-1
 	})
-	h.letGo()
+	h.unblockWrites()
 	for range n {
 		if err := <-answers; err != nil {
 			t.Error(err)

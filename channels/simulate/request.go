@@ -29,16 +29,16 @@ func (s *Server) notifyWatcher(make func() *Request) {
 	}
 }
 
-func (s *Server) watchedHTTP(channel string, r *http.Request, body []byte) {
+func (s *Server) reportHTTPRequest(channel string, r *http.Request, body []byte) {
 	s.notifyWatcher(func() *Request {
 		return &Request{Channel: channel, Target: r.Method + " " + r.URL.Path, Header: r.Header, Body: body, Delivery: r.Header.Get("X-Delivery")}
 	})
 }
 
-// watchedPush makes the content of an APNs or FCM request available to the callbacks
+// reportPushRequest makes the content of an APNs or FCM request available to the callbacks
 // that observe the simulator (Server.Watch and Config.Arrived). It skips access token
 // requests.
-func (s *Server) watchedPush(e *Entry, p *push) {
+func (s *Server) reportPushRequest(e *Entry, p *push) {
 	if p.unlogged {
 		return
 	}

@@ -83,16 +83,16 @@ func (c *smtpConn) readLine() (string, error) {
 
 func (c *smtpConn) reply(lines ...string) error {
 	if c.terse {
-		lines = withoutText(lines)
+		lines = stripReplyText(lines)
 	}
 	_, err := io.WriteString(c.nc, strings.Join(lines, "\r\n")+"\r\n")
 	return err
 }
 
-// withoutText strips the text from an SMTP reply, leaving only the status code, as RFC
+// stripReplyText strips the text from an SMTP reply, leaving only the status code, as RFC
 // 5321 section 4.2 allows. A reply to EHLO keeps its list of extensions and gains a
 // last line with only the code.
-func withoutText(lines []string) []string {
+func stripReplyText(lines []string) []string {
 	last := len(lines) - 1
 	code, text := lines[last][:3], lines[last][4:]
 	if last == 0 {

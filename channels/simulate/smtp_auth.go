@@ -63,7 +63,7 @@ func (c *smtpConn) handleAuth(arg string) error {
 // readCredentials returns the user and the password or token, with a NUL between them.
 func (c *smtpConn) readCredentials(mech, first string) (string, error) {
 	question := map[string]string{authLogin: "Username:"}[mech] // other mechanisms use an empty challenge
-	answer, err := decodeAnswer(first)
+	answer, err := decodeAuthResponse(first)
 	if first == "" {
 		answer, err = c.sendChallenge(question)
 	}
@@ -94,10 +94,10 @@ func (c *smtpConn) sendChallenge(question string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return decodeAnswer(line)
+	return decodeAuthResponse(line)
 }
 
-func decodeAnswer(s string) (string, error) {
+func decodeAuthResponse(s string) (string, error) {
 	if s == "*" {
 		return "", errCancelled
 	}

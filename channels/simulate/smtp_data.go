@@ -99,7 +99,7 @@ func (c *smtpConn) readMail(m *mail) error {
 	sum := sha256.New()
 	inHeader, tooBig, subject := true, false, false
 	for {
-		line, err := c.contentLine()
+		line, err := c.readContentLine()
 		switch {
 		case errors.Is(err, errTooBig):
 			tooBig = true
@@ -139,9 +139,9 @@ func (c *smtpConn) readMail(m *mail) error {
 	}
 }
 
-// contentLine reads a line, including its terminator. It discards a line longer
+// readContentLine reads a line, including its terminator. It discards a line longer
 // than maxMailLine and returns errTooBig.
-func (c *smtpConn) contentLine() ([]byte, error) {
+func (c *smtpConn) readContentLine() ([]byte, error) {
 	if err := c.nc.SetReadDeadline(time.Now().Add(smtpIdle)); err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (c *smtpConn) finishMail(m *mail, rcpts []string) error {
 	f := c.takeFault(StageDot, rcpts[0], m.delivery)
 	took, may, answer := true, true, "250"
 	if f != nil {
-		took, may, answer = f.dotEffect()
+		took, may, answer = f.effectAtFinalDot()
 	}
 	subject, err := new(mime.WordDecoder).DecodeHeader(m.subject)
 	if err != nil {
@@ -185,13 +185,13 @@ func (c *smtpConn) finishMail(m *mail, rcpts []string) error {
 	if f == nil {
 		return c.reply(ok)
 	}
-	return c.failDot(f, ok)
+	return c.injectFinalDotFault(f, ok)
 }
 
-// dotEffect returns the values to log for a complete email affected by fault f:
+// effectAtFinalDot returns the values to log for a complete email affected by fault f:
 // whether it was delivered, whether the reply leaves delivery possible, and the reply
 // itself.
-func (f *Fault) dotEffect() (took, may bool, answer string) {
+func (f *Fault) effectAtFinalDot() (took, may bool, answer string) {
 	switch f.Kind {
 	case FaultStatus, FaultReply:
 		// A 4xx reply without a specific reason does not rule out delivery, because it could
@@ -208,7 +208,7 @@ func (f *Fault) dotEffect() (took, may bool, answer string) {
 	return f.takesEffect(true), true, "none"
 }
 
-func (c *smtpConn) failDot(f *Fault, ok string) error {
+func (c *smtpConn) injectFinalDotFault(f *Fault, ok string) error {
 	switch f.Kind {
 	case FaultStatus, FaultReply:
 		return c.replyFault(f)

@@ -38,7 +38,7 @@ func newTwilioServer(s *Server) *twilioServer {
 	t := &twilioServer{s: s, wake: make(chan struct{}, 1),
 		client: &http.Client{Timeout: callbackTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	for range callbackWorkers {
-		s.wg.Go(t.callBack)
+		s.wg.Go(t.runCallbacks)
 	}
 	return t
 }
@@ -51,7 +51,7 @@ func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		t.handleSend(w, r)
 	case !t.isAuthenticated(r):
 		w.Header().Set("WWW-Authenticate", `Basic realm="Twilio API"`)
-		t.writeError(w, r, twilioRefusal(20003))
+		t.writeError(w, r, twilioErrorResponse(20003))
 	case r.URL.Path == account+".json" && r.Method == http.MethodGet:
 		writeJSON(w, map[string]string{"sid": t.s.files.TwilioAccountSID, "friendly_name": "Simulated", "status": "active", "type": "Full"})
 	case r.URL.Path == account+"/Messages.json" && r.Method == http.MethodGet:
@@ -59,7 +59,7 @@ func (t *twilioServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == account+".json" || r.URL.Path == account+"/Messages.json":
 		t.writeError(w, r, &response{status: 405, reason: "20004"})
 	default:
-		t.writeError(w, r, twilioRefusal(20404))
+		t.writeError(w, r, twilioErrorResponse(20404))
 	}
 }
 
@@ -80,7 +80,7 @@ func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 	} else if err != nil {
 		return // incomplete request
 	}
-	t.s.watchedHTTP(channelSMS, r, body)
+	t.s.reportHTTPRequest(channelSMS, r, body)
 	form, err := url.ParseQuery(string(body))
 	if err != nil {
 		form = url.Values{}
@@ -94,7 +94,7 @@ func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 	refused := checkText(m, form, t.s.files.TwilioFrom)
 	switch {
 	case !t.isAuthenticated(r):
-		refused = twilioRefusal(20003)
+		refused = twilioErrorResponse(20003)
 	case !strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded"):
 		refused = &response{status: 415, reason: "20415"}
 	}
@@ -195,7 +195,7 @@ func (t *twilioServer) injectFault(w http.ResponseWriter, r *http.Request, e *En
 	}
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a := f.twilioAnswer()
+		a := f.twilioResponse()
 		e.TookEffect, e.MayTakeEffect = f.takesEffect(a.status/100 == 2), twilioMayTakeEffect(a)
 		t.logAndRespond(w, r, e, m, a)
 		return
@@ -233,19 +233,19 @@ func (f *Fault) losesResponse() bool {
 	return f.Kind == FaultDropReply || f.Kind == FaultTruncate || f.Kind == FaultCutHeaders || f.Kind == FaultMalformed
 }
 
-// twilioAnswer returns the Twilio response that simulates fault f. For an
+// twilioResponse returns the Twilio response that simulates fault f. For an
 // invalid-address fault, f.Reason is a Twilio error code. If the code starts with 3,
 // the SMS is accepted with 201 and the error arrives later in a status callback.
-func (f *Fault) twilioAnswer() *response {
+func (f *Fault) twilioResponse() *response {
 	switch {
 	case f.Kind == FaultDeadToken && f.Reason == "":
-		return twilioRefusal(21211)
+		return twilioErrorResponse(21211)
 	case f.Kind == FaultDeadToken && strings.HasPrefix(f.Reason, "3"):
 		return &response{status: 201}
 	case f.Kind == FaultDeadToken:
 		return &response{status: 400, reason: f.Reason}
 	default:
-		return f.httpAnswer(&response{})
+		return f.httpResponse(&response{})
 	}
 }
 
@@ -269,15 +269,15 @@ func twilioMayTakeEffect(a *response) bool {
 	case 401, 402, 403, 404, 407, 429:
 		return false
 	case 400:
-		return !slices.Contains(twilioOurs(), a.reason)
+		return !slices.Contains(twilioSenderErrorCodes(), a.reason)
 	default:
 		return true
 	}
 }
 
-// twilioOurs returns the error codes caused by the account or sender rather
+// twilioSenderErrorCodes returns the error codes caused by the account or sender rather
 // than the recipient.
-func twilioOurs() []string {
+func twilioSenderErrorCodes() []string {
 	return []string{"21212", "21601", "21603", "21606", "21608", "21611", "21659", "21660", "21661", "21701", "21703", "21704", "21705", "572002", "572005"}
 }
 

@@ -24,10 +24,10 @@ func (t *twilioServer) storeMessage(m *text) {
 	t.mu.Lock()
 	t.texts, t.queue = append(t.texts, m), append(t.queue, m)
 	t.mu.Unlock()
-	t.signal()
+	t.wakeCallbackLoop()
 }
 
-func (t *twilioServer) signal() {
+func (t *twilioServer) wakeCallbackLoop() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -45,7 +45,7 @@ func (t *twilioServer) awaitCallback() *text {
 			more := len(t.queue) > 0
 			t.mu.Unlock()
 			if more {
-				t.signal()
+				t.wakeCallbackLoop()
 			}
 			return m
 		}
@@ -58,9 +58,9 @@ func (t *twilioServer) awaitCallback() *text {
 	}
 }
 
-// callBack is a worker that advances messages through their statuses and sends
+// runCallbacks is a worker that advances messages through their statuses and sends
 // a callback for each. Failed callbacks are not retried.
-func (t *twilioServer) callBack() {
+func (t *twilioServer) runCallbacks() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stop := make(chan struct{})

@@ -65,7 +65,7 @@ var twilioWords = map[int]string{
 	21701: "The Messaging Service does not exist",
 }
 
-func twilioRefusal(code int) *response {
+func twilioErrorResponse(code int) *response {
 	status := http.StatusBadRequest
 	switch code {
 	case 20003:
@@ -134,7 +134,7 @@ func checkText(m *text, form url.Values, from string) *response {
 	if code == 0 {
 		return nil
 	}
-	return twilioRefusal(code)
+	return twilioErrorResponse(code)
 }
 
 // twilioSegments returns the number of SMS segments in body, encoded as GSM-7

@@ -33,7 +33,7 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.handleUnsubscribe)
 	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.webhookReceived)
 	mux.HandleFunc("/_simulate/", http.NotFound)
-	mux.HandleFunc(pushPath+"{token}", s.webPush)
+	mux.HandleFunc(pushPath+"{token}", s.handleWebPush)
 	mux.Handle(twilioPath, newTwilioServer(s))
 	mux.HandleFunc("/", s.handleWebhook)
 	route := func(w http.ResponseWriter, r *http.Request) {
@@ -49,7 +49,9 @@ func newWebServer(s *Server) *http.Server {
 	return &http.Server{Handler: http.HandlerFunc(route), ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 1 << 16}
 }
 
-func (s *Server) getFaults(w http.ResponseWriter, _ *http.Request) { writeJSON(w, s.faults.all()) }
+func (s *Server) getFaults(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, s.faults.activeFaults())
+}
 
 func (s *Server) putFaults(w http.ResponseWriter, r *http.Request) {
 	list, err := ReadFaults(http.MaxBytesReader(w, r.Body, maxFaults))
@@ -124,7 +126,7 @@ func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	} else if err != nil {
 		return // incomplete request
 	}
-	s.watchedHTTP(channelWebhook, r, body)
+	s.reportHTTPRequest(channelWebhook, r, body)
 	sum := sha256.Sum256(body)
 	fence, _ := strconv.ParseInt(h.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelWebhook, Account: "default", Address: url, Delivery: h.Get("X-Delivery"),
@@ -132,14 +134,14 @@ func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	s.journal.attachText(e, body)
 	if refused := s.checkWebhook(r, body); refused != nil {
 		e.TookEffect = false
-		s.answerHTTP(w, e, refused, writeWebhook)
+		s.logAndWriteResponse(w, e, refused, writeWebhook)
 		return
 	}
 	if f != nil {
-		s.failHTTP(w, r, e, f, &response{status: 200}, writeWebhook)
+		s.injectHTTPFault(w, r, e, f, &response{status: 200}, writeWebhook)
 		return
 	}
-	s.answerHTTP(w, e, &response{status: 200}, writeWebhook)
+	s.logAndWriteResponse(w, e, &response{status: 200}, writeWebhook)
 }
 
 // webhookReceived responds 200 if a webhook with the given ID was delivered,
@@ -183,9 +185,9 @@ func (s *Server) checkWebhook(r *http.Request, body []byte) *response {
 // reply writes a response in a provider's format.
 type reply func(w http.ResponseWriter, a *response)
 
-// answerHTTP logs e and then responds. It drops the connection if logging
+// logAndWriteResponse logs e and then responds. It drops the connection if logging
 // fails.
-func (s *Server) answerHTTP(w http.ResponseWriter, e *Entry, a *response, write reply) {
+func (s *Server) logAndWriteResponse(w http.ResponseWriter, e *Entry, a *response, write reply) {
 	e.Answer = a.String()
 	if err := s.journal.write(e); err != nil {
 		panic(http.ErrAbortHandler)
@@ -214,14 +216,14 @@ func writeWebhook(w http.ResponseWriter, a *response) {
 	_, _ = w.Write(body) // the client may have disconnected
 }
 
-// failHTTP applies f to an HTTP/1.1 request. ok is the normal success response.
-func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, e *Entry, f *Fault, ok *response, write reply) {
+// injectHTTPFault applies f to an HTTP/1.1 request. ok is the normal success response.
+func (s *Server) injectHTTPFault(w http.ResponseWriter, r *http.Request, e *Entry, f *Fault, ok *response, write reply) {
 	e.TookEffect = f.takesEffect(true)
 	switch f.Kind {
 	case FaultStatus, FaultDeadToken, FaultRedirect:
-		a := f.httpAnswer(&response{})
+		a := f.httpResponse(&response{})
 		e.TookEffect, e.MayTakeEffect = f.takesEffect(a.status/100 == 2), a.mayTakeEffect()
-		s.answerHTTP(w, e, a, write)
+		s.logAndWriteResponse(w, e, a, write)
 		return
 	case FaultDelay:
 		if e.Answer = ok.String(); s.journal.write(e) != nil || !s.sleep(f.Delay) {

@@ -31,10 +31,10 @@ const (
 	errnoBadTopic      = 113
 )
 
-// webPush receives a message like Mozilla's push service (RFC 8030 section 5)
+// handleWebPush receives a message like Mozilla's push service (RFC 8030 section 5)
 // and decrypts it immediately. It rejects undecryptable messages, which a real
 // browser would drop silently.
-func (s *Server) webPush(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleWebPush(w http.ResponseWriter, r *http.Request) {
 	h := r.Header
 	token := r.PathValue("token")
 	b, known := s.push.browserForToken(token, r.Host)
@@ -59,16 +59,16 @@ func (s *Server) webPush(w http.ResponseWriter, r *http.Request) {
 	m := &message{Request: r, body: body, tooBig: err != nil}
 	if refused := s.checkPush(b, m, e); refused != nil {
 		e.MayTakeEffect = refused.mayTakeEffect()
-		s.answerHTTP(w, e, refused, writePush)
+		s.logAndWriteResponse(w, e, refused, writePush)
 		return
 	}
 	e.TookEffect = true
 	ok := &response{status: http.StatusCreated, location: b.origin + "/m/" + hex.EncodeToString(randomBytes(16))}
 	if f != nil {
-		s.failHTTP(w, r, e, f, ok, writePush)
+		s.injectHTTPFault(w, r, e, f, ok, writePush)
 		return
 	}
-	s.answerHTTP(w, e, ok, writePush)
+	s.logAndWriteResponse(w, e, ok, writePush)
 }
 
 // message is a Web Push request with up to maxPushBody bytes of its body.
@@ -85,27 +85,27 @@ func (s *Server) checkPush(b *browser, m *message, e *Entry) *response {
 	case m.Method != http.MethodPost:
 		return apnsError(http.StatusMethodNotAllowed, "Method not allowed")
 	case b == nil:
-		return pushRefusal(http.StatusNotFound, errnoUnknownURL, "Invalid token")
-	case s.push.isDead(b.token):
-		return pushRefusal(http.StatusGone, errnoGone, "No such subscription")
+		return pushErrorResponse(http.StatusNotFound, errnoUnknownURL, "Invalid token")
+	case s.push.isUnsubscribed(b.token):
+		return pushErrorResponse(http.StatusGone, errnoGone, "No such subscription")
 	}
 	var err error
 	if e.Account, err = b.checkVAPID(m.Header.Get("Authorization"), e.Time); err != nil {
-		return pushRefusal(http.StatusUnauthorized, errnoBadToken, err.Error())
+		return pushErrorResponse(http.StatusUnauthorized, errnoBadToken, err.Error())
 	}
 	if refused := checkPushHeaders(m); refused != nil || len(m.body) == 0 {
 		return refused // an empty message is valid and needs no decryption
 	}
 	if m.Header.Get("Content-Encoding") != "aes128gcm" {
-		return pushRefusal(http.StatusBadRequest, errnoBadEncryption, "Unknown Content-Encoding header: must be aes128gcm")
+		return pushErrorResponse(http.StatusBadRequest, errnoBadEncryption, "Unknown Content-Encoding header: must be aes128gcm")
 	}
 	text, err := decrypt(m.body, b.key, b.auth)
 	if err != nil {
-		return pushRefusal(http.StatusBadRequest, errnoBadEncryption, err.Error())
+		return pushErrorResponse(http.StatusBadRequest, errnoBadEncryption, err.Error())
 	}
 	e.readPush(text)
 	s.journal.attachText(e, text)
-	s.watchedHTTP(channelWebPush, m.Request, text)
+	s.reportHTTPRequest(channelWebPush, m.Request, text)
 	return nil
 }
 
@@ -114,15 +114,15 @@ func checkPushHeaders(m *message) *response {
 	ttl, topic, urgency := h.Get("TTL"), h.Get("Topic"), h.Get("Urgency")
 	switch {
 	case m.tooBig:
-		return pushRefusal(http.StatusRequestEntityTooLarge, errnoTooLarge, "This message is intended for a constrained device and is limited in size")
+		return pushErrorResponse(http.StatusRequestEntityTooLarge, errnoTooLarge, "This message is intended for a constrained device and is limited in size")
 	case ttl == "":
-		return pushRefusal(http.StatusBadRequest, errnoNoTTL, "Missing TTL value")
+		return pushErrorResponse(http.StatusBadRequest, errnoNoTTL, "Missing TTL value")
 	case !isNumber(ttl), len(ttl) > len("2592000") || len(ttl) == len("2592000") && ttl > "2592000": // 30 days
-		return pushRefusal(http.StatusBadRequest, errnoBadTTL, "Invalid TTL value")
+		return pushErrorResponse(http.StatusBadRequest, errnoBadTTL, "Invalid TTL value")
 	case len(h.Values("Topic")) > 0 && !isTopic(topic):
-		return pushRefusal(http.StatusBadRequest, errnoBadTopic, "Invalid Topic value")
+		return pushErrorResponse(http.StatusBadRequest, errnoBadTopic, "Invalid Topic value")
 	case len(h.Values("Urgency")) > 0 && !slices.Contains([]string{"very-low", "low", "normal", "high"}, urgency):
-		return pushRefusal(http.StatusBadRequest, 0, "Invalid Urgency value")
+		return pushErrorResponse(http.StatusBadRequest, 0, "Invalid Urgency value")
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (e *Entry) readPush(text []byte) {
 	}
 }
 
-func pushRefusal(status, errno int, message string) *response {
+func pushErrorResponse(status, errno int, message string) *response {
 	return &response{status: status, errno: errno, reason: message}
 }
 

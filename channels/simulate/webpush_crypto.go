@@ -88,15 +88,15 @@ func checkVAPIDToken(token string, key *ecdsa.PublicKey, origin string, now time
 		return "", errors.New("VAPID token expires more than a day from now")
 	case !strings.HasPrefix(claims.Sub, "mailto:") && !strings.HasPrefix(claims.Sub, "https:"):
 		return "", errors.New("invalid VAPID subject: must be a mailto: or https: URL")
-	case isNowhere(claims.Sub):
+	case hasUnreachableHost(claims.Sub):
 		return "", errors.New("invalid VAPID subject: must be on a public domain")
 	}
 	return claims.Sub, nil
 }
 
-// isNowhere reports whether the domain of a sender's contact URL ends in .localhost or
+// hasUnreachableHost reports whether the domain of a sender's contact URL ends in .localhost or
 // .invalid. Apple's push service rejects such contacts.
-func isNowhere(subject string) bool {
+func hasUnreachableHost(subject string) bool {
 	host := subject[strings.LastIndexByte(subject, '@')+1:]
 	if u, err := url.Parse(subject); err == nil && u.Host != "" {
 		host = u.Hostname()

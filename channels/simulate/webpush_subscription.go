@@ -223,7 +223,7 @@ func (p *pushService) setUnsubscribed(token string, dead bool) {
 	delete(p.dead, token)
 }
 
-func (p *pushService) isDead(token string) bool {
+func (p *pushService) isUnsubscribed(token string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.dead[token]

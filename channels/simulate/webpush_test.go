@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func unbase64(t *testing.T, s string) []byte {
+func decodeBase64(t *testing.T, s string) []byte {
 	t.Helper()
 	b, err := base64.RawURLEncoding.DecodeString(s)
 	if err != nil {
@@ -38,11 +38,11 @@ const (
 
 func TestDecrypt_Example(t *testing.T) {
 	t.Parallel()
-	key, err := ecdh.P256().NewPrivateKey(unbase64(t, exampleKey))
+	key, err := ecdh.P256().NewPrivateKey(decodeBase64(t, exampleKey))
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, auth := unbase64(t, exampleBody), unbase64(t, exampleAuth)
+	body, auth := decodeBase64(t, exampleBody), decodeBase64(t, exampleAuth)
 	if got, err := decrypt(body, key, auth); err != nil || string(got) != exampleText {
 		t.Errorf("got %q, %v, want %q", got, err, exampleText)
 	}
@@ -75,7 +75,7 @@ type signer struct {
 
 func newSigner(t *testing.T, s *Server) signer {
 	t.Helper()
-	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), unbase64(t, s.Files().VAPIDPrivateKey))
+	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), decodeBase64(t, s.Files().VAPIDPrivateKey))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestWebPush_Refuses(t *testing.T) {
 		"not encoded":          {with("TTL", "60"), []byte("text"), 400, 110.0},
 		"another encoding":     {with("Content-Encoding", "aesgcm"), []byte("text"), 400, 110.0},
 		"not encrypted":        {with("Content-Encoding", "aes128gcm"), []byte("text"), 400, 110.0},
-		"of another browser":   {with("Content-Encoding", "aes128gcm"), unbase64(t, exampleBody), 400, 110.0},
+		"of another browser":   {with("Content-Encoding", "aes128gcm"), decodeBase64(t, exampleBody), 400, 110.0},
 		"4096 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4096), 400, 110.0},
 		"4097 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4097), 413, 104.0},
 	} {

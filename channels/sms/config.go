@@ -71,13 +71,13 @@ func (c Config) Validate() []*channels.FieldError {
 	case !authToken.MatchString(c.AuthToken):
 		wrong = append(wrong, channels.Wrong("auth_token", "is too long or contains an invalid character: expected 32 hexadecimal digits"))
 	}
-	if !c.namesSender() {
+	if !c.hasValidSender() {
 		wrong = append(wrong, channels.Wrong("from", "invalid sender %q: must be a number such as +15555550100, a short code, a messaging service SID (MG and 32 hexadecimal digits), or up to 11 characters from A-Z, a-z, 0-9, space and + - _ &, including a letter", c.From))
 	}
 	return wrong
 }
 
-func (c Config) namesSender() bool {
+func (c Config) hasValidSender() bool {
 	return number.MatchString(c.From) || shortCode.MatchString(c.From) || serviceSID.MatchString(c.From) ||
 		alphaSender.MatchString(c.From) && letter.MatchString(c.From) && strings.TrimSpace(c.From) == c.From
 }

@@ -79,8 +79,8 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 		older := len(list.Messages) > 0
 		for i := range list.Messages {
 			m := &list.Messages[i]
-			older = older && m.madeBefore(since)
-			if !m.isOf(d, stored.Text, since) {
+			older = older && m.createdBefore(since)
+			if !m.matchesDelivery(d, stored.Text, since) {
 				continue
 			}
 			found = channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.SID), ProviderStatus: channels.ShortStatus(m.status())}
@@ -99,17 +99,17 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 	return found, nil
 }
 
-// isOf reports whether m could be the SMS sent for delivery d: an outgoing message
+// matchesDelivery reports whether m could be the SMS sent for delivery d: an outgoing message
 // with the same number and text, created no earlier than since. A message with an
 // invalid timestamp never matches.
-func (m *message) isOf(d *notifier.Delivery, text string, since time.Time) bool {
+func (m *message) matchesDelivery(d *notifier.Delivery, text string, since time.Time) bool {
 	_, err := time.Parse(dateLayout, m.DateCreated)
-	return err == nil && !m.madeBefore(since) && strings.TrimPrefix(m.Body, trialPrefix) == text &&
+	return err == nil && !m.createdBefore(since) && strings.TrimPrefix(m.Body, trialPrefix) == text &&
 		m.To == spelling.Number(d.Address.Value) && !strings.HasPrefix(m.Direction, "inbound")
 }
 
-// madeBefore reports whether m was created before the given time, at one-second precision.
-func (m *message) madeBefore(since time.Time) bool {
+// createdBefore reports whether m was created before the given time, at one-second precision.
+func (m *message) createdBefore(since time.Time) bool {
 	created, err := time.Parse(dateLayout, m.DateCreated)
 	return err == nil && created.Before(since.Truncate(time.Second))
 }
@@ -118,7 +118,7 @@ func (m *message) status() string {
 	if m.ErrorCode == nil {
 		return m.Status
 	}
-	return statusWith(m.Status, *m.ErrorCode)
+	return formatStatus(m.Status, *m.ErrorCode)
 }
 
 // nextPageURL returns the next page's URL. It must be in the account's message list,

@@ -22,7 +22,7 @@ func TestLookup_AfterALostReply(t *testing.T) {
 		if from != "" {
 			c.From = from
 		}
-		sender := openAs(t, c)
+		sender := openWithConfig(t, c)
 		d := newDelivery(t, "+15555550100", "Code 123 & “more” 🎉")
 		since := time.Now()
 		if found, err := sender.Lookup(t.Context(), d, since); err != nil || found.Sent {
@@ -57,7 +57,7 @@ func TestLookup_AfterALostReply(t *testing.T) {
 func TestLookup_Pages(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	sender := openAs(t, simulatedAccount(s))
+	sender := openWithConfig(t, simulatedAccount(s))
 	d := newDelivery(t, "+15555550100", "the first")
 	since := time.Now()
 	sendAttempt(t, sender, d, 1)
@@ -114,7 +114,7 @@ func TestLookup_InvalidResponses(t *testing.T) {
 			t.Cleanup(server.Close)
 			c := simulatedAccount(startProvider(t))
 			c.AccountConfig, c.AccountSID = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}, sid
-			found, err := openAs(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", "a"), time.Now())
+			found, err := openWithConfig(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", "a"), time.Now())
 			if test.fail != "" {
 				if err == nil || !strings.Contains(err.Error(), test.fail) || strings.Contains(err.Error(), "5555550100") {
 					t.Errorf("got %+v, %v, want %q in the error and no number", found, err, test.fail)
@@ -169,7 +169,7 @@ func TestLookup_IncompleteListEntries(t *testing.T) {
 			}))
 			t.Cleanup(server.Close)
 			c.AccountConfig = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}
-			found, err := openAs(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", text), time.Now())
+			found, err := openWithConfig(t, c).Lookup(t.Context(), newDelivery(t, "+15555550100", text), time.Now())
 			if err != nil || found.Sent != test.found || !found.Sent && found.AskAgain <= 0 {
 				t.Errorf("got %+v, %v, want it found: %v, or else a time to ask again", found, err, test.found)
 			}

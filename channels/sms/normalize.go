@@ -11,7 +11,7 @@ import (
 // with ASCII spaces. The text looks the same but is more likely to fit the 7-bit SMS
 // encoding, which holds 160 characters per segment instead of 70.
 func normalizeText(text string) string {
-	text = strings.Map(plainBlank, norm.NFC.String(text))
+	text = strings.Map(normalizeSpace, norm.NFC.String(text))
 	// Remove invisible characters only if the remaining text fits the 7-bit SMS alphabet.
 	// Other text may need them, for example to join emoji or shape Arabic letters.
 	visible := strings.Map(mapInvisibleRune, text)
@@ -21,7 +21,7 @@ func normalizeText(text string) string {
 	return text
 }
 
-func plainBlank(r rune) rune {
+func normalizeSpace(r rune) rune {
 	if r != '\u3000' && unicode.Is(unicode.Zs, r) { // the ideographic space is visibly wider
 		return ' '
 	}

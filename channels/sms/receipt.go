@@ -52,7 +52,7 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 		return nil, nil
 	}
 	r := notifier.Receipt{Delivery: id, State: state, Reason: reason,
-		ProviderStatus: channels.ShortStatus(statusWith(status, code)), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
+		ProviderStatus: channels.ShortStatus(formatStatus(status, code)), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
 	if reason == notifier.ReasonInvalidAddress {
 		r.Cause = causeOf(code)
 	}
@@ -69,7 +69,7 @@ func stateOf(status string, code int) (notifier.State, notifier.Reason) {
 	case "delivered", "read", "partially_delivered":
 		return notifier.StateDelivered, notifier.ReasonNone
 	case "undelivered", "failed":
-		if deadLater(code) {
+		if isInvalidAddressCode(code) {
 			return notifier.StateRejected, notifier.ReasonInvalidAddress
 		}
 		return notifier.StateRejected, notifier.ReasonRefused
@@ -80,13 +80,13 @@ func stateOf(status string, code int) (notifier.State, notifier.Reason) {
 	}
 }
 
-// deadLater reports whether the error code in a receipt means that the number should
+// isInvalidAddressCode reports whether the error code in a receipt means that the number should
 // be added to the suppression list. It returns true for an unknown handset (30005), an
 // invalid number and a recipient who replied STOP. It returns false for an unreachable
 // handset (30003), a landline or unreachable carrier (30006), a filtered message
 // (30007) and unknown errors (30008).
 // https://www.twilio.com/docs/api/errors
-func deadLater(code int) bool {
+func isInvalidAddressCode(code int) bool {
 	if code == 30005 {
 		return true
 	}
@@ -94,8 +94,8 @@ func deadLater(code int) bool {
 	return outcome == dead
 }
 
-// statusWith formats a status and error code, as in "undelivered 30005".
-func statusWith(status string, code int) string {
+// formatStatus formats a status and error code, as in "undelivered 30005".
+func formatStatus(status string, code int) string {
 	if code == 0 {
 		return status
 	}
@@ -111,7 +111,7 @@ func (s *Sender) verifySignature(callback string, params url.Values, signature s
 		return false
 	}
 	ok := 0
-	for _, u := range []string{callback, otherPort(callback)} {
+	for _, u := range []string{callback, alternatePortURL(callback)} {
 		ok |= subtle.ConstantTimeCompare(given, computeSignature(s.cfg.AuthToken, u, params))
 	}
 	return ok == 1
@@ -137,9 +137,9 @@ func computeSignature(token, callback string, params url.Values) []byte {
 	return mac.Sum(nil)
 }
 
-// otherPort removes the URL's port, or adds the scheme's default port if it has
+// alternatePortURL removes the URL's port, or adds the scheme's default port if it has
 // none.
-func otherPort(callback string) string {
+func alternatePortURL(callback string) string {
 	scheme, rest, _ := strings.Cut(callback, "://")
 	end := strings.IndexAny(rest, "/?#")
 	if end < 0 {

@@ -25,7 +25,7 @@ const (
 
 func newReceiver(t *testing.T) *sms.Sender {
 	t.Helper()
-	return openAs(t, sms.Config{Provider: "twilio", AccountSID: receiptSID, AuthToken: receiptToken, From: "Shop"})
+	return openWithConfig(t, sms.Config{Provider: "twilio", AccountSID: receiptSID, AuthToken: receiptToken, From: "Shop"})
 }
 
 func signCallback(callback string, form url.Values) http.Header {
@@ -208,7 +208,7 @@ func TestReceipts_FromTheProvider(t *testing.T) {
 				all <- got{receipts[0], r.URL.Path}
 			}))
 			c.ReceiptURL = "http://" + public.Listener.Addr().String() + "/v1/receipts/sms.main"
-			sender = openAs(t, c)
+			sender = openWithConfig(t, c)
 			public.Start()
 			t.Cleanup(public.Close)
 			if test.fault.Kind != "" {

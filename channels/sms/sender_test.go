@@ -78,7 +78,7 @@ func TestSender_Request(t *testing.T) {
 	const sid, service = "AC0123456789abcdef0123456789abcdef", "MG0123456789abcdef0123456789abcdef"
 	const text = "a&To=+1\r\nb=100%25 {{.x}} \u2028 +é🎉"
 	for from, name := range map[string]string{"Shop & Co": "From", service: "MessagingServiceSid"} {
-		sender := openAs(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: server.URL + "/", AllowPrivate: true}, Provider: "twilio",
+		sender := openWithConfig(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: server.URL + "/", AllowPrivate: true}, Provider: "twilio",
 			AccountSID: sid, AuthToken: "secret", From: from, ReceiptURL: "https://notify.example.com/v1/receipts/sms.main"})
 		d := newDelivery(t, "+15555550100", text)
 		d.ExpiresAt = time.Now().Add(90 * time.Hour)
@@ -106,7 +106,7 @@ func TestSender_Validity(t *testing.T) {
 		w.WriteHeader(http.StatusCreated)
 	}))
 	t.Cleanup(server.Close)
-	sender := openAs(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}, Provider: "twilio",
+	sender := openWithConfig(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true}, Provider: "twilio",
 		AccountSID: "AC0123456789abcdef0123456789abcdef", AuthToken: "secret", From: "Shop"})
 	for left, want := range map[time.Duration]string{
 		-time.Hour: "1", time.Millisecond: "1", time.Hour + 30*time.Second: "36", 10*time.Hour + time.Minute: "36000", 1000 * time.Hour: "36000",
@@ -123,7 +123,7 @@ func TestSender_Validity(t *testing.T) {
 func TestSender_CorruptContent(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	sender := openAs(t, simulatedAccount(s))
+	sender := openWithConfig(t, simulatedAccount(s))
 	for name, edit := range map[string]func(*notifier.Delivery){
 		"content": func(d *notifier.Delivery) { d.Content = nil },
 		"empty":   func(d *notifier.Delivery) { d.Content = []byte(`{"text":""}`) },
@@ -171,7 +171,7 @@ func TestSender_Numbers(t *testing.T) {
 			if test.edit != nil {
 				test.edit(&c)
 			}
-			got := sendAttempt(t, openAs(t, c), newDelivery(t, test.to, "a"), 1)
+			got := sendAttempt(t, openWithConfig(t, c), newDelivery(t, test.to, "a"), 1)
 			if got.Outcome != test.outcome || got.Reason != test.reason || test.status != "" && got.ProviderStatus != test.status {
 				t.Errorf("got %+v, want %v, %s, %s", got, test.outcome, test.reason, test.status)
 			}
@@ -185,7 +185,7 @@ func TestSender_Numbers(t *testing.T) {
 func TestSender_Check(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
-	if err := openAs(t, simulatedAccount(s)).Check(t.Context()); err != nil {
+	if err := openWithConfig(t, simulatedAccount(s)).Check(t.Context()); err != nil {
 		t.Error(err)
 	}
 	for want, edit := range map[string]func(*sms.Config){
@@ -194,7 +194,7 @@ func TestSender_Check(t *testing.T) {
 	} {
 		c := simulatedAccount(s)
 		edit(&c)
-		if err := openAs(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), c.AuthToken) {
+		if err := openWithConfig(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), c.AuthToken) {
 			t.Errorf("got %v, want %s in it", err, want)
 		}
 	}
@@ -202,7 +202,7 @@ func TestSender_Check(t *testing.T) {
 	t.Cleanup(suspended.Close)
 	c := simulatedAccount(s)
 	c.Endpoint = suspended.URL
-	if err := openAs(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), `"suspended"`) {
+	if err := openWithConfig(t, c).Check(t.Context()); err == nil || !strings.Contains(err.Error(), `"suspended"`) {
 		t.Errorf("got %v, want it to say that the account is suspended", err)
 	}
 	if all := s.Effects(); len(all) != 0 {

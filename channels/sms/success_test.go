@@ -21,7 +21,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 				Kind: sms.Kind{}, Fields: map[string]any{"text": "Hello"}, Status: 201, Body: body,
 				Address: func(string) notifier.Address { return notifier.Address{Value: "+15555550123"} },
 				Open: func(t *testing.T, url string) channels.Channel {
-					return openAs(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: url, AllowPrivate: true}, Provider: "twilio",
+					return openWithConfig(t, sms.Config{AccountConfig: channels.AccountConfig{Endpoint: url, AllowPrivate: true}, Provider: "twilio",
 						AccountSID: "AC00000000000000000000000000000001", AuthToken: "00000000000000000000000000000001", From: "+15005550006"})
 				},
 			})

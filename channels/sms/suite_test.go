@@ -31,10 +31,10 @@ func simulatedAccount(s *simulate.Server) sms.Config {
 }
 
 func openSender(t *testing.T, s *simulate.Server) channels.Channel {
-	return openAs(t, simulatedAccount(s))
+	return openWithConfig(t, simulatedAccount(s))
 }
 
-func openAs(t *testing.T, c sms.Config) *sms.Sender {
+func openWithConfig(t *testing.T, c sms.Config) *sms.Sender {
 	t.Helper()
 	sender, err := sms.New(c)
 	if err != nil {

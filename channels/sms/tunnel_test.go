@@ -13,7 +13,7 @@ func TestLookup_ThroughAProxy(t *testing.T) {
 	t.Parallel()
 	s := startProvider(t)
 	d, since := newDelivery(t, "+15555550100", "Code 123"), time.Now()
-	sendAttempt(t, openAs(t, simulatedAccount(s)), d, 1)
+	sendAttempt(t, openWithConfig(t, simulatedAccount(s)), d, 1)
 
 	addr := strings.TrimPrefix(s.HTTPURL(), "http://")
 	handler := &tunneltest.Proxy{Routes: map[string]string{addr: addr}}
@@ -21,7 +21,7 @@ func TestLookup_ThroughAProxy(t *testing.T) {
 	defer proxy.Close()
 	cfg := simulatedAccount(s)
 	cfg.Proxy = proxy.URL
-	if found, err := openAs(t, cfg).Lookup(t.Context(), d, since); err != nil || !found.Sent || len(handler.Targets()) == 0 {
+	if found, err := openWithConfig(t, cfg).Lookup(t.Context(), d, since); err != nil || !found.Sent || len(handler.Targets()) == 0 {
 		t.Errorf("got %+v, %v after CONNECT to %v; want the message found through the proxy", found, err, handler.Targets())
 	}
 }

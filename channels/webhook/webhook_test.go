@@ -168,7 +168,7 @@ func newDelivery(url string) *notifier.Delivery {
 	}
 }
 
-func send(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.Result {
+func sendAttempt(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) channels.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -189,12 +189,12 @@ func TestSender_Request(t *testing.T) {
 	r := startReceiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) })
 	s := newSender(t, loopbackConfig())
 	d := newDelivery(r.URL + "/hook?a=b")
-	if got, want := send(t, s, d, 7), (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "202"}); got != want {
+	if got, want := sendAttempt(t, s, d, 7), (channels.Result{Outcome: notifier.OutcomeSent, ProviderStatus: "202"}); got != want {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
 	named := *d
 	named.Address.Secret = "other"
-	if got := send(t, s, &named, 8); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, s, &named, 8); got.Outcome != notifier.OutcomeSent {
 		t.Fatalf("got %+v, want sent", got)
 	}
 	h := r.requests[0].Header
@@ -229,7 +229,7 @@ func TestSender_Endpoint(t *testing.T) {
 	cfg := loopbackConfig()
 	cfg.Endpoint = r.URL + "/"
 	s := newSender(t, cfg)
-	if got := send(t, s, newDelivery("https://shop.example.com/hook?a=b"), 1); got.Outcome != notifier.OutcomeSent {
+	if got := sendAttempt(t, s, newDelivery("https://shop.example.com/hook?a=b"), 1); got.Outcome != notifier.OutcomeSent {
 		t.Fatalf("got %+v, want sent", got)
 	}
 	if req := r.requests[0]; req.Host != "shop.example.com" || req.URL.RequestURI() != "/hook?a=b" {
@@ -247,7 +247,7 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 	s := newSender(t, cfg)
 	for _, url := range []string{"https://127.0.0.1" + port, "https://localhost" + port + "/hook", "https://[::1]" + port, "https://[::ffff:127.0.0.1]" + port,
 		"https://10.0.0.1", "https://169.254.169.254/latest", r.URL, "http://example.com"} {
-		got := send(t, s, newDelivery(url), 1)
+		got := sendAttempt(t, s, newDelivery(url), 1)
 		if got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonForbiddenAddress || got.ProviderStatus == "" {
 			t.Errorf("%s: got %+v, want rejected, forbidden_address", url, got)
 		}
@@ -259,7 +259,7 @@ func TestSender_CannotBeMade(t *testing.T) {
 	s := newSender(t, loopbackConfig())
 	d := newDelivery("https://example.com")
 	d.Address.Secret = "unheard-of"
-	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || !got.AddressOnly || !strings.Contains(got.ProviderStatus, "unheard-of") {
+	if got := sendAttempt(t, s, d, 1); got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || !got.AddressOnly || !strings.Contains(got.ProviderStatus, "unheard-of") {
 		t.Errorf("got %+v, want not_sent, bad_credentials of this address only, with the secret's name", got)
 	}
 	var wrong *notifier.Error
@@ -270,7 +270,7 @@ func TestSender_CannotBeMade(t *testing.T) {
 	if err := s.CheckAddress(d.Address); err != nil {
 		t.Errorf("got %v of an address with a secret of the account", err)
 	}
-	if got := send(t, s, newDelivery("https://u:p@example.com"), 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonInvalidAddress ||
+	if got := sendAttempt(t, s, newDelivery("https://u:p@example.com"), 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonInvalidAddress ||
 		strings.Contains(got.ProviderStatus, "u:p") {
 		t.Errorf("got %+v, want rejected, invalid_address, without the password", got)
 	}

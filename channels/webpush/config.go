@@ -87,9 +87,9 @@ func isSubject(s string) bool {
 
 func isPublicName(host string) bool { return strings.Contains(strings.Trim(host, "."), ".") }
 
-// notAKey returns the error for a value that is not a Web Push private key. If the
+// invalidKeyError returns the error for a value that is not a Web Push private key. If the
 // value is in another recognized key format, the error names that format.
-func notAKey(s string) error {
+func invalidKeyError(s string) error {
 	if kind := keyfile.Kind([]byte(s)); kind != keyfile.None {
 		return fmt.Errorf("is %s, not a VAPID private key: must be the raw 32-byte key in base64url", kind)
 	}
@@ -99,7 +99,7 @@ func notAKey(s string) error {
 func (c Config) loadKey() (*ecdh.PrivateKey, error) {
 	raw, err := decodeKey(c.VAPIDPrivateKey)
 	if err != nil {
-		return nil, notAKey(c.VAPIDPrivateKey)
+		return nil, invalidKeyError(c.VAPIDPrivateKey)
 	}
 	if len(raw) == publicKeyBytes {
 		return nil, errors.New("is the public key: use the private key, which has 43 characters")

@@ -115,7 +115,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 		return localFailure(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
 	resp, err := push.SendNotificationWithContext(channels.WithGuard(ctx, c.Guard), text,
-		&push.Subscription{Endpoint: endpoint.String(), Keys: push.Keys{Auth: urlKey(d.Address.Keys.Auth), P256dh: urlKey(d.Address.Keys.P256dh)}},
+		&push.Subscription{Endpoint: endpoint.String(), Keys: push.Keys{Auth: toBase64URL(d.Address.Keys.Auth), P256dh: toBase64URL(d.Address.Keys.P256dh)}},
 		&push.Options{
 			HTTPClient: outgoing{s, c},
 			// Set the exact size of the encrypted message. Otherwise the Web Push library pads

@@ -45,7 +45,7 @@ func newDelivery(t *testing.T, a notifier.Address, fields map[string]any) *notif
 	}
 }
 
-func send(t *testing.T, s *webpush.Sender, d *notifier.Delivery, fence int64) channels.Result {
+func sendAttempt(t *testing.T, s *webpush.Sender, d *notifier.Delivery, fence int64) channels.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -95,10 +95,10 @@ func TestSender_Request(t *testing.T) {
 	cfg := simulatedAccount(sim)
 	var got func() []recorded
 	cfg.Endpoint, got = startRecorder(t, sim)
-	s := openWith(t, cfg)
+	s := openWithConfig(t, cfg)
 	d := newDelivery(t, testAddress(sim, 1), testFields())
 	for fence := range int64(2) {
-		r := send(t, s, d, fence+1)
+		r := sendAttempt(t, s, d, fence+1)
 		if r.Outcome != notifier.OutcomeSent || r.ProviderStatus != "201" || !strings.Contains(r.ProviderID, "/m/") {
 			t.Fatalf("got %+v, want sent with the message's URL", r)
 		}
@@ -148,7 +148,7 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 	cfg := simulatedAccount(sim)
 	var got func() []recorded
 	cfg.Endpoint, got = startRecorder(t, sim)
-	s := openWith(t, cfg)
+	s := openWithConfig(t, cfg)
 	for i, test := range []struct {
 		left      time.Duration
 		priority  notifier.Priority
@@ -160,7 +160,7 @@ func TestSender_TTLAndUrgency(t *testing.T) {
 	} {
 		d := newDelivery(t, testAddress(sim, i), testFields())
 		d.ExpiresAt, d.Lane.Priority = time.Now().Add(test.left), test.priority
-		if r := send(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
+		if r := sendAttempt(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
 			t.Fatalf("got %+v, want sent", r)
 		}
 		h := got()[i].Header
@@ -178,12 +178,12 @@ func TestSender_LongestMessage(t *testing.T) {
 	cfg := simulatedAccount(sim)
 	var got func() []recorded
 	cfg.Endpoint, got = startRecorder(t, sim)
-	s := openWith(t, cfg)
+	s := openWithConfig(t, cfg)
 	const room = 4096 - 103 - len(`{"title":"","id":"","tag":""}`) - 36 - 32
 	for i, letter := range []string{"x", "語", "🎉"} {
 		title := strings.Repeat(letter, room/len(letter)) + strings.Repeat("x", room%len(letter))
 		d := newDelivery(t, testAddress(sim, i), map[string]any{"title": title})
-		if r := send(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
+		if r := sendAttempt(t, s, d, 1); r.Outcome != notifier.OutcomeSent {
 			t.Fatalf("%s: got %+v, want sent", letter, r)
 		}
 		if n := len(got()[i].body); n != 4096 {
@@ -207,11 +207,11 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 	sim := startSimulator(t)
 	cfg := simulatedAccount(sim)
 	cfg.Endpoint, cfg.AllowPrivate = "", false
-	s := openWith(t, cfg)
+	s := openWithConfig(t, cfg)
 	for _, url := range []string{"https://127.0.0.1" + port, "https://localhost" + port + "/wpush", "https://[::1]" + port, "https://[::ffff:127.0.0.1]" + port,
 		"https://10.0.0.1", "https://169.254.169.254/latest"} {
 		d := newDelivery(t, notifier.Address{Value: url, Keys: testAddress(sim, 1).Keys}, testFields())
-		got := send(t, s, d, 1)
+		got := sendAttempt(t, s, d, 1)
 		if got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonForbiddenAddress || got.ProviderStatus == "" {
 			t.Errorf("%s: got %+v, want rejected, forbidden_address", url, got)
 		}
@@ -221,15 +221,15 @@ func TestSender_ForbiddenAddress(t *testing.T) {
 func TestSender_CannotBeMade(t *testing.T) {
 	t.Parallel()
 	sim := startSimulator(t)
-	s := openWith(t, simulatedAccount(sim))
+	s := openWithConfig(t, simulatedAccount(sim))
 	d := newDelivery(t, testAddress(sim, 1), testFields())
 	d.Content = notifier.Content(`[]`)
-	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent {
+	if got := sendAttempt(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent {
 		t.Errorf("got %+v, want rejected, bad_content", got)
 	}
 	d = newDelivery(t, testAddress(sim, 1), testFields())
 	d.Address.Keys.Auth = "hunter2"
-	if got := send(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonInvalidAddress || strings.Contains(got.ProviderStatus, "hunter2") {
+	if got := sendAttempt(t, s, d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonInvalidAddress || strings.Contains(got.ProviderStatus, "hunter2") {
 		t.Errorf("got %+v, want rejected, invalid_address", got)
 	}
 	if n := len(sim.Effects()); n != 0 {
@@ -248,9 +248,9 @@ func TestSender_OneToken(t *testing.T) {
 		defer mu.Unlock()
 		seen[http.Header(r.Header).Get("Authorization")]++
 	})
-	s := openWith(t, simulatedAccount(sim))
+	s := openWithConfig(t, simulatedAccount(sim))
 	for i := range 3 {
-		if got := send(t, s, newDelivery(t, testAddress(sim, i), testFields()), 1); got.Outcome != notifier.OutcomeSent {
+		if got := sendAttempt(t, s, newDelivery(t, testAddress(sim, i), testFields()), 1); got.Outcome != notifier.OutcomeSent {
 			t.Errorf("got %+v, want sent", got)
 		}
 	}
@@ -273,14 +273,14 @@ func TestSender_Subscriptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg.VAPIDPrivateKey = private
-	got := send(t, openWith(t, cfg), good, 1)
+	got := sendAttempt(t, openWithConfig(t, cfg), good, 1)
 	if got.Outcome != notifier.OutcomeNotSent || got.Reason != notifier.ReasonBadCredentials || got.ProviderStatus != "401 errno 109 VAPID public key mismatch" {
 		t.Errorf("another key: got %+v, want not_sent, bad_credentials", got)
 	}
-	s := openWith(t, simulatedAccount(sim))
+	s := openWithConfig(t, simulatedAccount(sim))
 	never := newDelivery(t, testAddress(sim, 1), testFields())
 	never.Address.Value += "AAAA"
-	if got := send(t, s, never, 1); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "404 errno 102 Invalid token" {
+	if got := sendAttempt(t, s, never, 1); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "404 errno 102 Invalid token" {
 		t.Errorf("an unknown one: got %+v, want invalid_address", got)
 	}
 	token := good.Address.Value[strings.LastIndex(good.Address.Value, "/")+1:]
@@ -293,10 +293,10 @@ func TestSender_Subscriptions(t *testing.T) {
 		t.Fatalf("unsubscribe: %v, %v", resp, err)
 	}
 	resp.Body.Close()
-	if got := send(t, s, good, 2); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "410 errno 106 No such subscription" {
+	if got := sendAttempt(t, s, good, 2); got.Outcome != notifier.OutcomeInvalidAddress || got.ProviderStatus != "410 errno 106 No such subscription" {
 		t.Errorf("a dead one: got %+v, want invalid_address", got)
 	}
-	if other := send(t, s, newDelivery(t, testAddress(sim, 2), testFields()), 1); other.Outcome != notifier.OutcomeSent {
+	if other := sendAttempt(t, s, newDelivery(t, testAddress(sim, 2), testFields()), 1); other.Outcome != notifier.OutcomeSent {
 		t.Errorf("its neighbour: got %+v, want sent", other)
 	}
 }

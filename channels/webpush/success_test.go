@@ -25,7 +25,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 			return notifier.Address{Value: "https://push.example.com/send/1", Keys: keys}
 		},
 		Open: func(t *testing.T, url string) channels.Channel {
-			return openWith(t, webpush.Config{AccountConfig: channels.AccountConfig{Endpoint: url, AllowPrivate: true},
+			return openWithConfig(t, webpush.Config{AccountConfig: channels.AccountConfig{Endpoint: url, AllowPrivate: true},
 				VAPIDPrivateKey: "qiM4joFzQ1X4llAcU_RwTYyJKyvZzLztzj2s1NsYc4k", Subject: "mailto:ops@example.com"})
 		},
 	})

@@ -28,10 +28,10 @@ func simulatedAccount(s *simulate.Server) webpush.Config {
 
 func openSender(t *testing.T, s *simulate.Server) channels.Channel {
 	t.Helper()
-	return openWith(t, simulatedAccount(s))
+	return openWithConfig(t, simulatedAccount(s))
 }
 
-func openWith(t *testing.T, cfg webpush.Config) *webpush.Sender {
+func openWithConfig(t *testing.T, cfg webpush.Config) *webpush.Sender {
 	t.Helper()
 	sender, err := webpush.New(cfg)
 	if err != nil {

@@ -54,7 +54,7 @@ func (Kind) CheckAddress(a notifier.Address) error {
 	}
 	key, err := decodeKey(a.Keys.P256dh)
 	if err != nil || len(key) != publicKeyBytes {
-		return invalidField("keys.p256dh", missingOr(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
+		return invalidField("keys.p256dh", requiredOrInvalidMessage(a.Keys.P256dh, "invalid public key: must be 65 bytes in base64url"))
 	}
 	// NewPublicKey checks that the browser's key is a point on the P-256 curve, in
 	// uncompressed form.
@@ -62,12 +62,12 @@ func (Kind) CheckAddress(a notifier.Address) error {
 		return invalidField("keys.p256dh", "must be an uncompressed point on the P-256 curve")
 	}
 	if auth, err := decodeKey(a.Keys.Auth); err != nil || len(auth) != authBytes {
-		return invalidField("keys.auth", missingOr(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
+		return invalidField("keys.auth", requiredOrInvalidMessage(a.Keys.Auth, "invalid authentication secret: must be 16 bytes in base64url"))
 	}
 	return nil
 }
 
-func missingOr(value, message string) string {
+func requiredOrInvalidMessage(value, message string) string {
 	if value == "" {
 		return "is required: copy it from the browser's PushSubscription"
 	}
@@ -80,11 +80,11 @@ func invalidField(field, message string) error {
 
 // decodeKey decodes base64url or standard base64, with or without padding.
 func decodeKey(s string) ([]byte, error) {
-	return base64.RawURLEncoding.Strict().DecodeString(urlKey(s))
+	return base64.RawURLEncoding.Strict().DecodeString(toBase64URL(s))
 }
 
-// urlKey converts a key to unpadded base64url.
-func urlKey(s string) string {
+// toBase64URL converts a key to unpadded base64url.
+func toBase64URL(s string) string {
 	return strings.NewReplacer("+", "-", "/", "_").Replace(strings.TrimRight(spelling.Trim(s), "="))
 }
 

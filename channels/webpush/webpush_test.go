@@ -98,7 +98,7 @@ func TestKind_CheckAddress_PlainBase64(t *testing.T) {
 	if err := (Kind{}).CheckAddress(a); err != nil {
 		t.Errorf("got %v, want the keys taken", err)
 	}
-	if got := urlKey(a.Keys.P256dh); got != exampleP256dh {
+	if got := toBase64URL(a.Keys.P256dh); got != exampleP256dh {
 		t.Errorf("got the key %q, want it as a browser writes it", got)
 	}
 }

@@ -105,17 +105,17 @@ func (a *action) parse(args []string, prefix string, others ...*string) error {
 		a.id = got[0]
 		named++
 		if !strings.HasPrefix(a.id, prefix) || strings.ContainsAny(a.id, "/?#%") {
-			return wrongUsage(`%s: %q is not an id such as %s…; find the id with "notifier status"`, a.c.name, a.id, prefix)
+			return usageErrorf(`%s: %q is not an id such as %s…; find the id with "notifier status"`, a.c.name, a.id, prefix)
 		}
 	}
 	if len(a.filter) > 0 {
 		named++
 	}
 	if a.includeRedrivesBefore != "" && a.id != "" {
-		return wrongUsage("%s: -include-redrives-before requires a filter, not an id", a.c.name)
+		return usageErrorf("%s: -include-redrives-before requires a filter, not an id", a.c.name)
 	}
 	if named != 1 {
-		return wrongUsage("%s requires either an id or a filter; usage: notifier %s %s", a.c.name, a.c.name, a.c.args)
+		return usageErrorf("%s requires either an id or a filter; usage: notifier %s %s", a.c.name, a.c.name, a.c.args)
 	}
 	return nil
 }

@@ -74,27 +74,27 @@ func (c command) bench(ctx context.Context, p *process, args []string) error {
 func checkBench(s *bench.Settings) error {
 	switch {
 	case s.InFlight < 1 || s.InFlight > bench.MaxInFlight:
-		return wrongUsage("bench: invalid -inflight %d: must be between 1 and %d", s.InFlight, bench.MaxInFlight)
+		return usageErrorf("bench: invalid -inflight %d: must be between 1 and %d", s.InFlight, bench.MaxInFlight)
 	case s.Duration < time.Second:
-		return wrongUsage("bench: invalid -duration %s: must be at least 1s", s.Duration)
+		return usageErrorf("bench: invalid -duration %s: must be at least 1s", s.Duration)
 	case s.Rate < 1 || s.Rate > 100_000:
-		return wrongUsage("bench: invalid -rate %d: must be between 1 and 100000", s.Rate)
+		return usageErrorf("bench: invalid -rate %d: must be between 1 and 100000", s.Rate)
 	case !slices.Contains(bench.OrderNames(), s.Order):
-		return wrongUsage("bench: invalid -order %q: must be both, send_first or claim_first", s.Order)
+		return usageErrorf("bench: invalid -order %q: must be both, send_first or claim_first", s.Order)
 	case s.Pending < 0 || s.Soak < 0:
-		return wrongUsage("bench: -pending and -soak must not be negative")
+		return usageErrorf("bench: -pending and -soak must not be negative")
 	case (s.Ledger == "") != (s.Claims == ""):
-		return wrongUsage("bench: -ledger and -claims must be used together")
+		return usageErrorf("bench: -ledger and -claims must be used together")
 	case s.Server != "" && s.Ledger != "":
-		return wrongUsage("bench: -ledger and -claims cannot be used with -server")
+		return usageErrorf("bench: -ledger and -claims cannot be used with -server")
 	case s.Server == "" && (s.Type != "" || s.ProviderLog != ""):
-		return wrongUsage("bench: -type and -provider-log require -server")
+		return usageErrorf("bench: -type and -provider-log require -server")
 	case s.Server != "" && s.Type == "":
-		return wrongUsage("bench: -server requires -type, the notification type to send to %s", s.Server)
+		return usageErrorf("bench: -server requires -type, the notification type to send to %s", s.Server)
 	case s.Server != "" && s.Profiles != "":
-		return wrongUsage("bench: -profiles cannot be used with -server")
+		return usageErrorf("bench: -profiles cannot be used with -server")
 	case s.Server != "" && (s.Pending > 0 || s.Soak > 0):
-		return wrongUsage("bench: -pending and -soak cannot be used with -server: they measure a local process")
+		return usageErrorf("bench: -pending and -soak cannot be used with -server: they measure a local process")
 	}
 	return nil
 }

@@ -52,14 +52,14 @@ func newClient(server string, getenv func(string) string) (*client, error) {
 	base := serverurl.Encoded(cmp.Or(server, strings.TrimSpace(getenv("NOTIFIER_SERVER")), defaultServer))
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, wrongUsage("-server or NOTIFIER_SERVER: must be a URL such as %s", defaultServer)
+		return nil, usageErrorf("-server or NOTIFIER_SERVER: must be a URL such as %s", defaultServer)
 	}
 	if !serverurl.PortExists(u.Port()) {
-		return nil, wrongUsage("-server or NOTIFIER_SERVER: invalid port %s: must be between 1 and 65535", u.Port())
+		return nil, usageErrorf("-server or NOTIFIER_SERVER: invalid port %s: must be between 1 and 65535", u.Port())
 	}
 	c := &client{base: strings.TrimSuffix(base, "/"), key: getenv("NOTIFIER_API_KEY"), serverFlagSet: server != "", http: &http.Client{}}
 	if c.api, err = sdk.New(c.config()); err != nil {
-		return nil, wrongUsage("%v", err)
+		return nil, usageErrorf("%v", err)
 	}
 	return c, nil
 }

@@ -225,9 +225,9 @@ func findCommand(name string) (command, error) {
 		}
 	}
 	if meant := nearest.Word(name, commandNames()); meant != "" {
-		return command{}, wrongUsage("unknown command %q; %s; did you mean %q?", name, commandListHint(), meant)
+		return command{}, usageErrorf("unknown command %q; %s; did you mean %q?", name, commandListHint(), meant)
 	}
-	return command{}, wrongUsage("unknown command %q; %s", name, commandListHint())
+	return command{}, usageErrorf("unknown command %q; %s", name, commandListHint())
 }
 
 func commandListHint() string {

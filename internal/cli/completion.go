@@ -22,7 +22,7 @@ func (c command) completion(_ context.Context, p *process, args []string) error 
 	case "fish":
 		script = writeFishCompletion
 	default:
-		return wrongUsage("completion: unsupported shell %q; allowed: %s", got[0], strings.Join(shellNames(), ", "))
+		return usageErrorf("completion: unsupported shell %q; allowed: %s", got[0], strings.Join(shellNames(), ", "))
 	}
 	script(p.stdout, commands())
 	return nil

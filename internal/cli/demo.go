@@ -26,7 +26,7 @@ func (c command) demo(ctx context.Context, p *process, args []string) error {
 		scenes = slices.DeleteFunc(scenes, func(s demo.Scene) bool { return s.Name != *only })
 	}
 	if len(scenes) == 0 {
-		return wrongUsage("demo: unknown scene %q: must be one of %s", *only, strings.Join(demo.SceneNames(), ", "))
+		return usageErrorf("demo: unknown scene %q: must be one of %s", *only, strings.Join(demo.SceneNames(), ", "))
 	}
 
 	// Clean up even if the reader exits ("demo | head") or a second Ctrl-C arrives.

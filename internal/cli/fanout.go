@@ -45,14 +45,14 @@ func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	case err != nil:
 		return err
 	case u.fanout.Type == "":
-		return wrongUsage("fanout: -type is missing: add -type, the name of a policy, such as weekly_digest")
+		return usageErrorf("fanout: -type is missing: add -type, the name of a policy, such as weekly_digest")
 	case u.fanout.Key == "":
-		return wrongUsage("fanout: -key is missing: add -key, an idempotency key that stays the same across reruns, such as digest/2026-w49")
+		return usageErrorf("fanout: -key is missing: add -key, an idempotency key that stays the same across reruns, such as digest/2026-w49")
 	case got[0] == "-" && data.in.stdinUsed:
-		return wrongUsage("fanout: standard input cannot provide both -data and the recipients")
+		return usageErrorf("fanout: standard input cannot provide both -data and the recipients")
 	}
 	if err := notifier.CheckKey(u.fanout.Key); err != nil {
-		return wrongUsage("fanout: -%v", err)
+		return usageErrorf("fanout: -%v", err)
 	}
 	if err := u.connect(*server); err != nil {
 		return err

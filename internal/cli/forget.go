@@ -33,7 +33,7 @@ func (c command) forget(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if *recipient == "" {
-		return wrongUsage("forget requires -recipient; usage: notifier forget %s", c.args)
+		return usageErrorf("forget requires -recipient; usage: notifier forget %s", c.args)
 	}
 	if !*yes && !*dryRun {
 		planned, err := a.eraseRecipient(ctx, *recipient, true)

@@ -29,7 +29,7 @@ func (c command) initProject(_ context.Context, p *process, args []string) error
 	dir, types := got[0], plainTypes[:]
 	switch {
 	case *schemasOnly && *simulated:
-		return wrongUsage("init: specify -schemas or -simulated, not both")
+		return usageErrorf("init: specify -schemas or -simulated, not both")
 	case *schemasOnly:
 		return writeSchemas(p, dir)
 	case *simulated:

@@ -64,7 +64,7 @@ func (c command) keys(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	if got[0] != "new" {
-		return wrongUsage(`keys: unknown subcommand %q; use "notifier keys new" to create an API key`, got[0])
+		return usageErrorf(`keys: unknown subcommand %q; use "notifier keys new" to create an API key`, got[0])
 	}
 	cfg, _, err := config.Read(*file, wasSet(f, "config"), p.getenv)
 	if err != nil {
@@ -126,7 +126,7 @@ func (k *keyEntry) validate(others []api.Key) error {
 		}
 	}
 	if len(problems) > 0 {
-		return wrongUsage("keys: %s", strings.Join(problems, "; "))
+		return usageErrorf("keys: %s", strings.Join(problems, "; "))
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (c command) list(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if *limit < 1 {
-		return wrongUsage("list: invalid -limit %d: must be at least 1", *limit)
+		return usageErrorf("list: invalid -limit %d: must be at least 1", *limit)
 	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {

@@ -23,10 +23,10 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if *force && !*finish {
-		return wrongUsage("-force requires -finish")
+		return usageErrorf("-force requires -finish")
 	}
 	if *finish && wasSet(f, "events") {
-		return wrongUsage("-events cannot be combined with -finish: run them separately")
+		return usageErrorf("-events cannot be combined with -finish: run them separately")
 	}
 	cfg, problems, err := config.Read(from.File, wasSet(f, "config"), p.getenv)
 	if err != nil {

@@ -40,14 +40,14 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	if *fanout != "" {
-		return wrongUsage(`pause: a fan-out cannot be paused; pause its type with -type, or cancel it with "notifier cancel -fanout ID"`)
+		return usageErrorf(`pause: a fan-out cannot be paused; pause its type with -type, or cancel it with "notifier cancel -fanout ID"`)
 	}
 	selects := false
 	for _, name := range selectors {
 		selects = selects || body[name] != ""
 	}
 	if !selects {
-		return wrongUsage("pause requires at least one of -type, -channel, -account, -tenant")
+		return usageErrorf("pause requires at least one of -type, -channel, -account, -tenant")
 	}
 	if *until != "" {
 		end, err := parseUntil(*until, time.Now())
@@ -68,10 +68,10 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 func parseUntil(s string, now time.Time) (string, error) {
 	t, err := parseTime(s, now, future)
 	if err != nil {
-		return "", wrongUsage("pause: invalid -until %q: %v", s, err)
+		return "", usageErrorf("pause: invalid -until %q: %v", s, err)
 	}
 	if !t.After(now) {
-		return "", wrongUsage("pause: -until %s must be in the future", s)
+		return "", usageErrorf("pause: -until %s must be in the future", s)
 	}
 	return t.Format(time.RFC3339Nano), nil
 }
@@ -88,7 +88,7 @@ func (c command) resume(ctx context.Context, p *process, args []string) error {
 	}
 	id := got[0]
 	if !strings.HasPrefix(id, notifier.PausePrefix) || strings.ContainsAny(id, "/?#%") {
-		return wrongUsage(`resume: %q is not an id such as %s…; find the id with "notifier pauses"`, id, notifier.PausePrefix)
+		return usageErrorf(`resume: %q is not an id such as %s…; find the id with "notifier pauses"`, id, notifier.PausePrefix)
 	}
 	path := "/v1/pauses/" + id
 	if *why != "" {

@@ -111,22 +111,22 @@ func (r *reconciliation) defineFlags(f *flag.FlagSet, now time.Time) {
 func (r *reconciliation) validate(f *flag.FlagSet) error {
 	for _, name := range [...]string{"format", "columns", "time-zone", "channel", "account", "exclusive", "settle"} {
 		if len(r.files) == 0 && wasSet(f, name) {
-			return wrongUsage("reconcile: -%s requires -provider-log", name)
+			return usageErrorf("reconcile: -%s requires -provider-log", name)
 		}
 	}
 	switch {
 	case r.Slack < 0 || r.stuckAfter < 0:
-		return wrongUsage("reconcile: -slack and -stuck-after must not be negative")
+		return usageErrorf("reconcile: -slack and -stuck-after must not be negative")
 	case !r.Until.After(r.Since):
-		return wrongUsage("reconcile: -until must be later than -since")
+		return usageErrorf("reconcile: -until must be later than -since")
 	case r.Until.Sub(r.Since)/2 <= r.Slack:
-		return wrongUsage("reconcile: -slack %s at both ends excludes the whole range; widen the range or lower -slack", r.Slack)
+		return usageErrorf("reconcile: -slack %s at both ends excludes the whole range; widen the range or lower -slack", r.Slack)
 	case r.format.Name != "" && r.format.Columns != nil:
-		return wrongUsage("reconcile: specify only one of -format and -columns")
+		return usageErrorf("reconcile: specify only one of -format and -columns")
 	case r.format.Name != "" && !slices.Contains(providerlog.Names(), r.format.Name):
-		return wrongUsage("reconcile: invalid -format %q: must be one of %s; use -columns for other logs", r.format.Name, strings.Join(providerlog.Names(), ", "))
+		return usageErrorf("reconcile: invalid -format %q: must be one of %s; use -columns for other logs", r.format.Name, strings.Join(providerlog.Names(), ", "))
 	case r.Channel != "" && !slices.Contains(notifier.Channels[:], r.Channel):
-		return wrongUsage("reconcile: invalid -channel %q: must be one of %s", r.Channel, strings.Join(channelNames(), ", "))
+		return usageErrorf("reconcile: invalid -channel %q: must be one of %s", r.Channel, strings.Join(channelNames(), ", "))
 	}
 	return nil
 }

@@ -45,10 +45,10 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	}
 	sourceURL := strings.TrimSpace(cmp.Or(*from, p.getenv(envRelaySource.name)))
 	if sourceURL == "" {
-		return wrongUsage("relay: -source is missing: set it or NOTIFIER_RELAY_SOURCE to a postgres://, nats:// or kafka:// URL")
+		return usageErrorf("relay: -source is missing: set it or NOTIFIER_RELAY_SOURCE to a postgres://, nats:// or kafka:// URL")
 	}
 	if *maxAge <= 0 {
-		return wrongUsage("relay: -max-age must be positive, such as 24h")
+		return usageErrorf("relay: -max-age must be positive, such as 24h")
 	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {
@@ -56,13 +56,13 @@ func (c command) relay(ctx context.Context, p *process, args []string) error {
 	}
 	api, err := newRelayClient(cl.config(), regions, p.getenv)
 	if err != nil {
-		return wrongUsage("relay: %v", err)
+		return usageErrorf("relay: %v", err)
 	}
 
 	log := slog.New(slog.NewJSONHandler(p.stderr, nil))
 	source, err := relay.Open(ctx, sourceURL, log)
 	if errors.Is(err, relay.ErrSourceURL) {
-		return wrongUsage("relay: %v", err)
+		return usageErrorf("relay: %v", err)
 	}
 	if err != nil {
 		return err

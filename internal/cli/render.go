@@ -39,10 +39,10 @@ func (c command) render(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	if len(preview.files) > 0 && !preview.isRequested() {
-		return wrongUsage("render: -attach and -inline require -eml or -html")
+		return usageErrorf("render: -attach and -inline require -eml or -html")
 	}
 	if preview.isRequested() && preview.eml == preview.html {
-		return wrongUsage("render: -eml and -html must name different files")
+		return usageErrorf("render: -eml and -html must name different files")
 	}
 	if _, err := timestamp.Zone(*zone); err != nil {
 		return fmt.Errorf("-time-zone: %w", err)

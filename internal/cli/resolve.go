@@ -22,13 +22,13 @@ func (c command) resolve(ctx context.Context, p *process, args []string) error {
 	}
 	switch {
 	case *sent == *notSent:
-		return wrongUsage("resolve: specify exactly one of -sent or -not-sent")
+		return usageErrorf("resolve: specify exactly one of -sent or -not-sent")
 	case *again && *sent:
-		return wrongUsage("resolve: -redrive requires -not-sent")
+		return usageErrorf("resolve: -redrive requires -not-sent")
 	case len(expires) > 0 && !*again:
-		return wrongUsage("resolve: -expires requires -redrive")
+		return usageErrorf("resolve: -expires requires -redrive")
 	case a.includeRedrivesBefore != "" && !*again:
-		return wrongUsage("resolve: -include-redrives-before requires -redrive")
+		return usageErrorf("resolve: -include-redrives-before requires -redrive")
 	}
 	body := map[string]any{"sent": *sent}
 	if *again {

@@ -36,7 +36,7 @@ type usageError struct{ message string }
 
 func (e *usageError) Error() string { return e.message }
 
-func wrongUsage(format string, args ...any) error {
+func usageErrorf(format string, args ...any) error {
 	return &usageError{fmt.Sprintf(format, args...)}
 }
 
@@ -82,7 +82,7 @@ func errorLine(err error) string {
 // run runs the command that args name.
 func run(ctx context.Context, p *process, args []string) error {
 	if len(args) == 0 {
-		return wrongUsage("missing command; %s", commandListHint())
+		return usageErrorf("missing command; %s", commandListHint())
 	}
 	name := args[0]
 	if name == "-h" || name == "--help" || name == "-help" {
@@ -121,7 +121,7 @@ func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]strin
 			return nil, &helpRequest{f, names}
 		}
 		if err != nil {
-			return nil, wrongUsage(`%s: %v; "notifier %s -h" lists the flags`, c.name, err, c.name)
+			return nil, usageErrorf(`%s: %v; "notifier %s -h" lists the flags`, c.name, err, c.name)
 		}
 		if f.NArg() == 0 {
 			break
@@ -129,13 +129,13 @@ func (c command) parse(f *flag.FlagSet, args []string, names ...string) ([]strin
 		got, args = append(got, f.Arg(0)), f.Args()[1:]
 	}
 	if name := findNonUTF8Flag(f); name != "" {
-		return nil, wrongUsage("%s: -%s: %v", c.name, name, errNotUTF8)
+		return nil, usageErrorf("%s: -%s: %v", c.name, name, errNotUTF8)
 	}
 	switch {
 	case len(got) < len(names) && !strings.HasPrefix(names[len(got)], "["):
-		return nil, wrongUsage("%s requires %s; usage: notifier %s %s", c.name, names[len(got)], c.name, c.args)
+		return nil, usageErrorf("%s requires %s; usage: notifier %s %s", c.name, names[len(got)], c.name, c.args)
 	case len(got) > len(names):
-		return nil, wrongUsage("%s: unexpected argument %q; usage: notifier %s %s", c.name, got[len(names)], c.name, c.args)
+		return nil, usageErrorf("%s: unexpected argument %q; usage: notifier %s %s", c.name, got[len(names)], c.name, c.args)
 	}
 	return got, nil
 }
@@ -147,7 +147,7 @@ func (c command) parseShow(f *flag.FlagSet, args []string, name string) (string,
 		return "", err
 	}
 	if got[0] != "show" {
-		return "", wrongUsage("%s: unknown subcommand %q; usage: notifier %s %s", c.name, got[0], c.name, c.args)
+		return "", usageErrorf("%s: unknown subcommand %q; usage: notifier %s %s", c.name, got[0], c.name, c.args)
 	}
 	return got[1], nil
 }

@@ -135,20 +135,20 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 		{"-key", m.Key, "an idempotency key that stays the same across retries, such as order-42/shipped"},
 	} {
 		if must.value == "" {
-			return wrongUsage("send: %s is missing: add %s, %s", must.flag, must.flag, must.about)
+			return usageErrorf("send: %s is missing: add %s, %s", must.flag, must.flag, must.about)
 		}
 	}
 	if (m.Entity == "") != (m.Version == 0) {
-		return wrongUsage("send: -entity and -version must be used together, such as -entity order-42 -version 3")
+		return usageErrorf("send: -entity and -version must be used together, such as -entity order-42 -version 3")
 	}
 	if *dryRun && *wait != 0 {
-		return wrongUsage("send: -wait cannot be used with -dry-run, which sends nothing")
+		return usageErrorf("send: -wait cannot be used with -dry-run, which sends nothing")
 	}
 	if *wait < 0 {
-		return wrongUsage("send: -wait %s is negative; use a duration such as 10s", *wait)
+		return usageErrorf("send: -wait %s is negative; use a duration such as 10s", *wait)
 	}
 	if err := notifier.CheckKey(m.Key); err != nil {
-		return wrongUsage("send: -%v", err)
+		return usageErrorf("send: -%v", err)
 	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {

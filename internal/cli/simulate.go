@@ -28,10 +28,10 @@ func (c command) simulate(ctx context.Context, p *process, args []string) (err e
 		return err
 	}
 	if cfg.Dir == "" {
-		return wrongUsage(`simulate: -dir is missing: set it to the directory created by "notifier init -simulated"`)
+		return usageErrorf(`simulate: -dir is missing: set it to the directory created by "notifier init -simulated"`)
 	}
 	if cfg.KeyWindow < 0 {
-		return wrongUsage("simulate: -key-window %s is negative; use a duration such as 24h", cfg.KeyWindow)
+		return usageErrorf("simulate: -key-window %s is negative; use a duration such as 24h", cfg.KeyWindow)
 	}
 	list, err := readFaults(*faults)
 	if err != nil {

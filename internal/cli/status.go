@@ -26,9 +26,9 @@ func (c command) status(ctx context.Context, p *process, args []string) error {
 	case err != nil:
 		return err
 	case len(got) == 1 && *key != "":
-		return wrongUsage("status: specify an id or -key, not both")
+		return usageErrorf("status: specify an id or -key, not both")
 	case len(got) == 0 && *key == "":
-		return wrongUsage("status requires an id or -key; usage: notifier status %s", c.args)
+		return usageErrorf("status requires an id or -key; usage: notifier status %s", c.args)
 	}
 	cl, err := newClient(*server, p.getenv)
 	if err != nil {
@@ -62,7 +62,7 @@ func isID(s string) bool {
 func (c *client) fetchNotification(ctx context.Context, got []string, key string) (json.RawMessage, error) {
 	if len(got) == 1 {
 		if !isID(got[0]) {
-			return nil, wrongUsage("status: %q is not an id such as ntf_… or dlv_…; use -key for an idempotency key", got[0])
+			return nil, usageErrorf("status: %q is not an id such as ntf_… or dlv_…; use -key for an idempotency key", got[0])
 		}
 		a, err := c.call(ctx, http.MethodGet, "/v1/notifications/"+got[0], nil, nil, 0)
 		if err != nil {

@@ -97,9 +97,9 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	}
 	switch {
 	case about != 1:
-		return wrongUsage("suppress: specify exactly one of -address, -recipient, -file")
+		return usageErrorf("suppress: specify exactly one of -address, -recipient, -file")
 	case *file == "" && (*column != "" || *dryRun):
-		return wrongUsage("suppress: -column and -dry-run require -file")
+		return usageErrorf("suppress: -column and -dry-run require -file")
 	}
 	if *home != "" {
 		body["home"] = *home
@@ -135,7 +135,7 @@ func (c command) unsuppress(ctx context.Context, p *process, args []string) erro
 	}
 	id := got[0]
 	if !strings.HasPrefix(id, notifier.SuppressionPrefix) || strings.ContainsAny(id, "/?#%") {
-		return wrongUsage(`unsuppress: invalid ID %q: suppression IDs have the form %s…; "notifier suppressions" lists them`, id, notifier.SuppressionPrefix)
+		return usageErrorf(`unsuppress: invalid ID %q: suppression IDs have the form %s…; "notifier suppressions" lists them`, id, notifier.SuppressionPrefix)
 	}
 	path := "/v1/suppressions/" + id
 	if *why != "" {

@@ -66,7 +66,7 @@ func checkCapVariables(usage []notifier.CapUsage, data map[string]string) error 
 	}
 	for _, name := range slices.Sorted(maps.Keys(data)) {
 		if !slices.Contains(used, name) {
-			return invalidField(Clip("data."+name), fmt.Sprintf("no frequency cap is counted per %q; %s", Clip(name), fix))
+			return invalidField(Truncate("data."+name), fmt.Sprintf("no frequency cap is counted per %q; %s", Truncate(name), fix))
 		}
 	}
 	return nil

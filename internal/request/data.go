@@ -75,8 +75,8 @@ func valueProblem(v any, depth int) (at, problem string) {
 	return "", ""
 }
 
-// Clip truncates request text for quoting in an error message.
-func Clip(s string) string {
+// Truncate truncates request text for quoting in an error message.
+func Truncate(s string) string {
 	if len(s) <= maxEcho {
 		return s
 	}

@@ -102,9 +102,9 @@ func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, err
 	return sha256.Sum256(d.identity), d.digests, d.err
 }
 
-// Repeat returns an intent that looks up the request's idempotency key without storing anything. It
+// ReplayIntent returns an intent that looks up the request's idempotency key without storing anything. It
 // needs no policy, because a replay succeeds even if the policy has changed.
-func Repeat(req *notifier.Request) (notifier.Intent, error) {
+func ReplayIntent(req *notifier.Request) (notifier.Intent, error) {
 	in := notifier.Intent{Tenant: req.Tenant, Key: req.Key, ReplayOnly: true}
 	err := setFingerprint(&in, req)
 	return in, err

@@ -53,11 +53,11 @@ func TestFingerprint_SpellingDoesNotMatter(t *testing.T) {
 
 // A null template variable equals an omitted one. Fingerprints from releases that distinguished
 // them still match.
-func TestRepeat_Nulls(t *testing.T) {
+func TestReplayIntent_Nulls(t *testing.T) {
 	t.Parallel()
 	repeat := func(data string) notifier.Intent {
 		req := fullRequest(t, data)
-		in, err := Repeat(&req)
+		in, err := ReplayIntent(&req)
 		if err != nil {
 			t.Fatal(err)
 		}

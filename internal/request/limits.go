@@ -39,7 +39,7 @@ func Check(req *notifier.Request) error {
 		return err
 	}
 	if at, problem := objectProblem(req.Data, 2); problem != "" { // the request itself is the first level
-		return invalidField(Clip("data"+at), problem)
+		return invalidField(Truncate("data"+at), problem)
 	}
 	if problem := localeProblem(req.Locale); problem != "" {
 		return invalidField("locale", problem)

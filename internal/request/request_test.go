@@ -122,7 +122,7 @@ func TestIntent(t *testing.T) {
 	mail.Terms.Unsubscribe = "https://notify.example.com" + notifier.UnsubscribePath
 	push := of(notifier.ChannelAPNs, "shop", "phone", `{"body":"hello","title":"42"}`, "news-42")
 	push.Address.RegisteredAt = now // a future registration time is clamped
-	want, err := Repeat(&req)
+	want, err := ReplayIntent(&req)
 	if err != nil {
 		t.Fatal(err)
 	}

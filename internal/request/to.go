@@ -47,7 +47,7 @@ func checkTo(to map[notifier.Channel][]notifier.Address) error {
 
 // UnknownChannel returns the error for addresses on a channel that does not exist.
 func UnknownChannel(ch notifier.Channel) error {
-	return &notifier.Error{Code: notifier.CodeUnknownField, Field: Clip("to." + string(ch)),
+	return &notifier.Error{Code: notifier.CodeUnknownField, Field: Truncate("to." + string(ch)),
 		Message: "unknown channel; allowed: " + channeltable.Names()}
 }
 

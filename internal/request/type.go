@@ -29,7 +29,7 @@ func NoSuchType(problem, typed string, types []string) error {
 
 // NoPolicy is NoSuchType for a type without a policy.
 func NoPolicy(typed string, types []string) error {
-	return NoSuchType(fmt.Sprintf("no policy for type %q", Clip(typed)), typed, types)
+	return NoSuchType(fmt.Sprintf("no policy for type %q", Truncate(typed)), typed, types)
 }
 
 // Error returns a short text, because the enclosing *notifier.Error has the details.

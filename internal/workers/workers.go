@@ -22,7 +22,7 @@ func (p *Pool) Go(f func()) {
 	last := len(p.idle) - 1
 	if last < 0 {
 		p.mu.Unlock()
-		go p.work(f)
+		go p.runWorker(f)
 		return
 	}
 	next := p.idle[last]
@@ -31,19 +31,19 @@ func (p *Pool) Go(f func()) {
 	next <- f
 }
 
-func (p *Pool) work(f func()) {
+func (p *Pool) runWorker(f func()) {
 	next := make(chan func(), 1)
 	for ; f != nil; f = <-next {
 		f()
-		if !p.park(next) {
+		if !p.parkWorker(next) {
 			return
 		}
 	}
 }
 
-// park records that a function has returned, and reports whether its goroutine should wait
+// parkWorker records that a function has returned, and reports whether its goroutine should wait
 // for another.
-func (p *Pool) park(next chan func()) bool {
+func (p *Pool) parkWorker(next chan func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.running--

@@ -11,24 +11,24 @@ import (
 
 var acceptRows = []row{
 	{"a new intent is stored and waits", func(w *world) {
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		s := w.accept(in)[0]
-		diff(w, "stored", s, notifier.Stored{ID: s.ID, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.clock.Now()})
-		n := w.read(s.ID)
+		wantEqual(w, "stored", s, notifier.Stored{ID: s.ID, Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.clock.Now()})
+		n := w.readNotification(s.ID)
 		if n.State != notifier.StatePending || n.Counts[notifier.StatePending] != 2 || n.Repeats != 0 {
 			w.Errorf("got %q, %v, %d repeats; want two pending and none", n.State, n.Counts, n.Repeats)
 		}
 		w.wantState(notifier.DeliveryID{Notification: s.ID, Ordinal: 1}, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
 	{"a request with the same fingerprint is a replay", func(w *world) {
-		first := w.accept(w.intent("k", sendFirst, 1))[0]
-		w.pass(90 * time.Second)
-		again := w.intent("k", claimFirst, 3)
+		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
+		w.advanceClock(90 * time.Second)
+		again := w.newIntent("k", claimFirst, 3)
 		again.Parts = map[string]string{"to": "other"}
 		s := w.accept(again)[0]
 		first.Replayed, first.FirstAge = true, 90*time.Second
-		diff(w, "stored", s, first)
-		if n := w.read(s.ID); n.Repeats != 1 || len(n.Deliveries) != 1 || n.Order != sendFirst {
+		wantEqual(w, "stored", s, first)
+		if n := w.readNotification(s.ID); n.Repeats != 1 || len(n.Deliveries) != 1 || n.Order != sendFirst {
 			w.Errorf("got %d repeats, %d deliveries, %q; want the first copy and one repeat", n.Repeats, len(n.Deliveries), n.Order)
 		}
 		if got := w.lease(10, me); len(got) != 1 {
@@ -36,36 +36,36 @@ var acceptRows = []row{
 		}
 	}},
 	{"a request stored by an earlier release is a replay", func(w *world) {
-		first := w.accept(w.intent("k", sendFirst, 1))[0]
-		again := w.intent("k", sendFirst, 1)
+		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
+		again := w.newIntent("k", sendFirst, 1)
 		again.Fingerprint, again.FormerFingerprint = [32]byte{9}, again.Fingerprint
 		s := w.accept(again)[0]
 		first.Replayed = true
-		diff(w, "stored", s, first)
-		if n := w.read(s.ID); n.Repeats != 1 {
+		wantEqual(w, "stored", s, first)
+		if n := w.readNotification(s.ID); n.Repeats != 1 {
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
 	{"a request with another fingerprint is not counted as a replay", func(w *world) {
-		first := w.accept(w.intent("k", sendFirst, 1))[0]
-		other := w.intent("k", sendFirst, 1)
+		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
+		other := w.newIntent("k", sendFirst, 1)
 		other.Fingerprint, other.Parts = [32]byte{9}, map[string]string{"data": "cc"}
 		s := w.accept(other)[0]
 		first.Replayed = true
-		diff(w, "stored", s, first)
-		if n := w.read(s.ID); n.Repeats != 0 {
+		wantEqual(w, "stored", s, first)
+		if n := w.readNotification(s.ID); n.Repeats != 0 {
 			w.Errorf("got %d repeats, want 0", n.Repeats)
 		}
 	}},
 	{"a key that occurs twice in a batch creates one notification", func(w *world) {
-		s := w.accept(w.intent("k", sendFirst, 1), w.intent("other", sendFirst, 1), w.intent("k", sendFirst, 1))
+		s := w.accept(w.newIntent("k", sendFirst, 1), w.newIntent("other", sendFirst, 1), w.newIntent("k", sendFirst, 1))
 		if s[0].Replayed || s[1].Replayed || !s[2].Replayed || s[2].ID != s[0].ID || s[1].ID == s[0].ID {
 			w.Errorf("got %+v, want the third to repeat the first", s)
 		}
 	}},
 	{"another tenant's key is another key", func(w *world) {
-		mine := w.accept(w.intent("k", sendFirst, 1))[0]
-		in := w.intent("k", sendFirst, 1)
+		mine := w.accept(w.newIntent("k", sendFirst, 1))[0]
+		in := w.newIntent("k", sendFirst, 1)
 		in.Tenant = "other"
 		if s := w.accept(in)[0]; s.Replayed || s.ID == mine.ID {
 			w.Errorf("got %+v, want a new notification", s)
@@ -73,64 +73,64 @@ var acceptRows = []row{
 	}},
 	{"concurrent requests create one notification", concurrentAccept},
 	{"a finished notification is still replayed", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
-		if s := w.accept(w.intent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
 			w.Errorf("got %+v, want a repeat", s)
 		}
 		w.wantNone("finished deliveries", w.lease(10, me))
 	}},
 	{"a key is remembered past acceptance, send time and expiry", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.ExpiresAt = w.clock.Now().Add(2*time.Hour), w.clock.Now().Add(time.Hour)
 		first := w.accept(in)[0]
-		w.pass(2 * time.Hour)
+		w.advanceClock(2 * time.Hour)
 		w.expire()
-		w.pass(keepFor - time.Microsecond)
-		if s := w.accept(w.intent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != first.ID {
+		w.advanceClock(keepFor - time.Microsecond)
+		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != first.ID {
 			w.Errorf("got %+v just before the end of the key's time, want a repeat", s)
 		}
-		w.pass(time.Microsecond)
-		s := w.accept(w.intent("k", sendFirst, 1))[0]
+		w.advanceClock(time.Microsecond)
+		s := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		if s.Replayed || s.ID == first.ID {
 			w.Errorf("got %+v after the key's time, want a new notification", s)
 		}
 		if n, err := w.l.ByKey(w.ctx, tenant, "k"); err != nil || n.ID != s.ID {
 			w.Errorf("by key: got %v, %v; want the newest", n, err)
 		}
-		if n := w.read(first.ID); n.Repeats != 1 {
+		if n := w.readNotification(first.ID); n.Repeats != 1 {
 			w.Errorf("the older one has %d repeats, want 1", n.Repeats)
 		}
 	}},
 	{"a key whose delivery is still in the queue is remembered past its time", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt = time.Time{}
 		first := w.accept(in)[0]
-		w.pass(2 * keepFor)
-		if s := w.accept(w.intent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != first.ID {
+		w.advanceClock(2 * keepFor)
+		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != first.ID {
 			w.Errorf("got %+v, want a repeat", s)
 		}
 	}},
 	{"old keys are forgotten by the sweep, and no others", func(w *world) {
 		var old []notifier.Intent
 		for i := range 250 {
-			old = append(old, w.intent(strconv.Itoa(i), sendFirst, 1))
+			old = append(old, w.newIntent(strconv.Itoa(i), sendFirst, 1))
 		}
 		w.accept(old...)
-		open := w.accept(w.intent("open", sendFirst, 1))[0].ID
+		open := w.accept(w.newIntent("open", sendFirst, 1))[0].ID
 		var ends []notifier.Completion
 		for _, l := range w.lease(250, me) {
-			ends = append(ends, w.sent(l.Hold()))
+			ends = append(ends, w.sentCompletion(l.Hold()))
 		}
 		if _, err := w.l.Complete(w.ctx, me, ends); err != nil {
 			w.Fatal(err)
 		}
-		w.pass(keepFor + expiry)
-		fresh := w.accept(w.intent("fresh", sendFirst, 1))[0].ID
+		w.advanceClock(keepFor + expiry)
+		fresh := w.accept(w.newIntent("fresh", sendFirst, 1))[0].ID
 		for range 5 {
 			w.sweep(false)
 		}
-		if _, err := w.l.ByKey(w.ctx, tenant, "7"); !notFound(err) {
+		if _, err := w.l.ByKey(w.ctx, tenant, "7"); !isNotFound(err) {
 			w.Errorf("an old key: got %v, want not found", err)
 		}
 		for key, id := range map[string]notifier.ID{"open": open, "fresh": fresh} {
@@ -144,55 +144,55 @@ var acceptRows = []row{
 		if s := w.accept(in)[0]; s.Replayed || !s.ID.IsZero() {
 			w.Errorf("got %+v for a key that nobody used, want nothing", s)
 		}
-		first := w.accept(w.intent("k", sendFirst, 1))[0]
+		first := w.accept(w.newIntent("k", sendFirst, 1))[0]
 		if s := w.accept(in)[0]; !s.Replayed || s.ID != first.ID {
 			w.Errorf("got %+v, want the first copy", s)
 		}
-		if n := w.read(first.ID); n.Repeats != 1 {
+		if n := w.readNotification(first.ID); n.Repeats != 1 {
 			w.Errorf("got %d repeats, want 1", n.Repeats)
 		}
 	}},
 	{"an intent without a delivery is refused", func(w *world) {
-		if _, err := w.l.Accept(w.ctx, []notifier.Intent{w.intent("k", sendFirst, 0)}); err == nil {
+		if _, err := w.l.Accept(w.ctx, []notifier.Intent{w.newIntent("k", sendFirst, 0)}); err == nil {
 			w.Error("got no error")
 		}
-		if _, err := w.l.ByKey(w.ctx, tenant, "k"); !notFound(err) {
+		if _, err := w.l.ByKey(w.ctx, tenant, "k"); !isNotFound(err) {
 			w.Errorf("got %v, want nothing stored", err)
 		}
 	}},
 	{"a send time in the future waits for it", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt = w.clock.Now().Add(10 * time.Minute)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 		w.wantState(id, notifier.StatePending, notifier.ReasonScheduled, 0)
-		if at := w.state(id).NextAttemptAt; at == nil || !at.Equal(in.SendAt) {
+		if at := w.deliveryState(id).NextAttemptAt; at == nil || !at.Equal(in.SendAt) {
 			w.Errorf("next attempt at %v, want %v", at, in.SendAt)
 		}
-		w.pass(10*time.Minute - time.Microsecond)
+		w.advanceClock(10*time.Minute - time.Microsecond)
 		w.wantNone("scheduled deliveries", w.lease(10, me))
-		w.pass(time.Microsecond)
+		w.advanceClock(time.Microsecond)
 		w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
-		if l := w.again(me); !l.SendAt.Equal(in.SendAt) {
+		if l := w.leaseOnlyDue(me); !l.SendAt.Equal(in.SendAt) {
 			w.Errorf("send at %v, want %v", l.SendAt, in.SendAt)
 		}
 	}},
 	{"a send time in the past is now", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt = w.clock.Now().Add(-time.Minute)
 		w.accept(in)
-		if l := w.again(me); !l.SendAt.Equal(l.AcceptedAt) {
+		if l := w.leaseOnlyDue(me); !l.SendAt.Equal(l.AcceptedAt) {
 			w.Errorf("send at %v, want the acceptance at %v", l.SendAt, l.AcceptedAt)
 		}
 	}},
 	{"ids grow, also when the clock steps back", func(w *world) {
 		var last notifier.ID
 		for i := range 50 {
-			id := w.accept(w.intent(strconv.Itoa(i), sendFirst, 1))[0].ID
+			id := w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))[0].ID
 			if string(id[:]) <= string(last[:]) {
 				w.Fatalf("id %v does not follow %v", id, last)
 			}
 			last = id
-			w.pass(time.Duration(i%3-1) * time.Second)
+			w.advanceClock(time.Duration(i%3-1) * time.Second)
 		}
 	}},
 }
@@ -203,7 +203,7 @@ func concurrentAccept(w *world) {
 	var all sync.WaitGroup
 	for i := range copies {
 		all.Go(func() {
-			s, err := w.l.Accept(w.ctx, []notifier.Intent{w.intent("k", sendFirst, 1)})
+			s, err := w.l.Accept(w.ctx, []notifier.Intent{w.newIntent("k", sendFirst, 1)})
 			if err != nil {
 				w.Errorf("accept: %v", err)
 				return
@@ -224,14 +224,14 @@ func concurrentAccept(w *world) {
 	if fresh != 1 {
 		w.Errorf("%d copies were new, want 1", fresh)
 	}
-	if n := w.read(ids[0].ID); n.Repeats != copies-1 {
+	if n := w.readNotification(ids[0].ID); n.Repeats != copies-1 {
 		w.Errorf("got %d repeats, want %d", n.Repeats, copies-1)
 	}
 }
 
 var acceptLeaseRows = []row{
 	{"the first deliveries are leased, as a lease would give them", func(w *world) {
-		in := w.intent("k", sendFirst, 3)
+		in := w.newIntent("k", sendFirst, 3)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 2}
 		s := w.accept(in)[0]
 		if len(s.Leased) != 2 {
@@ -242,52 +242,52 @@ var acceptLeaseRows = []row{
 			want.ID = notifier.DeliveryID{Notification: s.ID, Ordinal: uint16(i)}
 			want.Tenant, want.Key, want.Type, want.Recipient, want.Order = in.Tenant, in.Key, in.Type, in.Recipient, in.Order
 			want.AcceptedAt, want.SendAt, want.ExpiresAt = w.clock.Now(), w.clock.Now(), in.ExpiresAt
-			diff(w, "leased", l, notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
+			wantEqual(w, "leased", l, notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
 		}
 		w.wantState(s.Leased[0].ID, notifier.StateSending, notifier.ReasonNone, 1)
-		if l := w.again(you); l.ID.Ordinal != 2 || l.Fence != 1 {
+		if l := w.leaseOnlyDue(you); l.ID.Ordinal != 2 || l.Fence != 1 {
 			w.Errorf("got %+v, want the third under fence 1", l)
 		}
-		if v := w.complete(me, w.sent(s.Leased[1].Hold())); v.Verdict != notifier.VerdictDone {
+		if v := w.complete(me, w.sentCompletion(s.Leased[1].Hold())); v.Verdict != notifier.VerdictDone {
 			w.Errorf("complete: got %v", v)
 		}
 	}},
 	{"a later lease returns the same delivery", func(w *world) {
-		in := w.intent("k", claimFirst, 1)
+		in := w.newIntent("k", claimFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(`{"html":"<b>&amp;</b>"}`)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		first := w.accept(in)[0].Leased[0]
-		w.giveBack(me, notifier.Return{Hold: first.Hold()})
-		l := w.again(you)
-		diff(w, "delivery", l.Delivery, first.Delivery)
+		w.returnLease(me, notifier.Return{Hold: first.Hold()})
+		l := w.leaseOnlyDue(you)
+		wantEqual(w, "delivery", l.Delivery, first.Delivery)
 		if l.Fence != 2 {
 			w.Errorf("got fence %d, want 2", l.Fence)
 		}
 	}},
 	{"a scheduled delivery is not leased early", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), notifier.FirstLease{Owner: me, Count: 1}
 		s := w.accept(in)[0]
 		w.wantNone("scheduled deliveries", s.Leased)
 		w.wantState(notifier.DeliveryID{Notification: s.ID}, notifier.StatePending, notifier.ReasonScheduled, 0)
 	}},
 	{"an expired delivery is not leased", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt, in.Lease = w.clock.Now(), notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNone("expired deliveries", w.accept(in)[0].Leased)
 		w.wantNone("expired deliveries", w.lease(1, me))
 	}},
 	{"a replay leases nothing", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		w.accept(in)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.wantNone("deliveries of a repeat", w.accept(in)[0].Leased)
 	}},
 	{"a lapsed first lease is swept like any other", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		w.accept(in)
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].State != notifier.StatePending {
 			w.Errorf("swept %+v, want one that is due again", got)
 		}

@@ -18,7 +18,7 @@ type acts interface {
 	ledger.Redriver
 }
 
-func (w *world) acts() acts {
+func (w *world) actionLedger() acts {
 	w.Helper()
 	a, ok := w.l.(acts)
 	if !ok {
@@ -29,16 +29,16 @@ func (w *world) acts() acts {
 
 func (w *world) resolve(id notifier.DeliveryID, sent bool) (already bool, err error) {
 	w.Helper()
-	return w.acts().Resolve(w.ctx, tenant, notifier.Resolution{ID: id, Sent: sent, By: "ann", Why: "looked"})
+	return w.actionLedger().Resolve(w.ctx, tenant, notifier.Resolution{ID: id, Sent: sent, By: "ann", Why: "looked"})
 }
 
 func (w *world) redrive(id notifier.DeliveryID) (notifier.Redriven, error) {
 	w.Helper()
-	return w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, By: "ann", Why: "mended"})
+	return w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, By: "ann", Why: "mended"})
 }
 
-// redriven has a delivery sent again, which must be possible.
-func (w *world) redriven(id notifier.DeliveryID) notifier.DeliveryID {
+// mustRedrive has a delivery sent again, which must be possible.
+func (w *world) mustRedrive(id notifier.DeliveryID) notifier.DeliveryID {
 	w.Helper()
 	got, err := w.redrive(id)
 	if err != nil || got.Already {
@@ -56,19 +56,19 @@ func (w *world) wantConflict(what string, err error, words string) {
 	}
 }
 
-// exhausted accepts one delivery that ends dead: its leases lapse, and no permit was asked for.
-func (w *world) exhausted(key string, o notifier.Order) notifier.Leased {
+// acceptExhausted accepts one delivery that ends dead: its leases lapse, and no permit was asked for.
+func (w *world) acceptExhausted(key string, o notifier.Order) notifier.Leased {
 	w.Helper()
-	in := w.intent(key, o, 1)
+	in := w.newIntent(key, o, 1)
 	in.Deliveries[0].Terms.Retry.MaxUnknown = 0
 	w.accept(in)
 	var l notifier.Leased
 	for range maxAttempts {
-		l = w.again(me)
-		w.pass(leaseFor)
+		l = w.leaseOnlyDue(me)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
 	}
-	if s := w.state(l.ID); s.State != notifier.StateDead {
+	if s := w.deliveryState(l.ID); s.State != notifier.StateDead {
 		w.Fatalf("got %s, want dead", s.State)
 	}
 	return l
@@ -84,45 +84,45 @@ func twiceAtOnce[T any](act func() (T, error)) (got [2]T, errs [2]error) {
 	return got, errs
 }
 
-func acted(at time.Time, act notifier.ActKind, why string) notifier.ActView {
+func newActView(at time.Time, act notifier.ActKind, why string) notifier.ActView {
 	return notifier.ActView{At: at, Act: act, By: "ann", Why: why}
 }
 
 var cancelForRows = []row{
 	{"who cancelled and why is kept once, whatever comes of it", func(w *world) {
 		by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann", Why: "a slip"}
-		w.accept(w.intent("wire", sendFirst, 1))
-		wire := w.again(me)
-		waiting := notifier.DeliveryID{Notification: w.accept(w.intent("waits", sendFirst, 1))[0].ID}
+		w.accept(w.newIntent("wire", sendFirst, 1))
+		wire := w.leaseOnlyDue(me)
+		waiting := notifier.DeliveryID{Notification: w.accept(w.newIntent("waits", sendFirst, 1))[0].ID}
 		at := w.clock.Now()
 		for range 2 {
-			got, err := w.acts().CancelFor(w.ctx, tenant, []notifier.DeliveryID{waiting, wire.ID, wire.ID}, by)
+			got, err := w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{waiting, wire.ID, wire.ID}, by)
 			if err != nil {
 				w.Fatal(err)
 			}
 			late := notifier.Cancelled{ID: wire.ID, TooLate: true, State: notifier.StateSending}
-			diff(w, "cancelled", got, []notifier.Cancelled{{ID: waiting, State: notifier.StateCancelled}, late, late})
-			w.pass(time.Second)
+			wantEqual(w, "cancelled", got, []notifier.Cancelled{{ID: waiting, State: notifier.StateCancelled}, late, late})
+			w.advanceClock(time.Second)
 		}
 		w.wantState(waiting, notifier.StateCancelled, notifier.ReasonOperator, 0)
-		w.giveBack(me, refused(wire.Hold()))
+		w.returnLease(me, transientFailure(wire.Hold()))
 		w.wantState(wire.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 		for _, id := range []notifier.DeliveryID{waiting, wire.ID} {
-			diff(w, "acts", w.state(id).Acts, []notifier.ActView{acted(at, notifier.ActCancel, "a slip")})
+			wantEqual(w, "acts", w.deliveryState(id).Acts, []notifier.ActView{newActView(at, notifier.ActCancel, "a slip")})
 		}
 	}},
 	{"twice at once", func(w *world) {
-		id := w.pending(sendFirst)
+		id := w.acceptPending(sendFirst)
 		got, errs := twiceAtOnce(func() ([]notifier.Cancelled, error) {
-			return w.acts().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+			return w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		})
 		for i := range got {
 			if errs[i] != nil {
 				w.Fatal(errs[i])
 			}
-			diff(w, "cancelled", got[i], []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
+			wantEqual(w, "cancelled", got[i], []notifier.Cancelled{{ID: id, State: notifier.StateCancelled}})
 		}
-		if n := len(w.state(id).Acts); n != 1 {
+		if n := len(w.deliveryState(id).Acts); n != 1 {
 			w.Errorf("got %d acts, want 1", n)
 		}
 	}},
@@ -130,17 +130,17 @@ var cancelForRows = []row{
 
 var resolveRows = []row{
 	{"unknown that a person says was sent is shown as sent", func(w *world) {
-		l := w.lostPermit()
-		w.pass(time.Hour)
+		l := w.losePermit()
+		w.advanceClock(time.Hour)
 		at := w.clock.Now()
 		for _, again := range []bool{false, true} {
 			if already, err := w.resolve(l.ID, true); err != nil || already != again {
 				w.Errorf("got already %v, %v; want %v", already, err, again)
 			}
-			w.pass(time.Second)
+			w.advanceClock(time.Second)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
-		diff(w, "acts", w.state(l.ID).Acts, []notifier.ActView{acted(at, notifier.ActSent, "looked")})
+		wantEqual(w, "acts", w.deliveryState(l.ID).Acts, []notifier.ActView{newActView(at, notifier.ActSent, "looked")})
 		w.wantSettled()
 		_, err := w.resolve(l.ID, false)
 		w.wantConflict("the opposite", err, "the opposite")
@@ -148,13 +148,13 @@ var resolveRows = []row{
 		w.wantConflict("redrive", err, "become known")
 	}},
 	{"unknown that was not sent stays unknown, and no longer waits for anybody", func(w *world) {
-		l := w.lostPermit()
-		w.pass(time.Hour)
+		l := w.losePermit()
+		w.advanceClock(time.Hour)
 		if _, err := w.resolve(l.ID, false); err != nil {
 			w.Fatal(err)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
-		if d := w.state(l.ID); !d.Redrivable(claimFirst) {
+		if d := w.deliveryState(l.ID); !d.Redrivable(claimFirst) {
 			w.Errorf("got %+v, want it redrivable", d)
 		}
 		w.wantSettled()
@@ -162,58 +162,58 @@ var resolveRows = []row{
 		w.wantConflict("the opposite", err, "the opposite")
 	}},
 	{"an hour after the lease ended, or by force", func(w *world) {
-		l := w.lostPermit()
-		w.pass(time.Hour - time.Second)
+		l := w.losePermit()
+		w.advanceClock(time.Hour - time.Second)
 		_, err := w.resolve(l.ID, false)
 		w.wantConflict("too early", err, "less than an hour")
 		for _, dry := range []bool{true, false} {
 			r := notifier.Resolution{ID: l.ID, By: "ann", Force: true, DryRun: dry}
-			if already, err := w.acts().Resolve(w.ctx, tenant, r); err != nil || already {
+			if already, err := w.actionLedger().Resolve(w.ctx, tenant, r); err != nil || already {
 				w.Errorf("by force: got already %v, %v; want it settled", already, err)
 			}
-			if n := len(w.state(l.ID).Acts); (n == 0) != dry {
+			if n := len(w.deliveryState(l.ID).Acts); (n == 0) != dry {
 				w.Errorf("got %d acts after a dry run %v", n, dry)
 			}
 		}
 	}},
 	{"only what ended unknown, and what is still unknown", func(w *world) {
-		id := w.pending(sendFirst)
+		id := w.acceptPending(sendFirst)
 		_, err := w.resolve(id, true)
 		w.wantConflict("pending", err, "not ended")
-		l := w.again(me)
-		w.complete(me, w.sent(l.Hold()))
-		w.pass(time.Hour)
+		l := w.leaseOnlyDue(me)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.advanceClock(time.Hour)
 		_, err = w.resolve(id, true)
 		w.wantConflict("sent", err, "is known")
-		in := w.intent("late", claimFirst, 1)
+		in := w.newIntent("late", claimFirst, 1)
 		w.accept(in)
-		lost := w.again(me)
+		lost := w.leaseOnlyDue(me)
 		w.permit(me, lost.Hold())
-		w.pass(time.Hour)
+		w.advanceClock(time.Hour)
 		w.sweep(false)
-		w.receive(receipt(lost.ID, "p-1", delivered, noReason))
-		w.pass(time.Hour)
+		w.storeReceipt(newReceipt(lost.ID, "p-1", delivered, noReason))
+		w.advanceClock(time.Hour)
 		_, err = w.resolve(lost.ID, false)
 		w.wantConflict("delivered", err, "become known")
 	}},
 	{"another tenant's and unknown ones are not found", func(w *world) {
-		l := w.lostPermit()
-		w.pass(time.Hour)
+		l := w.losePermit()
+		w.advanceClock(time.Hour)
 		for _, c := range []struct {
 			tenant string
 			id     notifier.DeliveryID
 		}{{"other", l.ID}, {tenant, notifier.DeliveryID{Notification: l.ID.Notification, Ordinal: 9}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
-			if _, err := w.acts().Resolve(w.ctx, c.tenant, notifier.Resolution{ID: c.id}); !notFound(err) {
+			if _, err := w.actionLedger().Resolve(w.ctx, c.tenant, notifier.Resolution{ID: c.id}); !isNotFound(err) {
 				w.Errorf("resolve %v of %s: got %v, want it not found", c.id, c.tenant, err)
 			}
-			if _, err := w.acts().Redrive(w.ctx, c.tenant, notifier.Redrive{ID: c.id}); !notFound(err) {
+			if _, err := w.actionLedger().Redrive(w.ctx, c.tenant, notifier.Redrive{ID: c.id}); !isNotFound(err) {
 				w.Errorf("redrive %v of %s: got %v, want it not found", c.id, c.tenant, err)
 			}
 		}
 	}},
 	{"two people at once: the first word stays", func(w *world) {
-		l := w.lostPermit()
-		w.pass(time.Hour)
+		l := w.losePermit()
+		w.advanceClock(time.Hour)
 		words := make(chan bool, 2)
 		words <- true
 		words <- false
@@ -221,7 +221,7 @@ var resolveRows = []row{
 		if (errs[0] == nil) == (errs[1] == nil) {
 			w.Errorf("got %v and %v, want one refused", errs[0], errs[1])
 		}
-		if n := len(w.state(l.ID).Acts); n != 1 {
+		if n := len(w.deliveryState(l.ID).Acts); n != 1 {
 			w.Errorf("got %d words, want 1", n)
 		}
 	}},

@@ -12,7 +12,7 @@ type attachmentLoader interface {
 
 // withFiles returns an intent with one delivery and two attachments.
 func (w *world) withFiles(key, content string) notifier.Intent {
-	in := w.intent(key, notifier.OrderSendFirst, 1)
+	in := w.newIntent(key, notifier.OrderSendFirst, 1)
 	in.Deliveries[0].Terms.Attachments = true
 	in.Attachments = []notifier.Attachment{
 		{Filename: "領収書.pdf", ContentType: "application/pdf", Content: []byte(content)},
@@ -23,23 +23,23 @@ func (w *world) withFiles(key, content string) notifier.Intent {
 
 func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 	w.Helper()
-	got, err := optional[attachmentLoader](w).Attachments(w.ctx, id)
+	got, err := requireCapability[attachmentLoader](w).Attachments(w.ctx, id)
 	if err != nil {
 		w.Fatal(err)
 	}
-	diff(w, "attachments", got, want)
-	diff(w, "listed attachments", len(w.read(id).Attachments), len(want))
+	wantEqual(w, "attachments", got, want)
+	wantEqual(w, "listed attachments", len(w.readNotification(id).Attachments), len(want))
 }
 
 var attachmentRows = []row{
 	{"each notification of a batch keeps its own files", func(w *world) {
-		optional[attachmentLoader](w)
-		intents := []notifier.Intent{w.withFiles("c", "first"), w.intent("b", notifier.OrderSendFirst, 1), w.withFiles("a", "second")}
+		requireCapability[attachmentLoader](w)
+		intents := []notifier.Intent{w.withFiles("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.withFiles("a", "second")}
 		stored := w.accept(intents...)
 		for i, in := range intents {
 			w.wantFiles(stored[i].ID, in.Attachments)
 		}
-		diff(w, "list", w.read(stored[0].ID).Attachments, []notifier.AttachmentView{
+		wantEqual(w, "list", w.readNotification(stored[0].ID).Attachments, []notifier.AttachmentView{
 			{Filename: "領収書.pdf", ContentType: "application/pdf", Size: 5},
 			{Filename: "logo.png", ContentType: "image/png", ContentID: "logo", Size: 2},
 		})
@@ -47,10 +47,10 @@ var attachmentRows = []row{
 		for _, l := range w.lease(3, "worker") {
 			marked[l.Key] = l.Terms.Attachments
 		}
-		diff(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
+		wantEqual(w, "Terms.Attachments", marked, map[string]bool{"a": true, "b": false, "c": true})
 	}},
 	{"erasure removes the files and every copy of the cc list", func(w *world) {
-		in := w.intent("k", notifier.OrderSendFirst, 3)
+		in := w.newIntent("k", notifier.OrderSendFirst, 3)
 		in.Attachments = w.withFiles("k", "private").Attachments
 		for i, role := range []notifier.Role{notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc} {
 			d := &in.Deliveries[i]
@@ -59,15 +59,15 @@ var attachmentRows = []row{
 		id := w.accept(in)[0].ID
 		for _, l := range w.lease(3, me) {
 			w.wantFiles(id, in.Attachments) // an unfinished copy still needs them
-			w.complete(me, w.sent(l.Hold()))
+			w.complete(me, w.sentCompletion(l.Hold()))
 			w.erase(id)
 		}
 		w.wantFiles(id, nil)
-		for _, state := range w.read(id).Deliveries {
+		for _, state := range w.readNotification(id).Deliveries {
 			d, _, err := w.l.Delivery(w.ctx, state.ID)
 			w.noError(err)
-			diff(w, "content", string(d.Content), "")
-			diff(w, "address", d.Address, notifier.Address{})
+			wantEqual(w, "content", string(d.Content), "")
+			wantEqual(w, "address", d.Address, notifier.Address{})
 		}
 	}},
 	{"a replay does not replace the files", func(w *world) {

@@ -24,7 +24,7 @@ func (w *world) noError(err error) {
 
 func (w *world) redriveMany(ids ...notifier.DeliveryID) []action.Result {
 	w.Helper()
-	got, err := optional[bulkLedger](w).RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
+	got, err := requireCapability[bulkLedger](w).RedriveMany(w.ctx, tenant, ids, notifier.Redrive{By: "ann", ExpiresAt: w.clock.Now().Add(time.Hour)})
 	w.noError(err)
 	return got
 }
@@ -36,20 +36,20 @@ var bulkRows = []row{
 			list = append(list, notifier.Suppression{Tenant: tenant, Address: notifier.Address{Value: address}, Cause: notifier.CauseInvalidAddress})
 		}
 		for _, batch := range [][]notifier.Suppression{nil, list, list} {
-			w.noError(optional[bulkLedger](w).SuppressMany(w.ctx, batch))
+			w.noError(requireCapability[bulkLedger](w).SuppressMany(w.ctx, batch))
 		}
 		got, err := w.l.Suppressions(w.ctx, notifier.SuppressionFilter{Tenant: tenant, Limit: 9})
 		w.noError(err)
-		diff(w, "suppressions", len(got), 2)
+		wantEqual(w, "suppressions", len(got), 2)
 	}},
 	{"cancel reports each ended delivery once", func(w *world) {
-		id := w.accept(w.intent("k", sendFirst, 3))[0].ID
+		id := w.accept(w.newIntent("k", sendFirst, 3))[0].ID
 		leased, due := w.lease(2, me), notifier.DeliveryID{Notification: id, Ordinal: 2}
-		w.giveBack(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
+		w.returnLease(me, notifier.Return{Hold: leased[0].Hold(), Reason: notifier.ReasonBackoff, After: time.Minute, Maybe: true})
 		ids := []notifier.DeliveryID{due, leased[1].ID, {Notification: id, Ordinal: 9}, leased[0].ID, due}
-		got, err := optional[bulkLedger](w).CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
+		got, err := requireCapability[bulkLedger](w).CancelMany(w.ctx, tenant, ids, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		w.noError(err)
-		diff(w, "results", got, []action.Cancelled{
+		wantEqual(w, "results", got, []action.Cancelled{
 			{Cancelled: notifier.Cancelled{ID: due, State: notifier.StateCancelled}, Ended: true},
 			{Cancelled: notifier.Cancelled{ID: leased[1].ID, State: notifier.StateSending, TooLate: true}},
 			{Cancelled: notifier.Cancelled{ID: leased[0].ID, State: notifier.StateCancelled}, Ended: true, Maybe: 1},
@@ -59,35 +59,35 @@ var bulkRows = []row{
 	{"siblings, duplicates, rejections and two days in one commit", func(w *world) {
 		var ids []notifier.DeliveryID
 		for _, key := range []string{"a", "b"} {
-			w.accept(w.intent(key, claimFirst, 2))
+			w.accept(w.newIntent(key, claimFirst, 2))
 			for _, l := range w.lease(2, me) {
 				w.permit(me, l.Hold())
-				w.complete(me, rejection(l.Hold(), notifier.ReasonRefused))
+				w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonRefused))
 				ids = append(ids, l.ID)
 			}
-			w.pass(24 * time.Hour)
+			w.advanceClock(24 * time.Hour)
 		}
-		resolved, err := optional[bulkLedger](w).ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
+		resolved, err := requireCapability[bulkLedger](w).ResolveMany(w.ctx, tenant, []notifier.DeliveryID{ids[0], ids[1], ids[2], ids[0]}, notifier.Resolution{By: "ann"})
 		w.noError(err)
-		diff(w, "resolutions", resolved, []action.Result{3: {Redriven: notifier.Redriven{Already: true}}})
+		wantEqual(w, "resolutions", resolved, []action.Result{3: {Redriven: notifier.Redriven{Already: true}}})
 		got := w.redriveMany(append(ids, ids[1], notifier.DeliveryID{})...)
-		diff(w, "ordinals", []uint16{got[0].ID.Ordinal, got[1].ID.Ordinal, got[2].ID.Ordinal}, []uint16{2, 3, 2})
+		wantEqual(w, "ordinals", []uint16{got[0].ID.Ordinal, got[1].ID.Ordinal, got[2].ID.Ordinal}, []uint16{2, 3, 2})
 		w.wantConflict("unresolved", got[3].Err, "first resolve")
-		diff(w, "duplicate", got[4].Redriven, notifier.Redriven{ID: got[1].ID, Already: true})
-		diff(w, "not found", notFound(got[5].Err), true)
+		wantEqual(w, "duplicate", got[4].Redriven, notifier.Redriven{ID: got[1].ID, Already: true})
+		wantEqual(w, "not found", isNotFound(got[5].Err), true)
 		leased := w.lease(9, me)
-		diff(w, "leases", len(leased), 3)
-		diff(w, "lane", got[0].Lane, leased[0].Lane)
+		wantEqual(w, "leases", len(leased), 3)
+		wantEqual(w, "lane", got[0].Lane, leased[0].Lane)
 	}},
 	{"claim_first redrives only one hop of a route", func(w *world) {
-		id := w.accept(w.routed(claimFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		for range 2 {
-			w.complete(me, rejection(w.inFlight(), notifier.ReasonBadContent))
-			w.advance(id, nil)
+			w.complete(me, rejectedCompletion(w.inFlight(), notifier.ReasonBadContent))
+			w.advanceRoute(id, nil)
 		}
 		got := w.redriveMany(notifier.DeliveryID{Notification: id}, notifier.DeliveryID{Notification: id, Ordinal: 1})
 		w.noError(got[0].Err)
-		diff(w, "second hop", got[1].Already, true)
+		wantEqual(w, "second hop", got[1].Already, true)
 		w.wantRoute(id, "rejected/bad_content", "rejected/bad_content", hopDue, hopWaiting)
 	}},
 }

@@ -22,58 +22,58 @@ const invalidText = "550 \xff\x00 no"
 
 var completeRows = []row{
 	{"an outcome is recorded despite invalid provider text", func(w *world) {
-		l := w.leased(sendFirst)
-		c := w.sent(l.Hold())
+		l := w.acceptLeased(sendFirst)
+		c := w.sentCompletion(l.Hold())
 		c.Attempt.ProviderStatus, c.Attempt.ProviderID = invalidText, invalidText
 		if s := w.complete(me, c); s.Verdict != notifier.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
-		w.read(l.ID.Notification)
+		w.readNotification(l.ID.Notification)
 	}},
 	{"a claim_first delivery can end without a call, as after a tombstone", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		c := notifier.Completion{Hold: l.Hold(), State: notifier.StateUnknown, Reason: notifier.ReasonWorkerLost}
-		diff(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
+		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason})
 	}},
 	{"a sent delivery is finished and records its attempt", func(w *world) {
-		l := w.permitted()
-		w.pass(2 * time.Second)
-		c := w.sent(l.Hold())
-		w.pass(time.Second)
-		diff(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StateSent})
+		l := w.acceptPermitted()
+		w.advanceClock(2 * time.Second)
+		c := w.sentCompletion(l.Hold())
+		w.advanceClock(time.Second)
+		wantEqual(w, "settled", w.complete(me, c), notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StateSent})
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		started, finished := c.Attempt.StartedAt, w.clock.Now()
-		diff(w, "attempts", w.state(l.ID).Attempts, []notifier.AttemptView{{
+		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-1", Worker: string(me),
 		}})
 		w.wantNone("finished deliveries", w.lease(10, you))
 	}},
 	{"send-first needs no permit", func(w *world) {
-		l := w.leased(sendFirst)
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictDone {
+		l := w.acceptLeased(sendFirst)
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
 	{"a retry returns VerdictAlready", func(w *world) {
-		l := w.permitted()
-		w.complete(me, w.sent(l.Hold()))
-		w.pass(time.Hour)
-		diff(w, "settled", w.complete(me, w.sent(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StateSent})
-		if d := w.state(l.ID); len(d.Attempts) != 1 || d.PossibleEffects != 1 {
+		l := w.acceptPermitted()
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.advanceClock(time.Hour)
+		wantEqual(w, "settled", w.complete(me, w.sentCompletion(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StateSent})
+		if d := w.deliveryState(l.ID); len(d.Attempts) != 1 || d.PossibleEffects != 1 {
 			w.Errorf("got %d attempts and %d effects, want one", len(d.Attempts), d.PossibleEffects)
 		}
 	}},
 	{"twice in one batch it is done once", func(w *world) {
-		l := w.permitted()
-		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sent(l.Hold()), w.sent(l.Hold())})
+		l := w.acceptPermitted()
+		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l.Hold()), w.sentCompletion(l.Hold())})
 		if err != nil || got[0].Verdict != notifier.VerdictDone || got[1].Verdict != notifier.VerdictAlready {
 			w.Errorf("got %+v, %v; want done, already", got, err)
 		}
 	}},
 	{"another's delivery, another fence and an unknown one are fenced", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		for _, c := range []struct {
 			owner notifier.Owner
 			hold  notifier.Hold
@@ -83,59 +83,59 @@ var completeRows = []row{
 			{me, notifier.Hold{ID: l.ID, Fence: l.Fence - 1}},
 			{me, notifier.Hold{ID: notifier.DeliveryID{Notification: l.ID.Notification, Ordinal: 7}, Fence: 1}},
 		} {
-			if v := w.complete(c.owner, w.sent(c.hold)).Verdict; v != notifier.VerdictFenced {
+			if v := w.complete(c.owner, w.sentCompletion(c.hold)).Verdict; v != notifier.VerdictFenced {
 				w.Errorf("%s %v: got %v, want fenced", c.owner, c.hold, v)
 			}
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
 	{"after the sweep it is fenced, though the row has my name", func(w *world) {
-		l := w.permitted()
-		w.pass(permitFor)
+		l := w.acceptPermitted()
+		w.advanceClock(permitFor)
 		w.sweep(false)
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"after the sweep and another's end it is fenced", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("waiting again: got %v, want fenced", v)
 		}
-		other := w.again(you)
-		w.complete(you, w.sent(other.Hold()))
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		other := w.leaseOnlyDue(you)
+		w.complete(you, w.sentCompletion(other.Hold()))
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("finished: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 	}},
 	{"after a return it is fenced", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold(), Record: true})
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold(), Record: true})
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
 	{"a lapsed lease that was not swept may still be completed", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(10 * leaseFor)
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictDone {
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(10 * leaseFor)
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},
 	{"an end without a call has no attempt and no effect", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
-		if d := w.state(l.ID); len(d.Attempts) != 0 {
+		if d := w.deliveryState(l.ID); len(d.Attempts) != 0 {
 			w.Errorf("got attempts %+v, want none", d.Attempts)
 		}
 	}},
 	{"a call whose outcome is unknown is a possible effect, a refused one is none", func(w *world) {
-		w.accept(w.intent("k", claimFirst, 2))
+		w.accept(w.newIntent("k", claimFirst, 2))
 		l := w.lease(2, me)
 		for i := range l {
 			w.permit(me, l[i].Hold())
@@ -148,19 +148,19 @@ var completeRows = []row{
 		w.wantState(l[1].ID, notifier.StateRejected, notifier.ReasonInvalidAddress, 0)
 	}},
 	{"a state that is no end is refused and writes nothing", func(w *world) {
-		w.accept(w.intent("k", sendFirst, 2))
+		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		for _, s := range []notifier.State{notifier.StatePending, notifier.StateSending, ""} {
-			if _, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sent(l[0].Hold()), {Hold: l[1].Hold(), State: s}}); err == nil {
+			if _, err := w.l.Complete(w.ctx, me, []notifier.Completion{w.sentCompletion(l[0].Hold()), {Hold: l[1].Hold(), State: s}}); err == nil {
 				w.Errorf("state %q: got no error", s)
 			}
 		}
 		w.wantState(l[0].ID, notifier.StateSending, notifier.ReasonNone, 1)
 	}},
 	{"an unchanged clock and a clock set back do not matter", func(w *world) {
-		l := w.permitted()
-		w.pass(-time.Hour)
-		if v := w.complete(me, w.sent(l.Hold())).Verdict; v != notifier.VerdictDone {
+		l := w.acceptPermitted()
+		w.advanceClock(-time.Hour)
+		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("got %v, want done", v)
 		}
 	}},

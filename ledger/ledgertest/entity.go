@@ -13,8 +13,8 @@ type admitter interface {
 	Admit(context.Context, *notifier.Delivery) (notifier.Reason, error)
 }
 
-// optional returns a capability that only the built-in ledgers need to have.
-func optional[T any](w *world) T {
+// requireCapability returns a capability that only the built-in ledgers need to have.
+func requireCapability[T any](w *world) T {
 	w.Helper()
 	capability, ok := w.l.(T)
 	if !ok {
@@ -23,10 +23,10 @@ func optional[T any](w *world) T {
 	return capability
 }
 
-// versioned returns an intent for a version of the suite's entity.
-func (w *world) versioned(key string, version int64) notifier.Intent {
-	optional[admitter](w)
-	in := w.intent(key, sendFirst, 1)
+// versionedIntent returns an intent for a version of the suite's entity.
+func (w *world) versionedIntent(key string, version int64) notifier.Intent {
+	requireCapability[admitter](w)
+	in := w.newIntent(key, sendFirst, 1)
 	in.Entity, in.Version, in.Deliveries[0].Terms.Versioned = [32]byte{42}, version, true
 	return in
 }
@@ -34,7 +34,7 @@ func (w *world) versioned(key string, version int64) notifier.Intent {
 func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	w.Helper()
 	for range 2 { // Admit is idempotent
-		if got, err := optional[admitter](w).Admit(w.ctx, &l.Delivery); err != nil || got != want {
+		if got, err := requireCapability[admitter](w).Admit(w.ctx, &l.Delivery); err != nil || got != want {
 			w.Fatalf("admit %s: got %q, %v; want %q", l.Key, got, err, want)
 		}
 	}
@@ -44,7 +44,7 @@ func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 func (w *world) wantNewest(n int, key string) {
 	w.Helper()
 	leased := w.lease(100, me)
-	diff(w, "leased", len(leased), n)
+	wantEqual(w, "leased", len(leased), n)
 	for _, l := range leased {
 		want := notifier.ReasonStale
 		if l.Key == key {
@@ -56,14 +56,14 @@ func (w *world) wantNewest(n int, key string) {
 
 var entityRows = []row{
 	{"the first of the highest versions wins, within and across batches", func(w *world) {
-		w.accept(w.versioned("a", 1), w.versioned("c", 3), w.versioned("b", 3), w.versioned("d", 2))
-		w.accept(w.versioned("e", 3))
+		w.accept(w.versionedIntent("a", 1), w.versionedIntent("c", 3), w.versionedIntent("b", 3), w.versionedIntent("d", 2))
+		w.accept(w.versionedIntent("e", 3))
 		w.wantNewest(5, "c")
 	}},
 	{"the highest of concurrent versions wins", func(w *world) {
 		var accepts sync.WaitGroup
 		for v := 1; v <= 5; v++ {
-			in := []notifier.Intent{w.versioned(strconv.Itoa(v), int64(v))}
+			in := []notifier.Intent{w.versionedIntent(strconv.Itoa(v), int64(v))}
 			accepts.Go(func() {
 				if _, err := w.l.Accept(w.ctx, in); err != nil {
 					w.Error(err)
@@ -74,62 +74,62 @@ var entityRows = []row{
 		w.wantNewest(5, "5")
 	}},
 	{"a reused key does not raise the version", func(w *world) {
-		w.accept(w.versioned("a", 1))
-		w.accept(w.versioned("a", 9), w.versioned("b", 2))
+		w.accept(w.versionedIntent("a", 1))
+		w.accept(w.versionedIntent("a", 9), w.versionedIntent("b", 2))
 		w.wantNewest(2, "b")
 	}},
 	{"versions outlive idempotency keys", func(w *world) {
-		w.accept(w.versioned("a", 2))
-		w.complete(me, w.sent(w.hold(me)))
-		w.pass(keepFor + 2*expiry)
+		w.accept(w.versionedIntent("a", 2))
+		w.complete(me, w.sentCompletion(w.leaseHold(me)))
+		w.advanceClock(keepFor + 2*expiry)
 		w.sweep(false)
-		w.accept(w.versioned("a", 2), w.versioned("b", 1))
+		w.accept(w.versionedIntent("a", 2), w.versionedIntent("b", 1))
 		w.wantNewest(2, "")
 	}},
 	{"a newer version waits for an attempt in flight on its channel", func(w *world) {
-		w.accept(w.versioned("a", 1))
-		w.wantAdmit(w.again(me), notifier.ReasonNone)
-		w.pass(leaseFor / 2)
-		w.accept(w.versioned("b", 2))
-		newer := w.again(you)
+		w.accept(w.versionedIntent("a", 1))
+		w.wantAdmit(w.leaseOnlyDue(me), notifier.ReasonNone)
+		w.advanceClock(leaseFor / 2)
+		w.accept(w.versionedIntent("b", 2))
+		newer := w.leaseOnlyDue(you)
 		w.wantAdmit(newer, notifier.ReasonEntityBusy)
 		bySMS := newer
 		bySMS.Lane = smsLane
 		w.wantAdmit(bySMS, notifier.ReasonNone)
-		other := w.versioned("other", 1)
+		other := w.versionedIntent("other", 1)
 		other.Entity[0]++
 		w.accept(other)
-		w.wantAdmit(w.again(you), notifier.ReasonNone)
+		w.wantAdmit(w.leaseOnlyDue(you), notifier.ReasonNone)
 
-		w.pass(leaseFor / 2)
+		w.advanceClock(leaseFor / 2)
 		w.wantAdmit(newer, notifier.ReasonEntityBusy) // an expired lease can still be renewed
 		w.sweep(false)
 		w.wantAdmit(newer, notifier.ReasonNone)
-		w.wantAdmit(w.again(me), notifier.ReasonStale)
+		w.wantAdmit(w.leaseOnlyDue(me), notifier.ReasonStale)
 	}},
 	{"a permit blocks a newer version for one lease only", func(w *world) {
-		in := w.versioned("a", 1)
+		in := w.versionedIntent("a", 1)
 		in.Order, in.Deliveries[0].Order = claimFirst, claimFirst
 		w.accept(in)
-		older := w.again(me)
+		older := w.leaseOnlyDue(me)
 		w.wantAdmit(older, notifier.ReasonNone)
-		w.pass(leaseFor / 2)
+		w.advanceClock(leaseFor / 2)
 		if granted, err := w.l.Permit(w.ctx, me, []notifier.Permit{{Hold: older.Hold(), For: 10 * leaseFor}}); err != nil || !granted[0] {
 			w.Fatalf("permit: %v, %v", granted, err)
 		}
-		w.accept(w.versioned("b", 2))
-		newer := w.again(you)
-		w.pass(leaseFor/2 - time.Microsecond)
+		w.accept(w.versionedIntent("b", 2))
+		newer := w.leaseOnlyDue(you)
+		w.advanceClock(leaseFor/2 - time.Microsecond)
 		w.wantAdmit(newer, notifier.ReasonEntityBusy)
-		w.pass(time.Microsecond)
+		w.advanceClock(time.Microsecond)
 		w.wantAdmit(newer, notifier.ReasonNone)
 	}},
 	{"the redrive of a superseded version is stale", func(w *world) {
-		w.accept(w.versioned("a", 1))
-		h := w.hold(me)
-		w.complete(me, rejection(h, notifier.ReasonBadContent))
-		w.accept(w.versioned("b", 2))
-		w.redriven(h.ID)
+		w.accept(w.versionedIntent("a", 1))
+		h := w.leaseHold(me)
+		w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
+		w.accept(w.versionedIntent("b", 2))
+		w.mustRedrive(h.ID)
 		w.wantNewest(2, "b")
 	}},
 }

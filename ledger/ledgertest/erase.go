@@ -19,15 +19,15 @@ type eraser interface {
 
 func (w *world) erase(ids ...notifier.ID) []notifier.ID {
 	w.Helper()
-	unfinished, err := optional[eraser](w).Erase(w.ctx, ids)
+	unfinished, err := requireCapability[eraser](w).Erase(w.ctx, ids)
 	w.noError(err)
 	return unfinished
 }
 
 func (w *world) hasContent(id notifier.DeliveryID) bool {
 	w.Helper()
-	_, err := optional[eraser](w).Content(w.ctx, tenant, id)
-	if !notFound(err) {
+	_, err := requireCapability[eraser](w).Content(w.ctx, tenant, id)
+	if !isNotFound(err) {
 		w.noError(err)
 	}
 	return err == nil
@@ -36,8 +36,8 @@ func (w *world) hasContent(id notifier.DeliveryID) bool {
 // acceptRejected stores a rejected delivery, which can be redriven.
 func (w *world) acceptRejected(key string) notifier.DeliveryID {
 	w.accept(w.withFiles(key, "receipt"))
-	h := w.hold(me)
-	w.complete(me, rejection(h, notifier.ReasonBadContent))
+	h := w.leaseHold(me)
+	w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 	return h.ID
 }
 
@@ -47,36 +47,36 @@ var erasureRows = []row{
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
 		attempt := notifier.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
-		first := w.hold(me)
-		w.giveBack(me, notifier.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
-		w.witness(me, notifier.Evidence{Hold: first, Kind: notifier.EvidenceLate, Attempt: attempt})
-		h := w.hold(me)
-		diff(w, "unfinished", w.erase(id), []notifier.ID{id})
-		diff(w, "content in flight", w.hasContent(h.ID), true)
+		first := w.leaseHold(me)
+		w.returnLease(me, notifier.Return{Hold: first, Reason: notifier.ReasonBackoff, Maybe: true, Attempt: attempt})
+		w.storeEvidence(me, notifier.Evidence{Hold: first, Kind: notifier.EvidenceLate, Attempt: attempt})
+		h := w.leaseHold(me)
+		wantEqual(w, "unfinished", w.erase(id), []notifier.ID{id})
+		wantEqual(w, "content in flight", w.hasContent(h.ID), true)
 		w.complete(me, notifier.Completion{Hold: h, State: notifier.StateUnknown, Reason: notifier.ReasonReplyLost, Called: true, Attempt: attempt})
-		_, err := w.acts().Resolve(w.ctx, tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
+		_, err := w.actionLedger().Resolve(w.ctx, tenant, notifier.Resolution{ID: h.ID, Force: true, Why: "private"})
 		w.noError(err)
 
-		diff(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
-		w.witness(me, notifier.Evidence{Hold: h, Kind: notifier.EvidenceLate, Attempt: attempt})
-		if shown, err := json.Marshal(w.read(id)); err != nil || strings.Contains(string(shown), "private") {
+		wantEqual(w, "unfinished", append(w.erase(id), w.erase(id)...), nil)
+		w.storeEvidence(me, notifier.Evidence{Hold: h, Kind: notifier.EvidenceLate, Attempt: attempt})
+		if shown, err := json.Marshal(w.readNotification(id)); err != nil || strings.Contains(string(shown), "private") {
 			w.Errorf("got %s, %v, want no personal data", shown, err)
 		}
 		d, _, err := w.l.Delivery(w.ctx, h.ID)
 		w.noError(err)
-		diff(w, "address", d.Address, notifier.Address{})
+		wantEqual(w, "address", d.Address, notifier.Address{})
 		w.wantState(h.ID, notifier.StateUnknown, notifier.ReasonReplyLost, 2)
 		w.wantFiles(id, nil)
 		lookups, err := w.l.Unsettled(w.ctx, w.clock.Now().Add(-time.Hour), 9)
 		w.noError(err)
-		diff(w, "lookups", len(lookups), 0)
+		wantEqual(w, "lookups", len(lookups), 0)
 		_, err = w.redrive(h.ID)
 		w.wantConflict("redrive", err, "content has been removed")
-		diff(w, "replayed", w.accept(in)[0].Replayed, true)
+		wantEqual(w, "replayed", w.accept(in)[0].Replayed, true)
 		w.wantNone("after the replay", w.lease(9, me))
 	}},
 	{"either a redrive or a concurrent erasure wins", func(w *world) {
-		optional[eraser](w)
+		requireCapability[eraser](w)
 		for _, key := range strings.Split("abcdefgh", "") {
 			id := w.acceptRejected(key)
 			var redriving sync.WaitGroup
@@ -86,20 +86,20 @@ var erasureRows = []row{
 			redriving.Wait()
 			if erased {
 				w.wantConflict("redrive", err, "content has been removed")
-			} else if l := w.again(me); len(l.Content) == 0 || l.Address.Value == "" {
+			} else if l := w.leaseOnlyDue(me); len(l.Content) == 0 || l.Address.Value == "" {
 				w.Errorf("the redrive is empty: %+v", l)
 			}
 		}
 	}},
 	{"content expires one period after the last delivery ends", func(w *world) {
 		early, late := w.acceptRejected("early"), w.acceptRejected("late")
-		redrive := w.redriven(late)
+		redrive := w.mustRedrive(late)
 		after := func(d time.Duration, want ...bool) {
 			w.Helper()
-			w.pass(d)
-			_, err := optional[eraser](w).ExpireContent(w.ctx, time.Hour)
+			w.advanceClock(d)
+			_, err := requireCapability[eraser](w).ExpireContent(w.ctx, time.Hour)
 			w.noError(err)
-			diff(w, "content", []bool{w.hasContent(early), w.hasContent(late), w.hasContent(redrive)}, want)
+			wantEqual(w, "content", []bool{w.hasContent(early), w.hasContent(late), w.hasContent(redrive)}, want)
 		}
 		after(59*time.Minute, true, true, true)
 		after(2*time.Minute, false, true, true)
@@ -108,6 +108,6 @@ var erasureRows = []row{
 		after(59*time.Minute, false, true, true)
 		after(time.Minute, false, false, false)
 		w.wantFiles(late.Notification, nil)
-		diff(w, "recipient", w.read(early.Notification).Recipient, "u_42")
+		wantEqual(w, "recipient", w.readNotification(early.Notification).Recipient, "u_42")
 	}},
 }

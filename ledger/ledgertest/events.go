@@ -40,10 +40,10 @@ func (w *feedWorld) sendNotifications(tenant string, n int) {
 	w.Helper()
 	for range n {
 		w.keys++
-		in := w.intent(fmt.Sprint("k", w.keys), sendFirst, 1)
+		in := w.newIntent(fmt.Sprint("k", w.keys), sendFirst, 1)
 		in.Tenant = tenant
 		w.accept(in)
-		w.complete(me, w.sent(w.hold(me)))
+		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 	}
 }
 
@@ -72,7 +72,7 @@ func (w *feedWorld) wantEvents(cursor string, want ...string) {
 	for _, e := range w.readEvents(cursor, 100).Events {
 		got = append(got, fmt.Sprint(e.Sequence, " ", e.State))
 	}
-	diff(w.world, "events", got, want)
+	wantEqual(w.world, "events", got, want)
 }
 
 func (w *feedWorld) wantCursorError(cursor string, code notifier.Code) {
@@ -86,7 +86,7 @@ func (w *feedWorld) wantTrimmed(limit, want int) {
 	w.Helper()
 	got, err := w.log.TrimEvents(w.ctx, limit)
 	w.mustSucceed(err)
-	diff(w.world, "trimmed events", got, want)
+	wantEqual(w.world, "trimmed events", got, want)
 }
 
 func (w *feedWorld) leasePush() *feed.Push {
@@ -106,47 +106,47 @@ func (w *feedWorld) feedStatus() feed.Status {
 
 var eventRows = []row{
 	{"only an invalid address is shown", withFeed(func(w *feedWorld) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		w.wantEvents("")
-		w.complete(me, w.sent(l.Hold()))
+		w.complete(me, w.sentCompletion(l.Hold()))
 		sent := notifier.Event{Sequence: 1, At: w.clock.Now(), Notification: l.ID.Notification, Delivery: l.ID, Type: "order_shipped",
 			Channel: lane.Channel, Account: lane.Account, State: notifier.StateSent, Key: "k", Recipient: "u_42"}
-		w.pass(time.Second)
-		diff(w.world, "publish lag", w.feedStatus().PublishLag, time.Second)
+		w.advanceClock(time.Second)
+		wantEqual(w.world, "publish lag", w.feedStatus().PublishLag, time.Second)
 		sent.ID = w.readEvents("", 10).NextCursor
-		w.receive(receipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
+		w.storeReceipt(newReceipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
 		page, bounced := w.readEvents("", 10), sent
 		bounced.ID, bounced.Sequence, bounced.At = page.NextCursor, 2, w.clock.Now()
 		bounced.State, bounced.Reason, bounced.Address = rejected, notifier.ReasonInvalidAddress, "token-of-k-a"
-		diff(w.world, "events", page.Events, []notifier.Event{sent, bounced})
+		wantEqual(w.world, "events", page.Events, []notifier.Event{sent, bounced})
 	})},
 	{"evidence produces an event only if it changes a finished delivery", withFeed(func(w *feedWorld) {
-		l := w.leased(sendFirst)
-		r := receipt(l.ID, "p-1", delivered, noReason)
-		w.receive(r)
+		l := w.acceptLeased(sendFirst)
+		r := newReceipt(l.ID, "p-1", delivered, noReason)
+		w.storeReceipt(r)
 		w.wantEvents("")
-		w.complete(me, w.sent(l.Hold()))
+		w.complete(me, w.sentCompletion(l.Hold()))
 		w.wantEvents("", "1 delivered")
-		w.receive(receipt(l.ID, "p-1", notifier.StateSent, noReason))
+		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateSent, noReason))
 		w.wantEvents("", "1 delivered")
 		r.Complaint = true
-		w.receive(r)
+		w.storeReceipt(r)
 		w.wantEvents("", "1 delivered", "2 delivered")
-		diff(w.world, "complaint", w.readEvents("", 10).Events[1].Complaint, true)
+		wantEqual(w.world, "complaint", w.readEvents("", 10).Events[1].Complaint, true)
 	})},
 	{"the sweep, resolutions, redrives and cancellations are captured", withFeed(func(w *feedWorld) {
-		unknown := w.permitted()
+		unknown := w.acceptPermitted()
 		w.sweep(true)
 		w.publishAll()
-		w.pass(2 * time.Hour)
+		w.advanceClock(2 * time.Hour)
 		_, err := w.resolve(unknown.ID, true)
 		w.mustSucceed(err)
 		w.publishAll()
-		dead := w.exhausted("dead", sendFirst)
+		dead := w.acceptExhausted("dead", sendFirst)
 		w.publishAll()
-		w.cancel(w.redriven(dead.ID))
+		w.cancel(w.mustRedrive(dead.ID))
 		w.wantEvents("", "1 unknown", "2 sent", "3 dead", "4 cancelled")
-		diff(w.world, "key of the redrive", w.readEvents("", 10).Events[3].Key, "dead")
+		wantEqual(w.world, "key of the redrive", w.readEvents("", 10).Events[3].Key, "dead")
 	})},
 	{"tenants have separate feeds", withFeed(func(w *feedWorld) {
 		w.mustSucceed(w.log.RegisterFeeds(w.ctx, []string{"bank"}))
@@ -156,7 +156,7 @@ var eventRows = []row{
 		w.wantEvents("", "1 sent", "2 sent")
 		bank, err := w.log.Events(w.ctx, "bank", "", 10)
 		w.mustSucceed(err)
-		diff(w.world, "events of the other tenant", len(bank.Events), 1)
+		wantEqual(w.world, "events of the other tenant", len(bank.Events), 1)
 		w.wantCursorError(bank.NextCursor, notifier.CodeCursorExpired)
 	})},
 	{"cursors", withFeed(func(w *feedWorld) {
@@ -164,10 +164,10 @@ var eventRows = []row{
 		w.sendNotifications(tenant, 3)
 		first := w.readEvents(start, 2)
 		last := w.readEvents(first.NextCursor, 1)
-		diff(w.world, "has more", []bool{first.HasMore, last.HasMore}, []bool{true, false})
+		wantEqual(w.world, "has more", []bool{first.HasMore, last.HasMore}, []bool{true, false})
 		w.wantEvents(first.Events[0].ID, "2 sent", "3 sent")
 		for _, cursor := range []string{feed.Latest, last.NextCursor} {
-			diff(w.world, "end of the feed", w.readEvents(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
+			wantEqual(w.world, "end of the feed", w.readEvents(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
 		}
 		// A restored ledger has other events under these numbers, or none.
 		for sequence := range int64(5) {
@@ -180,50 +180,50 @@ var eventRows = []row{
 	{"trimming expires only cursors that missed an event", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 3)
 		all := w.readEvents("", 10).Events
-		w.pass(feed.Retention)
+		w.advanceClock(feed.Retention)
 		w.wantTrimmed(10, 0)
-		w.pass(time.Second)
+		w.advanceClock(time.Second)
 		w.wantTrimmed(2, 2)
 		w.wantCursorError(all[0].ID, notifier.CodeCursorExpired)
 		w.wantEvents(all[1].ID, "3 sent")
 		w.wantEvents("", "3 sent")
 		w.wantTrimmed(2, 1)
 		w.wantEvents(all[2].ID)
-		diff(w.world, "latest cursor", w.readEvents(feed.Latest, 1).NextCursor, all[2].ID)
+		wantEqual(w.world, "latest cursor", w.readEvents(feed.Latest, 1).NextCursor, all[2].ID)
 	})},
 	{"trimming keeps the backlog of a failing webhook", withFeed(func(w *feedWorld) {
 		w.sendNotifications(tenant, 4)
 		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
-		w.pass(2 * feed.Retention)
+		w.advanceClock(2 * feed.Retention)
 		w.mustSucceed(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
 		w.wantTrimmed(10, 3)
 		w.wantEvents(w.leasePush().After.String(), "4 sent")
-		w.pass(2 * feed.Retention) // the webhook was removed from the configuration
+		w.advanceClock(2 * feed.Retention) // the webhook was removed from the configuration
 		w.wantTrimmed(10, 1)
 	})},
 	{"a webhook keeps its events until it is acknowledged", withFeed(func(w *feedWorld) {
-		diff(w.world, "lease without events", w.leasePush(), nil)
+		wantEqual(w.world, "lease without events", w.leasePush(), nil)
 		w.sendNotifications(tenant, 2)
 		lost := w.leasePush()
 		w.sendNotifications(tenant, 4)
 		w.mustSucceed(w.log.RenewPush(w.ctx, lost, 2*leaseFor))
-		w.pass(leaseFor)
-		diff(w.world, "lease while renewed", w.leasePush(), nil)
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
+		wantEqual(w.world, "lease while renewed", w.leasePush(), nil)
+		w.advanceClock(leaseFor)
 		failed := w.leasePush()
 		w.mustSucceed(w.log.AckPush(w.ctx, lost))
 		for range 2 {
 			w.mustSucceed(w.log.FailPush(w.ctx, failed, "503", time.Second))
 		}
-		diff(w.world, "status", w.feedStatus(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
+		wantEqual(w.world, "status", w.feedStatus(), feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{
 			tenant: {Pending: 6, PushLag: 2 * leaseFor, Leased: true, Failures: 1, LastError: "503"}}})
-		diff(w.world, "lease during the backoff", w.leasePush(), nil)
-		w.pass(time.Second)
+		wantEqual(w.world, "lease during the backoff", w.leasePush(), nil)
+		w.advanceClock(time.Second)
 		for _, want := range [][3]int{{0, 2, 1}, {2, 3, 0}, {5, 1, 0}} {
 			p := w.leasePush()
-			diff(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
+			wantEqual(w.world, "position, count and failures", [3]int{int(p.After.Sequence), p.Count, p.Failures}, want)
 			w.mustSucceed(w.log.AckPush(w.ctx, p))
 		}
-		diff(w.world, "status", w.feedStatus().Tenants[tenant], feed.PushStatus{})
+		wantEqual(w.world, "status", w.feedStatus().Tenants[tenant], feed.PushStatus{})
 	})},
 }

@@ -18,11 +18,11 @@ func lateUnsent(l *notifier.Leased) notifier.Evidence {
 	}}
 }
 
-// lostPermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
-func (w *world) lostPermit() notifier.Leased {
+// losePermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
+func (w *world) losePermit() notifier.Leased {
 	w.Helper()
-	l := w.permitted()
-	w.pass(permitFor)
+	l := w.acceptPermitted()
+	w.advanceClock(permitFor)
 	w.sweep(false)
 	w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	return l
@@ -30,45 +30,45 @@ func (w *world) lostPermit() notifier.Leased {
 
 var evidenceRows = []row{
 	{"an unknown that was sent after all is shown as sent", func(w *world) {
-		l := w.lostPermit()
+		l := w.losePermit()
 		started := w.clock.Now()
-		w.pass(time.Second)
-		w.witness(me, lateSent(&l, started))
+		w.advanceClock(time.Second)
+		w.storeEvidence(me, lateSent(&l, started))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		at := w.clock.Now()
-		got := w.state(l.ID).Attempts
-		diff(w, "late attempt", got[len(got)-1], notifier.AttemptView{
+		got := w.deliveryState(l.ID).Attempts
+		wantEqual(w, "late attempt", got[len(got)-1], notifier.AttemptView{
 			Fence: l.Fence, StartedAt: &started, FinishedAt: &at, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-late",
 			Worker: string(me), Late: true,
 		})
-		if n := w.read(l.ID.Notification); n.State != notifier.StateSent || n.Counts[notifier.StateSent] != 1 {
+		if n := w.readNotification(l.ID.Notification); n.State != notifier.StateSent || n.Counts[notifier.StateSent] != 1 {
 			w.Errorf("got %q, %v; want sent", n.State, n.Counts)
 		}
 	}},
 	{"late proof of not sending removes the possible effect but stays unknown", func(w *world) {
-		l := w.lostPermit()
-		w.witness(me, lateUnsent(&l))
+		l := w.losePermit()
+		w.storeEvidence(me, lateUnsent(&l))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 0)
 	}},
 	{"a late rejection leaves the outcome unknown", func(w *world) {
-		l := w.lostPermit()
+		l := w.losePermit()
 		e := lateSent(&l, w.clock.Now())
 		e.Attempt.Outcome = notifier.OutcomeRejected
-		w.witness(me, e)
+		w.storeEvidence(me, e)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"evidence does not change the queue", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.witness(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
-		next := w.again(you)
-		w.complete(you, w.sent(next.Hold()))
-		w.witness(me, lateSent(&l, w.clock.Now()))
+		next := w.leaseOnlyDue(you)
+		w.complete(you, w.sentCompletion(next.Hold()))
+		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 		late := 0
-		for _, a := range w.state(l.ID).Attempts {
+		for _, a := range w.deliveryState(l.ID).Attempts {
 			if a.Late {
 				late++
 			}
@@ -78,30 +78,30 @@ var evidenceRows = []row{
 		}
 	}},
 	{"a lapsed send-first attempt that sent nothing is no effect", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.witness(me, lateUnsent(&l))
+		w.storeEvidence(me, lateUnsent(&l))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
 	{"a timeline is in the order of the fences", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		next := w.again(you)
-		w.giveBack(you, refused(next.Hold()))
-		w.pass(time.Second)
-		w.witness(me, lateSent(&l, w.clock.Now()))
-		w.again(me)
+		next := w.leaseOnlyDue(you)
+		w.returnLease(you, transientFailure(next.Hold()))
+		w.advanceClock(time.Second)
+		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.leaseOnlyDue(me)
 		type step struct {
 			Fence   int64
 			Outcome string
 			Late    bool
 		}
 		var got []step
-		for _, a := range w.state(l.ID).Attempts {
+		for _, a := range w.deliveryState(l.ID).Attempts {
 			got = append(got, step{a.Fence, a.Outcome, a.Late})
 		}
-		diff(w, "timeline", got, []step{{1, "unknown", false}, {1, "sent", true}, {2, "not_sent", false}, {3, "", false}})
+		wantEqual(w, "timeline", got, []step{{1, "unknown", false}, {1, "sent", true}, {2, "not_sent", false}, {3, "", false}})
 	}},
 }

@@ -22,13 +22,13 @@ type fanoutLedger interface {
 func (w *world) createFanout(key, typ string) fanout.Fanout {
 	w.Helper()
 	f := fanout.Fanout{ID: fanout.ID(tenant, key), Tenant: tenant, Key: key, Type: typ, Fingerprint: []byte(typ)}
-	diff(w, "create", optional[fanoutLedger](w).CreateFanout(w.ctx, &f, time.Hour), nil)
+	wantEqual(w, "create", requireCapability[fanoutLedger](w).CreateFanout(w.ctx, &f, time.Hour), nil)
 	f.CreatedAt, f.ClosesAt = w.clock.Now(), w.clock.Now().Add(time.Hour)
 	return f
 }
 
 func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
-	in := w.intent(fanout.MemberKey(id, recipient), sendFirst, deliveries)
+	in := w.newIntent(fanout.MemberKey(id, recipient), sendFirst, deliveries)
 	for i := range in.Deliveries {
 		in.Deliveries[i].Terms.Fanout = true
 	}
@@ -37,32 +37,32 @@ func (w *world) addMember(id, recipient string, deliveries int) notifier.ID {
 
 var fanoutRows = []row{
 	{"the first creation and the first cancellation are final", func(w *world) {
-		l, a := optional[fanoutLedger](w), w.createFanout("a", "digest")
-		w.pass(time.Second)
+		l, a := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
+		w.advanceClock(time.Second)
 		w.createFanout("a", "other")
 		b := w.createFanout("b", "digest")
 		a.CancelledAt, a.CancelledBy, a.CancelledWhy = w.clock.Now(), "ann", "typo"
 		for _, by := range []string{"ann", "bob"} {
-			diff(w, "cancel", l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonCaller, By: by, Why: "typo"}), nil)
-			diff(w, "cancel as another tenant", l.CancelFanout(w.ctx, "stranger", b.ID, notifier.Cancellation{Reason: notifier.ReasonCaller}), nil)
-			w.pass(time.Second)
+			wantEqual(w, "cancel", l.CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonCaller, By: by, Why: "typo"}), nil)
+			wantEqual(w, "cancel as another tenant", l.CancelFanout(w.ctx, "stranger", b.ID, notifier.Cancellation{Reason: notifier.ReasonCaller}), nil)
+			w.advanceClock(time.Second)
 		}
 		recent, err := l.RecentFanouts(w.ctx, tenant, 10)
-		diff(w, "error", err, nil)
-		diff(w, "recent", recent, []fanout.Fanout{b, a})
+		wantEqual(w, "error", err, nil)
+		wantEqual(w, "recent", recent, []fanout.Fanout{b, a})
 		for owner, want := range map[string]*fanout.Fanout{tenant: &a, "stranger": nil} {
 			got, err := l.Fanout(w.ctx, owner, a.ID)
-			diff(w, "error", err, nil)
-			diff(w, "fan-out of "+owner, got, want)
+			wantEqual(w, "error", err, nil)
+			wantEqual(w, "fan-out of "+owner, got, want)
 		}
 	}},
 	{"every member leased after a cancellation is marked", func(w *world) {
 		a, b := w.createFanout("a", "digest"), w.createFanout("b", "digest")
 		want := map[notifier.ID]notifier.Reason{w.addMember(a.ID, "before", 1): notifier.ReasonOperator}
-		diff(w, "cancel", optional[fanoutLedger](w).CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
+		wantEqual(w, "cancel", requireCapability[fanoutLedger](w).CancelFanout(w.ctx, tenant, a.ID, notifier.Cancellation{Reason: notifier.ReasonOperator}), nil)
 		want[w.addMember(a.ID, "after", 1)] = notifier.ReasonOperator
 		want[w.addMember(b.ID, "before", 1)] = notifier.ReasonNone
-		want[w.pending(sendFirst).Notification] = notifier.ReasonNone
+		want[w.acceptPending(sendFirst).Notification] = notifier.ReasonNone
 		got := map[notifier.ID]notifier.Reason{}
 		for _, l := range w.lease(10, me) {
 			if got[l.ID.Notification] = l.Cancelled; l.Cancelled != notifier.ReasonNone {
@@ -70,35 +70,35 @@ var fanoutRows = []row{
 				w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 			}
 		}
-		diff(w, "marks", got, want)
+		wantEqual(w, "marks", got, want)
 	}},
 	{"counts and searches include only members", func(w *world) {
-		l, f := optional[fanoutLedger](w), w.createFanout("a", "digest")
+		l, f := requireCapability[fanoutLedger](w), w.createFanout("a", "digest")
 		sent := w.addMember(f.ID, "ann", 1)
-		w.complete(me, w.sent(w.hold(me)))
+		w.complete(me, w.sentCompletion(w.leaseHold(me)))
 		cancelled, pending := w.addMember(f.ID, "bob", 1), w.addMember(f.ID, "cy", 2)
 		w.cancel(notifier.DeliveryID{Notification: cancelled}, notifier.DeliveryID{Notification: pending})
 		w.addMember(w.createFanout("b", "digest").ID, "ann", 1)
-		w.accept(w.intent(f.ID+"-report", sendFirst, 1))
+		w.accept(w.newIntent(f.ID+"-report", sendFirst, 1))
 
 		counts := map[notifier.State]int{}
 		for after, more := "", true; more; more = after != "" {
 			page, err := l.FanoutMembers(w.ctx, tenant, f.ID, after, 2)
-			diff(w, "error", err, nil)
+			wantEqual(w, "error", err, nil)
 			for _, state := range page.States {
 				counts[state]++
 			}
 			after = page.Next
 		}
-		diff(w, "counts", counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateCancelled: 1, notifier.StatePending: 1})
+		wantEqual(w, "counts", counts, map[notifier.State]int{notifier.StateSent: 1, notifier.StateCancelled: 1, notifier.StatePending: 1})
 		for filter, want := range map[notifier.Filter][]notifier.ID{
 			{Fanout: f.ID}:                            {pending, cancelled, sent},
 			{Fanout: f.ID, Unfinished: true}:          {pending},
 			{Fanout: f.ID, State: notifier.StateSent}: {sent},
 		} {
 			page, err := l.Search(w.ctx, notifier.Search{Tenant: tenant, Filter: filter, Limit: 10})
-			diff(w, "error", err, nil)
-			diff(w, "search", page.IDs, want)
+			wantEqual(w, "error", err, nil)
+			wantEqual(w, "search", page.IDs, want)
 		}
 	}},
 }

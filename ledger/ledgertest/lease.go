@@ -10,22 +10,22 @@ import (
 
 var leaseRows = []row{
 	{"a due delivery is leased whole, with fence, owner and time", func(w *world) {
-		in := w.intent("k", claimFirst, 1)
+		in := w.newIntent("k", claimFirst, 1)
 		s := w.accept(in)[0]
 		accepted := w.clock.Now()
-		w.pass(time.Second)
+		w.advanceClock(time.Second)
 		want := in.Deliveries[0]
 		want.ID = notifier.DeliveryID{Notification: s.ID}
 		want.Tenant, want.Key, want.Type, want.Recipient, want.Order = in.Tenant, in.Key, in.Type, in.Recipient, in.Order
 		want.AcceptedAt, want.SendAt, want.ExpiresAt = accepted, accepted, in.ExpiresAt
-		diff(w, "leased", w.again(me), notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
-		d := w.state(want.ID)
+		wantEqual(w, "leased", w.leaseOnlyDue(me), notifier.Leased{Delivery: want, Fence: 1, LeasedAt: w.clock.Now()})
+		d := w.deliveryState(want.ID)
 		if d.State != notifier.StateSending || len(d.Attempts) != 1 || d.Attempts[0].Worker != string(me) || d.Attempts[0].Outcome != "" {
 			w.Errorf("got %+v, want it sending, with an attempt of mine in flight", d)
 		}
 	}},
 	{"each delivery keeps its redis_down rule", func(w *world) {
-		a, b := w.intent("a", sendFirst, 1), w.intent("b", sendFirst, 1)
+		a, b := w.newIntent("a", sendFirst, 1), w.newIntent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.RedisDown = notifier.RedisDownWait
 		w.accept(a, b)
 		got := w.lease(2, me)
@@ -34,7 +34,7 @@ var leaseRows = []row{
 		}
 	}},
 	{"two deliveries keep their own links", func(w *world) {
-		a, b := w.intent("a", sendFirst, 1), w.intent("b", sendFirst, 1)
+		a, b := w.newIntent("a", sendFirst, 1), w.newIntent("b", sendFirst, 1)
 		b.Deliveries[0].Terms.Unsubscribe = "https://notify.example.com/unsubscribe/"
 		w.accept(a, b)
 		got := w.lease(2, me)
@@ -43,27 +43,27 @@ var leaseRows = []row{
 		}
 	}},
 	{"a leased delivery is not leased again", func(w *world) {
-		w.leased(sendFirst)
+		w.acceptLeased(sendFirst)
 		w.wantNone("leased deliveries", w.lease(10, you))
-		w.pass(2 * leaseFor)
+		w.advanceClock(2 * leaseFor)
 		w.wantNone("lapsed but unswept deliveries", w.lease(10, you))
 	}},
 	{"leases are ordered by due time, then by ID", func(w *world) {
 		var ids []notifier.ID
 		for i, after := range []time.Duration{20 * time.Second, 10 * time.Second, 10 * time.Second, 0} {
-			in := w.intent(strconv.Itoa(i), sendFirst, 1)
+			in := w.newIntent(strconv.Itoa(i), sendFirst, 1)
 			in.SendAt = w.clock.Now().Add(after)
 			ids = append(ids, w.accept(in)[0].ID)
 		}
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		var got []notifier.ID
 		for _, l := range append(w.lease(2, me), w.lease(10, me)...) {
 			got = append(got, l.ID.Notification)
 		}
-		diff(w, "order", got, []notifier.ID{ids[3], ids[1], ids[2], ids[0]})
+		wantEqual(w, "order", got, []notifier.ID{ids[3], ids[1], ids[2], ids[0]})
 	}},
 	{"at most the limit", func(w *world) {
-		w.accept(w.intent("k", sendFirst, 5))
+		w.accept(w.newIntent("k", sendFirst, 5))
 		if got := w.lease(3, me); len(got) != 3 {
 			w.Errorf("leased %d, want 3", len(got))
 		}
@@ -78,7 +78,7 @@ var leaseRows = []row{
 			{Channel: notifier.ChannelAPNs, Account: "other", Priority: notifier.PriorityNormal},
 			{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityBulk},
 		}
-		in := w.intent("k", sendFirst, len(others))
+		in := w.newIntent("k", sendFirst, len(others))
 		for i := range others {
 			in.Deliveries[i].Lane = others[i]
 		}
@@ -92,38 +92,38 @@ var leaseRows = []row{
 		}
 	}},
 	{"the fence grows over returns and sweeps", func(w *world) {
-		l := w.leased(claimFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold()})
-		if l = w.again(me); l.Fence != 2 {
+		l := w.acceptLeased(claimFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		if l = w.leaseOnlyDue(me); l.Fence != 2 {
 			w.Errorf("got fence %d after a return, want 2", l.Fence)
 		}
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if l = w.again(you); l.Fence != 3 {
+		if l = w.leaseOnlyDue(you); l.Fence != 3 {
 			w.Errorf("got fence %d after a sweep, want 3", l.Fence)
 		}
 	}},
 	{"not past its expiry", func(w *world) {
-		w.pending(sendFirst)
-		w.pass(expiry)
+		w.acceptPending(sendFirst)
+		w.advanceClock(expiry)
 		w.wantNone("expired deliveries", w.lease(10, me))
 	}},
 	{"not when cancelled", func(w *world) {
-		w.cancel(w.pending(sendFirst))
+		w.cancel(w.acceptPending(sendFirst))
 		w.wantNone("cancelled deliveries", w.lease(10, me))
 	}},
 	{"counts of earlier attempts come along", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
-		l = w.again(me)
-		w.giveBack(me, notifier.Return{Hold: l.Hold(), Fail: true})
-		if l = w.again(me); l.Tries != 1 || l.Maybe != 1 || l.Fails != 2 {
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold(), Try: true, Maybe: true, Fail: true, Record: true})
+		l = w.leaseOnlyDue(me)
+		w.returnLease(me, notifier.Return{Hold: l.Hold(), Fail: true})
+		if l = w.leaseOnlyDue(me); l.Tries != 1 || l.Maybe != 1 || l.Fails != 2 {
 			w.Errorf("got tries %d, maybe %d, fails %d; want 1, 1, 2", l.Tries, l.Maybe, l.Fails)
 		}
 	}},
 	{"two leasers never share one", func(w *world) {
 		for i := range 100 {
-			w.accept(w.intent(strconv.Itoa(i), sendFirst, 1))
+			w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))
 		}
 		var mu sync.Mutex
 		seen := map[notifier.DeliveryID]int{}
@@ -166,7 +166,7 @@ var leaseRows = []row{
 			lane notifier.Lane
 			at   time.Duration
 		}{{lane, 0}, {bulk, time.Hour / 2}, {bulk, time.Minute}, {high, 0}} {
-			in := w.intent(strconv.Itoa(i), sendFirst, 1)
+			in := w.newIntent(strconv.Itoa(i), sendFirst, 1)
 			in.SendAt, in.Deliveries[0].Lane = now.Add(x.at), x.lane
 			w.accept(in)
 		}
@@ -178,13 +178,13 @@ var leaseRows = []row{
 			w.Fatal(err)
 		}
 		// Everything in the high lane is leased, so nothing is due there until a sweep.
-		diff(w, "lanes", got, map[notifier.Lane]time.Time{
+		wantEqual(w, "lanes", got, map[notifier.Lane]time.Time{
 			lane: now, bulk: now.Add(time.Minute), high: now.Add(leaseFor + time.Second),
 		})
 	}},
 	{"lanes without anything open are not listed", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
 		if got, err := w.l.Lanes(w.ctx); err != nil || len(got) != 0 {
 			w.Errorf("got %v, %v; want none", got, err)
 		}
@@ -193,23 +193,23 @@ var leaseRows = []row{
 
 var renewRows = []row{
 	{"renewing extends the lease", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor - time.Second)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor - time.Second)
 		if !w.renew(me, l.Hold()) {
 			w.Error("refused")
 		}
-		w.pass(leaseFor - time.Second)
+		w.advanceClock(leaseFor - time.Second)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
 		}
-		w.pass(time.Second)
+		w.advanceClock(time.Second)
 		if got := w.sweep(false); len(got) != 1 {
 			w.Errorf("swept %d, want 1", len(got))
 		}
 	}},
 	{"a lapsed lease that was not swept is still mine", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(2 * leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(2 * leaseFor)
 		if !w.renew(me, l.Hold()) {
 			w.Error("refused")
 		}
@@ -218,43 +218,43 @@ var renewRows = []row{
 		}
 	}},
 	{"other owners, other fences and ended leases cannot renew", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		if w.renew(you, l.Hold()) || w.renew(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) {
 			w.Error("renewed what is not the caller's")
 		}
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a swept lease")
 		}
-		l = w.again(me)
-		w.giveBack(me, notifier.Return{Hold: l.Hold()})
+		l = w.leaseOnlyDue(me)
+		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a returned lease")
 		}
-		l = w.again(me)
-		w.complete(me, w.sent(l.Hold()))
+		l = w.leaseOnlyDue(me)
+		w.complete(me, w.sentCompletion(l.Hold()))
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a finished delivery's lease")
 		}
 	}},
 	{"never a permit", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		if w.renew(me, l.Hold()) {
 			w.Error("renewed a permit")
 		}
-		w.pass(permitFor)
+		w.advanceClock(permitFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].State != notifier.StateUnknown {
 			w.Errorf("swept %+v, want the permit", got)
 		}
 	}},
 	{"each hold has its own result", func(w *world) {
-		w.accept(w.intent("k", sendFirst, 2))
+		w.accept(w.newIntent("k", sendFirst, 2))
 		l := w.lease(2, me)
 		got, err := w.l.Renew(w.ctx, me, []notifier.Hold{{ID: l[1].ID, Fence: 9}, l[0].Hold(), l[1].Hold()})
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "answers", got, []bool{false, true, true})
+		wantEqual(w, "answers", got, []bool{false, true, true})
 	}},
 }

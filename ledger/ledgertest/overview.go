@@ -15,13 +15,13 @@ func (w *world) wantToSettle(want ...notifier.ToSettle) {
 	if err != nil {
 		w.Fatalf("to settle: %v", err)
 	}
-	diff(w, "to settle", got, want)
+	wantEqual(w, "to settle", got, want)
 }
 
 // acceptAndComplete accepts a delivery and completes it with the given state and reason.
 func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) notifier.Leased {
 	w.Helper()
-	in := w.intent(key, sendFirst, 1)
+	in := w.newIntent(key, sendFirst, 1)
 	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 	l := w.accept(in)[0].Leased[0]
 	w.complete(me, notifier.Completion{Hold: l.Hold(), State: s, Reason: r})
@@ -44,24 +44,24 @@ var toSettleRows = []row{
 			w.Fatal(err)
 		}
 		w.wantToSettle()
-		w.redriven(dead.ID)
+		w.mustRedrive(dead.ID)
 	}},
 	{"unknown and dead deliveries are grouped by hour and reason", func(w *world) {
 		at := w.clock.Now()
 		for i := range 3 {
 			w.acceptAndComplete("t"+strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut)
-			w.pass(time.Second)
+			w.advanceClock(time.Second)
 		}
 		dead := w.clock.Now()
 		w.acceptAndComplete("d", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		w.acceptAndComplete("s", notifier.StateSent, notifier.ReasonNone)
 		w.acceptAndComplete("r", notifier.StateRejected, notifier.ReasonRefused)
-		w.pending(sendFirst)
-		other := w.intent("other", sendFirst, 1)
+		w.acceptPending(sendFirst)
+		other := w.newIntent("other", sendFirst, 1)
 		other.Tenant, other.Lease = "other", notifier.FirstLease{Owner: me, Count: 1}
 		l := w.accept(other)[0].Leased[0]
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead})
-		w.pass(time.Hour)
+		w.advanceClock(time.Hour)
 		later := w.clock.Now()
 		w.acceptAndComplete("l", notifier.StateUnknown, notifier.ReasonTimeOut)
 		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
@@ -76,32 +76,32 @@ var toSettleRows = []row{
 		sent, not, again := unknown("sent"), unknown("not"), unknown("again")
 		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 8))
 
-		w.receive(receipt(received.ID, "p-1", delivered, noReason))
-		w.witness(me, lateSent(&late, w.clock.Now()))
-		w.witness(me, lookupEvidence(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
-		w.witness(me, lookupEvidence(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
-		w.pass(ledger.SettleAfter)
+		w.storeReceipt(newReceipt(received.ID, "p-1", delivered, noReason))
+		w.storeEvidence(me, lateSent(&late, w.clock.Now()))
+		w.storeEvidence(me, lookupEvidence(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.storeEvidence(me, lookupEvidence(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
+		w.advanceClock(ledger.SettleAfter)
 		for id, sent := range map[notifier.DeliveryID]bool{sent.ID: true, not.ID: false} {
 			if _, err := w.resolve(id, sent); err != nil {
 				w.Fatal(err)
 			}
 		}
 		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
-		if _, err := w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
+		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
-		w.receive(receipt(open.ID, "p-1", rejected, refusedBy))
+		w.storeReceipt(newReceipt(open.ID, "p-1", rejected, refusedBy))
 		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
 	{"a dead delivery is listed until it is redriven", func(w *world) {
 		at := w.clock.Now()
 		old := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
 		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
-		w.redriven(old.ID)
+		w.mustRedrive(old.ID)
 		w.wantToSettle()
-		w.pass(time.Minute)
-		w.complete(me, notifier.Completion{Hold: w.hold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
+		w.advanceClock(time.Minute)
+		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
 		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
 	}},
 }
@@ -112,8 +112,8 @@ var contentRows = []row{
 			return // only the built-in ledgers support it
 		}
 		l := w.losePermitWithRule(notifier.UnknownLookup)
-		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
-		if miss := w.state(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
+		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		if miss := w.deliveryState(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
 			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)
 		}
 	}},
@@ -122,16 +122,16 @@ var contentRows = []row{
 		if !ok {
 			return // only the built-in ledgers support it
 		}
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		got, err := stored.StoredDelivery(w.ctx, tenant, notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1})
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "address", got.Address, in.Deliveries[1].Address)
-		diff(w, "effect key", got.EffectKey, in.Deliveries[1].EffectKey)
+		wantEqual(w, "address", got.Address, in.Deliveries[1].Address)
+		wantEqual(w, "effect key", got.EffectKey, in.Deliveries[1].EffectKey)
 	}},
 	{"content is available before and after sending, and for redrives", func(w *world) {
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		in.Deliveries[1].Content = notifier.Content(`{"title":"Another"}`)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID}
 		want := func(ordinal uint16, content notifier.Content) {
@@ -148,15 +148,15 @@ var contentRows = []row{
 		}
 		want(1, in.Deliveries[1].Content)
 		id.Ordinal = 1
-		want(w.redriven(id).Ordinal, in.Deliveries[1].Content)
+		want(w.mustRedrive(id).Ordinal, in.Deliveries[1].Content)
 	}},
 	{"other tenants' and unknown deliveries are not found", func(w *world) {
-		id := w.pending(sendFirst)
+		id := w.acceptPending(sendFirst)
 		for _, c := range []struct {
 			tenant string
 			id     notifier.DeliveryID
 		}{{"other", id}, {invalidText, id}, {tenant, notifier.DeliveryID{Notification: id.Notification, Ordinal: 1}}, {tenant, notifier.DeliveryID{Notification: notifier.ID{1}}}} {
-			if got, err := w.l.(ledger.Contents).Content(w.ctx, c.tenant, c.id); !notFound(err) {
+			if got, err := w.l.(ledger.Contents).Content(w.ctx, c.tenant, c.id); !isNotFound(err) {
 				w.Errorf("%v of %q: got %s, %v; want it not found", c.id, c.tenant, got, err)
 			}
 		}

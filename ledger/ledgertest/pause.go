@@ -37,7 +37,7 @@ func (w *world) wantPauses(want ...notifier.Pause) {
 	if err != nil {
 		w.Fatalf("pauses: %v", err)
 	}
-	diff(w, "active pauses", got, want)
+	wantEqual(w, "active pauses", got, want)
 }
 
 // acceptPaused accepts a delivery and returns it to the queue as paused for an hour.
@@ -54,7 +54,7 @@ func (w *world) acceptPaused(in notifier.Intent) notifier.DeliveryID {
 
 func (w *world) handBackPaused(h notifier.Hold) {
 	w.Helper()
-	w.giveBack(me, notifier.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
+	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
 }
 
 func (w *world) wantPaused(id notifier.DeliveryID) {
@@ -69,7 +69,7 @@ func (w *world) wantDue(id notifier.DeliveryID) {
 
 // longLivedIntent returns an intent that does not expire during an hour's pause.
 func (w *world) longLivedIntent(key, typ string) notifier.Intent {
-	in := w.intent(key, sendFirst, 1)
+	in := w.newIntent(key, sendFirst, 1)
 	in.Type, in.ExpiresAt = typ, w.clock.Now().Add(10*expiry)
 	return in
 }
@@ -84,20 +84,20 @@ var pauseRows = []row{
 			w.Errorf("got the id %q", got.ID)
 		}
 		p.ID, p.Since = got.ID, w.clock.Now()
-		diff(w, "pause", got, p)
+		wantEqual(w, "pause", got, p)
 		w.wantPauses(p)
 	}},
 	{"an identical pause returns the existing one", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
-		w.pass(time.Minute)
-		diff(w, "repeat", w.pause(notifier.Pause{Type: "digest", Why: "b", By: "bob"}), first)
+		w.advanceClock(time.Minute)
+		wantEqual(w, "repeat", w.pause(notifier.Pause{Type: "digest", Why: "b", By: "bob"}), first)
 		w.wantPauses(first)
 		others := []notifier.Pause{first}
 		for _, p := range []notifier.Pause{
 			{Type: "code"}, {Channel: "digest"}, {Account: "digest"}, {Tenant: "digest"}, {Type: "digest", Order: claimFirst},
 			{Type: "digest", Cause: notifier.PauseRewound}, {Type: "digest", Until: w.clock.Now().Add(time.Hour)},
 		} {
-			w.pass(time.Microsecond)
+			w.advanceClock(time.Microsecond)
 			others = append(others, w.pause(p))
 		}
 		w.wantPauses(others...)
@@ -105,17 +105,17 @@ var pauseRows = []row{
 	{"resuming is idempotent, and the pause can be created again", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Why: "a", By: "ann"})
 		other := w.pause(notifier.Pause{Type: "code"})
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		over := p
 		over.EndedAt, over.EndedBy, over.EndedWhy = w.clock.Now(), "bob", "fixed"
-		diff(w, "resumed", w.resume(p.ID), over)
+		wantEqual(w, "resumed", w.resume(p.ID), over)
 		w.wantPauses(other)
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		again, ended, err := w.l.Resume(w.ctx, p.ID, "carl", "me too")
 		if err != nil || ended {
 			w.Errorf("resumed again: got ended %v, %v, want that another call did", ended, err)
 		}
-		diff(w, "resumed again", again, over)
+		wantEqual(w, "resumed again", again, over)
 		w.wantPauses(other)
 		if recreated := w.pause(notifier.Pause{Type: "digest"}); recreated.ID == p.ID {
 			w.Errorf("got the pause that was resumed, want a new one")
@@ -123,39 +123,39 @@ var pauseRows = []row{
 	}},
 	{"a pause that expired records no operator", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Until: w.clock.Now().Add(time.Minute)})
-		w.pass(time.Hour)
+		w.advanceClock(time.Hour)
 		got, ended, err := w.l.Resume(w.ctx, p.ID, "bob", "too late")
 		if err != nil || ended {
 			w.Errorf("got ended %v, %v, want that it was over", ended, err)
 		}
 		p.EndedAt = p.Until
-		diff(w, "resumed", got, p)
+		wantEqual(w, "resumed", got, p)
 		list, err := w.l.PausesEnded(w.ctx, w.clock.Now().Add(-2*time.Hour))
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "ended", list, []notifier.Pause{p})
+		wantEqual(w, "ended", list, []notifier.Pause{p})
 	}},
 	{"ended pauses are listed, newest first", func(w *world) {
 		first := w.pause(notifier.Pause{Type: "digest"})
 		timed := w.pause(notifier.Pause{Type: "code", Until: w.clock.Now().Add(2 * time.Minute)})
 		w.pause(notifier.Pause{Type: "other"})
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		first = w.resume(first.ID)
-		w.pass(time.Hour)
+		w.advanceClock(time.Hour)
 		timed.EndedAt = timed.Until
 		for since, want := range map[time.Duration][]notifier.Pause{time.Minute: nil, 59 * time.Minute: {timed}, 2 * time.Hour: {timed, first}} {
 			got, err := w.l.PausesEnded(w.ctx, w.clock.Now().Add(-since))
 			if err != nil {
 				w.Fatal(err)
 			}
-			diff(w, "ended since "+since.String(), got, want)
+			wantEqual(w, "ended since "+since.String(), got, want)
 		}
 	}},
 	{"an unknown ID is not found", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		for _, id := range []string{"", "pau_", invalidText, p.ID + "0", strings.ToUpper(p.ID)} {
-			if _, _, err := w.l.Resume(w.ctx, id, "bob", ""); !notFound(err) {
+			if _, _, err := w.l.Resume(w.ctx, id, "bob", ""); !isNotFound(err) {
 				w.Errorf("resume %q: got %v, want not found", id, err)
 			}
 		}
@@ -163,9 +163,9 @@ var pauseRows = []row{
 	}},
 	{"a pause expires at its end time", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest", Until: w.clock.Now().Add(time.Hour)})
-		w.pass(time.Hour - time.Microsecond)
+		w.advanceClock(time.Hour - time.Microsecond)
 		w.wantPauses(p)
-		w.pass(time.Microsecond)
+		w.advanceClock(time.Microsecond)
 		w.wantPauses()
 		if again := w.pause(notifier.Pause{Type: "digest", Until: p.Until}); again.ID == p.ID {
 			w.Errorf("got the pause that is over, want a new one")
@@ -174,7 +174,7 @@ var pauseRows = []row{
 	{"the sweep releases paused deliveries after a resume", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		id := w.acceptPaused(w.longLivedIntent("k", "digest"))
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		w.sweep(false)
 		w.wantPaused(id)
 		w.wantNone("deliveries that are paused", w.lease(10, me))
@@ -187,7 +187,7 @@ var pauseRows = []row{
 		if lanes, err := w.l.Lanes(w.ctx); err != nil || lanes[lane].After(w.clock.Now()) {
 			w.Errorf("got the lanes %v, %v; want %v due now", lanes, err, lane)
 		}
-		if l := w.again(you); l.Tries != 0 || l.Maybe != 0 || l.Fails != 0 {
+		if l := w.leaseOnlyDue(you); l.Tries != 0 || l.Maybe != 0 || l.Fails != 0 {
 			w.Errorf("got %d tries, %d maybe, %d fails: waiting used some", l.Tries, l.Maybe, l.Fails)
 		}
 	}},
@@ -222,14 +222,14 @@ var pauseRows = []row{
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantPaused(id)
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		w.sweep(false)
 		w.wantDue(id)
 	}},
 	{"resuming again releases deliveries paused after the sweep", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
-		l := w.again(me)
+		l := w.leaseOnlyDue(me)
 		w.resume(p.ID)
 		w.sweep(false)
 		w.handBackPaused(l.Hold())
@@ -242,15 +242,15 @@ var pauseRows = []row{
 	{"deliveries waiting for other reasons are not released", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "digest"})
 		w.accept(w.longLivedIntent("k", "digest"))
-		w.giveBack(me, notifier.Return{Hold: w.hold(me), Reason: notifier.ReasonCap, After: time.Hour})
+		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantNone("deliveries that a cap holds", w.lease(10, me))
 	}},
 	{"paused deliveries expire, and resuming does not revive them", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "order_shipped"})
-		id := w.acceptPaused(w.intent("k", claimFirst, 1))
-		w.pass(expiry)
+		id := w.acceptPaused(w.newIntent("k", claimFirst, 1))
+		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 {
 			w.Errorf("expired %d, want 1", len(got))
 		}
@@ -261,7 +261,7 @@ var pauseRows = []row{
 	}},
 	{"paused deliveries can be cancelled", func(w *world) {
 		w.pause(notifier.Pause{Type: "order_shipped"})
-		id := w.acceptPaused(w.intent("k", sendFirst, 1))
+		id := w.acceptPaused(w.newIntent("k", sendFirst, 1))
 		w.cancel(id)
 		w.wantState(id, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
@@ -273,18 +273,18 @@ var pauseRows = []row{
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "backlog", got, []notifier.Backlog{want})
+		wantEqual(w, "backlog", got, []notifier.Backlog{want})
 		w.resume(p.ID)
 		w.sweep(false)
 		want.Reason, want.OldestDue = notifier.ReasonDue, w.clock.Now()
 		if got, err = w.l.Backlog(w.ctx); err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "backlog", got, []notifier.Backlog{want})
+		wantEqual(w, "backlog", got, []notifier.Backlog{want})
 	}},
 	{"however many wait, the sweeps release all", func(w *world) {
 		p := w.pause(notifier.Pause{Tenant: tenant})
-		w.accept(w.intent("k", sendFirst, manyDeliveries))
+		w.accept(w.newIntent("k", sendFirst, manyDeliveries))
 		var back []notifier.Return
 		for _, l := range w.lease(manyDeliveries, me) {
 			back = append(back, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonPaused, After: time.Hour})

@@ -8,29 +8,29 @@ import (
 
 var permitRows = []row{
 	{"a lease of mine becomes a permit", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		w.pass(permitFor - time.Microsecond)
+		w.advanceClock(permitFor - time.Microsecond)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v before the permit was over", got)
 		}
-		w.pass(time.Microsecond)
+		w.advanceClock(time.Microsecond)
 		if got := w.sweep(false); len(got) != 1 || got[0].State != notifier.StateUnknown {
 			w.Errorf("swept %+v, want one unknown", got)
 		}
 	}},
 	{"a retry after a lost response is granted again", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		if !w.permit(me, l.Hold()) {
 			w.Error("refused")
 		}
-		w.pass(permitFor)
+		w.advanceClock(permitFor)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted when the permit's time was over")
 		}
 	}},
 	{"not another's, and not under another fence", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		if w.permit(you, l.Hold()) || w.permit(me, notifier.Hold{ID: l.ID, Fence: l.Fence + 1}) || w.permit(me, notifier.Hold{ID: l.ID}) {
 			w.Error("granted what is not the caller's")
 		}
@@ -42,26 +42,26 @@ var permitRows = []row{
 		}
 	}},
 	{"not without a lease", func(w *world) {
-		id := w.pending(claimFirst)
+		id := w.acceptPending(claimFirst)
 		if w.permit(me, notifier.Hold{ID: id}) || w.permit("", notifier.Hold{ID: id}) {
 			w.Error("granted without a lease")
 		}
 	}},
 	{"not after the sweep, neither lease nor permit", func(w *world) {
-		l := w.leased(claimFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(claimFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted after the lease was swept")
 		}
-		l = w.again(you)
+		l = w.leaseOnlyDue(you)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted to the former owner")
 		}
 		if !w.permit(you, l.Hold()) {
 			w.Error("refused the new owner")
 		}
-		w.pass(permitFor)
+		w.advanceClock(permitFor)
 		w.sweep(false)
 		if w.permit(you, l.Hold()) {
 			w.Error("granted after the permit was swept")
@@ -69,35 +69,35 @@ var permitRows = []row{
 		w.wantNone("deliveries after a lost permit", w.lease(10, me))
 	}},
 	{"not after a return or an end", func(w *world) {
-		l := w.leased(claimFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold()})
+		l := w.acceptLeased(claimFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		if w.permit(me, l.Hold()) {
 			w.Error("granted after a return")
 		}
-		l = w.again(me)
+		l = w.leaseOnlyDue(me)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
 		if w.permit(me, l.Hold()) {
 			w.Error("granted after the end")
 		}
 	}},
 	{"not when cancelled before", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		w.cancel(l.ID)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
 	{"not again when cancelled after", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		w.cancel(l.ID)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
 	{"not past its expiry", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		for range int(expiry / leaseFor) {
-			w.pass(leaseFor)
+			w.advanceClock(leaseFor)
 			w.renew(me, l.Hold())
 		}
 		if w.permit(me, l.Hold()) {
@@ -105,13 +105,13 @@ var permitRows = []row{
 		}
 	}},
 	{"never under send-first", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		if w.permit(me, l.Hold()) {
 			w.Error("granted")
 		}
 	}},
 	{"each permit has its own result", func(w *world) {
-		w.accept(w.intent("k", claimFirst, 3))
+		w.accept(w.newIntent("k", claimFirst, 3))
 		l := w.lease(3, me)
 		w.cancel(l[1].ID)
 		var ask []notifier.Permit
@@ -122,6 +122,6 @@ var permitRows = []row{
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "answers", got, []bool{true, false, true})
+		wantEqual(w, "answers", got, []bool{true, false, true})
 	}},
 }

@@ -7,14 +7,14 @@ import (
 
 var probeRows = []row{
 	{"writes and leaves nothing", func(w *world) {
-		id := w.accept(w.intent("k", sendFirst, 2))[0].ID
-		before := w.read(id)
+		id := w.accept(w.newIntent("k", sendFirst, 2))[0].ID
+		before := w.readNotification(id)
 		for range 3 {
 			if err := w.l.Probe(context.Background()); err != nil {
 				w.Fatal(err)
 			}
 		}
-		diff(w, "the notification", w.read(id), before)
+		wantEqual(w, "the notification", w.readNotification(id), before)
 		lanes, err := w.l.Lanes(context.Background())
 		if err != nil || len(lanes) != 1 {
 			w.Errorf("got the lanes %v, %v, want that of the notification alone", lanes, err)

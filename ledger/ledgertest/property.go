@@ -72,16 +72,16 @@ func (c *chaos) run(steps int) {
 		for _, h := range c.held {
 			c.reportOutcome(h)
 		}
-		c.pass(2 * leaseFor)
+		c.advanceClock(2 * leaseFor)
 		c.sweep(false)
 		c.recordLeases(c.lease(100, me), me)
 	}
-	c.pass(2 * expiry)
+	c.advanceClock(2 * expiry)
 	c.sweep(true)
 	c.expire()
 	c.checkInvariants()
 	for _, id := range c.ids {
-		if s := c.state(id); !s.State.Finished() {
+		if s := c.deliveryState(id); !s.State.Finished() {
 			c.Errorf("%v is %s at the end", id, s.State)
 		}
 	}
@@ -99,7 +99,7 @@ func (c *chaos) step() {
 			c.stepWorker(c.held[c.rand.IntN(len(c.held))])
 		}
 	case n < 85:
-		c.pass(time.Duration(c.rand.Int64N(int64(leaseFor))))
+		c.advanceClock(time.Duration(c.rand.Int64N(int64(leaseFor))))
 	case n < 90:
 		c.sweep(c.chance(10))
 	case n < 92:
@@ -107,7 +107,7 @@ func (c *chaos) step() {
 	case n < 95 && len(c.ids) > 0:
 		c.cancel(c.ids[c.rand.IntN(len(c.ids))])
 	default:
-		c.pass(-time.Second) // the clock is set back
+		c.advanceClock(-time.Second) // the clock is set back
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *chaos) acceptSome() {
 	if c.chance(80) {
 		c.keys++
 	}
-	in := c.intent(strconv.Itoa(c.keys), order, 1+c.rand.IntN(2))
+	in := c.newIntent(strconv.Itoa(c.keys), order, 1+c.rand.IntN(2))
 	if c.chance(30) {
 		in.Lease = notifier.FirstLease{Owner: c.randomOwner(), Count: 1}
 	}
@@ -151,7 +151,7 @@ func (c *chaos) stepWorker(h *workerLease) {
 		c.reportOutcome(h) // retries the write
 	case h.Order == claimFirst && !h.permitted:
 		if c.chance(20) {
-			c.giveBack(h.owner, refused(h.Hold()))
+			c.returnLease(h.owner, transientFailure(h.Hold()))
 			h.done = true
 			return
 		}
@@ -163,8 +163,8 @@ func (c *chaos) stepWorker(h *workerLease) {
 		h.done = !granted
 	case !h.called:
 		if c.chance(15) { // the gate stops the request
-			if v := c.giveBack(h.owner, refused(h.Hold())); v.Verdict == notifier.VerdictFenced {
-				c.witness(h.owner, lateUnsent(&h.Leased))
+			if v := c.returnLease(h.owner, transientFailure(h.Hold())); v.Verdict == notifier.VerdictFenced {
+				c.storeEvidence(h.owner, lateUnsent(&h.Leased))
 			}
 			h.done = true
 			return
@@ -183,13 +183,13 @@ func (c *chaos) reportOutcome(h *workerLease) {
 	}
 	h.done = true
 	if h.Order == sendFirst && h.Fence%2 == 0 {
-		if v := c.giveBack(h.owner, lost(h.Hold())); v.Verdict == notifier.VerdictFenced {
-			c.witness(h.owner, notifier.Evidence{Hold: h.Hold(), Kind: notifier.EvidenceLate})
+		if v := c.returnLease(h.owner, lostResponse(h.Hold())); v.Verdict == notifier.VerdictFenced {
+			c.storeEvidence(h.owner, notifier.Evidence{Hold: h.Hold(), Kind: notifier.EvidenceLate})
 		}
 		return
 	}
-	if v := c.complete(h.owner, c.sent(h.Hold())); v.Verdict == notifier.VerdictFenced {
-		c.witness(h.owner, lateSent(&h.Leased, c.clock.Now()))
+	if v := c.complete(h.owner, c.sentCompletion(h.Hold())); v.Verdict == notifier.VerdictFenced {
+		c.storeEvidence(h.owner, lateSent(&h.Leased, c.clock.Now()))
 	}
 }
 
@@ -202,7 +202,7 @@ func (c *chaos) checkInvariants() {
 	var n *notifier.Notification
 	for _, id := range c.ids {
 		if id.Ordinal == 0 { // a notification's deliveries are consecutive
-			n = c.read(id.Notification)
+			n = c.readNotification(id.Notification)
 		}
 		d := n.Deliveries[id.Ordinal]
 		if n.Order == claimFirst && c.received[id] > 1 {

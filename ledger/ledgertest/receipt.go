@@ -8,19 +8,19 @@ import (
 
 const keptFor = 72 * time.Hour
 
-// receipt returns a provider's receipt for a message of a delivery.
-func receipt(id notifier.DeliveryID, message string, s notifier.State, r notifier.Reason) notifier.Receipt {
+// newReceipt returns a provider's receipt for a message of a delivery.
+func newReceipt(id notifier.DeliveryID, message string, s notifier.State, r notifier.Reason) notifier.Receipt {
 	return notifier.Receipt{Channel: lane.Channel, Account: lane.Account, Delivery: id, State: s, Reason: r,
 		ProviderStatus: "said " + string(s), ProviderID: message}
 }
 
-// receive stores a receipt as evidence, as the engine does.
-func (w *world) receive(r notifier.Receipt) {
+// storeReceipt stores a receipt as evidence, as the engine does.
+func (w *world) storeReceipt(r notifier.Receipt) {
 	w.Helper()
-	w.witness(notifier.Owner(r.ProviderID), r.Evidence())
+	w.storeEvidence(notifier.Owner(r.ProviderID), r.Evidence())
 }
 
-func (w *world) kept() ([]notifier.Receipt, int) {
+func (w *world) keptReceipts() ([]notifier.Receipt, int) {
 	w.Helper()
 	found, givenUp, err := w.l.KeptReceipts(w.ctx, keptFor, 10)
 	if err != nil {
@@ -49,53 +49,53 @@ const (
 
 var receiptRows = []row{
 	{"a receipt marks a delivery as delivered, and a late one does not undo that", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
-		attempts := len(w.state(l.ID).Attempts)
-		w.pass(time.Second)
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		attempts := len(w.deliveryState(l.ID).Attempts)
+		w.advanceClock(time.Second)
 		at := w.clock.Now()
-		w.receive(receipt(l.ID, "p-1", delivered, noReason))
+		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, delivered, noReason, 1)
-		w.pass(time.Second)
-		w.receive(receipt(l.ID, "p-1", notifier.StateSent, noReason))
+		w.advanceClock(time.Second)
+		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateSent, noReason))
 		w.wantState(l.ID, delivered, noReason, 1)
-		got := w.state(l.ID)
-		diff(w, "receipts", got.Receipts, []notifier.ReceiptView{
+		got := w.deliveryState(l.ID)
+		wantEqual(w, "receipts", got.Receipts, []notifier.ReceiptView{
 			{At: at, State: delivered, ProviderStatus: "said delivered", ProviderID: "p-1"},
 			{At: at.Add(time.Second), State: notifier.StateSent, ProviderStatus: "said sent", ProviderID: "p-1"},
 		})
 		if len(got.Attempts) != attempts {
 			w.Errorf("got %d attempts, want %d: a receipt is none", len(got.Attempts), attempts)
 		}
-		if n := w.read(l.ID.Notification); n.State != delivered || n.Counts[delivered] != 1 {
+		if n := w.readNotification(l.ID.Notification); n.State != delivered || n.Counts[delivered] != 1 {
 			w.Errorf("got %q, %v; want delivered", n.State, n.Counts)
 		}
 	}},
 	{"a receipt can reject a sent delivery", func(w *world) {
-		l := w.leased(claimFirst)
+		l := w.acceptLeased(claimFirst)
 		w.permit(me, l.Hold())
-		w.complete(me, w.sent(l.Hold()))
-		w.receive(receipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
+		w.complete(me, w.sentCompletion(l.Hold()))
+		w.storeReceipt(newReceipt(l.ID, "p-1", rejected, notifier.ReasonInvalidAddress))
 		w.wantState(l.ID, rejected, notifier.ReasonInvalidAddress, 1)
 	}},
 	{"a duplicate receipt is stored once", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
 		for range 3 {
-			w.receive(receipt(l.ID, invalidText, delivered, noReason)) // even with an invalid message ID
-			w.pass(time.Second)
+			w.storeReceipt(newReceipt(l.ID, invalidText, delivered, noReason)) // even with an invalid message ID
+			w.advanceClock(time.Second)
 		}
-		if n := len(w.state(l.ID).Receipts); n != 1 {
+		if n := len(w.deliveryState(l.ID).Receipts); n != 1 {
 			w.Errorf("got %d receipts, want 1", n)
 		}
 	}},
 	{"receipts are ordered by the provider's time", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
-		bounced, arrived := receipt(l.ID, "", rejected, refusedBy), receipt(l.ID, "", delivered, noReason)
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		bounced, arrived := newReceipt(l.ID, "", rejected, refusedBy), newReceipt(l.ID, "", delivered, noReason)
 		bounced.At, arrived.At = w.clock.Now().Add(2*time.Second), w.clock.Now().Add(time.Second)
-		w.receive(bounced)
-		w.receive(arrived)
+		w.storeReceipt(bounced)
+		w.storeReceipt(arrived)
 		w.wantState(l.ID, rejected, refusedBy, 1)
 	}},
 	{"any receipt resolves an unknown outcome", func(w *world) {
@@ -103,15 +103,15 @@ var receiptRows = []row{
 			says   notifier.State
 			reason notifier.Reason
 		}{{notifier.StateSent, noReason}, {delivered, noReason}, {rejected, refusedBy}} {
-			in := w.intent("settled-"+string(tc.says), claimFirst, 1)
+			in := w.newIntent("settled-"+string(tc.says), claimFirst, 1)
 			in.Deliveries[0].Terms.Unknown = notifier.UnknownLookup
 			w.accept(in)
-			l := w.again(me)
+			l := w.leaseOnlyDue(me)
 			w.permit(me, l.Hold())
-			w.pass(permitFor)
+			w.advanceClock(permitFor)
 			w.sweep(false)
 			w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
-			w.receive(receipt(l.ID, "p-1", tc.says, tc.reason))
+			w.storeReceipt(newReceipt(l.ID, "p-1", tc.says, tc.reason))
 			w.wantState(l.ID, tc.says, tc.reason, 1)
 			w.wantSettled()
 			if n := len(w.listUnsettled(time.Time{})); n != 0 {
@@ -120,15 +120,15 @@ var receiptRows = []row{
 		}
 	}},
 	{"a lookup resolves an unknown outcome", func(w *world) {
-		l := w.lostPermit()
-		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		l := w.losePermit()
+		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantSettled()
 	}},
 	{"a receipt that comes before the outcome counts once that is written", func(w *world) {
-		l := w.permitted()
-		w.receive(receipt(l.ID, "p-1", delivered, noReason))
+		l := w.acceptPermitted()
+		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSending, noReason, 1)
-		w.pass(permitFor)
+		w.advanceClock(permitFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].State != notifier.StateUnknown {
 			w.Errorf("got %+v, want the permit closed as unknown", got)
 		}
@@ -136,61 +136,61 @@ var receiptRows = []row{
 		w.wantSettled()
 	}},
 	{"a receipt does not change a delivery that was never sent", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonCapped})
-		w.receive(receipt(l.ID, "p-1", delivered, noReason))
+		w.storeReceipt(newReceipt(l.ID, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateSuppressed, notifier.ReasonCapped, 0)
 	}},
 	{"a delivery is found by its id, with its whole address", func(w *world) {
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		id := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
 		w.lease(2, me)
 		got, state, err := w.l.Delivery(w.ctx, id)
 		if err != nil {
 			w.Fatal(err)
 		}
-		diff(w, "delivery", *got, notifier.Delivery{ID: id, Tenant: tenant, Key: "k", Type: in.Type, Recipient: in.Recipient, Order: sendFirst, Lane: lane,
+		wantEqual(w, "delivery", *got, notifier.Delivery{ID: id, Tenant: tenant, Key: "k", Type: in.Type, Recipient: in.Recipient, Order: sendFirst, Lane: lane,
 			Address: in.Deliveries[1].Address, AcceptedAt: w.clock.Now(), ExpiresAt: in.ExpiresAt})
-		diff(w, "state", *state, w.state(id))
+		wantEqual(w, "state", *state, w.deliveryState(id))
 		for _, other := range []notifier.DeliveryID{{Notification: id.Notification, Ordinal: 2}, {Notification: notifier.ID{1}}} {
-			if _, _, err := w.l.Delivery(w.ctx, other); !notFound(err) {
+			if _, _, err := w.l.Delivery(w.ctx, other); !isNotFound(err) {
 				w.Errorf("%v: got %v, want it not found", other, err)
 			}
 		}
 	}},
 	{"a receipt without a delivery is kept, once, and given up after its time", func(w *world) {
-		stray := receipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, invalidText, delivered, noReason)
+		stray := newReceipt(notifier.DeliveryID{Notification: notifier.ID{1, 2}}, invalidText, delivered, noReason)
 		for range 2 {
 			if err := w.l.KeepReceipt(w.ctx, stray); err != nil {
 				w.Fatal(err)
 			}
 		}
-		w.pass(keptFor - time.Second)
-		if found, givenUp := w.kept(); len(found) != 0 || givenUp != 0 {
+		w.advanceClock(keptFor - time.Second)
+		if found, givenUp := w.keptReceipts(); len(found) != 0 || givenUp != 0 {
 			w.Errorf("got %+v, and %d given up; want neither", found, givenUp)
 		}
-		w.pass(time.Second)
-		if found, givenUp := w.kept(); len(found) != 0 || givenUp != 1 {
+		w.advanceClock(time.Second)
+		if found, givenUp := w.keptReceipts(); len(found) != 0 || givenUp != 1 {
 			w.Errorf("got %+v, and %d given up; want the one given up", found, givenUp)
 		}
-		if _, givenUp := w.kept(); givenUp != 0 {
+		if _, givenUp := w.keptReceipts(); givenUp != 0 {
 			w.Errorf("got %d given up a second time", givenUp)
 		}
 	}},
 	{"a kept receipt is returned until it is dropped", func(w *world) {
-		r := receipt(w.pending(sendFirst), "p-1", rejected, refusedBy)
+		r := newReceipt(w.acceptPending(sendFirst), "p-1", rejected, refusedBy)
 		r.At = w.clock.Now()
 		if err := w.l.KeepReceipt(w.ctx, r); err != nil {
 			w.Fatal(err)
 		}
 		for range 2 {
-			found, _ := w.kept()
-			diff(w, "found", found, []notifier.Receipt{r})
+			found, _ := w.keptReceipts()
+			wantEqual(w, "found", found, []notifier.Receipt{r})
 		}
 		if err := w.l.DropReceipt(w.ctx, r); err != nil {
 			w.Fatal(err)
 		}
-		if found, givenUp := w.kept(); len(found) != 0 || givenUp != 0 {
+		if found, givenUp := w.keptReceipts(); len(found) != 0 || givenUp != 0 {
 			w.Errorf("got %+v, and %d given up; want neither", found, givenUp)
 		}
 	}},

@@ -13,23 +13,23 @@ import (
 func (w *world) wantUnits(since time.Time, want ...string) {
 	w.Helper()
 	var got []string
-	for _, s := range w.spent(since) {
+	for _, s := range w.listSpent(since) {
 		got = append(got, s.Unit)
 	}
 	slices.Sort(got)
-	diff(w, "units", got, want)
+	wantEqual(w, "units", got, want)
 }
 
-func capped(h notifier.Hold) notifier.Completion {
+func cappedCompletion(h notifier.Hold) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonCapped}
 }
 
 var redriveRows = []row{
 	{"dead is sent again, as a new delivery that says the same", bothOrders(func(w *world, o notifier.Order) {
-		old := w.exhausted(string(o), o)
-		w.accept(w.intent("next-"+string(o), o, 2)) // its rows follow at once
+		old := w.acceptExhausted(string(o), o)
+		w.accept(w.newIntent("next-"+string(o), o, 2)) // its rows follow at once
 		at := w.clock.Now()
-		id := w.redriven(old.ID)
+		id := w.mustRedrive(old.ID)
 		if want := (notifier.DeliveryID{Notification: old.ID.Notification, Ordinal: 1}); id != want {
 			w.Fatalf("got %v, want the next ordinal, %v", id, want)
 		}
@@ -40,129 +40,129 @@ var redriveRows = []row{
 				got = l
 				continue
 			}
-			w.complete(me, capped(l.Hold()))
+			w.complete(me, cappedCompletion(l.Hold()))
 		}
 		want := old
 		want.ID, want.RedriveOf, want.SendAt, want.LeasedAt = id, old.ID, at, at
 		want.Fence, want.Tries, want.Maybe, want.Fails = 1, 0, 0, 0
-		diff(w, "the new delivery", got, want)
+		wantEqual(w, "the new delivery", got, want)
 		if o == claimFirst && !w.permit(me, got.Hold()) {
 			w.Fatal("the permit was refused")
 		}
-		w.complete(me, w.sent(got.Hold()))
-		n := w.read(id.Notification)
-		diff(w, "counts", n.Counts, map[notifier.State]int{notifier.StateDead: 1, notifier.StateSent: 1})
+		w.complete(me, w.sentCompletion(got.Hold()))
+		n := w.readNotification(id.Notification)
+		wantEqual(w, "counts", n.Counts, map[notifier.State]int{notifier.StateDead: 1, notifier.StateSent: 1})
 		if n.State != notifier.StateSent || n.Deliveries[1].RedriveOf != old.ID || n.Deliveries[0].RedriveOf != (notifier.DeliveryID{}) {
 			w.Errorf("got %s, %+v; want sent, and the new delivery to name the old one", n.State, n.Deliveries)
 		}
-		diff(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{acted(at, notifier.ActRedrive, "mended")})
+		wantEqual(w, "acts", n.Deliveries[0].Acts, []notifier.ActView{newActView(at, notifier.ActRedrive, "mended")})
 	})},
 	{"said again it finds the one that it made, whatever became of that", func(w *world) {
-		old := w.exhausted("k", sendFirst)
-		id := w.redriven(old.ID)
+		old := w.acceptExhausted("k", sendFirst)
+		id := w.mustRedrive(old.ID)
 		for range 2 {
 			if got, err := w.redrive(old.ID); err != nil || !got.Already || got.ID != id {
 				w.Errorf("got %+v, %v; want %v, made before", got, err, id)
 			}
 			w.cancel(id)
 		}
-		if n := len(w.read(id.Notification).Deliveries); n != 2 {
+		if n := len(w.readNotification(id.Notification).Deliveries); n != 2 {
 			w.Errorf("got %d deliveries, want 2", n)
 		}
 	}},
 	{"a double click makes one", bothOrders(func(w *world, o notifier.Order) {
-		old := w.exhausted(string(o), o)
+		old := w.acceptExhausted(string(o), o)
 		got, errs := twiceAtOnce(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
 		if errs[0] != nil || errs[1] != nil || got[0].ID != got[1].ID || got[0].Already == got[1].Already {
 			w.Errorf("got %+v, %v; want one delivery, made once", got, errs)
 		}
-		l := w.again(me)
-		w.complete(me, capped(l.Hold()))
+		l := w.leaseOnlyDue(me)
+		w.complete(me, cappedCompletion(l.Hold()))
 	})},
 	{"a redrive of a redrive", func(w *world) {
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		w.accept(in)
 		for range 3 {
 			for _, l := range w.lease(10, me) {
-				w.giveBack(me, lost(l.Hold()))
+				w.returnLease(me, lostResponse(l.Hold()))
 			}
-			w.pass(time.Minute)
+			w.advanceClock(time.Minute)
 		}
-		first := notifier.DeliveryID{Notification: w.keyed("k").ID, Ordinal: 1}
+		first := notifier.DeliveryID{Notification: w.readByKey("k").ID, Ordinal: 1}
 		w.wantState(first, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
-		second := w.redriven(first)
+		second := w.mustRedrive(first)
 		for range maxUnknown {
-			l := w.again(me)
-			w.giveBack(me, lost(l.Hold()))
-			w.pass(time.Minute)
+			l := w.leaseOnlyDue(me)
+			w.returnLease(me, lostResponse(l.Hold()))
+			w.advanceClock(time.Minute)
 		}
-		third := w.redriven(second)
-		got := w.read(first.Notification).Deliveries
+		third := w.mustRedrive(second)
+		got := w.readNotification(first.Notification).Deliveries
 		if len(got) != 4 || got[2].RedriveOf != first || got[3].RedriveOf != second || third.Ordinal != 3 {
 			w.Errorf("got %+v, want the third to repeat the second, and that the first", got)
 		}
-		l := w.again(me)
+		l := w.leaseOnlyDue(me)
 		if l.EffectKey != in.Deliveries[1].EffectKey || l.RedriveOf != second {
 			w.Errorf("got the effect key %s of %v, want that of the first delivery", l.EffectKey, l.RedriveOf)
 		}
-		w.complete(me, w.sent(l.Hold()))
+		w.complete(me, w.sentCompletion(l.Hold()))
 		if _, _, err := w.l.Delivery(w.ctx, third); err != nil {
 			w.Errorf("read it by its id: %v", err)
 		}
 	}},
 	{"claim-first unknown only after a person said that it was not sent", func(w *world) {
-		l := w.lostPermit()
-		w.pass(30 * time.Minute)
+		l := w.losePermit()
+		w.advanceClock(30 * time.Minute)
 		_, err := w.redrive(l.ID)
 		w.wantConflict("without a word", err, "never sends twice")
-		if _, err := w.acts().Resolve(w.ctx, tenant, notifier.Resolution{ID: l.ID, Force: true}); err != nil {
+		if _, err := w.actionLedger().Resolve(w.ctx, tenant, notifier.Resolution{ID: l.ID, Force: true}); err != nil {
 			w.Fatal(err)
 		}
-		w.redriven(l.ID)
-		if d := w.again(me); !w.permit(me, d.Hold()) {
+		w.mustRedrive(l.ID)
+		if d := w.leaseOnlyDue(me); !w.permit(me, d.Hold()) {
 			w.Error("the permit was refused")
 		}
 	}},
 	{"what is known, or still goes on, is not sent again", func(w *world) {
-		id := w.pending(sendFirst)
+		id := w.acceptPending(sendFirst)
 		_, err := w.redrive(id)
 		w.wantConflict("pending", err, "not ended")
-		l := w.again(me)
-		w.complete(me, w.sent(l.Hold()))
+		l := w.leaseOnlyDue(me)
+		w.complete(me, w.sentCompletion(l.Hold()))
 		_, err = w.redrive(id)
 		w.wantConflict("sent", err, "dead or unknown")
 	}},
 	{"an expired delivery needs a new expiry", bothOrders(func(w *world, o notifier.Order) {
-		id := notifier.DeliveryID{Notification: w.accept(w.intent(string(o), o, 1))[0].ID}
-		w.pass(expiry)
+		id := notifier.DeliveryID{Notification: w.accept(w.newIntent(string(o), o, 1))[0].ID}
+		w.advanceClock(expiry)
 		w.expire()
 		_, err := w.redrive(id)
 		w.wantConflict("without a new expiry", err, "has expired")
-		if _, err := w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
+		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
-		l := w.again(me)
-		w.complete(me, capped(l.Hold()))
+		l := w.leaseOnlyDue(me)
+		w.complete(me, cappedCompletion(l.Hold()))
 	})},
 	{"a rejected claim_first delivery needs proof or a resolution", bothOrders(func(w *world, o notifier.Order) {
 		for _, tc := range []struct {
 			reason          notifier.Reason
 			bounced, proven bool
 		}{{notifier.ReasonBadContent, false, true}, {refusedBy, false, false}, {notifier.ReasonInvalidAddress, true, false}} {
-			w.accept(w.intent(string(o)+string(tc.reason), o, 1))
-			l := w.again(me)
+			w.accept(w.newIntent(string(o)+string(tc.reason), o, 1))
+			l := w.leaseOnlyDue(me)
 			if o == claimFirst {
 				w.permit(me, l.Hold())
 			}
-			end := w.sent(l.Hold())
+			end := w.sentCompletion(l.Hold())
 			if tc.bounced {
-				w.receive(receipt(l.ID, end.Attempt.ProviderID, rejected, tc.reason))
+				w.storeReceipt(newReceipt(l.ID, end.Attempt.ProviderID, rejected, tc.reason))
 			} else {
 				end.State, end.Reason, end.Attempt.Outcome = rejected, tc.reason, notifier.OutcomeRejected
 			}
 			w.complete(me, end)
 			allowed := o == sendFirst || tc.proven
-			if d := w.state(l.ID); d.Redrivable(o) != allowed {
+			if d := w.deliveryState(l.ID); d.Redrivable(o) != allowed {
 				w.Errorf("%s: Redrivable is %v, want %v", tc.reason, !allowed, allowed)
 			}
 			if !allowed {
@@ -174,103 +174,103 @@ var redriveRows = []row{
 					w.Fatal(err)
 				}
 			}
-			w.cancel(w.redriven(l.ID))
+			w.cancel(w.mustRedrive(l.ID))
 		}
 		w.wantSettled()
 	})},
 	{"a dead delivery with a receipt cannot be redriven", func(w *world) {
-		old := w.exhausted("k", sendFirst)
-		w.receive(receipt(old.ID, "p-1", delivered, noReason))
+		old := w.acceptExhausted("k", sendFirst)
+		w.storeReceipt(newReceipt(old.ID, "p-1", delivered, noReason))
 		_, err := w.redrive(old.ID)
 		w.wantConflict("delivered", err, "become known")
 	}},
 	{"never past its expiry, which may be moved", func(w *world) {
-		old := w.exhausted("k", sendFirst)
-		w.pass(expiry)
+		old := w.acceptExhausted("k", sendFirst)
+		w.advanceClock(expiry)
 		_, err := w.redrive(old.ID)
 		w.wantConflict("expired", err, "has expired")
 		r := notifier.Redrive{ID: old.ID, ExpiresAt: w.clock.Now()}
 		var e *notifier.Error
-		if _, err := w.acts().Redrive(w.ctx, tenant, r); !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "expires_at" {
+		if _, err := w.actionLedger().Redrive(w.ctx, tenant, r); !errors.As(err, &e) || e.Code != notifier.CodeInvalid || e.Field != "expires_at" {
 			w.Errorf("an expiry that is over: got %v, want it refused", err)
 		}
 		r.ExpiresAt = w.clock.Now().Add(time.Minute)
 		for _, dry := range []bool{true, false} {
 			r.DryRun = dry
-			if got, err := w.acts().Redrive(w.ctx, tenant, r); err != nil || (got.ID == notifier.DeliveryID{}) != dry {
+			if got, err := w.actionLedger().Redrive(w.ctx, tenant, r); err != nil || (got.ID == notifier.DeliveryID{}) != dry {
 				w.Errorf("dry run %v: got %+v, %v", dry, got, err)
 			}
 		}
-		if l := w.again(me); !l.ExpiresAt.Equal(r.ExpiresAt) {
+		if l := w.leaseOnlyDue(me); !l.ExpiresAt.Equal(r.ExpiresAt) {
 			w.Errorf("got the expiry %v, want %v", l.ExpiresAt, r.ExpiresAt)
 		}
-		w.pass(time.Minute + leaseFor)
+		w.advanceClock(time.Minute + leaseFor)
 		w.sweep(false)
 		if got := w.expire(); len(got) != 1 || got[0].RedriveOf != old.ID || got[0].Type != "order_shipped" {
 			w.Errorf("got %+v, want it expired", got)
 		}
 	}},
 	{"without its content there is nothing to send", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Content = json.RawMessage(nil)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
-		l := w.again(me)
-		w.giveBack(me, lost(l.Hold()))
+		l := w.leaseOnlyDue(me)
+		w.returnLease(me, lostResponse(l.Hold()))
 		_, err := w.redrive(l.ID)
 		w.wantConflict("no content", err, "content has been removed")
 	}},
 	{"caps are spent again", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		since := w.clock.Now()
 		for range maxUnknown {
-			w.giveBack(me, lost(l.Hold()))
-			w.pass(time.Minute)
+			w.returnLease(me, lostResponse(l.Hold()))
+			w.advanceClock(time.Minute)
 			if got := w.lease(1, me); len(got) == 1 {
 				l = got[0]
 			}
 		}
-		w.pass(time.Second)
+		w.advanceClock(time.Second)
 		unit := func(n int) string { return notifier.CapUnit(l.ID.Notification, lane.Channel, n) }
-		w.redriven(l.ID)
-		again := w.again(me)
-		w.complete(me, w.sent(again.Hold()))
+		w.mustRedrive(l.ID)
+		again := w.leaseOnlyDue(me)
+		w.complete(me, w.sentCompletion(again.Hold()))
 		w.wantUnits(since, unit(1), again.CapUnit(1), unit(2))
 		if again.CapUnit(1) == unit(1) {
 			w.Errorf("the unit of a new delivery is %s, which the first has taken", unit(1))
 		}
 	}},
 	{"a receipt is about one of them", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
-		l := w.again(me)
-		w.giveBack(me, lost(l.Hold()))
-		id := w.redriven(l.ID)
-		again := w.again(me)
-		w.complete(me, w.sent(again.Hold()))
+		l := w.leaseOnlyDue(me)
+		w.returnLease(me, lostResponse(l.Hold()))
+		id := w.mustRedrive(l.ID)
+		again := w.leaseOnlyDue(me)
+		w.complete(me, w.sentCompletion(again.Hold()))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 1)
-		w.receive(receipt(id, "p-1", delivered, noReason))
+		w.storeReceipt(newReceipt(id, "p-1", delivered, noReason))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, 1)
 		w.wantState(id, delivered, noReason, 1)
-		w.receive(receipt(l.ID, "p-0", rejected, refusedBy))
+		w.storeReceipt(newReceipt(l.ID, "p-0", rejected, refusedBy))
 		w.wantState(l.ID, rejected, refusedBy, 1)
 		w.wantState(id, delivered, noReason, 1)
-		r := receipt(id, "p-2", delivered, noReason)
+		r := newReceipt(id, "p-2", delivered, noReason)
 		if err := w.l.KeepReceipt(w.ctx, r); err != nil {
 			w.Fatal(err)
 		}
-		found, _ := w.kept()
-		diff(w, "found", found, []notifier.Receipt{r})
+		found, _ := w.keptReceipts()
+		wantEqual(w, "found", found, []notifier.Receipt{r})
 	}},
 	{"the notification is whole by its key, and its key is kept while it is sent again", func(w *world) {
-		old := w.exhausted("k", sendFirst)
-		id := w.redriven(old.ID)
-		if n := w.keyed("k"); len(n.Deliveries) != 2 || n.State != notifier.StatePending {
+		old := w.acceptExhausted("k", sendFirst)
+		id := w.mustRedrive(old.ID)
+		if n := w.readByKey("k"); len(n.Deliveries) != 2 || n.State != notifier.StatePending {
 			w.Errorf("got %+v, want both deliveries, and pending", n)
 		}
-		w.again(me)
-		w.pass(leaseFor)
+		w.leaseOnlyDue(me)
+		w.advanceClock(leaseFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].ID != id || got[0].RedriveOf != old.ID || got[0].EffectKey != old.EffectKey {
 			w.Errorf("got %+v, want the lease of %v swept", got, id)
 		}
@@ -280,7 +280,7 @@ var redriveRows = []row{
 	}},
 }
 
-func (w *world) keyed(key string) *notifier.Notification {
+func (w *world) readByKey(key string) *notifier.Notification {
 	w.Helper()
 	n, err := w.l.ByKey(w.ctx, tenant, key)
 	if err != nil {

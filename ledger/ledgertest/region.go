@@ -16,7 +16,7 @@ type tenantFinder interface {
 
 func (w *world) wantTenant(name string, want bool) {
 	w.Helper()
-	if got, err := optional[tenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
+	if got, err := requireCapability[tenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
 		w.Errorf("HasTenant(%q) = %v, %v; want %v", name, got, err, want)
 	}
 }
@@ -24,7 +24,7 @@ func (w *world) wantTenant(name string, want bool) {
 var regionRows = []row{
 	{"a tenant is found by an idempotency key", func(w *world) {
 		w.wantTenant(tenant, false)
-		w.accept(w.intent("k", sendFirst, 1))
+		w.accept(w.newIntent("k", sendFirst, 1))
 		w.wantTenant(tenant, true)
 		w.wantTenant("another", false)
 	}},
@@ -35,7 +35,7 @@ var regionRows = []row{
 	}},
 	{"the first name is permanent", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {
-			if got, err := optional[regionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
+			if got, err := requireCapability[regionBinder](w).BindRegion(w.ctx, step.name); err != nil || got != step.want {
 				w.Fatalf("BindRegion(%q) = %q, %v; want %q", step.name, got, err, step.want)
 			}
 		}

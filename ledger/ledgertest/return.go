@@ -6,16 +6,16 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// lost returns the Return for a send_first call whose response was lost.
-func lost(h notifier.Hold) notifier.Return {
+// lostResponse returns the Return for a send_first call whose response was lost.
+func lostResponse(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Fail: true, Record: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
 	}
 }
 
-// refused returns the Return for a call that failed with a transient error and sent nothing.
-func refused(h notifier.Hold) notifier.Return {
+// transientFailure returns the Return for a call that failed with a transient error and sent nothing.
+func transientFailure(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Fail: true, Record: true, Unsent: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable},
@@ -24,212 +24,212 @@ func refused(h notifier.Hold) notifier.Return {
 
 var returnRows = []row{
 	{"a return is recorded despite invalid provider text", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		b := notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonBackoff, Maybe: true, Record: true,
 			Attempt: notifier.Attempt{ProviderStatus: invalidText, ProviderID: invalidText}}
-		if s := w.giveBack(me, b); s.Verdict != notifier.VerdictDone {
+		if s := w.returnLease(me, b); s.Verdict != notifier.VerdictDone {
 			w.Errorf("got %+v, want it done", s)
 		}
-		w.witness(you, notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLate, Attempt: b.Attempt})
-		if n := len(w.state(l.ID).Attempts); n != 2 {
+		w.storeEvidence(you, notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLate, Attempt: b.Attempt})
+		if n := len(w.deliveryState(l.ID).Attempts); n != 2 {
 			w.Errorf("got %d attempts, want 2", n)
 		}
 	}},
 	{"a lease comes back with reason and time", func(w *world) {
-		l := w.leased(sendFirst)
-		got := w.giveBack(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonThrottled, After: time.Minute})
-		diff(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
+		l := w.acceptLeased(sendFirst)
+		got := w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonThrottled, After: time.Minute})
+		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictDone, State: notifier.StatePending, Reason: notifier.ReasonThrottled})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonThrottled, 0)
-		if at := w.state(l.ID).NextAttemptAt; at == nil || !at.Equal(w.clock.Now().Add(time.Minute)) {
+		if at := w.deliveryState(l.ID).NextAttemptAt; at == nil || !at.Equal(w.clock.Now().Add(time.Minute)) {
 			w.Errorf("next attempt at %v, want in a minute", at)
 		}
-		w.pass(time.Minute - time.Microsecond)
+		w.advanceClock(time.Minute - time.Microsecond)
 		w.wantNone("deliveries before their time", w.lease(10, me))
-		w.pass(time.Microsecond)
+		w.advanceClock(time.Microsecond)
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
-		w.again(me)
+		w.leaseOnlyDue(me)
 	}},
 	{"an event is kept in the timeline, a return without one is not", func(w *world) {
-		l := w.leased(sendFirst)
-		b := refused(l.Hold())
+		l := w.acceptLeased(sendFirst)
+		b := transientFailure(l.Hold())
 		b.Attempt.StartedAt, b.Attempt.ProviderStatus, b.Attempt.ProviderID = w.clock.Now(), "503", "p"
 		started := w.clock.Now()
-		w.pass(time.Second)
+		w.advanceClock(time.Second)
 		finished := w.clock.Now()
-		w.giveBack(me, b)
-		w.pass(time.Second)
-		w.giveBack(you, notifier.Return{Hold: w.hold(you), Reason: notifier.ReasonCap})
-		diff(w, "attempts", w.state(l.ID).Attempts, []notifier.AttemptView{{
+		w.returnLease(me, b)
+		w.advanceClock(time.Second)
+		w.returnLease(you, notifier.Return{Hold: w.leaseHold(you), Reason: notifier.ReasonCap})
+		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "not_sent", Reason: notifier.ReasonUnreachable,
 			ProviderStatus: "503", ProviderID: "p", Worker: string(me),
 		}})
 	}},
 	{"an attempt that may have arrived is a possible effect", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, lost(l.Hold()))
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, lostResponse(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 	}},
 	{"a transient rejection uses a try, but no cap unit or possible effect", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		no := func(h notifier.Hold) notifier.Return {
-			b := refused(h)
+			b := transientFailure(h)
 			b.Unsent = false
 			b.Attempt = notifier.Attempt{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, ProviderStatus: "404"}
 			return b
 		}
-		w.giveBack(me, no(l.Hold()))
+		w.returnLease(me, no(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
 		w.wantSpent(time.Time{})
-		w.pass(time.Second)
-		l = w.again(me)
+		w.advanceClock(time.Second)
+		l = w.leaseOnlyDue(me)
 		if l.Tries != 1 || l.Maybe != 0 || l.Fails != 1 {
 			w.Errorf("got %d tries, %d maybe, %d fails; want 1, 0, 1", l.Tries, l.Maybe, l.Fails)
 		}
 		w.wantSpent(time.Time{}, spentUnit(&l, 1, w.clock.Now()))
 		for range maxAttempts - 2 {
-			w.giveBack(me, no(l.Hold()))
-			w.pass(time.Second)
-			l = w.again(me)
+			w.returnLease(me, no(l.Hold()))
+			w.advanceClock(time.Second)
+			l = w.leaseOnlyDue(me)
 		}
-		w.giveBack(me, no(l.Hold()))
+		w.returnLease(me, no(l.Hold()))
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
-		if a := w.state(l.ID).Attempts; len(a) != maxAttempts || a[0].Outcome != "rejected" || a[0].ProviderStatus != "404" {
+		if a := w.deliveryState(l.ID).Attempts; len(a) != maxAttempts || a[0].Outcome != "rejected" || a[0].ProviderStatus != "404" {
 			w.Errorf("got the attempts %+v, want %d that were rejected", a, maxAttempts)
 		}
 	}},
 	{"an attempt that may have arrived is always recorded", func(w *world) {
-		l := w.leased(sendFirst)
-		b := lost(l.Hold())
+		l := w.acceptLeased(sendFirst)
+		b := lostResponse(l.Hold())
 		b.Record = false
-		w.giveBack(me, b)
+		w.returnLease(me, b)
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"a retry is recognized, even after another owner's lease", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, lost(l.Hold()))
-		diff(w, "settled", w.giveBack(me, lost(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
-		w.pass(time.Second)
-		w.again(you)
-		if v := w.giveBack(me, lost(l.Hold())).Verdict; v != notifier.VerdictAlready {
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, lostResponse(l.Hold()))
+		wantEqual(w, "settled", w.returnLease(me, lostResponse(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
+		w.advanceClock(time.Second)
+		w.leaseOnlyDue(you)
+		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictAlready {
 			w.Errorf("got %v, want already", v)
 		}
-		if d := w.state(l.ID); d.PossibleEffects != 2 || len(d.Attempts) != 2 {
+		if d := w.deliveryState(l.ID); d.PossibleEffects != 2 || len(d.Attempts) != 2 {
 			w.Errorf("got %+v, want the effect that may have been, and the attempt in flight", d)
 		}
 	}},
 	{"a retry of an unrecorded return is recognized", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold()})
-		if v := w.giveBack(me, notifier.Return{Hold: l.Hold()}).Verdict; v != notifier.VerdictAlready {
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold()})
+		if v := w.returnLease(me, notifier.Return{Hold: l.Hold()}).Verdict; v != notifier.VerdictAlready {
 			w.Errorf("got %v, want already", v)
 		}
 	}},
 	{"another's, another fence's and a swept one are fenced", func(w *world) {
-		l := w.leased(sendFirst)
-		if v := w.giveBack(you, lost(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		l := w.acceptLeased(sendFirst)
+		if v := w.returnLease(you, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("another's: got %v, want fenced", v)
 		}
-		if v := w.giveBack(me, lost(notifier.Hold{ID: l.ID, Fence: 9})).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponse(notifier.Hold{ID: l.ID, Fence: 9})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("another fence: got %v, want fenced", v)
 		}
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if v := w.giveBack(me, lost(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("swept: got %v, want fenced", v)
 		}
-		w.again(you)
-		if v := w.giveBack(me, lost(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		w.leaseOnlyDue(you)
+		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("swept and leased again: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 2)
 	}},
 	{"after an end it is fenced", func(w *world) {
-		l := w.leased(sendFirst)
-		w.complete(me, w.sent(l.Hold()))
-		if v := w.giveBack(me, lost(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		l := w.acceptLeased(sendFirst)
+		w.complete(me, w.sentCompletion(l.Hold()))
+		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
 	{"a permit comes back only with proof that nothing was sent", func(w *world) {
-		l := w.permitted()
-		b := refused(l.Hold())
+		l := w.acceptPermitted()
+		b := transientFailure(l.Hold())
 		b.Unsent = false
-		if v := w.giveBack(me, b).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, b).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("without proof: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		if v := w.giveBack(me, refused(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.returnLease(me, transientFailure(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("with proof: got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
-		w.pass(time.Second)
-		next := w.again(you)
+		w.advanceClock(time.Second)
+		next := w.leaseOnlyDue(you)
 		if next.Fence != 2 || w.permit(me, next.Hold()) || !w.permit(you, next.Hold()) {
 			w.Error("the next permit is not the new holder's alone")
 		}
-		w.complete(you, w.sent(next.Hold()))
+		w.complete(you, w.sentCompletion(next.Hold()))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 	}},
 	{"a permit that was swept does not come back", func(w *world) {
-		l := w.permitted()
-		w.pass(permitFor)
+		l := w.acceptPermitted()
+		w.advanceClock(permitFor)
 		w.sweep(false)
-		if v := w.giveBack(me, refused(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, transientFailure(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"exhausted tries end as dead, also on a retry", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
-			w.giveBack(me, refused(l.Hold()))
-			w.pass(time.Second)
-			l = w.again(me)
+			w.returnLease(me, transientFailure(l.Hold()))
+			w.advanceClock(time.Second)
+			l = w.leaseOnlyDue(me)
 		}
 		want := notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
-		diff(w, "settled", w.giveBack(me, refused(l.Hold())), want)
+		wantEqual(w, "settled", w.returnLease(me, transientFailure(l.Hold())), want)
 		want.Verdict = notifier.VerdictAlready
-		diff(w, "again", w.giveBack(me, refused(l.Hold())), want)
+		wantEqual(w, "again", w.returnLease(me, transientFailure(l.Hold())), want)
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
-		if n := len(w.state(l.ID).Attempts); n != maxAttempts {
+		if n := len(w.deliveryState(l.ID).Attempts); n != maxAttempts {
 			w.Errorf("got %d attempts, want %d", n, maxAttempts)
 		}
 		w.wantNone("dead deliveries", w.lease(10, me))
 	}},
 	{"returns without Try use up no attempts", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		for range 3 * maxAttempts {
-			b := refused(l.Hold())
+			b := transientFailure(l.Hold())
 			b.Try = false
-			if v := w.giveBack(me, b).Verdict; v != notifier.VerdictDone {
+			if v := w.returnLease(me, b).Verdict; v != notifier.VerdictDone {
 				w.Fatalf("got %v, want done", v)
 			}
-			w.pass(time.Second)
-			l = w.again(me)
+			w.advanceClock(time.Second)
+			l = w.leaseOnlyDue(me)
 		}
 	}},
 	{"used-up unknowns end it unknown, before used-up tries", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, refused(l.Hold()))
-		w.pass(time.Second)
-		w.giveBack(me, lost(w.hold(me)))
-		w.pass(time.Second)
-		got := w.giveBack(me, lost(w.hold(me))) // the third try, and the second unknown
-		diff(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, transientFailure(l.Hold()))
+		w.advanceClock(time.Second)
+		w.returnLease(me, lostResponse(w.leaseHold(me)))
+		w.advanceClock(time.Second)
+		got := w.returnLease(me, lostResponse(w.leaseHold(me))) // the third try, and the second unknown
+		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"a cancelled one ends cancelled, whatever may have arrived", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
-		got := w.giveBack(me, lost(l.Hold()))
-		diff(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
+		got := w.returnLease(me, lostResponse(l.Hold()))
+		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled permit that sent nothing ends cancelled without an effect", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		w.cancel(l.ID)
-		if v := w.giveBack(me, refused(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {
+		if v := w.returnLease(me, transientFailure(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {
 			w.Errorf("got %+v, want cancelled", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)

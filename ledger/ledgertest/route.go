@@ -19,10 +19,10 @@ const giveUpAfter = 5 * time.Second
 
 var smsLane = notifier.Lane{Channel: notifier.ChannelSMS, Account: "shop", Priority: notifier.PriorityNormal}
 
-// routed returns an intent with one delivery for each of hops, all in the default lane.
-func (w *world) routed(order notifier.Order, hops ...int) notifier.Intent {
-	optional[router](w)
-	in := w.intent("routed", order, len(hops))
+// routedIntent returns an intent with one delivery for each of hops, all in the default lane.
+func (w *world) routedIntent(order notifier.Order, hops ...int) notifier.Intent {
+	requireCapability[router](w)
+	in := w.newIntent("routed", order, len(hops))
 	for i, hop := range hops {
 		t := &in.Deliveries[i].Terms
 		if t.Hop, t.Fallback = hop, hop > 1; hop < slices.Max(hops) {
@@ -32,9 +32,9 @@ func (w *world) routed(order notifier.Order, hops ...int) notifier.Intent {
 	return in
 }
 
-func (w *world) advance(id notifier.ID, paused route.Paused) route.Result {
+func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 	w.Helper()
-	result, err := optional[router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
+	result, err := requireCapability[router](w).AdvanceRoute(w.ctx, id, route.Options{Paused: paused})
 	if err != nil {
 		w.Fatalf("advance: %v", err)
 	}
@@ -44,14 +44,14 @@ func (w *world) advance(id notifier.ID, paused route.Paused) route.Result {
 // advanceDue lets d pass, advances the due routes as the sweep does, and returns their number.
 func (w *world) advanceDue(d time.Duration) int {
 	w.Helper()
-	w.pass(d)
-	due, err := optional[router](w).DueRoutes(w.ctx, 10)
+	w.advanceClock(d)
+	due, err := requireCapability[router](w).DueRoutes(w.ctx, 10)
 	if err != nil {
 		w.Fatalf("due routes: %v", err)
 	}
 	for _, id := range due {
-		w.advance(id, nil)
-		diff(w, "repeated advance", w.advance(id, nil), route.Result{})
+		w.advanceRoute(id, nil)
+		wantEqual(w, "repeated advance", w.advanceRoute(id, nil), route.Result{})
 	}
 	return len(due)
 }
@@ -60,23 +60,23 @@ func (w *world) advanceDue(d time.Duration) int {
 func (w *world) wantRoute(id notifier.ID, want ...string) {
 	w.Helper()
 	var got []string
-	for _, d := range w.read(id).Deliveries {
+	for _, d := range w.readNotification(id).Deliveries {
 		got = append(got, strings.TrimSuffix(string(d.State)+"/"+string(d.Reason), "/"))
 	}
-	diff(w, "deliveries", got, want)
+	wantEqual(w, "deliveries", got, want)
 }
 
 // inFlight leases the due delivery and, under claim_first, gets its permit.
 func (w *world) inFlight() notifier.Hold {
 	w.Helper()
-	l := w.again(me)
+	l := w.leaseOnlyDue(me)
 	if l.Order == claimFirst && !w.permit(me, l.Hold()) {
 		w.Fatal("the permit was denied")
 	}
 	return l.Hold()
 }
 
-func rejection(h notifier.Hold, reason notifier.Reason) notifier.Completion {
+func rejectedCompletion(h notifier.Hold, reason notifier.Reason) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateRejected, Reason: reason, Called: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected, Reason: reason}}
 }
@@ -107,11 +107,11 @@ func routeOutcomeRows() (rows []row) {
 		rows = append(rows, row{name, func(w *world) {
 			check := func(order notifier.Order, rule notifier.UnknownRule, want string) {
 				w.Helper()
-				in := w.routed(order, 1, 2)
+				in := w.routedIntent(order, 1, 2)
 				in.Key, in.Deliveries[0].Terms.Unknown, in.Deliveries[1].Lane = string(order)+string(rule), rule, smsLane
 				id := w.accept(in)[0].ID
 				w.complete(me, notifier.Completion{Hold: w.inFlight(), State: c.state, Reason: c.reason})
-				w.advance(id, nil)
+				w.advanceRoute(id, nil)
 				w.wantRoute(id, name, want)
 			}
 			check(claimFirst, notifier.UnknownStop, c.atMostOnce)
@@ -126,58 +126,60 @@ func routeOutcomeRows() (rows []row) {
 
 var routeRows = []row{
 	{"accept leases only the first hop", func(w *world) {
-		in := w.routed(sendFirst, 1, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 3}
-		stored := w.accept(w.intent("plain", sendFirst, 1), in, in)[1]
-		diff(w, "leased", len(stored.Leased), 2)
-		diff(w, "due", w.again(me).Key, "plain")
+		stored := w.accept(w.newIntent("plain", sendFirst, 1), in, in)[1]
+		wantEqual(w, "leased", len(stored.Leased), 2)
+		wantEqual(w, "due", w.leaseOnlyDue(me).Key, "plain")
 		w.wantRoute(stored.ID, "sending", "sending", hopWaiting)
-		diff(w, "hop", w.read(stored.ID).Deliveries[2].Hop, 2)
+		wantEqual(w, "hop", w.readNotification(stored.ID).Deliveries[2].Hop, 2)
 	}},
 	{"accept rejects malformed routes", func(w *world) {
-		endless := w.routed(sendFirst, 1, 2)
+		endless := w.routedIntent(sendFirst, 1, 2)
 		endless.ExpiresAt = time.Time{}
-		for i, in := range []notifier.Intent{endless, w.routed(sendFirst, 2, 1), w.routed(sendFirst, 0, 1), w.routed(sendFirst, 1, 3)} {
+		for i, in := range []notifier.Intent{endless, w.routedIntent(sendFirst, 2, 1), w.routedIntent(sendFirst, 0, 1), w.routedIntent(sendFirst, 1, 3)} {
 			if _, err := w.l.Accept(w.ctx, []notifier.Intent{in}); err == nil {
 				w.Errorf("intent %d was accepted", i)
 			}
 		}
 	}},
 	{"each deadline starts the next hop, and the last hop expires", func(w *world) {
-		id := w.accept(w.routed(claimFirst, 1, 2, 3))[0].ID
-		h := w.hold(me)
-		diff(w, "due before the deadline", w.advanceDue(giveUpAfter-time.Millisecond), 0)
+		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3))[0].ID
+		h := w.leaseHold(me)
+		wantEqual(w, "due before the deadline", w.advanceDue(giveUpAfter-time.Millisecond), 0)
 		w.advanceDue(time.Millisecond)
 		w.wantRoute(id, hopGaveUp, hopDue, hopWaiting)
-		diff(w, "permit for the abandoned hop", w.permit(me, h), false)
+		wantEqual(w, "permit for the abandoned hop", w.permit(me, h), false)
 		w.advanceDue(giveUpAfter)
 		w.advanceDue(expiry)
 		w.expire()
 		w.wantRoute(id, hopGaveUp, hopGaveUp, "expired/too_late")
 		w.advanceDue(0)
-		diff(w, "open routes", w.advanceDue(expiry), 0)
+		wantEqual(w, "open routes", w.advanceDue(expiry), 0)
 	}},
 	{"a hop gets at most half the remaining lifetime", func(w *world) {
-		in := w.routed(sendFirst, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 2)
 		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
 		id := w.accept(in)[0].ID
 		w.advanceDue(giveUpAfter / 2)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"the next hop starts once, after all addresses have failed", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(sendFirst, 1, 1, 2))[0].ID
 		for _, l := range w.lease(10, me) {
-			diff(w, "advance with an open address", w.advance(id, nil), route.Result{})
-			w.complete(me, rejection(l.Hold(), notifier.ReasonInvalidAddress))
+			wantEqual(w, "advance with an open address", w.advanceRoute(id, nil), route.Result{})
+			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
 		}
-		got, errs := twiceAtOnce(func() (route.Result, error) { return optional[router](w).AdvanceRoute(w.ctx, id, route.Options{}) })
-		diff(w, "errors", errs, [2]error{})
-		diff(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})
-		fallback := w.again(me)
+		got, errs := twiceAtOnce(func() (route.Result, error) {
+			return requireCapability[router](w).AdvanceRoute(w.ctx, id, route.Options{})
+		})
+		wantEqual(w, "errors", errs, [2]error{})
+		wantEqual(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})
+		fallback := w.leaseOnlyDue(me)
 		w.wantUnits(w.clock.Now(), fallback.CapUnit(1))
 	}},
 	{"send_first keeps retrying a hop after its deadline, until another is sent", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.inFlight()
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, "sending", hopDue)
@@ -187,32 +189,32 @@ var routeRows = []row{
 		w.wantRoute(id, hopDue, hopDue)
 		for _, l := range w.lease(2, me) {
 			if l.ID == second.ID {
-				w.complete(me, w.sent(l.Hold()))
+				w.complete(me, w.sentCompletion(l.Hold()))
 			}
 		}
-		w.advance(id, nil)
-		w.giveBack(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
+		w.advanceRoute(id, nil)
+		w.returnLease(me, notifier.Return{Hold: notifier.Hold{ID: notifier.DeliveryID{Notification: id}, Fence: 2}})
 		w.wantRoute(id, hopGaveUp, "sent")
 	}},
 	{"a late success ends a hop that is still waiting", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.inFlight()
 		w.advanceDue(giveUpAfter)
-		w.complete(me, w.sent(h))
-		diff(w, "ended", len(w.advance(id, nil).Ended), 1)
+		w.complete(me, w.sentCompletion(h))
+		wantEqual(w, "ended", len(w.advanceRoute(id, nil).Ended), 1)
 		w.wantRoute(id, "sent", hopGaveUp)
 	}},
 	{"claim_first waits for a call in flight and proceeds if nothing was sent", func(w *world) {
-		id := w.accept(w.routed(claimFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		h := w.inFlight()
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, "sending", hopWaiting)
-		w.giveBack(me, notifier.Return{Hold: h, Unsent: true})
+		w.returnLease(me, notifier.Return{Hold: h, Unsent: true})
 		w.advanceDue(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
 	{"a lost worker stops an at-most-once route", bothOrders(func(w *world, o notifier.Order) {
-		in := w.routed(o, 1, 2)
+		in := w.routedIntent(o, 1, 2)
 		in.Key, in.Deliveries[0].Terms.Unknown = string(o), notifier.UnknownStop
 		id := w.accept(in)[0].ID
 		w.inFlight()
@@ -222,7 +224,7 @@ var routeRows = []row{
 		w.wantRoute(id, "unknown/worker_lost", hopGaveUp)
 	})},
 	{"a cancelled later hop is skipped, and cancelling the active hop stops the route", func(w *world) {
-		id := w.accept(w.routed(claimFirst, 1, 2, 3, 4))[0].ID
+		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3, 4))[0].ID
 		w.cancel(notifier.DeliveryID{Notification: id, Ordinal: 1})
 		w.advanceDue(giveUpAfter)
 		w.cancel(w.inFlight().ID)
@@ -230,11 +232,11 @@ var routeRows = []row{
 		w.wantRoute(id, hopGaveUp, "cancelled/caller", "sending", hopGaveUp)
 	}},
 	{"send_at and a deferring cap postpone the deadline", func(w *world) {
-		in := w.routed(sendFirst, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 2)
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
 		w.advanceDue(time.Minute)
-		w.giveBack(me, notifier.Return{Hold: w.hold(me), Reason: notifier.ReasonCap, After: time.Second})
+		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Second})
 		w.advanceDue(0)
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, hopDue, hopWaiting)
@@ -242,9 +244,9 @@ var routeRows = []row{
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"a hop gets its full time after a pause", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
-		w.pass(time.Minute)
-		w.advance(id, func(d *notifier.Delivery) bool {
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
+		w.advanceClock(time.Minute)
+		w.advanceRoute(id, func(d *notifier.Delivery) bool {
 			return d.Tenant == tenant && d.Type == "order_shipped" && d.Order == sendFirst && d.Lane == lane
 		})
 		w.advanceDue(time.Minute)
@@ -253,40 +255,40 @@ var routeRows = []row{
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"quiet hours defer the first lease and the deadline", func(w *world) {
-		in := w.routed(sendFirst, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 2)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		in.Deliveries[0].Terms.Quiet = notifier.QuietHours{From: 8 * 60, To: 9*60 + 10, Zone: "UTC"}
 		stored := w.accept(in)[0]
 		w.wantNone("during quiet hours", append(stored.Leased, w.lease(10, me)...))
 		w.wantRoute(stored.ID, "pending/quiet_hours", hopWaiting)
 		w.advanceDue(10 * time.Minute)
-		diff(w, "hop", w.again(me).Terms.Hop, 1)
+		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
 	{"claim_first redrives a hop only if no other can take effect", func(w *world) {
-		id := w.accept(w.routed(claimFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		first := w.inFlight()
-		w.complete(me, rejection(first, notifier.ReasonBadContent))
+		w.complete(me, rejectedCompletion(first, notifier.ReasonBadContent))
 		_, err := w.redrive(first.ID)
 		w.wantConflict("before the next hop", err, "has not ended")
-		w.advance(id, nil)
+		w.advanceRoute(id, nil)
 		second := w.inFlight()
-		w.complete(me, rejection(second, notifier.ReasonRefused))
+		w.complete(me, rejectedCompletion(second, notifier.ReasonRefused))
 		_, err = w.redrive(first.ID)
 		w.wantConflict("after a refusal", err, "may have arrived")
 		if _, err := w.resolve(second.ID, false); err != nil {
 			w.Fatal(err)
 		}
-		w.redriven(first.ID)
+		w.mustRedrive(first.ID)
 		parked, err := w.redrive(second.ID)
 		w.noError(err)
-		diff(w, "the second hop was redriven with the first", parked.Already, true)
-		w.finishHop(w.sent)
+		wantEqual(w, "the second hop was redriven with the first", parked.Already, true)
+		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "rejected/bad_content", "rejected/refused", "sent", hopGaveUp)
 		_, err = w.redrive(parked.ID)
 		w.wantConflict("after another redrive", err, "was sent")
 	}},
 	{"a keyed resend that expires is unknown", func(w *world) {
-		in := w.routed(sendFirst, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Terms.Unknown, in.Deliveries[0].Terms.KeyWindow = notifier.UnknownResendKeyed, time.Hour
 		id := w.accept(in)[0].ID
 		w.inFlight()

@@ -8,37 +8,39 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// bounce stores a failure receipt and reopens the route twice at once, as duplicate callbacks do.
-func (w *world) bounce(id notifier.DeliveryID) {
+// storeBounce stores a failure receipt and reopens the route twice at once, as duplicate callbacks do.
+func (w *world) storeBounce(id notifier.DeliveryID) {
 	w.Helper()
-	w.receive(receipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
+	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
 	_, errs := twiceAtOnce(func() (route.Result, error) {
-		return optional[router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
+		return requireCapability[router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
 	})
-	diff(w, "errors", errs, [2]error{})
+	wantEqual(w, "errors", errs, [2]error{})
 }
 
 // finishHop ends the only due delivery and advances its route.
 func (w *world) finishHop(end func(notifier.Hold) notifier.Completion) notifier.DeliveryID {
 	w.Helper()
 	h := w.inFlight()
-	w.pass(time.Millisecond)
+	w.advanceClock(time.Millisecond)
 	w.complete(me, end(h))
-	w.advance(h.ID.Notification, nil)
-	w.pass(time.Millisecond)
+	w.advanceRoute(h.ID.Notification, nil)
+	w.advanceClock(time.Millisecond)
 	return h.ID
 }
 
-func badContent(h notifier.Hold) notifier.Completion { return rejection(h, notifier.ReasonBadContent) }
+func badContent(h notifier.Hold) notifier.Completion {
+	return rejectedCompletion(h, notifier.ReasonBadContent)
+}
 
 func (w *world) redriveInBulk(id notifier.DeliveryID) error {
-	_, err := w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, Bulk: true, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
+	_, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, Bulk: true, By: "ann", ExpiresAt: w.clock.Now().Add(expiry)})
 	return err
 }
 
 func (w *world) cancelWhole(id notifier.DeliveryID) {
 	w.Helper()
-	_, err := w.acts().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, Whole: true})
+	_, err := w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, Whole: true})
 	w.noError(err)
 }
 
@@ -49,77 +51,77 @@ const (
 
 var routeRestartRows = []row{
 	{"a receipt finishes a waiting hop and ends the others", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		h := w.inFlight()
-		w.giveBack(me, lost(h))
-		w.receive(receipt(h.ID, "p-1", notifier.StateDelivered, ""))
+		w.returnLease(me, lostResponse(h))
+		w.storeReceipt(newReceipt(h.ID, "p-1", notifier.StateDelivered, ""))
 		w.advanceDue(giveUpAfter)
 		w.wantRoute(id, "delivered", hopGaveUp)
 	}},
 	{"a delivery with a receipt does not expire", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, lost(l.Hold()))
-		w.receive(receipt(l.ID, "p-1", notifier.StateDelivered, ""))
-		w.pass(expiry)
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, lostResponse(l.Hold()))
+		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateDelivered, ""))
+		w.advanceClock(expiry)
 		w.expire()
 		w.wantRoute(l.ID.Notification, "delivered")
 	}},
 	{"each bounce starts the next hop once", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2, 3))[0].ID
-		w.bounce(w.finishHop(w.sent))
+		id := w.accept(w.routedIntent(sendFirst, 1, 2, 3))[0].ID
+		w.storeBounce(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopDue, hopWaiting)
-		w.bounce(w.finishHop(w.sent))
+		w.storeBounce(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopBounced, hopGaveUp, hopDue)
-		diff(w, "hop", w.again(me).Terms.Hop, 3)
+		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 3)
 	}},
 	{"a bounce resumes the earlier hop that it had ended", func(w *world) {
-		id := w.accept(w.routed(sendFirst, 1, 2))[0].ID
-		w.giveBack(me, notifier.Return{Hold: w.inFlight(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
+		w.returnLease(me, notifier.Return{Hold: w.inFlight(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceDue(giveUpAfter)
-		w.bounce(w.finishHop(w.sent))
+		w.storeBounce(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
-		diff(w, "hop", w.again(me).Terms.Hop, 1)
+		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
 	{"a bounce starts nothing late, after a cancel, without content or under claim_first", func(w *world) {
 		for name, prepare := range map[string]func(notifier.DeliveryID){
-			"late": func(notifier.DeliveryID) { w.pass(giveUpAfter) }, "cancel": w.cancelWhole, "erased": nil, "claim_first": nil,
+			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWhole, "erased": nil, "claim_first": nil,
 		} {
-			in := w.routed(sendFirst, 1, 2)
+			in := w.routedIntent(sendFirst, 1, 2)
 			if in.Key = name; name == "claim_first" {
 				in.Order = claimFirst
 			} else if name == "erased" {
 				in.Deliveries[1].Content = nil
 			}
 			id := w.accept(in)[0].ID
-			first := w.finishHop(w.sent)
+			first := w.finishHop(w.sentCompletion)
 			if prepare != nil {
 				prepare(first)
 			}
-			w.bounce(first)
+			w.storeBounce(first)
 			w.wantRoute(id, hopBounced, hopGaveUp)
 		}
 	}},
 	{"a bcc on the last hop does not end the first", func(w *world) {
-		in := w.routed(sendFirst, 1, 2)
+		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
-		w.giveBack(me, notifier.Return{Hold: w.inFlight(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.returnLease(me, notifier.Return{Hold: w.inFlight(), Reason: notifier.ReasonBackoff, After: time.Minute})
 		w.advanceDue(giveUpAfter)
-		w.finishHop(w.sent)
+		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
 	}},
 	{"the timer of a bulk hop starts with a failure or at half its lifetime", func(w *world) {
 		accept := func(key string) notifier.ID {
-			in := w.routed(claimFirst, 1, 2)
+			in := w.routedIntent(claimFirst, 1, 2)
 			in.Key, in.Deliveries[0].Lane.Priority = key, notifier.PriorityBulk
 			return w.accept(in)[0].ID
 		}
 		healthy, failing := accept("healthy"), accept("failing")
 		w.advanceDue(giveUpAfter)
-		_, err := optional[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		_, err := requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
-		w.pass(giveUpAfter)
-		_, err = optional[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
+		w.advanceClock(giveUpAfter)
+		_, err = requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.wantRoute(failing, hopGaveUp, hopDue)
 		w.advanceDue(expiry/2 - time.Minute)
@@ -129,10 +131,10 @@ var routeRestartRows = []row{
 		w.wantRoute(healthy, hopGaveUp, hopDue)
 	}},
 	{"a redrive restarts an expired route with its own expiry", bothOrders(func(w *world, o notifier.Order) {
-		in := w.routed(o, 1, 1, 2)
+		in := w.routedIntent(o, 1, 1, 2)
 		in.Key = string(o)
 		id := w.accept(in)[0].ID
-		w.pass(expiry)
+		w.advanceClock(expiry)
 		w.expire()
 		w.advanceDue(0)
 		for ordinal := range uint16(3) {
@@ -142,48 +144,48 @@ var routeRestartRows = []row{
 		for _, l := range w.lease(10, me) {
 			w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateDead})
 		}
-		w.advance(id, nil)
-		diff(w, "hop", w.finishHop(w.sent).Ordinal, 4)
+		w.advanceRoute(id, nil)
+		wantEqual(w, "hop", w.finishHop(w.sentCompletion).Ordinal, 4)
 	})},
 	{"a retried bulk redrive does not restart a route at another hop", func(w *world) {
-		w.accept(w.routed(sendFirst, 1, 2))
+		w.accept(w.routedIntent(sendFirst, 1, 2))
 		first, second := w.finishHop(badContent), w.finishHop(badContent)
 		w.noError(w.redriveInBulk(second))
 		w.wantConflict("while the second hop is open", w.redriveInBulk(first), "has not ended")
 		w.finishHop(badContent)
 		w.wantConflict("after it failed again", w.redriveInBulk(first), "already restarted")
-		w.redriven(first)
+		w.mustRedrive(first)
 	}},
 	{"only a redrive by ID overrides an arrival, an unsubscribe or a cancel", func(w *world) {
 		unsubscribed := func(h notifier.Hold) notifier.Completion {
 			return notifier.Completion{Hold: h, State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: notifier.CauseUnsubscribe}
 		}
-		for problem, end := range map[string]func(notifier.Hold) notifier.Completion{"was sent": w.sent, "ended the route": unsubscribed, "cancelled": w.sent} {
-			in := w.routed(sendFirst, 1, 2)
+		for problem, end := range map[string]func(notifier.Hold) notifier.Completion{"was sent": w.sentCompletion, "ended the route": unsubscribed, "cancelled": w.sentCompletion} {
+			in := w.routedIntent(sendFirst, 1, 2)
 			in.Key = problem
 			second := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
 			if first := w.finishHop(end); problem == "cancelled" {
 				w.cancelWhole(first)
 			}
 			w.wantConflict(problem, w.redriveInBulk(second), problem)
-			w.redriven(second)
+			w.mustRedrive(second)
 			w.advanceDue(giveUpAfter)
-			w.finishHop(w.sent)
+			w.finishHop(w.sentCompletion)
 		}
 	}},
 	{"an unsubscribe takes precedence over other suppressions", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold()})
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold()})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseComplaint})
 		w.suppress(notifier.Suppression{Address: l.Address, Cause: notifier.CauseInvalidAddress})
 		optOut := w.suppress(notifier.Suppression{Recipient: l.Recipient, Cause: notifier.CauseUnsubscribe})
-		l = w.again(me)
-		diff(w, "suppression", l.Suppressed, optOut.ID)
+		l = w.leaseOnlyDue(me)
+		wantEqual(w, "suppression", l.Suppressed, optOut.ID)
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateSuppressed, Reason: notifier.ReasonSuppression, Cause: l.Cause})
-		diff(w, "cause", w.state(l.ID).Cause, notifier.CauseUnsubscribe)
+		wantEqual(w, "cause", w.deliveryState(l.ID).Cause, notifier.CauseUnsubscribe)
 	}},
 	{"the state and the search for unreached notifications follow the main recipient", func(w *world) {
-		in := w.intent("k", sendFirst, 2)
+		in := w.newIntent("k", sendFirst, 2)
 		email := notifier.Lane{Channel: notifier.ChannelEmail, Account: "shop", Priority: notifier.PriorityNormal}
 		in.Deliveries[1].Lane, in.Lease = email, notifier.FirstLease{Owner: me, Count: 2}
 		var want []notifier.ID
@@ -191,31 +193,31 @@ var routeRestartRows = []row{
 			in.Key, in.Deliveries[1].Terms.Copy = in.Key+"+", isCopy
 			stored := w.accept(in)[0]
 			w.complete(me, badContent(stored.Leased[0].Hold()))
-			w.complete(me, w.sent(stored.Leased[1].Hold()))
-			if diff(w, "rejected", w.read(stored.ID).State == notifier.StateRejected, isCopy); isCopy {
+			w.complete(me, w.sentCompletion(stored.Leased[1].Hold()))
+			if wantEqual(w, "rejected", w.readNotification(stored.ID).State == notifier.StateRejected, isCopy); isCopy {
 				want = append(want, stored.ID)
 			}
 		}
-		page, err := optional[ledger.Searcher](w).Search(w.ctx, notifier.Search{Tenant: tenant, Limit: 10,
+		page, err := requireCapability[ledger.Searcher](w).Search(w.ctx, notifier.Search{Tenant: tenant, Limit: 10,
 			Filter: notifier.Filter{Channel: lane.Channel, State: notifier.StateRejected, Unreached: true}})
 		w.noError(err)
-		diff(w, "unreached", page.IDs, want)
+		wantEqual(w, "unreached", page.IDs, want)
 	}},
 	{"a version without an effect can be corrected once", func(w *world) {
-		wrong := w.accept(w.versioned("wrong", 3))[0].ID
-		w.accept(w.versioned("too early", 3))
-		w.cancel(notifier.DeliveryID{Notification: w.keyed("too early").ID})
+		wrong := w.accept(w.versionedIntent("wrong", 3))[0].ID
+		w.accept(w.versionedIntent("too early", 3))
+		w.cancel(notifier.DeliveryID{Notification: w.readByKey("too early").ID})
 		w.finishHop(badContent)
-		w.accept(w.versioned("wrong", 3), w.versioned("lower", 2)) // a replay and an older version change nothing
-		w.accept(w.versioned("right", 3), w.versioned("twin", 3))
-		w.redriven(notifier.DeliveryID{Notification: wrong})
+		w.accept(w.versionedIntent("wrong", 3), w.versionedIntent("lower", 2)) // a replay and an older version change nothing
+		w.accept(w.versionedIntent("right", 3), w.versionedIntent("twin", 3))
+		w.mustRedrive(notifier.DeliveryID{Notification: wrong})
 		w.wantNewest(4, "right")
 	}},
 	{"a version that may have arrived cannot be corrected", func(w *world) {
-		w.accept(w.versioned("wrong", 3))
-		w.giveBack(me, lost(w.hold(me)))
-		w.cancel(notifier.DeliveryID{Notification: w.keyed("wrong").ID})
-		w.accept(w.versioned("right", 3))
+		w.accept(w.versionedIntent("wrong", 3))
+		w.returnLease(me, lostResponse(w.leaseHold(me)))
+		w.cancel(notifier.DeliveryID{Notification: w.readByKey("wrong").ID})
+		w.accept(w.versionedIntent("right", 3))
 		w.wantNewest(1, "")
 	}},
 }

@@ -47,7 +47,7 @@ func (w *world) searchAllPages(s notifier.Search) []notifier.ID {
 func (w *world) wantFound(f notifier.Filter, want ...notifier.ID) {
 	w.Helper()
 	for _, limit := range []int{1, 100} {
-		diff(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), want)
+		wantEqual(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), want)
 	}
 }
 
@@ -56,7 +56,7 @@ func (w *world) acceptMany(n int) []notifier.ID {
 	w.Helper()
 	ids := make([]notifier.ID, n)
 	for i := range ids {
-		ids[n-1-i] = w.accept(w.intent(strconv.Itoa(i)+"-"+w.clock.Now().String(), sendFirst, 1))[0].ID
+		ids[n-1-i] = w.accept(w.newIntent(strconv.Itoa(i)+"-"+w.clock.Now().String(), sendFirst, 1))[0].ID
 	}
 	return ids
 }
@@ -67,12 +67,12 @@ const indexedAfter = 2 * time.Hour
 
 var searchRows = []row{
 	{"each field finds what it names, and all of them one delivery", func(w *world) {
-		in := w.intent("other", sendFirst, 2)
+		in := w.newIntent("other", sendFirst, 2)
 		in.Type, in.Recipient = "invoice", "u_7"
 		in.Deliveries[0].Lane.Channel, in.Deliveries[0].Address.Value = notifier.ChannelEmail, "Ann@Example.com"
 		in.Deliveries[1].Lane.Channel, in.Deliveries[1].Address.Value = notifier.ChannelSMS, "+15555550100"
-		other, plain := w.accept(in)[0].ID, w.pending(sendFirst).Notification
-		w.pass(indexedAfter)
+		other, plain := w.accept(in)[0].ID, w.acceptPending(sendFirst).Notification
+		w.advanceClock(indexedAfter)
 		w.sweep(false)
 		for range 2 { // the second round adds a newer notification
 			for _, f := range []notifier.Filter{
@@ -90,12 +90,12 @@ var searchRows = []row{
 			if got := w.searchAllPages(notifier.Search{Limit: 10}); !slices.Contains(got, plain) || !slices.Contains(got, other) {
 				w.Errorf("got %v, want %v and %v among them", got, plain, other)
 			}
-			w.accept(w.intent("newer", sendFirst, 1))
+			w.accept(w.newIntent("newer", sendFirst, 1))
 		}
 	}},
 	{"a device token is found in either case", func(w *world) {
 		token := strings.Repeat("Ab", 32)
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Address = notifier.Address{Value: token}
 		id := w.accept(in)[0].ID
 		w.wantFound(notifier.Filter{Address: strings.ToLower(token)}, id)
@@ -104,14 +104,14 @@ var searchRows = []row{
 	{"state and reason filters reflect receipts", func(w *world) {
 		ids := map[notifier.State]notifier.ID{}
 		for _, s := range []notifier.State{notifier.StateSent, delivered, rejected} {
-			in := w.intent(string(s), sendFirst, 1)
+			in := w.newIntent(string(s), sendFirst, 1)
 			in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 			l := w.accept(in)[0].Leased[0]
-			w.complete(me, w.sent(l.Hold()))
+			w.complete(me, w.sentCompletion(l.Hold()))
 			ids[s] = l.ID.Notification
 			if s != notifier.StateSent {
 				w.wantFound(notifier.Filter{State: s})
-				w.receive(receipt(l.ID, "p-1", s, map[notifier.State]notifier.Reason{rejected: notifier.ReasonInvalidAddress}[s]))
+				w.storeReceipt(newReceipt(l.ID, "p-1", s, map[notifier.State]notifier.Reason{rejected: notifier.ReasonInvalidAddress}[s]))
 			}
 		}
 		for s, id := range ids {
@@ -121,19 +121,19 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{State: rejected, Reason: refusedBy})
 	}},
 	{"an unknown that turned out to be sent is no longer unknown", func(w *world) {
-		l := w.lostPermit()
+		l := w.losePermit()
 		id := l.ID.Notification
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, id)
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonWorkerLost}, id)
-		w.witness(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown})
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonWorkerLost})
 		w.wantFound(notifier.Filter{State: notifier.StateSent}, id)
 	}},
 	{"an account picks among deliveries", func(w *world) {
-		in := w.intent("blog", sendFirst, 2)
+		in := w.newIntent("blog", sendFirst, 2)
 		in.Deliveries[1].Lane.Account = "blog"
-		both, shop := w.accept(in)[0].ID, w.pending(sendFirst).Notification
+		both, shop := w.accept(in)[0].ID, w.acceptPending(sendFirst).Notification
 		w.wantFound(notifier.Filter{Account: lane.Account}, shop, both)
 		w.wantFound(notifier.Filter{Account: "blog"}, both)
 		w.wantFound(notifier.Filter{Account: "blog", Channel: lane.Channel, State: notifier.StatePending}, both)
@@ -143,9 +143,9 @@ var searchRows = []row{
 		var ids []notifier.ID
 		var at []time.Time
 		for i := range 3 {
-			w.pending(sendFirst) // an unfinished one must not match
+			w.acceptPending(sendFirst) // an unfinished one must not match
 			ids, at = append(ids, w.acceptAndComplete(strconv.Itoa(i), notifier.StateUnknown, notifier.ReasonTimeOut).ID.Notification), append(at, w.clock.Now())
-			w.pass(time.Hour)
+			w.advanceClock(time.Hour)
 		}
 		w.wantFound(notifier.Filter{EndedSince: at[1]}, ids[2], ids[1])
 		w.wantFound(notifier.Filter{EndedSince: at[1].Add(time.Microsecond)}, ids[2])
@@ -158,11 +158,11 @@ var searchRows = []row{
 			return w.acceptAndComplete(key, notifier.StateUnknown, notifier.ReasonTimeOut).ID
 		}
 		open, not, again := unknown("open"), unknown("not"), unknown("again")
-		w.pass(ledger.SettleAfter)
+		w.advanceClock(ledger.SettleAfter)
 		if _, err := w.resolve(not, false); err != nil {
 			w.Fatal(err)
 		}
-		if _, err := w.acts().Redrive(w.ctx, tenant, notifier.Redrive{ID: again, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
+		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: again, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, again.Notification, not.Notification, open.Notification)
@@ -173,7 +173,7 @@ var searchRows = []row{
 		s := notifier.Search{Limit: 2}
 		for from := 0; from < len(ids); from += 2 {
 			got := w.searchPage(s)
-			diff(w, "page", got.IDs, ids[from:min(from+2, len(ids))])
+			wantEqual(w, "page", got.IDs, ids[from:min(from+2, len(ids))])
 			w.acceptMany(3)
 			s.Before = got.Next
 		}
@@ -181,7 +181,7 @@ var searchRows = []row{
 	{"paging neither skips nor repeats notifications with equal times", func(w *world) {
 		in := make([]notifier.Intent, 20)
 		for i := range in {
-			in[i] = w.intent(strconv.Itoa(i), sendFirst, 1+i%3)
+			in[i] = w.newIntent(strconv.Itoa(i), sendFirst, 1+i%3)
 		}
 		var ids []notifier.ID
 		for _, s := range w.accept(in...) {
@@ -191,10 +191,10 @@ var searchRows = []row{
 		for range 2 {
 			for _, f := range []notifier.Filter{{}, {Recipient: "u_42"}, {State: notifier.StatePending}, {Channel: lane.Channel}} {
 				for _, limit := range []int{1, 3, 19, 20, 21} {
-					diff(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), ids)
+					wantEqual(w, "found", w.searchAllPages(notifier.Search{Filter: f, Limit: limit}), ids)
 				}
 			}
-			w.pass(indexedAfter)
+			w.advanceClock(indexedAfter)
 			w.sweep(false)
 		}
 	}},
@@ -204,7 +204,7 @@ var searchRows = []row{
 		for range 3 {
 			at = append(at, w.clock.Now())
 			ids = append(w.acceptMany(1), ids...)
-			w.pass(time.Microsecond)
+			w.advanceClock(time.Microsecond)
 		}
 		for range 2 {
 			for _, who := range []string{"", "u_42"} {
@@ -215,32 +215,32 @@ var searchRows = []row{
 				w.wantFound(notifier.Filter{Recipient: who, Since: at[1], Until: at[2]}, ids[1])
 				w.wantFound(notifier.Filter{Recipient: who, Since: at[1], Until: at[1]})
 			}
-			w.pass(indexedAfter)
+			w.advanceClock(indexedAfter)
 			w.sweep(false)
 		}
 	}},
 	{"other tenants are not there", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Tenant = "other"
 		id := w.accept(in)[0].ID
 		for _, f := range []notifier.Filter{{}, {Recipient: in.Recipient}, {Address: in.Deliveries[0].Address.Value}, {State: notifier.StatePending}, {Type: in.Type}} {
 			w.wantFound(f)
-			diff(w, "found by its own tenant", w.searchAllPages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
+			wantEqual(w, "found by its own tenant", w.searchAllPages(notifier.Search{Tenant: "other", Filter: f, Limit: 5}), []notifier.ID{id})
 		}
 	}},
 	{"types may be narrowed by patterns", func(w *world) {
-		invoice := w.intent("k", sendFirst, 1)
+		invoice := w.newIntent("k", sendFirst, 1)
 		invoice.Type = "invoice"
 		shipped, id := w.acceptMany(1), w.accept(invoice)[0].ID
 		for pattern, want := range map[string][]notifier.ID{"order_*": shipped, "inv*": {id}, "none_*": nil} {
-			diff(w, pattern, w.searchAllPages(notifier.Search{Types: []string{pattern}, Limit: 5}), want)
+			wantEqual(w, pattern, w.searchAllPages(notifier.Search{Types: []string{pattern}, Limit: 5}), want)
 		}
-		diff(w, "one type of others", w.searchAllPages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
+		wantEqual(w, "one type of others", w.searchAllPages(notifier.Search{Types: []string{"order_*"}, Filter: notifier.Filter{Type: "invoice"}, Limit: 5}), nil)
 	}},
 	{"reason filters use the reason that callers see", func(w *world) {
-		id := w.pending(sendFirst).Notification
+		id := w.acceptPending(sendFirst).Notification
 		s := notifier.Search{Filter: notifier.Filter{Reason: notifier.ReasonPaused}, Limit: 5}
-		diff(w, "found", w.searchAllPages(s), nil)
+		wantEqual(w, "found", w.searchAllPages(s), nil)
 		s.Show = func(n *notifier.Notification) {
 			for i := range n.Deliveries {
 				if d := &n.Deliveries[i]; n.Type == "order_shipped" && n.Order == sendFirst && n.Tenant == tenant && d.Account == lane.Account && d.Reason == notifier.ReasonDue {
@@ -248,8 +248,8 @@ var searchRows = []row{
 				}
 			}
 		}
-		diff(w, "found as it is shown", w.searchAllPages(s), []notifier.ID{id})
+		wantEqual(w, "found as it is shown", w.searchAllPages(s), []notifier.ID{id})
 		s.Reason = notifier.ReasonDue
-		diff(w, "found as it is stored", w.searchAllPages(s), nil)
+		wantEqual(w, "found as it is stored", w.searchAllPages(s), nil)
 	}},
 }

@@ -39,28 +39,28 @@ type history struct {
 	n         int
 }
 
-func pick[T any](h *history, of ...T) T { return of[h.rand.IntN(len(of))] }
+func pickRandom[T any](h *history, of ...T) T { return of[h.rand.IntN(len(of))] }
 
 func (h *history) randomChannel() notifier.Channel {
-	return pick(h, notifier.ChannelAPNs, notifier.ChannelEmail, notifier.ChannelSMS)
+	return pickRandom(h, notifier.ChannelAPNs, notifier.ChannelEmail, notifier.ChannelSMS)
 }
 
 func (h *history) randomAddress() string {
-	return pick(h, "ann@example.com", "Ann@example.com", "bob@example.com", "https://x.example/?a=1&b=%22", "https://x.example/?a=1&b=2", "é@example.com", "+15555550100", "aB")
+	return pickRandom(h, "ann@example.com", "Ann@example.com", "bob@example.com", "https://x.example/?a=1&b=%22", "https://x.example/?a=1&b=2", "é@example.com", "+15555550100", "aB")
 }
 
-func (h *history) randomRecipient() string { return pick(h, "u_1", "u_2", "u_3", "U_3") }
+func (h *history) randomRecipient() string { return pickRandom(h, "u_1", "u_2", "u_3", "U_3") }
 
-func (h *history) randomAccount() string { return pick(h, lane.Account, lane.Account, "blog") }
+func (h *history) randomAccount() string { return pickRandom(h, lane.Account, lane.Account, "blog") }
 
-func (h *history) randomType() string { return pick(h, "order_shipped", "invoice", "digest") }
+func (h *history) randomType() string { return pickRandom(h, "order_shipped", "invoice", "digest") }
 
 // generateNotifications accepts n notifications and gives most of their deliveries a random outcome.
 func (h *history) generateNotifications(n int) {
 	for range n {
 		h.n++
-		in := h.intent(strconv.Itoa(h.n), sendFirst, 1+h.rand.IntN(3))
-		in.Tenant, in.Type, in.Recipient = pick(h, tenant, tenant, "other"), h.randomType(), h.randomRecipient()
+		in := h.newIntent(strconv.Itoa(h.n), sendFirst, 1+h.rand.IntN(3))
+		in.Tenant, in.Type, in.Recipient = pickRandom(h, tenant, tenant, "other"), h.randomType(), h.randomRecipient()
 		var whole []string
 		for i := range in.Deliveries {
 			d := &in.Deliveries[i]
@@ -83,10 +83,10 @@ func (h *history) generateNotifications(n int) {
 		for i := range s.Leased {
 			h.endRandomly(&s.Leased[i])
 		}
-		h.pass(pick(h, 0, time.Microsecond, time.Millisecond, time.Second, time.Minute))
+		h.advanceClock(pickRandom(h, 0, time.Microsecond, time.Millisecond, time.Second, time.Minute))
 	}
 	if h.rand.IntN(2) == 0 {
-		h.pass(indexedAfter)
+		h.advanceClock(indexedAfter)
 		h.sweep(false)
 		h.expire()
 	}
@@ -98,28 +98,28 @@ func (h *history) endRandomly(l *notifier.Leased) {
 	case 0:
 		return // stays in flight
 	case 1:
-		h.giveBack(me, notifier.Return{Hold: l.Hold(), Reason: pick(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
+		h.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: pickRandom(h, notifier.ReasonBackoff, notifier.ReasonBreaker), After: time.Minute})
 		return
 	case 2:
-		done.State, done.Reason = rejected, pick(h, refusedBy, notifier.ReasonInvalidAddress)
+		done.State, done.Reason = rejected, pickRandom(h, refusedBy, notifier.ReasonInvalidAddress)
 	case 3:
 		done.State, done.Reason = notifier.StateSuppressed, notifier.ReasonCapped
 	case 4:
 		done.State, done.Reason, done.Called = notifier.StateUnknown, notifier.ReasonReplyLost, true
 	default:
-		done = h.sent(l.Hold())
+		done = h.sentCompletion(l.Hold())
 	}
 	h.complete(me, done)
 	for range h.rand.IntN(3) {
-		h.pass(time.Microsecond) // evidence with equal timestamps has no defined order
+		h.advanceClock(time.Microsecond) // evidence with equal timestamps has no defined order
 		if h.rand.IntN(4) == 0 {
-			h.witness(me, pick(h, lateSent(l, h.clock.Now()), lateUnsent(l)))
+			h.storeEvidence(me, pickRandom(h, lateSent(l, h.clock.Now()), lateUnsent(l)))
 			continue
 		}
-		s := pick(h, notifier.StateSent, delivered, rejected)
-		r := receipt(l.ID, pick(h, "", "p-1", "p-2"), s, map[notifier.State]notifier.Reason{rejected: pick(h, refusedBy, notifier.ReasonInvalidAddress)}[s])
+		s := pickRandom(h, notifier.StateSent, delivered, rejected)
+		r := newReceipt(l.ID, pickRandom(h, "", "p-1", "p-2"), s, map[notifier.State]notifier.Reason{rejected: pickRandom(h, refusedBy, notifier.ReasonInvalidAddress)}[s])
 		r.Complaint = s == delivered && h.rand.IntN(4) == 0
-		h.receive(r)
+		h.storeReceipt(r)
 	}
 }
 
@@ -128,7 +128,7 @@ func (h *history) compareSearches(n int) {
 	h.Helper()
 	var all []*notifier.Notification
 	for _, id := range h.ids {
-		all = append(all, h.read(id))
+		all = append(all, h.readNotification(id))
 	}
 	slices.SortFunc(all, func(a, b *notifier.Notification) int { return slices.Compare(b.ID[:], a.ID[:]) })
 	for range n {
@@ -139,7 +139,7 @@ func (h *history) compareSearches(n int) {
 				want = append(want, n.ID)
 			}
 		}
-		diff(h.world, fmt.Sprintf("%+v", f), h.searchAllPages(notifier.Search{Filter: f, Limit: pick(h, 1, 2, 7, 500)}), want)
+		wantEqual(h.world, fmt.Sprintf("%+v", f), h.searchAllPages(notifier.Search{Filter: f, Limit: pickRandom(h, 1, 2, 7, 500)}), want)
 	}
 }
 
@@ -154,7 +154,7 @@ func (h *history) compareBatchRead() {
 	}
 	want := map[notifier.ID]*notifier.Notification{}
 	for _, id := range h.ids {
-		want[id] = h.read(id)
+		want[id] = h.readNotification(id)
 	}
 	ids := append(slices.Clone(h.ids), notifier.NewID(h.clock.Now().AddDate(0, 0, -1), 0, [8]byte{}))
 	for name, want := range map[string]map[notifier.ID]*notifier.Notification{tenant: want, "other": {}} {
@@ -162,7 +162,7 @@ func (h *history) compareBatchRead() {
 		if err != nil {
 			h.Fatalf("read the notifications of %s: %v", name, err)
 		}
-		diff(h.world, "notifications of "+name, got, want)
+		wantEqual(h.world, "notifications of "+name, got, want)
 	}
 }
 
@@ -174,17 +174,17 @@ func (h *history) randomFilter() (f notifier.Filter) {
 	}
 	maybe(20, func() { f.Type = h.randomType() })
 	maybe(25, func() { f.Channel = h.randomChannel() })
-	maybe(50, func() { f.State = pick(h, notifier.States[:]...) })
+	maybe(50, func() { f.State = pickRandom(h, notifier.States[:]...) })
 	maybe(25, func() {
-		f.Reason = pick(h, notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonScheduled, refusedBy, notifier.ReasonInvalidAddress, notifier.ReasonReplyLost, notifier.ReasonTooLate)
+		f.Reason = pickRandom(h, notifier.ReasonDue, notifier.ReasonBackoff, notifier.ReasonScheduled, refusedBy, notifier.ReasonInvalidAddress, notifier.ReasonReplyLost, notifier.ReasonTooLate)
 	})
 	maybe(25, func() { f.Recipient = h.randomRecipient() })
 	maybe(25, func() { f.Address = h.randomAddress() })
-	maybe(15, func() { f.Since = pick(h, h.times...) })
-	maybe(15, func() { f.Until = pick(h, h.times...) })
+	maybe(15, func() { f.Since = pickRandom(h, h.times...) })
+	maybe(15, func() { f.Until = pickRandom(h, h.times...) })
 	maybe(15, func() { f.Account = h.randomAccount() })
-	maybe(15, func() { f.EndedSince = pick(h, h.times...) })
-	maybe(15, func() { f.EndedUntil = pick(h, h.times...) })
+	maybe(15, func() { f.EndedSince = pickRandom(h, h.times...) })
+	maybe(15, func() { f.EndedUntil = pickRandom(h, h.times...) })
 	maybe(20, func() { f.Unfinished = true })
 	return f
 }

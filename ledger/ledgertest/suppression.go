@@ -44,12 +44,12 @@ func (w *world) wantSuppressions(f notifier.SuppressionFilter, want ...notifier.
 	if err != nil {
 		w.Fatalf("suppressions: %v", err)
 	}
-	diff(w, "suppressions", got, want)
+	wantEqual(w, "suppressions", got, want)
 }
 
 // intentTo returns an intent for one address.
 func (w *world) intentTo(key, address string) notifier.Intent {
-	in := w.intent(key, sendFirst, 1)
+	in := w.newIntent(key, sendFirst, 1)
 	in.Deliveries[0].Address = notifier.Address{Value: address}
 	return in
 }
@@ -122,19 +122,19 @@ var suppressionRows = []row{
 			w.Errorf("got the id %q", got.ID)
 		}
 		s.ID, s.At, s.Since = got.ID, w.clock.Now(), w.clock.Now()
-		diff(w, "suppression", got, s)
+		wantEqual(w, "suppression", got, s)
 		w.wantSuppressions(notifier.SuppressionFilter{}, s)
 	}},
 	{"an identical suppression returns the existing one", func(w *world) {
 		first := w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "a", By: "ann"})
-		w.pass(time.Minute)
-		diff(w, "repeat", w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "b", By: "bob", Since: w.clock.Now()}), first)
+		w.advanceClock(time.Minute)
+		wantEqual(w, "repeat", w.suppress(notifier.Suppression{Recipient: "u_1", Evidence: "b", By: "bob", Since: w.clock.Now()}), first)
 		all := []notifier.Suppression{first}
 		for _, s := range []notifier.Suppression{
 			{Address: notifier.Address{Value: "u_1"}}, {Recipient: "u_2"}, {Recipient: "u_1", Channel: lane.Channel},
 			{Recipient: "u_1", Type: "digest"}, {Recipient: "u_1", Cause: notifier.CauseStop},
 		} {
-			w.pass(time.Millisecond)
+			w.advanceClock(time.Millisecond)
 			all = append([]notifier.Suppression{w.suppress(s)}, all...)
 		}
 		w.suppress(notifier.Suppression{Tenant: "other", Recipient: "u_1"})
@@ -142,35 +142,35 @@ var suppressionRows = []row{
 	}},
 	{"removal is idempotent, and the suppression can be created again", func(w *world) {
 		s := w.suppress(notifier.Suppression{Recipient: "u_42", By: "ann"})
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		over := s
 		over.EndedAt, over.EndedBy, over.EndedWhy = w.clock.Now(), "bob", "a mistake"
 		for i := range 2 {
 			got, ended := w.unsuppress(s.ID)
-			diff(w, "undone", got, over)
+			wantEqual(w, "undone", got, over)
 			if ended != (i == 0) {
 				w.Errorf("call %d: got ended %v", i, ended)
 			}
-			w.pass(time.Minute)
+			w.advanceClock(time.Minute)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
-		w.wantSuppressedBy(w.intent("k", sendFirst, 1), "")
+		w.wantSuppressedBy(w.newIntent("k", sendFirst, 1), "")
 		recreated := w.suppress(notifier.Suppression{Recipient: "u_42"})
 		if recreated.ID == s.ID {
 			w.Error("the new suppression has the ID of the removed one")
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{}, recreated)
 		for _, id := range []string{"sup_none", recreated.ID} {
-			if _, _, err := w.l.Unsuppress(w.ctx, "other", id, "bob", ""); !notFound(err) {
+			if _, _, err := w.l.Unsuppress(w.ctx, "other", id, "bob", ""); !isNotFound(err) {
 				w.Errorf("%s of another tenant: got %v, want not found", id, err)
 			}
 		}
 	}},
 	{"the list has filters, and goes on behind a cursor", func(w *world) {
 		mail := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "Ann@Example.com"}, Channel: notifier.ChannelEmail, Cause: notifier.CauseComplaint})
-		w.pass(time.Millisecond)
+		w.advanceClock(time.Millisecond)
 		person := w.suppress(notifier.Suppression{Recipient: "u_1", Type: "digest"})
-		w.pass(time.Millisecond)
+		w.advanceClock(time.Millisecond)
 		phone := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "+15550001"}, Channel: notifier.ChannelSMS, Cause: notifier.CauseStop})
 		for _, f := range []struct {
 			f    notifier.SuppressionFilter
@@ -221,7 +221,7 @@ var suppressionRows = []row{
 	}},
 	{"only the matching delivery of a batch is suppressed", func(w *world) {
 		s := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "token-of-k-b"}})
-		w.accept(w.intent("k", sendFirst, 3))
+		w.accept(w.newIntent("k", sendFirst, 3))
 		for _, l := range w.lease(10, me) {
 			if want := map[uint16]string{1: s.ID}[l.ID.Ordinal]; l.Suppressed != want {
 				w.Errorf("delivery %d: got %q, want %q", l.ID.Ordinal, l.Suppressed, want)
@@ -278,7 +278,7 @@ var suppressionRows = []row{
 		a, b, c := w.leasedTo("a", "x"), w.leasedTo("b", "x"), w.leasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
-			w.invalidAddressCompletion(a.Hold(), "x", later), w.sent(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})
+			w.invalidAddressCompletion(a.Hold(), "x", later), w.sentCompletion(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})
 		if err != nil {
 			w.Fatal(err)
 		}
@@ -294,12 +294,12 @@ var suppressionRows = []row{
 	}},
 	{"a later invalid-address report advances Since, and an earlier one does not", func(w *world) {
 		first := w.suppress(notifier.Suppression{Address: notifier.Address{Value: "a"}, Cause: notifier.CauseInvalidAddress, Channel: lane.Channel, Evidence: "first"})
-		w.pass(time.Hour)
+		w.advanceClock(time.Hour)
 		in := w.intentTo("registered", "a")
 		in.Deliveries[0].Address.RegisteredAt = w.clock.Now()
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		l := w.accept(in)[0].Leased[0]
-		w.pass(time.Minute)
+		w.advanceClock(time.Minute)
 		w.complete(me, w.invalidAddressCompletion(l.Hold(), "a", w.clock.Now()))
 		again := w.intentTo("again", "a")
 		again.Deliveries[0].Address.RegisteredAt = in.Deliveries[0].Address.RegisteredAt

@@ -17,51 +17,51 @@ func sweptResult(l *notifier.Leased, state notifier.State, reason notifier.Reaso
 
 var sweepRows = []row{
 	{"nothing before its time", func(w *world) {
-		w.leased(sendFirst)
-		w.pass(leaseFor - time.Microsecond)
+		w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor - time.Microsecond)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
 		}
 	}},
 	{"a lapsed claim-first lease is due again, with nothing sent", func(w *world) {
-		l := w.leased(claimFirst)
-		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
+		l := w.acceptLeased(claimFirst)
+		w.advanceClock(leaseFor)
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 0)})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		at := w.clock.Now()
-		diff(w, "attempts", w.state(l.ID).Attempts, []notifier.AttemptView{{
+		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, FinishedAt: &at, Outcome: "not_sent", Reason: notifier.ReasonLeaseLapsed, Worker: string(me),
 		}})
-		if next := w.again(you); next.Fence != 2 || next.Tries != 1 || next.Maybe != 0 {
+		if next := w.leaseOnlyDue(you); next.Fence != 2 || next.Tries != 1 || next.Maybe != 0 {
 			w.Errorf("got %+v, want fence 2, one try, none that may have arrived", next)
 		}
 	}},
 	{"a lapsed send-first lease is due again, and may have arrived", func(w *world) {
-		l := w.leased(sendFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		want := sweptResult(&l, notifier.StatePending, notifier.ReasonDue, 1)
 		want.Repeats = true
-		diff(w, "swept", w.sweep(false), []notifier.Swept{want})
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{want})
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
-		if got := w.state(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonLeaseLapsed {
+		if got := w.deliveryState(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonLeaseLapsed {
 			w.Errorf("got %+v, want one unknown attempt, lease_lapsed", got)
 		}
-		if next := w.again(you); next.Fence != 2 || next.Tries != 1 || next.Maybe != 1 {
+		if next := w.leaseOnlyDue(you); next.Fence != 2 || next.Tries != 1 || next.Maybe != 1 {
 			w.Errorf("got %+v, want fence 2, one try, one that may have arrived", next)
 		}
 	}},
 	{"an expired send_first lease ends as unknown under UnknownStop", func(w *world) {
-		in := w.intent("k", sendFirst, 1)
+		in := w.newIntent("k", sendFirst, 1)
 		in.Deliveries[0].Terms.Unknown = notifier.UnknownStop
 		w.accept(in)
-		l := w.again(me)
-		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		l := w.leaseOnlyDue(me)
+		w.advanceClock(leaseFor)
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"a second sweep finds nothing", func(w *world) {
-		w.leased(sendFirst)
-		w.pass(leaseFor)
+		w.acceptLeased(sendFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
@@ -69,67 +69,67 @@ var sweepRows = []row{
 	}},
 	{"claim-first tries that are used up by lapsing end dead", func(w *world) {
 		var l notifier.Leased
-		w.pending(claimFirst)
+		w.acceptPending(claimFirst)
 		var got []notifier.Swept
 		for range maxAttempts {
-			l = w.again(me)
-			w.pass(leaseFor)
+			l = w.leaseOnlyDue(me)
+			w.advanceClock(leaseFor)
 			got = w.sweep(false)
 		}
-		diff(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
+		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 	}},
 	{"send-first unknowns that are used up by lapsing end unknown", func(w *world) {
 		var l notifier.Leased
-		w.pending(sendFirst)
+		w.acceptPending(sendFirst)
 		var got []notifier.Swept
 		for range maxUnknown {
-			l = w.again(me)
-			w.pass(leaseFor)
+			l = w.leaseOnlyDue(me)
+			w.advanceClock(leaseFor)
 			got = w.sweep(false)
 		}
-		diff(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
+		wantEqual(w, "swept", got, []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"send-first tries that are used up by lapsing end dead", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
-			w.giveBack(me, refused(l.Hold()))
-			w.pass(time.Second)
-			l = w.again(me)
+			w.returnLease(me, transientFailure(l.Hold()))
+			w.advanceClock(time.Second)
+			l = w.leaseOnlyDue(me)
 		}
-		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
+		w.advanceClock(leaseFor)
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)})
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 1)
 	}},
 	{"a lapsed permit ends unknown and is never due again", func(w *world) {
-		l := w.permitted()
-		w.pass(permitFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
+		l := w.acceptPermitted()
+		w.advanceClock(permitFor)
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
-		if got := w.state(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonWorkerLost {
+		if got := w.deliveryState(l.ID).Attempts; len(got) != 1 || got[0].Outcome != "unknown" || got[0].Reason != notifier.ReasonWorkerLost {
 			w.Errorf("got %+v, want one unknown attempt, worker_lost", got)
 		}
-		w.pass(expiry)
+		w.advanceClock(expiry)
 		w.sweep(true)
 		w.wantNone("deliveries after a lost permit", w.lease(10, you))
 	}},
 	{"a cancelled lease ends cancelled instead of being due again", func(w *world) {
-		l := w.leased(sendFirst)
+		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
-		w.pass(leaseFor)
-		diff(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
+		w.advanceClock(leaseFor)
+		wantEqual(w, "swept", w.sweep(false), []notifier.Swept{sweptResult(&l, notifier.StateCancelled, notifier.ReasonCaller, 1)})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled permit that lapses is unknown all the same", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		w.cancel(l.ID)
-		w.pass(permitFor)
+		w.advanceClock(permitFor)
 		w.sweep(false)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 	}},
 	{"all of them for an owner that has just started", func(w *world) {
-		w.accept(w.intent("c", claimFirst, 2), w.intent("s", sendFirst, 1))
+		w.accept(w.newIntent("c", claimFirst, 2), w.newIntent("s", sendFirst, 1))
 		l := w.lease(3, me)
 		w.permit(me, l[1].Hold())
 		got := w.sweep(true)
@@ -137,7 +137,7 @@ var sweepRows = []row{
 		for _, s := range got {
 			states[s.ID] = s.State
 		}
-		diff(w, "states", states, map[notifier.DeliveryID]notifier.State{
+		wantEqual(w, "states", states, map[notifier.DeliveryID]notifier.State{
 			l[0].ID: notifier.StatePending, l[1].ID: notifier.StateUnknown, l[2].ID: notifier.StatePending,
 		})
 		if got := w.lease(10, you); len(got) != 2 {
@@ -146,11 +146,11 @@ var sweepRows = []row{
 	}},
 	{"at most the limit, those that lapsed first first", func(w *world) {
 		for i := range 3 {
-			w.accept(w.intent(strconv.Itoa(i), sendFirst, 1))
-			w.again(me)
-			w.pass(time.Second)
+			w.accept(w.newIntent(strconv.Itoa(i), sendFirst, 1))
+			w.leaseOnlyDue(me)
+			w.advanceClock(time.Second)
 		}
-		w.pass(leaseFor)
+		w.advanceClock(leaseFor)
 		got, err := w.l.Sweep(w.ctx, 2, false)
 		if err != nil || len(got) != 2 || string(got[0].ID.Notification[:]) > string(got[1].ID.Notification[:]) {
 			w.Errorf("got %+v, %v; want the two oldest", got, err)
@@ -160,11 +160,11 @@ var sweepRows = []row{
 		}
 	}},
 	{"the order is read from the row", bothOrders(func(w *world, o notifier.Order) {
-		in := w.intent(string(o), o, 1)
+		in := w.newIntent(string(o), o, 1)
 		in.Type = "another_type"
 		w.accept(in)
-		l := w.again(me)
-		w.pass(leaseFor)
+		l := w.leaseOnlyDue(me)
+		w.advanceClock(leaseFor)
 		if got := w.sweep(false); len(got) != 1 || got[0].Order != o || got[0].Type != "another_type" {
 			w.Errorf("swept %+v, want one of order %s", got, o)
 		}
@@ -179,10 +179,10 @@ var sweepRows = []row{
 
 var expireRows = []row{
 	{"a waiting delivery ends as expired", func(w *world) {
-		w.accept(w.intent("old", sendFirst, 2))
-		w.pass(time.Minute)
-		fresh := w.accept(w.intent("fresh", sendFirst, 1))[0].ID
-		w.pass(expiry - time.Minute)
+		w.accept(w.newIntent("old", sendFirst, 2))
+		w.advanceClock(time.Minute)
+		fresh := w.accept(w.newIntent("fresh", sendFirst, 1))[0].ID
+		w.advanceClock(expiry - time.Minute)
 		got := w.expire()
 		if len(got) != 2 || got[0].State != notifier.StateExpired || got[0].Reason != notifier.ReasonTooLate || got[0].Lane != lane {
 			w.Fatalf("got %+v, want two expired, too_late", got)
@@ -194,41 +194,41 @@ var expireRows = []row{
 		}
 	}},
 	{"not before", func(w *world) {
-		w.pending(sendFirst)
-		w.pass(expiry - time.Microsecond)
+		w.acceptPending(sendFirst)
+		w.advanceClock(expiry - time.Microsecond)
 		if got := w.expire(); len(got) != 0 {
 			w.Errorf("expired %+v, want none", got)
 		}
 	}},
 	{"a delivery that is due after its expiry also expires", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
-		w.pass(expiry)
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, notifier.Return{Hold: l.Hold(), Reason: notifier.ReasonCap, After: 2 * expiry})
+		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 {
 			w.Errorf("expired %d, want 1", len(got))
 		}
 	}},
 	{"leased deliveries do not expire", bothOrders(func(w *world, o notifier.Order) {
-		w.accept(w.intent(string(o), o, 1))
-		l := w.again(me)
-		w.pass(expiry)
+		w.accept(w.newIntent(string(o), o, 1))
+		l := w.leaseOnlyDue(me)
+		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 0 {
 			w.Errorf("expired %+v, want none", got)
 		}
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateExpired, Reason: notifier.ReasonTooLate})
 	})},
 	{"expiry keeps earlier possible effects", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, lost(l.Hold()))
-		w.pass(expiry)
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, lostResponse(l.Hold()))
+		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 || got[0].Maybe != 1 {
 			w.Errorf("got %+v, want one of which an attempt may have arrived", got)
 		}
 		w.wantState(l.ID, notifier.StateExpired, notifier.ReasonTooLate, 1)
 	}},
 	{"at most the limit", func(w *world) {
-		w.accept(w.intent("k", sendFirst, 3))
-		w.pass(expiry)
+		w.accept(w.newIntent("k", sendFirst, 3))
+		w.advanceClock(expiry)
 		if got, err := w.l.Expire(w.ctx, 2); err != nil || len(got) != 2 {
 			w.Errorf("got %d, %v; want 2", len(got), err)
 		}

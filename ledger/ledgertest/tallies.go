@@ -30,7 +30,7 @@ func (w *world) wantTallies(since time.Time, step time.Duration, want ...notifie
 	if err != nil {
 		w.Fatalf("tallies: %v", err)
 	}
-	diff(w, "tallies since "+since.Format(time.RFC3339)+" by "+step.String(), got, want)
+	wantEqual(w, "tallies since "+since.Format(time.RFC3339)+" by "+step.String(), got, want)
 }
 
 var tallyRows = []row{

@@ -12,17 +12,17 @@ type attemptReader interface {
 
 func (w *world) wantReturnedUnsent(owner notifier.Owner, h notifier.Hold, want bool) {
 	w.Helper()
-	if got, err := optional[attemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
+	if got, err := requireCapability[attemptReader](w).ReturnedUnsent(w.ctx, owner, h); err != nil || got != want {
 		w.Errorf("ReturnedUnsent(%s, fence %d) = %t, %v; want %t", owner, h.Fence, got, err, want)
 	}
 }
 
 var unsentRows = []row{
 	{"only the exact delivery, fence and owner match", func(w *world) {
-		l := w.permitted()
+		l := w.acceptPermitted()
 		h := l.Hold()
 		w.wantReturnedUnsent(me, h, false)
-		w.giveBack(me, refused(h))
+		w.returnLease(me, transientFailure(h))
 		w.wantReturnedUnsent(me, h, true)
 		w.wantReturnedUnsent(you, h, false)
 		w.wantReturnedUnsent(me, notifier.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
@@ -30,16 +30,16 @@ var unsentRows = []row{
 		w.wantReturnedUnsent(me, h, false)
 	}},
 	{"an expired lease proves nothing", func(w *world) {
-		l := w.leased(claimFirst)
-		w.pass(leaseFor)
+		l := w.acceptLeased(claimFirst)
+		w.advanceClock(leaseFor)
 		w.sweep(false)
 		w.wantReturnedUnsent(me, l.Hold(), false)
-		w.giveBack(me, refused(w.hold(me)))
+		w.returnLease(me, transientFailure(w.leaseHold(me)))
 		w.wantReturnedUnsent(me, l.Hold(), false)
 	}},
 	{"an unknown outcome proves nothing", func(w *world) {
-		l := w.leased(sendFirst)
-		w.giveBack(me, lost(l.Hold()))
+		l := w.acceptLeased(sendFirst)
+		w.returnLease(me, lostResponse(l.Hold()))
 		w.wantReturnedUnsent(me, l.Hold(), false)
 	}},
 }

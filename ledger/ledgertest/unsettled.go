@@ -18,14 +18,14 @@ func (w *world) listUnsettled(since time.Time) []notifier.Unsettled {
 // losePermitWithRule accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
 func (w *world) losePermitWithRule(rule notifier.UnknownRule) notifier.Leased {
 	w.Helper()
-	in := w.intent("k", claimFirst, 1)
+	in := w.newIntent("k", claimFirst, 1)
 	in.Deliveries[0].Terms.Unknown = rule
 	w.accept(in)
-	l := w.again(me)
+	l := w.leaseOnlyDue(me)
 	if !w.permit(me, l.Hold()) {
 		w.Fatal("no permit")
 	}
-	w.pass(permitFor)
+	w.advanceClock(permitFor)
 	w.sweep(false)
 	return l
 }
@@ -44,7 +44,7 @@ var unsettledRows = []row{
 		}
 		want := notifier.Unsettled{Delivery: l.Delivery, Fence: l.Fence, FinishedAt: at}
 		want.ExpiresAt = got[0].ExpiresAt // lookups do not use it
-		diff(w, "unsettled", got[0], want)
+		wantEqual(w, "unsettled", got[0], want)
 		if n := len(w.listUnsettled(at.Add(time.Microsecond))); n != 0 {
 			w.Errorf("got %d that ended before, want none", n)
 		}
@@ -57,7 +57,7 @@ var unsettledRows = []row{
 	}},
 	{"a successful lookup marks the delivery as sent", func(w *world) {
 		l := w.losePermitWithRule(notifier.UnknownLookup)
-		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
+		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
@@ -65,19 +65,19 @@ var unsettledRows = []row{
 	}},
 	{"a lookup without a result is not repeated", func(w *world) {
 		l := w.losePermitWithRule(notifier.UnknownLookup)
-		before := len(w.state(l.ID).Attempts)
-		w.witness(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
+		before := len(w.deliveryState(l.ID).Attempts)
+		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
-		if n := len(w.state(l.ID).Attempts); n != before {
+		if n := len(w.deliveryState(l.ID).Attempts); n != before {
 			w.Errorf("got %d attempts, want %d: asking is none", n, before)
 		}
 	}},
 	{"a late outcome makes the lookup unnecessary", func(w *world) {
 		l := w.losePermitWithRule(notifier.UnknownLookup)
-		w.witness(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}

@@ -46,11 +46,11 @@ func newWorld(t *testing.T, open Open) *world {
 	return &world{T: t, ctx: t.Context(), l: open(t, c.Now), clock: c}
 }
 
-// pass advances the ledger's clock.
-func (w *world) pass(d time.Duration) { w.clock.Add(d) }
+// advanceClock advances the ledger's clock.
+func (w *world) advanceClock(d time.Duration) { w.clock.Add(d) }
 
-// intent returns a complete intent with n deliveries in one lane.
-func (w *world) intent(key string, order notifier.Order, n int) notifier.Intent {
+// newIntent returns a complete intent with n deliveries in one lane.
+func (w *world) newIntent(key string, order notifier.Order, n int) notifier.Intent {
 	in := notifier.Intent{
 		Tenant: tenant, Key: key, Type: "order_shipped", Recipient: "u_42", Order: order, PolicyVersion: "sha256:1",
 		Fingerprint: [32]byte{1, 2, 3}, Parts: map[string]string{"type": "aa", "to": "bb"},
@@ -85,10 +85,10 @@ func (w *world) accept(intents ...notifier.Intent) []notifier.Stored {
 	return got
 }
 
-// pending accepts one delivery without leasing it.
-func (w *world) pending(order notifier.Order) notifier.DeliveryID {
+// acceptPending accepts one delivery without leasing it.
+func (w *world) acceptPending(order notifier.Order) notifier.DeliveryID {
 	w.Helper()
-	return notifier.DeliveryID{Notification: w.accept(w.intent("k", order, 1))[0].ID}
+	return notifier.DeliveryID{Notification: w.accept(w.newIntent("k", order, 1))[0].ID}
 }
 
 func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
@@ -100,8 +100,8 @@ func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
 	return got
 }
 
-// again leases the only delivery that is due.
-func (w *world) again(owner notifier.Owner) notifier.Leased {
+// leaseOnlyDue leases the only delivery that is due.
+func (w *world) leaseOnlyDue(owner notifier.Owner) notifier.Leased {
 	w.Helper()
 	got := w.lease(10, owner)
 	if len(got) != 1 {
@@ -110,18 +110,18 @@ func (w *world) again(owner notifier.Owner) notifier.Leased {
 	return got[0]
 }
 
-// hold leases the only delivery that is due, and returns its Hold.
-func (w *world) hold(owner notifier.Owner) notifier.Hold {
+// leaseHold leases the only delivery that is due, and returns its Hold.
+func (w *world) leaseHold(owner notifier.Owner) notifier.Hold {
 	w.Helper()
-	l := w.again(owner)
+	l := w.leaseOnlyDue(owner)
 	return l.Hold()
 }
 
-// leased accepts one delivery and leases it to me.
-func (w *world) leased(order notifier.Order) notifier.Leased {
+// acceptLeased accepts one delivery and leases it to me.
+func (w *world) acceptLeased(order notifier.Order) notifier.Leased {
 	w.Helper()
-	w.pending(order)
-	return w.again(me)
+	w.acceptPending(order)
+	return w.leaseOnlyDue(me)
 }
 
 func (w *world) permit(owner notifier.Owner, h notifier.Hold) bool {
@@ -133,10 +133,10 @@ func (w *world) permit(owner notifier.Owner, h notifier.Hold) bool {
 	return got[0]
 }
 
-// permitted accepts and leases one claim_first delivery, and obtains its permit.
-func (w *world) permitted() notifier.Leased {
+// acceptPermitted accepts and leases one claim_first delivery, and obtains its permit.
+func (w *world) acceptPermitted() notifier.Leased {
 	w.Helper()
-	l := w.leased(claimFirst)
+	l := w.acceptLeased(claimFirst)
 	if !w.permit(me, l.Hold()) {
 		w.Fatal("the permit was refused")
 	}
@@ -152,8 +152,8 @@ func (w *world) renew(owner notifier.Owner, h notifier.Hold) bool {
 	return got[0]
 }
 
-// sent returns the completion of a successful provider call.
-func (w *world) sent(h notifier.Hold) notifier.Completion {
+// sentCompletion returns the completion of a successful provider call.
+func (w *world) sentCompletion(h notifier.Hold) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{
 		StartedAt: w.clock.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-1",
 	}}
@@ -168,7 +168,7 @@ func (w *world) complete(owner notifier.Owner, c notifier.Completion) notifier.S
 	return got[0]
 }
 
-func (w *world) giveBack(owner notifier.Owner, b notifier.Return) notifier.Settled {
+func (w *world) returnLease(owner notifier.Owner, b notifier.Return) notifier.Settled {
 	w.Helper()
 	got, err := w.l.Return(w.ctx, owner, []notifier.Return{b})
 	if err != nil {
@@ -204,14 +204,14 @@ func (w *world) cancel(ids ...notifier.DeliveryID) []notifier.Cancelled {
 	return got
 }
 
-func (w *world) witness(owner notifier.Owner, e notifier.Evidence) {
+func (w *world) storeEvidence(owner notifier.Owner, e notifier.Evidence) {
 	w.Helper()
 	if err := w.l.Witness(w.ctx, owner, []notifier.Evidence{e}); err != nil {
 		w.Fatalf("witness: %v", err)
 	}
 }
 
-func (w *world) spent(since time.Time) []notifier.Spent {
+func (w *world) listSpent(since time.Time) []notifier.Spent {
 	w.Helper()
 	var got []notifier.Spent
 	err := w.l.Spent(w.ctx, since, func(s notifier.Spent) error {
@@ -224,7 +224,7 @@ func (w *world) spent(since time.Time) []notifier.Spent {
 	return got
 }
 
-func (w *world) read(id notifier.ID) *notifier.Notification {
+func (w *world) readNotification(id notifier.ID) *notifier.Notification {
 	w.Helper()
 	n, err := w.l.Notification(w.ctx, tenant, id)
 	if err != nil {
@@ -233,16 +233,16 @@ func (w *world) read(id notifier.ID) *notifier.Notification {
 	return n
 }
 
-// state reads one delivery.
-func (w *world) state(id notifier.DeliveryID) notifier.DeliveryState {
+// deliveryState reads one delivery.
+func (w *world) deliveryState(id notifier.DeliveryID) notifier.DeliveryState {
 	w.Helper()
-	return w.read(id.Notification).Deliveries[id.Ordinal]
+	return w.readNotification(id.Notification).Deliveries[id.Ordinal]
 }
 
 // wantState checks a delivery's state, reason and number of possible effects.
 func (w *world) wantState(id notifier.DeliveryID, state notifier.State, reason notifier.Reason, effects int) {
 	w.Helper()
-	d := w.state(id)
+	d := w.deliveryState(id)
 	if d.State != state || d.Reason != reason || d.PossibleEffects != effects {
 		w.Errorf("got %q %q with %d possible effects, want %q %q with %d", d.State, d.Reason, d.PossibleEffects, state, reason, effects)
 	}
@@ -255,7 +255,7 @@ func (w *world) wantNone(what string, got []notifier.Leased) {
 	}
 }
 
-func diff[T any](w *world, what string, got, want T) {
+func wantEqual[T any](w *world, what string, got, want T) {
 	w.Helper()
 	addresses := cmp.Comparer(func(a, b notifier.Address) bool {
 		return a.Value == b.Value && a.Account == b.Account && a.Name == b.Name && a.Secret == b.Secret && a.Keys == b.Keys && a.RegisteredAt.Equal(b.RegisteredAt)
@@ -265,7 +265,7 @@ func diff[T any](w *world, what string, got, want T) {
 	}
 }
 
-func notFound(err error) bool {
+func isNotFound(err error) bool {
 	var e *notifier.Error
 	return errors.As(err, &e) && e.Code == notifier.CodeNotFound
 }

@@ -63,7 +63,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 			}
 			continue
 		}
-		if !aborted(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
+		if !lostConflict(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
 			return nil, acceptError(err)
 		}
 		a.findSuppressions(ctx) // the lost response would have reported whether any exist
@@ -221,10 +221,10 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 		return nil, err
 	}
 	defer conn.Release()
-	if a.l.trust.check() != nil {
+	if a.l.failover.requireChecked() != nil {
 		a.cancelFirstLeases(de.first)
 	}
-	statement, args := acceptSQL, []any{a.l.now(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
+	statement, args := acceptSQL, []any{a.l.clockArgument(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
 		in.policy, in.fingerprint, in.parts, in.sendAt, in.expiresAt, in.keep, in.deliveries,
 		de.idx, de.ch, de.lane, de.terms, de.caps, de.address, de.content, de.collapse, de.effect, de.expiresAt, de.lease, de.first, owner, a.subjects}
 	if a.extra != nil {
@@ -273,11 +273,11 @@ func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.
 		if d.SendAt.After(now) || !d.ExpiresAt.IsZero() && !d.ExpiresAt.After(now) || a.extra != nil && a.extra.isDeferred(in, ch) {
 			continue
 		}
-		lane, err := a.l.words.laneID(context.Background(), a.l.hot, d.Lane) // cached by the insert
+		lane, err := a.l.lookups.laneID(context.Background(), a.l.hot, d.Lane) // cached by the insert
 		if err != nil {
 			return s, err
 		}
-		a.l.lanes.note(d.ID, lane)
+		a.l.lanes.put(d.ID, lane)
 		s.Leased = append(s.Leased, notifier.Leased{Delivery: d, Fence: 1, LeasedAt: now})
 		a.held.markLeased(&s.Leased[len(s.Leased)-1])
 	}
@@ -295,7 +295,7 @@ type intentColumns struct {
 }
 
 func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, in *notifier.Intent) error {
-	policy, err := l.words.policyID(ctx, l.hot, policyRow{in.Type, in.Order, in.PolicyVersion})
+	policy, err := l.lookups.policyID(ctx, l.hot, policyRow{in.Type, in.Order, in.PolicyVersion})
 	if err != nil {
 		return err
 	}
@@ -323,11 +323,11 @@ type deliveryColumns struct {
 func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifier.Intent) error {
 	for ch := range in.Deliveries {
 		d := &in.Deliveries[ch]
-		lane, err := l.words.laneID(ctx, l.hot, d.Lane)
+		lane, err := l.lookups.laneID(ctx, l.hot, d.Lane)
 		if err != nil {
 			return err
 		}
-		terms, err := l.words.termsID(ctx, l.hot, d.Terms)
+		terms, err := l.lookups.termsID(ctx, l.hot, d.Terms)
 		if err != nil {
 			return err
 		}
@@ -345,7 +345,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 		}
 		c.idx, c.ch, c.terms, c.lane = append(c.idx, int32(i)), append(c.ch, int32(ch)), append(c.terms, terms), append(c.lane, lane)
 		c.caps, c.address = append(c.caps, caps), append(c.address, address)
-		c.collapse, c.effect = append(c.collapse, packCollapse(d.CollapseID, d.EffectKey)), append(c.effect, pack(d.EffectKey))
+		c.collapse, c.effect = append(c.collapse, packCollapse(d.CollapseID, d.EffectKey)), append(c.effect, packString(d.EffectKey))
 		c.content, c.expiresAt = append(c.content, d.Content), append(c.expiresAt, orNever(expires))
 		c.lease = append(c.lease, int32(d.Terms.Lease.Milliseconds()))
 		c.first = append(c.first, in.Lease.Owner != "" && ch < in.Lease.Count)
@@ -375,7 +375,7 @@ func (a *acceptCall) collectFirstLeases() {
 			a.first = append(a.first, &d)
 		}
 	}
-	a.subjects = subjectsOf(a.first)
+	a.subjects = suppressionSubjects(a.first)
 }
 
 // findSuppressions loads the suppressions for the deliveries leased by this call. If that fails, none

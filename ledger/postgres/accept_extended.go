@@ -63,7 +63,7 @@ func (l *Ledger) buildExtension(ctx context.Context, intents []notifier.Intent) 
 				return nil, errUnfinished
 			}
 			x = new(extension)
-			if err := l.hot.QueryRow(ctx, `SELECT `+sqlNow, l.now()).Scan(&x.now); err != nil {
+			if err := l.hot.QueryRow(ctx, `SELECT `+sqlNow, l.clockArgument()).Scan(&x.now); err != nil {
 				return nil, err
 			}
 		}

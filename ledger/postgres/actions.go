@@ -48,7 +48,7 @@ func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.
 func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.DeliveryID, plan route.Action, dryRun bool,
 	store func(pgx.Tx, time.Time, loaded) error) ([]action.Result, error) {
 	out := make([]action.Result, len(ids))
-	nids, _ := split(ids)
+	nids, _ := splitIDs(ids)
 	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
 		var positions map[notifier.ID]route.Position
 		if !dryRun {
@@ -80,7 +80,7 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 // beginRetrying is like begin, but retries a transaction that lost a conflict such as a deadlock.
 func (l *Ledger) beginRetrying(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
 	for range 3 {
-		if err = l.begin(ctx, run); !aborted(err) {
+		if err = l.inTransaction(ctx, run); !lostConflict(err) {
 			break
 		}
 	}
@@ -94,8 +94,8 @@ func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, ki
 	if len(ids) == 0 {
 		return nil
 	}
-	nids, chs := split(ids)
-	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, text(by), text(why)); err != nil {
+	nids, chs := splitIDs(ids)
+	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, sanitizeText(by), sanitizeText(why)); err != nil {
 		return fmt.Errorf("record operator action: %w", err)
 	}
 	return nil

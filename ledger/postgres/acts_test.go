@@ -14,7 +14,7 @@ import (
 func TestMigrate_FromBeforeOperatorActions(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	stored, err := l.Accept(t.Context(), newIntents("a", 2, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestMigrate_FromBeforeOperatorActions(t *testing.T) {
 	if applied, err := postgres.Migrate(t.Context(), url); err != nil || len(applied) != len(all)-9 {
 		t.Fatalf("got %q, %v, want every migration after the ninth", applied, err)
 	}
-	l = open(t, url)
+	l = openTestLedger(t, url)
 	after, err := l.Notification(t.Context(), "shop", id.Notification)
 	if err != nil {
 		t.Fatal(err)

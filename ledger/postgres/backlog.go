@@ -39,7 +39,7 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 			LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id AND later.expires_at > t.now ORDER BY later.due LIMIT 1) r ON true
 			LEFT JOIN LATERAL (SELECT min(lease_until) AS until FROM q WHERE h.due IS NULL AND r.due IS NULL AND q.lane = l.id AND q.status IN (1, 2)) o ON true
 			WHERE coalesce(h.due, r.due, o.until) IS NOT NULL) w ON true`
-	rows, err := l.hot.Query(ctx, list, l.now())
+	rows, err := l.hot.Query(ctx, list, l.clockArgument())
 	if err != nil {
 		return nil, time.Time{}, fmt.Errorf("list account queues: %w", err)
 	}
@@ -214,7 +214,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 		}
 		_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &unit, &at, &channel, &caps, &of, &hop}, func() error {
 			id.Notification = nid
-			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: redriveOf(id, of)}
+			d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of)}
 			d.Terms.Fallback, d.Terms.Hop = hop > 0, hop
 			return ledger.EachSpent(&d, caps, unit, at.UTC(), yield)
 		})

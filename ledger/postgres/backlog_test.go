@@ -15,7 +15,7 @@ import (
 func TestTimedLanes_ReturnsLedgerTime(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := open(t, pooledDatabase(t), postgres.WithClock(clock.Now))
+	l := openTestLedger(t, pooledDatabase(t), postgres.WithClock(clock.Now))
 	look := func(want map[notifier.Lane]time.Time) {
 		t.Helper()
 		lanes, now, err := l.TimedLanes(t.Context())

@@ -37,7 +37,7 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 	}
 	var out []action.Cancelled
 	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
-		out, err = l.cancel(ctx, tx, now, tenant, ids, &by)
+		out, err = l.cancelDeliveries(ctx, tx, now, tenant, ids, &by)
 		return err
 	})
 	if err != nil {
@@ -46,21 +46,21 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 	return out, nil
 }
 
-func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
+func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
 	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
 	if by.Whole { // a route that resumes after a bounce must see the cancellation, or be seen
-		nids, _ := split(ids)
+		nids, _ := splitIDs(ids)
 		if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
 			return nil, err
 		}
 	}
-	s, err := l.seize(ctx, tx, tenant, ids)
+	s, err := l.lockUnfinished(ctx, tx, tenant, ids)
 	if err != nil {
 		return nil, err
 	}
-	c := changes{l: l, now: now}
+	c := writeBuffer{l: l, now: now}
 	for _, h := range s.rows {
-		t, err := l.words.termsFor(ctx, tx, h.terms, "")
+		t, err := l.lookups.termsFor(ctx, tx, h.terms, "")
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +78,7 @@ func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant st
 		case h == nil:
 			continue // not the tenant's
 		case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
-			c.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
+			c.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
 			result.State, result.Ended, result.Maybe = notifier.StateCancelled, true, h.Maybe
 			s.ended[id], changed = result.State, append(changed, id) // ids may contain duplicates
 		default:
@@ -90,31 +90,31 @@ func (l *Ledger) cancel(ctx context.Context, tx pgx.Tx, now time.Time, tenant st
 		}
 		out = append(out, result)
 	}
-	if err := c.run(ctx, tx); err != nil || by.By == "" && by.Why == "" && !by.Whole {
+	if err := c.flush(ctx, tx); err != nil || by.By == "" && by.Why == "" && !by.Whole {
 		return out, err
 	}
 	return out, recordActions(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
 }
 
-// seized are a tenant's deliveries, each finished or locked.
-type seized struct {
+// lockedDeliveries are a tenant's deliveries, each finished or locked.
+type lockedDeliveries struct {
 	ended map[notifier.DeliveryID]notifier.State
-	rows  map[notifier.DeliveryID]*held
+	rows  map[notifier.DeliveryID]*lockedRow
 }
 
-// seizeLooks limits how often seize retries for deliveries that keep moving.
-const seizeLooks = 20
+// maxLockRounds limits how often seize retries for deliveries that keep moving.
+const maxLockRounds = 20
 
-// seize locks the tenant's unfinished deliveries among ids. A delivery can move between
+// lockUnfinished locks the tenant's unfinished deliveries among ids. A delivery can move between
 // later and q, or end, between two statements, so seize retries until it has found each one.
 //
 // It locks later first. Leases then cannot move a row into q behind it, which would make
 // the retry lock q out of key order and risk a deadlock with a batch of outcomes.
-func (l *Ledger) seize(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (seized, error) {
-	s := seized{ended: make(map[notifier.DeliveryID]notifier.State), rows: make(map[notifier.DeliveryID]*held, len(ids))}
+func (l *Ledger) lockUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (lockedDeliveries, error) {
+	s := lockedDeliveries{ended: make(map[notifier.DeliveryID]notifier.State), rows: make(map[notifier.DeliveryID]*lockedRow, len(ids))}
 	isLocked := func(id notifier.DeliveryID) bool { return s.rows[id] != nil }
-	for range seizeLooks {
-		open, err := unfinished(ctx, tx, tenant, ids, s.ended)
+	for range maxLockRounds {
+		open, err := findUnfinished(ctx, tx, tenant, ids, s.ended)
 		if err != nil || len(open) == 0 {
 			return s, err
 		}
@@ -124,7 +124,7 @@ func (l *Ledger) seize(ctx context.Context, tx pgx.Tx, tenant string, ids []noti
 		if open = slices.DeleteFunc(open, isLocked); len(open) == 0 {
 			return s, nil
 		}
-		locked, err := l.lock(ctx, tx, open)
+		locked, err := l.lockQueueRows(ctx, tx, open)
 		if err != nil {
 			return s, err
 		}
@@ -134,15 +134,15 @@ func (l *Ledger) seize(ctx context.Context, tx pgx.Tx, tenant string, ids []noti
 	return s, errors.New("a delivery kept changing concurrently; retry the request")
 }
 
-// unfinished returns the tenant's unfinished deliveries among ids, sorted, and adds the
+// findUnfinished returns the tenant's unfinished deliveries among ids, sorted, and adds the
 // states of the finished ones to ended.
-func unfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID, ended map[notifier.DeliveryID]notifier.State) (open []notifier.DeliveryID, err error) {
+func findUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID, ended map[notifier.DeliveryID]notifier.State) (open []notifier.DeliveryID, err error) {
 	const find = `SELECT d.nid, d.ch, coalesce(o.state, '') FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT FROM notification f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.tenant = $3 OFFSET 0) n
 		CROSS JOIN LATERAL (SELECT * FROM delivery f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) d
 		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) o ON true`
-	for day, its := range byDay(ids) {
-		nids, chs := split(its)
+	for day, its := range groupByDay(ids) {
+		nids, chs := splitIDs(its)
 		rows, err := tx.Query(ctx, onDay(find, day), nids, chs, tenant)
 		if err != nil {
 			return nil, err
@@ -167,7 +167,7 @@ func unfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.De
 	return open, nil
 }
 
-func split(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
+func splitIDs(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 	for _, id := range ids {
 		nids, chs = append(nids, id.Notification), append(chs, int32(id.Ordinal))
 	}
@@ -175,13 +175,13 @@ func split(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 }
 
 // lockLater adds the rows of later, locked.
-func lockLater(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*held) error {
+func lockLater(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*lockedRow) error {
 	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ch = s.ch FOR UPDATE) q`
-	nids, chs := split(ids)
+	nids, chs := splitIDs(ids)
 	rows, err := tx.Query(ctx, lock, nids, chs)
 	if err != nil {
 		return err
 	}
-	return collectHeld(rows, func(h *held) { into[h.id] = h })
+	return scanLockedRows(rows, func(h *lockedRow) { into[h.id] = h })
 }

@@ -44,7 +44,7 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 				t.Fatalf("before the roles are made: got %v", err)
 			}
 			audited := func(url string) string {
-				weak, err := open(t, url).Audit(t.Context())
+				weak, err := openTestLedger(t, url).Audit(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -79,7 +79,7 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 			if _, err := other.Exec(t.Context(), `SELECT 1 FROM shop`); err != nil {
 				t.Errorf("a table of somebody else's in the schema: %v", err)
 			}
-			acceptOne(t, open(t, node), "a")
+			acceptOne(t, openTestLedger(t, node), "a")
 		})
 	}
 }

@@ -22,7 +22,7 @@ const deliveriesSQL = `SELECT d.nid, d.ch, d.caps, d.address, d.content, d.colla
 // readDeliveries reads the immutable fields of deliveries, which must exist. It sets Type, but not Terms.
 func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.DeliveryID) (map[notifier.DeliveryID]fact, error) {
 	out := make(map[notifier.DeliveryID]fact, len(ids))
-	for day, its := range byDay(ids) {
+	for day, its := range groupByDay(ids) {
 		if err := readDeliveriesOfDay(ctx, db, day, its, out); err != nil {
 			return nil, fmt.Errorf("read deliveries: %w", err)
 		}
@@ -32,7 +32,7 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 		if !ok {
 			return nil, fmt.Errorf("read delivery %v: %w", id, errMissing)
 		}
-		w, err := l.words.policyFor(ctx, db, f.policy)
+		w, err := l.lookups.policyFor(ctx, db, f.policy)
 		if err != nil {
 			return nil, err
 		}
@@ -44,7 +44,7 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 
 // readDeliveriesOfDay adds the immutable fields of one day's deliveries to out.
 func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
-	nids, chs := split(ids)
+	nids, chs := splitIDs(ids)
 	rows, err := db.Query(ctx, onDay(deliveriesSQL, day), nids, chs)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notif
 	_, err = pgx.ForEachRow(rows, []any{&nid, &f.ID.Ordinal, &f.caps, &address, &content, &collapse, &effect, &sendAt, &of,
 		&f.Tenant, &f.Key, &f.policy, &f.Recipient, &acceptedAt}, func() error {
 		f.ID.Notification, f.SendAt, f.AcceptedAt = nid, sendAt.UTC(), acceptedAt.UTC()
-		f.RedriveOf = redriveOf(f.ID, of)
+		f.RedriveOf = originalDeliveryID(f.ID, of)
 		f.Content = slices.Clone(content)
 		if err := f.unpackColumns(address, collapse, effect); err != nil {
 			return fmt.Errorf("read delivery %v: %w", f.ID, err)
@@ -81,7 +81,7 @@ func (f *fact) unpackColumns(address, collapse, effect []byte) (err error) {
 	if f.Address, err = unpackAddress(address); err != nil {
 		return err
 	}
-	if f.EffectKey, err = unpack(effect); err != nil {
+	if f.EffectKey, err = unpackString(effect); err != nil {
 		return fmt.Errorf("decode the provider-facing message id: %w", err)
 	}
 	if f.CollapseID, err = unpackCollapse(collapse, f.EffectKey); err != nil {
@@ -90,8 +90,8 @@ func (f *fact) unpackColumns(address, collapse, effect []byte) (err error) {
 	return nil
 }
 
-// redriveOf converts the redrive_of column to the original delivery's ID, or zero if id is not a redrive.
-func redriveOf(id notifier.DeliveryID, of *uint16) notifier.DeliveryID {
+// originalDeliveryID converts the redrive_of column to the original delivery's ID, or zero if id is not a redrive.
+func originalDeliveryID(id notifier.DeliveryID, of *uint16) notifier.DeliveryID {
 	if of == nil {
 		return notifier.DeliveryID{}
 	}

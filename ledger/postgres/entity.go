@@ -13,7 +13,7 @@ import (
 // Admit decides whether a leased delivery with Terms.Versioned may be attempted. It
 // returns ReasonNone, ReasonStale or ReasonEntityBusy.
 func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error) {
-	reason, err := l.admit(ctx, d.ID.Notification, d.Lane.Channel)
+	reason, err := l.admitVersion(ctx, d.ID.Notification, d.Lane.Channel)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return notifier.ReasonStale, nil
@@ -23,7 +23,7 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reas
 	return reason, nil
 }
 
-// admit returns pgx.ErrNoRows if the notification is not its entity's newest.
+// admitVersion returns pgx.ErrNoRows if the notification is not its entity's newest.
 //
 // It holds no lock between statements, so a stalled node cannot block Accept. None is
 // needed: once the row names this notification, the previous holder is never admitted
@@ -32,7 +32,7 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reas
 // A permit can outlast its lease by many minutes, but blocks the next version only until the
 // lease would have ended, because the worker starts no request after that. Workers of earlier
 // releases might, so their permits block until they expire.
-func (l *Ledger) admit(ctx context.Context, nid [16]byte, channel notifier.Channel) (notifier.Reason, error) {
+func (l *Ledger) admitVersion(ctx context.Context, nid [16]byte, channel notifier.Channel) (notifier.Reason, error) {
 	const (
 		find   = `SELECT (holders ->> $2::text)::uuid FROM entity WHERE nid = $1`
 		leased = `SELECT EXISTS (SELECT 1 FROM lane l
@@ -50,7 +50,7 @@ func (l *Ledger) admit(ctx context.Context, nid [16]byte, channel notifier.Chann
 			return notifier.ReasonNone, nil
 		}
 		var busy bool
-		if err := l.hot.QueryRow(ctx, leased, l.now(), *holder, channel).Scan(&busy); err != nil || busy {
+		if err := l.hot.QueryRow(ctx, leased, l.clockArgument(), *holder, channel).Scan(&busy); err != nil || busy {
 			return notifier.ReasonEntityBusy, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 func TestAdmit_WaitsForPermitOfEarlierRelease(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	acceptAndAdmit := func(key string, version int64) notifier.Reason {
 		t.Helper()
 		in := newIntents(key, 1, notifier.OrderClaimFirst)

@@ -80,7 +80,7 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 
 // writeFeed runs a statement that changes at most one feed. Its arguments start at $2.
 func (l *Ledger) writeFeed(ctx context.Context, action, statement string, args ...any) error {
-	tag, err := l.hot.Exec(ctx, statement, append([]any{l.now()}, args...)...)
+	tag, err := l.hot.Exec(ctx, statement, append([]any{l.clockArgument()}, args...)...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}

@@ -16,7 +16,7 @@ import (
 // asPublisher runs do in a transaction, unless another node is publishing or trimming.
 func (l *Ledger) asPublisher(ctx context.Context, do func(tx pgx.Tx, now time.Time) error) error {
 	const lock = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier events ' || $1::text, 0))`
-	return l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	return l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		var locked bool
 		if err := tx.QueryRow(ctx, lock, l.id).Scan(&locked); err != nil || !locked {
 			return err
@@ -47,7 +47,7 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, er
 			return err
 		}
 		var changes []feed.Change
-		for day, ids := range byDay(slices.Collect(maps.Keys(changedAt))) {
+		for day, ids := range groupByDay(slices.Collect(maps.Keys(changedAt))) {
 			found, err := readChanges(ctx, tx, now, day, ids)
 			if err != nil {
 				return err
@@ -77,7 +77,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 			CROSS JOIN LATERAL (SELECT type FROM policy WHERE id = n.policy OFFSET 0) p
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = o.lane OFFSET 0) l
 			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ch = s.ch ORDER BY seq DESC LIMIT 1) e ON true`
-	nids, ordinals := split(ids)
+	nids, ordinals := splitIDs(ids)
 	rows, err := tx.Query(ctx, onDay(outcomes, day), nids, ordinals, now)
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func (l *Ledger) LeasePush(ctx context.Context, tenant string, limit int, lease 
 		WHERE tenant = $2 AND head > pushed AND lease_until <= ` + sqlNow + `
 		RETURNING pushed, coalesce((SELECT tag FROM event WHERE tenant = f.tenant AND seq = f.pushed), trimmed_tag), push_end - pushed, failures`
 	p := &feed.Push{Tenant: tenant, Token: rand.Int64()}
-	err := l.hot.QueryRow(ctx, take, l.now(), tenant, p.Token, lease.Milliseconds(), limit).Scan(&p.After.Sequence, &p.After.Tag, &p.Count, &p.Failures)
+	err := l.hot.QueryRow(ctx, take, l.clockArgument(), tenant, p.Token, lease.Milliseconds(), limit).Scan(&p.After.Sequence, &p.After.Tag, &p.Count, &p.Failures)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
@@ -44,7 +44,7 @@ func (l *Ledger) RenewPush(ctx context.Context, p *feed.Push, lease time.Duratio
 // FailPush records that an event webhook failed, and schedules its retry.
 func (l *Ledger) FailPush(ctx context.Context, p *feed.Push, failure string, retryAfter time.Duration) error {
 	const fail = `UPDATE event_feed SET lease_token = NULL, failures = failures + 1, last_error = $5, ` + pushLeaseSQL + pushHeldSQL
-	return l.writeFeed(ctx, "record event webhook failure", fail, p.Tenant, p.Token, retryAfter.Milliseconds(), text(failure))
+	return l.writeFeed(ctx, "record event webhook failure", fail, p.Tenant, p.Token, retryAfter.Milliseconds(), sanitizeText(failure))
 }
 
 // AckPush records that an event webhook was received.

@@ -63,7 +63,7 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 		CROSS JOIN LATERAL (SELECT key, recipient FROM notification WHERE nid = s.nid AND nid BETWEEN $day OFFSET 0) n`
 	days := map[int64][]*notifier.Event{}
 	for i := range events {
-		day := dayOf(events[i].Notification)
+		day := idDay(events[i].Notification)
 		days[day] = append(days[day], &events[i])
 	}
 	for day, events := range days {
@@ -108,7 +108,7 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 		tenant        string
 		p             feed.PushStatus
 	)
-	rows, err := l.hot.Query(ctx, read, l.now())
+	rows, err := l.hot.Query(ctx, read, l.clockArgument())
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&now, &s.Capturing, &unpublished, &tenant, &p.Pending, &unpushed, &p.Leased, &p.Failures, &p.LastError}, func() error {
 			p.PushLag = max(0, now.Sub(unpushed))

@@ -17,7 +17,7 @@ func captureEvents(t *testing.T, url string, enable bool) {
 func TestCaptureEvents(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	wantCaptured := func(when string, want int) {
 		t.Helper()
 		acceptAndComplete(t, l, when, notifier.StateSent)

@@ -14,7 +14,7 @@ func TestOpen_RestartConsumesNoIDs(t *testing.T) {
 	url := pooledDatabase(t)
 	var sequences [2]string
 	for i := range sequences {
-		sendAll(t, open(t, url), fmt.Sprint("start", i), 1, notifier.OrderSendFirst)
+		sendAll(t, openTestLedger(t, url), fmt.Sprint("start", i), 1, notifier.OrderSendFirst)
 		const positions = `SELECT string_agg(sequencename || '=' || last_value, ' ' ORDER BY sequencename) FROM pg_sequences`
 		if err := connectDirectly(t, url).QueryRow(t.Context(), positions).Scan(&sequences[i]); err != nil {
 			t.Fatal(err)
@@ -31,8 +31,8 @@ func TestAccept_LaneSequenceExhausted(t *testing.T) {
 	owner := privateDatabase(t)
 	node := asNode(t, owner)
 	execSQL(t, owner, `SELECT setval(pg_get_serial_sequence('lane', 'id'), 32766)`)
-	sendAll(t, open(t, node), "last-id", 1, notifier.OrderSendFirst)
-	l := open(t, node)
+	sendAll(t, openTestLedger(t, node), "last-id", 1, notifier.OrderSendFirst)
+	l := openTestLedger(t, node)
 	sendAll(t, l, "after-restart", 1, notifier.OrderSendFirst)
 	var accounts sync.WaitGroup
 	for i := range 6 {
@@ -55,7 +55,7 @@ func TestAccept_LaneSequenceExhausted(t *testing.T) {
 func TestAccept_ReplayCountSaturates(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	for range 2 {
 		if _, err := l.Accept(t.Context(), newIntents("key", 1, notifier.OrderSendFirst)); err != nil {
 			t.Fatal(err)

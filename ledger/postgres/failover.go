@@ -67,8 +67,8 @@ func readWALTimeline(ctx context.Context, c *pgx.Conn) (timeline int64, err erro
 	return timeline, nil
 }
 
-// check returns an error if the server has changed since the last call to Trust.
-func (t *failoverGuard) check() error {
+// requireChecked returns an error if the server has changed since the last call to Trust.
+func (t *failoverGuard) requireChecked() error {
 	if t.watched.Load() && t.trusted.Load() < t.changes.Load() {
 		return errServerUnchecked
 	}
@@ -82,7 +82,7 @@ func (l *Ledger) acquireChecked(ctx context.Context) (*pgxpool.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.trust.check(); err != nil {
+	if err := l.failover.requireChecked(); err != nil {
 		c.Release()
 		return nil, err
 	}
@@ -90,16 +90,16 @@ func (l *Ledger) acquireChecked(ctx context.Context) (*pgxpool.Conn, error) {
 }
 
 // Changes returns the number of detected server restarts and failovers. See Trust.
-func (l *Ledger) Changes() int64 { return l.trust.changes.Load() }
+func (l *Ledger) Changes() int64 { return l.failover.changes.Load() }
 
 // Trust records that the caller checked the ledger after the given number of Changes:
 // either no commits were lost or claim-first deliveries are paused. Once called, it
 // must be called again after every change.
 func (l *Ledger) Trust(changes int64) {
-	l.trust.watched.Store(true)
+	l.failover.watched.Store(true)
 	for {
-		was := l.trust.trusted.Load()
-		if was >= changes || l.trust.trusted.CompareAndSwap(was, changes) {
+		was := l.failover.trusted.Load()
+		if was >= changes || l.failover.trusted.CompareAndSwap(was, changes) {
 			return
 		}
 	}

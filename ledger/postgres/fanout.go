@@ -16,7 +16,7 @@ import (
 func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
 	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING`
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		_, err := tx.Exec(ctx, insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, now, now.Add(window))
 		return err
 	})
@@ -31,8 +31,8 @@ func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time
 func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
 	const cancel = `UPDATE fanout SET cancelled_at = $3, cancel_reason = $4, cancelled_by = $5, cancelled_why = $6
 		WHERE tenant = $1 AND id = $2 AND cancelled_at IS NULL`
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
-		_, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, text(by.By), text(by.Why))
+	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+		_, err := tx.Exec(ctx, cancel, tenant, id, now, by.Reason, sanitizeText(by.By), sanitizeText(by.Why))
 		return err
 	})
 	if err != nil {
@@ -72,7 +72,7 @@ func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) ([]
 	found, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (f fanout.Fanout, err error) {
 		var created, closes, cancelled pgtype.Timestamptz
 		err = row.Scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
-		f.CreatedAt, f.ClosesAt, f.CancelledAt = timeOf(created), timeOf(closes), timeOf(cancelled)
+		f.CreatedAt, f.ClosesAt, f.CancelledAt = timeOrZero(created), timeOrZero(closes), timeOrZero(cancelled)
 		return f, err
 	})
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// open opens a migrated database, with timeouts long enough for a busy machine.
-func open(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger {
+// openTestLedger opens a migrated database, with timeouts long enough for a busy machine.
+func openTestLedger(t testing.TB, url string, options ...postgres.Option) *postgres.Ledger {
 	t.Helper()
 	const patient = "&statement_timeout=2min&lock_timeout=1min&idle_in_transaction_session_timeout=2min"
 	l, err := postgres.Open(t.Context(), url+patient, options...)
@@ -32,7 +32,7 @@ func openWithProxy(t *testing.T) (lossy, direct *postgres.Ledger, proxy *servert
 	t.Helper()
 	url := pooledDatabase(t)
 	proxy = servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
-	return open(t, proxy.URL(url)), open(t, url), proxy
+	return openTestLedger(t, proxy.URL(url)), openTestLedger(t, url), proxy
 }
 
 func checkInvariants(t *testing.T, l *postgres.Ledger) {
@@ -193,13 +193,13 @@ func TestMigrate_Concurrent(t *testing.T) {
 	if applied != 1 {
 		t.Errorf("%d migrators had something to do, want 1", applied)
 	}
-	open(t, url)
+	openTestLedger(t, url)
 }
 
 func TestSweep_Concurrent(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	in := newIntents("a", 200, notifier.OrderSendFirst)
 	for i := range in {
 		in[i].Deliveries[0].Terms.Lease = time.Millisecond
@@ -243,11 +243,11 @@ func TestSweep_Concurrent(t *testing.T) {
 func TestAudit_ReportsUnsafeSettings(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)
-	if got, err := open(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
+	if got, err := openTestLedger(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("got %v, %v; want nothing about a server that is set right", got, err)
 	}
 	bad := createMigratedDatabase(t, servertest.NewPostgres(t, "fsync=off", "full_page_writes=off"))
-	got, err := open(t, bad).Audit(t.Context())
+	got, err := openTestLedger(t, bad).Audit(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -265,7 +265,7 @@ func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
 	execSQL(t, url, `DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET synchronous_commit = off', current_database()); END $$`)
-	if got, err := open(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
+	if got, err := openTestLedger(t, url).Audit(t.Context()); err != nil || len(got) != 0 {
 		t.Errorf("got %v, %v; want nothing: our own connections set it", got, err)
 	}
 	plain, err := pgx.Connect(t.Context(), url)
@@ -283,7 +283,7 @@ func TestOpen_CommitsAreSynchronousWhateverTheDefault(t *testing.T) {
 func TestRelease_Concurrent(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	nodes := []*postgres.Ledger{open(t, url), open(t, url)}
+	nodes := []*postgres.Ledger{openTestLedger(t, url), openTestLedger(t, url)}
 	pause, err := nodes[0].Pause(t.Context(), notifier.Pause{Type: "order_shipped", Cause: notifier.PauseOperator})
 	if err != nil {
 		t.Fatal(err)
@@ -330,7 +330,7 @@ func TestRelease_Concurrent(t *testing.T) {
 func TestSweep_RequeuesBelowWatermark(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := open(t, pooledDatabase(t), postgres.WithClock(clock.Now))
+	l := openTestLedger(t, pooledDatabase(t), postgres.WithClock(clock.Now))
 	lease := func() (got []notifier.Leased) {
 		t.Helper()
 		got, err := l.Lease(t.Context(), busyLane, 10, "me")

@@ -19,8 +19,8 @@ type endings struct {
 	order, state, reason, owner, closed []string
 }
 
-// finish ends a delivery without a provider call.
-func (c *changes) finish(h *held, closed string, state notifier.State, reason notifier.Reason) {
+// endDelivery ends a delivery without a provider call.
+func (c *writeBuffer) endDelivery(h *lockedRow, closed string, state notifier.State, reason notifier.Reason) {
 	c.l.lanes.remove(h.id)
 	e := &c.endings
 	e.lane, e.nid, e.ch, e.later = append(e.lane, h.lane), append(e.nid, h.id.Notification), append(e.ch, int32(h.id.Ordinal)), append(e.later, h.later)

@@ -30,17 +30,17 @@ func (l *Ledger) runHousekeeping(ctx context.Context) error {
 	if l.clock != nil {
 		now = l.clock()
 	}
-	if l.jobs.due("partitions", now, partitionsEvery) {
+	if l.jobs.startIfDue("partitions", now, partitionsEvery) {
 		if err := l.makePartitions(ctx); err != nil {
 			return err
 		}
 	}
-	if l.jobs.due("old keys", now, trimEvery) {
+	if l.jobs.startIfDue("old keys", now, trimEvery) {
 		if err := l.trimKeys(ctx); err != nil {
 			return err
 		}
 	}
-	if l.jobs.due("directory", now, directoryEvery) {
+	if l.jobs.startIfDue("directory", now, directoryEvery) {
 		if err := l.extendDirectory(ctx); err != nil {
 			return err
 		}

@@ -162,8 +162,8 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// lane returns the lane with the given ID.
-func (w *idCache) lane(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
+// laneFor returns the lane with the given ID.
+func (w *idCache) laneFor(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = $1`
 	w.mu.Lock()
 	l, ok := w.laneOf[id]

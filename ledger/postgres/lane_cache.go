@@ -22,7 +22,7 @@ const laneCacheSize = 100_000
 
 func newLaneCache() laneCache { return laneCache{of: make(map[notifier.DeliveryID]int16)} }
 
-func (m *laneCache) note(id notifier.DeliveryID, lane int16) {
+func (m *laneCache) put(id notifier.DeliveryID, lane int16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.of) >= laneCacheSize {
@@ -56,8 +56,8 @@ func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.Deliv
 		return out, nil
 	}
 	found := make(map[notifier.DeliveryID]int16, len(unknown))
-	for day, its := range byDay(unknown) {
-		nids, chs := split(its)
+	for day, its := range groupByDay(unknown) {
+		nids, chs := splitIDs(its)
 		rows, err := db.Query(ctx, onDay(find, day), nids, chs)
 		if err != nil {
 			return nil, err

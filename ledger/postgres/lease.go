@@ -47,7 +47,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	if limit <= 0 {
 		return nil, nil
 	}
-	id, err := l.words.laneID(ctx, l.hot, lane)
+	id, err := l.lookups.laneID(ctx, l.hot, lane)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 		return nil, false, err
 	}
 	defer conn.Release()
-	rows, err := conn.Query(ctx, leaseSQL, l.now(), id, [16]byte(from), limit, owner)
+	rows, err := conn.Query(ctx, leaseSQL, l.clockArgument(), id, [16]byte(from), limit, owner)
 	if err != nil {
 		return nil, false, err
 	}
@@ -98,7 +98,7 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	r.Lane = lane
 	_, err = pgx.ForEachRow(rows, []any{&nid, &r.ID.Ordinal, &r.Order, &r.Fence, &expires, &r.at, &r.terms, &r.Tries, &r.Maybe, &r.Fails, &now,
 		&head, &more}, func() error {
-		r.ID.Notification, r.ExpiresAt, r.LeasedAt = nid, timeOf(expires), now.UTC()
+		r.ID.Notification, r.ExpiresAt, r.LeasedAt = nid, timeOrZero(expires), now.UTC()
 		all, ids = append(all, r), append(ids, r.ID)
 		return nil
 	})
@@ -119,10 +119,10 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	}
 	for i := range all {
 		d := all[i].withDelivery(facts[all[i].ID])
-		if d.Terms, err = l.words.termsFor(ctx, l.hot, all[i].terms, facts[d.ID].caps); err != nil {
+		if d.Terms, err = l.lookups.termsFor(ctx, l.hot, all[i].terms, facts[d.ID].caps); err != nil {
 			return nil, false, err
 		}
-		l.lanes.note(d.ID, id)
+		l.lanes.put(d.ID, id)
 		out = append(out, d)
 	}
 	if err := l.markSuppressed(ctx, out); err != nil {
@@ -169,7 +169,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 		return nil, nil
 	}
 	got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
-		return l.hot.Query(ctx, renew, l.now(), c.lane, c.nid, c.ch, c.fence, owner)
+		return l.hot.Query(ctx, renew, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("renew: %w", err)

@@ -18,8 +18,8 @@ const (
 	statusSending = 2
 )
 
-// held is a locked row of q or later, with the columns needed to end or requeue it.
-type held struct {
+// lockedRow is a locked row of q or later, with the columns needed to end or requeue it.
+type lockedRow struct {
 	ledger.Course
 	id          notifier.DeliveryID
 	lane        int16
@@ -39,13 +39,13 @@ const (
 	laterColumns = `q.lane, q.nid, q.ch, q.ord, 0::smallint, true, q.capped, q.fence, NULL::bigint, q.owner, q.ended, q.leased_at, q.terms, q.tries, q.maybe, q.fails, q.cancel`
 )
 
-// queued joins each delivery d to its row in q. OFFSET 0 forces a lookup by the full key; a plain join
+// joinQueueSQL joins each delivery d to its row in q. OFFSET 0 forces a lookup by the full key; a plain join
 // might scan the queue for the notification ID.
-const queued = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
+const joinQueueSQL = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
 
-// collectHeld scans rows of heldColumns and calls each with a copy of every row.
-func collectHeld(rows pgx.Rows, each func(*held)) error {
-	var h held
+// scanLockedRows scans rows of heldColumns and calls each with a copy of every row.
+func scanLockedRows(rows pgx.Rows, each func(*lockedRow)) error {
+	var h lockedRow
 	var nid [16]byte
 	_, err := pgx.ForEachRow(rows, []any{&h.lane, &nid, &h.id.Ordinal, &h.Order, &h.status, &h.later, &h.capped, &h.fence, &h.permitFence,
 		&h.owner, &h.ended, &h.leasedAt, &h.terms, &h.Tries, &h.Maybe, &h.Fails, &h.Cancel}, func() error {
@@ -65,8 +65,8 @@ func collectHeld(rows pgx.Rows, each func(*held)) error {
 	return err
 }
 
-// changes buffers one transaction's writes to rows that it has locked.
-type changes struct {
+// writeBuffer buffers one transaction's writes to rows that it has locked.
+type writeBuffer struct {
 	l     *Ledger
 	now   time.Time
 	batch pgx.Batch
@@ -74,8 +74,8 @@ type changes struct {
 	endings endings
 }
 
-// run sends the buffered writes, and fails unless each affects exactly one row.
-func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
+// flush sends the buffered writes, and fails unless each affects exactly one row.
+func (c *writeBuffer) flush(ctx context.Context, tx pgx.Tx) error {
 	c.endings.flush(&c.batch, c.now)
 	if c.batch.Len() == 0 {
 		return nil
@@ -96,7 +96,7 @@ func (c *changes) run(ctx context.Context, tx pgx.Tx) error {
 
 // recordAttempt records an attempt that did not finish the delivery. The counters of h already include the
 // attempt, so h.Maybe is the number of its cap unit.
-func (c *changes) recordAttempt(h *held, ended string, a notifier.Attempt, maybe bool) {
+func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a notifier.Attempt, maybe bool) {
 	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`
 	var spentAt *time.Time
@@ -105,14 +105,14 @@ func (c *changes) recordAttempt(h *held, ended string, a notifier.Attempt, maybe
 			spentAt = &a.StartedAt
 		}
 	}
-	c.batch.Queue(insert, [16]byte(h.id.Notification), h.id.Ordinal, h.fence, h.owner, ended, a.Outcome.String(), a.Reason, maybe, text(a.ProviderStatus), text(a.ProviderID),
+	c.batch.Queue(insert, [16]byte(h.id.Notification), h.id.Ordinal, h.fence, h.owner, ended, a.Outcome.String(), a.Reason, maybe, sanitizeText(a.ProviderStatus), sanitizeText(a.ProviderID),
 		orNull(a.StartedAt), c.now, h.Maybe, spentAt)
 }
 
 // requeueDelivery moves a delivery to the later table, even if it is due now: in q, an old ID would be below
 // the watermark, where leases do not look. It keeps the fence and owner, so that a retried Return is
 // recognized.
-func (c *changes) requeueDelivery(h *held, ended string, reason notifier.Reason, after time.Duration) {
+func (c *writeBuffer) requeueDelivery(h *lockedRow, ended string, reason notifier.Reason, after time.Duration) {
 	const wait = `WITH d AS (DELETE FROM q WHERE lane = $1 AND nid = $2 AND ch = $3 RETURNING *)
 			INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, leased_at, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
 			SELECT lane, nid, ch, ord, capped, $9, fence, owner, $4, leased_at, $5, expires_at, lease_ms, terms, $6, $7, $8, cancel FROM d`

@@ -87,7 +87,7 @@ func (l *Ledger) Mark(ctx context.Context, was string) (is string, known bool, e
 			return "", false, err
 		}
 	}
-	commits, fresh := l.commits.Load(), mark{token: rand.Int64(), timeline: l.trust.timeline.Load()}
+	commits, fresh := l.commits.Load(), mark{token: rand.Int64(), timeline: l.failover.timeline.Load()}
 	if was != "" && l.lastMark.isCoveredBy(old, commits) {
 		is = was
 		err = l.hot.QueryRow(ctx, look, old.resumed, old.n, old.token, recentMarks).Scan(new(int64))

@@ -37,7 +37,7 @@ func acceptOne(t *testing.T, l *postgres.Ledger, prefix string) {
 
 func TestMark_AdvancesOnlyAfterCommits(t *testing.T) {
 	t.Parallel()
-	l := open(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
 	first := wantKnownMark(t, l, "")
 	if got := wantKnownMark(t, l, first); got != first {
 		t.Errorf("got %s while nothing was committed, want %s still", got, first)
@@ -57,7 +57,7 @@ func TestMark_AdvancesOnlyAfterCommits(t *testing.T) {
 func TestMark_ManyNodes(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)
-	nodes := []*postgres.Ledger{open(t, url), open(t, url), open(t, url)}
+	nodes := []*postgres.Ledger{openTestLedger(t, url), openTestLedger(t, url), openTestLedger(t, url)}
 	var mu sync.Mutex
 	newest := wantKnownMark(t, nodes[0], "")
 	seen := map[string]bool{newest: true}
@@ -91,7 +91,7 @@ func TestMark_RestoredLedger(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t)
 	url := createMigratedDatabase(t, server)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	acceptOne(t, l, "before")
 	old := wantKnownMark(t, l, "")
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -105,7 +105,7 @@ func TestMark_RestoredLedger(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	l = open(t, url)
+	l = openTestLedger(t, url)
 	wantUnknownMark(t, l, lost)
 	newest := wantKnownMark(t, l, old)
 	for i := range 5 { // like a node that has only an old mark
@@ -131,13 +131,13 @@ func TestMark_RestoredLedger(t *testing.T) {
 	if err := server.RestoreFrom(backup); err != nil {
 		t.Fatal(err)
 	}
-	wantUnknownMark(t, open(t, url), next)
+	wantUnknownMark(t, openTestLedger(t, url), next)
 }
 
 // Resuming an ordinary pause does not make an unknown mark valid.
 func TestMark_OnlyItsOwnPauseCounts(t *testing.T) {
 	t.Parallel()
-	l, other := open(t, pooledDatabase(t)), open(t, pooledDatabase(t))
+	l, other := openTestLedger(t, pooledDatabase(t)), openTestLedger(t, pooledDatabase(t))
 	acceptOne(t, other, "a")
 	strange := wantKnownMark(t, other, "")
 	p, err := l.Pause(t.Context(), notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseOperator})
@@ -152,7 +152,7 @@ func TestMark_OnlyItsOwnPauseCounts(t *testing.T) {
 
 func TestUsed_OnceSomethingWasAccepted(t *testing.T) {
 	t.Parallel()
-	l := open(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
 	for _, want := range []bool{false, true} {
 		got, err := l.Used(t.Context())
 		if err != nil || got != want {

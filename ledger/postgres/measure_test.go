@@ -47,7 +47,7 @@ type filledLedger struct {
 func newFilledLedger(t *testing.T, server *servertest.Postgres, rows int) *filledLedger {
 	t.Helper()
 	url := createMigratedDatabase(t, server)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	deliverInBatches(t, l, notifier.OrderClaimFirst, "first", 1000) // creates the lookup rows that fillSQL refers to
 	c, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -123,7 +123,7 @@ func TestMeasure_HeldTransaction(t *testing.T) {
 	const rate, lasts = 5000, time.Minute
 	server := servertest.NewPostgres(t, "max_wal_size=8GB", "wal_compression=lz4", "shared_buffers=512MB")
 	url := createMigratedDatabase(t, server)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	holdTransaction(t, url)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts)
 	defer cancel()
@@ -151,7 +151,7 @@ func TestMeasure_EmptyStatistics(t *testing.T) {
 	const rate, lasts = 2000, 15 * time.Second
 	server := servertest.NewPostgres(t)
 	url := createMigratedDatabase(t, server)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	holdTransaction(t, url)
 	other := connectDirectly(t, url)
 	ctx, cancel := context.WithTimeout(t.Context(), lasts)

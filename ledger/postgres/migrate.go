@@ -21,12 +21,12 @@ var ErrSchema = errors.New("incompatible ledger schema")
 // releases lists the number of migrations in each release.
 var releases = []int{9, 12, 19}
 
-// versionOf returns the version under which the nth migration is recorded.
+// migrationVersion returns the version under which the nth migration is recorded.
 //
 // A release runs on its own schema and the next release's, so that migration can precede a rolling
 // upgrade. It identifies a schema by its highest version, so each release must raise that by exactly
 // one. A release's first migration gets the next version, and the others get negative ones.
-func versionOf(n int) int {
+func migrationVersion(n int) int {
 	if n <= releases[0] {
 		return n
 	}
@@ -57,7 +57,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	seen, _, err := version(ctx, c)
+	seen, _, err := readSchemaVersion(ctx, c)
 	switch {
 	case err != nil:
 		return nil, err
@@ -70,7 +70,7 @@ func Migrate(ctx context.Context, url string) (applied []string, err error) {
 		return nil, fmt.Errorf("create schema version table: %w", err)
 	}
 	for i, name := range names[seen:] {
-		if err := apply(ctx, c, seen+i+1, name); err != nil {
+		if err := applyMigration(ctx, c, seen+i+1, name); err != nil {
 			return applied, fmt.Errorf("apply migration %s: %w", name, err)
 		}
 		applied = append(applied, name)
@@ -135,8 +135,8 @@ func lockMigrations(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 // abandonedLockAge is how long the lock's holder must be idle, outside a transaction, to count as abandoned.
 const abandonedLockAge = 5 * time.Second
 
-// apply runs and records the nth migration in one transaction.
-func apply(ctx context.Context, c *pgx.Conn, n int, name string) error {
+// applyMigration runs and records the nth migration in one transaction.
+func applyMigration(ctx context.Context, c *pgx.Conn, n int, name string) error {
 	text, err := schema.ReadFile(name)
 	if err != nil {
 		return err
@@ -145,13 +145,13 @@ func apply(ctx context.Context, c *pgx.Conn, n int, name string) error {
 		if _, err := tx.Exec(ctx, string(text)); err != nil {
 			return err
 		}
-		_, err := tx.Exec(ctx, `INSERT INTO schema_version (version, name) VALUES ($1, $2)`, versionOf(n), name)
+		_, err := tx.Exec(ctx, `INSERT INTO schema_version (version, name) VALUES ($1, $2)`, migrationVersion(n), name)
 		return err
 	})
 }
 
-// version returns the number of applied migrations and their highest version. It ignores finishedVersion.
-func version(ctx context.Context, db querier) (seen, highest int, err error) {
+// readSchemaVersion returns the number of applied migrations and their highest version. It ignores finishedVersion.
+func readSchemaVersion(ctx context.Context, db querier) (seen, highest int, err error) {
 	err = db.QueryRow(ctx, `SELECT count(*), coalesce(max(version), 0) FROM schema_version WHERE version < 1000`).Scan(&seen, &highest)
 	if sqlState(err) == undefinedTable {
 		return 0, 0, nil
@@ -170,9 +170,9 @@ func checkSchema(ctx context.Context, db querier) error {
 	}
 	own := 0
 	for i := range names {
-		own = max(own, versionOf(i+1))
+		own = max(own, migrationVersion(i+1))
 	}
-	seen, highest, err := version(ctx, db)
+	seen, highest, err := readSchemaVersion(ctx, db)
 	switch {
 	case err != nil:
 		return err

@@ -18,7 +18,7 @@ func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 		t.Errorf("got version %d, %v; want %d or %d, on which the last release runs", highest, err, lastRelease, lastRelease+1)
 	}
 	execSQL(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the next'), (-99, 'second of the next')`, highest+1))
-	open(t, url)
+	openTestLedger(t, url)
 	execSQL(t, url, fmt.Sprintf(`INSERT INTO schema_version (version, name) VALUES (%d, 'first of the one after')`, highest+2))
 	if l, err := postgres.Open(t.Context(), url); !errors.Is(err, postgres.ErrSchema) {
 		if err == nil {

@@ -25,7 +25,7 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) (all []notifier.To
 	)
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, _ time.Time, _ bool) error {
 		all, err = ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
-			rows, err := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": text(tenant), "state": state, "most": most,
+			rows, err := tx.Query(ctx, group+handled+newest, pgx.NamedArgs{"tenant": sanitizeText(tenant), "state": state, "most": most,
 				"first": [16]byte{}, "last": maxDeliveryKey.nid})
 			if err != nil {
 				return nil, err
@@ -66,19 +66,19 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	const find = `SELECT d.address, d.effect_key, d.content, d.terms FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte
 	var termsID int32
-	err := l.reads.QueryRow(ctx, onDay(find, dayOf(id.Notification)), [16]byte(id.Notification), id.Ordinal, text(tenant)).Scan(&address, &effectKey, &c, &termsID)
+	err := l.reads.QueryRow(ctx, onDay(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")
 	case err != nil:
 		return nil, fmt.Errorf("read the content of %v: %w", id, err)
 	}
-	terms, err := l.words.termsFor(ctx, l.reads, termsID, "")
+	terms, err := l.lookups.termsFor(ctx, l.reads, termsID, "")
 	if err != nil {
 		return nil, fmt.Errorf("read the policy settings of %v: %w", id, err)
 	}
 	d := &notifier.Delivery{ID: id, Terms: terms, Content: c}
-	if d.EffectKey, err = unpack(effectKey); err != nil {
+	if d.EffectKey, err = unpackString(effectKey); err != nil {
 		return nil, fmt.Errorf("decode the effect key of %v: %w", id, err)
 	}
 	if d.Address, err = unpackAddress(address); err != nil {

@@ -39,7 +39,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 	url, now := pooledDatabase(t), time.Now()
 	errs := make(chan error, nodes)
 	for i := range nodes {
-		l := open(t, url)
+		l := openTestLedger(t, url)
 		var all []ledger.TenantTally
 		for kind := range kinds {
 			one := sentTally(now, 1)[0]
@@ -61,7 +61,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if got := sumTallies(t, open(t, url)); got != nodes*calls*kinds {
+	if got := sumTallies(t, openTestLedger(t, url)); got != nodes*calls*kinds {
 		t.Errorf("got %d, want %d", got, nodes*calls*kinds)
 	}
 }
@@ -70,7 +70,7 @@ func TestTallies_ManyNodes(t *testing.T) {
 func TestMigrate_Tallies(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	acceptAndComplete(t, l, "ann", notifier.StateDead)
 	execSQL(t, url, `DROP TABLE tally, tally_added, revoked_session; DELETE FROM schema_version WHERE name >= 'schema/0012'`)
 	acceptAndComplete(t, l, "bob", notifier.StateDead) // like a node of the previous release
@@ -95,7 +95,7 @@ func TestTallies_WithoutPrivileges(t *testing.T) {
 	url := privateDatabase(t)
 	node := asNode(t, url)
 	execSQL(t, url, `REVOKE ALL ON tally, tally_added FROM notifier_node`)
-	l := open(t, node)
+	l := openTestLedger(t, node)
 	acceptAndComplete(t, l, "ann", notifier.StateSent)
 	if err := l.AddTallies(t.Context(), "me", 1, sentTally(time.Now(), 1)); !isPermissionDenied(err) {
 		t.Errorf("got %v, want it refused, so that it is kept for later", err)
@@ -112,13 +112,13 @@ func TestTallies_WithoutPrivileges(t *testing.T) {
 func TestTallies_EndWithTheRecords(t *testing.T) {
 	t.Parallel()
 	url, clock := privateDatabase(t), &skewedClock{-100 * 24 * time.Hour}
-	old := open(t, url, postgres.WithClock(clock.now))
+	old := openTestLedger(t, url, postgres.WithClock(clock.now))
 	acceptAndComplete(t, old, "ann", notifier.StateSent)
 	if err := old.AddTallies(t.Context(), "me", 1, sentTally(clock.now(), 5)); err != nil {
 		t.Fatal(err)
 	}
 	execSQL(t, url, `DELETE FROM idem`) // as if the keys had expired
-	l := open(t, asNode(t, url))
+	l := openTestLedger(t, asNode(t, url))
 	if err := l.AddTallies(t.Context(), "me", 2, sentTally(time.Now(), 7)); err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestPlans_ToSettleWithEmptyStatistics(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
 	logPlans(t, url)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}

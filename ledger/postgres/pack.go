@@ -19,16 +19,16 @@ const (
 
 var errPacked = errors.New("unknown encoding")
 
-// pack encodes a string. Lowercase hexadecimal, as in effect keys and most device tokens, takes half the space.
-func pack(s string) []byte {
+// packString encodes a string. Lowercase hexadecimal, as in effect keys and most device tokens, takes half the space.
+func packString(s string) []byte {
 	if raw, err := hex.DecodeString(s); err == nil && strings.ToLower(s) == s {
 		return append([]byte{packedHex}, raw...)
 	}
 	return append([]byte{packedText}, s...)
 }
 
-// unpack is the inverse of pack.
-func unpack(b []byte) (string, error) {
+// unpackString is the inverse of pack.
+func unpackString(b []byte) (string, error) {
 	switch {
 	case len(b) == 0:
 	case b[0] == packedHex:
@@ -42,7 +42,7 @@ func unpack(b []byte) (string, error) {
 // packAddress encodes an address as its packed value, or as JSON if it has other fields.
 func packAddress(a notifier.Address) ([]byte, error) {
 	if a == (notifier.Address{Value: a.Value}) {
-		return pack(a.Value), nil
+		return packString(a.Value), nil
 	}
 	b, err := json.Marshal(a)
 	if err != nil {
@@ -56,7 +56,7 @@ func unpackAddress(b []byte) (a notifier.Address, err error) {
 	if len(b) > 0 && b[0] == packedJSON {
 		err = json.Unmarshal(b, &a)
 	} else {
-		a.Value, err = unpack(b)
+		a.Value, err = unpackString(b)
 	}
 	if err != nil {
 		return a, fmt.Errorf("decode an address: %w", err)
@@ -69,7 +69,7 @@ func packCollapse(id, effectKey string) []byte {
 	if id == effectKey {
 		return nil
 	}
-	return pack(id)
+	return packString(id)
 }
 
 // unpackCollapse is the inverse of packCollapse.
@@ -77,5 +77,5 @@ func unpackCollapse(b []byte, effectKey string) (string, error) {
 	if b == nil {
 		return effectKey, nil
 	}
-	return unpack(b)
+	return unpackString(b)
 }

@@ -12,7 +12,7 @@ func TestPack_RoundTrip(t *testing.T) {
 	t.Parallel()
 	digest := strings.Repeat("0aF", 22)
 	for _, s := range []string{"", "t", "x", "{", "0", "00", "0a", "0A", strings.ToLower(digest), digest, "token-of-k", "ü\x00\xff"} {
-		got, err := unpack(pack(s))
+		got, err := unpackString(packString(s))
 		if err != nil || got != s {
 			t.Errorf("%q: got %q, %v", s, got, err)
 		}
@@ -20,11 +20,11 @@ func TestPack_RoundTrip(t *testing.T) {
 			t.Errorf("address %q: got %q, %v", s, a.Value, err)
 		}
 	}
-	if got := len(pack(strings.Repeat("ab", 32))); got != 33 {
+	if got := len(packString(strings.Repeat("ab", 32))); got != 33 {
 		t.Errorf("a digest takes %d bytes, want 33", got)
 	}
 	for _, b := range [][]byte{nil, {}, []byte("?")} {
-		if got, err := unpack(b); err == nil {
+		if got, err := unpackString(b); err == nil {
 			t.Errorf("%q: got %q, want an error", b, got)
 		}
 	}

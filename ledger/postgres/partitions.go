@@ -16,8 +16,8 @@ import (
 // The plan is made while the partitions are nearly empty, so a join on several IDs would become a full
 // scan. OFFSET 0 in a subquery, or nid = ANY, forces one index lookup per ID.
 
-// dayOf returns the UTC day on which an ID was generated, in days since the Unix epoch.
-func dayOf(id notifier.ID) int64 { return id.Time().UnixMilli() / dayLength }
+// idDay returns the UTC day on which an ID was generated, in days since the Unix epoch.
+func idDay(id notifier.ID) int64 { return id.Time().UnixMilli() / dayLength }
 
 const dayLength = int64(24 * time.Hour / time.Millisecond)
 
@@ -33,21 +33,21 @@ func uuidLiteral(milliseconds int64, rest byte) string {
 	return "'" + digits + "'::uuid"
 }
 
-// byDay groups delivery IDs by day.
-func byDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
+// groupByDay groups delivery IDs by day.
+func groupByDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
 	days := make(map[int64][]notifier.DeliveryID, 1)
 	for _, id := range ids {
-		day := dayOf(id.Notification)
+		day := idDay(id.Notification)
 		days[day] = append(days[day], id)
 	}
 	return days
 }
 
-// nidsByDay groups notification IDs by day.
-func nidsByDay(nids [][16]byte) map[int64][][16]byte {
+// groupNIDsByDay groups notification IDs by day.
+func groupNIDsByDay(nids [][16]byte) map[int64][][16]byte {
 	days := make(map[int64][][16]byte, 1)
 	for _, nid := range nids {
-		days[dayOf(nid)] = append(days[dayOf(nid)], nid)
+		days[idDay(nid)] = append(days[idDay(nid)], nid)
 	}
 	return days
 }

@@ -15,7 +15,7 @@ func TestPlans_EmptyPartitions(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewPostgres(t, "session_preload_libraries=auto_explain", "auto_explain.log_min_duration=0", "autovacuum=off")
 	url := createMigratedDatabase(t, server)
-	l, other := open(t, url), open(t, url)
+	l, other := openTestLedger(t, url), openTestLedger(t, url)
 	in := newIntents("k", 3, notifier.OrderSendFirst)
 	if _, err := l.Accept(t.Context(), in); err != nil {
 		t.Fatal(err)

@@ -28,7 +28,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until)
 			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`
 	)
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		if _, err := tx.Exec(ctx, turn); err != nil {
 			return fmt.Errorf("lock pauses: %w", err)
 		}
@@ -65,8 +65,8 @@ func readPauses(ctx context.Context, db querier, now time.Time, text string, arg
 	var until, resumed pgtype.Timestamptz
 	_, err = pgx.ForEachRow(rows, []any{&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until,
 		&resumed, &p.EndedBy, &p.EndedWhy}, func() error {
-		p.Since, p.Until = since.UTC(), timeOf(until)
-		p.EndedAt = ledger.PauseEnd(p.Until, timeOf(resumed), now)
+		p.Since, p.Until = since.UTC(), timeOrZero(until)
+		p.EndedAt = ledger.PauseEnd(p.Until, timeOrZero(resumed), now)
 		out = append(out, p)
 		return nil
 	})
@@ -83,13 +83,13 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		again = `UPDATE pause p SET resumed_at = coalesce(resumed_at, $1), released = false WHERE id = $2 RETURNING ` + pauseColumns
 	)
 	var got []notifier.Pause
-	err = l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
-		tag, err := tx.Exec(ctx, end, now, text(id), text(by), text(why))
+	err = l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
+		tag, err := tx.Exec(ctx, end, now, sanitizeText(id), sanitizeText(by), sanitizeText(why))
 		if err != nil {
 			return err
 		}
 		ended = tag.RowsAffected() > 0
-		got, err = readPauses(ctx, tx, now, again, now, text(id))
+		got, err = readPauses(ctx, tx, now, again, now, sanitizeText(id))
 		return err
 	})
 	switch {

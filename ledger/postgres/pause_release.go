@@ -28,8 +28,8 @@ type releaseScan struct {
 	// ended lists the pauses that had ended when the scan began, and versions their rows' xmin. A pause
 	// that is resumed again meanwhile needs another scan, because a delivery may have been paused
 	// behind the scan's position.
-	ended, words []string
-	position     deliveryKey
+	ended, versions []string
+	position        deliveryKey
 }
 
 // deliveryKey is a position in delivery ID order.
@@ -68,7 +68,7 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	case len(ended) == 0:
 		p.ended = nil
 	case p.ended == nil:
-		p.ended, p.words, p.position = ended, words, deliveryKey{}
+		p.ended, p.versions, p.position = ended, words, deliveryKey{}
 	}
 	for start := time.Now(); p.ended != nil && time.Since(start) < releaseTime; {
 		if rest, err := l.releaseNextWindow(ctx, p); err != nil || rest {
@@ -95,7 +95,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bo
 		done = `UPDATE pause SET released = true WHERE (id, xmin::text) IN (SELECT * FROM unnest($1::text[], $2::text[]))`
 	)
 	to, last := maxDeliveryKey, false
-	err = l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		var mine bool
 		if err := tx.QueryRow(ctx, turn).Scan(&mine); err != nil || !mine {
 			rest = true
@@ -112,7 +112,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (rest bo
 		if rest = tag.RowsAffected() == releaseSlice; rest || !last {
 			return nil
 		}
-		_, err = tx.Exec(ctx, done, p.ended, p.words)
+		_, err = tx.Exec(ctx, done, p.ended, p.versions)
 		return err
 	})
 	switch {

@@ -11,7 +11,7 @@ import (
 func TestRelease_BehindManyWaitingRows(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l, conn := open(t, url), connectDirectly(t, url)
+	l, conn := openTestLedger(t, url), connectDirectly(t, url)
 	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderClaimFirst)); err != nil {
 		t.Fatal(err)
 	}

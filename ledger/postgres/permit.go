@@ -40,7 +40,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 			return nil, fmt.Errorf("permit: %w", err)
 		}
 		got, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
-			return conn.Query(ctx, grant, l.now(), c.lane, c.nid, c.ch, c.fence, owner, lasts.Microseconds())
+			return conn.Query(ctx, grant, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner, lasts.Microseconds())
 		})
 		conn.Release()
 		if err != nil {
@@ -52,7 +52,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 			continue
 		}
 		before, err := l.updateHolds(ctx, holds, func(c *holdColumns) (pgx.Rows, error) {
-			return l.hot.Query(ctx, granted, l.now(), c.lane, c.nid, c.ch, c.fence, owner)
+			return l.hot.Query(ctx, granted, l.clockArgument(), c.lane, c.nid, c.ch, c.fence, owner)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("permit: %w", err)

@@ -50,7 +50,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 			'auto_explain.log_nested_statements = on', 'auto_explain.log_analyze = on', 'auto_explain.log_buffers = on', 'auto_explain.log_timing = off'] LOOP
 			EXECUTE format('ALTER DATABASE %I SET ', current_database()) || setting;
 		END LOOP; END $$`)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	holdTransaction(t, url)
 	other := connectDirectly(t, url)
 	writes := regexp.MustCompile(`(INSERT INTO|UPDATE|DELETE FROM) q `)

@@ -159,7 +159,7 @@ func TestOpen_WALFunctionsUnavailable(t *testing.T) {
 			owner := privateDatabase(t)
 			node := asNode(t, owner)
 			execSQL(t, owner, forbid)
-			l := open(t, node)
+			l := openTestLedger(t, node)
 			first := wantKnownMark(t, l, "")
 			acceptOne(t, l, "a")
 			if next := wantKnownMark(t, l, first); next == first || next == "" {

@@ -30,7 +30,7 @@ type Ledger struct {
 	// clock replaces the database clock in tests, and is otherwise nil.
 	clock func() time.Time
 
-	words      idCache
+	lookups    idCache
 	ids        idGenerator
 	lanes      laneCache
 	watermarks watermarks
@@ -43,7 +43,7 @@ type Ledger struct {
 	commits     atomic.Int64
 	jobs        jobs
 	lastMark    issuedMark
-	trust       failoverGuard
+	failover    failoverGuard
 	// finishedOn is Changes()+1 as of when the upgrade was last seen finished.
 	finishedOn atomic.Int64
 }
@@ -58,7 +58,7 @@ func WithClock(now func() time.Time) Option { return func(l *Ledger) { l.clock =
 // Open connects to the ledger at a postgres:// URL. It does not migrate: the error
 // wraps ErrSchema if the schema is incompatible.
 func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err error) {
-	l := &Ledger{words: newIDCache(), lanes: newLaneCache(), watermarks: newWatermarks(), trims: tableScan{pages: trimPages}}
+	l := &Ledger{lookups: newIDCache(), lanes: newLaneCache(), watermarks: newWatermarks(), trims: tableScan{pages: trimPages}}
 	for _, o := range options {
 		o(l)
 	}
@@ -68,7 +68,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if _, err := resolveSearchPath(ctx, url); err != nil {
 		return nil, err
 	}
-	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.trust.identifyServer); err != nil {
+	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.failover.identifyServer); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -114,8 +114,8 @@ func (l *Ledger) LinkSecret() []byte { return l.linkSecret }
 // Commits returns the number of write transactions that this process has committed.
 func (l *Ledger) Commits() int64 { return l.commits.Load() }
 
-// now returns the argument for sqlNow: the test clock's time, or nil for the database clock.
-func (l *Ledger) now() *time.Time {
+// clockArgument returns the argument for sqlNow: the test clock's time, or nil for the database clock.
+func (l *Ledger) clockArgument() *time.Time {
 	if l.clock == nil {
 		return nil
 	}
@@ -126,9 +126,9 @@ func (l *Ledger) now() *time.Time {
 // sqlNow is the current time in SQL, which is constant within a statement. Pass Ledger.now as $1.
 const sqlNow = `coalesce($1::timestamptz, statement_timestamp())`
 
-// begin calls each with a transaction and the current time. It commits if each returns nil, and
+// inTransaction calls each with a transaction and the current time. It commits if each returns nil, and
 // otherwise rolls back.
-func (l *Ledger) begin(ctx context.Context, each func(tx pgx.Tx, now time.Time) error) (err error) {
+func (l *Ledger) inTransaction(ctx context.Context, each func(tx pgx.Tx, now time.Time) error) (err error) {
 	tx, err := l.hot.Begin(ctx)
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (l *Ledger) begin(ctx context.Context, each func(tx pgx.Tx, now time.Time) 
 		}
 	}()
 	var now time.Time
-	if err := tx.QueryRow(ctx, `SELECT `+sqlNow, l.now()).Scan(&now); err != nil {
+	if err := tx.QueryRow(ctx, `SELECT `+sqlNow, l.clockArgument()).Scan(&now); err != nil {
 		return err
 	}
 	if err := each(tx, now.UTC()); err != nil {
@@ -163,8 +163,8 @@ type jobs struct {
 	last map[string]time.Time
 }
 
-// due reports whether a job should run now and, if so, records the run.
-func (j *jobs) due(name string, now time.Time, every time.Duration) bool {
+// startIfDue reports whether a job should run now and, if so, records the run.
+func (j *jobs) startIfDue(name string, now time.Time, every time.Duration) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if last, ok := j.last[name]; ok && now.Sub(last) < every {

@@ -42,7 +42,7 @@ func (l *Ledger) writeProbe(ctx context.Context, tail string) error {
 	return pgx.BeginFunc(ctx, l.hot, func(tx pgx.Tx) error {
 		// Roll back only a savepoint, because a full rollback would not wait for the WAL or a standby.
 		err := pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, probeSQL, l.now(), tail); err != nil {
+			if _, err := tx.Exec(ctx, probeSQL, l.clockArgument(), tail); err != nil {
 				return err
 			}
 			return errProbeRolledBack

@@ -20,7 +20,7 @@ func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID
 // ByKey returns the newest notification with the given idempotency key, while the key
 // is retained. Errors are as for Notification.
 func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notification, error) {
-	if key != text(key) {
+	if key != sanitizeText(key) {
 		return nil, ledger.NoSuch("notification") // such a key cannot be stored
 	}
 	var nid [16]byte
@@ -66,7 +66,7 @@ func (l *Ledger) readNotifications(ctx context.Context, ids []notifier.ID, tenan
 		nids[i] = id
 	}
 	found := make(map[notifier.ID]*notifier.Notification, len(ids))
-	for _, day := range nidsByDay(nids) {
+	for _, day := range groupNIDsByDay(nids) {
 		t := timeline{tx: tx, now: now, ids: day}
 		notifications, err := t.read(ctx, tenant)
 		if err != nil {

@@ -25,7 +25,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	}
 	d := ledger.Outline(n, id.Ordinal)
 	var address []byte
-	if err := l.reads.QueryRow(ctx, onDay(facts, dayOf(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
+	if err := l.reads.QueryRow(ctx, onDay(facts, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
 		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
 	}
 	if d.Address, err = unpackAddress(address); err != nil {
@@ -37,12 +37,12 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 // KeepReceipt stores a receipt whose delivery was not found. It is idempotent.
 func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 	const insert = `INSERT INTO receipt (nid, ch, kind, message, body, at) SELECT $2, $3, $4, $5, $6, ` + sqlNow + ` ON CONFLICT DO NOTHING`
-	r.ProviderStatus, r.ProviderID = text(r.ProviderStatus), text(r.ProviderID)
+	r.ProviderStatus, r.ProviderID = sanitizeText(r.ProviderStatus), sanitizeText(r.ProviderID)
 	body, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encode a receipt: %w", err)
 	}
-	if _, err := l.hot.Exec(ctx, insert, l.now(), [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), r.ProviderID, string(body)); err != nil {
+	if _, err := l.hot.Exec(ctx, insert, l.clockArgument(), [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), r.ProviderID, string(body)); err != nil {
 		return fmt.Errorf("store unmatched receipt: %w", err)
 	}
 	l.commits.Add(1)
@@ -84,7 +84,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
 	const drop = `DELETE FROM receipt WHERE nid = $1 AND ch = $2 AND kind = $3 AND message = $4`
-	if _, err := l.hot.Exec(ctx, drop, [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), text(r.ProviderID)); err != nil {
+	if _, err := l.hot.Exec(ctx, drop, [16]byte(r.Delivery.Notification), r.Delivery.Ordinal, r.Kind(), sanitizeText(r.ProviderID)); err != nil {
 		return fmt.Errorf("drop a receipt: %w", err)
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 // keyInUseSQL is true if the idem row i has an unfinished delivery. LIMIT keeps the planner from turning
 // the subqueries into joins, which could scan the whole queue.
 const keyInUseSQL = `((SELECT true FROM later r WHERE r.nid = i.nid LIMIT 1) IS NOT NULL
-	OR (SELECT true FROM delivery d` + queued + ` WHERE d.nid = i.nid LIMIT 1) IS NOT NULL)`
+	OR (SELECT true FROM delivery d` + joinQueueSQL + ` WHERE d.nid = i.nid LIMIT 1) IS NOT NULL)`
 
 // keysSQL finds the notification of each idempotency key, and whether the key has expired.
 const keysSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now)
@@ -83,7 +83,7 @@ func (a *acceptCall) findExistingKeys(ctx context.Context, which []int) (keys []
 		idx = append(idx, int32(i))
 		tenants, names = append(tenants, a.intents[i].Tenant), append(names, a.intents[i].Key)
 	}
-	rows, err := a.l.hot.Query(ctx, keysSQL, a.l.now(), idx, tenants, names)
+	rows, err := a.l.hot.Query(ctx, keysSQL, a.l.clockArgument(), idx, tenants, names)
 	if err != nil {
 		return nil, now, err
 	}
@@ -125,7 +125,7 @@ func (a *acceptCall) readOriginals(ctx context.Context, keys []existingKey) (map
 		nids = append(nids, k.nid)
 	}
 	copies := make(map[[16]byte]original, len(nids))
-	for day, its := range nidsByDay(nids) {
+	for day, its := range groupNIDsByDay(nids) {
 		rows, err := a.l.hot.Query(ctx, onDay(originalsSQL, day), its)
 		if err != nil {
 			return nil, err
@@ -173,13 +173,13 @@ func (l *Ledger) recordReplays(ctx context.Context, counted, free [][16]byte) er
 		forget = `DELETE FROM idem WHERE (tenant, key, nid) IN (
 			SELECT n.tenant, n.key, n.nid FROM notification n WHERE n.nid = ANY($2::uuid[]) AND n.nid BETWEEN $day) AND keep_until <= ` + sqlNow
 	)
-	for day, its := range nidsByDay(counted) {
+	for day, its := range groupNIDsByDay(counted) {
 		if _, err := l.hot.Exec(ctx, onDay(count, day), its); err != nil {
 			return fmt.Errorf("count replays: %w", err)
 		}
 	}
-	for day, its := range nidsByDay(free) {
-		if _, err := l.hot.Exec(ctx, onDay(forget, day), l.now(), its); err != nil {
+	for day, its := range groupNIDsByDay(free) {
+		if _, err := l.hot.Exec(ctx, onDay(forget, day), l.clockArgument(), its); err != nil {
 			return fmt.Errorf("delete expired idempotency keys: %w", err)
 		}
 	}

@@ -23,7 +23,7 @@ func TestAccept_RaceAcrossMidnight(t *testing.T) {
 	var at atomic.Int64
 	at.Store(midnight.UnixNano())
 	node := func(off time.Duration) *postgres.Ledger {
-		return open(t, url, postgres.WithClock(func() time.Time { return time.Unix(0, at.Load()).Add(off) }))
+		return openTestLedger(t, url, postgres.WithClock(func() time.Time { return time.Unix(0, at.Load()).Add(off) }))
 	}
 	nodes := [2]*postgres.Ledger{node(-time.Millisecond), node(time.Millisecond)}
 	var dropped atomic.Int64
@@ -111,7 +111,7 @@ func TestDrop_KeepsUnexpiredKeys(t *testing.T) {
 	}{now: time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -200).Add(23 * time.Hour)} // old enough to be dropped
 	now := func() time.Time { clock.Lock(); defer clock.Unlock(); return clock.now }
 	pass := func(d time.Duration) { clock.Lock(); defer clock.Unlock(); clock.now = clock.now.Add(d) }
-	nodes := []*postgres.Ledger{open(t, url, postgres.WithClock(now)), open(t, url, postgres.WithClock(now))}
+	nodes := []*postgres.Ledger{openTestLedger(t, url, postgres.WithClock(now)), openTestLedger(t, url, postgres.WithClock(now))}
 	const window = 24 * time.Hour
 	var dropped atomic.Int64
 	for round := range 9 {
@@ -262,7 +262,7 @@ func TestSweep_DeletesExpiredKeysOfLargeTable(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
 	now := time.Now()
-	l := open(t, url, postgres.WithClock(func() time.Time { return now }))
+	l := openTestLedger(t, url, postgres.WithClock(func() time.Time { return now }))
 	// Each key takes one page, and the expired ones come last.
 	execSQL(t, url, `ALTER TABLE idem SET (fillfactor = 10);
 		INSERT INTO idem SELECT 'shop', 'key-' || lpad(i::text, 450, '0'), day_bound(current_date),

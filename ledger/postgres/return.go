@@ -27,16 +27,16 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 		return nil, nil
 	}
 	out := make([]notifier.Settled, len(back))
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		ids := make([]notifier.DeliveryID, len(back))
 		for i := range back {
 			ids[i] = back[i].ID
 		}
-		rows, err := l.lock(ctx, tx, ids)
+		rows, err := l.lockQueueRows(ctx, tx, ids)
 		if err != nil {
 			return err
 		}
-		c := changes{l: l, now: now}
+		c := writeBuffer{l: l, now: now}
 		for i := range back {
 			h := rows[back[i].ID]
 			if out[i], err = l.returnDelivery(ctx, tx, &c, owner, &back[i], h); err != nil {
@@ -44,7 +44,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 			}
 			if out[i].Verdict != notifier.VerdictFenced && out[i].Verdict != notifier.VerdictAlready {
 				delete(rows, back[i].ID) // a duplicate in the same batch gets VerdictAlready
-				if err := c.run(ctx, tx); err != nil {
+				if err := c.flush(ctx, tx); err != nil {
 					return fmt.Errorf("return %v: %w", back[i].ID, err)
 				}
 				c.batch = pgx.Batch{}
@@ -58,8 +58,8 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 	return out, nil
 }
 
-// lock locks the deliveries' rows in q, in primary key order.
-func (l *Ledger) lock(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID) (map[notifier.DeliveryID]*held, error) {
+// lockQueueRows locks the deliveries' rows in q, in primary key order.
+func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID) (map[notifier.DeliveryID]*lockedRow, error) {
 	lanes, err := l.findLanes(ctx, tx, ids)
 	if err != nil {
 		return nil, err
@@ -74,16 +74,16 @@ func (l *Ledger) lock(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID)
 	if err != nil {
 		return nil, err
 	}
-	out := make(map[notifier.DeliveryID]*held)
-	return out, collectHeld(rows, func(h *held) { out[h.id] = h })
+	out := make(map[notifier.DeliveryID]*lockedRow)
+	return out, scanLockedRows(rows, func(h *lockedRow) { out[h.id] = h })
 }
 
-func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *changes, owner notifier.Owner, b *notifier.Return, h *held) (notifier.Settled, error) {
+func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *writeBuffer, owner notifier.Owner, b *notifier.Return, h *lockedRow) (notifier.Settled, error) {
 	mine := h != nil && h.fence == b.Fence && h.owner == owner
 	if !mine || h.status != statusLeased && (h.status != statusSending || !b.Unsent) {
 		return l.findEarlierReturn(ctx, tx, owner, b.Hold, h)
 	}
-	t, err := l.words.termsFor(ctx, tx, h.terms, "")
+	t, err := l.lookups.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
 		return notifier.Settled{}, err
 	}
@@ -92,7 +92,7 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *changes, owne
 		c.recordAttempt(h, ledger.EndedReturned, b.Attempt, b.Maybe)
 	}
 	if state != notifier.StatePending {
-		c.finish(h, ledger.ClosedReturn, state, reason)
+		c.endDelivery(h, ledger.ClosedReturn, state, reason)
 		return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, nil
 	}
 	if route.Postpones(reason) {
@@ -104,7 +104,7 @@ func (l *Ledger) returnDelivery(ctx context.Context, tx pgx.Tx, c *changes, owne
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's row in q, or nil.
-func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
+func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifier.Owner, b notifier.Hold, h *lockedRow) (notifier.Settled, error) {
 	const (
 		waiting  = `SELECT fence, owner, ended FROM later WHERE nid = $1 AND ch = $2`
 		recorded = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND ended = 'returned')`
@@ -116,7 +116,7 @@ func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifie
 		if err != nil {
 			return fenced, err
 		}
-		var r held
+		var r lockedRow
 		if _, err := pgx.ForEachRow(rows, []any{&r.fence, &r.owner, &r.ended}, func() error { h = &r; return nil }); err != nil {
 			return fenced, err
 		}
@@ -132,7 +132,7 @@ func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifie
 		return already, nil
 	}
 	var before bool
-	if err := tx.QueryRow(ctx, onDay(recorded, dayOf(b.ID.Notification)), nid, ch, b.Fence, owner).Scan(&before); err != nil || !before {
+	if err := tx.QueryRow(ctx, onDay(recorded, idDay(b.ID.Notification)), nid, ch, b.Fence, owner).Scan(&before); err != nil || !before {
 		return fenced, err
 	}
 	return already, nil

@@ -89,7 +89,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	t.Parallel()
 	owner := pooledDatabase(t)
 	node := asNode(t, owner)
-	l := open(t, node)
+	l := openTestLedger(t, node)
 	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 // A node can revoke dashboard sessions and prune outdated revocations.
 func TestRoles_NodeRevokesSessions(t *testing.T) {
 	t.Parallel()
-	l := open(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
 	outdated, revoked, active := [32]byte{1}, [32]byte{2}, [32]byte{3}
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	ctx := t.Context()
@@ -154,7 +154,7 @@ func isPermissionDenied(err error) bool {
 func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 	t.Parallel()
 	server, owner := servertest.SharedPostgres(t), pooledDatabase(t)
-	first, second, other := open(t, owner).LinkSecret(), open(t, asNode(t, owner)).LinkSecret(), open(t, createMigratedDatabase(t, server)).LinkSecret()
+	first, second, other := openTestLedger(t, owner).LinkSecret(), openTestLedger(t, asNode(t, owner)).LinkSecret(), openTestLedger(t, createMigratedDatabase(t, server)).LinkSecret()
 	if len(first) != 32 || !bytes.Equal(first, second) || bytes.Equal(first, other) {
 		t.Errorf("got %x, on another node %x, in another ledger %x; want 32 bytes, the same, and others", first, second, other)
 	}
@@ -181,7 +181,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	node := asNode(t, owner)
 	clock := ledgertest.NewClock()
 	clock.Add(time.Now().AddDate(0, 0, -200).Sub(clock.Now())) // old enough to be dropped
-	l := open(t, node, postgres.WithClock(clock.Now))
+	l := openTestLedger(t, node, postgres.WithClock(clock.Now))
 	clock.Add(40 * 24 * time.Hour)
 	if _, err := l.Sweep(t.Context(), 1, false); err != nil { // the sweep creates partitions
 		t.Fatal(err)
@@ -207,19 +207,19 @@ func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	node := asNode(t, owner)
 	clock := ledgertest.NewClock()
 	clock.Add(time.Now().AddDate(0, 0, -30).Sub(clock.Now()))
-	old := open(t, node, postgres.WithClock(clock.Now))
+	old := openTestLedger(t, node, postgres.WithClock(clock.Now))
 	waiting, err := old.Accept(t.Context(), newIntents("waits", 1, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := open(t, node)
+	l := openTestLedger(t, node)
 	done, err := l.Accept(t.Context(), newIntents("new", 1, notifier.OrderSendFirst))
 	if err != nil {
 		t.Fatal(err)
 	}
 	execSQL(t, owner, `DELETE FROM q; DELETE FROM idem WHERE key LIKE 'new%'`)
 	execSQL(t, owner, `INSERT INTO later (lane, nid, ch, ord, capped, reason, fence, owner, ended, due, expires_at, lease_ms, terms, tries, maybe, fails, cancel)
-		SELECT lane, nid, ch, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+uuidOf(waiting[0].ID)+`'`)
+		SELECT lane, nid, ch, 'send_first', false, 'scheduled', 0, '', '', now(), now(), 1, terms, 0, 0, 0, '' FROM delivery WHERE nid = '`+formatUUID(waiting[0].ID)+`'`)
 	c := connectDirectly(t, node)
 	for range 40 {
 		if _, err := c.Exec(t.Context(), `SELECT drop_partitions('2999-01-01')`); err != nil {
@@ -233,7 +233,7 @@ func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	}
 }
 
-func uuidOf(id notifier.ID) string {
+func formatUUID(id notifier.ID) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 

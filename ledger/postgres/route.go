@@ -16,7 +16,7 @@ import (
 // DueRoutes returns up to limit notifications that need Advance, most overdue first.
 func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, err error) {
 	const due = `SELECT nid FROM route WHERE due <= ` + sqlNow + ` ORDER BY due LIMIT $2`
-	rows, err := l.hot.Query(ctx, due, l.now(), max(limit, 0))
+	rows, err := l.hot.Query(ctx, due, l.clockArgument(), max(limit, 0))
 	if err == nil {
 		var nid [16]byte
 		_, err = pgx.ForEachRow(rows, []any{&nid}, func() error { ids = append(ids, nid); return nil })
@@ -48,7 +48,7 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 			return err
 		}
 		// After a failover, the commit that recorded a sent hop may be missing.
-		if err := l.trust.check(); err != nil {
+		if err := l.failover.requireChecked(); err != nil {
 			return err
 		}
 		all, err := l.loadNotifications(ctx, tx, "", nids, positions)
@@ -84,12 +84,12 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 			ON CONFLICT (nid) DO UPDATE SET hop = excluded.hop, deadline = excluded.deadline, due = excluded.due`
 		remove = `DELETE FROM route WHERE nid = $1`
 	)
-	c := changes{l: l, now: now}
+	c := writeBuffer{l: l, now: now}
 	created := map[int64][]*route.Delivery{}
 	for id, n := range all.byID {
 		nid := [16]byte(id)
 		for _, e := range n.Plan.End {
-			c.finish(all.queued[e.ID], ledger.ClosedCancel, e.State, e.Reason)
+			c.endDelivery(all.queued[e.ID], ledger.ClosedCancel, e.State, e.Reason)
 		}
 		for _, d := range n.Plan.Flag {
 			c.batch.Queue(flag, all.queued[d.ID].lane, nid, d.ID.Ordinal)
@@ -104,14 +104,14 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 		default:
 			c.batch.Queue(store, nid, at.Hop, orNull(at.Deadline), at.Due)
 		}
-		created[dayOf(id)] = append(created[dayOf(id)], n.Plan.Create...)
+		created[idDay(id)] = append(created[idDay(id)], n.Plan.Create...)
 	}
 	for _, redrives := range created {
 		if err := storeRedrives(ctx, tx, redrives, now, why); err != nil {
 			return err
 		}
 	}
-	return c.run(ctx, tx)
+	return c.flush(ctx, tx)
 }
 
 // storeRedrives stores new deliveries of one day and one author. Even those that are due go
@@ -139,8 +139,8 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		orders, reasons = append(orders, string(d.Order)), append(reasons, string(d.View.Reason))
 		due, expiries, leases = append(due, orNever(d.Due)), append(expiries, orNever(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
-	nids, chs := split(originals)
-	tag, err := tx.Exec(ctx, onDay(insert, dayOf(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now)
+	nids, chs := splitIDs(originals)
+	tag, err := tx.Exec(ctx, onDay(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now)
 	if err == nil && tag.RowsAffected() != int64(len(redrives)) {
 		err = errMissing
 	}
@@ -155,7 +155,7 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 // Advance locks the route first, so waiting for it here could deadlock. Skipping is safe:
 // the lock holder is either waking the route too, or is an Advance that must still lock
 // this delivery and will then see its new state.
-func (c *changes) wakeRoute(h *held, t *notifier.Terms) {
+func (c *writeBuffer) wakeRoute(h *lockedRow, t *notifier.Terms) {
 	const wake = `WITH woken AS (UPDATE route SET due = least(due, $2)
 			WHERE nid = (SELECT nid FROM route WHERE nid = $1 FOR UPDATE SKIP LOCKED))
 		SELECT 1` // run expects one row

@@ -21,7 +21,7 @@ import (
 // also keeps retention from dropping the partition. An empty tenant matches any.
 func lockNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte) error {
 	const lock = `UPDATE notification SET repeats = repeats WHERE nid = ANY ($1) AND nid BETWEEN $day AND $2 IN ('', tenant)`
-	days := nidsByDay(nids)
+	days := groupNIDsByDay(nids)
 	for _, day := range slices.Sorted(maps.Keys(days)) {
 		if _, err := tx.Exec(ctx, onDay(lock, day), days[day], tenant); err != nil {
 			return fmt.Errorf("lock notifications: %w", err)
@@ -41,7 +41,7 @@ func lockRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (map[notifier.I
 	}](ctx, tx, lock, nids)
 	positions := make(map[notifier.ID]route.Position, len(rows))
 	for _, r := range rows {
-		positions[r.ID] = route.Position{Hop: r.Hop, Deadline: timeOf(r.Deadline), Due: timeOf(r.Due)}
+		positions[r.ID] = route.Position{Hop: r.Hop, Deadline: timeOrZero(r.Deadline), Due: timeOrZero(r.Due)}
 	}
 	return positions, err
 }
@@ -50,14 +50,14 @@ func lockRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (map[notifier.I
 // unfinished deliveries.
 type loaded struct {
 	byID   map[notifier.ID]*route.Notification
-	queued map[notifier.DeliveryID]*held
+	queued map[notifier.DeliveryID]*lockedRow
 }
 
 // loadNotifications locks the unfinished deliveries of notifications and reads them all. It
 // omits notifications that do not exist or, unless tenant is empty, belong to another tenant.
 func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, positions map[notifier.ID]route.Position) (loaded, error) {
-	all := loaded{map[notifier.ID]*route.Notification{}, map[notifier.DeliveryID]*held{}}
-	days := nidsByDay(nids)
+	all := loaded{map[notifier.ID]*route.Notification{}, map[notifier.DeliveryID]*lockedRow{}}
+	days := groupNIDsByDay(nids)
 	for _, day := range slices.Sorted(maps.Keys(days)) {
 		rows, err := l.lockDeliveries(ctx, tx, tenant, days[day], all.queued)
 		if err != nil {
@@ -80,7 +80,7 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 				return all, err
 			}
 			if all.byID[r.ID] == nil {
-				all.byID[r.ID] = &route.Notification{ID: r.ID, ExpiresAt: timeOf(r.NotificationExpiry), Position: positions[r.ID]}
+				all.byID[r.ID] = &route.Notification{ID: r.ID, ExpiresAt: timeOrZero(r.NotificationExpiry), Position: positions[r.ID]}
 			}
 			var own []ledger.Word
 			if r.HasEvidence {
@@ -116,7 +116,7 @@ func (r *deliveryRow) id() notifier.DeliveryID {
 
 // lockDeliveries reads the deliveries of one day's notifications in order, and adds the locked
 // rows of the unfinished ones to queued.
-func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, queued map[notifier.DeliveryID]*held) ([]deliveryRow, error) {
+func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, nids [][16]byte, queued map[notifier.DeliveryID]*lockedRow) ([]deliveryRow, error) {
 	const list = `SELECT d.nid, d.ch, d.redrive_of, n.tenant, n.policy, d.terms, d.lane, d.effect_key, d.content IS NULL, e.ch IS NOT NULL,
 			n.expires_at, d.send_at, r.due, coalesce(r.expires_at, q.expires_at), o.finished_at,
 			coalesce(o.state, ''), coalesce(o.reason, r.reason, ''), coalesce(o.attempt_reason, ''), coalesce(o.provider_id, ''),
@@ -131,7 +131,7 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 		ORDER BY d.nid, d.ch`
 	// A delivery can change until it is locked, so read again after taking locks.
 	for {
-		rows, err := queryRows[deliveryRow](ctx, tx, onDay(list, dayOf(nids[0])), nids, tenant)
+		rows, err := queryRows[deliveryRow](ctx, tx, onDay(list, idDay(nids[0])), nids, tenant)
 		var unlocked []notifier.DeliveryID
 		for i := range rows {
 			if rows[i].State == "" && queued[rows[i].id()] == nil {
@@ -141,7 +141,7 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 		if err != nil || len(unlocked) == 0 {
 			return rows, err
 		}
-		locked, err := l.seize(ctx, tx, rows[0].Tenant, unlocked)
+		locked, err := l.lockUnfinished(ctx, tx, rows[0].Tenant, unlocked)
 		if err != nil {
 			return nil, err
 		}
@@ -150,25 +150,25 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 }
 
 // decodeDelivery converts a row. h is nil if the delivery is finished.
-func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, h *held) (*route.Delivery, error) {
-	policy, err := l.words.policyFor(ctx, tx, r.Policy)
+func (l *Ledger) decodeDelivery(ctx context.Context, tx pgx.Tx, r *deliveryRow, h *lockedRow) (*route.Delivery, error) {
+	policy, err := l.lookups.policyFor(ctx, tx, r.Policy)
 	if err != nil {
 		return nil, err
 	}
-	d := &route.Delivery{NoContent: r.NoContent, Due: timeOf(r.Due),
-		Delivery: notifier.Delivery{ID: r.id(), RedriveOf: redriveOf(r.id(), r.RedriveOf), Tenant: r.Tenant, Type: policy.typ, Order: policy.order,
-			SendAt: timeOf(r.SendAt), ExpiresAt: timeOf(r.Expiry)},
-		View: notifier.DeliveryState{State: r.State, Reason: r.Reason, Cause: r.Cause, PossibleEffects: r.Maybe, EndedAt: timeOf(r.Done)}}
+	d := &route.Delivery{NoContent: r.NoContent, Due: timeOrZero(r.Due),
+		Delivery: notifier.Delivery{ID: r.id(), RedriveOf: originalDeliveryID(r.id(), r.RedriveOf), Tenant: r.Tenant, Type: policy.typ, Order: policy.order,
+			SendAt: timeOrZero(r.SendAt), ExpiresAt: timeOrZero(r.Expiry)},
+		View: notifier.DeliveryState{State: r.State, Reason: r.Reason, Cause: r.Cause, PossibleEffects: r.Maybe, EndedAt: timeOrZero(r.Done)}}
 	if h != nil {
 		d.SetQueued(&h.Course, h.fence, h.status != statusPending, h.status == statusSending)
 	}
-	if d.EffectKey, err = unpack(r.EffectKey); err != nil {
+	if d.EffectKey, err = unpackString(r.EffectKey); err != nil {
 		return nil, err
 	}
-	if d.Lane, err = l.words.lane(ctx, tx, r.Lane); err != nil {
+	if d.Lane, err = l.lookups.laneFor(ctx, tx, r.Lane); err != nil {
 		return nil, err
 	}
-	d.Terms, err = l.words.termsFor(ctx, tx, r.Terms, "")
+	d.Terms, err = l.lookups.termsFor(ctx, tx, r.Terms, "")
 	return d, err
 }
 
@@ -181,8 +181,8 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	nids, chs := split(ids)
-	rows, err := tx.Query(ctx, onDay(find, dayOf(nids[0])), nids, chs)
+	nids, chs := splitIDs(ids)
+	rows, err := tx.Query(ctx, onDay(find, idDay(nids[0])), nids, chs)
 	if err != nil {
 		return nil, err
 	}

@@ -15,10 +15,10 @@ import (
 // Search returns a page of matching notifications. One call reads at most about 50,000
 // rows.
 func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.Page, err error) {
-	s.Tenant, s.Recipient, s.Address = text(s.Tenant), text(s.Recipient), text(s.Address)
+	s.Tenant, s.Recipient, s.Address = sanitizeText(s.Tenant), sanitizeText(s.Recipient), sanitizeText(s.Address)
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx, now time.Time, directory bool) error {
 		k := &searchReader{l: l, tx: tx, s: &s, now: now, directory: directory, from: ledger.SourcesOf(&s)}
-		if none, err := k.words(ctx); none || err != nil {
+		if none, err := k.resolveFilterIDs(ctx); none || err != nil {
 			return err
 		}
 		page, err = ledger.Search(ctx, &s, k)
@@ -48,7 +48,7 @@ func (l *Ledger) inSearchTransaction(ctx context.Context, options pgx.TxOptions,
 	}()
 	var now time.Time
 	var directory bool
-	rows, err := tx.Query(ctx, begin, l.now())
+	rows, err := tx.Query(ctx, begin, l.clockArgument())
 	if err != nil {
 		return err
 	}
@@ -75,8 +75,8 @@ type searchReader struct {
 	lanes    []int16
 }
 
-// words resolves the search's types, channel and account to IDs. none is true if nothing can match.
-func (k *searchReader) words(ctx context.Context) (none bool, err error) {
+// resolveFilterIDs resolves the search's types, channel and account to IDs. none is true if nothing can match.
+func (k *searchReader) resolveFilterIDs(ctx context.Context) (none bool, err error) {
 	if k.s.Type != "" || len(k.s.Types) > 0 {
 		rows, err := k.tx.Query(ctx, `SELECT id, type FROM policy`)
 		if err != nil {

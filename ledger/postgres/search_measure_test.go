@@ -61,7 +61,7 @@ func newSearchLedger(t *testing.T, server *servertest.Postgres, rows int) ledger
 	t.Helper()
 	url := createMigratedDatabase(t, server)
 	clock := new(offsetClock)
-	l := open(t, url, postgres.WithClock(clock.now))
+	l := openTestLedger(t, url, postgres.WithClock(clock.now))
 	deliverInBatches(t, l, notifier.OrderClaimFirst, "first", 100) // creates the lookup rows that searchFillSQL refers to
 	digest := newIntents("digest", 1, notifier.OrderSendFirst)
 	digest[0].Type = "digest"
@@ -110,7 +110,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 		if i == 0 { // a directory that ends in the far future is never extended
 			execSQL(t, url, `INSERT INTO directory (page, since, until, entries) VALUES (0, 0, 1::bigint << 47, '')`)
 		}
-		ledgers[i] = open(t, url, postgres.WithClock(clocks[i].now))
+		ledgers[i] = openTestLedger(t, url, postgres.WithClock(clocks[i].now))
 	}
 	var accepts []float64
 	var sweeps [2][]float64

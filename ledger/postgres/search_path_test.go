@@ -43,7 +43,7 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	// An existing ledger takes precedence over an earlier schema on the path.
 	captureEvents(t, database+"&search_path=public,%22My-Ledger%22", true)
 	node := asNode(t, database) + parameter
-	l := open(t, node) // creates partitions
+	l := openTestLedger(t, node) // creates partitions
 	deliverBatches(t, l, "direct", notifier.OrderClaimFirst)
 	checkInvariants(t, l)
 	if weak, err := l.Audit(t.Context()); err != nil || len(weak) > 0 {
@@ -54,10 +54,10 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	if applied, err := postgres.Migrate(t.Context(), session.URL(owner)); err != nil || len(applied) > 0 {
 		t.Errorf("migrate with session pooling: got %q, %v; want nothing to do", applied, err)
 	}
-	deliverBatches(t, open(t, session.URL(node)), "session", notifier.OrderClaimFirst)
+	deliverBatches(t, openTestLedger(t, session.URL(node)), "session", notifier.OrderClaimFirst)
 	wantErrorContaining(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(owner), "ALTER ROLE")
 	execSQL(t, database, `DO $$ BEGIN EXECUTE format('ALTER ROLE test_node IN DATABASE %I SET search_path = "My-Ledger"', current_database()); END $$`)
-	deliverBatches(t, open(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(node)), "transaction", notifier.OrderClaimFirst)
+	deliverBatches(t, openTestLedger(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(node)), "transaction", notifier.OrderClaimFirst)
 
 	const inPublic = `SELECT (SELECT count(*) FROM pg_class WHERE relnamespace = 'public'::regnamespace)
 		+ (SELECT count(*) FROM pg_proc WHERE pronamespace = 'public'::regnamespace)`
@@ -88,7 +88,7 @@ func TestRoles_RequireOneLedger(t *testing.T) {
 		}
 	}
 	wantError("schemas a, b")
-	acceptOne(t, open(t, asNode(t, database+"&options=-csearch_path%3Db")), "key")
+	acceptOne(t, openTestLedger(t, asNode(t, database+"&options=-csearch_path%3Db")), "key")
 }
 
 func TestOpen_RequiresUTF8(t *testing.T) {

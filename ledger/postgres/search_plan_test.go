@@ -42,7 +42,7 @@ func TestPlans_SearchesWithEmptyStatistics(t *testing.T) {
 	const most = 400 // pages, enough for about 50 rows; the smallest table or index has twice as many
 	url := privateDatabase(t)
 	logPlans(t, url)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
 	}

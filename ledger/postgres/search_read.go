@@ -20,10 +20,10 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 		WHERE n.tenant = @tenant AND @recipient IN ('', n.recipient) AND (@policies::int[] IS NULL OR n.policy = ANY (@policies))
 			AND (@fanout::text = '' OR starts_with(n.key, @fanout || '/'))
 			AND (@since::timestamptz IS NULL OR n.accepted_at >= @since) AND (@until::timestamptz IS NULL OR n.accepted_at < @until)`
-	args := k.rangeOf(ids)
+	args := k.argsForIDs(ids)
 	args["tenant"], args["recipient"], args["policies"] = k.s.Tenant, k.s.Recipient, k.policies
 	args["since"], args["until"] = orNull(k.s.Since), orNull(k.s.Until)
-	args["fanout"] = text(k.s.Fanout)
+	args["fanout"] = sanitizeText(k.s.Fanout)
 	rows, err := k.tx.Query(ctx, find, args)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 		return seen, err
 	}
 	for i := range seen {
-		p, err := k.l.words.policyFor(ctx, k.tx, policies[i])
+		p, err := k.l.lookups.policyFor(ctx, k.tx, policies[i])
 		if err != nil {
 			return nil, err
 		}
@@ -48,9 +48,9 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	return seen, k.addDeliveries(ctx, seen)
 }
 
-// rangeOf returns the arguments for a query about ids, including their lowest and highest value for
+// argsForIDs returns the arguments for a query about ids, including their lowest and highest value for
 // partition pruning.
-func (k *searchReader) rangeOf(ids []notifier.ID) pgx.NamedArgs {
+func (k *searchReader) argsForIDs(ids []notifier.ID) pgx.NamedArgs {
 	low, high := ids[0], ids[0]
 	all := make([][16]byte, len(ids))
 	for i, id := range ids {
@@ -99,7 +99,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 			return err
 		}
 	}
-	args := k.rangeOf(ids)
+	args := k.argsForIDs(ids)
 	if k.s.Unreached {
 		args["lanes"] = []int16(nil) // the classification needs all deliveries
 	}
@@ -126,9 +126,9 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		}
 		one := d
 		one.ID.Notification, one.Channel, one.Account, one.NextAttemptAt = nid, lanes[lane].Channel, lanes[lane].Account, timePtr(due)
-		one.RedriveOf = redriveOf(one.ID, copyOf)
+		one.RedriveOf = originalDeliveryID(one.ID, copyOf)
 		if one.State.Finished() {
-			one.EndedAt = timeOf(ended)
+			one.EndedAt = timeOrZero(ended)
 			route.ApplyEvidence(&one, message, said[one.ID])
 		}
 		if one.Channel == notifier.ChannelEmail {
@@ -143,7 +143,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 			d := &seen[i].Deliveries[j]
 			if id, ok := emails[d.ID]; ok {
 				var t notifier.Terms
-				t, err = k.l.words.termsFor(ctx, k.tx, id, "")
+				t, err = k.l.lookups.termsFor(ctx, k.tx, id, "")
 				d.Copy = t.Copy
 			}
 		}
@@ -156,7 +156,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM unnest(@ids::uuid[]) s(nid) CROSS JOIN LATERAL (
 			SELECT * FROM evidence e WHERE e.nid = s.nid AND e.nid >= @low AND e.nid <= @high OFFSET 0) e
 		WHERE e.kind <> 'lookup_none' ORDER BY e.at`
-	rows, err := k.tx.Query(ctx, find, k.rangeOf(ids))
+	rows, err := k.tx.Query(ctx, find, k.argsForIDs(ids))
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +170,7 @@ func (k *searchReader) readEvidence(ctx context.Context, ids []notifier.ID) (map
 	)
 	all := make(map[notifier.DeliveryID][]ledger.Word)
 	_, err = pgx.ForEachRow(rows, []any{&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at}, func() error {
-		id.Notification, one.At = nid, cmp.Or(timeOf(started), at.UTC())
+		id.Notification, one.At = nid, cmp.Or(timeOrZero(started), at.UTC())
 		all[id] = append(all[id], one)
 		return all[id][len(all[id])-1].Outcome.UnmarshalText([]byte(outcome))
 	})

@@ -51,7 +51,7 @@ func acceptAndComplete(t *testing.T, l *postgres.Ledger, who string, s notifier.
 func TestMigrate_IndexesExistingPartitions(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	acceptAndComplete(t, l, "ann", notifier.StateDead)
 	acceptAndComplete(t, l, "bob", notifier.StateSent)
 	execSQL(t, url, revertSearchSchemaSQL)
@@ -97,7 +97,7 @@ func TestMigrate_IndexesExistingPartitions(t *testing.T) {
 func TestDirectory(t *testing.T) {
 	t.Parallel()
 	url, clock := privateDatabase(t), new(skewedClock)
-	nodes := [2]*postgres.Ledger{open(t, url, postgres.WithClock(clock.now)), open(t, url, postgres.WithClock(clock.now))}
+	nodes := [2]*postgres.Ledger{openTestLedger(t, url, postgres.WithClock(clock.now)), openTestLedger(t, url, postgres.WithClock(clock.now))}
 	want := []string{}
 	for round := range 3 {
 		who := "u_" + strconv.Itoa(round)
@@ -140,7 +140,7 @@ func TestDirectory_WithoutPrivileges(t *testing.T) {
 	url, clock := privateDatabase(t), new(skewedClock)
 	node := asNode(t, url)
 	execSQL(t, url, `REVOKE ALL ON directory FROM notifier_node`)
-	l := open(t, node, postgres.WithClock(clock.now))
+	l := openTestLedger(t, node, postgres.WithClock(clock.now))
 	acceptAndComplete(t, l, "ann", notifier.StateSent)
 	clock.add(2 * time.Hour)
 	if _, err := l.Sweep(t.Context(), 10, false); err != nil {
@@ -155,7 +155,7 @@ func TestDirectory_WithoutPrivileges(t *testing.T) {
 func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	t.Parallel()
 	url, clock := privateDatabase(t), &skewedClock{-100 * 24 * time.Hour}
-	l := open(t, url, postgres.WithClock(clock.now))
+	l := openTestLedger(t, url, postgres.WithClock(clock.now))
 	listed := func() (n int) {
 		if _, err := l.Sweep(t.Context(), 10, false); err != nil {
 			t.Fatal(err)

@@ -86,14 +86,14 @@ func (l *Ledger) suppressArgs(list ...notifier.Suppression) []any {
 	for i := range list {
 		p.add(notifier.Hold{}, l.suppressionID(), &list[i])
 	}
-	return []any{l.now(), p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
+	return []any{l.clockArgument(), p.id, p.tenant, p.subject, p.address, p.recipient, p.channel, p.typ, p.cause, p.evidence, p.placedBy, p.since, p.former}
 }
 
 // suppressionID generates a time-ordered ID from the node's clock. Clock skew affects only the order
 // in which suppressions are listed.
 func (l *Ledger) suppressionID() string {
 	now := time.Now()
-	if set := l.now(); set != nil {
+	if set := l.clockArgument(); set != nil {
 		now = *set
 	}
 	return notifier.SuppressionID(l.ids.newID(now))
@@ -115,7 +115,7 @@ func readSuppressions(ctx context.Context, db querier, text string, args ...any)
 	var ended pgtype.Timestamptz
 	_, err = pgx.ForEachRow(rows, []any{&s.ID, &s.Tenant, &s.subject, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By,
 		&at, &since, &ended, &s.EndedBy, &s.EndedWhy}, func() error {
-		s.At, s.Since, s.EndedAt = at.UTC(), since.UTC(), timeOf(ended)
+		s.At, s.Since, s.EndedAt = at.UTC(), since.UTC(), timeOrZero(ended)
 		out = append(out, s)
 		return nil
 	})
@@ -144,7 +144,7 @@ func (l *Ledger) findSuppressions(ctx context.Context, of []*notifier.Delivery) 
 	if len(of) == 0 {
 		return nil, nil
 	}
-	got, err := readSuppressions(ctx, l.hot, findSuppressionsSQL, subjectsOf(of))
+	got, err := readSuppressions(ctx, l.hot, findSuppressionsSQL, suppressionSubjects(of))
 	if err != nil {
 		return nil, fmt.Errorf("look up suppressions: %w", err)
 	}
@@ -155,8 +155,8 @@ func (l *Ledger) findSuppressions(ctx context.Context, of []*notifier.Delivery) 
 	return found, nil
 }
 
-// subjectsOf returns every subject under which a suppression for the deliveries could be stored.
-func subjectsOf(of []*notifier.Delivery) []string {
+// suppressionSubjects returns every subject under which a suppression for the deliveries could be stored.
+func suppressionSubjects(of []*notifier.Delivery) []string {
 	subjects := make([]string, 0, 3*len(of))
 	for _, d := range of {
 		subjects = append(subjects, d.EverySubject()...)
@@ -208,9 +208,9 @@ type suppressionColumnArrays struct {
 func (p *suppressionColumnArrays) add(h notifier.Hold, id string, s *notifier.Suppression) {
 	p.nid, p.ch, p.fence = append(p.nid, h.ID.Notification), append(p.ch, int32(h.ID.Ordinal)), append(p.fence, h.Fence)
 	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
-	p.address, p.recipient = append(p.address, text(s.Address.Value)), append(p.recipient, text(s.Recipient))
+	p.address, p.recipient = append(p.address, sanitizeText(s.Address.Value)), append(p.recipient, sanitizeText(s.Recipient))
 	p.channel, p.typ, p.cause = append(p.channel, string(s.Channel)), append(p.typ, s.Type), append(p.cause, string(s.Cause))
-	p.evidence, p.placedBy, p.since = append(p.evidence, text(s.Evidence)), append(p.placedBy, s.By), append(p.since, orNull(s.Since))
+	p.evidence, p.placedBy, p.since = append(p.evidence, sanitizeText(s.Evidence)), append(p.placedBy, s.By), append(p.since, orNull(s.Since))
 	p.former = append(p.former, strings.Join(s.FormerSubjects(), " "))
 }
 
@@ -227,10 +227,10 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (no
 			WHERE s.id = $2 AND s.tenant = $3 AND s.ended_at IS NULL RETURNING ` + suppressionColumns
 		find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.id = $1 AND s.tenant = $2`
 	)
-	got, err := readSuppressions(ctx, l.hot, end, l.now(), text(id), tenant, text(by), text(why))
+	got, err := readSuppressions(ctx, l.hot, end, l.clockArgument(), sanitizeText(id), tenant, sanitizeText(by), sanitizeText(why))
 	ended := len(got) > 0
 	if err == nil && !ended {
-		got, err = readSuppressions(ctx, l.hot, find, text(id), tenant)
+		got, err = readSuppressions(ctx, l.hot, find, sanitizeText(id), tenant)
 	}
 	switch {
 	case err != nil:
@@ -250,7 +250,7 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		about = ` AND s.subject = ANY ($7)`
 		rest  = ` ORDER BY s.id DESC LIMIT $6`
 	)
-	query, args := begin, []any{f.Tenant, f.Channel, text(f.Type), f.Cause, text(f.Before), f.Limit}
+	query, args := begin, []any{f.Tenant, f.Channel, sanitizeText(f.Type), f.Cause, sanitizeText(f.Before), f.Limit}
 	if subjects := f.EverySubject(); len(subjects) > 0 {
 		query, args = query+about, append(args, subjects)
 	}

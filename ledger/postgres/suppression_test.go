@@ -13,7 +13,7 @@ import (
 func TestSuppress_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
 	url := pooledDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	small, day := strings.Repeat("0a", 32), time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 	capitals := strings.ToUpper(small)
 	dead := func(token string, since time.Time) notifier.Suppression {

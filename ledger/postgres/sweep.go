@@ -50,7 +50,7 @@ func (s *tableScan) headsThrottled() bool {
 	return time.Since(s.at) < scanIntervalFactor*s.took
 }
 
-func (s *tableScan) note(took time.Duration) {
+func (s *tableScan) recordHeadScan(took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took, s.at = took, time.Now()
@@ -88,7 +88,7 @@ func (s *tableScan) advanceTo(page uint32) {
 // lane heads, and in a range of pages.
 type sweepQueries struct{ whole, heads, slice string }
 
-func find(guard, order string) sweepQueries {
+func newSweepQueries(guard, order string) sweepQueries {
 	const locked = ` LIMIT $2 FOR UPDATE SKIP LOCKED) q`
 	return sweepQueries{
 		whole: `SELECT ` + heldColumns + ` FROM (SELECT * FROM q WHERE ` + guard + ` ORDER BY ` + order + locked,
@@ -101,8 +101,8 @@ func find(guard, order string) sweepQueries {
 }
 
 var (
-	expiredLeases = find(`status IN (1, 2) AND lease_until <= $1`, `lease_until`)
-	expired       = find(`status = 0 AND expires_at <= $1`, `expires_at`)
+	expiredLeases     = newSweepQueries(`status IN (1, 2) AND lease_until <= $1`, `lease_until`)
+	expiredDeliveries = newSweepQueries(`status = 0 AND expires_at <= $1`, `expires_at`)
 )
 
 // Sweep recovers up to limit expired leases (T8) and permits (T8'); see
@@ -111,9 +111,9 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	var out []notifier.Swept
 	var err error
 	if all {
-		out, _, err = l.sweepRows(ctx, limit, (*changes).recoverLease, expiredLeases.slice, true, pageStart(0), pageStart(math.MaxUint32))
+		out, _, err = l.sweepRows(ctx, limit, (*writeBuffer).recoverLease, expiredLeases.slice, true, pageStart(0), pageStart(math.MaxUint32))
 	} else {
-		out, err = l.sweepQueue(ctx, &l.lapses, limit, (*changes).recoverLease, &expiredLeases)
+		out, err = l.sweepQueue(ctx, &l.lapses, limit, (*writeBuffer).recoverLease, &expiredLeases)
 	}
 	// Housekeeping runs last, so that it cannot delay the recovery of leases.
 	return sweepResult("sweep", out, errors.Join(err, l.runHousekeeping(ctx)))
@@ -132,11 +132,11 @@ func sweepResult(doing string, out []notifier.Swept, err error) ([]notifier.Swep
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	const waiting = `SELECT ` + laterColumns + `
 		FROM (SELECT * FROM later WHERE expires_at <= $1 ORDER BY expires_at LIMIT $2 FOR UPDATE SKIP LOCKED) q`
-	out, _, err := l.sweepRows(ctx, limit, (*changes).expireDelivery, waiting, false)
+	out, _, err := l.sweepRows(ctx, limit, (*writeBuffer).expireDelivery, waiting, false)
 	if err != nil {
 		return nil, fmt.Errorf("expire: %w", err)
 	}
-	queue, err := l.sweepQueue(ctx, &l.expiries, limit-len(out), (*changes).expireDelivery, &expired)
+	queue, err := l.sweepQueue(ctx, &l.expiries, limit-len(out), (*writeBuffer).expireDelivery, &expiredDeliveries)
 	return sweepResult("expire", append(out, queue...), err)
 }
 
@@ -158,7 +158,7 @@ func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sw
 		if out, took, err = l.sweepRows(ctx, limit, one, of.heads, false); err != nil {
 			return nil, err
 		}
-		s.note(took)
+		s.recordHeadScan(took)
 	}
 	if len(out) >= limit {
 		return out, nil
@@ -188,7 +188,7 @@ func (l *Ledger) countPages(ctx context.Context, table string) (n int64, err err
 func pageStart(number uint32) pgtype.TID { return pgtype.TID{BlockNumber: number, Valid: true} }
 
 // sweepFunc decides a swept row's new state and buffers the writes in c.
-type sweepFunc func(c *changes, h *held, t *notifier.Terms) (notifier.State, notifier.Reason)
+type sweepFunc func(c *writeBuffer, h *lockedRow, t *notifier.Terms) (notifier.State, notifier.Reason)
 
 // sweepRows locks the rows of a query and applies one to each, in one transaction. $1 is the current time,
 // or infinity if all is set, and $2 is the limit. took is the duration of the query.
@@ -197,7 +197,7 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 	if limit <= 0 {
 		return nil, 0, nil
 	}
-	err = l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		out = nil
 		until := pgtype.Timestamptz{Time: now, Valid: true}
 		if all {
@@ -208,9 +208,9 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 		if err != nil {
 			return err
 		}
-		var found []*held
+		var found []*lockedRow
 		var ids []notifier.DeliveryID
-		if err := collectHeld(rows, func(h *held) { found, ids = append(found, h), append(ids, h.id) }); err != nil {
+		if err := scanLockedRows(rows, func(h *lockedRow) { found, ids = append(found, h), append(ids, h.id) }); err != nil {
 			return err
 		}
 		took = time.Since(began)
@@ -221,13 +221,13 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 		for _, id := range ids {
 			out = append(out, notifier.Swept{Tenant: facts[id].Tenant, Type: facts[id].Type, EffectKey: facts[id].EffectKey, RedriveOf: facts[id].RedriveOf})
 		}
-		c := changes{l: l, now: now}
+		c := writeBuffer{l: l, now: now}
 		for i, h := range found {
 			if err := l.sweepRow(ctx, tx, &c, &out[i], h, one); err != nil {
 				return fmt.Errorf("close %v: %w", h.id, err)
 			}
 		}
-		return c.run(ctx, tx)
+		return c.flush(ctx, tx)
 	})
 	if err != nil {
 		return nil, took, err
@@ -235,12 +235,12 @@ func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text s
 	return out, took, nil
 }
 
-func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *changes, s *notifier.Swept, h *held, one sweepFunc) error {
-	t, err := l.words.termsFor(ctx, tx, h.terms, "")
+func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *writeBuffer, s *notifier.Swept, h *lockedRow, one sweepFunc) error {
+	t, err := l.lookups.termsFor(ctx, tx, h.terms, "")
 	if err != nil {
 		return err
 	}
-	if s.Lane, err = l.words.lane(ctx, tx, h.lane); err != nil {
+	if s.Lane, err = l.lookups.laneFor(ctx, tx, h.lane); err != nil {
 		return err
 	}
 	var evidence []ledger.Word
@@ -253,7 +253,7 @@ func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *changes, s *notifie
 	}
 	if route.Accepted(evidence) { // a waiting delivery that was in fact sent does not expire
 		s.State = notifier.StateSent
-		c.finish(h, ledger.ClosedExpire, s.State, s.Reason)
+		c.endDelivery(h, ledger.ClosedExpire, s.State, s.Reason)
 	} else {
 		s.State, s.Reason = one(c, h, &t)
 	}
@@ -263,19 +263,19 @@ func (l *Ledger) sweepRow(ctx context.Context, tx pgx.Tx, c *changes, s *notifie
 	return nil
 }
 
-func (c *changes) recoverLease(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
+func (c *writeBuffer) recoverLease(h *lockedRow, t *notifier.Terms) (notifier.State, notifier.Reason) {
 	l := h.Lapse(h.status == statusSending, t)
 	c.recordAttempt(h, ledger.EndedLapsed, l.Attempt, l.Maybe)
 	if l.State == notifier.StatePending {
 		c.requeueDelivery(h, ledger.EndedLapsed, l.Reason, 0)
 	} else {
-		c.finish(h, ledger.ClosedSweep, l.State, l.Reason)
+		c.endDelivery(h, ledger.ClosedSweep, l.State, l.Reason)
 	}
 	return l.State, l.Reason
 }
 
-func (c *changes) expireDelivery(h *held, t *notifier.Terms) (notifier.State, notifier.Reason) {
+func (c *writeBuffer) expireDelivery(h *lockedRow, t *notifier.Terms) (notifier.State, notifier.Reason) {
 	state, reason := h.Expire(t)
-	c.finish(h, ledger.ClosedExpire, state, reason)
+	c.endDelivery(h, ledger.ClosedExpire, state, reason)
 	return state, reason
 }

@@ -34,7 +34,7 @@ func TestSweep_LongQueue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			url := privateDatabase(t)
-			l := open(t, url)
+			l := openTestLedger(t, url)
 			stored, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderClaimFirst))
 			if err != nil {
 				t.Fatal(err)
@@ -83,7 +83,7 @@ func TestSweep_LongQueue(t *testing.T) {
 func TestSweep_SurvivesHousekeepingFailure(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	l := open(t, url)
+	l := openTestLedger(t, url)
 	in := newIntents("a", 1, notifier.OrderClaimFirst)
 	in[0].Deliveries[0].Terms.Lease = time.Millisecond
 	if _, err := l.Accept(t.Context(), in); err != nil {

@@ -34,10 +34,10 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		t := &add[i]
 		minutes, counts = append(minutes, ledger.MinuteOf(t.From)), append(counts, t.Count)
 		for j, word := range []string{t.Tenant, t.Type, string(t.Channel), string(t.State), string(t.Reason)} {
-			words[j] = append(words[j], text(word))
+			words[j] = append(words[j], sanitizeText(word))
 		}
 	}
-	err := l.begin(ctx, func(tx pgx.Tx, now time.Time) error {
+	err := l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		if tag, err := tx.Exec(ctx, first, by, number, now); err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
@@ -64,7 +64,7 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	}
 	var t notifier.Tally
 	var minute int64
-	rows, err := l.reads.Query(ctx, read, minutes, text(tenant), from, ledger.TallySpan(minutes))
+	rows, err := l.reads.Query(ctx, read, minutes, sanitizeText(tenant), from, ledger.TallySpan(minutes))
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count}, func() error {
 			t.From = ledger.Minute(minute)

@@ -10,7 +10,7 @@ import (
 // unfinished notifications, and tallies are kept as long as the records of older ones.
 func (l *Ledger) HasTenant(ctx context.Context, tenant string) (found bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM idem WHERE tenant = $1) OR EXISTS (SELECT 1 FROM tally WHERE tenant = $1)`
-	if err := l.reads.QueryRow(ctx, find, text(tenant)).Scan(&found); err != nil {
+	if err := l.reads.QueryRow(ctx, find, sanitizeText(tenant)).Scan(&found); err != nil {
 		return false, fmt.Errorf("look for notifications of tenant %q: %w", tenant, err)
 	}
 	return found, nil

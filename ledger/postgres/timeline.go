@@ -53,23 +53,23 @@ func (t *timeline) readNotifications(ctx context.Context, tenant *string) (found
 	var files []byte
 	var accepted, sendAt, expiresAt pgtype.Timestamptz
 	columns := []any{&n.Tenant, &n.Key, &n.Type, &n.Recipient, &n.Order, &n.PolicyVersion, &accepted, &sendAt, &expiresAt, &n.Repeats, &files}
-	err = t.each(ctx, find, columns, func() (err error) {
+	err = t.forEachRow(ctx, find, columns, func() (err error) {
 		if n.Attachments, err = attachment.DecodeList(files); err != nil {
 			return err
 		}
-		n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = t.id, timeOf(accepted), timeOf(sendAt), timeOf(expiresAt)
+		n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = t.id, timeOrZero(accepted), timeOrZero(sendAt), timeOrZero(expiresAt)
 		found = append(found, new(n))
 		return nil
 	}, tenant)
 	return found, err
 }
 
-// each runs a subquery for every notification ID, s.id, and calls row with every result.
+// forEachRow runs a subquery for every notification ID, s.id, and calls row with every result.
 // OFFSET 0 forces one index lookup per ID and keeps the subquery's order. The inner SELECT
 // hides the array's length, because Postgres would otherwise plan again for every short array.
-func (t *timeline) each(ctx context.Context, text string, into []any, row func() error, args ...any) error {
+func (t *timeline) forEachRow(ctx context.Context, text string, into []any, row func() error, args ...any) error {
 	text = `SELECT s.id, r.* FROM unnest((SELECT $1::uuid[])) s(id) CROSS JOIN LATERAL (` + text + ` OFFSET 0) r`
-	rows, err := t.tx.Query(ctx, onDay(text, dayOf(t.ids[0])), append([]any{t.ids}, args...)...)
+	rows, err := t.tx.Query(ctx, onDay(text, idDay(t.ids[0])), append([]any{t.ids}, args...)...)
 	if err != nil {
 		return err
 	}
@@ -88,13 +88,13 @@ func (t *timeline) readDeliveries(ctx context.Context) error {
 	var of *uint16
 	var hop int
 	var isCopy bool
-	return t.each(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &isCopy}, func() error {
+	return t.forEachRow(ctx, facts, []any{&lane.Channel, &lane.Account, &address, &collapse, &effect, &content, &of, &hop, &isCopy}, func() error {
 		var f fact
 		if err := f.unpackColumns(address, collapse, effect); err != nil {
 			return err
 		}
 		f.ID = notifier.DeliveryID{Notification: t.id, Ordinal: uint16(len(t.records[t.id]))}
-		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), redriveOf(f.ID, of)
+		f.Lane, f.Content, f.RedriveOf = lane, slices.Clone(content), originalDeliveryID(f.ID, of)
 		f.Terms.Hop, f.Terms.Copy = hop, isCopy
 		t.records[t.id] = append(t.records[t.id], ledger.Record{Delivery: f.Delivery})
 		return nil
@@ -110,7 +110,7 @@ func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, 
 		started, finished pgtype.Timestamptz
 	)
 	columns := append([]any{&ch, &a.Fence, &a.Worker, &a.Outcome, &a.Reason, &a.ProviderStatus, &a.ProviderID, &started, &finished}, more...)
-	return t.each(ctx, text, columns, func() error {
+	return t.forEachRow(ctx, text, columns, func() error {
 		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err
@@ -154,7 +154,7 @@ func (t *timeline) readWaiting(ctx context.Context) error {
 	var ch int
 	var due time.Time
 	var reason notifier.Reason
-	return t.each(ctx, wait, []any{&ch, &due, &reason}, func() error {
+	return t.forEachRow(ctx, wait, []any{&ch, &due, &reason}, func() error {
 		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err
@@ -179,7 +179,7 @@ func (t *timeline) readQueued(ctx context.Context) error {
 		due      time.Time
 		leasedAt pgtype.Timestamptz
 	)
-	return t.each(ctx, open, []any{&ch, &a.Fence, &a.Worker, &status, &due, &leasedAt}, func() error {
+	return t.forEachRow(ctx, open, []any{&ch, &a.Fence, &a.Worker, &status, &due, &leasedAt}, func() error {
 		r, err := t.records[t.id].At(ch)
 		if err != nil {
 			return err

@@ -22,8 +22,8 @@ func orNever(t time.Time) pgtype.Timestamptz {
 	return pgtype.Timestamptz{Time: t, Valid: true}
 }
 
-// timeOf converts a stored time to UTC, and NULL or infinity to the zero time.
-func timeOf(t pgtype.Timestamptz) time.Time {
+// timeOrZero converts a stored time to UTC, and NULL or infinity to the zero time.
+func timeOrZero(t pgtype.Timestamptz) time.Time {
 	if !t.Valid || t.InfinityModifier != pgtype.Finite {
 		return time.Time{}
 	}
@@ -32,7 +32,7 @@ func timeOf(t pgtype.Timestamptz) time.Time {
 
 // timePtr is like timeOf, but returns nil for the zero time.
 func timePtr(t pgtype.Timestamptz) *time.Time {
-	u := timeOf(t)
+	u := timeOrZero(t)
 	if u.IsZero() {
 		return nil
 	}

@@ -53,10 +53,10 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		order := out[i].Order
 		out[i].Delivery = f.Delivery
 		out[i].Order = order
-		if out[i].Lane, err = l.words.lane(ctx, l.reads, lanes[i]); err != nil {
+		if out[i].Lane, err = l.lookups.laneFor(ctx, l.reads, lanes[i]); err != nil {
 			return nil, err
 		}
-		if out[i].Terms, err = l.words.termsFor(ctx, l.reads, terms[i], f.caps); err != nil {
+		if out[i].Terms, err = l.lookups.termsFor(ctx, l.reads, terms[i], f.caps); err != nil {
 			return nil, err
 		}
 	}

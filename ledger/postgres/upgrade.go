@@ -95,7 +95,7 @@ func alterQueue(ctx context.Context, c *pgx.Conn, statements string) error {
 			_, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '250ms'; `+statements)
 			return err
 		})
-		if !aborted(err) {
+		if !lostConflict(err) {
 			return err
 		}
 		select {

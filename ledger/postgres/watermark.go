@@ -100,7 +100,7 @@ func (l *Ledger) updateWatermark(ctx context.Context, lane int16, from notifier.
 	err := l.hot.QueryRow(ctx, first, lane, [16]byte(from)).Scan(&low)
 	if errors.Is(err, pgx.ErrNoRows) {
 		var at time.Time
-		if err = l.hot.QueryRow(ctx, now, l.now()).Scan(&at); err == nil {
+		if err = l.hot.QueryRow(ctx, now, l.clockArgument()).Scan(&at); err == nil {
 			low = lowestID(at.Add(-lateCommit))
 		}
 	}

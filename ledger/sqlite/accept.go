@@ -26,7 +26,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		return nil, nil
 	}
 	out := make([]notifier.Stored, len(intents))
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		for i := range intents {
 			var err error
 			if out[i], err = w.acceptIntent(&intents[i]); err != nil {
@@ -78,7 +78,7 @@ func (w *writer) acceptIntent(in *notifier.Intent) (notifier.Stored, error) {
 // findReplay returns the notification that has the intent's idempotency key, if any. It creates nothing.
 func (w *writer) findReplay(in *notifier.Intent) (notifier.Stored, error) {
 	const known = `SELECT 1 FROM idem WHERE tenant = ? AND key = ?`
-	r, err := w.first(known, in.Tenant, in.Key)
+	r, err := w.queryRow(known, in.Tenant, in.Key)
 	if err != nil || r == nil {
 		return notifier.Stored{}, err
 	}
@@ -102,7 +102,7 @@ func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 		open  = `SELECT 1 FROM queue WHERE nid = ? LIMIT 1`
 		count = `UPDATE notification SET repeats = repeats + 1 WHERE n = ?`
 	)
-	r, err := w.first(find, in.Tenant, in.Key)
+	r, err := w.queryRow(find, in.Tenant, in.Key)
 	if err != nil {
 		return nil, fmt.Errorf("look up idempotency key: %w", err)
 	}
@@ -112,8 +112,8 @@ func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 	if r.bytes(2) == nil {
 		return nil, fmt.Errorf("find notification by idempotency key: %w", errMissing)
 	}
-	if r.int(0) <= micros(w.now) {
-		waiting, err := w.first(open, r.bytes(2))
+	if r.int(0) <= toMicros(w.now) {
+		waiting, err := w.queryRow(open, r.bytes(2))
 		if err != nil {
 			return nil, fmt.Errorf("find unfinished deliveries: %w", err)
 		}
@@ -121,7 +121,7 @@ func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 			return nil, nil
 		}
 	}
-	s := &notifier.Stored{ID: idOf(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
+	s := &notifier.Stored{ID: idFromBytes(r.bytes(2)), Replayed: true, AcceptedAt: r.time(5)}
 	copy(s.Fingerprint[:], r.bytes(3))
 	if s.Parts, err = ledger.DecodeParts(r.bytes(4)); err != nil {
 		return nil, fmt.Errorf("decode the request field hashes of %v: %w", s.ID, err)
@@ -141,7 +141,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stor
 	s := notifier.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
 	if _, err := w.exec(insert, n, s.ID[:], int64(len(in.Deliveries)), in.Tenant, in.Key, in.Type, in.Recipient,
 		string(in.Order), in.PolicyVersion, in.Fingerprint[:], ledger.EncodeParts(in.Parts),
-		micros(w.now), micros(in.SendAt), micros(in.ExpiresAt)); err != nil {
+		toMicros(w.now), toMicros(in.SendAt), toMicros(in.ExpiresAt)); err != nil {
 		return s, fmt.Errorf("store the notification: %w", err)
 	}
 	if len(in.Attachments) > 0 {
@@ -167,7 +167,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stor
 				return s, fmt.Errorf("store the route: %w", err)
 			}
 		}
-		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && orNever(d.ExpiresAt) > micros(w.now)
+		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && orNever(d.ExpiresAt) > toMicros(w.now)
 		if err := w.enqueueDelivery(&d, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
 			return s, err
 		}
@@ -205,19 +205,19 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 	if err != nil {
 		return err
 	}
-	if _, err := w.exec(fact, row, lane, terms, caps, address, []byte(d.Content), d.CollapseID, d.EffectKey, micros(d.SendAt)); err != nil {
+	if _, err := w.exec(fact, row, lane, terms, caps, address, []byte(d.Content), d.CollapseID, d.EffectKey, toMicros(d.SendAt)); err != nil {
 		return fmt.Errorf("store a delivery: %w", err)
 	}
 	state, fence, leasedAt, until := statePending, int64(0), int64(0), int64(0)
 	if leased {
 		state, reason, fence = stateLeased, notifier.ReasonNone, 1
-		leasedAt, until = micros(w.now), micros(w.now.Add(d.Terms.Lease))
+		leasedAt, until = toMicros(w.now), toMicros(w.now.Add(d.Terms.Lease))
 		w.leases[d.ID] = lane
 	} else {
 		owner = ""
 	}
 	_, err = w.exec(queue, d.ID.Notification[:], int64(d.ID.Ordinal), row, lane, string(d.Order), caps != "",
-		state, string(reason), ledger.WaitsForClock(reason), fence, string(owner), leasedAt, until, micros(due), orNever(d.ExpiresAt))
+		state, string(reason), ledger.WaitsForClock(reason), fence, string(owner), leasedAt, until, toMicros(due), orNever(d.ExpiresAt))
 	if err != nil {
 		return fmt.Errorf("queue a delivery: %w", err)
 	}

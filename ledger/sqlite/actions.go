@@ -44,7 +44,7 @@ func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.
 func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.DeliveryID, plan route.Action, dryRun bool,
 	store func(*writer, *loaded) error) ([]action.Result, error) {
 	out := make([]action.Result, len(ids))
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		var inOrder []*loaded
 		byID := map[notifier.ID]*loaded{}
 		for i, id := range ids {
@@ -72,7 +72,7 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 func (w *writer) recordAction(id notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, by, why string) error {
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at, person, why)
 		VALUES (?, ?, 0, '', ?, ?, '', '', '', 0, ?, ?, ?) ON CONFLICT DO NOTHING`
-	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), micros(w.now), by, why)
+	_, err := w.exec(insert, id.Notification[:], int64(id.Ordinal), string(kind), o.String(), toMicros(w.now), by, why)
 	if err != nil {
 		return fmt.Errorf("record operator action: %w", err)
 	}

@@ -39,9 +39,9 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 		}
 		return nil
 	}
-	now := micros(l.now())
+	now := toMicros(l.now())
 	for _, text := range []string{waiting, open} {
-		if err := query(ctx, l.reads, text, add, now); err != nil {
+		if err := queryEachRow(ctx, l.reads, text, add, now); err != nil {
 			return nil, fmt.Errorf("list account queues: %w", err)
 		}
 	}
@@ -64,23 +64,23 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 				WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
 			GROUP BY 1, 2`
 	)
-	counts, err := l.queued.now(ctx)
+	counts, err := l.queued.currentCounts(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("count the backlog: %w", err)
 	}
-	now := micros(l.now())
+	now := toMicros(l.now())
 	b := backlog{channels: make(map[int64]notifier.Channel), due: make(map[queueGroup]int64)}
 	for _, step := range []struct {
 		text string
 		each func(scan func(...any) error) error
 		args []any
 	}{
-		{lanes, b.lane, nil},
+		{lanes, b.scanLane, nil},
 		{overdue, func(scan func(...any) error) error { return b.scanOverdue(scan, counts) }, []any{now}},
 		{unknown, func(scan func(...any) error) error { return b.scanUnknown(scan, counts) }, nil},
 		{oldest, b.scanOldest, []any{now, now}},
 	} {
-		if err := query(ctx, l.reads, step.text, step.each, step.args...); err != nil {
+		if err := queryEachRow(ctx, l.reads, step.text, step.each, step.args...); err != nil {
 			return nil, fmt.Errorf("count the backlog: %w", err)
 		}
 	}
@@ -93,7 +93,7 @@ type backlog struct {
 	due      map[queueGroup]int64
 }
 
-func (b *backlog) lane(scan func(...any) error) error {
+func (b *backlog) scanLane(scan func(...any) error) error {
 	var id int64
 	var c notifier.Channel
 	err := scan(&id, &c)
@@ -156,7 +156,7 @@ func (b *backlog) sumByChannel(counts map[queueGroup]int64) []notifier.Backlog {
 // Unknowns counts unresolved unknown outcomes by type.
 func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 	const unknown = `SELECT n.type, count(*), min(o.finished_at) FROM outcome o INDEXED BY outcome_unknown
-		CROSS JOIN notification n ON n.n = ` + homeOfOutcome + `
+		CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 		WHERE o.state = 'unknown' AND NOT EXISTS (SELECT 1 FROM evidence e
 			WHERE e.nid = o.nid AND e.ch = o.ch AND ` + ledger.HandledSQL + `)
 		GROUP BY 1 ORDER BY 1`
@@ -171,7 +171,7 @@ func (l *Ledger) Unknowns(ctx context.Context) ([]notifier.Unknowns, error) {
 		out = append(out, u)
 		return nil
 	}
-	if err := query(ctx, l.reads, unknown, each); err != nil {
+	if err := queryEachRow(ctx, l.reads, unknown, each); err != nil {
 		return nil, fmt.Errorf("count the unknown outcomes: %w", err)
 	}
 	return out, nil

@@ -30,10 +30,10 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 		return nil, nil
 	}
 	var out []action.Cancelled
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		out = nil
 		for _, id := range ids {
-			c, err := w.cancel(tenant, id, &by)
+			c, err := w.cancelDelivery(tenant, id, &by)
 			if err != nil {
 				return fmt.Errorf("cancel %v: %w", id, err)
 			}
@@ -49,19 +49,19 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 	return out, nil
 }
 
-func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Cancellation) (*action.Cancelled, error) {
+func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notifier.Cancellation) (*action.Cancelled, error) {
 	const (
 		theirs = `SELECT 1 FROM notification WHERE n = ? AND tenant = ?`
-		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` WHERE o.nid = ? AND o.ch = ? AND n.tenant = ?`
+		ended  = `SELECT o.state FROM outcome o CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` WHERE o.nid = ? AND o.ch = ? AND n.tenant = ?`
 		flag   = `UPDATE queue SET cancel = ? WHERE nid = ? AND ch = ? AND cancel IN ('', 'gave_up')`
 	)
 	nid, ch := id.Notification[:], int64(id.Ordinal)
-	h, err := w.find(id)
+	h, err := w.findQueueRow(id)
 	if err != nil {
 		return nil, err
 	}
 	if h == nil {
-		r, err := w.first(ended, nid, ch, tenant)
+		r, err := w.queryRow(ended, nid, ch, tenant)
 		if err != nil || r == nil {
 			return nil, err
 		}
@@ -70,14 +70,14 @@ func (w *writer) cancel(tenant string, id notifier.DeliveryID, by *notifier.Canc
 		}
 		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, err
 	}
-	if r, err := w.first(theirs, home(h.d, ch), tenant); err != nil || r == nil {
+	if r, err := w.queryRow(theirs, parentNumber(h.d, ch), tenant); err != nil || r == nil {
 		return nil, err
 	}
 	if err := w.wakeRoute(h); err != nil {
 		return nil, err
 	}
 	if h.state == statePending || !ledger.MayBeArriving(h.Order, h.state == stateSending) {
-		if err := w.finish(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason); err != nil {
+		if err := w.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason); err != nil {
 			return nil, err
 		}
 		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.StateCancelled}, Ended: true, Maybe: h.Maybe}, w.recordCancellation(id, by)

@@ -21,7 +21,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 		return nil, nil
 	}
 	out := make([]notifier.Settled, len(done))
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		for i := range done {
 			if out[i], err = w.completeDelivery(owner, &done[i]); err != nil {
 				return fmt.Errorf("complete %v: %w", done[i].ID, err)
@@ -43,9 +43,9 @@ func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) 
 			?, ?, ?, ?, ?, ?, ?, maybe + ?, CASE WHEN capped AND ? THEN CASE ? WHEN 0 THEN leased_at ELSE ? END END
 		FROM queue WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state <> 'pending'`
 	a, outcome, arrived := ledger.CallOf(c)
-	started := micros(a.StartedAt)
+	started := toMicros(a.StartedAt)
 	nid, ch := c.ID.Notification[:], int64(c.ID.Ordinal)
-	n, err := w.exec(finish, string(c.State), string(c.Reason), micros(w.now), c.Called, outcome, string(a.Reason),
+	n, err := w.exec(finish, string(c.State), string(c.Reason), toMicros(w.now), c.Called, outcome, string(a.Reason),
 		a.ProviderStatus, a.ProviderID, started, arrived, arrived, started, started, nid, ch, c.Fence, string(owner))
 	if err != nil {
 		return notifier.Settled{}, fmt.Errorf("write the outcome: %w", err)
@@ -53,7 +53,7 @@ func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) 
 	if n == 0 {
 		return w.findEarlierOutcome(owner, c.Hold, ledger.ClosedComplete)
 	}
-	lane, err := w.laneOf(c.ID)
+	lane, err := w.leasedLane(c.ID)
 	if err != nil {
 		return notifier.Settled{}, err
 	}
@@ -80,13 +80,13 @@ func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) erro
 	return nil
 }
 
-// laneOf returns a leased delivery's lane, from the cache if this process leased it.
-func (w *writer) laneOf(id notifier.DeliveryID) (int64, error) {
+// leasedLane returns a leased delivery's lane, from the cache if this process leased it.
+func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
 	const find = `SELECT lane FROM queue WHERE nid = ? AND ch = ?`
 	if lane, ok := w.leases[id]; ok {
 		return lane, nil
 	}
-	r, err := w.first(find, id.Notification[:], int64(id.Ordinal))
+	r, err := w.queryRow(find, id.Notification[:], int64(id.Ordinal))
 	if err != nil || r == nil {
 		return 0, fmt.Errorf("find the delivery's queue: %w", orMissing(err))
 	}
@@ -97,7 +97,7 @@ func (w *writer) laneOf(id notifier.DeliveryID) (int64, error) {
 // and otherwise VerdictFenced.
 func (w *writer) findEarlierOutcome(owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
-	r, err := w.first(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)
+	r, err := w.queryRow(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)
 	if err != nil {
 		return notifier.Settled{}, fmt.Errorf("read the outcome: %w", err)
 	}
@@ -117,12 +117,12 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 	if len(evidence) == 0 {
 		return nil
 	}
-	return l.write(ctx, func(w *writer) error {
+	return l.writeAndWait(ctx, func(w *writer) error {
 		for i := range evidence {
 			e := &evidence[i]
 			_, err := w.exec(insert, e.ID.Notification[:], int64(e.ID.Ordinal), e.Fence, string(owner), string(e.Kind),
 				e.Attempt.Outcome.String(), string(e.Attempt.Reason), e.Attempt.ProviderStatus, e.Attempt.ProviderID,
-				micros(e.Attempt.StartedAt), micros(w.now))
+				toMicros(e.Attempt.StartedAt), toMicros(w.now))
 			if err != nil {
 				return fmt.Errorf("store evidence for %v: %w", e.ID, err)
 			}

@@ -174,9 +174,9 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 	return n, nil
 }
 
-// rows runs a query and calls each for every row. The row is reused, but its strings and blobs may be
+// forEachRow runs a query and calls each for every row. The row is reused, but its strings and blobs may be
 // retained. each must not run statements.
-func (c *conn) rows(query string, each func(row) error, args ...any) error {
+func (c *conn) forEachRow(query string, each func(row) error, args ...any) error {
 	s, err := c.prepare(query)
 	if err != nil {
 		return err
@@ -213,10 +213,10 @@ func (c *conn) stepRows(s *stmt, each func(row) error) error {
 	}
 }
 
-// first returns the only row of a query, or nil when there is none.
-func (c *conn) first(query string, args ...any) (row, error) {
+// queryRow returns the only row of a query, or nil when there is none.
+func (c *conn) queryRow(query string, args ...any) (row, error) {
 	var got row
-	err := c.rows(query, func(r row) error {
+	err := c.forEachRow(query, func(r row) error {
 		got = append(got, r...)
 		return nil
 	}, args...)

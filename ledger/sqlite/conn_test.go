@@ -58,7 +58,7 @@ func TestConn_PreparedOnce(t *testing.T) {
 	const some = `SELECT a FROM t ORDER BY a LIMIT ?`
 	for want := range int64(4) {
 		got := int64(0)
-		err := c.rows(some, func(row) error { got++; return nil }, want)
+		err := c.forEachRow(some, func(row) error { got++; return nil }, want)
 		if err != nil || got != want {
 			t.Errorf("LIMIT %d gave %d rows and the error %v", want, got, err)
 		}

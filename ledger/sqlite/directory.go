@@ -32,13 +32,13 @@ func (l *directoryBuffer) startNotification(id notifier.ID) {
 // flushDirectory writes the open stretch to the directory if it is full.
 func (l *Ledger) flushDirectory(ctx context.Context) error {
 	written := false
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		written, err = w.writeStretch()
 		return err
 	})
 	if err == nil && written {
 		// Discard the stretch only after its commit.
-		err = l.write(ctx, func(w *writer) error {
+		err = l.writeAndWait(ctx, func(w *writer) error {
 			w.directory.closed = nil
 			return nil
 		})
@@ -91,20 +91,20 @@ func (w *writer) loadDirectoryBuffer() error {
 	if _, err := w.exec(begin, first, first); err != nil {
 		return err
 	}
-	r, err := w.first(directoryRangeSQL)
+	r, err := w.queryRow(directoryRangeSQL)
 	if err != nil {
 		return err
 	}
 	end := ledger.Lowest(r.int(1))
-	if r, err = w.first(numberSQL, end[:], int64(math.MaxInt64), end[:], int64(math.MaxInt64)); err != nil {
+	if r, err = w.queryRow(numberSQL, end[:], int64(math.MaxInt64), end[:], int64(math.MaxInt64)); err != nil {
 		return err
 	}
-	return w.rows(read, func(r row) error {
+	return w.forEachRow(read, func(r row) error {
 		var a notifier.Address
 		if err := json.Unmarshal([]byte(r.str(3)), &a); err != nil {
 			return fmt.Errorf("decode an address: %w", err)
 		}
-		id := idOf(r.bytes(0))
+		id := idFromBytes(r.bytes(0))
 		w.directory.startNotification(id)
 		w.directory.open.AddType(id, r.str(1), r.str(4))
 		w.directory.open.Add(id, r.str(1), r.str(2), a.Value)

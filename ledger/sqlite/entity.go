@@ -19,11 +19,11 @@ func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
 	if changed, err := w.exec(upsert, in.Entity[:], in.Version, id[:]); err != nil || changed > 0 {
 		return err
 	}
-	r, err := w.first(equal, in.Entity[:], in.Version)
+	r, err := w.queryRow(equal, in.Entity[:], in.Version)
 	if err != nil || r == nil {
 		return err
 	}
-	holder, err := w.loadNotification(idOf(r.bytes(0)))
+	holder, err := w.loadNotification(idFromBytes(r.bytes(0)))
 	if err == nil && holder.Correctable() {
 		_, err = w.exec(replace, id[:], in.Entity[:])
 	}
@@ -46,8 +46,8 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifi
 	)
 	nid, channel := d.ID.Notification[:], string(d.Lane.Channel)
 	path := `$."` + channel + `"`
-	err = l.write(ctx, func(w *writer) error {
-		r, err := w.first(busy, path, channel, micros(w.now), nid)
+	err = l.writeAndWait(ctx, func(w *writer) error {
+		r, err := w.queryRow(busy, path, channel, toMicros(w.now), nid)
 		switch {
 		case err != nil:
 		case r == nil:

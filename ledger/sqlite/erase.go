@@ -20,10 +20,10 @@ const (
 // Erase removes the recipient, addresses, content and provider responses of finished
 // notifications, and returns the unfinished ones. It is meant for the delivery engine.
 func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error) {
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		unfinished = nil
 		for _, id := range ids {
-			switch open, err := w.first(`SELECT 1 FROM queue WHERE nid = ? LIMIT 1`, id[:]); {
+			switch open, err := w.queryRow(`SELECT 1 FROM queue WHERE nid = ? LIMIT 1`, id[:]); {
 			case err != nil:
 				return err
 			case open != nil:
@@ -83,7 +83,7 @@ func (l *Ledger) Scrub(ctx context.Context) error {
 		var result row
 		err := l.submitTo(ctx, l.direct, func(w *writer) (err error) {
 			if err = w.setBusyTimeout(scrubWait); err == nil {
-				result, err = w.first(`PRAGMA wal_checkpoint(TRUNCATE)`)
+				result, err = w.queryRow(`PRAGMA wal_checkpoint(TRUNCATE)`)
 			}
 			return errors.Join(err, w.setBusyTimeout(busyTimeout))
 		})

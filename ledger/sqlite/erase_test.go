@@ -24,7 +24,7 @@ func storeSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notif
 		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	}
 	stored, err := l.Accept(t.Context(), intents)
-	must(t, err)
+	requireNoError(t, err)
 	var ends []notifier.Completion
 	for _, s := range stored {
 		ids = append(ids, s.ID)
@@ -32,7 +32,7 @@ func storeSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notif
 			Attempt: notifier.Attempt{Outcome: notifier.OutcomeSent, ProviderStatus: s.Leased[0].Address.Value}})
 	}
 	_, err = l.Complete(t.Context(), "me", ends)
-	must(t, err)
+	requireNoError(t, err)
 	return ids
 }
 
@@ -41,7 +41,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 	t.Parallel()
 	path, random := filepath.Join(t.TempDir(), "notifier.db"), rand.New(rand.NewPCG(1, 2))
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	defer l.Close()
 	intents := make([]notifier.Intent, 3000)
 	for i := range intents {
@@ -57,12 +57,12 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 			batch, erased[strconv.Itoa(i)] = append(batch, ids[i]), true
 		}
 		_, err := l.Erase(t.Context(), batch)
-		must(t, err)
-		must(t, l.Scrub(t.Context()))
+		requireNoError(t, err)
+		requireNoError(t, l.Scrub(t.Context()))
 		var left []string
 		for _, name := range []string{path, path + "-wal"} {
 			file, err := os.ReadFile(name)
-			must(t, err)
+			requireNoError(t, err)
 			for _, m := range regexp.MustCompile(`PRIVATE-.(\d+)\.`).FindAllSubmatch(file, -1) {
 				if erased[string(m[1])] {
 					left = append(left, string(m[0]))
@@ -78,19 +78,19 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 func TestScrub_FailsWhileAReaderNeedsTheLog(t *testing.T) {
 	t.Parallel()
 	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
-	must(t, err)
+	requireNoError(t, err)
 	defer l.Close()
 	tx, err := l.reads.BeginTx(t.Context(), nil)
-	must(t, err)
-	must(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
+	requireNoError(t, err)
+	requireNoError(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
 	storeSent(t, l, newIntent("k"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*scrubWait)
 	defer cancel()
 	if l.Scrub(ctx) == nil {
 		t.Error("got no error")
 	}
-	must(t, tx.Rollback())
-	must(t, l.Scrub(t.Context()))
+	requireNoError(t, tx.Rollback())
+	requireNoError(t, l.Scrub(t.Context()))
 }
 
 func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
@@ -102,16 +102,16 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	after := func(d time.Duration, want ...notifier.ID) {
 		t.Helper()
 		if l != nil {
-			must(t, l.Close())
+			requireNoError(t, l.Close())
 		}
 		now = now.Add(d)
 		var err error
 		l, err = Open(t.Context(), path, WithClock(func() time.Time { return now }))
-		must(t, err)
-		must(t, l.flushDirectory(t.Context()))
+		requireNoError(t, err)
+		requireNoError(t, l.flushDirectory(t.Context()))
 		for more := true; more; {
 			more, err = l.ExpireRecords(t.Context(), day)
-			must(t, err)
+			requireNoError(t, err)
 		}
 		page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: notifier.Filter{Recipient: "u_1"}, Limit: 9})
 		if wrong := l.Check(t.Context()); err != nil || len(wrong) > 0 || !slices.Equal(page.IDs, want) {
@@ -125,11 +125,11 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 		return in
 	}
 	after(0)
-	defer func() { must(t, l.Close()) }()
+	defer func() { requireNoError(t, l.Close()) }()
 	ids := storeSent(t, l, keyed("reused", time.Hour), keyed("long", 5*day))
 	open, err := l.Accept(t.Context(), []notifier.Intent{keyed("open", time.Hour)})
-	must(t, err)
-	must(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: notifier.Tally{From: now}}, {Tenant: "b", Tally: notifier.Tally{From: now}}}))
+	requireNoError(t, err)
+	requireNoError(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: notifier.Tally{From: now}}, {Tenant: "b", Tally: notifier.Tally{From: now}}}))
 	after(day/2, open[0].ID, ids[1], ids[0])
 	reused := storeSent(t, l, keyed("reused", 4*day))[0]
 	after(3*day, reused, open[0].ID, ids[1])
@@ -138,7 +138,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	}
 	after(2*day, open[0].ID)
 	_, err = l.CancelFor(t.Context(), "shop", []notifier.DeliveryID{{Notification: open[0].ID}}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
-	must(t, err)
+	requireNoError(t, err)
 	after(2 * day)
 	for _, table := range []string{"idem", "notification", "delivery", "outcome", "evidence", "attachment", "tally", "retention_deferred"} {
 		var n int

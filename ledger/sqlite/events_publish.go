@@ -20,9 +20,9 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 				INSERT INTO event_inbox (nid, ch, at) VALUES (new.nid, new.ch, new.at); END`
 		register = `INSERT INTO event_feed (tenant, active_until) VALUES (?, ?) ON CONFLICT DO UPDATE SET active_until = excluded.active_until`
 	)
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		for _, tenant := range tenants {
-			if _, err := w.exec(register, tenant, micros(w.now.Add(feed.Retention))); err != nil {
+			if _, err := w.exec(register, tenant, toMicros(w.now.Add(feed.Retention))); err != nil {
 				return err
 			}
 		}
@@ -44,14 +44,14 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (int, error) {
 		consume = `DELETE FROM event_inbox WHERE id IN (SELECT id FROM event_inbox ORDER BY id LIMIT ?)`
 	)
 	var consumed int64
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		changes, err := w.readChanges(limit)
 		if err != nil {
 			return err
 		}
 		events, heads := feed.Number(changes)
 		for _, e := range events {
-			if _, err := w.exec(insert, e.Tenant, e.Position.Sequence, e.Position.Tag, micros(e.At), micros(w.now), e.Delivery.Notification[:], int64(e.Delivery.Ordinal),
+			if _, err := w.exec(insert, e.Tenant, e.Position.Sequence, e.Position.Tag, toMicros(e.At), toMicros(w.now), e.Delivery.Notification[:], int64(e.Delivery.Ordinal),
 				e.Type, string(e.Channel), e.Account, string(e.State), string(e.Reason), e.Complaint); err != nil {
 				return err
 			}
@@ -78,17 +78,17 @@ func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
 		evidence = `SELECT s.nid, s.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at` + inbox + `
 			CROSS JOIN evidence e ON e.nid = s.nid AND e.ch = s.ch WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 		outcomes = `SELECT s.nid, s.ch, s.at, n.tenant, n.type, l.channel, l.account, o.state, o.reason, o.provider_id, f.head, e.state, e.reason, e.complaint` + inbox + `
-			CROSS JOIN outcome o ON o.nid = s.nid AND o.ch = s.ch CROSS JOIN notification n ON n.n = ` + homeOfOutcome + `
+			CROSS JOIN outcome o ON o.nid = s.nid AND o.ch = s.ch CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			CROSS JOIN event_feed f ON f.tenant = n.tenant AND f.active_until > ?
 			CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			LEFT JOIN event e ON e.tenant = n.tenant AND e.seq = (SELECT max(seq) FROM event WHERE nid = s.nid AND ch = s.ch)
 			ORDER BY s.at`
 	)
 	delivery := func(r row) notifier.DeliveryID {
-		return notifier.DeliveryID{Notification: idOf(r.bytes(0)), Ordinal: uint16(r.int(1))}
+		return notifier.DeliveryID{Notification: idFromBytes(r.bytes(0)), Ordinal: uint16(r.int(1))}
 	}
 	words := map[notifier.DeliveryID][]ledger.Word{}
-	err = w.rows(evidence, func(r row) error {
+	err = w.forEachRow(evidence, func(r row) error {
 		word := ledger.Word{Kind: notifier.EvidenceKind(r.str(2)), Reason: notifier.Reason(r.str(4)), Message: r.str(5), At: fromMicros(cmp.Or(r.int(6), r.int(7)))}
 		err := word.Outcome.UnmarshalText([]byte(r.str(3)))
 		words[delivery(r)] = append(words[delivery(r)], word)
@@ -97,7 +97,7 @@ func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = w.rows(outcomes, func(r row) error {
+	err = w.forEachRow(outcomes, func(r row) error {
 		changes = append(changes, feed.Change{
 			Delivery: delivery(r), At: r.time(2), Tenant: r.str(3), Type: r.str(4), Channel: notifier.Channel(r.str(5)), Account: r.str(6),
 			Result:     feed.Result{State: notifier.State(r.str(7)), Reason: notifier.Reason(r.str(8))},
@@ -105,7 +105,7 @@ func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
 			Previous: feed.Result{State: notifier.State(r.str(11)), Reason: notifier.Reason(r.str(12)), Complaint: r.int(13) != 0},
 		})
 		return nil
-	}, int64(limit), micros(w.now))
+	}, int64(limit), toMicros(w.now))
 	return changes, err
 }
 
@@ -117,10 +117,10 @@ func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err er
 		advance = `UPDATE event_feed SET trimmed = ?, trimmed_tag = ?, pushed = max(pushed, ?) WHERE tenant = ?`
 		remove  = `DELETE FROM event WHERE tenant = ? AND seq <= ?`
 	)
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		deleted = 0
-		cutoff, last := micros(w.now.Add(-feed.Retention)), map[string]feed.Position{}
-		err := w.rows(find, func(r row) error {
+		cutoff, last := toMicros(w.now.Add(-feed.Retention)), map[string]feed.Position{}
+		err := w.forEachRow(find, func(r row) error {
 			last[r.str(0)] = feed.Position{Sequence: r.int(1), Tag: r.int(2)}
 			return nil
 		}, int64(limit), cutoff, cutoff)

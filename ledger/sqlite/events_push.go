@@ -19,12 +19,12 @@ func (l *Ledger) LeasePush(ctx context.Context, tenant string, limit int, lease 
 			FROM event_feed f WHERE tenant = ?`
 	)
 	token := rand.Int64()
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		p = nil
-		if n, err := w.exec(take, token, micros(w.now.Add(lease)), int64(limit), tenant, micros(w.now)); err != nil || n == 0 {
+		if n, err := w.exec(take, token, toMicros(w.now.Add(lease)), int64(limit), tenant, toMicros(w.now)); err != nil || n == 0 {
 			return err
 		}
-		return w.rows(read, func(r row) error {
+		return w.forEachRow(read, func(r row) error {
 			p = &feed.Push{Tenant: tenant, Token: token, After: feed.Position{Sequence: r.int(0), Tag: r.int(1)}, Count: int(r.int(2)), Failures: int(r.int(3))}
 			return nil
 		}, tenant)
@@ -52,9 +52,9 @@ func (l *Ledger) AckPush(ctx context.Context, p *feed.Push) error {
 
 // updatePush applies assignments and delays the next lease, if p still holds the lease.
 func (l *Ledger) updatePush(ctx context.Context, p *feed.Push, delay time.Duration, assignments string, args ...any) error {
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		_, err := w.exec(`UPDATE event_feed SET `+assignments+` lease_until = ? WHERE tenant = ? AND lease_token = ?`,
-			slices.Concat(args, []any{micros(w.now.Add(delay)), p.Tenant, p.Token})...)
+			slices.Concat(args, []any{toMicros(w.now.Add(delay)), p.Tenant, p.Token})...)
 		return err
 	})
 	if err != nil {

@@ -17,7 +17,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 		tagOf  = `SELECT tag FROM event WHERE tenant = ? AND seq = ?`
 		list   = `SELECT e.seq, e.tag, e.at, e.nid, e.ch, e.type, e.channel, e.account, e.state, e.reason, e.complaint, coalesce(n.key, ''), coalesce(n.recipient, ''),
 				coalesce(CASE e.reason WHEN 'invalid_address' THEN (SELECT nullif(address, '') ->> '$.value' FROM delivery WHERE d = o.d) END, '')
-			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ch = e.ch LEFT JOIN notification n ON n.n = ` + homeOfOutcome + `
+			FROM event e LEFT JOIN outcome o ON o.nid = e.nid AND o.ch = e.ch LEFT JOIN notification n ON n.n = ` + outcomeParentSQL + `
 			WHERE e.tenant = ? AND e.seq > ? ORDER BY e.seq LIMIT ?`
 	)
 	tx, err := l.reads.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
@@ -41,7 +41,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 		return page, err
 	}
 	var events []notifier.Event
-	err = query(ctx, tx, list, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, tx, list, func(scan func(...any) error) error {
 		var (
 			e   notifier.Event
 			p   feed.Position
@@ -53,7 +53,7 @@ func (l *Ledger) Events(ctx context.Context, tenant, cursor string, limit int) (
 			return err
 		}
 		e.ID, e.Sequence, e.At = p.String(), p.Sequence, fromMicros(at)
-		e.Notification, e.Delivery.Notification = idOf(nid), idOf(nid)
+		e.Notification, e.Delivery.Notification = idFromBytes(nid), idFromBytes(nid)
 		events = append(events, e)
 		return nil
 	}, tenant, after.Sequence, limit)
@@ -65,7 +65,7 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 	const read = `SELECT (SELECT at FROM event_inbox ORDER BY id LIMIT 1), f.tenant, f.head - f.pushed,
 		(SELECT at FROM event WHERE tenant = f.tenant AND seq = f.pushed + 1), f.lease_until > ?, f.failures, f.last_error FROM event_feed f`
 	s, now := feed.Status{Capturing: true, Tenants: map[string]feed.PushStatus{}}, l.now()
-	err := query(ctx, l.reads, read, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, l.reads, read, func(scan func(...any) error) error {
 		var (
 			unpublished, unpushed sql.NullInt64
 			tenant                string
@@ -82,7 +82,7 @@ func (l *Ledger) FeedStatus(ctx context.Context) (feed.Status, error) {
 		}
 		s.Tenants[tenant] = p
 		return nil
-	}, micros(now))
+	}, toMicros(now))
 	if err != nil {
 		return feed.Status{}, fmt.Errorf("read event feed status: %w", err)
 	}

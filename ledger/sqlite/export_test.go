@@ -10,13 +10,13 @@ import (
 // CheckQueueCounts describes each difference between the in-memory queue counts and the queue table.
 func (l *Ledger) CheckQueueCounts(ctx context.Context) []string {
 	var wrong []string
-	err := l.write(ctx, func(w *writer) error {
-		counts, err := l.queued.now(ctx)
+	err := l.writeAndWait(ctx, func(w *writer) error {
+		counts, err := l.queued.currentCounts(ctx)
 		if err != nil {
 			return err
 		}
 		wrong = nil
-		err = w.rows(`SELECT lane, state, reason, count(*) FROM queue GROUP BY lane, state, reason`, func(r row) error {
+		err = w.forEachRow(`SELECT lane, state, reason, count(*) FROM queue GROUP BY lane, state, reason`, func(r row) error {
 			counts[queueGroup{r.int(0), apiState(r.str(1)), notifier.Reason(r.str(2))}] -= r.int(3)
 			return nil
 		})

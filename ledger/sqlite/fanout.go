@@ -17,8 +17,8 @@ import (
 func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time.Duration) error {
 	const insert = `INSERT INTO fanout (tenant, id, key, type, fingerprint, created_at, closes_at)
 		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`
-	err := l.write(ctx, func(w *writer) error {
-		_, err := w.exec(insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, micros(w.now), micros(w.now.Add(window)))
+	err := l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(insert, f.Tenant, f.ID, f.Key, f.Type, f.Fingerprint, toMicros(w.now), toMicros(w.now.Add(window)))
 		return err
 	})
 	if err != nil {
@@ -32,8 +32,8 @@ func (l *Ledger) CreateFanout(ctx context.Context, f *fanout.Fanout, window time
 func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifier.Cancellation) error {
 	const cancel = `UPDATE fanout SET cancelled_at = ?, cancel_reason = ?, cancelled_by = ?, cancelled_why = ?
 		WHERE tenant = ? AND id = ? AND cancelled_at = 0`
-	err := l.write(ctx, func(w *writer) error {
-		_, err := w.exec(cancel, micros(w.now), string(by.Reason), by.By, by.Why, tenant, id)
+	err := l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(cancel, toMicros(w.now), string(by.Reason), by.By, by.Why, tenant, id)
 		return err
 	})
 	if err != nil {
@@ -45,7 +45,7 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 func (w *writer) markCancelled(leased []notifier.Leased) error {
 	const find = `SELECT cancel_reason FROM fanout WHERE tenant = ? AND id = ?`
 	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {
-		r, err := w.first(find, tenant, id)
+		r, err := w.queryRow(find, tenant, id)
 		if err != nil || r == nil {
 			return notifier.ReasonNone, err
 		}
@@ -69,7 +69,7 @@ func (l *Ledger) RecentFanouts(ctx context.Context, tenant string, limit int) ([
 
 func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (found []fanout.Fanout, err error) {
 	const find = `SELECT tenant, id, key, type, fingerprint, created_at, closes_at, cancelled_at, cancelled_by, cancelled_why FROM fanout WHERE `
-	err = query(ctx, l.reads, find+where, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, find+where, func(scan func(...any) error) error {
 		var f fanout.Fanout
 		var created, closes, cancelled int64
 		err := scan(&f.Tenant, &f.ID, &f.Key, &f.Type, &f.Fingerprint, &created, &closes, &cancelled, &f.CancelledBy, &f.CancelledWhy)
@@ -92,13 +92,13 @@ func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, li
 		return page, fmt.Errorf("read fan-out members: %w", err)
 	}
 	defer func() { err = errors.Join(err, tx.Rollback()) }()
-	k := &searchReader{tx: tx, s: fanout.StateSearch(tenant), now: micros(l.now()), rows: map[notifier.ID]int64{}}
+	k := &searchReader{tx: tx, s: fanout.StateSearch(tenant), now: toMicros(l.now()), rows: map[notifier.ID]int64{}}
 	low, high := fanout.KeyRange(id)
-	err = query(ctx, tx, find, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, tx, find, func(scan func(...any) error) error {
 		var nid []byte
 		var n int64
 		err := scan(&page.Next, &nid, &n)
-		k.rows[idOf(nid)] = n
+		k.rows[idFromBytes(nid)] = n
 		return err
 	}, tenant, max(low, after), high, limit)
 	if err != nil {

@@ -36,7 +36,7 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 	if _, err := w.exec(insert, channel, l.Account, priority); err != nil {
 		return 0, fmt.Errorf("store account queue %v: %w", l, err)
 	}
-	r, err := w.first(find, channel, l.Account, priority)
+	r, err := w.queryRow(find, channel, l.Account, priority)
 	if err != nil {
 		return 0, fmt.Errorf("find account queue %v: %w", l, err)
 	}
@@ -44,12 +44,12 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 	return r.int(0), nil
 }
 
-func (w *writer) lane(id int64) (notifier.Lane, error) {
+func (w *writer) laneFor(id int64) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = ?`
 	if l, ok := w.lookups.laneOf[id]; ok {
 		return l, nil
 	}
-	r, err := w.first(find, id)
+	r, err := w.queryRow(find, id)
 	if err != nil || r == nil {
 		return notifier.Lane{}, fmt.Errorf("find account queue %d: %w", id, orMissing(err))
 	}
@@ -75,7 +75,7 @@ func (w *writer) termsID(t notifier.Terms) (int64, error) {
 	if _, err := w.exec(insert, string(b)); err != nil {
 		return 0, fmt.Errorf("store delivery policy settings: %w", err)
 	}
-	r, err := w.first(find, string(b))
+	r, err := w.queryRow(find, string(b))
 	if err != nil {
 		return 0, fmt.Errorf("find delivery policy settings: %w", err)
 	}
@@ -88,7 +88,7 @@ func (w *writer) termsFor(id int64, caps string) (notifier.Terms, error) {
 	const find = `SELECT json FROM terms WHERE id = ?`
 	t, ok := w.lookups.termsOf[id]
 	if !ok {
-		r, err := w.first(find, id)
+		r, err := w.queryRow(find, id)
 		if err != nil || r == nil {
 			return t, fmt.Errorf("find delivery policy settings %d: %w", id, orMissing(err))
 		}

@@ -18,14 +18,14 @@ func (w *writer) trimKeys() error {
 		forget = `DELETE FROM idem WHERE tenant = ? AND key = ?`
 	)
 	var at, over []keyCursor
-	err := w.rows(slice, func(r row) error {
+	err := w.forEachRow(slice, func(r row) error {
 		k := keyCursor{r.str(0), r.str(1)}
 		at = append(at, k)
 		if r.int(2) != 0 {
 			over = append(over, k)
 		}
 		return nil
-	}, micros(w.now), w.trim.tenant, w.trim.key, int64(trimSlice))
+	}, toMicros(w.now), w.trim.tenant, w.trim.key, int64(trimSlice))
 	if err != nil {
 		return fmt.Errorf("find expired idempotency keys: %w", err)
 	}

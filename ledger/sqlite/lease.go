@@ -17,7 +17,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 		return nil, nil
 	}
 	var out []notifier.Leased
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		out, err = w.leaseDue(lane, limit, owner)
 		return err
 	})
@@ -32,7 +32,7 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
 				n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, q.reason, d.redrive_of + 1
-			FROM queue q INDEXED BY queue_due CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
+			FROM queue q INDEXED BY queue_due CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 			WHERE q.state = 'pending' AND q.lane = ? AND q.due <= ? AND q.expires_at > ?
 			ORDER BY q.due, q.nid, q.ch LIMIT ?`
 		take = `UPDATE queue SET state = 'leased', reason = '', timed = 0, fence = fence + 1, permit_fence = NULL, owner = ?, ended = '',
@@ -42,13 +42,13 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 	if err != nil {
 		return nil, err
 	}
-	now := micros(w.now)
+	now := toMicros(w.now)
 	var out []notifier.Leased
 	var terms []int64
 	var caps []string
-	err = w.rows(due, func(r row) error {
+	err = w.forEachRow(due, func(r row) error {
 		w.moved[queueGroup{id, notifier.StatePending, notifier.Reason(r.str(20))}]--
-		d, err := leased(r, lane)
+		d, err := scanLeased(r, lane)
 		out, terms, caps = append(out, d), append(terms, r.int(7)), append(caps, r.str(8))
 		return err
 	}, id, now, now, int64(limit))
@@ -60,7 +60,7 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 		if d.Terms, err = w.termsFor(terms[i], caps[i]); err != nil {
 			return nil, err
 		}
-		n, err := w.exec(take, string(owner), now, micros(w.now.Add(d.Terms.Lease)), d.ID.Notification[:], int64(d.ID.Ordinal), d.Fence-1)
+		n, err := w.exec(take, string(owner), now, toMicros(w.now.Add(d.Terms.Lease)), d.ID.Notification[:], int64(d.ID.Ordinal), d.Fence-1)
 		if err != nil || n != 1 {
 			return nil, fmt.Errorf("lease %v: %w", d.ID, orMissing(err))
 		}
@@ -74,8 +74,8 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 	return out, w.markCancelled(out)
 }
 
-// leased decodes a row of the lease query, except for its terms.
-func leased(r row, lane notifier.Lane) (notifier.Leased, error) {
+// scanLeased decodes a row of the lease query, except for its terms.
+func scanLeased(r row, lane notifier.Lane) (notifier.Leased, error) {
 	d := notifier.Leased{
 		Fence: r.int(2) + 1, Tries: int(r.int(3)), Maybe: int(r.int(4)), Fails: int(r.int(5)),
 		Delivery: notifier.Delivery{
@@ -85,7 +85,7 @@ func leased(r row, lane notifier.Lane) (notifier.Leased, error) {
 			Order: notifier.Order(r.str(18)), AcceptedAt: r.time(19),
 		},
 	}
-	d.RedriveOf = redriveOf(d.ID, r.int(21))
+	d.RedriveOf = originalDeliveryID(d.ID, r.int(21))
 	if err := json.Unmarshal([]byte(r.str(9)), &d.Address); err != nil {
 		return d, fmt.Errorf("decode the address of %v: %w", d.ID, err)
 	}
@@ -100,7 +100,7 @@ func (l *Ledger) Renew(ctx context.Context, owner notifier.Owner, holds []notifi
 		return nil, nil
 	}
 	out := make([]bool, len(holds))
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		for i, h := range holds {
 			if out[i], err = w.renewLease(owner, h); err != nil {
 				return fmt.Errorf("renew the lease of %v: %w", h.ID, err)
@@ -121,7 +121,7 @@ func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error)
 		extend = `UPDATE queue SET lease_until = ? WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND state = 'leased'`
 	)
 	nid, ch := h.ID.Notification[:], int64(h.ID.Ordinal)
-	r, err := w.first(mine, nid, ch, h.Fence, string(owner))
+	r, err := w.queryRow(mine, nid, ch, h.Fence, string(owner))
 	if err != nil || r == nil {
 		return false, err
 	}
@@ -129,7 +129,7 @@ func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	n, err := w.exec(extend, micros(w.now.Add(t.Lease)), nid, ch, h.Fence, string(owner))
+	n, err := w.exec(extend, toMicros(w.now.Add(t.Lease)), nid, ch, h.Fence, string(owner))
 	return n == 1, err
 }
 
@@ -164,11 +164,11 @@ func (w *writer) grantPermit(owner notifier.Owner, p *notifier.Permit) (bool, er
 		granted = `SELECT 1 FROM queue WHERE nid = ? AND ch = ? AND permit_fence = ? AND owner = ? AND state = 'sending'
 			AND cancel = '' AND expires_at > ? AND lease_until > ?`
 	)
-	nid, ch, now := p.ID.Notification[:], int64(p.ID.Ordinal), micros(w.now)
-	n, err := w.exec(grant, micros(w.now.Add(p.For)), nid, ch, p.Fence, string(owner), now)
+	nid, ch, now := p.ID.Notification[:], int64(p.ID.Ordinal), toMicros(w.now)
+	n, err := w.exec(grant, toMicros(w.now.Add(p.For)), nid, ch, p.Fence, string(owner), now)
 	if err != nil || n == 1 {
 		return n == 1, err
 	}
-	r, err := w.first(granted, nid, ch, p.Fence, string(owner), now, now)
+	r, err := w.queryRow(granted, nid, ch, p.Fence, string(owner), now, now)
 	return r != nil, err
 }

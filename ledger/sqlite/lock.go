@@ -112,7 +112,7 @@ func lockSidecar(path string) (*os.File, error) {
 		return nil, fmt.Errorf("lock ledger %q: %w", path, err)
 	}
 	if !ok {
-		who := holder(f)
+		who := describeLockHolder(f)
 		f.Close()
 		return nil, fmt.Errorf("%w: %s has %q open; stop that process, or use a separate ledger (ledger: sqlite:other.db)", ErrLocked, who, path)
 	}
@@ -128,7 +128,7 @@ func writeAt(f *os.File, s string) error {
 	return err
 }
 
-func holder(f *os.File) string {
+func describeLockHolder(f *os.File) string {
 	b, err := io.ReadAll(io.LimitReader(f, 20))
 	pid := strings.TrimSpace(string(b))
 	if _, bad := strconv.Atoi(pid); err != nil || bad != nil {

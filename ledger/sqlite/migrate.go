@@ -30,7 +30,7 @@ func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error)
 			err = errors.Join(err, undo)
 		}
 	}()
-	v, err := c.first("PRAGMA user_version")
+	v, err := c.queryRow("PRAGMA user_version")
 	if err != nil {
 		return "", fmt.Errorf("read the schema's version: %w", err)
 	}
@@ -66,10 +66,10 @@ func ledgerID(c *conn, now time.Time) (string, error) {
 	rand.Read(b[:])
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	fresh := fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:])
-	if _, err := c.exec(insert, fresh, micros(now)); err != nil {
+	if _, err := c.exec(insert, fresh, toMicros(now)); err != nil {
 		return "", err
 	}
-	r, err := c.first(`SELECT ledger_id FROM meta WHERE one = 1`)
+	r, err := c.queryRow(`SELECT ledger_id FROM meta WHERE one = 1`)
 	if err != nil {
 		return "", err
 	}
@@ -83,7 +83,7 @@ func linkSecret(c *conn) ([]byte, error) {
 	if _, err := c.exec(`INSERT INTO link_secret (one, secret) VALUES (1, ?) ON CONFLICT DO NOTHING`, fresh); err != nil {
 		return nil, err
 	}
-	r, err := c.first(`SELECT secret FROM link_secret WHERE one = 1`)
+	r, err := c.queryRow(`SELECT secret FROM link_secret WHERE one = 1`)
 	if err != nil {
 		return nil, err
 	}

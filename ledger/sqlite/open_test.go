@@ -115,7 +115,7 @@ func createNewerSchema(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = l.write(t.Context(), func(w *writer) error {
+	err = l.writeAndWait(t.Context(), func(w *writer) error {
 		_, err := w.exec("PRAGMA user_version = 99")
 		return err
 	})
@@ -165,25 +165,25 @@ func runAllTransitions(t *testing.T, l *Ledger) {
 	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	s, err := l.Accept(t.Context(), []notifier.Intent{in, in, newIntent("other")})
-	must(t, err)
+	requireNoError(t, err)
 	leased, err := l.Lease(t.Context(), in.Deliveries[0].Lane, 1, "me")
-	must(t, err)
+	requireNoError(t, err)
 	first, second := s[0].Leased[0].Hold(), leased[0].Hold()
 	_, err = l.Renew(t.Context(), "me", []notifier.Hold{first})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Permit(t.Context(), "me", []notifier.Permit{{Hold: first}})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Return(t.Context(), "me", []notifier.Return{{Hold: first, Record: true}, {Hold: first}})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: second, State: notifier.StateSent}, {Hold: second, State: notifier.StateSent}})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Cancel(t.Context(), "shop", []notifier.DeliveryID{first.ID, second.ID}, notifier.ReasonCaller)
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Sweep(t.Context(), 10, true)
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Expire(t.Context(), 10)
-	must(t, err)
-	must(t, l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: first}}))
+	requireNoError(t, err)
+	requireNoError(t, l.Witness(t.Context(), "me", []notifier.Evidence{{Hold: first}}))
 	runOperatorActions(t, l)
 }
 
@@ -193,24 +193,24 @@ func runOperatorActions(t *testing.T, l *Ledger) notifier.Redriven {
 	dead := newIntent("dead")
 	dead.Deliveries[0].Content = notifier.Content(`{}`)
 	s, err := l.Accept(t.Context(), []notifier.Intent{dead, newIntent("unknown")})
-	must(t, err)
+	requireNoError(t, err)
 	leased, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me")
-	must(t, err)
+	requireNoError(t, err)
 	for i := range leased {
 		end := notifier.Completion{Hold: leased[i].Hold(), State: notifier.StateDead}
 		if leased[i].ID.Notification == s[1].ID {
 			end.State = notifier.StateUnknown
 		}
 		_, err := l.Complete(t.Context(), "me", []notifier.Completion{end})
-		must(t, err)
+		requireNoError(t, err)
 	}
 	by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "ann"}
 	_, err = l.Resolve(t.Context(), "shop", notifier.Resolution{ID: notifier.DeliveryID{Notification: s[1].ID}, Force: true})
-	must(t, err)
+	requireNoError(t, err)
 	made, err := l.Redrive(t.Context(), "shop", notifier.Redrive{ID: notifier.DeliveryID{Notification: s[0].ID}})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.CancelFor(t.Context(), "shop", []notifier.DeliveryID{made.ID}, by)
-	must(t, err)
+	requireNoError(t, err)
 	return made
 }
 
@@ -219,12 +219,12 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent("a"), newIntent("b")})
-	must(t, err)
+	requireNoError(t, err)
 	before, err := l.Notification(t.Context(), "shop", stored[0].ID)
-	must(t, err)
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, err)
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		for _, undo := range []string{`DROP INDEX outcome_state`, `DROP INDEX outcome_reason`, `DROP INDEX evidence_kind`, `DROP INDEX evidence_reason`,
 			`DROP TABLE directory`, `DROP TABLE tally`, `DROP TABLE tally_added`, `ALTER TABLE delivery DROP COLUMN redrive_of`, `ALTER TABLE evidence DROP COLUMN person`,
 			`ALTER TABLE evidence DROP COLUMN why`, `PRAGMA user_version = 6`} {
@@ -234,11 +234,11 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 		}
 		return nil
 	}))
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 	l, err = Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	after, err := l.Notification(t.Context(), "shop", stored[0].ID)
-	must(t, err)
+	requireNoError(t, err)
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("read after the migration (-before +after):\n%s", diff)
 	}
@@ -248,16 +248,16 @@ func TestOpen_MigratesOperatorActions(t *testing.T) {
 	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
 	}
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 }
 
 // No frequent statement scans a table. The sweep scans only the partial index of leased rows.
 func TestStatements_NoneScansATable(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	runAllTransitions(t, l)
 	plans := 0
-	err := l.write(t.Context(), func(w *writer) error {
+	err := l.writeAndWait(t.Context(), func(w *writer) error {
 		var texts []string
 		for text := range w.stmts {
 			texts = append(texts, text)
@@ -275,13 +275,13 @@ func TestStatements_NoneScansATable(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, err)
+	requireNoError(t, err)
 	if plans < 20 {
 		t.Errorf("only %d steps were looked at", plans)
 	}
 }
 
-func must(t *testing.T, err error) {
+func requireNoError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -300,7 +300,7 @@ func (w *writer) queryWithNulls(text string, each func(row)) error {
 		}
 	}
 	args := make([]any, count)
-	return w.rows(text, func(r row) error {
+	return w.forEachRow(text, func(r row) error {
 		each(r)
 		return nil
 	}, args...)

@@ -19,12 +19,12 @@ func (l *Ledger) ToSettle(ctx context.Context, tenant string) ([]notifier.ToSett
 	const (
 		group = `SELECT type, channel, account, reason, finished_at / ?, count(*), min(finished_at) FROM (
 			SELECT n.type, l.channel, l.account, o.reason, o.finished_at FROM outcome o INDEXED BY outcome_state
-				CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
+				CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN delivery d ON d.d = o.d CROSS JOIN lane l ON l.id = d.lane
 			WHERE o.state = ? AND o.state <> 'sent' AND n.tenant = ? AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch AND `
 		newest = `) ORDER BY o.nid DESC LIMIT ?) GROUP BY 1, 2, 3, 4, 5`
 	)
 	all, err := ledger.ToSettle(func(state notifier.State, handled string, most int) (out []notifier.ToSettle, err error) {
-		err = query(ctx, l.reads, group+handled+newest, func(scan func(...any) error) error {
+		err = queryEachRow(ctx, l.reads, group+handled+newest, func(scan func(...any) error) error {
 			var s notifier.ToSettle
 			var hour, oldest int64
 			err := scan(&s.Type, &s.Channel, &s.Account, &s.Reason, &hour, &s.Count, &oldest)
@@ -58,7 +58,7 @@ func (l *Ledger) Content(ctx context.Context, tenant string, id notifier.Deliver
 // even if they are secret. It is meant for the delivery engine.
 func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.DeliveryID) (*notifier.Delivery, error) {
 	const find = `SELECT d.address, d.effect_key, d.content, t.json FROM (SELECT d, ch FROM queue WHERE nid = ? AND ch = ? UNION ALL SELECT d, ch FROM outcome WHERE nid = ? AND ch = ?) q
-		CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
+		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN delivery d ON d.d = q.d CROSS JOIN terms t ON t.id = d.terms WHERE n.tenant = ?`
 	var address, effectKey, c, encodedTerms []byte
 	err := l.reads.QueryRowContext(ctx, find, id.Notification[:], id.Ordinal, id.Notification[:], id.Ordinal, tenant).Scan(&address, &effectKey, &c, &encodedTerms)
 	switch {

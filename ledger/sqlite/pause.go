@@ -18,7 +18,7 @@ const pauseActiveSQL = `p.released = 0 AND p.resumed_at = 0 AND (p.until = 0 OR 
 // Pause creates a pause and sets its ID and Since. If an identical pause is active, it
 // returns that one, so retries and concurrent calls are safe.
 func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, error) {
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		p, err = w.insertPause(p)
 		return err
 	})
@@ -35,8 +35,8 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 		insert = `INSERT INTO pause (id, type, channel, account, tenant, ord, cause, why, placed_by, since, until, resumed_at, released)
 			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0)`
 	)
-	channel, order, cause, until := string(p.Channel), string(p.Order), string(p.Cause), micros(p.Until)
-	r, err := w.first(same, p.Type, channel, p.Account, p.Tenant, order, cause, until, micros(w.now))
+	channel, order, cause, until := string(p.Channel), string(p.Order), string(p.Cause), toMicros(p.Until)
+	r, err := w.queryRow(same, p.Type, channel, p.Account, p.Tenant, order, cause, until, toMicros(w.now))
 	if err != nil {
 		return p, fmt.Errorf("check for an existing entry: %w", err)
 	}
@@ -44,7 +44,7 @@ func (w *writer) insertPause(p notifier.Pause) (notifier.Pause, error) {
 		return w.scanPause(r), nil
 	}
 	p.ID, p.Since, p.Until = notifier.PauseID(w.ids.nextID(w.now)), w.now, fromMicros(until)
-	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, micros(w.now), until)
+	_, err = w.exec(insert, p.ID, p.Type, channel, p.Account, p.Tenant, order, cause, p.Why, p.By, toMicros(w.now), until)
 	return p, err
 }
 
@@ -66,17 +66,17 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 		end   = `UPDATE pause AS p SET resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
 		again = `UPDATE pause SET resumed_at = CASE resumed_at WHEN 0 THEN ? ELSE resumed_at END, released = 0 WHERE id = ?`
 	)
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		l.releaseScan.resumes.Add(1)
-		n, err := w.exec(end, micros(w.now), by, why, id, micros(w.now))
+		n, err := w.exec(end, toMicros(w.now), by, why, id, toMicros(w.now))
 		if err != nil {
 			return err
 		}
 		ended = n > 0
-		if _, err := w.exec(again, micros(w.now), id); err != nil {
+		if _, err := w.exec(again, toMicros(w.now), id); err != nil {
 			return err
 		}
-		r, err := w.first(find, id)
+		r, err := w.queryRow(find, id)
 		switch {
 		case err != nil:
 			return err
@@ -95,7 +95,7 @@ func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pau
 // Pauses returns the active pauses, oldest first.
 func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	const list = `SELECT ` + pauseColumns + ` FROM pause p WHERE ` + pauseActiveSQL + ` ORDER BY p.since, p.id`
-	return l.listPauses(ctx, list, micros(l.now()))
+	return l.listPauses(ctx, list, toMicros(l.now()))
 }
 
 // maxEndedPauses limits the result of PausesEnded.
@@ -108,12 +108,12 @@ func (l *Ledger) PausesEnded(ctx context.Context, since time.Time) ([]notifier.P
 		over = `CASE WHEN p.until > 0 AND (p.resumed_at = 0 OR p.until < p.resumed_at) THEN p.until ELSE p.resumed_at END`
 		list = `SELECT ` + pauseColumns + ` FROM pause p WHERE NOT (` + pauseActiveSQL + `) AND ` + over + ` >= ? ORDER BY ` + over + ` DESC, p.id LIMIT ?`
 	)
-	return l.listPauses(ctx, list, micros(l.now()), micros(since), int64(maxEndedPauses))
+	return l.listPauses(ctx, list, toMicros(l.now()), toMicros(since), int64(maxEndedPauses))
 }
 
 func (l *Ledger) listPauses(ctx context.Context, list string, args ...any) (out []notifier.Pause, err error) {
 	now := l.now()
-	err = query(ctx, l.reads, list, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
 		var p notifier.Pause
 		var since, until, resumed int64
 		err := scan(&p.ID, &p.Type, &p.Channel, &p.Account, &p.Tenant, &p.Order, &p.Cause, &p.Why, &p.By, &since, &until, &resumed, &p.EndedBy, &p.EndedWhy)

@@ -48,12 +48,12 @@ func (l *Ledger) releasePaused(ctx context.Context) error {
 	defer p.mu.Unlock()
 	resumes := p.resumes.Load()
 	var ended []string
-	err := query(ctx, l.reads, over, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, l.reads, over, func(scan func(...any) error) error {
 		var id string
 		err := scan(&id)
 		ended = append(ended, id)
 		return err
-	}, micros(l.now()))
+	}, toMicros(l.now()))
 	if err != nil || len(ended) == 0 {
 		p.ended = nil
 		return err
@@ -76,14 +76,14 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 		within = `q.timed AND q.reason = 'paused' AND (q.nid, q.ch) > (?, ?)`
 		end    = `SELECT q.nid, q.ch FROM ` + paused + ` WHERE ` + within + ` ORDER BY q.nid, q.ch LIMIT 1 OFFSET ?`
 		find   = `SELECT q.nid, q.ch, q.lane
-			FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` CROSS JOIN lane l ON l.id = q.lane
+			FROM ` + paused + ` CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` CROSS JOIN lane l ON l.id = q.lane
 			WHERE ` + within + ` AND (q.nid, q.ch) <= (?, ?) AND q.due > ? AND NOT EXISTS (SELECT 1 FROM pause p WHERE ` + pauseActiveSQL + `
 				AND p.type IN ('', n.type) AND p.channel IN ('', l.channel) AND p.account IN ('', l.account)
 				AND p.tenant IN ('', n.tenant) AND p.ord IN ('', n.ord))
 			LIMIT ?`
 	)
 	nid, ch, last := []byte{0xff}, int64(0), true
-	err = query(ctx, l.reads, end, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, end, func(scan func(...any) error) error {
 		last = false
 		return scan(&nid, &ch)
 	}, p.nid, p.ch, int64(releaseWindow-1))
@@ -91,8 +91,8 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 		return false, fmt.Errorf("scan paused deliveries: %w", err)
 	}
 	var free []releasable
-	now := micros(l.now())
-	err = query(ctx, l.reads, find, func(scan func(...any) error) error {
+	now := toMicros(l.now())
+	err = queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
 		var w releasable
 		err := scan(&w.nid, &w.ch, &w.lane)
 		free = append(free, w)
@@ -102,7 +102,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 		return false, fmt.Errorf("find deliveries to resume: %w", err)
 	}
 	if last || len(free) > 0 {
-		err = l.write(ctx, func(w *writer) error {
+		err = l.writeAndWait(ctx, func(w *writer) error {
 			if err := w.makeDue(free); err != nil || !last || len(free) == releaseSlice {
 				return err
 			}
@@ -126,7 +126,7 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 func (w *writer) makeDue(free []releasable) error {
 	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND timed AND reason = 'paused'`
 	for _, f := range free {
-		n, err := w.exec(due, micros(w.now), f.nid, f.ch)
+		n, err := w.exec(due, toMicros(w.now), f.nid, f.ch)
 		if err != nil {
 			return fmt.Errorf("reschedule deliveries: %w", err)
 		}

@@ -10,7 +10,7 @@ import (
 // A paused delivery is released within a few sweeps, even if another pause holds many more.
 func TestRelease_BesideALargePause(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	lane := newIntent("").Deliveries[0].Lane
 	var ids []notifier.DeliveryID
 	var pauses []notifier.Pause
@@ -18,17 +18,17 @@ func TestRelease_BesideALargePause(t *testing.T) {
 		in := newIntent(typ)
 		in.Type = typ
 		_, err := l.Accept(t.Context(), []notifier.Intent{in})
-		must(t, err)
+		requireNoError(t, err)
 		leased, err := l.Lease(t.Context(), lane, 1, "me")
-		must(t, err)
+		requireNoError(t, err)
 		_, err = l.Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}})
-		must(t, err)
+		requireNoError(t, err)
 		p, err := l.Pause(t.Context(), notifier.Pause{Type: typ})
-		must(t, err)
+		requireNoError(t, err)
 		ids, pauses = append(ids, leased[0].ID), append(pauses, p)
 	}
 	// Add 30,000 deliveries of the first type, which all sort before the second.
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		_, err := w.exec(`WITH RECURSIVE i(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM i WHERE n < 30000)
 			INSERT INTO queue SELECT CAST(printf('%016d', i.n) AS BLOB), q.ch, q.d, q.lane, q.ord, q.capped, q.state, q.reason, q.timed, q.fence, q.permit_fence,
 				q.owner, q.ended, q.leased_at, q.lease_until, q.due, q.expires_at, q.tries, q.maybe, q.fails, q.cancel
@@ -36,8 +36,8 @@ func TestRelease_BesideALargePause(t *testing.T) {
 		return err
 	}))
 	waits := func() (n int64) {
-		must(t, l.write(t.Context(), func(w *writer) error {
-			r, err := w.first(`SELECT count(*) FROM queue WHERE reason = 'paused'`)
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			r, err := w.queryRow(`SELECT count(*) FROM queue WHERE reason = 'paused'`)
 			n = r.int(0)
 			return err
 		}))
@@ -45,20 +45,20 @@ func TestRelease_BesideALargePause(t *testing.T) {
 	}
 	for i, want := range []int64{30_001, 0} {
 		_, _, err := l.Resume(t.Context(), pauses[1-i].ID, "ann", "")
-		must(t, err)
+		requireNoError(t, err)
 		sweeps := 0
 		for ; waits() > want; sweeps++ {
 			if sweeps == 100 {
 				t.Fatalf("after %d sweeps %d wait, want %d", sweeps, waits(), want)
 			}
 			_, err := l.Sweep(t.Context(), 100, false)
-			must(t, err)
+			requireNoError(t, err)
 		}
 		t.Logf("%d sweeps", sweeps)
 	}
 	for range 100 { // the scan must also finish
 		_, err := l.Sweep(t.Context(), 100, false)
-		must(t, err)
+		requireNoError(t, err)
 		if l.releaseScan.ended == nil {
 			return
 		}

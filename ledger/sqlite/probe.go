@@ -16,7 +16,7 @@ func (l *Ledger) Probe(ctx context.Context) error {
 		write  = `INSERT INTO probe (n, filler) VALUES ((SELECT coalesce(max(n), 0) + 1 FROM probe), zeroblob(?))`
 		forget = `DELETE FROM probe WHERE n < (SELECT max(n) FROM probe)`
 	)
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		changed := w.changed
 		defer func() { w.changed = changed }()
 		if _, err := w.exec(write, int64(probeBytes)); err != nil {

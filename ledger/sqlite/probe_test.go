@@ -14,15 +14,15 @@ import (
 // Probe fails like Accept when the disk is full. max_page_count simulates that, with the same error.
 func TestProbe_FullDisk(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	grow := func(pages string) {
 		t.Helper()
-		must(t, l.write(t.Context(), func(w *writer) error {
-			_, err := w.first("PRAGMA max_page_count = " + pages)
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			_, err := w.queryRow("PRAGMA max_page_count = " + pages)
 			return err
 		}))
 	}
-	must(t, l.Probe(t.Context()))
+	requireNoError(t, l.Probe(t.Context()))
 	grow("1") // SQLite raises this to the current size
 	full := error(nil)
 	for i := 0; full == nil && i < 1000; i++ {
@@ -39,9 +39,9 @@ func TestProbe_FullDisk(t *testing.T) {
 		}
 	}
 	grow("1000000")
-	must(t, l.Probe(t.Context()))
+	requireNoError(t, l.Probe(t.Context()))
 	_, err := l.Accept(t.Context(), []notifier.Intent{newIntent("after")})
-	must(t, err)
+	requireNoError(t, err)
 	for _, wrong := range append(l.Check(t.Context()), l.CheckQueueCounts(t.Context())...) {
 		t.Errorf("check: %s", wrong)
 	}
@@ -50,20 +50,20 @@ func TestProbe_FullDisk(t *testing.T) {
 // Repeated probes neither grow the file nor count as commits.
 func TestProbe_LeavesNothing(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	pages := func() (n int64) {
-		must(t, l.write(t.Context(), func(w *writer) error {
-			r, err := w.first("PRAGMA page_count")
+		requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
+			r, err := w.queryRow("PRAGMA page_count")
 			n = r.int(0)
 			return err
 		}))
 		return n
 	}
-	must(t, l.Probe(t.Context()))
-	must(t, l.Probe(t.Context()))
+	requireNoError(t, l.Probe(t.Context()))
+	requireNoError(t, l.Probe(t.Context()))
 	before, commits := pages(), l.Commits()
 	for range 50 {
-		must(t, l.Probe(t.Context()))
+		requireNoError(t, l.Probe(t.Context()))
 	}
 	if got := pages(); got != before {
 		t.Errorf("got %d pages after 50 probes, want %d", got, before)
@@ -79,8 +79,8 @@ func TestProbe_FileMoved(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ledger.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
-	t.Cleanup(func() { must(t, l.Close()) })
+	requireNoError(t, err)
+	t.Cleanup(func() { requireNoError(t, l.Close()) })
 	refused := func() bool { return l.Probe(t.Context()) != nil }
 	await := func(what string, cond func() bool) {
 		t.Helper()
@@ -90,15 +90,15 @@ func TestProbe_FileMoved(t *testing.T) {
 			}
 		}
 	}
-	for name, replace := range map[string]func(){"gone": func() {}, "another": func() { must(t, os.WriteFile(path, nil, 0o600)) }} {
-		must(t, l.Probe(t.Context()))
-		must(t, os.Rename(path, path+".old"))
+	for name, replace := range map[string]func(){"gone": func() {}, "another": func() { requireNoError(t, os.WriteFile(path, nil, 0o600)) }} {
+		requireNoError(t, l.Probe(t.Context()))
+		requireNoError(t, os.Rename(path, path+".old"))
 		replace()
 		await(name+": no writes", refused)
 		if _, err := l.Accept(t.Context(), []notifier.Intent{newIntent(name)}); err == nil || !strings.Contains(err.Error(), "moved or removed") {
 			t.Errorf("%s: got %v, want that the ledger was moved", name, err)
 		}
-		must(t, os.Rename(path+".old", path))
-		must(t, l.Probe(t.Context()))
+		requireNoError(t, os.Rename(path+".old", path))
+		requireNoError(t, l.Probe(t.Context()))
 	}
 }

@@ -34,11 +34,11 @@ func orMissing(err error) error {
 	return err
 }
 
-func idOf(b []byte) (id notifier.ID) {
+func idFromBytes(b []byte) (id notifier.ID) {
 	copy(id[:], b)
 	return id
 }
 
 func deliveryID(nid []byte, ch int64) notifier.DeliveryID {
-	return notifier.DeliveryID{Notification: idOf(nid), Ordinal: uint16(ch)}
+	return notifier.DeliveryID{Notification: idFromBytes(nid), Ordinal: uint16(ch)}
 }

@@ -38,7 +38,7 @@ func (c *queueCounter) start(db *sql.DB) error {
 	ctx, stop := context.WithCancel(context.Background())
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err == nil {
-		err = query(ctx, tx, snapshot, func(func(...any) error) error { return nil })
+		err = queryEachRow(ctx, tx, snapshot, func(func(...any) error) error { return nil })
 	}
 	if err != nil {
 		stop()
@@ -58,7 +58,7 @@ func (c *queueCounter) stopCounting() {
 func (c *queueCounter) countRows(ctx context.Context, tx *sql.Tx) {
 	const count = `SELECT lane, CASE state WHEN 'pending' THEN 'pending' ELSE 'sending' END, reason, count(*) FROM queue GROUP BY 1, 2, 3`
 	defer close(c.counted)
-	c.err = query(ctx, tx, count, func(scan func(...any) error) error {
+	c.err = queryEachRow(ctx, tx, count, func(scan func(...any) error) error {
 		var k queueGroup
 		var n int64
 		if err := scan(&k.lane, &k.state, &k.reason, &n); err != nil {
@@ -85,8 +85,8 @@ func (c *queueCounter) add(changes map[queueGroup]int64) {
 	}
 }
 
-// now waits for the initial count and returns a copy of the counts.
-func (c *queueCounter) now(ctx context.Context) (map[queueGroup]int64, error) {
+// currentCounts waits for the initial count and returns a copy of the counts.
+func (c *queueCounter) currentCounts(ctx context.Context) (map[queueGroup]int64, error) {
 	select {
 	case <-c.counted:
 	case <-ctx.Done():

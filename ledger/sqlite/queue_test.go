@@ -16,36 +16,36 @@ func TestOpen_MigratesLeaseIndex(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	accept := func(key string, leases int) notifier.Stored {
 		in := newIntent(key)
 		in.Order, in.Lease = notifier.OrderClaimFirst, notifier.FirstLease{Owner: "me", Count: leases}
 		stored, err := l.Accept(t.Context(), []notifier.Intent{in})
-		must(t, err)
+		requireNoError(t, err)
 		return stored[0]
 	}
 	giveBack := func(s notifier.Stored, after time.Duration) {
 		_, err := l.Return(t.Context(), "me", []notifier.Return{{Hold: s.Leased[0].Hold(), After: after}})
-		must(t, err)
+		requireNoError(t, err)
 	}
 	leased, permitted, again := accept("leased", 1), accept("permitted", 1), accept("leased again", 1)
 	_, err = l.Permit(t.Context(), "me", []notifier.Permit{{Hold: permitted.Leased[0].Hold(), For: time.Minute}})
-	must(t, err)
+	requireNoError(t, err)
 	giveBack(again, 0)
 	_, err = l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 1, "me")
-	must(t, err)
+	requireNoError(t, err)
 	giveBack(accept("returned", 1), time.Hour)
 	accept("waiting", 0)
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(`DROP INDEX queue_open; CREATE INDEX queue_open ON queue (lease_until) WHERE state <> 'pending'; PRAGMA user_version = 9`)
 	}))
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 
 	l, err = Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	defer l.Close()
 	swept, err := l.Sweep(t.Context(), 10, true)
-	must(t, err)
+	requireNoError(t, err)
 	got := make(map[notifier.ID]notifier.State)
 	for _, s := range swept {
 		got[s.ID.Notification] = s.State

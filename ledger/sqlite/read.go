@@ -14,7 +14,7 @@ import (
 // Notification returns a tenant's notification with all its deliveries and
 // attempts, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Notification(ctx context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
-	const where = `n.n = coalesce((SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = ? LIMIT 1), (SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = ? LIMIT 1))
+	const where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ? LIMIT 1), (SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ? LIMIT 1))
 		AND n.tenant = ?`
 	return l.readNotification(ctx, where, id[:], id[:], tenant)
 }
@@ -51,8 +51,8 @@ func (l *Ledger) readNotification(ctx context.Context, where string, args ...any
 	if err != nil {
 		return nil, fmt.Errorf("read a notification: %w", err)
 	}
-	n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = idOf(nid), fromMicros(acceptedAt), fromMicros(sendAt), fromMicros(expireAt)
-	t := timeline{tx: tx, now: micros(l.now()), id: n.ID}
+	n.ID, n.AcceptedAt, n.SendAt, n.ExpiresAt = idFromBytes(nid), fromMicros(acceptedAt), fromMicros(sendAt), fromMicros(expireAt)
+	t := timeline{tx: tx, now: toMicros(l.now()), id: n.ID}
 	if err = t.read(ctx, first, deliveries); err == nil {
 		err = t.records.Show(n)
 	}
@@ -66,8 +66,8 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// query runs a query and calls each with a scan function for every row.
-func query(ctx context.Context, q querier, text string, each func(scan func(...any) error) error, args ...any) error {
+// queryEachRow runs a query and calls each with a scan function for every row.
+func queryEachRow(ctx context.Context, q querier, text string, each func(scan func(...any) error) error, args ...any) error {
 	rows, err := q.QueryContext(ctx, text, args...)
 	if err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 // or terms, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
 	const (
-		where = `n.n = coalesce((SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = ? AND q.ch = ?),
-			(SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = ? AND o.ch = ?))`
+		where = `n.n = coalesce((SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = ? AND q.ch = ?),
+			(SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = ? AND o.ch = ?))`
 		facts = `SELECT d.address, l.priority FROM delivery d CROSS JOIN lane l ON l.id = d.lane
 			WHERE d.d = coalesce((SELECT d FROM queue WHERE nid = ? AND ch = ?), (SELECT d FROM outcome WHERE nid = ? AND ch = ?))`
 	)
@@ -41,8 +41,8 @@ func (l *Ledger) KeepReceipt(ctx context.Context, r notifier.Receipt) error {
 	if err != nil {
 		return fmt.Errorf("encode a receipt: %w", err)
 	}
-	err = l.write(ctx, func(w *writer) error {
-		_, err := w.exec(insert, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID, string(body), micros(w.now))
+	err = l.writeAndWait(ctx, func(w *writer) error {
+		_, err := w.exec(insert, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID, string(body), toMicros(w.now))
 		return err
 	})
 	if err != nil {
@@ -59,9 +59,9 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 			OR EXISTS (SELECT 1 FROM outcome o WHERE o.nid = r.nid AND o.ch = r.ch) ORDER BY r.at LIMIT ?`
 		old = `DELETE FROM receipt WHERE at <= ?`
 	)
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		found = nil
-		err := w.rows(match, func(row row) error {
+		err := w.forEachRow(match, func(row row) error {
 			var r notifier.Receipt
 			err := json.Unmarshal([]byte(row.str(0)), &r)
 			found = append(found, r)
@@ -70,7 +70,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 		if err != nil {
 			return err
 		}
-		n, err := w.exec(old, micros(w.now.Add(-keep)))
+		n, err := w.exec(old, toMicros(w.now.Add(-keep)))
 		givenUp = int(n)
 		return err
 	})
@@ -83,7 +83,7 @@ func (l *Ledger) KeptReceipts(ctx context.Context, keep time.Duration, limit int
 // DropReceipt deletes a stored receipt after it has been processed.
 func (l *Ledger) DropReceipt(ctx context.Context, r notifier.Receipt) error {
 	const drop = `DELETE FROM receipt WHERE nid = ? AND ch = ? AND kind = ? AND message = ?`
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		_, err := w.exec(drop, r.Delivery.Notification[:], int64(r.Delivery.Ordinal), string(r.Kind()), r.ProviderID)
 		return err
 	})

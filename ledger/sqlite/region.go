@@ -13,7 +13,7 @@ func (l *Ledger) BindRegion(ctx context.Context, name string) (recorded string, 
 		find   = `SELECT coalesce((SELECT name FROM region), '')`
 	)
 	if name != "" {
-		err := l.write(ctx, func(w *writer) error {
+		err := l.writeAndWait(ctx, func(w *writer) error {
 			_, err := w.exec(insert, name)
 			return err
 		})

@@ -32,7 +32,7 @@ const lastEnd = `iif(EXISTS (SELECT 1 FROM queue WHERE nid = ?1), ?2, (SELECT ma
 // ExpireContent erases the content of some notifications that finished at least keep ago. Call
 // it again while more is true.
 func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bool, err error) {
-	err = l.write(ctx, func(w *writer) (err error) {
+	err = l.writeAndWait(ctx, func(w *writer) (err error) {
 		more, err = w.runRetention(&retentionJob{"content", keep, lastEnd, (*writer).eraseContent})
 		return err
 	})
@@ -47,7 +47,7 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bool, err error) {
 	const idleSince = `max(` + lastEnd + `, coalesce((SELECT i.keep_until - ?3 FROM notification n
 		CROSS JOIN idem i ON i.tenant = n.tenant AND i.key = n.key AND i.n = n.n WHERE n.n = ` + itsNumber + `), 0))`
-	err = l.write(ctx, func(w *writer) (err error) {
+	err = l.writeAndWait(ctx, func(w *writer) (err error) {
 		if more, err = w.runRetention(&retentionJob{"records", keep, idleSince, (*writer).deleteRecords}); err != nil || more {
 			return err
 		}
@@ -73,11 +73,11 @@ func (w *writer) runRetention(job *retentionJob) (more bool, err error) {
 	}
 	inspect, overwritten := `SELECT `+job.idleSince+`, (SELECT length(data) FROM attachment WHERE nid = ?1), ?3`, int64(0)
 	for _, id := range ids {
-		r, err := w.first(inspect, id[:], micros(w.now), job.keep.Microseconds())
+		r, err := w.queryRow(inspect, id[:], toMicros(w.now), job.keep.Microseconds())
 		if err != nil {
 			return false, err
 		}
-		if since := r.int(0); since > micros(cutoff) || overwritten > retentionBytes {
+		if since := r.int(0); since > toMicros(cutoff) || overwritten > retentionBytes {
 			_, err = w.exec(postpone, job.name, since, id[:])
 		} else {
 			overwritten += r.int(1)
@@ -101,15 +101,15 @@ func (w *writer) takeRetentionBatch(job string, cutoff time.Time) (ids []notifie
 			SELECT job, since, nid FROM retention_deferred WHERE job = ? AND since <= ? LIMIT ?) RETURNING nid`
 	)
 	add := func(r row) error {
-		ids = append(ids, idOf(r.bytes(0)))
+		ids = append(ids, idFromBytes(r.bytes(0)))
 		return nil
 	}
 	end := ledger.Lowest(cutoff.UnixMilli())
-	if err = w.rows(fresh, add, job, end[:], int64(retentionBatch)); err == nil && len(ids) > 0 {
+	if err = w.forEachRow(fresh, add, job, end[:], int64(retentionBatch)); err == nil && len(ids) > 0 {
 		_, err = w.exec(advance, job, ids[len(ids)-1][:])
 	}
 	if err == nil {
-		err = w.rows(due, add, job, micros(cutoff), int64(retentionBatch))
+		err = w.forEachRow(due, add, job, toMicros(cutoff), int64(retentionBatch))
 	}
 	return ids, err
 }
@@ -133,7 +133,7 @@ func (w *writer) deleteRecords(id notifier.ID) error {
 func (w *writer) trimDirectory(cutoff time.Time) (deleted bool, err error) {
 	const oldest = `SELECT since FROM (SELECT since, until FROM directory WHERE page = 0 ORDER BY since LIMIT 1)
 		WHERE until < ? AND since < (SELECT max(since) FROM directory WHERE page = 0)`
-	r, err := w.first(oldest, cutoff.UnixMilli())
+	r, err := w.queryRow(oldest, cutoff.UnixMilli())
 	for page := int64(0); page <= ledger.TypesPage && r != nil && err == nil; page++ {
 		_, err = w.exec(`DELETE FROM directory WHERE page = ? AND since = ?`, page, r.int(0))
 	}

@@ -17,7 +17,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 		return nil, nil
 	}
 	out := make([]notifier.Settled, len(back))
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		for i := range back {
 			if out[i], err = w.returnDelivery(owner, &back[i]); err != nil {
 				return fmt.Errorf("return %v: %w", back[i].ID, err)
@@ -32,7 +32,7 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 }
 
 func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notifier.Settled, error) {
-	h, err := w.find(b.ID)
+	h, err := w.findQueueRow(b.ID)
 	if err != nil {
 		return notifier.Settled{}, err
 	}
@@ -56,16 +56,16 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 		}
 	}
 	if state == notifier.StatePending {
-		err := w.requeue(h, ledger.EndedReturned, reason, micros(w.now.Add(b.After)))
+		err := w.requeueDelivery(h, ledger.EndedReturned, reason, toMicros(w.now.Add(b.After)))
 		return notifier.Settled{Verdict: notifier.VerdictDone, State: state, Reason: reason}, err
 	}
-	err = w.finish(h, ledger.ClosedReturn, state, reason)
+	err = w.endDelivery(h, ledger.ClosedReturn, state, reason)
 	return notifier.Settled{Verdict: notifier.VerdictClosed, State: state, Reason: reason}, err
 }
 
 // findEarlierReturn distinguishes a retried Return (VerdictAlready) from one whose lease was lost
 // (VerdictFenced). h is the delivery's queue row, or nil if it is finished.
-func (w *writer) findEarlierReturn(owner notifier.Owner, b notifier.Hold, h *held) (notifier.Settled, error) {
+func (w *writer) findEarlierReturn(owner notifier.Owner, b notifier.Hold, h *queueRow) (notifier.Settled, error) {
 	const recorded = `SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND ended = 'returned'`
 	fenced := notifier.Settled{Verdict: notifier.VerdictFenced}
 	if h == nil {
@@ -78,7 +78,7 @@ func (w *writer) findEarlierReturn(owner notifier.Owner, b notifier.Hold, h *hel
 	if h.state == statePending && h.ended == ledger.EndedReturned && h.fence == b.Fence && h.owner == string(owner) {
 		return already, nil
 	}
-	r, err := w.first(recorded, b.ID.Notification[:], int64(b.ID.Ordinal), b.Fence, string(owner))
+	r, err := w.queryRow(recorded, b.ID.Notification[:], int64(b.ID.Ordinal), b.Fence, string(owner))
 	if err != nil || r == nil {
 		return fenced, err
 	}

@@ -12,12 +12,12 @@ import (
 // DueRoutes returns up to limit notifications that need Advance, most overdue first.
 func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, err error) {
 	const due = `SELECT nid FROM route WHERE due <= ? ORDER BY due LIMIT ?`
-	err = query(ctx, l.reads, due, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, due, func(scan func(...any) error) error {
 		var nid []byte
 		err := scan(&nid)
-		ids = append(ids, idOf(nid))
+		ids = append(ids, idFromBytes(nid))
 		return err
-	}, micros(l.now()), max(limit, 0))
+	}, toMicros(l.now()), max(limit, 0))
 	if err != nil {
 		return nil, fmt.Errorf("find due routes: %w", err)
 	}
@@ -32,7 +32,7 @@ func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Pause
 // AdvanceRoute applies the routing rules to a notification. It is idempotent and meant
 // for the delivery engine.
 func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
-	err = l.write(ctx, func(w *writer) error {
+	err = l.writeAndWait(ctx, func(w *writer) error {
 		result = route.Result{}
 		n, err := w.loadNotification(id)
 		if err != nil || n.Position.Hop == 0 && !o.Reopen {
@@ -53,7 +53,7 @@ type loaded struct {
 	route.Notification
 	// rows holds each delivery's row number, and queued its queue row if it is unfinished.
 	rows   []int64
-	queued []*held
+	queued []*queueRow
 }
 
 // loadNotification reads a notification for the rules of package route. It has no deliveries
@@ -63,12 +63,12 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 		position = `SELECT hop, deadline, due FROM route WHERE nid = ?`
 		columns  = `SELECT q.ch, q.d, d.terms, d.effect_key, d.send_at, d.redrive_of + 1, l.channel, l.account, l.priority, n.tenant, n.type, n.ord,
 			n.expires_at, d.content IS NULL, `
-		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + homeOfQueue + ` WHERE q.nid = ?`
+		joins = ` q CROSS JOIN delivery d ON d.d = q.d CROSS JOIN lane l ON l.id = d.lane CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ?`
 		list  = columns + `q.due, q.expires_at, 'pending', q.reason, '', '', 0, 0 FROM queue` + joins + ` UNION ALL ` + columns + `0, 0, q.state, q.reason,
 			q.attempt_reason, q.provider_id, q.finished_at, q.maybe + (q.called AND q.outcome IN ('sent', 'unknown')) FROM outcome` + joins + ` ORDER BY 1`
 	)
 	n := &loaded{Notification: route.Notification{ID: id}}
-	at, err := w.first(position, id[:])
+	at, err := w.queryRow(position, id[:])
 	if err != nil {
 		return nil, err
 	}
@@ -82,13 +82,13 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	var deliveries []*route.Delivery
 	var terms []int64
 	var providerIDs []string
-	err = w.rows(list, func(r row) error {
+	err = w.forEachRow(list, func(r row) error {
 		d := &route.Delivery{NoContent: r.int(13) != 0, Due: r.time(14), Delivery: notifier.Delivery{
 			ID: deliveryID(id[:], r.int(0)), EffectKey: r.str(3), SendAt: r.time(4),
 			Lane:   notifier.Lane{Channel: notifier.Channel(r.str(6)), Account: r.str(7), Priority: notifier.Priority(r.str(8))},
 			Tenant: r.str(9), Type: r.str(10), Order: notifier.Order(r.str(11)), ExpiresAt: r.time(15),
 		}}
-		d.RedriveOf, n.ExpiresAt = redriveOf(d.ID, r.int(5)), r.time(12)
+		d.RedriveOf, n.ExpiresAt = originalDeliveryID(d.ID, r.int(5)), r.time(12)
 		d.View = notifier.DeliveryState{State: notifier.State(r.str(16)), Reason: notifier.Reason(r.str(17)),
 			Cause: notifier.SuppressionCause(r.str(18)), EndedAt: r.time(20), PossibleEffects: int(r.int(21))}
 		deliveries, n.rows, terms, providerIDs = append(deliveries, d), append(n.rows, r.int(1)), append(terms, r.int(2)), append(providerIDs, r.str(19))
@@ -97,13 +97,13 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.queued = make([]*held, len(deliveries))
+	n.queued = make([]*queueRow, len(deliveries))
 	for i, d := range deliveries {
 		if d.Terms, err = w.termsFor(terms[i], ""); err != nil {
 			return nil, err
 		}
 		if !d.View.State.Finished() {
-			h, err := w.find(d.ID)
+			h, err := w.findQueueRow(d.ID)
 			if err != nil || h == nil {
 				return nil, orMissing(err)
 			}
@@ -119,7 +119,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) {
 	const find = `SELECT ch, kind, outcome, reason, provider_id, coalesce(nullif(started_at, 0), at), person FROM evidence WHERE nid = ? ORDER BY at`
 	evidence := map[uint16][]ledger.Word{}
-	err := w.rows(find, func(r row) error {
+	err := w.forEachRow(find, func(r row) error {
 		e := ledger.Word{Kind: notifier.EvidenceKind(r.str(1)), Reason: notifier.Reason(r.str(3)), Message: r.str(4), At: r.time(5), By: r.str(6)}
 		err := e.Outcome.UnmarshalText([]byte(r.str(2)))
 		evidence[uint16(r.int(0))] = append(evidence[uint16(r.int(0))], e)
@@ -135,7 +135,7 @@ func (w *writer) readEvidence(id notifier.ID) (map[uint16][]ledger.Word, error) 
 func (w *writer) storePlan(n *loaded, why string) error {
 	const flag = `UPDATE queue SET cancel = 'gave_up' WHERE nid = ? AND ch = ?`
 	for _, e := range n.Plan.End {
-		if err := w.finish(n.queued[e.ID.Ordinal], ledger.ClosedCancel, e.State, e.Reason); err != nil {
+		if err := w.endDelivery(n.queued[e.ID.Ordinal], ledger.ClosedCancel, e.State, e.Reason); err != nil {
 			return err
 		}
 	}
@@ -145,7 +145,7 @@ func (w *writer) storePlan(n *loaded, why string) error {
 		}
 	}
 	for _, d := range n.Plan.Start {
-		if err := w.requeue(n.queued[d.ID.Ordinal], "", d.View.Reason, micros(d.Due)); err != nil {
+		if err := w.requeueDelivery(n.queued[d.ID.Ordinal], "", d.View.Reason, toMicros(d.Due)); err != nil {
 			return err
 		}
 	}
@@ -170,15 +170,15 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
 	)
 	ch, of, reason := int64(d.ID.Ordinal), int64(d.RedriveOf.Ordinal), d.View.Reason
-	row := redrivenRow(home(original, of), ch)
-	if n, err := w.exec(insert, row, micros(d.SendAt), of, original); err != nil || n != 1 {
+	row := redrivenRow(parentNumber(original, of), ch)
+	if n, err := w.exec(insert, row, toMicros(d.SendAt), of, original); err != nil || n != 1 {
 		return fmt.Errorf("store the new delivery: %w", orMissing(err))
 	}
-	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), micros(d.Due), orNever(d.ExpiresAt), row)
+	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), toMicros(d.Due), orNever(d.ExpiresAt), row)
 	if err != nil || n != 1 {
 		return fmt.Errorf("queue the new delivery: %w", orMissing(err))
 	}
-	lane, err := w.first(`SELECT lane FROM delivery WHERE d = ?`, row)
+	lane, err := w.queryRow(`SELECT lane FROM delivery WHERE d = ?`, row)
 	if err != nil || lane == nil {
 		return fmt.Errorf("find the delivery's queue: %w", orMissing(err))
 	}
@@ -194,17 +194,17 @@ func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {
 	if at.Hop == 0 {
 		_, err = w.exec(remove, id[:])
 	} else {
-		_, err = w.exec(store, id[:], int64(at.Hop), micros(at.Deadline), micros(at.Due))
+		_, err = w.exec(store, id[:], int64(at.Hop), toMicros(at.Deadline), toMicros(at.Due))
 	}
 	return err
 }
 
 // wakeRoute makes the delivery's route due, if it has one.
-func (w *writer) wakeRoute(h *held) error {
+func (w *writer) wakeRoute(h *queueRow) error {
 	const wake = `UPDATE route SET due = min(due, ?) WHERE nid = ?`
 	t, err := w.termsFor(h.terms, "")
 	if err == nil && t.Hop > 0 {
-		_, err = w.exec(wake, micros(w.now), h.id.Notification[:])
+		_, err = w.exec(wake, toMicros(w.now), h.id.Notification[:])
 	}
 	return err
 }

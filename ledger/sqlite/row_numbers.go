@@ -8,20 +8,20 @@ const redrivenStep = 1 << 40
 
 // These expressions compute notification.n for a row q of queue, or a row o of outcome.
 const (
-	homeOfQueue   = `((q.d - q.ch) & 1099511627775)`
-	homeOfOutcome = `((o.d - o.ch) & 1099511627775)`
+	queueParentSQL   = `((q.d - q.ch) & 1099511627775)`
+	outcomeParentSQL = `((o.d - o.ch) & 1099511627775)`
 	// parentSQL does the same in a statement that reads only one of the two tables.
 	parentSQL = `((d - ch) & 1099511627775)`
 )
 
-// home returns notification.n for the delivery with row number d and ordinal ch.
-func home(d, ch int64) int64 { return (d - ch) & (redrivenStep - 1) }
+// parentNumber returns notification.n for the delivery with row number d and ordinal ch.
+func parentNumber(d, ch int64) int64 { return (d - ch) & (redrivenStep - 1) }
 
 // redrivenRow returns delivery.d for a redrive with ordinal ch in notification n.
 func redrivenRow(n, ch int64) int64 { return n + ch - ch*redrivenStep }
 
-// redriveOf returns the original delivery's ID from redrive_of + 1, which is 0 if id is not a redrive.
-func redriveOf(id notifier.DeliveryID, next int64) notifier.DeliveryID {
+// originalDeliveryID returns the original delivery's ID from redrive_of + 1, which is 0 if id is not a redrive.
+func originalDeliveryID(id notifier.DeliveryID, next int64) notifier.DeliveryID {
 	if next == 0 {
 		return notifier.DeliveryID{}
 	}

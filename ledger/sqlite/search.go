@@ -28,7 +28,7 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 			return page, err
 		}
 	}
-	k := &searchReader{tx: tx, s: &s, now: micros(l.now()), from: ledger.SourcesOf(&s), rows: make(map[notifier.ID]int64)}
+	k := &searchReader{tx: tx, s: &s, now: toMicros(l.now()), from: ledger.SourcesOf(&s), rows: make(map[notifier.ID]int64)}
 	if page, err = ledger.Search(ctx, &s, k); err != nil {
 		return notifier.Page{}, fmt.Errorf("search: %w", err)
 	}
@@ -70,7 +70,7 @@ const (
 	olderEvidenceReason = `SELECT nid, ` + evidenceParentSQL + `, true FROM evidence e INDEXED BY evidence_reason
 		WHERE reason = ? AND reason <> '' AND nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
 	// evidenceParentSQL is notification.n for the evidence row e.
-	evidenceParentSQL = `coalesce((SELECT ` + homeOfOutcome + ` FROM outcome o WHERE o.nid = e.nid LIMIT 1), (SELECT ` + homeOfQueue + ` FROM queue q WHERE q.nid = e.nid LIMIT 1), 0)`
+	evidenceParentSQL = `coalesce((SELECT ` + outcomeParentSQL + ` FROM outcome o WHERE o.nid = e.nid LIMIT 1), (SELECT ` + queueParentSQL + ` FROM queue q WHERE q.nid = e.nid LIMIT 1), 0)`
 )
 
 // Older lists candidate notifications in a range, newest first, reading up to n rows.
@@ -131,7 +131,7 @@ func (k *searchReader) listCandidates(ctx context.Context, in ledger.Range, n in
 
 func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, text string, args ...any) error {
 	address := notifier.Folded(k.s.Address)
-	return query(ctx, k.tx, text, func(scan func(...any) error) error {
+	return queryEachRow(ctx, k.tx, text, func(scan func(...any) error) error {
 		var nid []byte
 		var c candidate
 		into, whole := any(&c.fits), ""
@@ -139,7 +139,7 @@ func (k *searchReader) appendCandidates(ctx context.Context, all *[]candidate, t
 			into = &whole
 		}
 		err := scan(&nid, &c.n, into)
-		c.id, c.fits = idOf(nid), c.fits || whole != "" && notifier.Folded(whole) == address
+		c.id, c.fits = idFromBytes(nid), c.fits || whole != "" && notifier.Folded(whole) == address
 		*all = append(*all, c)
 		return err
 	}, args...)
@@ -168,7 +168,7 @@ func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n
 	if number == ledger.TypesPage {
 		find = typed
 	}
-	err = query(ctx, k.tx, find, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var p ledger.Page
 		err := scan(&p.From, &p.Entries)
 		pages = append(pages, p)

@@ -40,8 +40,8 @@ func openSkewed(t *testing.T, by time.Duration) *skewedLedger {
 	s.by.Store(int64(by))
 	var err error
 	s.Ledger, err = Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"), WithClock(func() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }))
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	requireNoError(t, err)
+	t.Cleanup(func() { requireNoError(t, s.Close()) })
 	return s
 }
 
@@ -52,8 +52,8 @@ func indexFilledRows(w *writer) error {
 		recipient string
 	}
 	var all []person
-	err := w.rows(`SELECT nid, recipient FROM notification WHERE n > 1 ORDER BY n`, func(r row) error {
-		all = append(all, person{idOf(r.bytes(0)), r.str(1)})
+	err := w.forEachRow(`SELECT nid, recipient FROM notification WHERE n > 1 ORDER BY n`, func(r row) error {
+		all = append(all, person{idFromBytes(r.bytes(0)), r.str(1)})
 		return nil
 	})
 	now := w.ids
@@ -82,10 +82,10 @@ func newSearchLedger(t *testing.T, rows int) ledgertest.Filled {
 	first := newIntent("first") // creates the lookup rows that searchFill refers to
 	first.Type = "digest"
 	_, err := s.Accept(t.Context(), []notifier.Intent{first})
-	must(t, err)
+	requireNoError(t, err)
 	s.by.Store(0)
 	began := time.Now()
-	must(t, s.write(t.Context(), func(w *writer) error {
+	requireNoError(t, s.writeAndWait(t.Context(), func(w *writer) error {
 		w.directory.notifications = 0
 		text := strings.NewReplacer("%rows", strconv.Itoa(rows), "%last", strconv.FormatInt(w.next, 10), "%now", strconv.FormatInt(time.Now().UnixMilli(), 10)).Replace(searchFill)
 		w.next += int64(rows) + 1
@@ -116,11 +116,11 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 		began := ledgertest.ProcessorTime(t)
 		for batch := range slices.Chunk(all, 50) {
 			_, err := s.Accept(t.Context(), batch)
-			must(t, err)
+			requireNoError(t, err)
 		}
-		must(t, s.flushDirectory(t.Context()))
+		requireNoError(t, s.flushDirectory(t.Context()))
 		accepted := ledgertest.ProcessorTime(t)
-		must(t, s.write(t.Context(), func(w *writer) error {
+		requireNoError(t, s.writeAndWait(t.Context(), func(w *writer) error {
 			for i := range all {
 				id := w.ids.nextID(w.now)
 				w.directory.startNotification(id)
@@ -129,7 +129,7 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 			}
 			return nil
 		}))
-		must(t, s.flushDirectory(t.Context()))
+		requireNoError(t, s.flushDirectory(t.Context()))
 		if round > 0 { // the first round warms up
 			whole = append(whole, float64((accepted-began).Microseconds())/size)
 			directory = append(directory, float64((ledgertest.ProcessorTime(t)-accepted).Microseconds())/size)

@@ -18,15 +18,15 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 	if err != nil {
 		return nil, err
 	}
-	err = query(ctx, k.tx, find, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var nid []byte
 		one := ledger.Seen{Notification: notifier.Notification{Tenant: k.s.Tenant}}
 		err := scan(&nid, &one.Type, &one.Order)
-		if one.ID = idOf(nid); k.s.OfType(one.Type) {
+		if one.ID = idFromBytes(nid); k.s.OfType(one.Type) {
 			seen = append(seen, one)
 		}
 		return err
-	}, numbers, k.s.Tenant, k.s.Recipient, micros(k.s.Since), orNever(k.s.Until), k.s.Fanout, k.s.Fanout)
+	}, numbers, k.s.Tenant, k.s.Recipient, toMicros(k.s.Since), orNever(k.s.Until), k.s.Fanout, k.s.Fanout)
 	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
 		return seen, err
 	}
@@ -66,8 +66,8 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &d.Copy); err != nil {
 			return err
 		}
-		d.ID.Notification, d.NextAttemptAt = idOf(nid), timePtr(due)
-		d.RedriveOf = redriveOf(d.ID, original)
+		d.ID.Notification, d.NextAttemptAt = idFromBytes(nid), timePtr(due)
+		d.RedriveOf = originalDeliveryID(d.ID, original)
 		if d.State.Finished() {
 			d.EndedAt = fromMicros(ended)
 			route.ApplyEvidence(&d, message, said[d.ID])
@@ -80,10 +80,10 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 	if k.s.Unreached {
 		channel = "" // the classification needs all deliveries
 	}
-	if err := query(ctx, k.tx, ended, add, numbers, channel); err != nil {
+	if err := queryEachRow(ctx, k.tx, ended, add, numbers, channel); err != nil {
 		return err
 	}
-	return query(ctx, k.tx, open, add, k.now, numbers, channel)
+	return queryEachRow(ctx, k.tx, open, add, k.now, numbers, channel)
 }
 
 // readEvidence reads the evidence about the notifications' deliveries, such as receipts and resolutions.
@@ -91,7 +91,7 @@ func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[no
 	const find = `SELECT e.nid, e.ch, e.kind, e.outcome, e.reason, e.provider_id, e.started_at, e.at FROM json_each(?) s
 		CROSS JOIN notification n ON n.n = s.value CROSS JOIN evidence e ON e.nid = n.nid WHERE e.kind <> 'lookup_none' ORDER BY e.at`
 	all := make(map[notifier.DeliveryID][]ledger.Word)
-	err := query(ctx, k.tx, find, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, k.tx, find, func(scan func(...any) error) error {
 		var (
 			nid         []byte
 			id          notifier.DeliveryID
@@ -102,7 +102,7 @@ func (k *searchReader) readEvidence(ctx context.Context, numbers string) (map[no
 		if err := scan(&nid, &id.Ordinal, &one.Kind, &outcome, &one.Reason, &one.Message, &started, &at); err != nil {
 			return err
 		}
-		id.Notification, one.At = idOf(nid), fromMicros(cmp.Or(started, at))
+		id.Notification, one.At = idFromBytes(nid), fromMicros(cmp.Or(started, at))
 		if err := one.Outcome.UnmarshalText([]byte(outcome)); err != nil {
 			return err
 		}

@@ -14,21 +14,21 @@ func TestOpen_MigratesSearch(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	in := newIntent("k")
 	in.Recipient, in.Lease = "u_1", notifier.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
-	must(t, err)
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, err)
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(`DROP INDEX outcome_state; DROP INDEX outcome_reason; DROP INDEX evidence_kind; DROP INDEX evidence_reason;
 			DROP TABLE directory; DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 7`)
 	}))
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 
 	l, err = Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	defer l.Close()
 	for _, f := range []notifier.Filter{{State: notifier.StateDead}, {Recipient: in.Recipient}, {}} {
 		page, err := l.Search(t.Context(), notifier.Search{Tenant: in.Tenant, Filter: f, Limit: 5})
@@ -45,10 +45,10 @@ func TestOpen_IDsIncreaseAcrossRestarts(t *testing.T) {
 	var last notifier.ID
 	for range 3 {
 		l, err := Open(t.Context(), path, WithClock(func() time.Time { return now }))
-		must(t, err)
+		requireNoError(t, err)
 		stored, err := l.Accept(t.Context(), []notifier.Intent{newIntent(now.String())})
-		must(t, err)
-		must(t, l.Close())
+		requireNoError(t, err)
+		requireNoError(t, l.Close())
 		if id := stored[0].ID; slices.Compare(id[:], last[:]) <= 0 {
 			t.Errorf("got %v after %v, want a later one", id, last)
 		}

@@ -13,11 +13,11 @@ func (l *Ledger) RevokeSession(ctx context.Context, digest [32]byte, keepUntil t
 		prune  = `DELETE FROM revoked_session WHERE keep_until < ?`
 		insert = `INSERT INTO revoked_session (digest, keep_until) VALUES (?, ?) ON CONFLICT DO NOTHING`
 	)
-	err := l.write(ctx, func(w *writer) error {
-		if _, err := w.exec(prune, micros(w.now)); err != nil {
+	err := l.writeAndWait(ctx, func(w *writer) error {
+		if _, err := w.exec(prune, toMicros(w.now)); err != nil {
 			return err
 		}
-		_, err := w.exec(insert, digest[:], micros(keepUntil))
+		_, err := w.exec(insert, digest[:], toMicros(keepUntil))
 		return err
 	})
 	if err != nil {

@@ -21,8 +21,8 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 			UNION ALL SELECT nid, ch, d, maybe + 1, leased_at FROM queue WHERE capped AND leased_at >= ?
 				AND (state = 'sending' OR state = 'leased' AND ord <> 'claim_first')
 		) s CROSS JOIN delivery d ON d.d = s.d CROSS JOIN lane l ON l.id = d.lane LEFT JOIN fallback f ON f.id = d.terms`
-	from := micros(since)
-	err := query(ctx, l.reads, spent, func(scan func(...any) error) error {
+	from := toMicros(since)
+	err := queryEachRow(ctx, l.reads, spent, func(scan func(...any) error) error {
 		var (
 			nid     []byte
 			ch, at  int64
@@ -35,7 +35,7 @@ func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier
 			return err
 		}
 		id := deliveryID(nid, ch)
-		d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: redriveOf(id, of.Int64)}
+		d := notifier.Delivery{ID: id, Lane: notifier.Lane{Channel: channel}, RedriveOf: originalDeliveryID(id, of.Int64)}
 		d.Terms.Fallback, d.Terms.Hop = hop > 0, hop
 		return ledger.EachSpent(&d, caps, n, fromMicros(at), yield)
 	}, from, from, from)

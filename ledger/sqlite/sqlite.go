@@ -162,7 +162,7 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	l.reads, err = sql.Open("sqlite", dsn(path, vfs, url.Values{"mode": {"ro"}, "_pragma": {
+	l.reads, err = sql.Open("sqlite", buildDSN(path, vfs, url.Values{"mode": {"ro"}, "_pragma": {
 		"busy_timeout(" + strconv.FormatInt(busyTimeout.Milliseconds(), 10) + ")",
 		"cache_size(-" + strconv.Itoa(readerCacheKiB) + ")",
 		"query_only(1)",
@@ -179,7 +179,7 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 	return w, nil
 }
 
-func dsn(path, vfs string, q url.Values) string {
+func buildDSN(path, vfs string, q url.Values) string {
 	if vfs != "" {
 		q.Set("vfs", vfs)
 	}

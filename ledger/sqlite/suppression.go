@@ -17,7 +17,7 @@ const suppressionColumns = `s.id, s.tenant, s.address, s.recipient, s.channel, s
 // the same subject, channel, type and cause is active, it returns that one. A later
 // invalid-address report advances its Since.
 func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier.Suppression, error) {
-	err := l.write(ctx, func(w *writer) (err error) {
+	err := l.writeAndWait(ctx, func(w *writer) (err error) {
 		s, err = w.insertSuppression(s)
 		return err
 	})
@@ -30,7 +30,7 @@ func (l *Ledger) Suppress(ctx context.Context, s notifier.Suppression) (notifier
 // SuppressMany is like calling Suppress for each entry, in one commit. It is meant for the
 // delivery engine.
 func (l *Ledger) SuppressMany(ctx context.Context, list []notifier.Suppression) error {
-	return l.write(ctx, func(w *writer) error {
+	return l.writeAndWait(ctx, func(w *writer) error {
 		for i := range list {
 			if _, err := w.insertSuppression(list[i]); err != nil {
 				return fmt.Errorf("suppress: %w", err)
@@ -52,12 +52,12 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 	if s.At = w.now; s.Since.IsZero() {
 		s.Since = w.now
 	}
-	s.Since = fromMicros(micros(s.Since))
+	s.Since = fromMicros(toMicros(s.Since))
 	s.Address = notifier.Address{Value: s.Address.Value}
 	var r row
 	for _, placed := range append([]string{subject}, s.FormerSubjects()...) {
 		var err error
-		if r, err = w.first(same, placed, channel, s.Type, cause); err != nil {
+		if r, err = w.queryRow(same, placed, channel, s.Type, cause); err != nil {
 			return s, fmt.Errorf("check for an existing entry: %w", err)
 		}
 		if r != nil {
@@ -67,19 +67,19 @@ func (w *writer) insertSuppression(s notifier.Suppression) (notifier.Suppression
 	if r == nil {
 		s.ID = notifier.SuppressionID(w.ids.nextID(w.now))
 		w.suppressions.add(s.Tenant, s.Recipient, s.Address.Value)
-		_, err := w.exec(insert, s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, micros(s.At), micros(s.Since))
+		_, err := w.exec(insert, s.ID, s.Tenant, subject, s.Address.Value, s.Recipient, channel, s.Type, cause, s.Evidence, s.By, toMicros(s.At), toMicros(s.Since))
 		return s, err
 	}
-	first := suppressionOf(r)
+	first := scanSuppression(r)
 	if s.Cause != notifier.CauseInvalidAddress || !s.Since.After(first.Since) {
 		return first, nil
 	}
 	first.Since, first.Evidence, first.By, first.At = s.Since, s.Evidence, s.By, s.At
-	_, err := w.exec(move, micros(s.Since), s.Evidence, s.By, micros(s.At), first.ID)
+	_, err := w.exec(move, toMicros(s.Since), s.Evidence, s.By, toMicros(s.At), first.ID)
 	return first, err
 }
 
-func suppressionOf(r row) notifier.Suppression {
+func scanSuppression(r row) notifier.Suppression {
 	return notifier.Suppression{
 		ID: r.str(0), Tenant: r.str(1), Address: notifier.Address{Value: r.str(2)}, Recipient: r.str(3), Channel: notifier.Channel(r.str(4)),
 		Type: r.str(5), Cause: notifier.SuppressionCause(r.str(6)), Evidence: r.str(7), By: r.str(8), At: r.time(9), Since: r.time(10),
@@ -94,12 +94,12 @@ func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error
 	if d.Terms.Fanout { // see Suppression.Matches
 		names = append(names, ledger.RecipientEntry(d.Tenant, notifier.Folded(d.Recipient)))
 	}
-	if w.suppressions.none(names...) {
+	if w.suppressions.excludesAll(names...) {
 		return nil
 	}
 	for _, subject := range d.EverySubject() {
-		err := w.rows(find, func(r row) error {
-			reach.MarkSuppressed(d, new(suppressionOf(r)))
+		err := w.forEachRow(find, func(r row) error {
+			reach.MarkSuppressed(d, new(scanSuppression(r)))
 			return nil
 		}, subject)
 		if err != nil {
@@ -117,20 +117,20 @@ func (l *Ledger) Unsuppress(ctx context.Context, tenant, id, by, why string) (s 
 		end  = `UPDATE suppression SET ended_at = ?, ended_by = ?, ended_why = ? WHERE id = ? AND tenant = ? AND ended_at = 0`
 		find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.id = ? AND s.tenant = ?`
 	)
-	err = l.write(ctx, func(w *writer) error {
-		n, err := w.exec(end, micros(w.now), by, why, id, tenant)
+	err = l.writeAndWait(ctx, func(w *writer) error {
+		n, err := w.exec(end, toMicros(w.now), by, why, id, tenant)
 		if err != nil {
 			return err
 		}
 		ended = n > 0
-		r, err := w.first(find, id, tenant)
+		r, err := w.queryRow(find, id, tenant)
 		switch {
 		case err != nil:
 			return err
 		case r == nil:
 			return ledger.NoSuch("suppression")
 		}
-		s = suppressionOf(r)
+		s = scanSuppression(r)
 		return nil
 	})
 	if err != nil {
@@ -153,7 +153,7 @@ func (l *Ledger) Suppressions(ctx context.Context, f notifier.SuppressionFilter)
 		}
 	}
 	args = append(args, string(f.Channel), f.Type, string(f.Cause), f.Before, f.Before, f.Limit)
-	err = query(ctx, l.reads, text+rest, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, text+rest, func(scan func(...any) error) error {
 		var s notifier.Suppression
 		var at, since, ended int64
 		err := scan(&s.ID, &s.Tenant, &s.Address.Value, &s.Recipient, &s.Channel, &s.Type, &s.Cause, &s.Evidence, &s.By, &at, &since, &ended, &s.EndedBy, &s.EndedWhy)

@@ -28,7 +28,7 @@ func (s *suppressionFilter) startLoading(db *sql.DB, after <-chan struct{}) {
 	go func() {
 		defer close(s.loaded)
 		<-after
-		err := query(ctx, db, all, func(scan func(...any) error) error {
+		err := queryEachRow(ctx, db, all, func(scan func(...any) error) error {
 			var tenant, recipient, address string
 			err := scan(&tenant, &recipient, &address)
 			s.add(tenant, recipient, address)
@@ -53,8 +53,8 @@ func (s *suppressionFilter) add(tenant, recipient, address string) {
 	s.bits[name.Number()/32].Or(1 << (name.Number() % 32))
 }
 
-// none reports whether none of the names can have a suppression.
-func (s *suppressionFilter) none(names ...ledger.Entry) bool {
+// excludesAll reports whether none of the names can have a suppression.
+func (s *suppressionFilter) excludesAll(names ...ledger.Entry) bool {
 	if !s.whole.Load() {
 		return false
 	}

@@ -13,14 +13,14 @@ import (
 // Earlier releases stored a token's suppression without normalizing its case. It still matches either case.
 func TestSuppressed_TokenKeptInCapitals(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	small := strings.Repeat("0a", 32)
 	capitals := strings.ToUpper(small)
 	s, err := l.Suppress(t.Context(), notifier.Suppression{Tenant: "shop", Address: notifier.Address{Value: capitals}, Cause: notifier.CauseOperator})
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = l.write(t.Context(), func(w *writer) error {
+	err = l.writeAndWait(t.Context(), func(w *writer) error {
 		if _, err := w.exec(`UPDATE suppression SET subject = ?`, notifier.Child("shop", "address", capitals)); err != nil {
 			return err
 		}
@@ -50,30 +50,30 @@ func TestSuppressionFilter(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	place := func(s notifier.Suppression) {
 		s.Tenant, s.Cause = "shop", notifier.CauseOperator
 		_, err := l.Suppress(t.Context(), s)
-		must(t, err)
+		requireNoError(t, err)
 	}
 	place(notifier.Suppression{Recipient: "old"})
 	place(notifier.Suppression{Address: notifier.Address{Value: "Old@Example.com"}})
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 
 	l, err = Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	defer l.Close()
 	place(notifier.Suppression{Recipient: "new"})
 	place(notifier.Suppression{Address: notifier.Address{Value: "+1 (555) 555-0100"}})
 	undone := errors.New("undone")
-	err = l.write(t.Context(), func(w *writer) error {
+	err = l.writeAndWait(t.Context(), func(w *writer) error {
 		_, err := w.insertSuppression(notifier.Suppression{Tenant: "shop", Recipient: "undone"})
 		return errors.Join(err, undone)
 	})
 	if !errors.Is(err, undone) {
 		t.Fatal(err)
 	}
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		<-w.suppressions.loaded
 		for _, c := range []struct {
 			name ledger.Entry
@@ -88,7 +88,7 @@ func TestSuppressionFilter(t *testing.T) {
 			{ledger.RecipientEntry("other", "old"), true},
 			{ledger.AddressEntry("shop", "old"), true},
 		} {
-			if got := w.suppressions.none(c.name); got != c.none {
+			if got := w.suppressions.excludesAll(c.name); got != c.none {
 				t.Errorf("%+v: got %v, want %v", c.name, got, c.none)
 			}
 		}

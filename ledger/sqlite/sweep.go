@@ -14,7 +14,7 @@ import (
 // the search directory.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
 	const lapsed = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
-		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
+		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE ` + isOpen + ` AND q.lease_until <= ? ORDER BY q.lease_until LIMIT ?`
 	if err := l.releasePaused(ctx); err != nil {
 		return nil, fmt.Errorf("release paused deliveries: %w", err)
@@ -23,7 +23,7 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 		return nil, err
 	}
 	return l.sweepRows(ctx, "sweep", limit, (*writer).recoverLease, func(w *writer) (string, []any) {
-		before := micros(w.now)
+		before := toMicros(w.now)
 		if all {
 			before = never
 		}
@@ -34,15 +34,15 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 // Expire ends up to limit waiting deliveries whose expiry has passed (T10).
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	const expired = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
-		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + homeOfQueue + `
+		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
 		WHERE q.state = 'pending' AND q.expires_at <= ? ORDER BY q.expires_at LIMIT ?`
 	return l.sweepRows(ctx, "expire", limit, (*writer).expireDelivery, func(w *writer) (string, []any) {
-		return expired, []any{micros(w.now), int64(limit)}
+		return expired, []any{toMicros(w.now), int64(limit)}
 	})
 }
 
 // sweepFunc decides a swept row's new state and writes it.
-type sweepFunc func(w *writer, h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error)
+type sweepFunc func(w *writer, h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error)
 
 // sweepRows applies one to each row of a query, in one transaction.
 func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
@@ -51,13 +51,13 @@ func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
 		return nil, nil
 	}
 	var out []notifier.Swept
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		out = nil
-		var rows []held
+		var rows []queueRow
 		text, args := query(w)
-		err := w.rows(text, func(r row) error {
+		err := w.forEachRow(text, func(r row) error {
 			rows = append(rows, scanQueueRow(r))
-			out = append(out, notifier.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: redriveOf(rows[len(rows)-1].id, r.int(20))})
+			out = append(out, notifier.Swept{Tenant: r.str(17), Type: r.str(18), EffectKey: r.str(19), RedriveOf: originalDeliveryID(rows[len(rows)-1].id, r.int(20))})
 			return nil
 		}, args...)
 		if err != nil {
@@ -76,7 +76,7 @@ func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
 	return out, nil
 }
 
-func (w *writer) sweepRow(s *notifier.Swept, h *held, one sweepFunc) error {
+func (w *writer) sweepRow(s *notifier.Swept, h *queueRow, one sweepFunc) error {
 	t, err := w.termsFor(h.terms, "")
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (w *writer) sweepRow(s *notifier.Swept, h *held, one sweepFunc) error {
 	if s.State, s.Reason, err = one(w, h, &t); err != nil {
 		return err
 	}
-	if s.Lane, err = w.lane(h.lane); err != nil {
+	if s.Lane, err = w.laneFor(h.lane); err != nil {
 		return err
 	}
 	s.ID, s.Order, s.Fence, s.Tombstone, s.Hop = h.id, h.Order, h.fence, t.Tombstone, t.Hop
@@ -92,18 +92,18 @@ func (w *writer) sweepRow(s *notifier.Swept, h *held, one sweepFunc) error {
 	return w.wakeRoute(h)
 }
 
-func (w *writer) recoverLease(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
+func (w *writer) recoverLease(h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
 	l := h.Lapse(h.state == stateSending, t)
 	if err := w.recordAttempt(h, ledger.EndedLapsed, l.Attempt, l.Maybe); err != nil {
 		return "", "", err
 	}
 	if l.State == notifier.StatePending {
-		return l.State, l.Reason, w.requeue(h, ledger.EndedLapsed, l.Reason, micros(w.now))
+		return l.State, l.Reason, w.requeueDelivery(h, ledger.EndedLapsed, l.Reason, toMicros(w.now))
 	}
-	return l.State, l.Reason, w.finish(h, ledger.ClosedSweep, l.State, l.Reason)
+	return l.State, l.Reason, w.endDelivery(h, ledger.ClosedSweep, l.State, l.Reason)
 }
 
-func (w *writer) expireDelivery(h *held, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
+func (w *writer) expireDelivery(h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error) {
 	state, reason := h.Expire(t)
 	if h.Maybe > 0 {
 		evidence, err := w.readEvidence(h.id.Notification)
@@ -114,5 +114,5 @@ func (w *writer) expireDelivery(h *held, t *notifier.Terms) (notifier.State, not
 			state, reason = notifier.StateSent, notifier.ReasonNone
 		}
 	}
-	return state, reason, w.finish(h, ledger.ClosedExpire, state, reason)
+	return state, reason, w.endDelivery(h, ledger.ClosedExpire, state, reason)
 }

@@ -21,11 +21,11 @@ func (l *Ledger) AddTallies(ctx context.Context, by notifier.Owner, number int64
 		sum    = `INSERT INTO tally (tenant, span, minute, type, channel, state, reason, count) VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 			ON CONFLICT DO UPDATE SET count = count + excluded.count`
 	)
-	err := l.write(ctx, func(w *writer) error {
-		if n, err := w.exec(first, string(by), number, micros(w.now)); err != nil || n == 0 {
+	err := l.writeAndWait(ctx, func(w *writer) error {
+		if n, err := w.exec(first, string(by), number, toMicros(w.now)); err != nil || n == 0 {
 			return err
 		}
-		if _, err := w.exec(forget, micros(w.now.Add(-tallyRetryWindow))); err != nil {
+		if _, err := w.exec(forget, toMicros(w.now.Add(-tallyRetryWindow))); err != nil {
 			return err
 		}
 		for i := range add {
@@ -52,7 +52,7 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	if err != nil {
 		return nil, err
 	}
-	err = query(ctx, l.reads, read, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, read, func(scan func(...any) error) error {
 		var t notifier.Tally
 		var minute int64
 		err := scan(&minute, &t.Type, &t.Channel, &t.State, &t.Reason, &t.Count)

@@ -15,30 +15,30 @@ func TestOpen_MigratesTallies(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")
 	l, err := Open(t.Context(), path)
-	must(t, err)
+	requireNoError(t, err)
 	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	stored, err := l.Accept(t.Context(), []notifier.Intent{in})
-	must(t, err)
+	requireNoError(t, err)
 	_, err = l.Complete(t.Context(), "me", []notifier.Completion{{Hold: stored[0].Leased[0].Hold(), State: notifier.StateDead}})
-	must(t, err)
-	must(t, l.write(t.Context(), func(w *writer) error {
+	requireNoError(t, err)
+	requireNoError(t, l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.execScript(`DROP TABLE tally; DROP TABLE tally_added; PRAGMA user_version = 8`)
 	}))
-	must(t, l.Close())
+	requireNoError(t, l.Close())
 
 	now := time.Now()
 	for n := range int64(2) {
 		l, err = Open(t.Context(), path)
-		must(t, err)
+		requireNoError(t, err)
 		sent := ledger.TenantTally{Tenant: in.Tenant, Tally: notifier.Tally{From: now, Type: in.Type, State: notifier.StateSent, Count: 1}}
-		must(t, l.AddTallies(t.Context(), "me", n+1, []ledger.TenantTally{sent}))
+		requireNoError(t, l.AddTallies(t.Context(), "me", n+1, []ledger.TenantTally{sent}))
 		if got, err := l.Tallies(t.Context(), in.Tenant, now, time.Hour); err != nil || len(got) != 1 || got[0].Count != n+1 {
 			t.Errorf("got %+v, %v; want %d that were sent", got, err, n+1)
 		}
 		if got, err := l.ToSettle(t.Context(), in.Tenant); err != nil || len(got) != 1 || got[0].Count != 1 {
 			t.Errorf("got %+v, %v; want the one that died before", got, err)
 		}
-		must(t, l.Close())
+		requireNoError(t, l.Close())
 	}
 }

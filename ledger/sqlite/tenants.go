@@ -11,7 +11,7 @@ func (l *Ledger) ListTenants(ctx context.Context) (tenants []string, err error) 
 	const list = `WITH RECURSIVE t(tenant) AS (SELECT min(tenant) FROM idem
 			UNION ALL SELECT (SELECT min(i.tenant) FROM idem i WHERE i.tenant > t.tenant) FROM t WHERE t.tenant IS NOT NULL)
 		SELECT tenant FROM t WHERE tenant IS NOT NULL`
-	err = query(ctx, l.reads, list, func(scan func(...any) error) error {
+	err = queryEachRow(ctx, l.reads, list, func(scan func(...any) error) error {
 		tenants = append(tenants, "")
 		return scan(&tenants[len(tenants)-1])
 	})

@@ -20,7 +20,7 @@ type timeline struct {
 }
 
 func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
-	if err := t.facts(ctx, first, deliveries); err != nil {
+	if err := t.readDeliveries(ctx, first, deliveries); err != nil {
 		return err
 	}
 	for _, table := range []func(context.Context) error{t.readEvidence, t.readEarlierAttempts, t.readOutcomes, t.readQueued} {
@@ -34,7 +34,7 @@ func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
 // isCopySQL is Terms.Copy of the delivery d in the lane l.
 const isCopySQL = `(l.channel = 'email' AND (SELECT t.json ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
 
-func (t *timeline) facts(ctx context.Context, first, deliveries int64) error {
+func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) error {
 	const (
 		columns = `SELECT l.channel, l.account, d.address, d.collapse_id, CASE WHEN l.channel = 'sms' THEN d.content END, d.redrive_of + 1,
 			coalesce((SELECT t.json ->> '$.hop' FROM terms t WHERE t.id = d.terms), 0), ` + isCopySQL + `, `
@@ -44,7 +44,7 @@ func (t *timeline) facts(ctx context.Context, first, deliveries int64) error {
 			ORDER BY ch`
 	)
 	t.records = make(ledger.Records, 0, deliveries)
-	return query(ctx, t.tx, facts, func(scan func(...any) error) error {
+	return queryEachRow(ctx, t.tx, facts, func(scan func(...any) error) error {
 		var (
 			d       notifier.Delivery
 			address string
@@ -57,7 +57,7 @@ func (t *timeline) facts(ctx context.Context, first, deliveries int64) error {
 			return fmt.Errorf("decode an address: %w", err)
 		}
 		d.ID.Notification = t.id
-		d.RedriveOf = redriveOf(d.ID, of.Int64)
+		d.RedriveOf = originalDeliveryID(d.ID, of.Int64)
 		t.records = append(t.records, ledger.Record{Delivery: d})
 		return nil
 	}, first, first, first+deliveries, t.id[:], t.id[:])
@@ -72,7 +72,7 @@ func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, 
 		started, finished int64
 	)
 	columns := append([]any{&ch, &a.Fence, &a.Worker, &a.Outcome, &a.Reason, &a.ProviderStatus, &a.ProviderID, &started, &finished}, more...)
-	return query(ctx, t.tx, text, func(scan func(...any) error) error {
+	return queryEachRow(ctx, t.tx, text, func(scan func(...any) error) error {
 		if err := scan(columns...); err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (t *timeline) readOutcomes(ctx context.Context) error {
 // readQueued reads the unfinished deliveries.
 func (t *timeline) readQueued(ctx context.Context) error {
 	const open = `SELECT ch, fence, owner, state, ` + waitReason + `, due, leased_at FROM queue WHERE nid = ?`
-	return query(ctx, t.tx, open, func(scan func(...any) error) error {
+	return queryEachRow(ctx, t.tx, open, func(scan func(...any) error) error {
 		var (
 			ch            int
 			a             notifier.AttemptView

@@ -5,8 +5,8 @@ import "time"
 // never is the stored form of an unset deadline. It is later than any real time.
 const never = int64(1) << 62
 
-// micros converts a time to its stored form, Unix microseconds. The zero time is 0.
-func micros(t time.Time) int64 {
+// toMicros converts a time to its stored form, Unix microseconds. The zero time is 0.
+func toMicros(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}

@@ -17,13 +17,13 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 	const find = `SELECT o.nid, o.ch, o.fence, o.finished_at, l.channel, l.account, l.priority, t.json, d.caps, d.address, d.content,
 			d.collapse_id, d.effect_key, d.send_at, n.tenant, n.key, n.type, n.recipient, n.ord, n.accepted_at, d.redrive_of + 1
 		FROM outcome o CROSS JOIN delivery d ON d.d = o.d CROSS JOIN terms t ON t.id = d.terms
-			CROSS JOIN notification n ON n.n = ` + homeOfOutcome + ` CROSS JOIN lane l ON l.id = d.lane
+			CROSS JOIN notification n ON n.n = ` + outcomeParentSQL + ` CROSS JOIN lane l ON l.id = d.lane
 		WHERE o.state = 'unknown' AND o.finished_at >= ? AND t.json ->> '$.unknown' = 'lookup' AND d.content IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM evidence e WHERE e.nid = o.nid AND e.ch = o.ch
 				AND (e.kind = 'lookup_none' OR ` + ledger.SettledSQL + `))
 		ORDER BY o.finished_at LIMIT ?`
 	var out []notifier.Unsettled
-	err := query(ctx, l.reads, find, func(scan func(...any) error) error {
+	err := queryEachRow(ctx, l.reads, find, func(scan func(...any) error) error {
 		var (
 			u                            notifier.Unsettled
 			nid                          []byte
@@ -38,7 +38,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 			return err
 		}
 		u.ID = deliveryID(nid, ch)
-		u.RedriveOf = redriveOf(u.ID, of.Int64)
+		u.RedriveOf = originalDeliveryID(u.ID, of.Int64)
 		u.FinishedAt, u.SendAt, u.AcceptedAt = fromMicros(finished), fromMicros(sendAt), fromMicros(acceptedAt)
 		if err := json.Unmarshal([]byte(terms), &u.Terms); err != nil {
 			return fmt.Errorf("decode the policy settings of %v: %w", u.ID, err)
@@ -51,7 +51,7 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		}
 		out = append(out, u)
 		return nil
-	}, micros(since), limit)
+	}, toMicros(since), limit)
 	if err != nil {
 		return nil, fmt.Errorf("find unknown outcomes: %w", err)
 	}

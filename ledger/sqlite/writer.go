@@ -46,16 +46,16 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 		last   = `SELECT max(coalesce((SELECT max(n) FROM notification), 0), coalesce((SELECT max(d) FROM delivery), 0))`
 		newest = `SELECT nid FROM notification WHERE n = (SELECT max(n) FROM notification)`
 	)
-	r, err := c.first(last)
+	r, err := c.queryRow(last)
 	if err != nil {
 		return nil, fmt.Errorf("find the newest delivery: %w", err)
 	}
 	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
-	if r, err = c.first(newest); err != nil {
+	if r, err = c.queryRow(newest); err != nil {
 		return nil, fmt.Errorf("find the newest id: %w", err)
 	}
 	if r != nil {
-		w.ids = idGenerator{ms: idOf(r.bytes(0)).Time().UnixMilli(), seq: maxSeq}
+		w.ids = idGenerator{ms: idFromBytes(r.bytes(0)).Time().UnixMilli(), seq: maxSeq}
 	}
 	if err := w.loadDirectoryBuffer(); err != nil {
 		return nil, fmt.Errorf("load search index: %w", err)
@@ -63,9 +63,9 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 	return w, nil
 }
 
-// write queues an operation and waits for its commit. If ctx ends before the writer takes it, nothing
+// writeAndWait queues an operation and waits for its commit. If ctx ends before the writer takes it, nothing
 // is written. After that, ctx is ignored, so that the caller always gets the result.
-func (l *Ledger) write(ctx context.Context, run func(w *writer) error) error {
+func (l *Ledger) writeAndWait(ctx context.Context, run func(w *writer) error) error {
 	return l.submitTo(ctx, l.ops, run)
 }
 

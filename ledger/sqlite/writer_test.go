@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func open(t *testing.T) *Ledger {
+func openTestLedger(t *testing.T) *Ledger {
 	t.Helper()
 	l, err := Open(t.Context(), filepath.Join(t.TempDir(), "notifier.db"))
 	if err != nil {
@@ -40,7 +40,7 @@ func blockWriter(t *testing.T, l *Ledger) (release func()) {
 	started, free := make(chan struct{}), make(chan struct{})
 	ended := make(chan error, 1)
 	go func() {
-		ended <- l.write(context.Background(), func(*writer) error {
+		ended <- l.writeAndWait(context.Background(), func(*writer) error {
 			close(started)
 			<-free
 			return nil
@@ -57,14 +57,14 @@ func blockWriter(t *testing.T, l *Ledger) (release func()) {
 
 func TestWriter_SyncsEveryCommit(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	const full = 2 // https://www.sqlite.org/pragma.html#pragma_synchronous
 	var got, journal row
-	err := l.write(t.Context(), func(w *writer) (err error) {
-		if got, err = w.first("PRAGMA synchronous"); err != nil {
+	err := l.writeAndWait(t.Context(), func(w *writer) (err error) {
+		if got, err = w.queryRow("PRAGMA synchronous"); err != nil {
 			return err
 		}
-		journal, err = w.first("PRAGMA journal_mode")
+		journal, err = w.queryRow("PRAGMA journal_mode")
 		return err
 	})
 	if err != nil {
@@ -77,7 +77,7 @@ func TestWriter_SyncsEveryCommit(t *testing.T) {
 
 func TestWriter_OperationsThatWaitShareACommit(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	// Accepts that arrive during a commit share the next one, regardless of scheduling.
 	const n = 200
 	before := l.Commits()
@@ -97,7 +97,7 @@ func TestWriter_OperationsThatWaitShareACommit(t *testing.T) {
 
 func TestWriter_ReadingCommitsNothing(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	before := l.Commits()
 	if _, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me"); err != nil {
 		t.Fatal(err)
@@ -118,7 +118,7 @@ func TestWriter_ReadingCommitsNothing(t *testing.T) {
 
 func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	bad := errors.New("bad")
 	group := make([]*op, 5)
 	for i := range group {
@@ -133,7 +133,7 @@ func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 		}}
 	}
 	// Running the group inside an operation gives the test exclusive use of the writer.
-	err := l.write(t.Context(), func(w *writer) error {
+	err := l.writeAndWait(t.Context(), func(w *writer) error {
 		if _, err := w.exec("COMMIT"); err != nil {
 			return err
 		}
@@ -160,7 +160,7 @@ func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 
 func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	in := newIntent("k")
 	in.Lease = notifier.FirstLease{Owner: "me", Count: 1}
 	s, err := l.Accept(t.Context(), []notifier.Intent{in, newIntent("other")})
@@ -173,7 +173,7 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Insert a queue row for a finished delivery. The outcome table's primary key must reject a second outcome.
-	err = l.write(t.Context(), func(w *writer) error {
+	err = l.writeAndWait(t.Context(), func(w *writer) error {
 		_, err := w.exec(`INSERT INTO queue SELECT o.nid, o.ch, o.d, q.lane, q.ord, 0, 'leased', '', 0, 1, NULL, 'me', '', 0, 0, 0, q.expires_at, 0, 0, 0, ''
 			FROM outcome o, queue q`)
 		return err
@@ -191,7 +191,7 @@ func TestWriter_OutcomeRowIsUnique(t *testing.T) {
 
 func TestWriter_ContextEndsWhileQueued(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	release := blockWriter(t, l)
 	ctx, cancel := context.WithCancel(t.Context())
 	answered := make(chan error, 1)
@@ -211,9 +211,9 @@ func TestWriter_ContextEndsWhileQueued(t *testing.T) {
 
 func TestWriter_ContextEndsWhileItWrites(t *testing.T) {
 	t.Parallel()
-	l := open(t)
+	l := openTestLedger(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	err := l.write(ctx, func(w *writer) error {
+	err := l.writeAndWait(ctx, func(w *writer) error {
 		cancel()
 		in := newIntent("k")
 		_, err := w.acceptIntent(&in)
@@ -245,8 +245,8 @@ func TestClose_LaterOperationsAreRefused(t *testing.T) {
 
 func TestWriter_EndsATransactionThatWasLeftOpen(t *testing.T) {
 	t.Parallel()
-	l := open(t)
-	err := l.write(t.Context(), func(w *writer) error {
+	l := openTestLedger(t)
+	err := l.writeAndWait(t.Context(), func(w *writer) error {
 		return w.begin() // rolls back the open transaction and starts another
 	})
 	if err != nil {

@@ -64,7 +64,7 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	section := sectionOf(t, manualPage(t, "on-call.md"), "Alerts")
+	section := sectionOf(t, readManualPage(t, "on-call.md"), "Alerts")
 	var alerts []string
 	for _, r := range readAlertRules(t) {
 		if r.Alert == "" {
@@ -142,7 +142,7 @@ var (
 // Every metric and label in the alert rules and Grafana dashboards exists on a running server.
 func TestAlertsAndDashboards_UseExistingMetrics(t *testing.T) {
 	t.Parallel()
-	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: manualPage(t, "on-call.md") + manualPage(t, "metrics.md") + manualPage(t, "states.md"), rated: nameSet{}}
+	a := &queryChecker{t: t, metrics: collectMetrics(t), docs: readManualPage(t, "on-call.md") + readManualPage(t, "metrics.md") + readManualPage(t, "states.md"), rated: nameSet{}}
 	for _, r := range readAlertRules(t) {
 		labels := a.checkExpression(r.Record+r.Alert, r.Expr)
 		if r.Record != "" {

@@ -77,7 +77,7 @@ func (w *fileWorld) ledgerBytes(t *testing.T) (size int) {
 	t.Helper()
 	var row pgx.Row
 	if w.database == "" {
-		db, err := sql.Open("sqlite", "file:"+w.ledger()+"?mode=ro")
+		db, err := sql.Open("sqlite", "file:"+w.ledgerPath()+"?mode=ro")
 		if err != nil {
 			t.Fatal(err)
 		}

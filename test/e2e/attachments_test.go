@@ -25,7 +25,7 @@ func TestAttachments(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"sqlite", "postgres"} {
 		t.Run(ledger, func(t *testing.T) {
-			limit := sized(300<<10, notifier.MaxAttachmentBytes)
+			limit := byScale(300<<10, notifier.MaxAttachmentBytes)
 			w := newFileWorld(t, ledger, limit)
 			w.testStoredOnce(t)
 			w.testConcurrentUploads(t, limit)
@@ -37,9 +37,9 @@ func TestAttachments(t *testing.T) {
 // A file is stored once, and every address, retry and redrive gets the first request's bytes,
 // even after a kill.
 func (w *fileWorld) testStoredOnce(t *testing.T) {
-	file, before := randomFile(sized(300<<10, 5<<20)), w.ledgerBytes(t)
+	file, before := randomFile(byScale(300<<10, 5<<20)), w.ledgerBytes(t)
 	m := fileMessage("failing", file)
-	for i := range sized(9, 99) {
+	for i := range byScale(9, 99) {
 		m.To.Email = append(m.To.Email, client.Email{Address: fmt.Sprintf("r%d@example.com", i)})
 	}
 	first, err := w.api.Send(t.Context(), m)
@@ -79,7 +79,7 @@ func (w *fileWorld) testConcurrentUploads(t *testing.T, size int) {
 	file, service := randomFile(size), w.grpcClient()
 	for _, protocol := range []string{"http", "grpc"} {
 		var uploads sync.WaitGroup
-		keys := make([]string, sized(3, 50))
+		keys := make([]string, byScale(3, 50))
 		for i := range keys {
 			keys[i] = fmt.Sprint(protocol, i)
 			uploads.Go(func() {
@@ -141,7 +141,7 @@ func sendFileByGRPC(t *testing.T, service notifierv1.NotifierServiceClient, key 
 func (w *fileWorld) awaitKey(t *testing.T, key string) (n *notifier.Notification) {
 	t.Helper()
 	var err error
-	if !testkit.Within(sized(time.Minute, 10*time.Minute), func() bool {
+	if !testkit.Within(byScale(time.Minute, 10*time.Minute), func() bool {
 		n, err = w.api.GetByKey(t.Context(), key)
 		return err != nil || n.State != notifier.StatePending
 	}) || err != nil {

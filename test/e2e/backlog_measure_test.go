@@ -53,7 +53,7 @@ func TestMeasureCrowd(t *testing.T) {
 	stuck, newsletter := w.leaseSample(full, "stuck"), w.leaseSample(full, "newsletter")
 	sides := []*crowdSide{empty, full}
 	for _, s := range sides {
-		s.each(func(node *server) { node.end() })
+		s.eachNode(func(node *server) { node.stop() })
 	}
 	began := time.Now()
 	full.fillBacklog(stuck, w.dead)
@@ -68,9 +68,9 @@ func TestMeasureCrowd(t *testing.T) {
 	}
 	for _, s := range sides {
 		t.Logf("%-8s from the request to the provider: p50 %s, p99 %s; until it is accepted: p99 %s (medians of %d turns; p99s %v)", s.name,
-			middling(s.wire50), middling(s.wire99), middling(s.accept99), w.rounds, s.wire99)
+			medianDuration(s.wire50), medianDuration(s.wire99), medianDuration(s.accept99), w.rounds, s.wire99)
 	}
-	withinTwenty(t, "what is urgent, request to provider, 99th percentile", empty.wire99, full.wire99)
+	checkLatencyRatio(t, "what is urgent, request to provider, 99th percentile", empty.wire99, full.wire99)
 	full.checkBacklogs(w.crowdSize)
 }
 
@@ -99,7 +99,7 @@ func newCrowdWorld(t *testing.T) *crowdWorld {
 		return fmt.Sprintf("order: %s\ndescription: For a test.\nchannels: [{channel: apns, account: %s, template: note, send_timeout: 1s}]\n"+
 			"data: {text: {required: true}}\nlease: 10s\nexpires_after: 2h\npriority: %s\n", order, account, priority)
 	}
-	w.dir = installation(t, w.sim, crowdCalls, map[string]string{
+	w.dir = writeInstallation(t, w.sim, crowdCalls, map[string]string{
 		"urgent":     policy(notifier.OrderSendFirst, "shop", "high"),
 		"newsletter": policy(notifier.OrderClaimFirst, "shop", "bulk"),
 		"stuck":      policy(notifier.OrderSendFirst, "gone", "normal"),
@@ -149,7 +149,7 @@ func (w *crowdWorld) startSide(name string) *crowdSide {
 func (w *crowdWorld) leaseSample(s *crowdSide, typ string) notifier.Leased {
 	w.t.Helper()
 	const ahead = 10 * time.Minute
-	if _, err := s.nodes[0].send(message{Key: typ, Type: typ, Recipient: "u_0", To: to(w.sim, "apns", 1), Data: map[string]string{"text": "for many"},
+	if _, err := s.nodes[0].send(message{Key: typ, Type: typ, Recipient: "u_0", To: addressesFor(w.sim, "apns", 1), Data: map[string]string{"text": "for many"},
 		SendAt: time.Now().Add(ahead)}); err != nil {
 		w.t.Fatal(err)
 	}
@@ -257,14 +257,14 @@ func (s *crowdSide) checkBacklogs(size crowdSize) {
 // measureRound starts one side's nodes and measures the latency of high-priority messages.
 func (w *crowdWorld) measureRound(s *crowdSide, round int) {
 	w.t.Helper()
-	s.each(func(node *server) { node.start() })
-	defer s.each(func(node *server) { node.end() })
-	f := &flood{c: s.cluster, to: func(n int) map[string][]map[string]string { return to(w.sim, "apns", n) }, stop: make(chan struct{})}
+	s.eachNode(func(node *server) { node.start() })
+	defer s.eachNode(func(node *server) { node.stop() })
+	f := &flood{c: s.cluster, to: func(n int) map[string][]map[string]string { return addressesFor(w.sim, "apns", n) }, stop: make(chan struct{})}
 	w.n += 1_000_000
 	f.start("urgent", urgentEvery, w.n)
 	// Scrape the metrics, as monitoring would. The first count of a long queue is slow and is cached
 	// for a minute, so it belongs in the warm-up.
-	watch := func() { s.each(func(node *server) { node.metric("notifier_deliveries") }) }
+	watch := func() { s.eachNode(func(node *server) { node.metric("notifier_deliveries") }) }
 	watch()
 	<-time.After(w.warm)
 	began := time.Now()
@@ -273,13 +273,13 @@ func (w *crowdWorld) measureRound(s *crowdSide, round int) {
 	<-time.After(w.time / 2)
 	ended := time.Now()
 	f.end(w.t)
-	sent := f.of("urgent", span{began, ended})
+	sent := f.sentDuring("urgent", span{began, ended})
 	var wire []time.Duration
 	testkit.Eventually(w.t, "the provider has every urgent message", func() bool {
-		wire = onWire(w.sim.Effects(), sent)
+		wire = providerLatencies(w.sim.Effects(), sent)
 		return len(wire) == len(sent)
 	})
 	s.wire99, s.accept99 = append(s.wire99, p99(wire)), append(s.accept99, acceptP99(sent))
-	s.wire50 = append(s.wire50, middling(wire))
-	w.t.Logf("turn %d, %-8s %d messages, request to provider p50 %s p99 %s", round, s.name, len(sent), middling(wire), p99(wire))
+	s.wire50 = append(s.wire50, medianDuration(wire))
+	w.t.Logf("turn %d, %-8s %d messages, request to provider p50 %s p99 %s", round, s.name, len(sent), medianDuration(wire), p99(wire))
 }

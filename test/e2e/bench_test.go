@@ -155,7 +155,7 @@ func checkMemory(t *testing.T, r *bench.Report) {
 func TestBench_ReportsDuplicate(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"load": `order: send_first
+	dir := writeInstallation(t, sim, 0, map[string]string{"load": `order: send_first
 description: For a test.
 channels: [{channel: apns, template: load}]
 data: {n: {required: true}}

@@ -101,7 +101,7 @@ func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 		t.Run(ledger, func(t *testing.T) {
 			t.Parallel()
 			sim := startProviders(t)
-			dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
+			dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
 			listenForGRPC(t, dir)
 			var s *server
 			if ledger == "sqlite" {
@@ -110,7 +110,7 @@ func TestActs_ByFilterOverBothLedgers(t *testing.T) {
 			} else {
 				database := servertest.SharedPostgres(t).Database(t)
 				c := newCluster(t, bin, dir, 1, database, database, servertest.SharedRedis(t).URL())
-				defer c.sound()
+				defer c.checkLedger()
 				s = c.nodes[0]
 			}
 			o := &operator{t: t, s: s, service: s.grpcClient()}
@@ -157,7 +157,7 @@ func (o *operator) testRedrive(sim *simulate.Server) {
 	const n = 4 // one more lost response would open the circuit breaker
 	sim.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply, Times: n}})
 	ids := o.sendMessages("digest", n, nil, sim.HTTPURL()+"/hooks")
-	notes := o.s.settled(ids)
+	notes := o.s.awaitFinished(ids)
 	first := notes[2].Deliveries[0].ID.String()
 	for range 2 {
 		not := false
@@ -178,7 +178,7 @@ func (o *operator) testRedrive(sim *simulate.Server) {
 	}
 	o.applyBulk("redrives", filter+`}`, bulkCounts{Already: n})
 	o.applyBulk("resolutions", filter+`, "sent": false, "force": true, "redrive": true}`, bulkCounts{Already: n})
-	for _, note := range o.s.settled(ids) {
+	for _, note := range o.s.awaitFinished(ids) {
 		if len(note.Deliveries) != 2 || note.Deliveries[0].State != notifier.StateUnknown || note.Deliveries[1].State != notifier.StateSent {
 			o.t.Errorf("got %+v, want it sent once more", note.Deliveries)
 		}

@@ -21,7 +21,7 @@ import (
 )
 
 // chaosNodes is the number of nodes per cell: at least one to fail and one to take over.
-var chaosNodes = sized(2, 3)
+var chaosNodes = byScale(2, 3)
 
 // arena is a cluster with its own Postgres and Redis, behind proxies that can drop replies. It runs one cell
 // of the chaos matrix at a time.
@@ -47,12 +47,12 @@ func newArena(t *testing.T, bin string, sim *simulate.Server, failover bool, env
 	t.Helper()
 	policies := map[string]string{}
 	for _, order := range []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst} {
-		policies[string(order)] = chaosPolicy(order, sized("4s", "1s"))
+		policies[string(order)] = chaosPolicy(order, byScale("4s", "1s"))
 		// This lease and send timeout outlast an outage of Postgres or Redis.
 		policies[string(order)+"_long"] = chaosPolicy(order, "20s")
 		policies[string(order)+"_routed"] = routePolicy(order, "email", 5*time.Second, 20*time.Second)
 	}
-	dir := installation(t, sim, 0, policies)
+	dir := writeInstallation(t, sim, 0, policies)
 	return startArena(t, bin, dir, chaosNodes, sim, failover, env...)
 }
 
@@ -142,7 +142,7 @@ func (a *arena) sendWithFailover(m message, first int) (id string, err error) {
 	defer cancel()
 	for n := first; ctx.Err() == nil; n++ {
 		id, _, err = a.nodes[n%len(a.nodes)].post(m)
-		if !errors.Is(err, errNoAnswer) {
+		if !errors.Is(err, errNoResponse) {
 			return id, err
 		}
 		select {
@@ -204,7 +204,7 @@ func (a *arena) resumeNode(s *server) {
 		a.t.Fatal(err)
 	}
 	testkit.Eventually(a.t, "a node that was woken is well", func() bool { return statusOf(strings.TrimPrefix(s.url(), "http://")+"/readyz") == http.StatusOK })
-	s.end()
+	s.stop()
 	s.start()
 }
 

@@ -76,7 +76,7 @@ func TestChaosMatrix(t *testing.T) {
 					}
 				}
 				if a != nil {
-					a.sound()
+					a.checkLedger()
 				}
 			})
 		}
@@ -91,8 +91,8 @@ var optionalSteps = [...]string{"admit", "route", "advance"}
 func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
-	faults := sized([]string{chaosKilledAfter}, []string{chaosKilledBefore, chaosKilledAfter, chaosPaused, chaosPostgresKilled})
-	for _, order := range sized(bothOrders[:1], bothOrders[:]) {
+	faults := byScale([]string{chaosKilledAfter}, []string{chaosKilledBefore, chaosKilledAfter, chaosPaused, chaosPostgresKilled})
+	for _, order := range byScale(bothOrders[:1], bothOrders[:]) {
 		t.Run(string(order), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -109,7 +109,7 @@ func TestNodes_ChaosAtOptionalSteps(t *testing.T) {
 					}
 				}
 			}
-			a.sound()
+			a.checkLedger()
 		})
 	}
 }
@@ -138,7 +138,7 @@ func compareTable(t *testing.T, name, table string) {
 func loseProviderReplies(sim *simulate.Server, cells []chaosCell) {
 	var faults []simulate.Fault
 	for i := range cells {
-		m := message{To: to(sim, "apns", i)}
+		m := message{To: addressesFor(sim, "apns", i)}
 		f := simulate.Fault{Channel: "apns", Address: m.address(), Times: 1}
 		switch cells[i].fault {
 		case chaosProviderLost:
@@ -161,14 +161,14 @@ func (a *arena) runCell(c *chaosCell, n int) *chaosCell {
 		typ += "_long"
 	}
 	m := message{Key: fmt.Sprintf("%s-%s-%d", c.order, c.step, n), Type: typ, Recipient: fmt.Sprintf("u_%d", n),
-		To: to(a.sim, "apns", n), Data: map[string]string{"text": "hello"}}
+		To: addressesFor(a.sim, "apns", n), Data: map[string]string{"text": "hello"}}
 	switch c.step {
 	case "admit":
 		m.Entity, m.Version = "order-1", 1
 	case "route", "advance":
 		m.Type = string(c.order) + "_routed"
 		a.sim.SetFaults([]simulate.Fault{{Address: m.address(), Kind: simulate.FaultDeadToken}})
-		maps.Copy(m.To, to(a.sim, "email", n))
+		maps.Copy(m.To, addressesFor(a.sim, "email", n))
 	}
 	began := time.Now()
 	id := a.sendWithFault(c, m, n)

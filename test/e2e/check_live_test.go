@@ -14,7 +14,7 @@ import (
 func TestCheckLive(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 1, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
+	dir := writeInstallation(t, sim, 1, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	name := filepath.Join(dir, "notifier.yaml")
 	good, err := os.ReadFile(name)
 	if err != nil {

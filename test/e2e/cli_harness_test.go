@@ -46,8 +46,8 @@ func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// ok runs a command that must succeed.
-func (c *cli) ok(args ...string) (stdout string) {
+// mustRun runs a command that must succeed.
+func (c *cli) mustRun(args ...string) (stdout string) {
 	c.t.Helper()
 	stdout, stderr, code := c.run(args...)
 	if code != 0 {

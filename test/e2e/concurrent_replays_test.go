@@ -97,7 +97,7 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	policy := strings.Replace(quickPolicy(notifier.OrderSendFirst, 0), "data: {", "data: {more: {}, ", 1)
-	dir := installation(t, sim, 0, map[string]string{"note": policy})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": policy})
 	listenForGRPC(t, dir)
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, testkit.Binary(t), dir, 3, database, database, servertest.SharedRedis(t).URL())
@@ -117,8 +117,8 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	c.atRest()
-	notes := c.notes(ids)
+	c.awaitAllFinished()
+	notes := c.readNotifications(ids)
 	deliveries := 0
 	for i := range notes {
 		deliveries += len(notes[i].Deliveries)
@@ -130,7 +130,7 @@ func TestSend_FiftyConcurrentCopies(t *testing.T) {
 	for _, b := range checkLog(effects, notes) {
 		t.Error(b)
 	}
-	c.sound()
+	c.checkLedger()
 }
 
 // sendCopies sends the copies concurrently, checks the responses and returns the notification ID.

@@ -21,7 +21,7 @@ func startKeyed(t *testing.T, window time.Duration) (*simulate.Server, *server) 
 	for _, rule := range []string{"resend_keyed", "resend"} {
 		policies[rule] = quickRetries + "order: send_first\nlease: 2m\nchannels: [{channel: webhook, template: note, send_timeout: 1m}]\nunknown: " + rule + "\n"
 	}
-	dir := installation(t, sim, 0, policies)
+	dir := writeInstallation(t, sim, 0, policies)
 	replaceInConfig(t, dir, "out: {", fmt.Sprintf("out: {key_window: %s, breaker: {after: 1000, probe: 100ms}, ", window))
 	s := newServer(t, bin, dir)
 	s.start()
@@ -33,7 +33,7 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	t.Parallel()
 	const batch = 200
 	sim, s := startKeyed(t, time.Hour)
-	ids := make([]string, sized(50, 10000))
+	ids := make([]string, byScale(50, 10000))
 	// Faults are set per batch, because the simulator scans the whole list for each request.
 	loseFirstResponses := func(from, to int) {
 		var faults []simulate.Fault
@@ -44,12 +44,12 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	}
 	loseFirstResponses(0, 1)
 	// The first message is resent by a new process.
-	ids[0] = s.sendThrough(messageTo(sim, "resend_keyed", "webhook", 0), false)
+	ids[0] = s.mustSend(messageTo(sim, "resend_keyed", "webhook", 0), false)
 	testkit.Eventually(t, "the first request arrives", func() bool { return len(sim.Effects()) > 0 })
 	s.kill()
 	s.start()
 	// Finish each batch before the next, because only recent first attempts earn retry budget.
-	notes := s.settled(ids[:1])
+	notes := s.awaitFinished(ids[:1])
 	for len(notes) < len(ids) {
 		from, to := len(notes), min(len(notes)+batch, len(ids))
 		loseFirstResponses(from, to)
@@ -63,7 +63,7 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 			})
 		}
 		all.Wait()
-		notes = append(notes, s.settled(ids[from:to])...)
+		notes = append(notes, s.awaitFinished(ids[from:to])...)
 	}
 	effects, lost, sent := map[string]int{}, 0, 0
 	for _, e := range sim.Effects() {
@@ -95,13 +95,13 @@ func TestCrash_KeyedResendAfterTheWindow(t *testing.T) {
 	sim, s := startKeyed(t, window)
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultHang}})
 	keyed, plain := messageTo(sim, "resend_keyed", "webhook", 1), messageTo(sim, "resend", "webhook", 2)
-	ids := []string{s.sendThrough(keyed, false), s.sendThrough(plain, false)}
+	ids := []string{s.mustSend(keyed, false), s.mustSend(plain, false)}
 	testkit.Eventually(t, "both requests arrive", func() bool { return len(sim.Effects()) == 2 })
 	s.kill()
 	sim.SetFaults(nil)
 	time.Sleep(window)
 	s.start()
-	notes := s.settled(ids)
+	notes := s.awaitFinished(ids)
 	if log := effectsOf(sim, keyed.addresses()); len(log) != 1 || notes[0].State != notifier.StateUnknown {
 		t.Errorf("resend_keyed: %d requests and state %s, want 1 and unknown", len(log), notes[0].State)
 	}

@@ -25,21 +25,21 @@ func TestCrash_PermitsOpenAtTheKill(t *testing.T) {
 	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond}})
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT=permit.after", "NOTIFIER_FAULT_KEY=key-40", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
 	ids := sendAtOnce(s, sim, messages)
 	permitted := map[string]bool{}
 	s.awaitDeath()
-	for _, l := range openLeases(t, s.ledger()) {
+	for _, l := range readOpenLeases(t, s.ledgerPath()) {
 		if l.permitted {
 			permitted[l.id] = true
 		}
 	}
 	s.start()
-	notes := s.settled(ids())
+	notes := s.awaitFinished(ids())
 	entries := sim.Effects()
-	s.checkPromise(entries, notes)
+	s.checkGuarantee(entries, notes)
 	unknown, called := map[string]bool{}, 0
 	for _, d := range deliveriesOf(notes, "note") {
 		if d.State == notifier.StateUnknown {
@@ -67,7 +67,7 @@ func sendAtOnce(s *server, sim *simulate.Server, messages int) func() []string {
 	var senders sync.WaitGroup
 	for i := range messages {
 		m := message{Key: fmt.Sprintf("key-%d", i), Type: "note", Recipient: fmt.Sprintf("u_%d", i),
-			To: to(sim, "apns", i), Data: map[string]string{"text": "hello"}}
+			To: addressesFor(sim, "apns", i), Data: map[string]string{"text": "hello"}}
 		senders.Go(func() { ids[i], errs[i] = s.send(m) })
 	}
 	return func() []string {

@@ -31,19 +31,19 @@ func TestCrash_RouteResumes(t *testing.T) {
 				w.start()
 			}
 			restart()
-			id := w.sendThrough(message{Key: "k", Type: "routed", Recipient: "u", Data: map[string]string{"text": "hello"},
+			id := w.mustSend(message{Key: "k", Type: "routed", Recipient: "u", Data: map[string]string{"text": "hello"},
 				To: map[string][]map[string]string{"email": {{"address": "ann@example.com"}}, "sms": {{"number": plainNumber}}}}, false)
 			email := w.awaitState(id, notifier.StateSent).ID
 			wantSMS := func(step string, want int) {
 				t.Helper()
-				if w.settled([]string{id}); w.countSMS(plainNumber) != want {
+				if w.awaitFinished([]string{id}); w.countSMS(plainNumber) != want {
 					t.Fatalf("%s: the provider got %d SMS, want %d", step, w.countSMS(plainNumber), want)
 				}
 			}
 
 			// The SMS is paused, so that the kill cannot interrupt it and cause a retry.
 			bounce := `{"delivery":"` + email.String() + `","event":"bounced","status":"5.1.1"}`
-			newCLI(t, nil).ok("pause", "-server", w.url(), "-channel", "sms", "-why", "test")
+			newCLI(t, nil).mustRun("pause", "-server", w.url(), "-channel", "sms", "-why", "test")
 			restart("NOTIFIER_FAULT="+point, "NOTIFIER_FAULT_ONCE="+filepath.Join(w.dir, "struck"))
 			if res, err := testkit.Client.Do(w.newEmailReceipt(bounce)); err == nil {
 				res.Body.Close()
@@ -53,8 +53,8 @@ func TestCrash_RouteResumes(t *testing.T) {
 			for range 2 {
 				testkit.Eventually(t, "the receipt is accepted", func() bool { return w.postEmailReceipt(bounce) == http.StatusOK })
 			}
-			pause, _, _ := strings.Cut(newCLI(t, nil).ok("pauses", "-server", w.url()), " ")
-			newCLI(t, nil).ok("resume", pause, "-server", w.url(), "-why", "test")
+			pause, _, _ := strings.Cut(newCLI(t, nil).mustRun("pauses", "-server", w.url()), " ")
+			newCLI(t, nil).mustRun("resume", pause, "-server", w.url(), "-why", "test")
 			wantSMS("after the bounce", 1)
 
 			var acted struct{ Refused int }
@@ -76,7 +76,7 @@ func TestCrash_RouteRestarts(t *testing.T) {
 				t.Parallel()
 				sim := startProviders(t)
 				sim.SetFaults([]simulate.Fault{{Channel: "apns", Kind: simulate.FaultStatus, Status: 413, Reason: "PayloadTooLarge"}})
-				dir := installation(t, sim, 0, map[string]string{
+				dir := writeInstallation(t, sim, 0, map[string]string{
 					"code": routePolicy(order, "sms", 2*time.Second, time.Minute), "note": quickPolicy(notifier.OrderSendFirst, 0)})
 				addSMS(t, dir, sim)
 				s := newServer(t, testkit.Binary(t, "faultpoint"), dir)
@@ -86,10 +86,10 @@ func TestCrash_RouteRestarts(t *testing.T) {
 					return created
 				}
 				m := messageTo(sim, "code", "apns", 1)
-				maps.Copy(m.To, to(sim, "sms", 1))
+				maps.Copy(m.To, addressesFor(sim, "sms", 1))
 				blocked := post("/v1/suppressions", `{"recipient": "u_1"}`)
-				id := s.sendThrough(m, false)
-				s.settled([]string{id})
+				id := s.mustSend(m, false)
+				s.awaitFinished([]string{id})
 				if _, err := s.requestJSON(http.MethodDelete, "/v1/suppressions/"+blocked.ID, "", &struct{}{}); err != nil {
 					t.Fatal(err)
 				}
@@ -101,7 +101,7 @@ func TestCrash_RouteRestarts(t *testing.T) {
 				s.awaitDeath()
 				s.start()
 				post("/v1/redrives", redrive)
-				s.settled([]string{id})
+				s.awaitFinished([]string{id})
 				if log := effectsOf(sim, m.addresses()); len(log) != 2 || countEffects(log) != 1 {
 					t.Errorf("want one rejected push and one SMS, got %+v", log)
 				}

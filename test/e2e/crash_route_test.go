@@ -35,7 +35,7 @@ func TestCrash_Fallback(t *testing.T) {
 		{"breaker", simulate.Fault{Kind: simulate.FaultStatus, Status: 403, Reason: "InvalidProviderToken"}, "advance.after"},
 	} {
 		for _, order := range bothOrders {
-			for _, point := range sized([]string{f.point}, slices.Sorted(maps.Keys(points))) {
+			for _, point := range byScale([]string{f.point}, slices.Sorted(maps.Keys(points))) {
 				if f.reaches(order, point) {
 					t.Run(fmt.Sprintf("%s/%s/%s", f.name, order, point), func(t *testing.T) {
 						t.Parallel()
@@ -63,25 +63,25 @@ func (f pushFailure) reaches(order notifier.Order, point string) bool {
 func (f pushFailure) run(t *testing.T, bin string, order notifier.Order, point string) {
 	const giveUpAfter = 2 * time.Second
 	// Under send_first, a hanging push must outlast the latest time allowed for the SMS.
-	pushTimeout := giveUpAfter + sized(time.Second, 3*time.Second)
+	pushTimeout := giveUpAfter + byScale(time.Second, 3*time.Second)
 	sim := startProviders(t)
 	f.fault.Channel = "apns"
 	sim.SetFaults([]simulate.Fault{f.fault})
-	dir := installation(t, sim, 0, map[string]string{
+	dir := writeInstallation(t, sim, 0, map[string]string{
 		"code": routePolicy(order, "sms", giveUpAfter, pushTimeout), "note": quickPolicy(notifier.OrderSendFirst, 0)})
 	addSMS(t, dir, sim)
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT="+point, "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
 	if f.name == "breaker" {
 		for n := range 8 {
-			s.sendThrough(messageTo(sim, "note", "apns", 100+n), false)
+			s.mustSend(messageTo(sim, "note", "apns", 100+n), false)
 		}
-		testkit.Eventually(t, "the circuit breaker opens", func() bool { return strings.Contains(s.logged(), "circuit breaker opened") })
+		testkit.Eventually(t, "the circuit breaker opens", func() bool { return strings.Contains(s.readLog(), "circuit breaker opened") })
 	}
 	m := messageTo(sim, "code", "apns", 1)
 	m.Key = "victim"
-	maps.Copy(m.To, to(sim, "sms", 1))
-	notes := s.settled([]string{s.sendThrough(m, true)})
+	maps.Copy(m.To, addressesFor(sim, "sms", 1))
+	notes := s.awaitFinished([]string{s.mustSend(m, true)})
 	log := effectsOf(sim, m.addresses())
 	for _, b := range checkLog(log, notes) {
 		t.Error(b)

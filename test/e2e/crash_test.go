@@ -89,7 +89,7 @@ func channelsOf(row int) []string {
 		return []string{"apns"}
 	}
 	one := row % len(crashChannels)
-	return sized(crashChannels[one:one+1], crashChannels[:])
+	return byScale(crashChannels[one:one+1], crashChannels[:])
 }
 
 func TestCrashMatrix(t *testing.T) {
@@ -144,7 +144,7 @@ func setCrashFaults(sim *simulate.Server) {
 			continue
 		}
 		for _, channel := range crashChannels {
-			m := message{To: to(sim, channel, i)}
+			m := message{To: addressesFor(sim, channel, i)}
 			faults = append(faults, simulate.Fault{Channel: channel, Address: m.address(), Times: 1, Kind: simulate.FaultDropReply})
 		}
 	}
@@ -159,26 +159,26 @@ func (c *crashCell) runCell(t *testing.T, bin string, sim *simulate.Server, chan
 	if c.order == notifier.OrderSendFirst {
 		capped = 3
 	}
-	m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: to(sim, channel, n), Data: map[string]string{"text": "hello"}}
+	m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: addressesFor(sim, channel, n), Data: map[string]string{"text": "hello"}}
 	policy := quickPolicy(c.order, capped)
 	switch c.step {
 	case "admit":
 		m.Entity, m.Version = "order-1", 1
 	case "route":
 		policy = routePolicy(c.order, "email", 10*time.Minute, time.Minute)
-		maps.Copy(m.To, to(sim, "email", n))
+		maps.Copy(m.To, addressesFor(sim, "email", n))
 	case "advance":
 		policy = routePolicy(c.order, "email", 5*time.Second, time.Minute)
-		maps.Copy(m.To, to(sim, "email", n))
+		maps.Copy(m.To, addressesFor(sim, "email", n))
 	}
-	dir := installation(t, sim, 0, map[string]string{"note": policy})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": policy})
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT="+c.faultPoint(), "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
-	id := s.sendThrough(m, c.faultPoint() != "")
-	notes := s.settled([]string{id})
+	id := s.mustSend(m, c.faultPoint() != "")
+	notes := s.awaitFinished([]string{id})
 	// Cells share the providers, so each has its own addresses.
 	entries := effectsOf(sim, m.addresses())
-	s.checkPromise(entries, notes)
+	s.checkGuarantee(entries, notes)
 	if len(notes[0].Deliveries) != len(m.To) {
 		t.Fatalf("%d deliveries, want %d", len(notes[0].Deliveries), len(m.To))
 	}
@@ -203,11 +203,11 @@ func TestCrashMatrix_SeesAMissingPermit(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint", "mutant_no_permit")
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	s := newServer(t, bin, dir, "NOTIFIER_FAULT=call.after", "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 	s.start()
-	m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: to(sim, "apns", 1), Data: map[string]string{"text": "hello"}}
-	notes := s.settled([]string{s.sendThrough(m, true)})
+	m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "hello"}}
+	notes := s.awaitFinished([]string{s.mustSend(m, true)})
 	found := checkLog(sim.Effects(), notes)
 	for _, rule := range []string{"J2", "J3"} {
 		if !slices.ContainsFunc(found, func(b violation) bool { return b.rule == rule }) {

@@ -17,13 +17,13 @@ import (
 func TestOverview_MatchesReconcile(t *testing.T) {
 	t.Parallel()
 	bin, sim := testkit.Binary(t), startProviders(t)
-	s := newServer(t, bin, installation(t, sim, 0, map[string]string{
+	s := newServer(t, bin, writeInstallation(t, sim, 0, map[string]string{
 		"once": quickPolicy(notifier.OrderClaimFirst, 3), "retried": quickPolicy(notifier.OrderSendFirst, 3)}))
 	s.start()
 	for i, typ := range []string{"once", "retried"} {
 		runMixedOutcomes(t, s, sim, typ, 100*i)
 	}
-	s.end() // flushes the counts
+	s.stop() // flushes the counts
 	s.start()
 
 	report, _ := runReconcile(t, bin, s.url(), "-slack", "0s")
@@ -56,7 +56,7 @@ func runMixedOutcomes(t *testing.T, s *server, sim *simulate.Server, typ string,
 		next++
 		m = messageTo(sim, typ, "webhook", next)
 		m.Recipient = typ + recipient
-		return s.settled([]string{s.sendThrough(m, false)})[0]
+		return s.awaitFinished([]string{s.mustSend(m, false)})[0]
 	}
 	for i, resolution := range []string{"", `"sent": true`, `"sent": false`, `"sent": false, "redrive": true`} {
 		n := send(fmt.Sprint(i), simulate.Fault{Channel: "webhook", Kind: simulate.FaultDropReply, Times: 1})
@@ -67,14 +67,14 @@ func runMixedOutcomes(t *testing.T, s *server, sim *simulate.Server, typ string,
 		if err != nil || res.StatusCode >= http.StatusMultipleChoices {
 			t.Fatalf("resolve: %v, %v", res, err)
 		}
-		s.settled([]string{n.ID.String()})
+		s.awaitFinished([]string{n.ID.String()})
 	}
 	send("rejected", simulate.Fault{Channel: "webhook", Kind: simulate.FaultDeadToken})
 	for range 5 {
 		send("capped")
 	}
-	s.sendThrough(m, false)
-	s.sendThrough(m, false)
+	s.mustSend(m, false)
+	s.mustSend(m, false)
 	m.Recipient = "someone else"
 	_, _, _ = s.post(m) // rejected, which the count of key conflicts verifies
 }

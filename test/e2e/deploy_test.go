@@ -90,7 +90,7 @@ func TestDeploy_RedisSettings(t *testing.T) {
 func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	t.Parallel()
 	bin, owner := testkit.Binary(t), sharedFolder(t)
-	if _, stderr, code := ended(bin, owner, "migrate"); code != 0 {
+	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 0 {
 		t.Fatalf("migrate: got exit code %d, %s", code, stderr)
 	}
 	config, err := os.ReadFile(filepath.Join(owner, configName))
@@ -112,25 +112,25 @@ func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	s.start()
 	var ids []string
 	for i, typ := range []string{"note", "digest"} {
-		id, err := s.send(message{Key: typ, Type: typ, Recipient: "u", To: to(nil, "apns", i), Data: map[string]string{"text": "hello"}})
+		id, err := s.send(message{Key: typ, Type: typ, Recipient: "u", To: addressesFor(nil, "apns", i), Data: map[string]string{"text": "hello"}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		ids = append(ids, id)
 	}
-	for _, n := range s.settled(ids) {
+	for _, n := range s.awaitFinished(ids) {
 		if n.State != notifier.StateSent {
 			t.Errorf("%s: got %s, want sent", n.Type, n.State)
 		}
 	}
-	if _, stderr, code := ended(bin, owner, "migrate"); code != 0 {
+	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 0 {
 		t.Errorf("migrate as a node where there is nothing to do: got exit code %d, %s", code, stderr)
 	}
 	older := exec.Command("psql", string(ledger[0]), "-v", "ON_ERROR_STOP=1", "-c", "DELETE FROM schema_version WHERE version = (SELECT max(version) FROM schema_version WHERE version < 1000)")
 	if out, err := older.CombinedOutput(); err != nil {
 		t.Fatalf("take the schema back: %v\n%s", err, out)
 	}
-	if _, stderr, code := ended(bin, owner, "migrate"); code != 1 || !strings.Contains(stderr, "42501") {
+	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 1 || !strings.Contains(stderr, "42501") {
 		t.Errorf("migrate as a node: got exit code %d, %s; want a permission error", code, stderr)
 	}
 }

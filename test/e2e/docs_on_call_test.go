@@ -25,7 +25,7 @@ import (
 // repository is the module's root directory.
 var repository = "../.."
 
-func manualPage(t *testing.T, name string) string {
+func readManualPage(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, "docs", name))
 	if err != nil {
@@ -180,7 +180,7 @@ func (r *recordingRegistry) degradedParts(t *testing.T) (words []string) {
 // The runbook and the metrics page document every /readyz value, reason and metric.
 func TestPageOnCall_IsComplete(t *testing.T) {
 	t.Parallel()
-	all, metrics := manualPage(t, "on-call.md"), registeredMetrics(t)
+	all, metrics := readManualPage(t, "on-call.md"), registeredMetrics(t)
 
 	text := sectionOf(t, all, "Readiness")
 	wantRows(t, text, "/readyz value", metrics.degradedParts(t))
@@ -195,7 +195,7 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 	}
 	wantRows(t, sectionOf(t, all, "Reasons"), "reason", slices.DeleteFunc(reasonValues(t), func(s string) bool { return s == "" }))
 
-	text = manualPage(t, "metrics.md")
+	text = readManualPage(t, "metrics.md")
 	var names []string
 	for name, labels := range metrics.labels {
 		names = append(names, name)
@@ -229,7 +229,7 @@ func TestPageGuarantee_TestsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := regexp.MustCompile(`\bTest\w+`).FindAllString(manualPage(t, "guarantee.md"), -1)
+	named := regexp.MustCompile(`\bTest\w+`).FindAllString(readManualPage(t, "guarantee.md"), -1)
 	if len(named) < 10 {
 		t.Errorf("the page names only the tests %v", named)
 	}

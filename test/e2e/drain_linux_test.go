@@ -27,7 +27,7 @@ import (
 func TestServe_RespondsWhileDraining(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	closeTerminal := s.attachTerminal()
 	// If the tests run under nohup, children inherit an ignored SIGHUP unless the parent handles it.
 	hangups := make(chan os.Signal, 1)
@@ -37,7 +37,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	// While the terminal is open, SIGHUP means reload.
 	s.reload(t)
 	sim.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDelay, Delay: 3 * time.Second}})
-	m := message{Key: "a", Type: "note", Recipient: "u", To: to(sim, "webhook", 1), Data: map[string]string{"text": "x"}}
+	m := message{Key: "a", Type: "note", Recipient: "u", To: addressesFor(sim, "webhook", 1), Data: map[string]string{"text": "x"}}
 	id, err := s.send(m)
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("another notification: got %v, want 503", err)
 	}
-	if n, ok := s.notification(id); !ok || n.State != notifier.StatePending {
+	if n, ok := s.getNotification(id); !ok || n.State != notifier.StatePending {
 		t.Errorf("the first one: got %s, want pending", n.State)
 	}
 	select {
@@ -68,7 +68,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	closeTerminal = s.attachTerminal()
 	s.wrapper, s.output = "nohup", nil
 	s.start()
-	if n := s.settled([]string{id})[0]; n.State != notifier.StateSent {
+	if n := s.awaitFinished([]string{id})[0]; n.State != notifier.StateSent {
 		t.Errorf("the first one, after the end: got %+v, want sent", n)
 	}
 	closeTerminal()
@@ -76,7 +76,7 @@ func TestServe_RespondsWhileDraining(t *testing.T) {
 	if id, err = s.send(m); err != nil {
 		t.Fatal(err)
 	}
-	if n := s.settled([]string{id})[0]; n.State != notifier.StateSent {
+	if n := s.awaitFinished([]string{id})[0]; n.State != notifier.StateSent {
 		t.Errorf("under nohup: got %+v, want sent", n)
 	}
 }

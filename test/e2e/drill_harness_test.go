@@ -128,7 +128,7 @@ func (d *drill) startTraffic() {
 
 // newMessage returns a message for recipient n. Odd recipients get claim_first.
 func (d *drill) newMessage(key string, n int) message {
-	return message{Key: key, Type: []string{"send", "claim"}[n%2], Recipient: fmt.Sprint("u_", n), To: to(d.sim, "apns", n), Data: map[string]string{"text": "hello"}}
+	return message{Key: key, Type: []string{"send", "claim"}[n%2], Recipient: fmt.Sprint("u_", n), To: addressesFor(d.sim, "apns", n), Data: map[string]string{"text": "hello"}}
 }
 
 // queryAlerts evaluates a PromQL expression and returns the alertname of each result.
@@ -158,7 +158,7 @@ func (d *drill) queryAlerts(expr string) (names []string) {
 // checkNoAlerts runs the nodes for longer than any alert takes to fire, and checks that none does.
 func (d *drill) checkNoAlerts(t *testing.T) {
 	t.Helper()
-	d.begin(t)
+	d.reuseFor(t)
 	const long = 30 // seconds, equivalent to 15 minutes
 	from := time.Now()
 	testkit.Eventually(d.t, "Prometheus has seen all nodes for a while", func() bool {
@@ -191,7 +191,7 @@ func (d *drill) awaitAlerts(want ...string) {
 // runbookCommands returns the commands that docs/on-call.md lists for an alert.
 func (d *drill) runbookCommands(alert string) (lines []string) {
 	d.t.Helper()
-	_, text, _ := strings.Cut(manualPage(d.outageWorld.t.(*testing.T), "on-call.md"), "\n### "+alert+"\n")
+	_, text, _ := strings.Cut(readManualPage(d.outageWorld.t.(*testing.T), "on-call.md"), "\n### "+alert+"\n")
 	text, _, _ = strings.Cut(text, "\n### ")
 	for _, found := range shellBlock.FindAllStringSubmatch(text, -1) {
 		lines = append(lines, splitCommands(found[2])...)
@@ -219,7 +219,7 @@ func (d *drill) runCommand(s *server, line string) (out string, code int) {
 
 func (d *drill) restartNode(s *server) {
 	d.t.Helper()
-	s.end()
+	s.stop()
 	s.start()
 	d.writeTargets()
 }

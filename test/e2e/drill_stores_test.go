@@ -42,7 +42,7 @@ func (d *drill) testReadOnlyLedger(t *testing.T) {
 	d.awaitAlerts("NotifierAcceptsNothing")
 	d.checkRunbookOutput(t, "NotifierAcceptsNothing", "the ledger is not writable")
 	for i, s := range d.nodes {
-		if !strings.Contains(s.logged(), "read-only transaction") {
+		if !strings.Contains(s.readLog(), "read-only transaction") {
 			t.Errorf("the log of node %d does not have the error of Postgres", i+1)
 		}
 	}

@@ -30,7 +30,7 @@ func TestDrill(t *testing.T) {
 		{"restored ledger", d.testLedgerRestore},
 	} {
 		t.Run(failure.name, func(t *testing.T) {
-			d.begin(t)
+			d.reuseFor(t)
 			failure.play(t)
 			d.checkNoAlerts(t)
 		})

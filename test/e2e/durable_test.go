@@ -30,9 +30,9 @@ import (
 // submits one message of each order, alternating which is last.
 func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 	t.Parallel()
-	kills := sized(8, 100)
+	kills := byScale(8, 100)
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{
+	dir := writeInstallation(t, sim, 0, map[string]string{
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0),
 		"send_first":  quickPolicy(notifier.OrderSendFirst, 0),
 	})
@@ -47,7 +47,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 		}
 		for j, typ := range types {
 			m := message{Key: fmt.Sprintf("key-%d-%d", i, j), Type: typ, Recipient: fmt.Sprintf("u_%d", i),
-				To: to(sim, []string{"apns", "webhook"}[i/2%2], 2*i+j), Data: map[string]string{"text": "hello"}}
+				To: addressesFor(sim, []string{"apns", "webhook"}[i/2%2], 2*i+j), Data: map[string]string{"text": "hello"}}
 			id, status, err := s.post(m)
 			if err != nil || status != http.StatusAccepted {
 				t.Fatalf("message %d of round %d was answered %d, %v", j, i, status, err)
@@ -55,17 +55,17 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 			ids = append(ids, id)
 		}
 		s.kill()
-		for _, l := range openLeases(t, s.ledger()) {
+		for _, l := range readOpenLeases(t, s.ledgerPath()) {
 			permitted[l.id] = permitted[l.id] || l.permitted
 		}
 		s.start()
 		for _, id := range ids[2*i:] {
-			if _, ok := s.notification(id); !ok {
+			if _, ok := s.getNotification(id); !ok {
 				t.Fatalf("after kill %d the notification %s is gone", i, id)
 			}
 		}
 	}
-	notes := s.settled(ids)
+	notes := s.awaitFinished(ids)
 	sent := map[notifier.Order]int{}
 	for i := range notes {
 		d := notes[i].Deliveries[0]
@@ -78,7 +78,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 			t.Errorf("%s %s ended %s %s", notes[i].Order, d.ID, d.State, d.Reason)
 		}
 	}
-	s.checkPromise(sim.Effects(), notes)
+	s.checkGuarantee(sim.Effects(), notes)
 	t.Logf("%d kills; sent: %v; claim-first permits open at a kill: %d", kills, sent, kills-sent[notifier.OrderClaimFirst])
 }
 
@@ -97,7 +97,7 @@ func TestDurable_SyncedBeforeEveryAnswer(t *testing.T) {
 func TestDurable_SeesAMissingSync(t *testing.T) {
 	t.Parallel()
 	recorder := recordSyncs(t)
-	recorder.deaf = true
+	recorder.skipSyncs = true
 	early := findEarlyResponses(t, recorder)
 	if !slices.ContainsFunc(early, func(e string) bool { return strings.Contains(e, notSynced) }) {
 		t.Errorf("without syncs %d answers are said to have left too early: %v; want some that were not on the disk", len(early), early)
@@ -114,7 +114,7 @@ func findEarlyResponses(t *testing.T, recorder *syncRecorder) (all []string) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
 		handler.ServeHTTP(&onStatus{ResponseWriter: w, look: func(status int) {
-			if why := recorder.durable(key); status == http.StatusAccepted && why != "" {
+			if why := recorder.checkDurable(key); status == http.StatusAccepted && why != "" {
 				early <- key + ": " + why
 			}
 		}}, r)

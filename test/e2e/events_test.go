@@ -125,8 +125,8 @@ func testEventFeed(t *testing.T, shared bool) {
 	following.Go(func() { c.follow(t.Context(), nodes) })
 	t.Cleanup(following.Wait)
 
-	ids := []string{nodes[0].sendThrough(messageTo(sim, "note", "apns", 0), false)}
-	first := nodes[0].settled(ids)
+	ids := []string{nodes[0].mustSend(messageTo(sim, "note", "apns", 0), false)}
+	first := nodes[0].awaitFinished(ids)
 	testkit.Eventually(t, "the metrics show the failing receiver", func() bool {
 		return slices.ContainsFunc(nodes, func(s *server) bool {
 			return s.metric("notifier_event_webhook_failures_total") > 0 && s.metric("notifier_event_webhook_lag_seconds") > 0
@@ -136,21 +136,21 @@ func testEventFeed(t *testing.T, shared bool) {
 	if shared {
 		commit = beginBounce(t, database, first[0].ID)
 	}
-	for round := range sized(3, 100) {
+	for round := range byScale(3, 100) {
 		node, start := nodes[round%len(nodes)], len(ids)
-		for range sized(40, 200) {
-			ids = append(ids, node.sendThrough(messageTo(sim, []string{"note", "digest"}[len(ids)%2], "apns", len(ids)), false))
+		for range byScale(40, 200) {
+			ids = append(ids, node.mustSend(messageTo(sim, []string{"note", "digest"}[len(ids)%2], "apns", len(ids)), false))
 		}
 		if shared {
-			node.settled(ids[start:]) // avoids waiting for delivery leases to expire
+			node.awaitFinished(ids[start:]) // avoids waiting for delivery leases to expire
 		}
 		node.kill()
 		c.down.Store(round%10 == 0)
 		node.start()
 	}
-	c.awaitStates(nodes[0].settled(ids))
+	c.awaitStates(nodes[0].awaitFinished(ids))
 	commit()
-	c.awaitStates(nodes[0].settled(ids))
+	c.awaitStates(nodes[0].awaitFinished(ids))
 	testkit.Eventually(t, "the receiver catches up", func() bool {
 		backlog := nodes[0].metric("notifier_event_webhook_backlog")
 		c.mu.Lock()
@@ -175,7 +175,7 @@ func testEventFeed(t *testing.T, shared bool) {
 }
 
 func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string, shared bool) (nodes []*server, database string) {
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
 	text, err := os.ReadFile(filepath.Join(dir, configName))
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 func TestFanout_CommandsAndCancel(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0), "note": quickPolicy(notifier.OrderSendFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"once": quickPolicy(notifier.OrderClaimFirst, 0), "note": quickPolicy(notifier.OrderSendFirst, 0)})
 	testkit.WriteFiles(t, dir, map[string]string{
 		"good.csv":  "recipient,email\nu1,a@example.com\nu2,b@example.com\n",
 		"typo.csv":  "recipient,email\nu1,a@example.com\nu2,b.example.com\n",
@@ -64,7 +64,7 @@ func TestFanout_CommandsAndCancel(t *testing.T) {
 	expect(0, "2 added", upload("good.csv", "note", "crash-note")...)
 	expect(0, "2 added", upload("good.csv", "once", "crash-once")...)
 	s.kill()
-	l, err := sqlite.Open(t.Context(), s.ledger())
+	l, err := sqlite.Open(t.Context(), s.ledgerPath())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,11 +26,11 @@ func measureFanout(t *testing.T, flags ...string) {
 			n++
 			m := messageTo(r.sim, "code", "apns", n)
 			posted[m.address()] = time.Now()
-			ids = append(ids, r.nodes[0].sendThrough(m, false))
+			ids = append(ids, r.nodes[0].mustSend(m, false))
 			accepted = append(accepted, time.Since(posted[m.address()]))
 		}
 		took := time.Since(began).Round(time.Second)
-		r.nodes[0].settled(ids)
+		r.nodes[0].awaitFinished(ids)
 		for _, e := range r.sim.Effects() {
 			if at, ok := posted[e.Address]; ok {
 				arrived = append(arrived, e.Time.Sub(at))

@@ -36,14 +36,14 @@ type fanoutRun struct {
 
 func newFanoutRun(t *testing.T) *fanoutRun {
 	const policy = "order: claim_first\nchannels: [{channel: apns, template: note, send_timeout: 2s}]\ndata: {text: {required: true}}\nlease: 4s\nexpires_after: 2h\n"
-	r := &fanoutRun{sim: startProviders(t), recipients: sized(1100, 200_000), timeout: sized(testkit.Timeout, 20*time.Minute)}
+	r := &fanoutRun{sim: startProviders(t), recipients: byScale(1100, 200_000), timeout: byScale(testkit.Timeout, 20*time.Minute)}
 	if n, err := strconv.Atoi(os.Getenv("RECIPIENTS")); measured && err == nil {
 		r.recipients = n
 	}
 	database := servertest.SharedPostgres(t).Database(t)
-	dir := installation(t, r.sim, 0, map[string]string{"digest": policy + "priority: bulk\n", "code": policy + "priority: high\n"})
+	dir := writeInstallation(t, r.sim, 0, map[string]string{"digest": policy + "priority: bulk\n", "code": policy + "priority: high\n"})
 	// The faultpoint build recovers a killed node's attempts sooner.
-	r.cluster = newCluster(t, testkit.Binary(t, sized([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())
+	r.cluster = newCluster(t, testkit.Binary(t, byScale([]string{"faultpoint"}, nil)...), dir, 3, database, database, servertest.NewRedis(t).URL())
 	var err error
 	if r.db, err = pgx.Connect(t.Context(), database); err != nil {
 		t.Fatal(err)
@@ -83,7 +83,7 @@ func (r *fanoutRun) evalCondition(condition string, args ...any) (ok bool) {
 }
 
 func (r *fanoutRun) awaitCondition(condition string, args ...any) {
-	for began := time.Now(); !r.evalCondition(condition, args...); time.Sleep(sized(10*time.Millisecond, 100*time.Millisecond)) {
+	for began := time.Now(); !r.evalCondition(condition, args...); time.Sleep(byScale(10*time.Millisecond, 100*time.Millisecond)) {
 		if time.Since(began) > r.timeout {
 			r.t.Fatalf("timed out waiting for %s %v", condition, args)
 		}
@@ -94,7 +94,7 @@ const queueIsEmpty = "NOT EXISTS (SELECT FROM q) AND NOT EXISTS (SELECT FROM lat
 
 // recordRSS updates peakRSS in a measured run.
 func (r *fanoutRun) recordRSS(nodes ...*server) {
-	for _, s := range sized(nil, nodes) {
+	for _, s := range byScale(nil, nodes) {
 		proc, err := procfs.NewProc(s.cmd.Process.Pid)
 		if err != nil {
 			r.t.Fatal(err)
@@ -114,7 +114,7 @@ func (r *fanoutRun) recordRSS(nodes ...*server) {
 func TestFanout_Kills(t *testing.T) {
 	t.Parallel()
 	r := newFanoutRun(t)
-	points := slices.Sorted(slices.Values(rand.Perm(r.recipients)[:sized(2, 10)]))
+	points := slices.Sorted(slices.Values(rand.Perm(r.recipients)[:byScale(2, 10)]))
 	t.Logf("killing after %v recipients", points)
 	for i, point := range points {
 		s := r.nodes[i%len(r.nodes)]
@@ -157,5 +157,5 @@ func TestFanout_Kills(t *testing.T) {
 	if r.recordRSS(r.nodes...); measured {
 		t.Logf("the provider received %d of %d; peak RSS %d MB", len(received), r.recipients, r.peakRSS/1e6)
 	}
-	r.sound()
+	r.checkLedger()
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/tools/bench"
 )
 
-// sized returns full with the measure build tag, and little otherwise.
-func sized[T any](little, full T) T {
+// byScale returns full with the measure build tag, and little otherwise.
+func byScale[T any](little, full T) T {
 	if measured {
 		return full
 	}
@@ -57,7 +57,7 @@ func (f *flood) start(typ string, every time.Duration, base int) {
 				m := message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: recipientOf(typ, n), To: f.to(n),
 					Data: map[string]string{"text": "under load"}}
 				at := time.Now()
-				id, err := f.c.nodes[n%len(f.c.nodes)].sendOr(f.c.nodes, m)
+				id, err := f.c.nodes[n%len(f.c.nodes)].sendWithFailover(f.c.nodes, m)
 				f.mu.Lock()
 				defer f.mu.Unlock()
 				if err != nil {
@@ -79,11 +79,11 @@ func recipientOf(typ string, n int) string {
 	return fmt.Sprintf("%s_%d", typ, n)
 }
 
-// sendOr sends a message to s, and retries on the other nodes until one responds.
-func (s *server) sendOr(others []*server, m message) (id string, err error) {
+// sendWithFailover sends a message to s, and retries on the other nodes until one responds.
+func (s *server) sendWithFailover(others []*server, m message) (id string, err error) {
 	n := slices.Index(others, s)
 	for tries := 0; tries < 600; tries++ {
-		if id, _, err = others[(n+tries)%len(others)].post(m); err == nil || !strings.Contains(err.Error(), errNoAnswer.Error()) {
+		if id, _, err = others[(n+tries)%len(others)].post(m); err == nil || !strings.Contains(err.Error(), errNoResponse.Error()) {
 			return id, err
 		}
 		<-time.After(20 * time.Millisecond)
@@ -96,8 +96,8 @@ type span struct{ from, to time.Time }
 
 func (s span) has(t time.Time) bool { return !t.Before(s.from) && t.Before(s.to) }
 
-// of returns the messages of a type that were sent in an interval. An empty type matches all.
-func (f *flood) of(typ string, in span) (out []floodMessage) {
+// sentDuring returns the messages of a type that were sent in an interval. An empty type matches all.
+func (f *flood) sentDuring(typ string, in span) (out []floodMessage) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.sent {
@@ -109,7 +109,7 @@ func (f *flood) of(typ string, in span) (out []floodMessage) {
 }
 
 // count returns the number of accepted messages of a type. An empty type matches all.
-func (f *flood) count(typ string) int { return len(f.of(typ, span{to: time.Now()})) }
+func (f *flood) count(typ string) int { return len(f.sentDuring(typ, span{to: time.Now()})) }
 
 // end stops sending and waits for the outstanding responses.
 func (f *flood) end(t testing.TB) {
@@ -138,15 +138,15 @@ func p99(d []time.Duration) time.Duration {
 	return d[(len(d)-1)*99/100]
 }
 
-func middling(all []time.Duration) time.Duration {
+func medianDuration(all []time.Duration) time.Duration {
 	if len(all) == 0 {
 		return 0
 	}
 	return slices.Sorted(slices.Values(all))[len(all)/2]
 }
 
-// onWire returns the time from request to provider for each message that has arrived.
-func onWire(entries []simulate.Entry, sent []floodMessage) (took []time.Duration) {
+// providerLatencies returns the time from request to provider for each message that has arrived.
+func providerLatencies(entries []simulate.Entry, sent []floodMessage) (took []time.Duration) {
 	at := make(map[int]time.Time, len(entries))
 	for _, e := range entries {
 		if n := numberOf(e.Address); at[n].IsZero() {
@@ -161,16 +161,16 @@ func onWire(entries []simulate.Entry, sent []floodMessage) (took []time.Duration
 	return took
 }
 
-// alone runs the test in parallel with others, except in measured runs, which check latency.
-func alone(t *testing.T) {
+// parallelUnlessMeasured runs the test in parallel with others, except in measured runs, which check latency.
+func parallelUnlessMeasured(t *testing.T) {
 	if !measured {
 		t.Parallel()
 	}
 }
 
-// withinTwenty fails a measured run if latency grew by more than 20%. before and after hold
+// checkLatencyRatio fails a measured run if latency grew by more than 20%. before and after hold
 // alternating rounds. It uses the median of their ratios, because background load varies.
-func withinTwenty(t testing.TB, what string, before, after []time.Duration) {
+func checkLatencyRatio(t testing.TB, what string, before, after []time.Duration) {
 	t.Helper()
 	if !measured {
 		return
@@ -179,7 +179,7 @@ func withinTwenty(t testing.TB, what string, before, after []time.Duration) {
 	for i := range before {
 		ratios = append(ratios, float64(after[i])/float64(max(1, before[i])))
 	}
-	ratio, was, is := bench.Median(ratios), middling(before), middling(after)
+	ratio, was, is := bench.Median(ratios), medianDuration(before), medianDuration(after)
 	t.Logf("%s: %s before, %s after; × %.2f (medians of %d rounds: %.2f)", what,
 		was.Round(10*time.Microsecond), is.Round(10*time.Microsecond), ratio, len(ratios), ratios)
 	if ratio > 1.2 {

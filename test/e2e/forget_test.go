@@ -45,13 +45,13 @@ func testForget(t *testing.T, shared bool) {
 		return message{Key: fmt.Sprint("k-", n), Type: []string{"note", "digest"}[n%2], Recipient: name, Data: map[string]string{"text": "hello " + name},
 			To: map[string][]map[string]string{"webhook": {{"url": fmt.Sprintf("%s/hooks/%s/%d", sim.HTTPURL(), name, n)}}}}
 	}
-	messages := make([]message, sized(240, 1000)) // more than one page
+	messages := make([]message, byScale(240, 1000)) // more than one page
 	for i := range messages {
 		if messages[i] = personal(forgotten, i); i%3 == 2 {
 			messages[i].SendAt = time.Now().Add(30 * time.Minute)
 		}
 	}
-	s.settled([]string{s.sendThrough(personal("bystander", len(messages)), false)})
+	s.awaitFinished([]string{s.mustSend(personal("bystander", len(messages)), false)})
 	sim.Watch(func(r *simulate.Request) {
 		if !containsText(r.Body, forgotten) {
 			t.Errorf("the provider received erased content: %q", r.Body)
@@ -77,7 +77,7 @@ func testForget(t *testing.T, shared bool) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "erasure has begun", func() bool {
-		n, ok := s.notification(batch[len(batch)-1].ID)
+		n, ok := s.getNotification(batch[len(batch)-1].ID)
 		return ok && n.Recipient == ""
 	})
 	s.kill()
@@ -105,7 +105,7 @@ func testForget(t *testing.T, shared bool) {
 			t.Errorf("the %s must contain the bystander's data and none of the forgotten recipient's", place)
 		}
 	}
-	if strings.Contains(s.logged(), forgotten) {
+	if strings.Contains(s.readLog(), forgotten) {
 		t.Error("the log contains the forgotten recipient's data")
 	}
 	checkForgottenSends(t, sim.Effects()[1:])
@@ -143,7 +143,7 @@ func forgetByGRPC(t *testing.T, s *server) *notifierv1.ForgetResponse {
 // startForgetServer starts a server with an event feed. stored returns the bytes of its ledger.
 func startForgetServer(t *testing.T, bin string, sim *simulate.Server, shared bool) (s *server, stored func() []byte) {
 	shortLease := strings.NewReplacer("send_timeout: 1m", "send_timeout: 2s", "lease: 2m", "lease: 3s")
-	dir := installation(t, sim, 0, map[string]string{
+	dir := writeInstallation(t, sim, 0, map[string]string{
 		"note": shortLease.Replace(quickPolicy(notifier.OrderSendFirst, 1000)), "digest": shortLease.Replace(quickPolicy(notifier.OrderClaimFirst, 1000))})
 	listenForGRPC(t, dir)
 	read := func(name string) []byte {

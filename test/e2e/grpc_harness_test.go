@@ -42,7 +42,7 @@ var listensForGRPC = regexp.MustCompile(`(?m)^listening on (\S+) for gRPC$`)
 func (s *server) grpcAddr() (addr string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, "the server prints its gRPC address", func() bool {
-		found := listensForGRPC.FindAllStringSubmatch(s.logged(), -1)
+		found := listensForGRPC.FindAllStringSubmatch(s.readLog(), -1)
 		if len(found) > 0 {
 			addr = found[len(found)-1][1]
 		}

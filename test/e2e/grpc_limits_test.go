@@ -62,9 +62,9 @@ func (s *stalledCalls) countRejected() (n int) {
 	return n
 }
 
-// stall starts calls that announce a large message but send only size bytes of it. It
+// startStalledCalls starts calls that announce a large message but send only size bytes of it. It
 // returns once each has sent its bytes or been rejected.
-func stall(t *testing.T, addr string, calls, size int) *stalledCalls {
+func startStalledCalls(t *testing.T, addr string, calls, size int) *stalledCalls {
 	t.Helper()
 	protocols := &http.Protocols{}
 	protocols.SetUnencryptedHTTP2(true)
@@ -138,13 +138,13 @@ func checkBothProtocolsServed(t *testing.T, s *server, service notifierv1.Notifi
 func TestGRPC_Flood(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
 	listenForGRPC(t, dir)
 	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	service, addr := s.grpcClient(), s.grpcAddr()
 	honest := func(when string) { checkBothProtocolsServed(t, s, service, sim.HTTPURL()+"/hooks/1", when) }
-	for range sized(100, 3000) {
+	for range byScale(100, 3000) {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -152,12 +152,12 @@ func TestGRPC_Flood(t *testing.T) {
 		defer c.Close()
 	}
 	honest("among silent connections")
-	calls := sized(1100, 1900) // each call may open a connection, and the limit is 2,048 per address
-	flood := stall(t, addr, calls, sized(4<<10, 250<<10))
+	calls := byScale(1100, 1900) // each call may open a connection, and the limit is 2,048 per address
+	flood := startStalledCalls(t, addr, calls, byScale(4<<10, 250<<10))
 	testkit.Eventually(t, "all beyond 1,024 are refused", func() bool { return flood.countRejected() >= calls-1024 })
 	honest("among messages that do not arrive")
 	// Allow 1,024 messages of 320 KiB, and as much again for everything else.
-	if heap := s.metric("go_memstats_heap_inuse_bytes"); heap > float64(sized(200<<20, 640<<20)) {
+	if heap := s.metric("go_memstats_heap_inuse_bytes"); heap > float64(byScale(200<<20, 640<<20)) {
 		t.Errorf("the server has %.0f MiB in use", heap/(1<<20))
 	} else {
 		t.Logf("the server has %.0f MiB in use", heap/(1<<20))
@@ -175,7 +175,7 @@ func TestGRPC_Flood(t *testing.T) {
 func TestGRPC_Oversized(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
 	listenForGRPC(t, dir)
 	s := newServer(t, testkit.Binary(t), dir)
 	s.start()

@@ -11,9 +11,9 @@ func TestExamples(t *testing.T) {
 	t.Parallel()
 	c := newCLI(t, nil)
 	var lines []string
-	for _, row := range regexp.MustCompile(`(?m)^  (\S+)`).FindAllStringSubmatch(c.ok("help"), -1) {
+	for _, row := range regexp.MustCompile(`(?m)^  (\S+)`).FindAllStringSubmatch(c.mustRun("help"), -1) {
 		name := row[1]
-		_, example, ok := strings.Cut(c.ok("help", name), "\nexample:\n  ")
+		_, example, ok := strings.Cut(c.mustRun("help", name), "\nexample:\n  ")
 		if !ok {
 			t.Fatalf("the help of %s has no example", name)
 		}

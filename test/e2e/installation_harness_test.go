@@ -34,10 +34,10 @@ func startProvidersWith(t *testing.T, cfg simulate.Config) *simulate.Server {
 	return sim
 }
 
-// installation writes a directory for "notifier serve" whose accounts use the simulated providers.
+// writeInstallation writes a directory for "notifier serve" whose accounts use the simulated providers.
 // inFlight is each account's max_in_flight, or 0 for the default. policies holds YAML by type. The
 // retry budget is at its maximum, because injected faults cause many retries.
-func installation(t testing.TB, sim *simulate.Server, inFlight int, policies map[string]string) (dir string) {
+func writeInstallation(t testing.TB, sim *simulate.Server, inFlight int, policies map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	f := sim.Files()
@@ -92,8 +92,8 @@ func quickPolicy(order notifier.Order, capped int) string {
 	return b.String()
 }
 
-// to returns the "to" field for recipient number n on one channel.
-func to(sim *simulate.Server, channel string, n int) map[string][]map[string]string {
+// addressesFor returns the "to" field for recipient number n on one channel.
+func addressesFor(sim *simulate.Server, channel string, n int) map[string][]map[string]string {
 	field, value := "", ""
 	switch channel {
 	case "apns":

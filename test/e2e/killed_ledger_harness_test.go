@@ -21,9 +21,9 @@ type openLease struct {
 	permitted bool
 }
 
-// openLeases reads a killed server's ledger. It uses a copy, so that the next server finds the
+// readOpenLeases reads a killed server's ledger. It uses a copy, so that the next server finds the
 // files exactly as the kill left them.
-func openLeases(t testing.TB, path string) []openLease {
+func readOpenLeases(t testing.TB, path string) []openLease {
 	t.Helper()
 	db, err := sql.Open("sqlite", copyLedger(t, path))
 	if err != nil {
@@ -71,15 +71,15 @@ func copyLedger(t testing.TB, path string) (copied string) {
 	return copied
 }
 
-// checkPromise compares the provider's log with the notifications. It then kills the server and
+// checkGuarantee compares the provider's log with the notifications. It then kills the server and
 // checks the ledger's invariants.
-func (s *server) checkPromise(entries []simulate.Entry, notes []notifier.Notification) {
+func (s *server) checkGuarantee(entries []simulate.Entry, notes []notifier.Notification) {
 	s.t.Helper()
 	for _, b := range checkLog(entries, notes) {
 		s.t.Errorf("%s", b)
 	}
 	s.kill()
-	ledger, err := sqlite.Open(context.Background(), copyLedger(s.t, s.ledger()))
+	ledger, err := sqlite.Open(context.Background(), copyLedger(s.t, s.ledgerPath()))
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func TestAccept_LargeContent(t *testing.T) {
 				team.Email = append(team.Email, client.Email{Address: fmt.Sprintf("r%d@example.com", i)})
 			}
 			sendAt := time.Now().Add(time.Hour)
-			messages, recipients := make([]client.Message, sized(30, 300)), make([]client.Recipient, sized(20, 300))
+			messages, recipients := make([]client.Message, byScale(30, 300)), make([]client.Recipient, byScale(20, 300))
 			for i := range messages {
 				messages[i] = client.Message{Key: fmt.Sprint("report-", i), Type: "report", Recipient: fmt.Sprint("team_", i), To: team, SendAt: sendAt}
 			}
@@ -39,7 +39,7 @@ func TestAccept_LargeContent(t *testing.T) {
 			}
 			// The single sends are large because of their template, not their addresses.
 			var calls sync.WaitGroup
-			for i := range sized(10, 1000) {
+			for i := range byScale(10, 1000) {
 				calls.Go(func() {
 					m := client.Message{Key: fmt.Sprint("single-", i), Type: "archive", Recipient: "u_1", To: client.To{Email: team.Email[:1]}, SendAt: sendAt}
 					if _, err := api.Send(t.Context(), m); err != nil {
@@ -71,7 +71,7 @@ func TestAccept_LargeContent(t *testing.T) {
 // startReportNode starts a node with the email types "report" (80 KB) and "archive" (800 KB).
 func startReportNode(t *testing.T, ledger string) *server {
 	const policy = "order: claim_first\nchannels: [{channel: email}]\n"
-	dir := installation(t, startProviders(t), 0, map[string]string{"report": policy, "archive": policy})
+	dir := writeInstallation(t, startProviders(t), 0, map[string]string{"report": policy, "archive": policy})
 	text := strings.Repeat("figures ", 1000)
 	testkit.WriteFiles(t, dir, map[string]string{
 		"templates/report/email.yaml":  "subject: Report\ntext: |\n" + strings.Repeat("  "+text+"\n", 10),

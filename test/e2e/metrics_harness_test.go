@@ -62,7 +62,7 @@ func serveInProcess(t *testing.T, dir string) *server {
 func collectMetrics(t *testing.T) metricSet {
 	t.Helper()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 5)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 5)})
 	limits, err := os.OpenFile(filepath.Join(dir, configName), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -81,11 +81,11 @@ func collectMetrics(t *testing.T) metricSet {
 		m.atStart[name] = true
 	}
 	for range 2 {
-		id, err := s.send(message{Key: "a", Type: "note", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "hello"}})
+		id, err := s.send(message{Key: "a", Type: "note", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "hello"}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.settled([]string{id})
+		s.awaitFinished([]string{id})
 	}
 	s.scrapeLabels(m.all)
 	m.all["up"] = nameSet{}

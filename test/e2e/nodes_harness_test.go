@@ -35,7 +35,7 @@ func newCluster(t testing.TB, bin, dir string, n int, database, ledger, claims s
 	for range n {
 		c.nodes = append(c.nodes, newServer(t, bin, nodeFolder(t, dir, ledger, claims), env...))
 	}
-	c.each(func(s *server) { s.start() })
+	c.eachNode(func(s *server) { s.start() })
 	if t.Failed() {
 		t.FailNow()
 	}
@@ -64,8 +64,8 @@ func nodeFolder(t testing.TB, dir, ledger, claims string) string {
 	return node
 }
 
-// each runs do on all nodes concurrently.
-func (c *cluster) each(do func(*server)) {
+// eachNode runs do on all nodes concurrently.
+func (c *cluster) eachNode(do func(*server)) {
 	var all sync.WaitGroup
 	for _, s := range c.nodes {
 		all.Go(func() { do(s) })
@@ -73,8 +73,8 @@ func (c *cluster) each(do func(*server)) {
 	all.Wait()
 }
 
-// sound verifies the ledger's invariants.
-func (c *cluster) sound() {
+// checkLedger verifies the ledger's invariants.
+func (c *cluster) checkLedger() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
 	if err != nil {
@@ -86,8 +86,8 @@ func (c *cluster) sound() {
 	}
 }
 
-// atRest waits until no delivery is pending or in flight.
-func (c *cluster) atRest() {
+// awaitAllFinished waits until no delivery is pending or in flight.
+func (c *cluster) awaitAllFinished() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
 	if err != nil {
@@ -106,8 +106,8 @@ func (c *cluster) atRest() {
 	}
 }
 
-// notes reads notifications directly from the ledger.
-func (c *cluster) notes(ids []string) []notifier.Notification {
+// readNotifications reads notifications directly from the ledger.
+func (c *cluster) readNotifications(ids []string) []notifier.Notification {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // startSingleNode starts one node with Postgres and the given Redis.
 func startSingleNode(t *testing.T, sim *simulate.Server, redis *servertest.Redis) *cluster {
 	t.Helper()
-	dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
+	dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
 	database := servertest.SharedPostgres(t).Database(t)
 	return newCluster(t, testkit.Binary(t), dir, 1, database, database, redis.URL())
 }
@@ -30,7 +30,7 @@ func TestNodes_LaterNodesReportRedisDataLoss(t *testing.T) {
 			redis := servertest.NewRedis(t)
 			c := startSingleNode(t, sim, redis)
 			s := c.nodes[0]
-			if _, err := s.send(message{Key: "a", Type: "claim_first", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "x"}}); err != nil {
+			if _, err := s.send(message{Key: "a", Type: "claim_first", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "x"}}); err != nil {
 				t.Fatal(err)
 			}
 			c.awaitHealthy(t)

@@ -15,13 +15,13 @@ import (
 // sharedFolder returns an installation that uses an empty Postgres database.
 func sharedFolder(t *testing.T) (dir string) {
 	t.Helper()
-	dir = installation(t, startProviders(t), 0, map[string]string{
+	dir = writeInstallation(t, startProviders(t), 0, map[string]string{
 		"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
 	return nodeFolder(t, dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).AsNode(t, filepath.Join(deploy, "redis.conf")))
 }
 
-// ended runs a command in a separate process and waits for it.
-func ended(bin, dir string, args ...string) (stdout, stderr string, code int) {
+// runToExit runs a command in a separate process and waits for it.
+func runToExit(bin, dir string, args ...string) (stdout, stderr string, code int) {
 	var out, errs strings.Builder
 	cmd := exec.Command(bin, append(args, "-config", filepath.Join(dir, configName))...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -35,7 +35,7 @@ func ended(bin, dir string, args ...string) (stdout, stderr string, code int) {
 func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	t.Parallel()
 	bin, dir := testkit.Binary(t), sharedFolder(t)
-	if _, stderr, code := ended(bin, dir, "serve"); code != 1 || !strings.HasSuffix(stderr, "run \"notifier migrate\"\n") {
+	if _, stderr, code := runToExit(bin, dir, "serve"); code != 1 || !strings.HasSuffix(stderr, "run \"notifier migrate\"\n") {
 		t.Errorf("serve on an empty database: got exit code %d, %q; want 1, and what to run", code, stderr)
 	}
 	migrations, err := filepath.Glob("../../ledger/postgres/schema/*.sql")
@@ -46,7 +46,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	var both sync.WaitGroup
 	for i := range printed {
 		both.Go(func() {
-			stdout, stderr, code := ended(bin, dir, "migrate")
+			stdout, stderr, code := runToExit(bin, dir, "migrate")
 			if code != 0 {
 				t.Errorf("migrate: got exit code %d, %s", code, stderr)
 			}
@@ -60,7 +60,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 			t.Errorf("%q is printed %d times, want once:\n%s\n%s", line, n, printed[0], printed[1])
 		}
 	}
-	if stdout, stderr, code := ended(bin, dir, "migrate"); code != 0 || !strings.HasPrefix(stdout, "nothing to do") {
+	if stdout, stderr, code := runToExit(bin, dir, "migrate"); code != 0 || !strings.HasPrefix(stdout, "nothing to do") {
 		t.Errorf("migrate again: got exit code %d, %q, %s; want nothing to do", code, stdout, stderr)
 	}
 }
@@ -80,7 +80,7 @@ func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	m := message{Key: "k", Type: "note", Recipient: "u", To: to(nil, "apns", 1), Data: map[string]string{"text": "hello"}}
+	m := message{Key: "k", Type: "note", Recipient: "u", To: addressesFor(nil, "apns", 1), Data: map[string]string{"text": "hello"}}
 	var ids [2]string
 	for i, s := range nodes {
 		id, err := s.send(m)
@@ -92,7 +92,7 @@ func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	if ids[0] != ids[1] {
 		t.Errorf("got %v, want one notification from both nodes", ids)
 	}
-	if n := nodes[1].settled(ids[:1])[0]; n.State != notifier.StateSent {
+	if n := nodes[1].awaitFinished(ids[:1])[0]; n.State != notifier.StateSent {
 		t.Errorf("got %s, want sent", n.State)
 	}
 }
@@ -108,19 +108,19 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	told.start() // must not create a second pause
 	neighbour.start()
 
-	pauses := cliFor(t, neighbour).ok("pauses")
+	pauses := cliFor(t, neighbour).mustRun("pauses")
 	if strings.Count(pauses, "\n") != 1 || !strings.Contains(pauses, "-restored") {
 		t.Fatalf("the pauses in force are %q, want one that -restored placed", pauses)
 	}
 	send := func(key, typ string, n int) string {
-		id, err := neighbour.send(message{Key: key, Type: typ, Recipient: "u", To: to(nil, "apns", n), Data: map[string]string{"text": "hello"}})
+		id, err := neighbour.send(message{Key: key, Type: typ, Recipient: "u", To: addressesFor(nil, "apns", n), Data: map[string]string{"text": "hello"}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return id
 	}
 	note, digest := send("n", "note", 1), send("d", "digest", 2)
-	if n := neighbour.settled([]string{note})[0]; n.State != notifier.StateSent {
+	if n := neighbour.awaitFinished([]string{note})[0]; n.State != notifier.StateSent {
 		t.Errorf("send-first: got %s, want sent", n.State)
 	}
 	held := awaitPausedOrEnded(neighbour, digest)
@@ -128,8 +128,8 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 		t.Errorf("claim-first: got %s %s with %d attempts, want it paused and not tried", held.State, held.Deliveries[0].Reason, len(held.Deliveries[0].Attempts))
 	}
 	(&cluster{nodes: []*server{told, neighbour}}).awaitDegraded(t, string(notifier.PauseRewound))
-	cliFor(t, neighbour).ok("resume", strings.Fields(pauses)[0], "-why", "looked at")
-	if n := told.settled([]string{digest})[0]; n.State != notifier.StateSent {
+	cliFor(t, neighbour).mustRun("resume", strings.Fields(pauses)[0], "-why", "looked at")
+	if n := told.awaitFinished([]string{digest})[0]; n.State != notifier.StateSent {
 		t.Errorf("claim-first after it was resumed: got %s, want sent", n.State)
 	}
 }
@@ -137,7 +137,7 @@ func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 // awaitPausedOrEnded returns a notification once it is paused or has finished.
 func awaitPausedOrEnded(s *server, id string) (n notifier.Notification) {
 	testkit.Within(testkit.Timeout, func() (ok bool) {
-		n, ok = s.notification(id)
+		n, ok = s.getNotification(id)
 		return ok && (n.State != notifier.StatePending || n.Deliveries[0].Reason == notifier.ReasonPaused)
 	})
 	return n

@@ -18,8 +18,8 @@ import (
 // A pause applies on every node, survives a kill of all nodes, and affects no other type. With the measure
 // tag, it must also apply within two seconds and add no latency.
 func TestNodes_PauseOfOneType(t *testing.T) {
-	alone(t)
-	rounds, calm, every := sized(1, 5), sized(time.Second, 10*time.Second), sized(100*time.Millisecond, 10*time.Millisecond)
+	parallelUnlessMeasured(t)
+	rounds, calm, every := byScale(1, 5), byScale(time.Second, 10*time.Second), byScale(100*time.Millisecond, 10*time.Millisecond)
 	sim := startProviders(t)
 	policies := map[string]string{
 		"held":  quickPolicy(notifier.OrderClaimFirst, 0),
@@ -29,17 +29,17 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	for typ, p := range policies { // take over a killed node's deliveries quickly
 		policies[typ] = strings.Replace(p, "lease: 2m", "lease: 4s", 1)
 	}
-	dir := installation(t, sim, 0, policies)
+	dir := writeInstallation(t, sim, 0, policies)
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
-	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
+	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("held", every, 1_000_000)
 	f.start("brief", 100*time.Millisecond, 2_000_000)
 	f.start("open", every, 3_000_000)
 
 	var free, paused, silent []span
 	for round := range rounds {
-		<-time.After(sized(0, 2*time.Second)) // let the startup or the last backlog pass
+		<-time.After(byScale(0, 2*time.Second)) // let the startup or the last backlog pass
 		began := time.Now()
 		<-time.After(calm)
 		free = append(free, span{began, time.Now()})
@@ -51,30 +51,30 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 		paused = append(paused, span{answered, time.Now()})
 		if round == rounds-1 {
 			<-time.After(time.Second) // let the measured requests finish before the kill
-			c.each(func(s *server) { s.kill() })
-			c.each(func(s *server) { s.start() })
-			<-time.After(sized(time.Second, 3*time.Second))
+			c.eachNode(func(s *server) { s.kill() })
+			c.eachNode(func(s *server) { s.start() })
+			<-time.After(byScale(time.Second, 3*time.Second))
 			f.end(t)
 		}
-		silent = append(silent, span{sized(known, answered.Add(2*time.Second)), time.Now()})
+		silent = append(silent, span{byScale(known, answered.Add(2*time.Second)), time.Now()})
 		for _, id := range pauses {
 			c.resumePause(t, id)
 		}
 	}
-	c.atRest()
+	c.awaitAllFinished()
 	entries := sim.Effects()
 	f.checkSilence(t, entries, silent)
 	c.checkFlood(t, f, entries)
 	var heldWas, heldIs, openWas, openIs, sentWas, sentIs []time.Duration
 	for i := range free {
-		heldWas, heldIs = append(heldWas, acceptP99(f.of("held", free[i]))), append(heldIs, acceptP99(f.of("held", paused[i])))
-		openWas, openIs = append(openWas, acceptP99(f.of("open", free[i]))), append(openIs, acceptP99(f.of("open", paused[i])))
-		sentWas, sentIs = append(sentWas, p99(onWire(entries, f.of("open", free[i])))), append(sentIs, p99(onWire(entries, f.of("open", paused[i]))))
+		heldWas, heldIs = append(heldWas, acceptP99(f.sentDuring("held", free[i]))), append(heldIs, acceptP99(f.sentDuring("held", paused[i])))
+		openWas, openIs = append(openWas, acceptP99(f.sentDuring("open", free[i]))), append(openIs, acceptP99(f.sentDuring("open", paused[i])))
+		sentWas, sentIs = append(sentWas, p99(providerLatencies(entries, f.sentDuring("open", free[i])))), append(sentIs, p99(providerLatencies(entries, f.sentDuring("open", paused[i]))))
 	}
-	withinTwenty(t, "acceptance of the paused type, 99th percentile", heldWas, heldIs)
-	withinTwenty(t, "acceptance of another type, 99th percentile", openWas, openIs)
-	withinTwenty(t, "another type from request to provider, 99th percentile", sentWas, sentIs)
-	c.sound()
+	checkLatencyRatio(t, "acceptance of the paused type, 99th percentile", heldWas, heldIs)
+	checkLatencyRatio(t, "acceptance of another type, 99th percentile", openWas, openIs)
+	checkLatencyRatio(t, "another type from request to provider, 99th percentile", sentWas, sentIs)
+	c.checkLedger()
 }
 
 // checkSilence checks that no message of a paused type reached the provider during a pause. Without the
@@ -107,7 +107,7 @@ func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
 	for _, s := range f.sent {
 		ids = append(ids, s.id)
 	}
-	notes := c.notes(ids)
+	notes := c.readNotifications(ids)
 	for _, b := range checkLog(entries, notes) {
 		t.Error(b)
 	}

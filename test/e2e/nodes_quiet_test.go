@@ -16,30 +16,30 @@ func TestNodes_QuietHours(t *testing.T) {
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database, redis := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t)
 	// Only the measured run waits for the window to end.
-	end := time.Now().UTC().Add(sized(time.Hour, 80*time.Second)).Truncate(time.Minute)
-	dir := installation(t, sim, 0, map[string]string{"note": fmt.Sprintf(
+	end := time.Now().UTC().Add(byScale(time.Hour, 80*time.Second)).Truncate(time.Minute)
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": fmt.Sprintf(
 		"order: claim_first\nchannels: [{channel: apns}]\ndata: {text: {required: true}}\nexpires_after: 24h\nquiet_hours: {from: %q, to: %q, zone: UTC}\n",
 		end.Add(-2*time.Hour).Format("15:04"), end.Format("15:04"))})
 	c := newCluster(t, bin, dir, 1, database, database, redis.URL())
 	s := c.nodes[0]
 	asleep, awake := messageTo(sim, "note", "apns", 1), messageTo(sim, "note", "apns", 2)
 	awake.TimeZone = "Asia/Tokyo"
-	ids := []string{s.sendThrough(asleep, false)}
+	ids := []string{s.mustSend(asleep, false)}
 	s.kill()
 	s.start()
-	s.settled([]string{s.sendThrough(awake, false)})
+	s.awaitFinished([]string{s.mustSend(awake, false)})
 	if log := sim.Effects(); len(log) != 1 || log[0].Address != awake.address() {
 		t.Fatalf("the provider received %+v, want only the message for Tokyo", log)
 	}
-	if d := c.notes(ids)[0].Deliveries[0]; d.Reason != notifier.ReasonQuietHours || d.NextAttemptAt == nil || !d.NextAttemptAt.Equal(end) {
+	if d := c.readNotifications(ids)[0].Deliveries[0]; d.Reason != notifier.ReasonQuietHours || d.NextAttemptAt == nil || !d.NextAttemptAt.Equal(end) {
 		t.Errorf("waiting for %s until %v, want quiet_hours until %v", d.Reason, d.NextAttemptAt, end)
 	}
 	if measured {
 		time.Sleep(time.Until(end))
-		s.settled(ids)
+		s.awaitFinished(ids)
 		if log := effectsOf(sim, asleep.addresses()); len(log) != 1 || log[0].Time.Before(end) || log[0].Time.Sub(end) > 3*time.Second {
 			t.Errorf("the provider received %+v, want one request within 3s of %v", log, end)
 		}
 	}
-	c.sound()
+	c.checkLedger()
 }

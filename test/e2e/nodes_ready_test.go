@@ -39,7 +39,7 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
-	dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
+	dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})
 	database := servertest.SharedPostgres(t).Database(t)
 	proxy := servertest.NewProxy(t, servertest.SharedPostgres(t).Addr())
 	c := newCluster(t, testkit.Binary(t), dir, 1, database, proxy.URL(database), redis.URL())
@@ -81,9 +81,9 @@ func TestNodes_ReadinessFollowsTheLedger(t *testing.T) {
 		}
 		f.end()
 		t.Logf("%s: over after %v", f.name, s.awaitReady(t, http.StatusOK).Round(time.Millisecond))
-		if _, err := s.send(message{Key: f.name, Type: "claim_first", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "x"}}); err != nil {
+		if _, err := s.send(message{Key: f.name, Type: "claim_first", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "x"}}); err != nil {
 			t.Errorf("%s: afterwards: %v", f.name, err)
 		}
 	}
-	c.sound()
+	c.checkLedger()
 }

@@ -16,19 +16,19 @@ import (
 // redisAway is the length of the Redis outage, which is ten leases in a measured run. Otherwise the lease is
 // long, so that it cannot expire on a busy machine.
 var (
-	redisLease = sized("1m", "1s")
-	redisAway  = sized(3*time.Second, 10*time.Second)
+	redisLease = byScale("1m", "1s")
+	redisAway  = byScale(3*time.Second, 10*time.Second)
 )
 
 // During a Redis outage, notifications are still accepted, send_first continues, and claim_first waits until
 // recovery. A cap is exceeded by no more than the unchecked attempts that a metric counts.
 func TestNodes_RedisDeadForTenLeases(t *testing.T) {
-	alone(t)
-	rounds, calm, every := sized(1, 5), sized(time.Second, redisAway), sized(100*time.Millisecond, 10*time.Millisecond)
+	parallelUnlessMeasured(t)
+	rounds, calm, every := byScale(1, 5), byScale(time.Second, redisAway), byScale(100*time.Millisecond, 10*time.Millisecond)
 	sim := startProviders(t)
 	redis := servertest.NewRedis(t)
 	c, f := startRedisOutageCluster(t, sim, redis)
-	f.start("claim_first", sized(every, 50*time.Millisecond), 1_000_000)
+	f.start("claim_first", byScale(every, 50*time.Millisecond), 1_000_000)
 	f.start("send_first", every, 2_000_000)
 	f.start("capped", 100*time.Millisecond, 3_000_000)
 	var before []span
@@ -53,14 +53,14 @@ func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	}
 	<-time.After(2 * time.Second)
 	f.end(t)
-	c.atRest()
+	c.awaitAllFinished()
 	c.checkWithoutRedis(t, f, sim.Effects(), away)
 	var was, is []time.Duration
 	for i, a := range away {
-		was, is = append(was, acceptP99(f.of("", before[i]))), append(is, acceptP99(f.of("", span{a.seen, a.back})))
+		was, is = append(was, acceptP99(f.sentDuring("", before[i]))), append(is, acceptP99(f.sentDuring("", span{a.seen, a.back})))
 	}
-	withinTwenty(t, "acceptance, 99th percentile", was, is)
-	c.sound()
+	checkLatencyRatio(t, "acceptance, 99th percentile", was, is)
+	c.checkLedger()
 }
 
 // redisOutage records when Redis was killed, when all nodes had detected that, when it was restarted, and
@@ -88,10 +88,10 @@ func TestNodes_RedisDeadAtStart(t *testing.T) {
 	if err := redis.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	c.atRest()
+	c.awaitAllFinished()
 	c.awaitHealthy(t)
 	c.checkWithoutRedis(t, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
-	c.sound()
+	c.checkLedger()
 }
 
 // startRedisOutageCluster starts a cluster on the given Redis, and returns it with an idle load generator.
@@ -103,10 +103,10 @@ func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *serverte
 		"capped":      strings.Replace(chaosPolicy(notifier.OrderSendFirst, redisLease), "hourly-send-first", "everybody", 1),
 	}
 	policies["capped"] = strings.Replace(policies["capped"], "per: [recipient]", "per: [recipient, text]", 1)
-	dir := installation(t, sim, 0, policies)
+	dir := writeInstallation(t, sim, 0, policies)
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, redis.URL())
-	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
+	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 }
 
 // degraded returns the degraded components in /readyz, and whether the node is ready.
@@ -153,7 +153,7 @@ func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.E
 	for _, s := range f.sent {
 		ids = append(ids, s.id)
 	}
-	notes := c.notes(ids)
+	notes := c.readNotifications(ids)
 	for _, b := range checkLog(entries, notes) {
 		t.Error(b)
 	}

@@ -37,10 +37,10 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 			sim := startProviders(t)
 			redis := servertest.NewRedis(t)
 			toRedis := servertest.NewProxy(t, redis.Addr())
-			dir := installation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "4s")})
+			dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "4s")})
 			database := servertest.SharedPostgres(t).Database(t)
 			c := newCluster(t, testkit.Binary(t, "faultpoint"), dir, 1, database, database, toRedis.URL(redis.URL()))
-			m := message{Key: "a", Type: "claim_first", Recipient: "u", To: to(sim, "apns", 1), Data: map[string]string{"text": "x"}}
+			m := message{Key: "a", Type: "claim_first", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "x"}}
 			sim.SetFaults([]simulate.Fault{{Channel: "apns", Address: m.address(), Times: 1, Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, Reason: "TooManyRequests"}})
 
 			release := digestOf(t, "release.lua")
@@ -65,11 +65,11 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 				<-time.After(away)
 				toRedis.Blackhole(false)
 			}
-			if n := c.nodes[0].settled([]string{id})[0]; n.State != notifier.StateSent {
+			if n := c.nodes[0].awaitFinished([]string{id})[0]; n.State != notifier.StateSent {
 				t.Errorf("got %s, want sent", n.State)
 			}
-			c.atRest()
-			c.sound()
+			c.awaitAllFinished()
+			c.checkLedger()
 		})
 	}
 }

@@ -16,8 +16,8 @@ import (
 // pendingAtBackup is the number of messages that the backup shows as unsent. acceptedAfterBackup is the
 // number that it lacks entirely, and that clients retry after the restore.
 var (
-	pendingAtBackup     = sized(60, 500)
-	acceptedAfterBackup = sized(10, 40)
+	pendingAtBackup     = byScale(60, 500)
+	acceptedAfterBackup = byScale(10, 40)
 )
 
 // The ledger is restored to a backup that predates many sends, while Redis keeps its data. Tombstones prevent
@@ -35,13 +35,13 @@ func TestNodes_RestoreWithinTheTombstones(t *testing.T) {
 		}
 	}
 	r.resumeAll()
-	r.c.atRest()
+	r.c.awaitAllFinished()
 	for address, n := range r.countRequests() {
 		if n != 1 {
 			t.Errorf("%s of %s was sent %d times in the end", address, r.orderOf[address], n)
 		}
 	}
-	r.c.sound()
+	r.c.checkLedger()
 }
 
 // After the tombstones have expired, claim_first still sends nothing until an operator resumes it, and
@@ -82,7 +82,7 @@ func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	if int(counted) != repeated {
 		t.Errorf("the metric counts %v repeats, want %d", counted, repeated)
 	}
-	r.c.sound()
+	r.c.checkLedger()
 }
 
 // restore is a three-node cluster whose ledger is restored from a backup.
@@ -108,7 +108,7 @@ func newRestore(t *testing.T, tombstone, lease string) *restore {
 		p := chaosPolicy(order, lease)
 		policies[string(order)] = p[:strings.Index(p, "caps:")] + "tombstone: " + tombstone + "\n"
 	}
-	dir := installation(t, r.sim, 0, policies)
+	dir := writeInstallation(t, r.sim, 0, policies)
 	database := r.postgres.Database(t)
 	r.c = newCluster(t, testkit.Binary(t, "faultpoint"), dir, 3, database, database, servertest.NewRedis(t).URL())
 	return r
@@ -132,7 +132,7 @@ func (r *restore) backUpAndSend() {
 	r.endHolds()
 	r.again = r.makeMessages(pendingAtBackup, acceptedAfterBackup)
 	r.postAll(r.again)
-	r.c.atRest()
+	r.c.awaitAllFinished()
 	if n := len(r.sim.Effects()); n != pendingAtBackup+acceptedAfterBackup {
 		r.t.Fatalf("%d messages were sent, want %d", n, pendingAtBackup+acceptedAfterBackup)
 	}
@@ -149,7 +149,7 @@ func (r *restore) endHolds() {
 func (r *restore) makeMessages(from, n int) (out []message) {
 	for i := from; i < from+n; i++ {
 		order := []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}[i%2]
-		m := message{Key: fmt.Sprintf("k-%d", i), Type: string(order), Recipient: fmt.Sprintf("u_%d", i), To: to(r.sim, "apns", i+1),
+		m := message{Key: fmt.Sprintf("k-%d", i), Type: string(order), Recipient: fmt.Sprintf("u_%d", i), To: addressesFor(r.sim, "apns", i+1),
 			Data: map[string]string{"text": "hello"}}
 		r.orderOf[m.address()] = order
 		out = append(out, m)
@@ -166,7 +166,7 @@ func (r *restore) postAll(all []message) {
 	for n := range 6 {
 		senders.Go(func() {
 			for m := range work {
-				id, err := r.c.nodes[n%3].sendOr(r.c.nodes, m)
+				id, err := r.c.nodes[n%3].sendWithFailover(r.c.nodes, m)
 				if err != nil {
 					r.t.Error(err)
 				}
@@ -197,7 +197,7 @@ func (r *restore) restoreLedger() {
 	}
 	said := false
 	for _, s := range r.c.nodes {
-		said = said || strings.Contains(s.logged(), "ledger rewind detected")
+		said = said || strings.Contains(s.readLog(), "ledger rewind detected")
 	}
 	if !said {
 		r.t.Error("no node's log says that the ledger went back")
@@ -216,7 +216,7 @@ func (r *restore) retryLostRequests() {
 func (r *restore) awaitSendFirst() {
 	r.t.Helper()
 	testkit.Eventually(r.t, "send-first is at rest and claim-first paused", func() bool {
-		r.notes = r.c.notes(r.ids)
+		r.notes = r.c.readNotifications(r.ids)
 		for i := range r.notes {
 			if n := &r.notes[i]; n.Order == notifier.OrderSendFirst && n.State == notifier.StatePending {
 				return false
@@ -226,7 +226,7 @@ func (r *restore) awaitSendFirst() {
 	})
 	// Leave time for any send that ignores the pause.
 	<-time.After(3 * time.Second)
-	r.notes = r.c.notes(r.ids)
+	r.notes = r.c.readNotifications(r.ids)
 }
 
 // countRequests returns the number of provider requests per address.
@@ -255,7 +255,7 @@ func TestNodes_RestoreLosesPermit(t *testing.T) {
 	t.Parallel()
 	sim, faults, backup := startProviders(t), t.TempDir(), t.TempDir()+"/backup"
 	// The lease must outlast the backup.
-	dir := installation(t, sim, 0, map[string]string{"note": chaosPolicy(notifier.OrderClaimFirst, "2m")})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": chaosPolicy(notifier.OrderClaimFirst, "2m")})
 	a := startArena(t, testkit.Binary(t, "faultpoint"), dir, 1, sim, false, "NOTIFIER_FAULT_DIR="+faults)
 	a.faults = faults
 	m := messageTo(sim, "note", "apns", 1)
@@ -284,7 +284,7 @@ func TestNodes_RestoreLosesPermit(t *testing.T) {
 		for _, p := range a.listPauses(t) {
 			a.resumePause(t, p.ID)
 		}
-		d = a.notes([]string{id})[0].Deliveries[0]
+		d = a.readNotifications([]string{id})[0].Deliveries[0]
 		return len(d.Attempts) > 1 && d.State != notifier.StateSending
 	})
 	if d.Attempts[0].Reason != notifier.ReasonLeaseLapsed || d.Attempts[1].Reason != notifier.ReasonClaimHeld {

@@ -13,29 +13,29 @@ import (
 func TestNodes_RollingRestart(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{
+	dir := writeInstallation(t, sim, 0, map[string]string{
 		"claim_first": quickPolicy(notifier.OrderClaimFirst, 0), "send_first": quickPolicy(notifier.OrderSendFirst, 0)})
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, testkit.Binary(t), dir, chaosNodes, database, database, servertest.SharedRedis(t).URL())
-	every, rounds := sized(100*time.Millisecond, 20*time.Millisecond), sized(1, 2)
-	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return to(sim, "apns", n) }, stop: make(chan struct{})}
+	every, rounds := byScale(100*time.Millisecond, 20*time.Millisecond), byScale(1, 2)
+	f := &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("claim_first", every, 1_000_000)
 	f.start("send_first", every, 2_000_000)
 	for range rounds {
 		for _, s := range c.nodes {
 			<-time.After(time.Second)
-			s.end()
+			s.stop()
 			s.start()
 		}
 	}
 	<-time.After(time.Second)
 	f.end(t)
-	c.atRest()
+	c.awaitAllFinished()
 	var ids []string
 	for _, s := range f.sent {
 		ids = append(ids, s.id)
 	}
-	notes := c.notes(ids)
+	notes := c.readNotifications(ids)
 	entries := sim.Effects()
 	for _, b := range checkLog(entries, notes) {
 		t.Error(b)
@@ -55,5 +55,5 @@ func TestNodes_RollingRestart(t *testing.T) {
 		t.Errorf("the provider has %d requests of %d messages", len(entries), len(notes))
 	}
 	t.Logf("%d messages over %d restarts", len(notes), rounds*len(c.nodes))
-	c.sound()
+	c.checkLedger()
 }

@@ -16,10 +16,10 @@ import (
 // one.
 func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	t.Parallel()
-	each := sized(100, 3000)
+	each := byScale(100, 3000)
 	bin := testkit.Binary(t)
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{
+	dir := writeInstallation(t, sim, 0, map[string]string{
 		"note": quickPolicy(notifier.OrderSendFirst, 4), "digest": quickPolicy(notifier.OrderClaimFirst, 4)})
 	database := servertest.SharedPostgres(t).Database(t)
 	c := newCluster(t, bin, dir, 3, database, database, servertest.SharedRedis(t).URL())
@@ -35,7 +35,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 		all.Go(func() {
 			for i := range work {
 				ids[i] = c.postTwice(t, message{Key: fmt.Sprintf("k-%d", i), Type: []string{"note", "digest"}[i%2], Recipient: fmt.Sprintf("u_%d", i/4),
-					To: to(sim, "apns", i), Data: map[string]string{"text": "hello"}}, i)
+					To: addressesFor(sim, "apns", i), Data: map[string]string{"text": "hello"}}, i)
 			}
 		})
 	}
@@ -47,8 +47,8 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	c.atRest()
-	notes := c.notes(ids)
+	c.awaitAllFinished()
+	notes := c.readNotifications(ids)
 	seen := map[string]bool{}
 	for i := range notes {
 		n := &notes[i]
@@ -67,7 +67,7 @@ func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	for _, b := range checkLog(effects, notes) {
 		t.Error(b)
 	}
-	c.sound()
+	c.checkLedger()
 }
 
 // postTwice sends a message to two nodes at once. One must return 202 and the other 200, with the same ID.

@@ -19,7 +19,7 @@ import (
 func TestNodes_EntityVersions(t *testing.T) {
 	t.Parallel()
 	const versions = 5
-	kills, perKill := sized(2, 12), sized(12, 50)
+	kills, perKill := byScale(2, 12), byScale(12, 50)
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	// Retries and slow responses give an older version the chance to overtake a newer one.
 	sim.SetFaults([]simulate.Fault{
@@ -31,7 +31,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 		policies[string(order)] = quickRetries + fmt.Sprintf("order: %s\nlease: 4s\nchannels: [{channel: apns, template: note, send_timeout: 4s}]\n", order)
 	}
 	database := servertest.SharedPostgres(t).Database(t)
-	a := &arena{t: t, cluster: newCluster(t, bin, installation(t, sim, 0, policies), 3, database, database, servertest.NewRedis(t).URL())}
+	a := &arena{t: t, cluster: newCluster(t, bin, writeInstallation(t, sim, 0, policies), 3, database, database, servertest.NewRedis(t).URL())}
 
 	ids := make([]string, kills*perKill*versions) // indexed by entity, then version
 	for round := range kills {
@@ -56,9 +56,9 @@ func TestNodes_EntityVersions(t *testing.T) {
 		victim.start()
 		clients.Wait()
 	}
-	a.atRest()
+	a.awaitAllFinished()
 
-	notes, log := a.notes(ids), sim.Effects()
+	notes, log := a.readNotifications(ids), sim.Effects()
 	for _, b := range checkLog(log, notes) {
 		t.Error(b)
 	}
@@ -85,5 +85,5 @@ func TestNodes_EntityVersions(t *testing.T) {
 		highest[e.Address] = max(highest[e.Address], versionOf[e.Delivery])
 	}
 	t.Logf("%d notifications, %d kills, %d requests, %d stale", len(notes), kills, len(log), stale)
-	a.sound()
+	a.checkLedger()
 }

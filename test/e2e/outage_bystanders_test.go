@@ -62,11 +62,11 @@ func (w *outageWorld) outcomeP99(f *flood, rounds []span) (all []time.Duration) 
 	}
 	for _, s := range rounds {
 		var ids []string
-		for _, sent := range f.of("other", s) {
+		for _, sent := range f.sentDuring("other", s) {
 			ids = append(ids, sent.id)
 		}
 		var took []time.Duration
-		for _, n := range w.notes(ids) {
+		for _, n := range w.readNotifications(ids) {
 			if tried := n.Deliveries[0].Attempts; len(tried) > 0 {
 				took = append(took, tried[len(tried)-1].FinishedAt.Sub(n.AcceptedAt))
 			}
@@ -94,12 +94,12 @@ func (w *outageWorld) cpuTime() (total time.Duration) {
 // columns of the results table.
 func (b *bystanders) checkUnaffected(t *testing.T) string {
 	t.Helper()
-	withinTwenty(t, "FCM from acceptance to outcome, 99th percentile, without and with the outage", b.elsewhere.p99, b.here.p99)
+	checkLatencyRatio(t, "FCM from acceptance to outcome, 99th percentile, without and with the outage", b.elsewhere.p99, b.here.p99)
 	if measured && b.here.cpu > 2*b.elsewhere.cpu {
 		t.Errorf("the nodes with the outage ran for %v, those without one for %v: want at most twice as long", b.here.cpu, b.elsewhere.cpu)
 	}
 	return fmt.Sprintf(" %25s %21s  %s\n",
-		fmt.Sprintf("%.1f ms, %.1f ms", milliseconds(middling(b.elsewhere.p99)), milliseconds(middling(b.here.p99))),
+		fmt.Sprintf("%.1f ms, %.1f ms", milliseconds(medianDuration(b.elsewhere.p99)), milliseconds(medianDuration(b.here.p99))),
 		fmt.Sprintf("%.1f s, %.1f s", b.elsewhere.cpu.Seconds(), b.here.cpu.Seconds()), machineLoad())
 }
 

@@ -64,7 +64,7 @@ func (w *outageWorld) checkResults(name string, began, ended time.Time) string {
 	for _, b := range checkLog(entries, all) {
 		t.Errorf("%s", b)
 	}
-	w.sound()
+	w.checkLedger()
 
 	// Each node can lose its requests in flight, the failures that open its breaker, and one probe per
 	// interval plus one at each end.

@@ -125,7 +125,7 @@ func (r *bulkReader) readOutcomes() {
 func (r *bulkReader) rereadWithEvidence() {
 	var late []string
 	r.forEachRow(`SELECT DISTINCT nid FROM evidence`, nil, func(n *notifier.Notification, _ *notifier.DeliveryState) { late = append(late, n.ID.String()) })
-	for _, n := range r.notes(late) {
+	for _, n := range r.readNotifications(late) {
 		r.all[r.place[n.ID]] = n
 	}
 }

@@ -41,7 +41,7 @@ type outageSize struct {
 
 // outageNodes is the size of the cluster, and outageAfter the number of failures that opens a circuit
 // breaker.
-var outageNodes = sized(2, 3)
+var outageNodes = byScale(2, 3)
 
 const outageAfter = 5
 
@@ -91,7 +91,7 @@ func TestOutages(t *testing.T) {
 			if measured {
 				w = newOutageWorld(t, bin)
 			}
-			w.begin(t)
+			w.reuseFor(t)
 			w.warmUp()
 			w.must(func() error {
 				if o.fault != nil {
@@ -125,9 +125,9 @@ func TestOutages(t *testing.T) {
 	}
 }
 
-// begin prepares the cluster for the subtest of another outage, and excludes earlier notifications from
+// reuseFor prepares the cluster for the subtest of another outage, and excludes earlier notifications from
 // its checks.
-func (w *outageWorld) begin(t *testing.T) {
+func (w *outageWorld) reuseFor(t *testing.T) {
 	for _, ids := range w.ids {
 		for _, id := range ids {
 			w.over[id] = true
@@ -168,7 +168,7 @@ func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outag
 		return fmt.Sprintf("order: %s\ndescription: For a test.\nchannels: [{channel: %s, template: note, send_timeout: %s}]\ndata: {text: {required: true}}\nlease: %s\n"+
 			"retry: {initial: 100ms, factor: 2, max: 1s}\n%s", order, channel, patience, max(w.lease, 2*patience), more+line)
 	}
-	dir := installation(t, w.sim, w.inFlight, map[string]string{
+	dir := writeInstallation(t, w.sim, w.inFlight, map[string]string{
 		"claim": policy(notifier.OrderClaimFirst, "apns", "expires_after: 2h\n"),
 		"send":  policy(notifier.OrderSendFirst, "apns", "expires_after: 2h\n"),
 		"high":  policy(notifier.OrderSendFirst, "apns", "expires_after: 2h\npriority: high\n"),
@@ -221,7 +221,7 @@ func (w *outageWorld) sendMany(typ string, n, at int) (ids []string) {
 		all.Go(func() {
 			for i := range work {
 				id, err := w.nodes[i%len(w.nodes)].send(message{Key: fmt.Sprintf("%s-%d", typ, at+i), Type: typ, Recipient: fmt.Sprintf("u_%d", at+i),
-					To: to(w.sim, "apns", at+i), Data: map[string]string{"text": "hello"}})
+					To: addressesFor(w.sim, "apns", at+i), Data: map[string]string{"text": "hello"}})
 				if err != nil {
 					w.t.Error(err)
 				}
@@ -267,7 +267,7 @@ func (w *outageWorld) awaitBreakersOpen(why notifier.Reason) {
 	for _, s := range w.nodes {
 		testkit.Eventually(w.t, "a node says that the account is degraded", s.isBreakerOpen)
 		testkit.Eventually(w.t, "it shows what a delivery waits for", func() bool {
-			n, ok := s.notification(newest)
+			n, ok := s.getNotification(newest)
 			return ok && n.Deliveries[0].State == notifier.StatePending && n.Deliveries[0].Reason == why
 		})
 	}
@@ -282,7 +282,7 @@ func (w *outageWorld) awaitBreakersClosed() {
 			if !s.isBreakerOpen() {
 				return true
 			}
-			if id, err := s.send(message{Key: fmt.Sprint("probe-", at), Type: "send", Recipient: "u_probe", To: to(w.sim, "apns", at), Data: map[string]string{"text": "hello"}}); err == nil {
+			if id, err := s.send(message{Key: fmt.Sprint("probe-", at), Type: "send", Recipient: "u_probe", To: addressesFor(w.sim, "apns", at), Data: map[string]string{"text": "hello"}}); err == nil {
 				w.ids["send"] = append(w.ids["send"], id)
 			}
 			at += outageNodes
@@ -308,7 +308,7 @@ func (w *outageWorld) drainBacklog() {
 	}) {
 		w.t.Logf("not everything has ended %v after the outage", takes)
 	}
-	w.atRest()
+	w.awaitAllFinished()
 }
 
 // isBreakerOpen reports whether the node lists the APNs account as degraded.

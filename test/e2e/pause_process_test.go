@@ -38,7 +38,7 @@ func startPauseLoad(s *server, sim *simulate.Server, types ...string) *pauseLoad
 					return
 				}
 				l.send(message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: fmt.Sprintf("%s_%d", typ, n),
-					To: to(sim, channels[n%len(channels)], i*100_000+n), Data: map[string]string{"text": "under load"}})
+					To: addressesFor(sim, channels[n%len(channels)], i*100_000+n), Data: map[string]string{"text": "under load"}})
 			}
 		})
 	}
@@ -79,7 +79,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultDelay, Delay: 10 * time.Millisecond}})
-	dir := installation(t, sim, 4, map[string]string{
+	dir := writeInstallation(t, sim, 4, map[string]string{
 		"claim": quickPolicy(notifier.OrderClaimFirst, 0),
 		"send":  quickPolicy(notifier.OrderSendFirst, 0),
 		"brief": strings.Replace(quickPolicy(notifier.OrderClaimFirst, 0), "expires_after: 1h", "expires_after: 2s", 1),
@@ -96,7 +96,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	const more = 20
 	before := map[string]int{}
 	for _, typ := range held {
-		out := cliFor(t, s).ok("pause", "-type", typ, "-why", "a test")
+		out := cliFor(t, s).mustRun("pause", "-type", typ, "-why", "a test")
 		ids = append(ids, strings.Fields(out)[0])
 	}
 	(&cluster{nodes: []*server{s}}).awaitPauses(t, len(held))
@@ -107,7 +107,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	s.kill()
 	s.start()
 	load.awaitAccepted(t, more, append(held, "open")...)
-	if out := cliFor(t, s).ok("pauses"); strings.Count(out, "\n") != len(held) || !strings.Contains(out, ids[0]+"  type claim") {
+	if out := cliFor(t, s).mustRun("pauses"); strings.Count(out, "\n") != len(held) || !strings.Contains(out, ids[0]+"  type claim") {
 		t.Errorf("after the restart the pauses are\n%s\nwant %v", out, ids)
 	}
 	close(load.stop)
@@ -115,15 +115,15 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	for _, err := range load.errs {
 		t.Error(err)
 	}
-	notes := s.settled(append(load.ids["open"], load.ids["brief"]...))
+	notes := s.awaitFinished(append(load.ids["open"], load.ids["brief"]...))
 	if waiting := checkPausesHeld(t, s, sim.Effects(), load, before); waiting < 2*2*more {
 		t.Errorf("%d deliveries wait, want at least those of claim and send that came since the pause", waiting)
 	}
 
 	for _, id := range ids {
-		cliFor(t, s).ok("resume", id, "-why", "all is well")
+		cliFor(t, s).mustRun("resume", id, "-why", "all is well")
 	}
-	notes = append(notes, s.settled(append(load.ids["claim"], load.ids["send"]...))...)
+	notes = append(notes, s.awaitFinished(append(load.ids["claim"], load.ids["send"]...))...)
 	ended := map[string]int{}
 	for i := range notes {
 		ended[notes[i].Type+" "+string(notes[i].State)]++
@@ -136,7 +136,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	if got, waited := ended["brief expired"], load.count("brief")-before["brief"]; got < waited {
 		t.Errorf("%d of brief expired, want the %d that came after the pause: %v", got, waited, ended)
 	}
-	s.checkPromise(sim.Effects(), notes)
+	s.checkGuarantee(sim.Effects(), notes)
 	t.Logf("%v", ended)
 }
 
@@ -152,7 +152,7 @@ func checkPausesHeld(t *testing.T, s *server, entries []simulate.Entry, load *pa
 	held := map[string]string{}
 	for typ, first := range before {
 		for i, id := range load.ids[typ] {
-			n, ok := s.notification(id)
+			n, ok := s.getNotification(id)
 			if !ok {
 				t.Fatalf("cannot read %s", id)
 			}

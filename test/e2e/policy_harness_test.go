@@ -51,12 +51,12 @@ func addSMS(t *testing.T, dir string, sim *simulate.Server) {
 
 // messageTo returns a message of the given type for recipient number n.
 func messageTo(sim *simulate.Server, typ, channel string, n int) message {
-	return message{Key: fmt.Sprintf("k-%d", n), Type: typ, Recipient: fmt.Sprintf("u_%d", n), To: to(sim, channel, n), Data: map[string]string{"text": "hello"}}
+	return message{Key: fmt.Sprintf("k-%d", n), Type: typ, Recipient: fmt.Sprintf("u_%d", n), To: addressesFor(sim, channel, n), Data: map[string]string{"text": "hello"}}
 }
 
 // addressOf returns the address of recipient number n on a channel.
 func addressOf(sim *simulate.Server, channel string, n int) string {
-	return (&message{To: to(sim, channel, n)}).address()
+	return (&message{To: addressesFor(sim, channel, n)}).address()
 }
 
 // addresses returns the first address on each of the message's channels.

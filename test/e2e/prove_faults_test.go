@@ -102,9 +102,9 @@ func (p *proof) killAllAndFlush() {
 	for range max(1, len(p.available)) {
 		victims.nodes = append(victims.nodes, <-p.available)
 	}
-	victims.each(p.kill)
+	victims.eachNode(p.kill)
 	p.require(p.redis.Flush())
-	victims.each((*server).start)
+	victims.eachNode((*server).start)
 	for _, s := range victims.nodes {
 		p.available <- s
 	}

@@ -130,7 +130,7 @@ func (p *proof) startOperator() (stop func()) {
 			select {
 			case <-done:
 				return
-			case <-time.After(sized(200*time.Millisecond, time.Second)):
+			case <-time.After(byScale(200*time.Millisecond, time.Second)):
 				actions[i%len(actions)]()
 			}
 		}

@@ -26,7 +26,7 @@ import (
 // Three nodes deliver a mixed load through random faults and operator actions. Both
 // "notifier reconcile" and checkLog then verify the guarantees from the provider's log.
 func TestProve(t *testing.T) {
-	alone(t)
+	parallelUnlessMeasured(t)
 	p := newProof(t, testkit.Binary(t, "faultpoint"))
 	faults := p.faultKinds()
 	p.run(proveSetting(t, "NOTIFICATIONS", 400), proveSetting(t, "FAULTS", len(faults)), faults)
@@ -37,7 +37,7 @@ func TestProve(t *testing.T) {
 	if v.exitCode != 0 {
 		t.Errorf("reconcile exited with %d: %+v", v.exitCode, v.report.Violations)
 	}
-	p.sound()
+	p.checkLedger()
 	t.Logf("\n%s", p.markdown(v))
 }
 
@@ -92,7 +92,7 @@ func newProof(t *testing.T, bin string) *proof {
 		faults: map[string]int{}, actions: map[string]int{}, armed: map[<-chan struct{}]string{}}
 	sim := startProvidersWith(t, simulate.Config{Arrived: func(simulate.Entry) { p.requests.Add(1) }})
 	sim.SetFaults(providerBehavior())
-	dir := installation(t, sim, 0, provePolicies())
+	dir := writeInstallation(t, sim, 0, provePolicies())
 	for _, account := range []string{"shop: {", "main: {", "out: {"} {
 		replaceInConfig(t, dir, account, account+"breaker: {probe: 1s}, ") // recover before the next fault
 	}
@@ -124,7 +124,7 @@ func (p *proof) startBalancer() {
 		},
 		ModifyResponse: func(r *http.Response) error {
 			if n := p.lostResponses.Load(); n > 0 && r.Request.Method == http.MethodPost && p.lostResponses.CompareAndSwap(n, n-1) {
-				return errNoAnswer
+				return errNoResponse
 			}
 			return nil
 		},
@@ -148,7 +148,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	for round := range rounds {
 		from, to := round*notifications/rounds, (round+1)*notifications/rounds
 		window <- struct{}{}
-		interval := time.After(sized(100*time.Millisecond, 1500*time.Millisecond))
+		interval := time.After(byScale(100*time.Millisecond, 1500*time.Millisecond))
 		before := p.requests.Load()
 		p.background.Go(func() {
 			defer func() { <-window }()
@@ -174,7 +174,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	p.awaitIdle()
 	p.discountUntriggered()
 	// A graceful shutdown records the late results of nodes that were suspended.
-	p.each(func(s *server) { s.end() })
+	p.eachNode(func(s *server) { s.stop() })
 	p.nodes[0].start()
 	p.logProgress("verifying")
 }
@@ -184,9 +184,9 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 func (p *proof) awaitIdle() {
 	for seen := int64(-1); seen != p.requests.Load(); {
 		seen = p.requests.Load()
-		time.Sleep(sized(0, 3*time.Second))
+		time.Sleep(byScale(0, 3*time.Second))
 	}
-	p.atRest()
+	p.awaitAllFinished()
 }
 
 func (p *proof) logProgress(stage string) {

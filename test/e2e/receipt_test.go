@@ -56,7 +56,7 @@ type receiptEnv struct {
 func newReceiptEnv(t *testing.T) *receiptEnv {
 	t.Helper()
 	bin, dir := testkit.Binary(t), t.TempDir()
-	newCLI(t, nil).ok("init", "-simulated", dir)
+	newCLI(t, nil).mustRun("init", "-simulated", dir)
 	at := map[string]string{}
 	args := []string{"simulate", "-dir", dir, "-faults", "faults.json"}
 	for name, usual := range map[string]string{"-apns": simulate.DefaultAPNs, "-fcm": simulate.DefaultFCM, "-smtp": simulate.DefaultSMTP, "-http": simulate.DefaultHTTP} {
@@ -105,7 +105,7 @@ func (w *receiptEnv) awaitState(id string, state notifier.State) notifier.Delive
 	w.t.Helper()
 	var d notifier.DeliveryState
 	testkit.Eventually(w.t, id+" is "+string(state), func() bool {
-		n, ok := w.notification(id)
+		n, ok := w.getNotification(id)
 		if ok {
 			d = n.Deliveries[0]
 		}
@@ -198,7 +198,7 @@ func (w *receiptEnv) testCallbacks(t *testing.T) {
 		}) {
 			t.Errorf("%s to %s: got %+v, want one request and a receipt", tc.typ, tc.number, d)
 		}
-		if out := newCLI(t, nil).ok("status", "-server", w.url(), id); !strings.Contains(out, "delivered") || !strings.Contains(out, "\n  receipt  ") {
+		if out := newCLI(t, nil).mustRun("status", "-server", w.url(), id); !strings.Contains(out, "delivered") || !strings.Contains(out, "\n  receipt  ") {
 			t.Errorf("status printed %s, want the receipt", out)
 		}
 	}
@@ -246,7 +246,7 @@ func (w *receiptEnv) testSignatures(t *testing.T) {
 		if got := w.postTwilioCallback(step.delivery, step.status, step.token); got != step.answer {
 			t.Errorf("%s: got %d, want %d", step.what, got, step.answer)
 		}
-		if n, ok := w.notification(id); !ok || n.State != step.state {
+		if n, ok := w.getNotification(id); !ok || n.State != step.state {
 			t.Errorf("%s: got %s, want %s", step.what, n.State, step.state)
 		}
 	}
@@ -275,7 +275,7 @@ func (w *receiptEnv) testEmailReceipts(t *testing.T) {
 	} {
 		body := `{"delivery":"` + delivery.String() + `",` + step.says + `}`
 		answer := w.postEmailReceipt(body)
-		if n, _ := w.notification(id); answer != http.StatusOK || n.State != step.state {
+		if n, _ := w.getNotification(id); answer != http.StatusOK || n.State != step.state {
 			t.Errorf("%s: got %d and %s, want %s", step.says, answer, n.State, step.state)
 		}
 		if list := testkit.Suppressions(t, w.url(), "channel=email"); len(list) != step.held {
@@ -294,10 +294,10 @@ func (w *receiptEnv) testKillBeforeOutcome(t *testing.T) {
 	ids := map[string]string{hangingClaim: w.sendSMS("claim", hangingClaim), hangingSend: w.sendSMS("send", hangingSend)}
 	for number, id := range ids {
 		testkit.Eventually(t, "the callbacks of "+number+" are in", func() bool {
-			n, ok := w.notification(id)
+			n, ok := w.getNotification(id)
 			return ok && slices.ContainsFunc(n.Deliveries[0].Receipts, func(r notifier.ReceiptView) bool { return r.State == notifier.StateDelivered })
 		})
-		if n, _ := w.notification(id); n.State != notifier.StatePending {
+		if n, _ := w.getNotification(id); n.State != notifier.StatePending {
 			t.Errorf("%s: got %s before there was an answer, want pending", number, n.State)
 		}
 	}

@@ -147,11 +147,11 @@ func (l *plantedLedger) checkReport(t *testing.T, report *reconcile.Report, slac
 }
 
 func TestReconcile_PlantedDifferences(t *testing.T) {
-	alone(t)
+	parallelUnlessMeasured(t)
 	const slack = 10 * time.Second
 	bin := testkit.Binary(t)
 	var perRow []time.Duration
-	for _, size := range sized([]int{2000}, []int{100_000, 1_000_000}) {
+	for _, size := range byScale([]int{2000}, []int{100_000, 1_000_000}) {
 		l := newPlantedLedger(t, size)
 		export := l.writeExport(t)
 		began := time.Now()

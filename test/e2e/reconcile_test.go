@@ -47,10 +47,10 @@ func TestReconcile_SettlesOnlyWhatArrived(t *testing.T) {
 		{Address: addressOf(sim, "email", 0), Kind: simulate.FaultDropReply},
 		{Address: addressOf(sim, "email", 1), Kind: simulate.FaultDropReply, Effect: new(false)},
 	})
-	s := newServer(t, bin, installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
+	s := newServer(t, bin, writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	s.start()
-	ids := []string{s.sendThrough(messageTo(sim, "note", "email", 0), false), s.sendThrough(messageTo(sim, "note", "email", 1), false)}
-	s.settled(ids)
+	ids := []string{s.mustSend(messageTo(sim, "note", "email", 0), false), s.mustSend(messageTo(sim, "note", "email", 1), false)}
+	s.awaitFinished(ids)
 	for _, run := range []struct {
 		flag     string
 		resolved int
@@ -60,7 +60,7 @@ func TestReconcile_SettlesOnlyWhatArrived(t *testing.T) {
 			t.Errorf("%s: got %s and %d resolved, want success and %d", run.flag, exit, report.Log.Resolved, run.resolved)
 		}
 	}
-	if got := s.settled(ids); got[0].State != notifier.StateSent || got[1].State != notifier.StateUnknown {
+	if got := s.awaitFinished(ids); got[0].State != notifier.StateSent || got[1].State != notifier.StateUnknown {
 		t.Errorf("got %s and %s, want sent and unknown", got[0].State, got[1].State)
 	}
 }

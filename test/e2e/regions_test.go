@@ -59,7 +59,7 @@ func pushMessages(sim *simulate.Server, first, n int) (messages []message) {
 func TestRegions_OnlyTheHomeStores(t *testing.T) {
 	t.Parallel()
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)})
 	config, err := os.ReadFile(filepath.Join(dir, configName))
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +109,7 @@ tenants: {default: {home: eu}}
 	if replayed, stored := statuses[http.StatusOK], statuses[http.StatusAccepted]; replayed == 0 || stored == 0 || replayed+stored != len(messages) {
 		t.Fatalf("retry after the kill: got statuses %v, want a mix of 200 and 202", statuses)
 	}
-	home.settled(ids)
+	home.awaitFinished(ids)
 	for _, m := range messages {
 		if got := len(effectsOf(sim, m.addresses())); got != 1 {
 			t.Errorf("%s reached the provider %d times, want once", m.Key, got)

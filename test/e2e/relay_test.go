@@ -125,7 +125,7 @@ func wantRelayed(t *testing.T, s *server, sim *simulate.Server, want map[string]
 }
 
 func startRelayTarget(t *testing.T, sim *simulate.Server) *server {
-	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
 	s.start()
 	return s
 }
@@ -206,7 +206,7 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 	t.Parallel()
 	sim, source := startProviders(t), relaytest.NewPostgres(t)
 	policy := quickPolicy(notifier.OrderSendFirst, 0) + "attachments: {max_bytes: 5000000}\n" // expires after 1h
-	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": policy}))
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": policy}))
 	s.start()
 	now := time.Now()
 	rows := map[string]struct {
@@ -282,7 +282,7 @@ func TestRelay_AlertRules(t *testing.T) {
 	for _, m := range regexp.MustCompile(`notifier_relay_(\w+(?:\{.*?\})?)`).FindAllSubmatch(rules, -1) {
 		r.readMetric(string(m[1])) // fails unless the series exists from the start
 	}
-	runbook := manualPage(t, "on-call.md")
+	runbook := readManualPage(t, "on-call.md")
 	for _, m := range regexp.MustCompile(`(?s)alert: (\w+).*?severity: (\w+).*?#(\w+)\n`).FindAllStringSubmatch(string(rules), -1) {
 		if !strings.Contains(runbook, "### "+m[1]+"\n\n`"+m[2]+"`. ") || m[3] != strings.ToLower(m[1]) {
 			t.Errorf("%s does not link to a runbook entry with the severity %s", m[1], m[2])
@@ -306,7 +306,7 @@ func TestRelay_ShopExample(t *testing.T) {
 			t.Fatalf("shop %s: got %q, %v; want %q", step.args, out, err, step.want)
 		}
 	}
-	dir := installation(t, sim, 0, map[string]string{"order_shipped": `order: send_first
+	dir := writeInstallation(t, sim, 0, map[string]string{"order_shipped": `order: send_first
 expires_after: 1h
 channels: [{channel: email}]
 data: {order_id: {filled: true}, carrier: {filled: true}, tracking_url: {}}

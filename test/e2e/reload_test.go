@@ -40,12 +40,12 @@ func (s *server) hangUp() {
 // reload sends SIGHUP, waits for the reload and returns the lines that it logged.
 func (s *server) reload(t *testing.T) string {
 	t.Helper()
-	before := len(s.logged())
+	before := len(s.readLog())
 	s.hangUp()
 	testkit.Eventually(t, "the server has reloaded", func() bool {
-		return strings.Contains(s.logged()[before:], "configuration reloaded") || strings.Contains(s.logged()[before:], "reload failed")
+		return strings.Contains(s.readLog()[before:], "configuration reloaded") || strings.Contains(s.readLog()[before:], "reload failed")
 	})
-	return s.logged()[before:]
+	return s.readLog()[before:]
 }
 
 // replaceInFile replaces the first occurrence of old in one of the server's files.
@@ -67,7 +67,7 @@ const freshPolicy = "order: send_first\nexpires_after: 1h\nchannels: [{channel: 
 func startReloadServer(t *testing.T) (*server, *simulate.Server) {
 	t.Helper()
 	sim := startProviders(t)
-	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 0)}))
 	key := func(name string) string {
 		return fmt.Sprintf("  - {name: %s, tenant: shop, scopes: [send, read, operate], sha256: %s}\n", name, testkit.HashKey(name))
 	}
@@ -92,13 +92,13 @@ func TestReload_UnderLoad(t *testing.T) {
 				default:
 				}
 				key := fmt.Sprintf("load-%d-%d", i, n)
-				if _, _, err := s.post(message{Key: key, Type: "note", Recipient: key, To: to(sim, "webhook", 1), Data: map[string]string{"text": "x"}}); err != nil {
+				if _, _, err := s.post(message{Key: key, Type: "note", Recipient: key, To: addressesFor(sim, "webhook", 1), Data: map[string]string{"text": "x"}}); err != nil {
 					t.Errorf("while the server reloads: %v", err)
 				}
 			}
 		})
 	}
-	m := message{Key: "new", Type: "fresh", Recipient: "u", To: to(sim, "webhook", 2), Data: map[string]string{"text": "x"}}
+	m := message{Key: "new", Type: "fresh", Recipient: "u", To: addressesFor(sim, "webhook", 2), Data: map[string]string{"text": "x"}}
 	if _, _, err := s.post(m); err == nil || !strings.Contains(err.Error(), "unknown_type") {
 		t.Errorf("before: got %v, want unknown_type", err)
 	}
@@ -133,7 +133,7 @@ func TestReload_RejectsErrors(t *testing.T) {
 	t.Parallel()
 	s, sim := startReloadServer(t)
 	note := func(key string) error {
-		_, _, err := s.post(message{Key: key, Type: "note", Recipient: "u", To: to(sim, "webhook", 1), Data: map[string]string{"text": "x"}})
+		_, _, err := s.post(message{Key: key, Type: "note", Recipient: "u", To: addressesFor(sim, "webhook", 1), Data: map[string]string{"text": "x"}})
 		return err
 	}
 	const template = "templates/fresh/webhook.yaml"
@@ -170,9 +170,9 @@ func TestReload_RejectsErrors(t *testing.T) {
 func TestReload_RemovedKeysAndTypes(t *testing.T) {
 	t.Parallel()
 	s, sim := startReloadServer(t)
-	m := message{Key: "kept", Type: "note", Recipient: "u", To: to(sim, "webhook", 7), Data: map[string]string{"text": "x"}}
+	m := message{Key: "kept", Type: "note", Recipient: "u", To: addressesFor(sim, "webhook", 7), Data: map[string]string{"text": "x"}}
 	cli := newCLI(t, map[string]string{"NOTIFIER_SERVER": s.url(), "NOTIFIER_API_KEY": "stays"})
-	pause := regexp.MustCompile(notifier.PausePrefix + `\w+`).FindString(cli.ok("pause", "-type", "note"))
+	pause := regexp.MustCompile(notifier.PausePrefix + `\w+`).FindString(cli.mustRun("pause", "-type", "note"))
 	if _, _, err := s.post(m); err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +203,7 @@ func TestReload_RemovedKeysAndTypes(t *testing.T) {
 			t.Errorf("with the key that %s: got %v, want %s", key, err, want)
 		}
 	}
-	cli.ok("resume", pause)
+	cli.mustRun("resume", pause)
 	awaitEffect(t, sim, m)
 }
 

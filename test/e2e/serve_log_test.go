@@ -48,20 +48,20 @@ func startChattyReceiver(t *testing.T) (url string) {
 func TestServe_StderrIsJSON(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
-	s := newServer(t, testkit.Binary(t), installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
+	s := newServer(t, testkit.Binary(t), writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)}))
 	s.start()
 	hook := map[string][]map[string]string{"webhook": {{"url": startChattyReceiver(t)}}}
 	id, err := s.send(message{Key: "a", Type: "note", Recipient: "u", To: hook, Data: map[string]string{"text": "x"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := s.settled([]string{id})[0]
+	n := s.awaitFinished([]string{id})[0]
 	owner := n.Deliveries[0].Attempts[0].Worker
-	testkit.Eventually(t, "the unsolicited response is logged", func() bool { return strings.Contains(s.logged(), "Unsolicited response") })
-	if !strings.Contains(s.logged(), `"owner":"`+owner+`"`) {
+	testkit.Eventually(t, "the unsolicited response is logged", func() bool { return strings.Contains(s.readLog(), "Unsolicited response") })
+	if !strings.Contains(s.readLog(), `"owner":"`+owner+`"`) {
 		t.Errorf("the log does not name the lease owner %s", owner)
 	}
-	for line := range strings.Lines(s.logged()) {
+	for line := range strings.Lines(s.readLog()) {
 		var any map[string]any
 		if err := json.Unmarshal([]byte(line), &any); err != nil && !strings.HasPrefix(line, "listening on ") {
 			t.Errorf("not a JSON log line: %q", line)

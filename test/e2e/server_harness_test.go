@@ -136,8 +136,8 @@ func (s *server) kill() {
 	<-exited
 }
 
-// end sends SIGTERM and waits for the process to drain and exit.
-func (s *server) end() {
+// stop sends SIGTERM and waits for the process to drain and exit.
+func (s *server) stop() {
 	s.t.Helper()
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		s.t.Fatal(err)
@@ -171,11 +171,11 @@ func (s *server) url() string {
 	return s.base
 }
 
-// ledger returns the path of the server's SQLite ledger.
-func (s *server) ledger() string { return filepath.Join(s.dir, "notifier.db") }
+// ledgerPath returns the path of the server's SQLite ledger.
+func (s *server) ledgerPath() string { return filepath.Join(s.dir, "notifier.db") }
 
-// logged returns the server's log, including earlier starts.
-func (s *server) logged() string {
+// readLog returns the server's log, including earlier starts.
+func (s *server) readLog() string {
 	b, err := os.ReadFile(filepath.Join(s.dir, "serve.log"))
 	if err != nil {
 		return err.Error()
@@ -184,7 +184,7 @@ func (s *server) logged() string {
 }
 
 func (s *server) logTail() string {
-	b := s.logged()
+	b := s.readLog()
 	return b[max(0, len(b)-4000):]
 }
 
@@ -220,14 +220,14 @@ func (m *message) address() string {
 	return ""
 }
 
-// errNoAnswer means that a request may or may not have been stored. Retry it with the same idempotency key.
-var errNoAnswer = errors.New("no response")
+// errNoResponse means that a request may or may not have been stored. Retry it with the same idempotency key.
+var errNoResponse = errors.New("no response")
 
 // post sends a message once. A transport error or a 5xx status is errNoResponse.
 func (s *server) post(m message) (id string, status int, err error) {
 	base := s.url()
 	if base == "" {
-		return "", 0, errNoAnswer
+		return "", 0, errNoResponse
 	}
 	body, err := json.Marshal(m)
 	if err != nil {
@@ -245,15 +245,15 @@ func (s *server) post(m message) (id string, status int, err error) {
 	}
 	res, err := client.Do(req)
 	if err != nil {
-		return "", 0, fmt.Errorf("%w: %w", errNoAnswer, err)
+		return "", 0, fmt.Errorf("%w: %w", errNoResponse, err)
 	}
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
 	switch {
 	case err != nil:
-		return "", 0, fmt.Errorf("%w: %w", errNoAnswer, err)
+		return "", 0, fmt.Errorf("%w: %w", errNoResponse, err)
 	case res.StatusCode >= 500:
-		return "", 0, fmt.Errorf("%w: %s %s", errNoAnswer, res.Status, text)
+		return "", 0, fmt.Errorf("%w: %s %s", errNoResponse, res.Status, text)
 	case res.StatusCode != http.StatusAccepted && res.StatusCode != http.StatusOK:
 		return "", 0, fmt.Errorf("post %s: %s: %s", m.Key, res.Status, text)
 	}
@@ -268,7 +268,7 @@ func (s *server) post(m message) (id string, status int, err error) {
 func (s *server) send(m message) (id string, err error) {
 	answered := testkit.Within(testkit.Timeout, func() bool {
 		id, _, err = s.post(m)
-		return !errors.Is(err, errNoAnswer)
+		return !errors.Is(err, errNoResponse)
 	})
 	if !answered {
 		return "", fmt.Errorf("post %s: no response in %s: %w", m.Key, testkit.Timeout, err)
@@ -276,16 +276,16 @@ func (s *server) send(m message) (id string, err error) {
 	return id, err
 }
 
-// sendThrough sends a message and returns its ID. If dies is true, the message triggers a
+// mustSend sends a message and returns its ID. If dies is true, the message triggers a
 // fault point: the server is restarted, and a request without a response is retried.
-func (s *server) sendThrough(m message, dies bool) string {
+func (s *server) mustSend(m message, dies bool) string {
 	s.t.Helper()
 	id, _, err := s.post(m)
-	if dies && (err == nil || errors.Is(err, errNoAnswer)) {
+	if dies && (err == nil || errors.Is(err, errNoResponse)) {
 		s.awaitDeath()
 		s.start()
 	}
-	if errors.Is(err, errNoAnswer) {
+	if errors.Is(err, errNoResponse) {
 		id, err = s.send(m)
 	}
 	if err != nil {
@@ -294,8 +294,8 @@ func (s *server) sendThrough(m message, dies bool) string {
 	return id
 }
 
-// notification fetches a notification. ok is false if the server is down or does not have it.
-func (s *server) notification(id string) (n notifier.Notification, ok bool) {
+// getNotification fetches a notification. ok is false if the server is down or does not have it.
+func (s *server) getNotification(id string) (n notifier.Notification, ok bool) {
 	base := s.url()
 	if base == "" {
 		return n, false
@@ -308,13 +308,13 @@ func (s *server) notification(id string) (n notifier.Notification, ok bool) {
 	return n, res.StatusCode == http.StatusOK && json.NewDecoder(res.Body).Decode(&n) == nil
 }
 
-// settled waits until each notification has finished, and returns them.
-func (s *server) settled(ids []string) []notifier.Notification {
+// awaitFinished waits until each notification has finished, and returns them.
+func (s *server) awaitFinished(ids []string) []notifier.Notification {
 	s.t.Helper()
 	got := make([]notifier.Notification, len(ids))
 	for i, id := range ids {
 		testkit.Eventually(s.t, "notification "+id+" has finished", func() (ok bool) {
-			got[i], ok = s.notification(id)
+			got[i], ok = s.getNotification(id)
 			return ok && got[i].State != notifier.StatePending
 		})
 	}

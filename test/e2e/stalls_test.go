@@ -43,9 +43,9 @@ func TestStalls(t *testing.T) {
 				for i := range stalls / arenas {
 					ids = append(ids, a.stallNode(n*1000+i)...)
 				}
-				a.atRest()
-				notes := a.notes(ids)
-				a.sound()
+				a.awaitAllFinished()
+				notes := a.readNotifications(ids)
+				a.checkLedger()
 				mu.Lock()
 				defer mu.Unlock()
 				all = append(all, notes...)
@@ -102,7 +102,7 @@ func (a *arena) stallNode(n int) []string {
 			<-time.After(time.Duration(i) * time.Millisecond)
 			order := []notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}[i%2]
 			m := message{Key: fmt.Sprintf("%s-%d-%d", order, n, i), Type: string(order), Recipient: fmt.Sprintf("u_%d_%d", n, i),
-				To: to(a.sim, "apns", len(ids)*n+i), Data: map[string]string{"text": "hello"}}
+				To: addressesFor(a.sim, "apns", len(ids)*n+i), Data: map[string]string{"text": "hello"}}
 			id, err := a.sendWithFailover(m, n)
 			if err != nil {
 				a.t.Error(err)

@@ -32,17 +32,17 @@ func TestStandby_Promotion(t *testing.T) {
 			migrateWithNodeRole(t, primary.URL())
 			standby := startStandby(t, primary, mode)
 			ledger := fmt.Sprintf("postgres://node@%s,%s/postgres?sslmode=disable", standby.Addr(), primary.Addr())
-			dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
+			dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
 			node := newCluster(t, bin, dir, 1, primary.URL(), ledger, servertest.NewRedis(t).URL()).nodes[0]
 			if parts, ready := node.degraded(); !ready || slices.Contains(parts, "ledger_config") != (mode == "async") {
 				t.Errorf("/readyz: got ready=%t, degraded=%q; want ledger_config only with an asynchronous standby", ready, parts)
 			}
 			numbered := func(n int) message {
-				return message{Key: fmt.Sprint("key-", n), Type: "note", Recipient: "u_1", To: to(sim, "apns", n), Data: map[string]string{"text": "hello"}}
+				return message{Key: fmt.Sprint("key-", n), Type: "note", Recipient: "u_1", To: addressesFor(sim, "apns", n), Data: map[string]string{"text": "hello"}}
 			}
 			var acknowledged []string
 			for n := range 10 {
-				acknowledged = append(acknowledged, node.sendThrough(numbered(n), false))
+				acknowledged = append(acknowledged, node.mustSend(numbered(n), false))
 			}
 
 			_ = standby.Kill() // servertest fails the test on errors
@@ -57,7 +57,7 @@ func TestStandby_Promotion(t *testing.T) {
 			_ = standby.Restart()
 			execSQL(t, standby.URL(), `SELECT pg_promote()`)
 
-			node.sendThrough(numbered(11), false)
+			node.mustSend(numbered(11), false)
 			lost := 0
 			for _, id := range acknowledged {
 				var status int

@@ -18,7 +18,7 @@ func TestMeasureStorage(t *testing.T) {
 	const total, perBatch = 50_000, 1000
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database := servertest.SharedPostgres(t).Database(t)
-	dir := installation(t, sim, 512, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 10)})
+	dir := writeInstallation(t, sim, 512, map[string]string{"note": quickPolicy(notifier.OrderClaimFirst, 10)})
 	c := newCluster(t, bin, dir, 1, database, database, servertest.NewRedis(t).URL())
 	sizes := []struct {
 		name, query string
@@ -44,7 +44,7 @@ func TestMeasureStorage(t *testing.T) {
 			}
 		}
 	}
-	c.atRest()
+	c.awaitAllFinished()
 	for _, s := range sizes {
 		t.Logf("%s: %d bytes per message", s.name, (queryNumber(t, database, s.query)-s.before)/total)
 	}

@@ -17,10 +17,10 @@ import (
 
 // The size of the storm test, which kills a server repeatedly under load.
 var (
-	stormSeeds = sized(uint64(1), 3)
-	stormKills = sized(6, 20)
+	stormSeeds = byScale(uint64(1), 3)
+	stormKills = byScale(6, 20)
 	// stormCappedPeople is the number of recipients with a frequency cap, per order.
-	stormCappedPeople = sized(3, 10)
+	stormCappedPeople = byScale(3, 10)
 )
 
 const (
@@ -63,16 +63,16 @@ type stormKill struct {
 // A measured run has the machine to itself, because the number of interrupted requests depends on the
 // available CPU.
 func TestStorm(t *testing.T) {
-	alone(t)
+	parallelUnlessMeasured(t)
 	bin := testkit.Binary(t, "faultpoint")
 	for seed := range stormSeeds {
 		t.Run(fmt.Sprintf("seed_%d", seed), func(t *testing.T) {
 			t.Logf("seed %d", seed)
 			s := newStorm(t, bin, seed)
 			s.sendAndKill()
-			notes := s.server.settled(s.ids)
+			notes := s.server.awaitFinished(s.ids)
 			entries := s.sim.Effects()
-			s.server.checkPromise(entries, notes)
+			s.server.checkGuarantee(entries, notes)
 			s.checkClaimFirst(notes)
 			s.checkSendFirst(entries, notes)
 			s.checkCaps(entries, notes)
@@ -83,7 +83,7 @@ func TestStorm(t *testing.T) {
 func newStorm(t *testing.T, bin string, seed uint64) *storm {
 	sim := startProviders(t)
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultDelay, Delay: stormAnswerDelay}})
-	dir := installation(t, sim, stormInFlight, map[string]string{
+	dir := writeInstallation(t, sim, stormInFlight, map[string]string{
 		"claim":        quickPolicy(notifier.OrderClaimFirst, 0),
 		"send":         quickPolicy(notifier.OrderSendFirst, 0),
 		"claim_capped": quickPolicy(notifier.OrderClaimFirst, stormCap),
@@ -100,7 +100,7 @@ func (s *storm) sendAndKill() {
 		life := time.NewTimer(200*time.Millisecond + time.Duration(s.rand.Int64N(int64(200*time.Millisecond))))
 		<-life.C
 		s.server.kill()
-		s.kills = append(s.kills, stormKill{at: time.Now(), open: openLeases(s.t, s.server.ledger())})
+		s.kills = append(s.kills, stormKill{at: time.Now(), open: readOpenLeases(s.t, s.server.ledgerPath())})
 		s.server.start()
 	}
 	s.senders.Wait()
@@ -133,7 +133,7 @@ func (s *storm) sendRound(round int) {
 // interrupt API requests.
 func (s *storm) sendSoon(typ, recipient, channel string, n int) {
 	m := message{Key: fmt.Sprintf("%s-%d", typ, n), Type: typ, Recipient: recipient,
-		To: to(s.sim, channel, s.sent), Data: map[string]string{"text": fmt.Sprintf("message %d", n)}}
+		To: addressesFor(s.sim, channel, s.sent), Data: map[string]string{"text": fmt.Sprintf("message %d", n)}}
 	s.sent++
 	after := time.NewTimer(time.Duration(s.rand.Int64N(int64(300 * time.Millisecond))))
 	s.senders.Go(func() {

@@ -18,7 +18,7 @@ func TestServe_MassInvalidation(t *testing.T) {
 	t.Parallel()
 	const all = 120
 	sim := startProviders(t)
-	dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
+	dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
 	s := newServer(t, testkit.Binary(t), dir)
 	s.start()
 	base := s.url()
@@ -26,12 +26,12 @@ func TestServe_MassInvalidation(t *testing.T) {
 	ids := make([]string, all)
 	for i := range ids {
 		var err error
-		m := message{Key: "k-" + to(sim, "apns", i+1)["apns"][0]["token"], Type: "note", Recipient: "u_1", To: to(sim, "apns", i+1), Data: map[string]string{"text": "hello"}}
+		m := message{Key: "k-" + addressesFor(sim, "apns", i+1)["apns"][0]["token"], Type: "note", Recipient: "u_1", To: addressesFor(sim, "apns", i+1), Data: map[string]string{"text": "hello"}}
 		if ids[i], err = s.send(m); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, n := range s.settled(ids) {
+	for _, n := range s.awaitFinished(ids) {
 		if n.State != notifier.StateRejected {
 			t.Errorf("got %s, want all rejected", n.State)
 		}
@@ -70,13 +70,13 @@ func TestServe_DeadAddressAndACrash(t *testing.T) {
 		{notifier.OrderClaimFirst, "complete.after", notifier.StateRejected, 1},
 	} {
 		n++
-		m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: to(sim, "apns", n), Data: map[string]string{"text": "hello"}}
+		m := message{Key: "victim-1", Type: "note", Recipient: "u_1", To: addressesFor(sim, "apns", n), Data: map[string]string{"text": "hello"}}
 		t.Run(string(tc.order)+"/"+tc.point, func(t *testing.T) {
 			t.Parallel()
-			dir := installation(t, sim, 0, map[string]string{"note": quickPolicy(tc.order, 0)})
+			dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(tc.order, 0)})
 			s := newServer(t, bin, dir, "NOTIFIER_FAULT="+tc.point, "NOTIFIER_FAULT_KEY=victim", "NOTIFIER_FAULT_ONCE="+filepath.Join(dir, "struck"))
 			s.start()
-			if got := s.settled([]string{s.sendThrough(m, true)})[0].State; got != tc.state {
+			if got := s.awaitFinished([]string{s.mustSend(m, true)})[0].State; got != tc.state {
 				t.Errorf("got %s, want %s", got, tc.state)
 			}
 			list := testkit.Suppressions(t, s.url(), "")
@@ -93,7 +93,7 @@ func TestServe_DeadAddressAndACrash(t *testing.T) {
 				t.Fatal(err)
 			}
 			next := map[int]notifier.State{0: notifier.StateRejected, 1: notifier.StateSuppressed}[tc.want]
-			if got := s.settled([]string{id})[0].State; got != next {
+			if got := s.awaitFinished([]string{id})[0].State; got != next {
 				t.Errorf("the next: got %s, want %s", got, next)
 			}
 		})

@@ -18,8 +18,8 @@ import (
 // write-ahead log.
 type syncRecorder struct {
 	name string
-	// deaf makes syncs succeed without reaching the disk.
-	deaf bool
+	// skipSyncs makes syncs succeed without reaching the disk.
+	skipSyncs bool
 
 	// SQLite keeps the VFS outside Go's heap, so functions keeps its callbacks alive.
 	tls       *libc.TLS
@@ -119,7 +119,7 @@ func (r *syncRecorder) xWrite(tls *libc.TLS, file, buf uintptr, amount int32, of
 }
 
 func (r *syncRecorder) xSync(tls *libc.TLS, file uintptr, flags int32) int32 {
-	if r.deaf {
+	if r.skipSyncs {
 		return sqlite3.SQLITE_OK
 	}
 	r.mu.Lock()
@@ -156,8 +156,8 @@ func (r *syncRecorder) recordWrite(b []byte, offset int64) {
 	r.header = nil
 }
 
-// durable returns "" if the first commit that contains key has been synced, and the reason otherwise.
-func (r *syncRecorder) durable(key string) (why string) {
+// checkDurable returns "" if the first commit that contains key has been synced, and the reason otherwise.
+func (r *syncRecorder) checkDurable(key string) (why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := slices.IndexFunc(r.done, func(c logCommit) bool {

@@ -97,7 +97,7 @@ func (s *server) requestUnsubscribeLink(method, link, body string) (status int, 
 func setUpUnsubscribe(t *testing.T, bin string) (dir, log string) {
 	t.Helper()
 	dir = t.TempDir()
-	newCLI(t, nil).ok("init", "-simulated", dir)
+	newCLI(t, nil).mustRun("init", "-simulated", dir)
 	for _, folder := range []string{"policies", "templates"} {
 		if err := os.RemoveAll(filepath.Join(dir, folder)); err != nil {
 			t.Fatal(err)
@@ -137,7 +137,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.settled([]string{id})[0]; got.State != want {
+		if got := s.awaitFinished([]string{id})[0]; got.State != want {
 			t.Errorf("%s to %s: got %s, %+v, want %s", key, address, got.State, got.Deliveries, want)
 		}
 	}
@@ -183,7 +183,7 @@ func TestServe_OneClickUnsubscribe(t *testing.T) {
 	if i := slices.IndexFunc(mails, func(e simulate.Entry) bool { return e.Title == "Your receipt" }); i < 0 || mails[i].Unsubscribe != "" {
 		t.Errorf("got %+v, want a receipt without a link", mails)
 	}
-	if strings.Contains(s.logged(), link[len(link)-40:]) {
+	if strings.Contains(s.readLog(), link[len(link)-40:]) {
 		t.Error("the server's log contains the link")
 	}
 }

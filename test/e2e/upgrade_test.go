@@ -49,7 +49,7 @@ func startOldRelease(t *testing.T, r oldRelease, nodes int) *upgrade {
 	}
 	u := &upgrade{oldRelease: r, cluster: &cluster{t: t, database: servertest.SharedPostgres(t).Database(t)},
 		sim: startProviders(t), previous: previous, current: testkit.Binary(t), claims: servertest.SharedRedis(t).URL()}
-	dir := installation(t, u.sim, 0, releasedPolicies())
+	dir := writeInstallation(t, u.sim, 0, releasedPolicies())
 	u.ownerDir = nodeFolder(t, dir, u.database, u.claims)
 	u.run(u.previous, 0, "applied", "migrate")
 	for range nodes {
@@ -67,7 +67,7 @@ func releasedPolicies() map[string]string {
 // run runs a command as the database owner and checks its exit code and output.
 func (u *upgrade) run(bin string, wantCode int, wantText string, args ...string) {
 	u.t.Helper()
-	if stdout, stderr, code := ended(bin, u.ownerDir, args...); code != wantCode || !strings.Contains(stdout+stderr, wantText) {
+	if stdout, stderr, code := runToExit(bin, u.ownerDir, args...); code != wantCode || !strings.Contains(stdout+stderr, wantText) {
 		u.t.Fatalf("%v: got exit code %d, want %d and %q\n%s%s", args, code, wantCode, wantText, stdout, stderr)
 	}
 }
@@ -106,18 +106,18 @@ func (u *upgrade) replace(s *server) {
 		u.t.Fatal(err)
 	}
 	asNode.User = url.UserPassword("node", "test")
-	s.end()
-	s.bin, s.dir = u.current, nodeFolder(u.t, installation(u.t, u.sim, 0, policies), asNode.String(), u.claims)
+	s.stop()
+	s.bin, s.dir = u.current, nodeFolder(u.t, writeInstallation(u.t, u.sim, 0, policies), asNode.String(), u.claims)
 	u.t.Cleanup(s.kill) // before the new directory is removed
 	s.start()
 }
 
 // message returns a notification to recipient n, for a version of an entity if version > 0.
 func (u *upgrade) message(typ string, n, version int) message {
-	m := message{Key: fmt.Sprint(typ, n, "v", version), Type: typ, Recipient: fmt.Sprint("u", n), To: to(u.sim, "apns", n),
+	m := message{Key: fmt.Sprint(typ, n, "v", version), Type: typ, Recipient: fmt.Sprint("u", n), To: addressesFor(u.sim, "apns", n),
 		Data: map[string]string{"text": "x"}}
 	if typ == "routed" {
-		m.To["email"] = to(u.sim, "email", n)["email"]
+		m.To["email"] = addressesFor(u.sim, "email", n)["email"]
 	}
 	if version > 0 {
 		m.Entity, m.Version = "order", version
@@ -133,7 +133,7 @@ func TestUpgrade_UnderLoad(t *testing.T) {
 
 func testRollingUpgrade(t *testing.T, from oldRelease) {
 	u := startOldRelease(t, from, 3)
-	f := &flood{c: u.cluster, to: func(n int) map[string][]map[string]string { return to(u.sim, "apns", n) }, stop: make(chan struct{})}
+	f := &flood{c: u.cluster, to: func(n int) map[string][]map[string]string { return addressesFor(u.sim, "apns", n) }, stop: make(chan struct{})}
 	f.start("claim_first", 20*time.Millisecond, 1_000_000)
 	f.start("send_first", 20*time.Millisecond, 2_000_000)
 	traffic := func() {
@@ -142,7 +142,7 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	}
 	traffic()
 	u.migrate()
-	u.nodes[2].end()
+	u.nodes[2].stop()
 	u.nodes[2].start() // the old release starts on the new schema
 	var ids []string
 	for i, s := range u.nodes {
@@ -152,7 +152,7 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 		}
 		u.replace(s)
 		if !u.needsFinish { // routes and versions keep working beside old nodes
-			ids = append(ids, s.sendThrough(u.message("routed", 10+i, 0), false), s.sendThrough(u.message("send_first", 20+i, 1), false))
+			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
 		}
 	}
 	traffic()
@@ -161,17 +161,17 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	}
 	u.run(u.current, 0, "already finished", "migrate", "-finish")
 	for i, s := range u.nodes {
-		ids = append(ids, s.sendThrough(u.message("claim_first", i+1, 1), false))
+		ids = append(ids, s.mustSend(u.message("claim_first", i+1, 1), false))
 	}
 	traffic()
 	f.end(t)
-	u.atRest()
+	u.awaitAllFinished()
 
 	for _, s := range f.sent {
 		ids = append(ids, s.id)
 	}
 	entries, addresses := u.sim.Effects(), map[string]bool{}
-	for _, b := range checkLog(entries, u.notes(ids)) {
+	for _, b := range checkLog(entries, u.readNotifications(ids)) {
 		t.Error(b)
 	}
 	for _, e := range entries {
@@ -183,7 +183,7 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	if len(entries) != len(ids) || len(addresses) != len(ids) {
 		t.Error("messages were lost or duplicated")
 	}
-	u.sound()
+	u.checkLedger()
 }
 
 // An old node that was frozen during "migrate -finish" sends nothing afterwards.
@@ -210,19 +210,19 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 	u.run(u.previous, 1, "schema", "serve")
 
 	u.sim.SetFaults([]simulate.Fault{{Channel: "apns", Times: 1, Kind: simulate.FaultStatus, Status: http.StatusInternalServerError, Reason: "InternalServerError"}})
-	failedHop := current.settled([]string{current.sendThrough(u.message("routed", 5, 0), false)})[0].Deliveries[0].ID
+	failedHop := current.awaitFinished([]string{current.mustSend(u.message("routed", 5, 0), false)})[0].Deliveries[0].ID
 	var ids []string
 	for _, m := range messages {
 		m.SendAt = time.Now().Add(30 * time.Minute)
-		ids = append(ids, current.sendThrough(m, false))
+		ids = append(ids, current.mustSend(m, false))
 	}
 
 	// Leave the old node alone with deliveries that are due.
-	current.end()
+	current.stop()
 	before := len(u.sim.Effects())
 	u.psql("-c", "UPDATE later SET due = now() WHERE reason <> 'next_channel'")
 	signal(syscall.SIGCONT)
-	testkit.Eventually(t, "the old node fails to lease", func() bool { return strings.Contains(old.logged(), "upgrade_this_node") })
+	testkit.Eventually(t, "the old node fails to lease", func() bool { return strings.Contains(old.readLog(), "upgrade_this_node") })
 	res, err := testkit.Client.Post(old.url()+"/v1/deliveries/"+failedHop.String()+"/redrive", "application/json", strings.NewReader(`{"why":"test"}`))
 	if err != nil {
 		t.Fatal(err)
@@ -235,13 +235,13 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 	}
 
 	current.start()
-	current.settled(ids[1:])
-	testkit.Eventually(t, "quiet hours apply", func() bool { return u.notes(ids[:1])[0].Deliveries[0].Reason == notifier.ReasonQuietHours })
+	current.awaitFinished(ids[1:])
+	testkit.Eventually(t, "quiet hours apply", func() bool { return u.readNotifications(ids[:1])[0].Deliveries[0].Reason == notifier.ReasonQuietHours })
 	sent := u.sim.Effects()[before:]
-	for _, b := range checkLog(sent, u.notes(ids[1:])) {
+	for _, b := range checkLog(sent, u.readNotifications(ids[1:])) {
 		t.Error(b)
 	}
-	for _, n := range u.notes(ids[1:4]) {
+	for _, n := range u.readNotifications(ids[1:4]) {
 		if attempts := n.Deliveries[0].Attempts; n.State != notifier.StateSent || len(attempts) != 1 {
 			t.Errorf("%s: got %s after %+v, want sent at the first attempt", n.Key, n.State, attempts)
 		}
@@ -249,5 +249,5 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 	if len(sent) != 3 {
 		t.Errorf("got %d provider requests, want the first hop, the keyed message and the newest version", len(sent))
 	}
-	u.sound()
+	u.checkLedger()
 }

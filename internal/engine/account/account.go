@@ -56,9 +56,9 @@ type Limits struct {
 // TakeCandidates.
 type Account struct {
 	slots int
-	// gathers is Limits.GatherSlots.
-	gathers bool
-	woken   chan struct{}
+	// gathersSlots is Limits.GatherSlots.
+	gathersSlots bool
+	woken        chan struct{}
 	// paused is true while a pause applies to all of the account's deliveries.
 	paused   atomic.Bool
 	breaker  breaker
@@ -69,18 +69,18 @@ type Account struct {
 	rates    Rates
 
 	mu sync.Mutex
-	// pace is nil if the account has no rate limit.
-	pace *pace
-	// lacks is the pool of rate limit tokens that AskForStarts must refill, or nil.
-	lacks *starts
-	// turns is nil if reserved slots are enough to keep every lane from starving.
-	turns turns
+	// rateLimit is nil if the account has no rate limit.
+	rateLimit *rateLimiter
+	// poolToRefill is the pool of rate limit tokens that AskForStarts must refill, or nil.
+	poolToRefill *tokenPool
+	// credits is nil if reserved slots are enough to keep every lane from starving.
+	credits laneCredits
 	// used counts the slots in use by each lane.
 	used map[notifier.Priority]int
 	// due holds each lane's earliest due time. A lane with no known deliveries has no entry.
 	due map[notifier.Priority]time.Time
-	// filled holds the last time that each lane's lease query returned a full batch.
-	filled map[notifier.Priority]time.Time
+	// lastFullLease holds the last time that each lane's lease query returned a full batch.
+	lastFullLease map[notifier.Priority]time.Time
 	// origins is nil unless Limits.ManyOrigins is set.
 	origins *origins
 }
@@ -88,16 +88,16 @@ type Account struct {
 // New returns an idle Account with the given limits.
 func New(l Limits) *Account {
 	a := &Account{
-		slots: l.MaxInFlight, gathers: l.GatherSlots,
+		slots: l.MaxInFlight, gathersSlots: l.GatherSlots,
 		woken:   make(chan struct{}, 1),
-		breaker: breaker{after: l.BreakAfter, probeEvery: l.ProbeEvery},
-		budgets: budgets{all: budget{share: l.RetryBudget}},
-		rates:   l.Rates, pace: newPace(l.RateKey, l.MaxPerSecond),
-		used: map[notifier.Priority]int{}, due: map[notifier.Priority]time.Time{}, filled: map[notifier.Priority]time.Time{},
+		breaker: breaker{failureThreshold: l.BreakAfter, probeEvery: l.ProbeEvery},
+		budgets: budgets{all: budget{retryRatio: l.RetryBudget}},
+		rates:   l.Rates, rateLimit: newRateLimiter(l.RateKey, l.MaxPerSecond),
+		used: map[notifier.Priority]int{}, due: map[notifier.Priority]time.Time{}, lastFullLease: map[notifier.Priority]time.Time{},
 		origins: newOrigins(l),
 	}
-	if a.pace != nil || a.slots < leastDivided {
-		a.turns = turns{}
+	if a.rateLimit != nil || a.slots < minSlotsForReservations {
+		a.credits = laneCredits{}
 	}
 	return a
 }
@@ -126,18 +126,18 @@ func (a *Account) Paused() bool { return a.paused.Load() }
 // MayCall reports whether throttling and the circuit breaker allow a call now. If probe is
 // true, only throttling is checked.
 func (a *Account) MayCall(probe bool, now time.Time) bool {
-	return a.throttle.left(now) <= 0 && (probe || a.breaker.now() == BreakerClosed)
+	return a.throttle.timeRemaining(now) <= 0 && (probe || a.breaker.currentState() == BreakerClosed)
 }
 
-func (a *Account) shut(now time.Time) bool { return !a.MayCall(false, now) }
+func (a *Account) isBlocked(now time.Time) bool { return !a.MayCall(false, now) }
 
 // ShutBy returns why the account's calls are blocked and until when. It returns ReasonNone
 // if they are not blocked, and the zero time if the end is unknown.
 func (a *Account) ShutBy(now time.Time) (why notifier.Reason, until time.Time) {
-	if why := a.breaker.openedBy(); why != notifier.ReasonNone {
+	if why := a.breaker.openReason(); why != notifier.ReasonNone {
 		return why, time.Time{}
 	}
-	if left := a.throttle.left(now); left > 0 {
+	if left := a.throttle.timeRemaining(now); left > 0 {
 		return notifier.ReasonThrottled, now.Add(left)
 	}
 	return notifier.ReasonNone, time.Time{}

@@ -27,31 +27,31 @@ func (s BreakerState) String() string { return [...]string{"closed", "half-open"
 // Breaker returns the state of the account's circuit breaker. It also returns BreakerOpen if
 // every recently called origin has an open breaker.
 func (a *Account) Breaker() BreakerState {
-	if s := a.breaker.now(); s != BreakerClosed {
+	if s := a.breaker.currentState(); s != BreakerClosed {
 		return s
 	}
-	if why, _ := a.shutOrigins(time.Now()); why != notifier.ReasonNone {
+	if why, _ := a.totalOriginOutage(time.Now()); why != notifier.ReasonNone {
 		return BreakerOpen
 	}
 	return BreakerClosed
 }
 
-// probeAgain is the delay before replacing a probe that did not test the provider.
-const probeAgain = 200 * time.Millisecond
+// probeRetryDelay is the delay before replacing a probe that did not test the provider.
+const probeRetryDelay = 200 * time.Millisecond
 
 // breaker is an account's circuit breaker. Each node has its own and shares no state.
 //
 // While calls keep succeeding, it costs only a few atomic loads per delivery.
 type breaker struct {
 	// failureThreshold and probeEvery are Limits.BreakAfter and Limits.ProbeEvery.
-	after      int
-	probeEvery time.Duration
-	state      atomic.Int32 // BreakerState
-	// row counts consecutive failures.
-	row atomic.Int32
+	failureThreshold int
+	probeEvery       time.Duration
+	state            atomic.Int32 // BreakerState
+	// failureStreak counts consecutive failures.
+	failureStreak atomic.Int32
 	// credentialsRejected is true if the provider has rejected the credentials since failureStreak
 	// was last reset.
-	refused atomic.Bool
+	credentialsRejected atomic.Bool
 
 	mu sync.Mutex
 	// why is the reason that the breaker is open. It is meaningless while closed.
@@ -62,11 +62,11 @@ type breaker struct {
 	probeAt time.Time
 }
 
-func (b *breaker) now() BreakerState { return BreakerState(b.state.Load()) }
+func (b *breaker) currentState() BreakerState { return BreakerState(b.state.Load()) }
 
-// openedBy returns the reason that the breaker is open, or ReasonNone if it is closed.
-func (b *breaker) openedBy() notifier.Reason {
-	if b.now() == BreakerClosed {
+// openReason returns the reason that the breaker is open, or ReasonNone if it is closed.
+func (b *breaker) openReason() notifier.Reason {
+	if b.currentState() == BreakerClosed {
 		return notifier.ReasonNone
 	}
 	b.mu.Lock()
@@ -74,17 +74,17 @@ func (b *breaker) openedBy() notifier.Reason {
 	return b.why
 }
 
-// opened returns when the breaker last opened.
-func (b *breaker) opened() time.Time {
+// lastOpenedAt returns when the breaker last opened.
+func (b *breaker) lastOpenedAt() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.openedAt
 }
 
-// admits reports whether the breaker allows all deliveries or only a probe. If it allows
+// checkAdmission reports whether the breaker allows all deliveries or only a probe. If it allows
 // neither, sleep is the time to wait. A caller that starts a probe must call beginProbe.
-func (b *breaker) admits(now time.Time) (all, probe bool, sleep time.Duration) {
-	switch b.now() {
+func (b *breaker) checkAdmission(now time.Time) (all, probe bool, sleep time.Duration) {
+	switch b.currentState() {
 	case BreakerClosed:
 		return true, false, 0
 	case BreakerHalfOpen:
@@ -107,33 +107,33 @@ func (b *breaker) abandonProbe(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.state.CompareAndSwap(int32(BreakerHalfOpen), int32(BreakerOpen)) {
-		b.probeAt = now.Add(min(probeAgain, b.probeEvery))
+		b.probeAt = now.Add(min(probeRetryDelay, b.probeEvery))
 	}
 }
 
-// learn records a call's result and reports whether it opened or closed the breaker. Only a
+// recordResult records a call's result and reports whether it opened or closed the breaker. Only a
 // probe can close the breaker, because other calls began before it opened.
-func (b *breaker) learn(res *channels.Result, probe bool, now time.Time) (changed bool) {
-	says := judge(res)
-	if b.after == 0 || says == saysNothing || says == saysWell && !probe && b.row.Load() == 0 {
+func (b *breaker) recordResult(res *channels.Result, probe bool, now time.Time) (changed bool) {
+	says := classifyCall(res)
+	if b.failureThreshold == 0 || says == callInconclusive || says == callHealthy && !probe && b.failureStreak.Load() == 0 {
 		return false
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch state := b.now(); {
-	case says == saysWell && (state == BreakerClosed || probe):
-		b.row.Store(0)
-		b.refused.Store(false)
+	switch state := b.currentState(); {
+	case says == callHealthy && (state == BreakerClosed || probe):
+		b.failureStreak.Store(0)
+		b.credentialsRejected.Store(false)
 		b.state.Store(int32(BreakerClosed))
 		return state != BreakerClosed
-	case says == saysWell:
+	case says == callHealthy:
 		return false
 	case res.Reason == notifier.ReasonBadCredentials:
-		b.refused.Store(true)
+		b.credentialsRejected.Store(true)
 	}
-	switch state := b.now(); {
+	switch state := b.currentState(); {
 	case state == BreakerClosed:
-		if b.row.Add(1) < int32(b.after) {
+		if b.failureStreak.Add(1) < int32(b.failureThreshold) {
 			return false
 		}
 		changed, b.openedAt = true, now

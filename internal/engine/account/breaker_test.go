@@ -11,23 +11,23 @@ import (
 
 func TestBreaker_OpensAfterSoManyInARow(t *testing.T) {
 	t.Parallel()
-	b := &breaker{after: 3, probeEvery: time.Second}
+	b := &breaker{failureThreshold: 3, probeEvery: time.Second}
 	now := time.Now()
-	for i, res := range []*channels.Result{lost, lost, well, lost, badKey, slowDown, lost, badKey} {
-		if b.learn(res, false, now) || b.now() != BreakerClosed {
+	for i, res := range []*channels.Result{lostResult, lostResult, sentResult, lostResult, badKeyResult, throttledResult, lostResult, badKeyResult} {
+		if b.recordResult(res, false, now) || b.currentState() != BreakerClosed {
 			t.Fatalf("opened by result %d, with no three faults in a row", i)
 		}
 	}
-	if !b.learn(lost, false, now) || b.now() != BreakerOpen {
-		t.Fatalf("got %v after three faults in a row, want open", b.now())
+	if !b.recordResult(lostResult, false, now) || b.currentState() != BreakerOpen {
+		t.Fatalf("got %v after three faults in a row, want open", b.currentState())
 	}
-	if why := b.openedBy(); why != notifier.ReasonBreaker {
+	if why := b.openReason(); why != notifier.ReasonBreaker {
 		t.Errorf("got %s, want breaker", why)
 	}
-	if b.learn(well, false, now) || b.now() != BreakerOpen {
+	if b.recordResult(sentResult, false, now) || b.currentState() != BreakerOpen {
 		t.Error("closed by a call that was begun before it opened")
 	}
-	if b.learn(badKey, false, now) {
+	if b.recordResult(badKeyResult, false, now) {
 		t.Error("opened a second time")
 	}
 }
@@ -35,16 +35,16 @@ func TestBreaker_OpensAfterSoManyInARow(t *testing.T) {
 func TestBreaker_OneProbeAtATime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &breaker{after: 1, probeEvery: 10 * time.Second}
+		b := &breaker{failureThreshold: 1, probeEvery: 10 * time.Second}
 		admits := func(wantAll, wantProbe bool, wantSleep time.Duration) {
 			t.Helper()
-			if all, probe, sleep := b.admits(time.Now()); all != wantAll || probe != wantProbe || sleep != wantSleep {
+			if all, probe, sleep := b.checkAdmission(time.Now()); all != wantAll || probe != wantProbe || sleep != wantSleep {
 				t.Fatalf("got %v, %v, %v; want %v, %v, %v", all, probe, sleep, wantAll, wantProbe, wantSleep)
 			}
 		}
 		admits(true, false, 0)
-		b.learn(badKey, false, time.Now())
-		if why := b.openedBy(); why != notifier.ReasonBadCredentials {
+		b.recordResult(badKeyResult, false, time.Now())
+		if why := b.openReason(); why != notifier.ReasonBadCredentials {
 			t.Errorf("got %s, want bad_credentials", why)
 		}
 		admits(false, false, 10*time.Second)
@@ -53,18 +53,18 @@ func TestBreaker_OneProbeAtATime(t *testing.T) {
 		b.beginProbe()
 		admits(false, false, 10*time.Second)
 		b.abandonProbe(time.Now())
-		admits(false, false, probeAgain)
-		<-time.After(probeAgain)
+		admits(false, false, probeRetryDelay)
+		<-time.After(probeRetryDelay)
 		admits(false, true, 0)
 		b.beginProbe()
-		b.learn(lost, true, time.Now())
+		b.recordResult(lostResult, true, time.Now())
 		admits(false, false, 10*time.Second)
-		if why := b.openedBy(); why != notifier.ReasonBreaker {
+		if why := b.openReason(); why != notifier.ReasonBreaker {
 			t.Errorf("got %s after another fault, want breaker", why)
 		}
 		<-time.After(10 * time.Second)
 		b.beginProbe()
-		if !b.learn(slowDown, true, time.Now()) {
+		if !b.recordResult(throttledResult, true, time.Now()) {
 			t.Error("a provider that answered still counts as down")
 		}
 		admits(true, false, 0)
@@ -77,9 +77,9 @@ func TestBreaker_ThatIsOffNeverOpens(t *testing.T) {
 	t.Parallel()
 	b := &breaker{}
 	for range 1000 {
-		b.learn(lost, false, time.Now())
+		b.recordResult(lostResult, false, time.Now())
 	}
-	if b.now() != BreakerClosed {
+	if b.currentState() != BreakerClosed {
 		t.Error("it opened")
 	}
 }

@@ -50,33 +50,33 @@ type Verdict struct {
 // is not allowed.
 func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	now := time.Now()
-	if unprocessed(res) && !res.Draining && (c.Probe || !a.refusals.excuse(c.Delivery, a.slots, now)) {
+	if wasUnprocessed(res) && !res.Draining && (c.Probe || !a.refusals.allowImmediateRetry(c.Delivery, a.slots, now)) {
 		res.Again = false
 	}
 	switch {
 	case c.First:
-		a.budgets.of(c.origin()).countFirst(c.Began)
+		a.budgets.forOrigin(c.origin()).countFirstAttempt(c.Began)
 	case res.Again && !c.Probe:
-		a.budgets.of(c.origin()).giveBack(now)
+		a.budgets.forOrigin(c.origin()).refundRetry(now)
 	}
-	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.extend(res.RetryAfter, now) {
-		v.Throttled = a.throttle.left(now)
+	if res.AccountWide && res.Outcome == notifier.OutcomeNotSent && a.throttle.suspendCalls(res.RetryAfter, now) {
+		v.Throttled = a.throttle.timeRemaining(now)
 	}
-	says := judge(res)
+	says := classifyCall(res)
 	if a.origins != nil && c.Visit != nil {
-		says = a.learnOrigin(&c, says, res, now, &v)
+		says = a.recordOriginResult(&c, says, res, now, &v)
 	}
-	v.SaysNothing = says == saysNothing
-	if says == saysWell {
-		a.refusals.answered()
+	v.SaysNothing = says == callInconclusive
+	if says == callHealthy {
+		a.refusals.resetStreak()
 	}
-	if says != saysNothing && a.breaker.learn(res, c.Probe, now) {
-		v.Opened = a.breaker.openedBy()
+	if says != callInconclusive && a.breaker.recordResult(res, c.Probe, now) {
+		v.Opened = a.breaker.openReason()
 		v.Closed = v.Opened == notifier.ReasonNone
 	}
 	switch res.Outcome {
 	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
-		a.brake.countAnswered(now)
+		a.brake.countResponse(now)
 	case notifier.OutcomeUnknown, notifier.OutcomeNotSent:
 	}
 	if c.Probe {
@@ -85,32 +85,32 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	return v
 }
 
-// judgement classifies a call for the circuit breaker: inconclusive, healthy or failed.
-type judgement uint8
+// callHealth classifies a call for the circuit breaker: inconclusive, healthy or failed.
+type callHealth uint8
 
 const (
-	saysNothing judgement = iota
-	saysWell
-	saysFault
+	callInconclusive callHealth = iota
+	callHealthy
+	callFailed
 )
 
-// judge classifies a result. Rejecting one message or throttling counts as healthy, because
+// classifyCall classifies a result. Rejecting one message or throttling counts as healthy, because
 // it shows that the provider is working.
-func judge(res *channels.Result) judgement {
+func classifyCall(res *channels.Result) callHealth {
 	if res.AddressOnly {
-		return saysWell
+		return callHealthy
 	}
 	switch res.Outcome {
 	case notifier.OutcomeUnknown:
-		return saysFault
+		return callFailed
 	case notifier.OutcomeNotSent:
 		switch {
 		case res.Again, res.Reason == notifier.ReasonGate:
-			return saysNothing
+			return callInconclusive
 		case res.Reason == notifier.ReasonUnreachable, res.Reason == notifier.ReasonBadCredentials:
-			return saysFault
+			return callFailed
 		}
 	case notifier.OutcomeSent, notifier.OutcomeRejected, notifier.OutcomeInvalidAddress:
 	}
-	return saysWell
+	return callHealthy
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-func result(o notifier.Outcome, r notifier.Reason) *channels.Result {
+func newResult(o notifier.Outcome, r notifier.Reason) *channels.Result {
 	return &channels.Result{Outcome: o, Reason: r}
 }
 
 var (
-	well     = result(notifier.OutcomeSent, notifier.ReasonNone)
-	lost     = result(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
-	badKey   = result(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)
-	slowDown = result(notifier.OutcomeNotSent, notifier.ReasonThrottled)
+	sentResult      = newResult(notifier.OutcomeSent, notifier.ReasonNone)
+	lostResult      = newResult(notifier.OutcomeUnknown, notifier.ReasonReplyLost)
+	badKeyResult    = newResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials)
+	throttledResult = newResult(notifier.OutcomeNotSent, notifier.ReasonThrottled)
 )
 
 func TestJudge(t *testing.T) {
@@ -26,22 +26,22 @@ func TestJudge(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		res  *channels.Result
-		want judgement
+		want callHealth
 	}{
-		{"nothing said", &channels.Result{}, saysFault},
-		{"reply lost", lost, saysFault},
-		{"500", result(notifier.OutcomeUnknown, notifier.ReasonProviderError), saysFault},
-		{"never connected", result(notifier.OutcomeNotSent, notifier.ReasonUnreachable), saysFault},
-		{"our key", badKey, saysFault},
-		{"our key has been renewed", &channels.Result{Outcome: notifier.OutcomeNotSent, Again: true}, saysNothing},
-		{"our own gate", result(notifier.OutcomeNotSent, notifier.ReasonGate), saysNothing},
-		{"throttled", slowDown, saysWell},
-		{"sent", well, saysWell},
-		{"bad content", result(notifier.OutcomeRejected, notifier.ReasonBadContent), saysWell},
-		{"a subscription that another key made", &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true}, saysWell},
-		{"dead address", result(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress), saysWell},
+		{"nothing said", &channels.Result{}, callFailed},
+		{"reply lost", lostResult, callFailed},
+		{"500", newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError), callFailed},
+		{"never connected", newResult(notifier.OutcomeNotSent, notifier.ReasonUnreachable), callFailed},
+		{"our key", badKeyResult, callFailed},
+		{"our key has been renewed", &channels.Result{Outcome: notifier.OutcomeNotSent, Again: true}, callInconclusive},
+		{"our own gate", newResult(notifier.OutcomeNotSent, notifier.ReasonGate), callInconclusive},
+		{"throttled", throttledResult, callHealthy},
+		{"sent", sentResult, callHealthy},
+		{"bad content", newResult(notifier.OutcomeRejected, notifier.ReasonBadContent), callHealthy},
+		{"a subscription that another key made", &channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true}, callHealthy},
+		{"dead address", newResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress), callHealthy},
 	} {
-		if got := judge(tc.res); got != tc.want {
+		if got := classifyCall(tc.res); got != tc.want {
 			t.Errorf("%s: got %d, want %d", tc.name, got, tc.want)
 		}
 	}
@@ -56,7 +56,7 @@ func TestAccount_ClosedCostsNoAllocation(t *testing.T) {
 		taken := a.Next().Lease
 		a.Leased(taken, 1)
 		a.MayCall(false, now)
-		a.Learn(Call{Began: now, First: true}, well)
+		a.Learn(Call{Began: now, First: true}, sentResult)
 		a.Release(lane)
 	}); n != 0 {
 		t.Errorf("got %v allocations, want none", n)
@@ -75,16 +75,16 @@ func TestAccount_Learn(t *testing.T) {
 				t.Errorf("%s: got %+v, want %+v", what, got, want)
 			}
 		}
-		learn("one fault", Call{}, lost, Verdict{})
-		learn("the gate", Call{}, result(notifier.OutcomeNotSent, notifier.ReasonGate), Verdict{SaysNothing: true})
-		learn("two faults", Call{}, badKey, Verdict{Opened: notifier.ReasonBadCredentials})
+		learn("one fault", Call{}, lostResult, Verdict{})
+		learn("the gate", Call{}, newResult(notifier.OutcomeNotSent, notifier.ReasonGate), Verdict{SaysNothing: true})
+		learn("two faults", Call{}, badKeyResult, Verdict{Opened: notifier.ReasonBadCredentials})
 		if why, until := a.ShutBy(time.Now()); why != notifier.ReasonBadCredentials || !until.IsZero() {
 			t.Errorf("got %s until %v, want bad_credentials without an end", why, until)
 		}
 		if now := time.Now(); a.MayCall(false, now) || !a.MayCall(true, now) || a.CouldLease() || a.Reserve(notifier.PriorityHigh) {
 			t.Error("an open breaker lets others through than the probe")
 		}
-		learn("a call that began before", Call{}, well, Verdict{})
+		learn("a call that began before", Call{}, sentResult, Verdict{})
 
 		a.DueAt(notifier.PriorityNormal, time.Now())
 		a.DueAt(notifier.PriorityBulk, time.Now())

@@ -6,17 +6,17 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// turns holds the number of slots that each lane is owed for yielding to higher priorities.
+// laneCredits holds the number of slots that each lane is owed for yielding to higher priorities.
 // It prevents starvation where reserving slots cannot: under a rate limit or a very low
 // concurrency limit.
-type turns map[notifier.Priority]float64
+type laneCredits map[notifier.Priority]float64
 
-// turnOf is the number of higher-priority calls that earn a waiting lane one slot.
-const turnOf = 8
+// callsPerCredit is the number of higher-priority calls that earn a waiting lane one slot.
+const callsPerCredit = 8
 
-// had records that a lane used n slots, and credits the lower lanes that have due
+// recordUsage records that a lane used n slots, and credits the lower lanes that have due
 // deliveries.
-func (t turns) had(lane notifier.Priority, n int, isDue func(notifier.Priority) bool) {
+func (t laneCredits) recordUsage(lane notifier.Priority, n int, isDue func(notifier.Priority) bool) {
 	t[lane] = max(0, t[lane]-float64(n))
 	below := false
 	for _, other := range notifier.Priorities {
@@ -26,13 +26,13 @@ func (t turns) had(lane notifier.Priority, n int, isDue func(notifier.Priority) 
 		case !isDue(other):
 			t[other] = 0
 		case below:
-			t[other] = min(turnOf, t[other]+float64(n)/turnOf)
+			t[other] = min(callsPerCredit, t[other]+float64(n)/callsPerCredit)
 		}
 	}
 }
 
-// first returns the lowest-priority due lane that is owed a slot, or "" if there is none.
-func (t turns) first(isDue func(notifier.Priority) bool) notifier.Priority {
+// nextOwedLane returns the lowest-priority due lane that is owed a slot, or "" if there is none.
+func (t laneCredits) nextOwedLane(isDue func(notifier.Priority) bool) notifier.Priority {
 	for i := len(notifier.Priorities) - 1; i > 0; i-- {
 		if lane := notifier.Priorities[i]; t[lane] >= 1 && isDue(lane) {
 			return lane
@@ -41,9 +41,9 @@ func (t turns) first(isDue func(notifier.Priority) bool) notifier.Priority {
 	return ""
 }
 
-// most returns how many slots a lane may take at once. A lane served ahead of its priority
+// slotLimit returns how many slots a lane may take at once. A lane served ahead of its priority
 // gets only the slots that it is owed.
-func (t turns) most(lane notifier.Priority) int {
+func (t laneCredits) slotLimit(lane notifier.Priority) int {
 	if owed := t[lane]; owed >= 1 {
 		return int(owed)
 	}

@@ -28,10 +28,10 @@ const untilWoken = time.Duration(math.MaxInt64)
 // Next returns the dispatcher's next action.
 func (a *Account) Next() Next {
 	now := time.Now()
-	if left := a.throttle.left(now); left > 0 {
+	if left := a.throttle.timeRemaining(now); left > 0 {
 		return Next{Sleep: left}
 	}
-	switch all, probe, sleep := a.breaker.admits(now); {
+	switch all, probe, sleep := a.breaker.checkAdmission(now); {
 	case all:
 		return a.nextLease()
 	case probe:
@@ -44,19 +44,19 @@ func (a *Account) Next() Next {
 func (a *Account) nextLease() Next {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	taken, sleep := a.take(time.Now())
-	return Next{Lease: taken, LacksStarts: a.lacks != nil, Sleep: sleep}
+	taken, sleep := a.reserveSlots(time.Now())
+	return Next{Lease: taken, LacksStarts: a.poolToRefill != nil, Sleep: sleep}
 }
 
-// take reserves slots for the first lane that has due deliveries and capacity. If there is
+// reserveSlots reserves slots for the first lane that has due deliveries and capacity. If there is
 // no such lane, it returns how long to sleep.
-func (a *Account) take(now time.Time) (taken Slots, sleep time.Duration) {
+func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration) {
 	sleep = untilWoken
 	if a.paused.Load() {
 		return Slots{}, sleep
 	}
 	gathered := 0 // free slots held back for an earlier lane's batch
-	for _, lane := range a.order(now) {
+	for _, lane := range a.laneOrder(now) {
 		t, known := a.due[lane]
 		if !known {
 			continue
@@ -65,25 +65,25 @@ func (a *Account) take(now time.Time) (taken Slots, sleep time.Duration) {
 			sleep = min(sleep, t.Sub(now))
 			continue
 		}
-		n := a.free(lane, now) - gathered
-		if more := a.gather(lane, n, now); n > 0 && more > 0 {
+		n := a.availableSlots(lane, now) - gathered
+		if more := a.gatherDelay(lane, n, now); n > 0 && more > 0 {
 			sleep, gathered = min(sleep, more), gathered+n
 			continue
 		}
-		if n > 0 && a.turns != nil {
-			n = min(n, a.turns.most(lane))
+		if n > 0 && a.credits != nil {
+			n = min(n, a.credits.slotLimit(lane))
 		}
-		if n > 0 && a.pace != nil {
-			if n = min(n, a.pace.ready(lane, now)); n == 0 {
-				sleep = min(sleep, a.starve(lane, now))
+		if n > 0 && a.rateLimit != nil {
+			if n = min(n, a.rateLimit.usableTokens(lane, now)); n == 0 {
+				sleep = min(sleep, a.planTokenRefill(lane, now))
 			}
 		}
 		if n > 0 {
 			// Clear the due time before the lease query, so that a concurrent DueAt is not lost.
 			delete(a.due, lane)
 			a.used[lane] += n
-			if a.pace != nil {
-				a.pace.use(lane, n, now)
+			if a.rateLimit != nil {
+				a.rateLimit.consumeTokens(lane, n, now)
 			}
 			return Slots{Lane: lane, N: n}, 0
 		}
@@ -93,12 +93,12 @@ func (a *Account) take(now time.Time) (taken Slots, sleep time.Duration) {
 
 // laneOrder returns the lanes by priority, except that a lane that is owed a slot comes first (see
 // laneCredits).
-func (a *Account) order(now time.Time) [len(notifier.Priorities)]notifier.Priority {
+func (a *Account) laneOrder(now time.Time) [len(notifier.Priorities)]notifier.Priority {
 	lanes := notifier.Priorities
-	if a.turns == nil {
+	if a.credits == nil {
 		return lanes
 	}
-	first := a.turns.first(func(lane notifier.Priority) bool { return a.isDue(lane, now) })
+	first := a.credits.nextOwedLane(func(lane notifier.Priority) bool { return a.isDue(lane, now) })
 	if i := slices.Index(lanes[:], first); i > 0 {
 		copy(lanes[1:i+1], lanes[:i])
 		lanes[0] = first
@@ -106,25 +106,25 @@ func (a *Account) order(now time.Time) [len(notifier.Priorities)]notifier.Priori
 	return lanes
 }
 
-// gatherFor is the longest that a lane waits for more free slots before leasing.
-const gatherFor = 25 * time.Millisecond
+// maxGatherDelay is the longest that a lane waits for more free slots before leasing.
+const maxGatherDelay = 25 * time.Millisecond
 
-// gather returns how much longer a lane with n free slots should wait before leasing. Under
+// gatherDelay returns how much longer a lane with n free slots should wait before leasing. Under
 // a backlog, slots become free one at a time, and a ledger write for one delivery costs
 // nearly as much as for a batch. The wait ends once a quarter of the lane's slots are free.
 // The high-priority lane never waits.
-func (a *Account) gather(lane notifier.Priority, n int, now time.Time) time.Duration {
-	if !a.gathers || lane == notifier.PriorityHigh || 4*n >= a.used[lane]+n {
+func (a *Account) gatherDelay(lane notifier.Priority, n int, now time.Time) time.Duration {
+	if !a.gathersSlots || lane == notifier.PriorityHigh || 4*n >= a.used[lane]+n {
 		return 0
 	}
-	return a.filled[lane].Add(gatherFor).Sub(now)
+	return a.lastFullLease[lane].Add(maxGatherDelay).Sub(now)
 }
 
-// starve handles a lane with no usable rate limit token. It marks the pool to refill, if
+// planTokenRefill handles a lane with no usable rate limit token. It marks the pool to refill, if
 // any, and returns how long to sleep.
-func (a *Account) starve(lane notifier.Priority, now time.Time) time.Duration {
-	if a.lacks == nil {
-		a.lacks = a.pace.wants(lane, now)
+func (a *Account) planTokenRefill(lane notifier.Priority, now time.Time) time.Duration {
+	if a.poolToRefill == nil {
+		a.poolToRefill = a.rateLimit.findEmptyPool(lane, now)
 	}
-	return a.pace.sleep(lane, now)
+	return a.rateLimit.untilTokens(lane, now)
 }

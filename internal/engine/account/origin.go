@@ -10,34 +10,34 @@ import (
 )
 
 const (
-	// longestProbe limits the backoff between probes of an origin. Origins need a backoff
+	// maxProbeInterval limits the backoff between probes of an origin. Origins need a backoff
 	// because, unlike providers, they may never recover.
-	longestProbe = 5 * time.Minute
-	// probePatience is how long a due probe is reserved for a send_first delivery.
-	probePatience = 5 * time.Second
-	// quickCall is the highest average latency at which one origin may use all slots.
-	quickCall = time.Second
-	// awaitAnswer is how long deliveries hold their slots while waiting for an origin's first
+	maxProbeInterval = 5 * time.Minute
+	// sendFirstProbeWait is how long a due probe is reserved for a send_first delivery.
+	sendFirstProbeWait = 5 * time.Second
+	// fastLatency is the highest average latency at which one origin may use all slots.
+	fastLatency = time.Second
+	// firstResponseWait is how long deliveries hold their slots while waiting for an origin's first
 	// response.
-	awaitAnswer = 250 * time.Millisecond
-	// awaitMost limits the total wait, including the time before the first call starts.
-	awaitMost = time.Second
-	// timesKept is the number of calls in the moving average of latency.
-	timesKept = 256
+	firstResponseWait = 250 * time.Millisecond
+	// maxAdmissionWait limits the total wait, including the time before the first call starts.
+	maxAdmissionWait = time.Second
+	// latencyWindow is the number of calls in the moving average of latency.
+	latencyWindow = 256
 )
 
 // Deferred deliveries get staggered due times, so that a backlog neither overloads the
 // ledger nor takes other origins' slots. Each deferral costs a lease and two writes.
 const (
-	putOffApart = 10 * time.Millisecond
-	// putOffMost limits the period over which due times are staggered. Once it is full, further
+	deferralSpacing = 10 * time.Millisecond
+	// maxDeferralSpread limits the period over which due times are staggered. Once it is full, further
 	// deliveries get a random time in its second half.
-	putOffMost = 5 * time.Minute
+	maxDeferralSpread = 5 * time.Minute
 	// minSlotDeferral is the shortest deferral for lack of a slot. The longest grows from
 	// initialSlotDeferralLimit to maxSlotDeferral while the origin stays congested.
-	roomSoon  = 50 * time.Millisecond
-	roomFirst = time.Second
-	roomMost  = time.Minute
+	minSlotDeferral          = 50 * time.Millisecond
+	initialSlotDeferralLimit = time.Second
+	maxSlotDeferral          = time.Minute
 )
 
 // origin holds the circuit breaker and concurrency state of one webhook or Web Push server.
@@ -47,32 +47,32 @@ type origin struct {
 	// calledAt. The other attempts wait for the stateChanged channel to close.
 	visits, calls int
 	calledAt      time.Time
-	news          chan struct{}
+	stateChanged  chan struct{}
 
 	// failureStreak counts consecutive failures, the latest at failedAt. streakID is the value of
 	// origins.streakID when a failure last counted towards the account's breaker.
-	row      atomic.Int32
-	run      uint64
-	failedAt time.Time
+	failureStreak atomic.Int32
+	streakID      uint64
+	failedAt      time.Time
 
 	// breakerOpen is true while the breaker is open. The next two fields record when and why it
 	// opened.
-	shut  atomic.Bool
-	since time.Time
-	why   notifier.Reason
-	// every is the current probe interval, and probeAt is the earliest time for the next probe.
-	every   time.Duration
-	probeAt time.Time
+	breakerOpen atomic.Bool
+	since       time.Time
+	why         notifier.Reason
+	// probeInterval is the current probe interval, and probeAt is the earliest time for the next probe.
+	probeInterval time.Duration
+	probeAt       time.Time
 	// probing is true while a probe, started at probeBegan, is in flight.
 	probing    bool
 	probeBegan time.Time
-	// settles is the expected duration of a failing probe.
-	settles time.Duration
+	// failedProbeDuration is the expected duration of a failing probe.
+	failedProbeDuration time.Duration
 	// probeScheduled is true if a deferred delivery is scheduled to be the next probe.
 	// sendFirstProbe is true if that delivery is send_first.
-	next, safer bool
-	// line is when the last deferred delivery is due.
-	line time.Time
+	probeScheduled, sendFirstProbe bool
+	// lastDeferredDue is when the last deferred delivery is due.
+	lastDeferredDue time.Time
 
 	// congestedAt is when deliveries began to be deferred for lack of a slot, and backlogUntil
 	// is when all of them should have been retried. The expiry timer then evicts an idle origin.
@@ -80,80 +80,80 @@ type origin struct {
 	expiry                    *time.Timer
 
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
-	takes time.Duration
-	ended int
+	meanLatency    time.Duration
+	latencySamples int
 	// callsInFlight counts started calls. lastActivity is when a call last ended or callsInFlight
 	// rose from zero, as an offset from createdAt. Only calls are timed, so that a slow ledger does
 	// not make the origin appear slow.
-	wire  atomic.Int32
-	heard atomic.Int64
-	born  time.Time
+	callsInFlight atomic.Int32
+	lastActivity  atomic.Int64
+	createdAt     time.Time
 }
 
 // recordCallStart counts a call as in flight until recordCallEnd.
-func (o *origin) begin(now time.Time) {
-	if o.wire.Load() == 0 {
-		o.heard.Store(int64(now.Sub(o.born)))
+func (o *origin) recordCallStart(now time.Time) {
+	if o.callsInFlight.Load() == 0 {
+		o.lastActivity.Store(int64(now.Sub(o.createdAt)))
 	}
-	o.wire.Add(1)
+	o.callsInFlight.Add(1)
 }
 
-func (o *origin) hear(now time.Time) {
-	o.heard.Store(int64(now.Sub(o.born)))
-	o.wire.Add(-1)
+func (o *origin) recordCallEnd(now time.Time) {
+	o.lastActivity.Store(int64(now.Sub(o.createdAt)))
+	o.callsInFlight.Add(-1)
 }
 
-// silent returns how long calls have been in flight without any of them finishing.
-func (o *origin) silent(now time.Time) time.Duration {
-	if o.wire.Load() == 0 {
+// stallDuration returns how long calls have been in flight without any of them finishing.
+func (o *origin) stallDuration(now time.Time) time.Duration {
+	if o.callsInFlight.Load() == 0 {
 		return 0
 	}
-	return now.Sub(o.born) - time.Duration(o.heard.Load())
+	return now.Sub(o.createdAt) - time.Duration(o.lastActivity.Load())
 }
 
-// tell wakes the attempts that are waiting in Await.
-func (o *origin) tell() {
-	if o.news != nil {
-		close(o.news)
-		o.news = nil
+// wakeWaiters wakes the attempts that are waiting in Await.
+func (o *origin) wakeWaiters() {
+	if o.stateChanged != nil {
+		close(o.stateChanged)
+		o.stateChanged = nil
 	}
 }
 
-// admits reports whether the origin's breaker allows v. An open breaker allows one probe per
+// breakerAllows reports whether the origin's breaker allows v. An open breaker allows one probe per
 // interval. It briefly reserves the probe for a send_first delivery, if any is scheduled,
 // because a failed claim_first probe may lose its message.
-func (o *origin) admits(v *Visit, now time.Time) bool {
+func (o *origin) breakerAllows(v *Visit, now time.Time) bool {
 	switch {
-	case !o.shut.Load():
+	case !o.breakerOpen.Load():
 		return true
 	case o.probing || now.Before(o.probeAt):
 		return false
 	}
-	return v.Repeats || !o.safer || !now.Before(o.probeAt.Add(probePatience))
+	return v.Repeats || !o.sendFirstProbe || !now.Before(o.probeAt.Add(sendFirstProbeWait))
 }
 
-// untilProbe returns how long to defer a delivery that the breaker blocked. One delivery is
+// breakerDeferral returns how long to defer a delivery that the breaker blocked. One delivery is
 // scheduled as the next probe, and the rest for after that probe is expected to end.
-func (o *origin) untilProbe(v *Visit, now time.Time) time.Duration {
-	from := o.probeAt.Add(o.settles)
+func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
+	from := o.probeAt.Add(o.failedProbeDuration)
 	switch {
 	case o.probing:
-		if from = o.probeBegan.Add(o.settles); !from.After(now) {
+		if from = o.probeBegan.Add(o.failedProbeDuration); !from.After(now) {
 			from = now.Add(now.Sub(o.probeBegan)) // this probe is slower than expected
 		}
 	case !now.Before(o.probeAt):
-		from = o.probeAt.Add(probePatience)
-	case v.Repeats && !o.safer, !o.next:
-		o.next, o.safer = true, v.Repeats
+		from = o.probeAt.Add(sendFirstProbeWait)
+	case v.Repeats && !o.sendFirstProbe, !o.probeScheduled:
+		o.probeScheduled, o.sendFirstProbe = true, v.Repeats
 		return o.probeAt.Sub(now)
 	}
-	return o.place(now, from, putOffApart, putOffMost)
+	return o.scheduleDeferral(now, from, deferralSpacing, maxDeferralSpread)
 }
 
-// place schedules a deferred delivery and returns its delay. The arguments after now are the
+// scheduleDeferral schedules a deferred delivery and returns its delay. The arguments after now are the
 // earliest due time, the spacing between deliveries and the maximum length of the schedule.
-func (o *origin) place(now, from time.Time, apart, most time.Duration) time.Duration {
-	at := o.line.Add(apart)
+func (o *origin) scheduleDeferral(now, from time.Time, apart, most time.Duration) time.Duration {
+	at := o.lastDeferredDue.Add(apart)
 	if at.Before(from) {
 		at = from
 	}
@@ -161,97 +161,99 @@ func (o *origin) place(now, from time.Time, apart, most time.Duration) time.Dura
 	if end := from.Add(most); at.After(end) {
 		at, spread = end, rand.N(most/2)
 	}
-	o.line = at
+	o.lastDeferredDue = at
 	return at.Sub(now) - spread
 }
 
-// shutBy opens the origin's breaker, or doubles the probe interval if it is already open.
-func (o *origin) shutBy(v *Visit, res *channels.Result, every time.Duration, now time.Time) {
-	if o.shut.Load() {
-		o.every = min(2*o.every, max(every, longestProbe))
+// openBreaker opens the origin's breaker, or doubles the probe interval if it is already open.
+func (o *origin) openBreaker(v *Visit, res *channels.Result, every time.Duration, now time.Time) {
+	if o.breakerOpen.Load() {
+		o.probeInterval = min(2*o.probeInterval, max(every, maxProbeInterval))
 	} else {
-		o.every, o.since, o.line = every, now, time.Time{}
+		o.probeInterval, o.since, o.lastDeferredDue = every, now, time.Time{}
 	}
 	o.why = notifier.ReasonBreaker
 	if res.Reason == notifier.ReasonBadCredentials {
 		o.why = notifier.ReasonBadCredentials
 	}
-	o.failedAt, o.probing, o.probeAt = now, false, now.Add(o.every)
-	o.settles = max(time.Second, v.took)
-	o.shut.Store(true)
+	o.failedAt, o.probing, o.probeAt = now, false, now.Add(o.probeInterval)
+	o.failedProbeDuration = max(time.Second, v.took)
+	o.breakerOpen.Store(true)
 }
 
-// mend records a healthy call and reports whether it closed the breaker. Only a probe can
+// recordHealthyCall records a healthy call and reports whether it closed the breaker. Only a probe can
 // close the breaker, because other calls began before it opened.
-func (o *origin) mend(v *Visit) (closed bool) {
-	closed = o.shut.Load()
+func (o *origin) recordHealthyCall(v *Visit) (closed bool) {
+	closed = o.breakerOpen.Load()
 	if closed && !v.probe {
 		return false
 	}
-	o.row.Store(0)
-	o.probing, o.next, o.safer = false, false, false
-	o.shut.Store(false)
-	o.tell()
+	o.failureStreak.Store(0)
+	o.probing, o.probeScheduled, o.sendFirstProbe = false, false, false
+	o.breakerOpen.Store(false)
+	o.wakeWaiters()
 	return closed
 }
 
 // abandonProbe allows a new probe after the current probe failed to test the origin.
 func (o *origin) abandonProbe(now time.Time) {
-	o.probing, o.probeAt = false, now.Add(min(probeAgain, o.every))
+	o.probing, o.probeAt = false, now.Add(min(probeRetryDelay, o.probeInterval))
 }
 
-// end records the end of an admitted attempt and wakes the waiting attempts.
-func (o *origin) end(v *Visit, now time.Time) {
-	if v.probe && !v.heard {
+// recordAttemptEnd records the end of an admitted attempt and wakes the waiting attempts.
+func (o *origin) recordAttemptEnd(v *Visit, now time.Time) {
+	if v.probe && !v.conclusive {
 		o.abandonProbe(now)
 	}
-	if v.well {
-		o.ended = min(o.ended+1, timesKept)
-		o.takes += (v.took - o.takes) / time.Duration(o.ended)
-		if o.takes <= quickCall {
+	if v.healthy {
+		o.latencySamples = min(o.latencySamples+1, latencyWindow)
+		o.meanLatency += (v.took - o.meanLatency) / time.Duration(o.latencySamples)
+		if o.meanLatency <= fastLatency {
 			o.congestedAt = time.Time{}
 		}
 	}
-	o.tell()
+	o.wakeWaiters()
 }
 
-// lasts estimates the origin's current latency.
-func (o *origin) lasts(now time.Time) time.Duration { return max(o.takes, o.silent(now)) }
-
-// proved reports whether the origin has responded before and is neither failing nor stalled.
-func (o *origin) proved(now time.Time) bool {
-	return o.ended > 0 && o.row.Load() == 0 && o.silent(now) <= max(quickCall, 2*o.takes)
+// estimateLatency estimates the origin's current latency.
+func (o *origin) estimateLatency(now time.Time) time.Duration {
+	return max(o.meanLatency, o.stallDuration(now))
 }
 
-// most returns the origin's concurrency limit: all slots if it is fast, or a quarter if it
+// isKnownHealthy reports whether the origin has responded before and is neither failing nor stalled.
+func (o *origin) isKnownHealthy(now time.Time) bool {
+	return o.latencySamples > 0 && o.failureStreak.Load() == 0 && o.stallDuration(now) <= max(fastLatency, 2*o.meanLatency)
+}
+
+// concurrencyLimit returns the origin's concurrency limit: all slots if it is fast, or a quarter if it
 // is slow. Until it is known to be healthy, it gets no more calls than would open its
 // breaker, because each failed claim_first call may lose a message.
-func (o *origin) most(s *origins, now time.Time) int {
-	switch proved := o.proved(now); {
-	case !proved && s.after > 0:
-		return min(s.share, max(1, s.after-int(o.row.Load())))
-	case proved && o.lasts(now) <= quickCall:
+func (o *origin) concurrencyLimit(s *origins, now time.Time) int {
+	switch proved := o.isKnownHealthy(now); {
+	case !proved && s.failureThreshold > 0:
+		return min(s.slowOriginSlots, max(1, s.failureThreshold-int(o.failureStreak.Load())))
+	case proved && o.estimateLatency(now) <= fastLatency:
 		return s.slots
 	}
-	return s.share
+	return s.slowOriginSlots
 }
 
-// untilRoom returns how long to defer a delivery when the origin is at its concurrency
+// congestionDeferral returns how long to defer a delivery when the origin is at its concurrency
 // limit. Deliveries become due at twice the rate at which calls finish, so that no slot
 // stays empty.
 //
 // A deferral is stored in the ledger and cannot be shortened when the origin recovers. It is
 // therefore limited to how long the congestion has lasted: a brief stall causes a brief
 // delay, and the backlog of an origin that stays slow backs off exponentially.
-func (o *origin) untilRoom(most int, now time.Time) time.Duration {
+func (o *origin) congestionDeferral(most int, now time.Time) time.Duration {
 	if o.congestedAt.IsZero() || now.After(o.backlogUntil) {
 		o.congestedAt = now
 	}
-	limit := min(max(roomFirst, now.Sub(o.congestedAt)), roomMost)
-	lasts := o.lasts(now)
-	soonest := min(max(roomSoon, lasts), limit/4)
-	after := o.place(now, now.Add(soonest), lasts/time.Duration(2*most), limit-soonest)
-	if back := now.Add(after + roomFirst); back.After(o.backlogUntil) {
+	limit := min(max(initialSlotDeferralLimit, now.Sub(o.congestedAt)), maxSlotDeferral)
+	lasts := o.estimateLatency(now)
+	soonest := min(max(minSlotDeferral, lasts), limit/4)
+	after := o.scheduleDeferral(now, now.Add(soonest), lasts/time.Duration(2*most), limit-soonest)
+	if back := now.Add(after + initialSlotDeferralLimit); back.After(o.backlogUntil) {
 		o.backlogUntil = back
 	}
 	return after

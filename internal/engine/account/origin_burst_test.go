@@ -17,12 +17,12 @@ type dispatcher struct {
 }
 
 func newDispatcher(slots int) *dispatcher {
-	return &dispatcher{account: receivers(slots, 5), slots: make(chan struct{}, slots)}
+	return &dispatcher{account: newOriginAccount(slots, 5), slots: make(chan struct{}, slots)}
 }
 
-// burst sends n deliveries to an origin and returns the time until the last one is sent.
+// sendBurst sends n deliveries to an origin and returns the time until the last one is sent.
 // latency returns the duration of each call, numbered from 1.
-func (d *dispatcher) burst(origin string, n int, latency func(call int64) time.Duration) time.Duration {
+func (d *dispatcher) sendBurst(origin string, n int, latency func(call int64) time.Duration) time.Duration {
 	began := time.Now()
 	var calls atomic.Int64
 	var all sync.WaitGroup
@@ -30,11 +30,11 @@ func (d *dispatcher) burst(origin string, n int, latency func(call int64) time.D
 		all.Go(func() {
 			for {
 				d.slots <- struct{}{}
-				v := d.account.visit(origin)
+				v := d.account.startAttempt(origin)
 				if !v.PutOff() {
 					took := latency(calls.Add(1))
 					time.Sleep(took)
-					d.account.answered(v, well, took)
+					d.account.finishAttempt(v, sentResult, took)
 					<-d.slots
 					return
 				}
@@ -69,7 +69,7 @@ func TestOrigins_BurstRecoversFromSlowResponses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				took := newDispatcher(slots).burst("x", n, func(call int64) time.Duration {
+				took := newDispatcher(slots).sendBurst("x", n, func(call int64) time.Duration {
 					if tc.first <= call && call <= tc.last {
 						return tc.slow
 					}
@@ -104,10 +104,10 @@ func TestOrigins_BacklogDoesNotDelayOthers(t *testing.T) {
 				var backlog sync.WaitGroup
 				defer backlog.Wait()
 				backlog.Go(func() {
-					d.burst("x", n, func(int64) time.Duration { return max(quick, min(tc.latency, time.Until(recovers))) })
+					d.sendBurst("x", n, func(int64) time.Duration { return max(quick, min(tc.latency, time.Until(recovers))) })
 				})
 				for time.Now().Before(recovers.Add(-2 * time.Second)) {
-					if took := d.burst("y", 1, func(int64) time.Duration { return quick }); took > quick+awaitAnswer {
+					if took := d.sendBurst("y", 1, func(int64) time.Duration { return quick }); took > quick+firstResponseWait {
 						t.Errorf("a delivery to another origin took %v", took)
 					}
 					time.Sleep(time.Second)

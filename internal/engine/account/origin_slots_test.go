@@ -9,11 +9,11 @@ import (
 )
 
 // startAttempts starts n concurrent attempts to one origin.
-func (a *Account) crowd(n int) (all []*Visit) {
+func (a *Account) startAttempts(n int) (all []*Visit) {
 	for range n {
 		v := &Visit{Origin: "x", Repeats: true}
 		a.Enter(v)
-		go a.begin(v)
+		go a.awaitAndBegin(v)
 		all = append(all, v)
 	}
 	synctest.Wait()
@@ -21,9 +21,9 @@ func (a *Account) crowd(n int) (all []*Visit) {
 }
 
 // admittedVisits returns the attempts that may make their call.
-func in(all []*Visit) (in []*Visit) {
+func admittedVisits(all []*Visit) (in []*Visit) {
 	for _, v := range all {
-		if v.in && !v.PutOff() {
+		if v.admitted && !v.PutOff() {
 			in = append(in, v)
 		}
 	}
@@ -38,40 +38,40 @@ func TestOrigins_Slots(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			want := func(what string, all []*Visit, want int) {
 				t.Helper()
-				if got := len(in(all)); got != want {
+				if got := len(admittedVisits(all)); got != want {
 					t.Errorf("%d slots, %s: %d may call, want %d", tc.slots, what, got, want)
 				}
 			}
-			a := receivers(tc.slots, 5)
-			all := a.crowd(tc.slots)
+			a := newOriginAccount(tc.slots, 5)
+			all := a.startAttempts(tc.slots)
 			want("nobody knows yet", all, tc.first)
-			a.answered(all[0], well, 20*time.Millisecond)
+			a.finishAttempt(all[0], sentResult, 20*time.Millisecond)
 			synctest.Wait()
 			want("one was answered", all[1:], tc.slots-1)
 			for _, v := range all[1:] {
-				a.answered(v, well, 20*time.Millisecond)
+				a.finishAttempt(v, sentResult, 20*time.Millisecond)
 			}
 
 			began := time.Now()
-			all = a.crowd(tc.slots)
-			time.Sleep(awaitAnswer)
+			all = a.startAttempts(tc.slots)
+			time.Sleep(firstResponseWait)
 			synctest.Wait()
 			want("it hangs", all, tc.first)
 			for _, v := range all[tc.first:] {
-				if why, after := a.Wait(v); !v.PutOff() || why != notifier.ReasonDue || after < roomSoon {
-					t.Errorf("got %s for %v, want due for %v or more", why, after, roomSoon)
+				if why, after := a.Wait(v); !v.PutOff() || why != notifier.ReasonDue || after < minSlotDeferral {
+					t.Errorf("got %s for %v, want due for %v or more", why, after, minSlotDeferral)
 				}
 				a.Leave(lane, v)
 			}
-			if v := a.visit("y"); v.PutOff() {
+			if v := a.startAttempt("y"); v.PutOff() {
 				t.Error("another receiver was put off")
 			}
 			time.Sleep(2*time.Second - time.Since(began))
 			for _, v := range all[1:tc.first] {
-				a.answered(v, well, 2*time.Second)
+				a.finishAttempt(v, sentResult, 2*time.Second)
 			}
 			if tc.first > 1 { // otherwise the idle origin has been evicted
-				want("slow", a.crowd(tc.slots), tc.slow-1)
+				want("slow", a.startAttempts(tc.slots), tc.slow-1)
 			}
 		})
 	}
@@ -81,16 +81,16 @@ func TestOrigins_Slots(t *testing.T) {
 func TestOrigins_Silence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(100, 5)
-		all := a.crowd(11)
-		a.answered(all[0], well, 20*time.Millisecond)
+		a := newOriginAccount(100, 5)
+		all := a.startAttempts(11)
+		a.finishAttempt(all[0], sentResult, 20*time.Millisecond)
 		synctest.Wait()
-		time.Sleep(quickCall)
-		if v := a.visit("x"); v.PutOff() {
+		time.Sleep(fastLatency)
+		if v := a.startAttempt("x"); v.PutOff() {
 			t.Error("put off within a second")
 		}
 		time.Sleep(time.Millisecond)
-		if v := a.visit("x"); !v.PutOff() {
+		if v := a.startAttempt("x"); !v.PutOff() {
 			t.Error("got one more")
 		}
 	})
@@ -100,16 +100,16 @@ func TestOrigins_Silence(t *testing.T) {
 func TestOrigins_SlowLedger(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(100, 5)
-		first := a.visit("x")
+		a := newOriginAccount(100, 5)
+		first := a.startAttempt("x")
 		for range 30 {
 			v := &Visit{Origin: "x"}
 			a.Enter(v)
-			if a.answered(first, well, 0); v.PutOff() {
+			if a.finishAttempt(first, sentResult, 0); v.PutOff() {
 				t.Fatal("put off while nothing is known against it")
 			}
-			time.Sleep(2 * quickCall)
-			if first = a.visit("x"); first.PutOff() {
+			time.Sleep(2 * fastLatency)
+			if first = a.startAttempt("x"); first.PutOff() {
 				t.Fatal("put off because others have not called yet")
 			}
 		}
@@ -120,9 +120,9 @@ func TestOrigins_SlowLedger(t *testing.T) {
 func TestOrigins_ShutMeanwhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(100, 3)
-		all := a.crowd(11)
-		a.answered(all[0], well, 0)
+		a := newOriginAccount(100, 3)
+		all := a.startAttempts(11)
+		a.finishAttempt(all[0], sentResult, 0)
 		synctest.Wait()
 		for i, v := range all[1:] {
 			if v.PutOff() != (i >= 3) {
@@ -132,7 +132,7 @@ func TestOrigins_ShutMeanwhile(t *testing.T) {
 				t.Errorf("got %s for %v, want breaker until the next probe", why, after)
 			}
 			if i < 3 {
-				a.answered(v, lost, 0)
+				a.finishAttempt(v, lostResult, 0)
 			} else {
 				a.Leave(lane, v)
 			}
@@ -145,11 +145,11 @@ func TestOrigins_ShutMeanwhile(t *testing.T) {
 func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(100, 5)
-		all, calls := a.crowd(100), 0
-		for may := in(all); len(may) > 0; may = in(all) {
-			a.answered(may[0], lost, 0)
-			may[0].in = false
+		a := newOriginAccount(100, 5)
+		all, calls := a.startAttempts(100), 0
+		for may := admittedVisits(all); len(may) > 0; may = admittedVisits(all) {
+			a.finishAttempt(may[0], lostResult, 0)
+			may[0].admitted = false
 			calls++
 			synctest.Wait()
 		}
@@ -168,14 +168,14 @@ func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 func TestOrigins_AwaitWithLittleTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(100, 1)
+		a := newOriginAccount(100, 1)
 		a.Enter(&Visit{Origin: "x"}) // occupies the new origin's only slot without starting a call
 		for _, has := range []time.Duration{0, 10 * time.Millisecond, time.Hour} {
 			v := &Visit{Origin: "x"}
 			a.Enter(v)
 			began := time.Now()
 			a.Await(v, has)
-			if took, want := time.Since(began), min(has, awaitMost); took != want || !v.PutOff() {
+			if took, want := time.Since(began), min(has, maxAdmissionWait); took != want || !v.PutOff() {
 				t.Errorf("with %v: put off %v after %v, want it after %v", has, v.PutOff(), took, want)
 			}
 			a.Leave(lane, v)

@@ -12,13 +12,13 @@ import (
 // The account's breaker handles failures that affect all origins, such as a local network
 // outage.
 
-// originsKept limits the number of tracked origins. A healthy origin is evicted once it has
+// maxOrigins limits the number of tracked origins. A healthy origin is evicted once it has
 // no calls or backlog. At the limit, the idle origin with the oldest failure is evicted and
 // loses its failure history.
-const originsKept = 1024
+const maxOrigins = 1024
 
 // activeOriginWindow is how long after a call findTotalOutage treats its origin as active.
-const lately = time.Minute
+const activeOriginWindow = time.Minute
 
 // Visit tracks one attempt against the limits of its origin. The engine passes it to Enter
 // before the attempt and to Leave afterwards.
@@ -32,7 +32,7 @@ type Visit struct {
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
 	// admitted is true once the attempt may call. waits is true while Await has yet to decide.
-	in, waits bool
+	admitted, waits bool
 	// why and after are the reason and delay of a deferral.
 	why   notifier.Reason
 	after time.Duration
@@ -42,14 +42,14 @@ type Visit struct {
 	failing bool
 	// conclusive is true if the call showed whether the origin works, and healthy is true if it
 	// does.
-	heard, well bool
-	took        time.Duration
+	conclusive, healthy bool
+	took                time.Duration
 }
 
 // Begin records the start of the provider call. Account.Learn records its end.
 func (v *Visit) Begin() {
 	if v.o != nil {
-		v.o.begin(time.Now())
+		v.o.recordCallStart(time.Now())
 	}
 }
 
@@ -58,7 +58,7 @@ func (v *Visit) Probes() bool { return v.probe }
 
 // PutOff reports whether the delivery must be deferred, because it was not admitted or its
 // origin's breaker has opened since.
-func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && v.o.shut.Load() }
+func (v *Visit) PutOff() bool { return v.after > 0 || v.o != nil && !v.probe && v.o.breakerOpen.Load() }
 
 // Failing reports whether the origin's latest call had failed when PutOffShut checked it.
 func (v *Visit) Failing() bool { return v.failing }
@@ -68,23 +68,23 @@ func (v *Visit) Failing() bool { return v.failing }
 type origins struct {
 	// failureThreshold and probeInterval are Limits.BreakAfter and Limits.ProbeEvery. slots is the
 	// account's concurrency limit, and slowOriginSlots is the limit for a slow origin.
-	after, share, slots int
-	every               time.Duration
-	known               map[string]*origin
-	// run identifies the current streak of failures, which any healthy call ends. Each origin
+	failureThreshold, slowOriginSlots, slots int
+	probeInterval                            time.Duration
+	known                                    map[string]*origin
+	// streakID identifies the current streak of failures, which any healthy call ends. Each origin
 	// counts towards the account's breaker once per streak.
-	run uint64
+	streakID uint64
 	// lastHealthyOrigin and lastHealthyAt identify the latest healthy call. otherHealthyAt is the
 	// time of the latest healthy call to any other origin.
-	wellBy           string
-	wellAt, othersAt time.Time
+	lastHealthyOrigin             string
+	lastHealthyAt, otherHealthyAt time.Time
 }
 
 func newOrigins(l Limits) *origins {
 	if !l.ManyOrigins {
 		return nil
 	}
-	return &origins{after: l.BreakAfter, every: l.ProbeEvery, share: max(1, l.MaxInFlight/4), slots: l.MaxInFlight, known: map[string]*origin{}, run: 1}
+	return &origins{failureThreshold: l.BreakAfter, probeInterval: l.ProbeEvery, slowOriginSlots: max(1, l.MaxInFlight/4), slots: l.MaxInFlight, known: map[string]*origin{}, streakID: 1}
 }
 
 // Enter applies the per-origin limits to attempts that hold a slot. Each attempt must then
@@ -98,47 +98,47 @@ func (a *Account) Enter(all ...*Visit) {
 	defer a.mu.Unlock()
 	now := time.Now()
 	for _, v := range all {
-		a.origins.enter(v, now)
+		a.origins.registerAttempt(v, now)
 	}
 }
 
-func (s *origins) enter(v *Visit, now time.Time) {
+func (s *origins) registerAttempt(v *Visit, now time.Time) {
 	if v.Origin == "" {
 		return
 	}
 	o := s.known[v.Origin]
 	if o == nil {
-		if len(s.known) >= originsKept {
+		if len(s.known) >= maxOrigins {
 			return // the origin is tracked only if this call fails
 		}
-		o = &origin{name: v.Origin, born: now}
+		o = &origin{name: v.Origin, createdAt: now}
 		s.known[v.Origin] = o
 	}
-	if v.waits = s.decide(o, v, now, true); v.waits || v.in {
+	if v.waits = s.admitOrDefer(o, v, now, true); v.waits || v.admitted {
 		v.o = o
 		o.visits++
 	}
 }
 
-// decide admits or defers v. If patient is true, it may instead return true to wait for the
+// admitOrDefer admits or defers v. If patient is true, it may instead return true to wait for the
 // origin's calls in flight, because a healthy server usually responds quickly.
-func (s *origins) decide(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
-	most := o.most(s, now)
+func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
+	most := o.concurrencyLimit(s, now)
 	switch {
-	case !o.admits(v, now):
-		v.why, v.after = o.why, o.untilProbe(v, now)
+	case !o.breakerAllows(v, now):
+		v.why, v.after = o.why, o.breakerDeferral(v, now)
 		return false
-	case o.shut.Load():
+	case o.breakerOpen.Load():
 		v.probe = true
-		o.probing, o.probeBegan, o.next, o.safer = true, now, false, false
+		o.probing, o.probeBegan, o.probeScheduled, o.sendFirstProbe = true, now, false, false
 	case o.calls < most:
-	case !patient || o.proved(now) || o.silent(now) >= awaitAnswer:
-		v.why, v.after = notifier.ReasonDue, o.untilRoom(most, now)
+	case !patient || o.isKnownHealthy(now) || o.stallDuration(now) >= firstResponseWait:
+		v.why, v.after = notifier.ReasonDue, o.congestionDeferral(most, now)
 		return false
 	default:
 		return true
 	}
-	v.in, o.calledAt = true, now
+	v.admitted, o.calledAt = true, now
 	o.calls++
 	return false
 }
@@ -148,15 +148,15 @@ func (a *Account) Await(v *Visit, has time.Duration) {
 	for began := time.Now(); v.waits; {
 		a.mu.Lock()
 		now := time.Now()
-		v.waits = a.origins.decide(v.o, v, now, now.Sub(began) < min(awaitMost, has))
+		v.waits = a.origins.admitOrDefer(v.o, v, now, now.Sub(began) < min(maxAdmissionWait, has))
 		if !v.waits {
 			a.mu.Unlock()
 			return
 		}
-		if v.o.news == nil {
-			v.o.news = make(chan struct{})
+		if v.o.stateChanged == nil {
+			v.o.stateChanged = make(chan struct{})
 		}
-		news, left := v.o.news, min(awaitAnswer-v.o.silent(now), has-now.Sub(began))
+		news, left := v.o.stateChanged, min(firstResponseWait-v.o.stallDuration(now), has-now.Sub(began))
 		a.mu.Unlock()
 		select {
 		case <-news:
@@ -179,8 +179,8 @@ func (a *Account) PutOffShut(all ...*Visit) {
 		if o == nil {
 			continue
 		}
-		if v.failing = o.row.Load() > 0; !o.admits(v, now) {
-			v.why, v.after = o.why, o.untilProbe(v, now)
+		if v.failing = o.failureStreak.Load() > 0; !o.breakerAllows(v, now) {
+			v.why, v.after = o.why, o.breakerDeferral(v, now)
 		}
 	}
 }
@@ -194,10 +194,10 @@ func (a *Account) Wait(v *Visit) (why notifier.Reason, after time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()
-	if v.o == nil || v.o.admits(v, now) {
+	if v.o == nil || v.o.breakerAllows(v, now) {
 		return notifier.ReasonDue, 0
 	}
-	return v.o.why, v.o.untilProbe(v, now)
+	return v.o.why, v.o.breakerDeferral(v, now)
 }
 
 // Leave frees a finished attempt's slot and evicts its origin if that is healthy and idle. v
@@ -206,8 +206,8 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 	a.mu.Lock()
 	if a.origins != nil && v != nil {
 		now := time.Now()
-		a.origins.leave(v, now)
-		a.forgetIfIdle(v.o, now)
+		a.origins.unregisterAttempt(v, now)
+		a.evictIfIdle(v.o, now)
 	}
 	a.used[lane]--
 	known := len(a.due) > 0
@@ -217,30 +217,30 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 	}
 }
 
-func (s *origins) leave(v *Visit, now time.Time) {
-	if v.well {
-		if v.Origin != s.wellBy {
-			s.wellBy, s.othersAt = v.Origin, s.wellAt
+func (s *origins) unregisterAttempt(v *Visit, now time.Time) {
+	if v.healthy {
+		if v.Origin != s.lastHealthyOrigin {
+			s.lastHealthyOrigin, s.otherHealthyAt = v.Origin, s.lastHealthyAt
 		}
-		s.wellAt = now
+		s.lastHealthyAt = now
 	}
 	o := v.o
 	if o == nil {
 		return
 	}
 	o.visits--
-	if v.in {
+	if v.admitted {
 		o.calls--
-		o.end(v, now)
+		o.recordAttemptEnd(v, now)
 	}
 }
 
-// forgetIfIdle evicts a healthy origin that has no attempts. An origin with deferred
+// evictIfIdle evicts a healthy origin that has no attempts. An origin with deferred
 // deliveries is kept until they are retried, so that they do not start at the low
 // concurrency limit of a new origin. The caller holds a.mu.
-func (a *Account) forgetIfIdle(o *origin, now time.Time) {
+func (a *Account) evictIfIdle(o *origin, now time.Time) {
 	switch {
-	case o == nil || o.visits > 0 || o.row.Load() > 0 || a.origins.known[o.name] != o:
+	case o == nil || o.visits > 0 || o.failureStreak.Load() > 0 || a.origins.known[o.name] != o:
 	case !now.Before(o.backlogUntil):
 		delete(a.origins.known, o.name)
 	case o.expiry == nil:
@@ -248,75 +248,75 @@ func (a *Account) forgetIfIdle(o *origin, now time.Time) {
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			o.expiry = nil
-			a.forgetIfIdle(o, time.Now())
+			a.evictIfIdle(o, time.Now())
 		})
 	}
 }
 
-// learnOrigin updates the origin from a call's result and returns the judgement for the
+// recordOriginResult updates the origin from a call's result and returns the judgement for the
 // account's breaker, which ignores repeated failures of one origin. It takes no lock while
 // calls succeed; Leave does the remaining bookkeeping.
-func (a *Account) learnOrigin(c *Call, says judgement, res *channels.Result, now time.Time, told *Verdict) judgement {
+func (a *Account) recordOriginResult(c *Call, says callHealth, res *channels.Result, now time.Time, told *Verdict) callHealth {
 	v := c.Visit
 	if v.o != nil {
-		v.o.hear(now)
+		v.o.recordCallEnd(now)
 	}
-	if says == saysNothing || says == saysWell && !c.Left {
-		return saysNothing // the call did not test the origin
+	if says == callInconclusive || says == callHealthy && !c.Left {
+		return callInconclusive // the call did not test the origin
 	}
-	v.heard, v.well, v.took = true, says == saysWell, now.Sub(c.Began)
-	if v.well && (v.o == nil || v.o.row.Load() == 0) && a.breaker.row.Load() == 0 {
+	v.conclusive, v.healthy, v.took = true, says == callHealthy, now.Sub(c.Began)
+	if v.healthy && (v.o == nil || v.o.failureStreak.Load() == 0) && a.breaker.failureStreak.Load() == 0 {
 		return says
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if v.well {
-		a.origins.run++
-		told.OriginClosed = v.o != nil && v.o.mend(v)
+	if v.healthy {
+		a.origins.streakID++
+		told.OriginClosed = v.o != nil && v.o.recordHealthyCall(v)
 		return says
 	}
-	if says, told.OriginOpened = a.origins.fault(v, res, now); c.Probe {
-		return saysFault
+	if says, told.OriginOpened = a.origins.recordFailure(v, res, now); c.Probe {
+		return callFailed
 	}
 	return says
 }
 
-// fault records a failed call and, if that opens the origin's breaker, returns the reason.
+// recordFailure records a failed call and, if that opens the origin's breaker, returns the reason.
 // An origin counts towards the account's breaker once per streak of failures, and never
 // while its own breaker is open. Otherwise one dead server could block the account when
 // traffic is low.
-func (s *origins) fault(v *Visit, res *channels.Result, now time.Time) (says judgement, opened notifier.Reason) {
+func (s *origins) recordFailure(v *Visit, res *channels.Result, now time.Time) (says callHealth, opened notifier.Reason) {
 	o := v.o
 	if o == nil {
-		if o = s.remember(v.Origin, now); o == nil {
-			return saysFault, notifier.ReasonNone
+		if o = s.trackOrigin(v.Origin, now); o == nil {
+			return callFailed, notifier.ReasonNone
 		}
 	}
-	if o.shut.Load() {
+	if o.breakerOpen.Load() {
 		if v.probe {
-			o.shutBy(v, res, s.every, now)
+			o.openBreaker(v, res, s.probeInterval, now)
 		}
-		return saysNothing, notifier.ReasonNone
+		return callInconclusive, notifier.ReasonNone
 	}
-	if o.run != s.run {
-		o.run, says = s.run, saysFault
+	if o.streakID != s.streakID {
+		o.streakID, says = s.streakID, callFailed
 	}
 	o.failedAt = now
-	defer o.tell()
-	if n := int(o.row.Add(1)); s.after > 0 && n >= s.after {
-		o.shutBy(v, res, s.every, now)
+	defer o.wakeWaiters()
+	if n := int(o.failureStreak.Add(1)); s.failureThreshold > 0 && n >= s.failureThreshold {
+		o.openBreaker(v, res, s.probeInterval, now)
 		opened = o.why
 	}
 	return says, opened
 }
 
-// remember starts tracking a failing origin, evicting another if necessary. It returns nil
+// trackOrigin starts tracking a failing origin, evicting another if necessary. It returns nil
 // if the table is full and every tracked origin has attempts in progress.
-func (s *origins) remember(name string, now time.Time) *origin {
+func (s *origins) trackOrigin(name string, now time.Time) *origin {
 	if o := s.known[name]; o != nil || name == "" {
 		return o
 	}
-	if len(s.known) >= originsKept {
+	if len(s.known) >= maxOrigins {
 		var oldest *origin
 		for _, o := range s.known {
 			if o.visits == 0 && (oldest == nil || o.failedAt.Before(oldest.failedAt)) {
@@ -328,33 +328,33 @@ func (s *origins) remember(name string, now time.Time) *origin {
 		}
 		delete(s.known, oldest.name)
 	}
-	o := &origin{name: name, calledAt: now, born: now}
+	o := &origin{name: name, calledAt: now, createdAt: now}
 	s.known[name] = o
 	return o
 }
 
-// shutOrigins returns the reason and start of an outage in which every active origin's
+// totalOriginOutage returns the reason and start of an outage in which every active origin's
 // breaker is open. It returns ReasonNone if there is no such outage.
-func (a *Account) shutOrigins(now time.Time) (why notifier.Reason, since time.Time) {
+func (a *Account) totalOriginOutage(now time.Time) (why notifier.Reason, since time.Time) {
 	if a.origins == nil {
 		return notifier.ReasonNone, time.Time{}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if o := a.origins.allShut(now); o != nil {
+	if o := a.origins.findTotalOutage(now); o != nil {
 		return o.why, o.since
 	}
 	return notifier.ReasonNone, time.Time{}
 }
 
-// allShut returns the origin whose breaker opened last if every recently called origin has
+// findTotalOutage returns the origin whose breaker opened last if every recently called origin has
 // an open breaker, and nil otherwise. Without recent calls, it checks the origin that last
 // responded, so that one dead server does not look like an outage when traffic is low.
-func (s *origins) allShut(now time.Time) (last *origin) {
+func (s *origins) findTotalOutage(now time.Time) (last *origin) {
 	called := false
 	for _, o := range s.known {
-		recent := o.calls > 0 || now.Sub(o.calledAt) < lately
-		if !o.shut.Load() {
+		recent := o.calls > 0 || now.Sub(o.calledAt) < activeOriginWindow
+		if !o.breakerOpen.Load() {
 			if recent {
 				return nil
 			}
@@ -365,11 +365,11 @@ func (s *origins) allShut(now time.Time) (last *origin) {
 			last = o
 		}
 	}
-	wellByShut := s.known[s.wellBy] != nil && s.known[s.wellBy].shut.Load()
+	wellByShut := s.known[s.lastHealthyOrigin] != nil && s.known[s.lastHealthyOrigin].breakerOpen.Load()
 	switch {
-	case now.Sub(s.othersAt) < lately, now.Sub(s.wellAt) < lately && !wellByShut:
+	case now.Sub(s.otherHealthyAt) < activeOriginWindow, now.Sub(s.lastHealthyAt) < activeOriginWindow && !wellByShut:
 		return nil
-	case called, wellByShut, s.wellAt.IsZero():
+	case called, wellByShut, s.lastHealthyAt.IsZero():
 		return last
 	}
 	return nil

@@ -15,31 +15,31 @@ const lane = notifier.PriorityNormal
 
 // newOriginAccount returns an account with per-origin limits, whose breakers open after the given
 // number of failures.
-func receivers(slots, after int) *Account {
+func newOriginAccount(slots, after int) *Account {
 	return New(Limits{MaxInFlight: slots, BreakAfter: after, ProbeEvery: 10 * time.Second, ManyOrigins: true})
 }
 
 // startAttempt starts a send_first attempt, and its call unless it is deferred.
-func (a *Account) visit(origin string) *Visit {
+func (a *Account) startAttempt(origin string) *Visit {
 	v := &Visit{Origin: origin, Repeats: true}
-	a.arrive(v)
+	a.enterAndBegin(v)
 	return v
 }
 
 // enterAndBegin applies the origin's limits to v and starts its call unless it is deferred.
-func (a *Account) arrive(v *Visit) {
+func (a *Account) enterAndBegin(v *Visit) {
 	a.Enter(v)
-	a.begin(v)
+	a.awaitAndBegin(v)
 }
 
-func (a *Account) begin(v *Visit) {
+func (a *Account) awaitAndBegin(v *Visit) {
 	if a.Await(v, time.Minute); !v.PutOff() {
 		v.Begin()
 	}
 }
 
 // finishAttempt records the result and duration of v's call, and frees its slot.
-func (a *Account) answered(v *Visit, res *channels.Result, took time.Duration) Verdict {
+func (a *Account) finishAttempt(v *Visit, res *channels.Result, took time.Duration) Verdict {
 	said := a.Learn(Call{Began: time.Now().Add(-took), Visit: v, Left: true}, res)
 	a.Leave(lane, v)
 	return said
@@ -47,13 +47,13 @@ func (a *Account) answered(v *Visit, res *channels.Result, took time.Duration) V
 
 // completeCall makes one attempt with the given result. It fails the test if the attempt is
 // deferred.
-func (a *Account) call(t *testing.T, origin string, res *channels.Result) Verdict {
+func (a *Account) completeCall(t *testing.T, origin string, res *channels.Result) Verdict {
 	t.Helper()
-	v := a.visit(origin)
+	v := a.startAttempt(origin)
 	if v.PutOff() {
 		t.Fatalf("a delivery to %s was put off for %v", origin, v.after)
 	}
-	return a.answered(v, res, 0)
+	return a.finishAttempt(v, res, 0)
 }
 
 // An origin's breaker opens, backs off and closes after a successful probe. Other origins are
@@ -61,44 +61,44 @@ func (a *Account) call(t *testing.T, origin string, res *channels.Result) Verdic
 func TestOrigins_OutageOfOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(8, 3)
+		a := newOriginAccount(8, 3)
 		for i := range 3 {
 			want := notifier.ReasonNone
 			if i == 2 {
 				want = notifier.ReasonBreaker
 			}
-			if said := a.call(t, "dead", lost); said.OriginOpened != want || said.Opened != notifier.ReasonNone {
+			if said := a.completeCall(t, "dead", lostResult); said.OriginOpened != want || said.Opened != notifier.ReasonNone {
 				t.Fatalf("fault %d: got %+v, want the origin's breaker to open by the third, and the account's by none", i+1, said)
 			}
 		}
 		for _, wait := range []time.Duration{10, 20, 40, 80, 160, 300, 300} {
 			wait *= time.Second
-			next := a.visit("dead")
+			next := a.startAttempt("dead")
 			if why, after := a.Wait(next); !next.PutOff() || why != notifier.ReasonBreaker || after != wait {
 				t.Fatalf("got %s for %v, want breaker for %v", why, after, wait)
 			}
 			a.Leave(lane, next)
-			a.call(t, "alive", well)
+			a.completeCall(t, "alive", sentResult)
 			time.Sleep(wait)
-			probe := a.visit("dead")
+			probe := a.startAttempt("dead")
 			if !probe.Probes() || probe.PutOff() {
 				t.Fatalf("after %v: got no probe", wait)
 			}
-			if other := a.visit("dead"); !other.PutOff() || other.after != time.Second {
+			if other := a.startAttempt("dead"); !other.PutOff() || other.after != time.Second {
 				t.Errorf("beside a probe: got %v, want a second's wait", other.after)
 			}
-			a.answered(probe, lost, 0)
+			a.finishAttempt(probe, lostResult, 0)
 		}
-		time.Sleep(longestProbe)
-		a.answered(a.visit("dead"), result(notifier.OutcomeNotSent, notifier.ReasonGate), 0)
-		if next := a.visit("dead"); next.after != probeAgain {
-			t.Errorf("after a probe without a call: got %v, want %v", next.after, probeAgain)
+		time.Sleep(maxProbeInterval)
+		a.finishAttempt(a.startAttempt("dead"), newResult(notifier.OutcomeNotSent, notifier.ReasonGate), 0)
+		if next := a.startAttempt("dead"); next.after != probeRetryDelay {
+			t.Errorf("after a probe without a call: got %v, want %v", next.after, probeRetryDelay)
 		}
-		time.Sleep(probeAgain)
-		if said := a.call(t, "dead", slowDown); !said.OriginClosed {
+		time.Sleep(probeRetryDelay)
+		if said := a.completeCall(t, "dead", throttledResult); !said.OriginClosed {
 			t.Errorf("got %+v of a probe that was answered, want it closed", said)
 		}
-		a.call(t, "dead", well)
+		a.completeCall(t, "dead", sentResult)
 		if n := len(a.origins.known); n != 0 {
 			t.Errorf("%d origins are remembered, and all work", n)
 		}
@@ -125,20 +125,20 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				a := receivers(8, 3)
+				a := newOriginAccount(8, 3)
 				for _, c := range tc.calls {
-					switch v := a.visit(string(c | 0x20)); {
+					switch v := a.startAttempt(string(c | 0x20)); {
 					case c == '.':
-						time.Sleep(longestProbe)
+						time.Sleep(maxProbeInterval)
 					case v.PutOff():
 						a.Leave(lane, v)
 					case c < 'a':
-						a.answered(v, lost, 0)
+						a.finishAttempt(v, lostResult, 0)
 					default:
-						a.answered(v, well, 0)
+						a.finishAttempt(v, sentResult, 0)
 					}
 				}
-				if opened := a.breaker.now() == BreakerOpen; opened != tc.opened {
+				if opened := a.breaker.currentState() == BreakerOpen; opened != tc.opened {
 					t.Errorf("got %v, want %v", opened, tc.opened)
 				}
 			})
@@ -150,20 +150,20 @@ func TestOrigins_ThatOpenTheAccount(t *testing.T) {
 func TestOrigins_WhatNeverLeft(t *testing.T) {
 	t.Parallel()
 	for name, res := range map[string]*channels.Result{
-		"a forbidden address":         result(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress),
-		"an address that is no URL":   result(notifier.OutcomeRejected, notifier.ReasonInvalidAddress),
+		"a forbidden address":         newResult(notifier.OutcomeRejected, notifier.ReasonForbiddenAddress),
+		"an address that is no URL":   newResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress),
 		"a secret that we lack":       {Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true},
-		"content that is no push":     result(notifier.OutcomeRejected, notifier.ReasonBadContent),
-		"a request that the gate had": result(notifier.OutcomeNotSent, notifier.ReasonGate),
+		"content that is no push":     newResult(notifier.OutcomeRejected, notifier.ReasonBadContent),
+		"a request that the gate had": newResult(notifier.OutcomeNotSent, notifier.ReasonGate),
 	} {
-		a := receivers(8, 2)
-		a.call(t, "x", lost)
-		v := a.visit("x")
+		a := newOriginAccount(8, 2)
+		a.completeCall(t, "x", lostResult)
+		v := a.startAttempt("x")
 		if said := a.Learn(Call{Visit: v}, res); !said.SaysNothing {
 			t.Errorf("%s: got %+v, want that it says nothing", name, said)
 		}
 		a.Leave(lane, v)
-		if said := a.call(t, "x", lost); said.OriginOpened == notifier.ReasonNone {
+		if said := a.completeCall(t, "x", lostResult); said.OriginOpened == notifier.ReasonNone {
 			t.Errorf("%s: it counts as an answer", name)
 		}
 	}
@@ -173,12 +173,12 @@ func TestOrigins_WhatNeverLeft(t *testing.T) {
 func TestOrigins_Line(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(8, 1)
-		a.call(t, "x", lost)
+		a := newOriginAccount(8, 1)
+		a.completeCall(t, "x", lostResult)
 		in := map[time.Duration]int{}
 		for range 40_000 {
-			v := a.visit("x")
-			if v.after < 10*time.Second || v.after > 11*time.Second+putOffMost {
+			v := a.startAttempt("x")
+			if v.after < 10*time.Second || v.after > 11*time.Second+maxDeferralSpread {
 				t.Fatalf("put off for %v", v.after)
 			}
 			in[v.after.Truncate(time.Second)]++
@@ -196,29 +196,29 @@ func TestOrigins_Line(t *testing.T) {
 func TestOrigins_ProbesWithWhatIsRepeated(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(8, 1)
-		a.call(t, "x", lost)
+		a := newOriginAccount(8, 1)
+		a.completeCall(t, "x", lostResult)
 		claim := func() *Visit {
 			v := &Visit{Origin: "x"}
-			a.arrive(v)
+			a.enterAndBegin(v)
 			return v
 		}
 		if v := claim(); v.after != 10*time.Second {
 			t.Errorf("got %v, want the next probe's time", v.after)
 		}
-		if v := a.visit("x"); v.after != 10*time.Second {
+		if v := a.startAttempt("x"); v.after != 10*time.Second {
 			t.Errorf("got %v for one of send-first, want it to come before the line", v.after)
 		}
 		time.Sleep(10 * time.Second)
-		if v := claim(); v.Probes() || v.after < probePatience {
-			t.Errorf("got %+v, want it put off for %v", v, probePatience)
+		if v := claim(); v.Probes() || v.after < sendFirstProbeWait {
+			t.Errorf("got %+v, want it put off for %v", v, sendFirstProbeWait)
 		}
-		time.Sleep(probePatience)
+		time.Sleep(sendFirstProbeWait)
 		v := claim()
 		if !v.Probes() {
 			t.Fatal("nobody probes")
 		}
-		a.answered(v, lost, 0)
+		a.finishAttempt(v, lostResult, 0)
 		time.Sleep(20 * time.Second)
 		if !claim().Probes() {
 			t.Error("with nothing else there is no probe")
@@ -248,16 +248,16 @@ func TestOrigins_AllShut(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				a := receivers(8, 1)
-				a.breaker.after = 100 // keep the account's own breaker closed
+				a := newOriginAccount(8, 1)
+				a.breaker.failureThreshold = 100 // keep the account's own breaker closed
 				for _, c := range tc.calls {
 					switch {
 					case c == '.':
-						time.Sleep(lately)
+						time.Sleep(activeOriginWindow)
 					case c < 'a':
-						a.call(t, string(c|0x20), lost)
+						a.completeCall(t, string(c|0x20), lostResult)
 					default:
-						a.call(t, string(c), well)
+						a.completeCall(t, string(c), sentResult)
 					}
 				}
 				if got := a.Breaker(); got != tc.want {
@@ -279,7 +279,7 @@ func TestOrigins_AllShut(t *testing.T) {
 // failing ones remain in the end.
 func TestOrigins_RememberLittle(t *testing.T) {
 	t.Parallel()
-	results := []*channels.Result{well, well, lost, badKey, slowDown, result(notifier.OutcomeNotSent, notifier.ReasonGate)}
+	results := []*channels.Result{sentResult, sentResult, lostResult, badKeyResult, throttledResult, newResult(notifier.OutcomeNotSent, notifier.ReasonGate)}
 	type trip struct {
 		*Visit
 		awaited chan struct{}
@@ -287,9 +287,9 @@ func TestOrigins_RememberLittle(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
-			names := 1 + random.IntN(3*originsKept)
-			a := receivers(1+random.IntN(2*originsKept), random.IntN(4))
-			a.breaker.after = 0 // disable the account's breaker, which would block all origins
+			names := 1 + random.IntN(3*maxOrigins)
+			a := newOriginAccount(1+random.IntN(2*maxOrigins), random.IntN(4))
+			a.breaker.failureThreshold = 0 // disable the account's breaker, which would block all origins
 			var under []trip
 			leave := func(v trip) {
 				if <-v.awaited; !v.PutOff() && random.IntN(10) > 0 {
@@ -302,7 +302,7 @@ func TestOrigins_RememberLittle(t *testing.T) {
 					v := trip{&Visit{Origin: fmt.Sprint(random.IntN(names)), Repeats: random.IntN(2) == 0}, make(chan struct{})}
 					a.Enter(v.Visit)
 					go func() {
-						a.begin(v.Visit)
+						a.awaitAndBegin(v.Visit)
 						close(v.awaited)
 					}()
 					under = append(under, v)
@@ -315,7 +315,7 @@ func TestOrigins_RememberLittle(t *testing.T) {
 				a.mu.Lock()
 				n := len(a.origins.known)
 				a.mu.Unlock()
-				if n > originsKept {
+				if n > maxOrigins {
 					t.Fatalf("%d origins are remembered", n)
 				}
 				if random.IntN(10) == 0 {
@@ -325,14 +325,14 @@ func TestOrigins_RememberLittle(t *testing.T) {
 			for _, v := range under {
 				leave(v)
 			}
-			if a.spare() != a.slots {
-				t.Errorf("%d of %d slots are free in the end", a.spare(), a.slots)
+			if a.unusedSlots() != a.slots {
+				t.Errorf("%d of %d slots are free in the end", a.unusedSlots(), a.slots)
 			}
-			time.Sleep(roomMost + roomFirst) // deferred deliveries never return here
+			time.Sleep(maxSlotDeferral + initialSlotDeferralLimit) // deferred deliveries never return here
 			synctest.Wait()
 			for name, o := range a.origins.known {
-				if o.calls != 0 || o.probing || o.row.Load() == 0 {
-					t.Errorf("%s: %d calls, probing %v, %d failures", name, o.calls, o.probing, o.row.Load())
+				if o.calls != 0 || o.probing || o.failureStreak.Load() == 0 {
+					t.Errorf("%s: %d calls, probing %v, %d failures", name, o.calls, o.probing, o.failureStreak.Load())
 				}
 			}
 		})
@@ -343,18 +343,18 @@ func TestOrigins_RememberLittle(t *testing.T) {
 func TestOrigins_ForgetTheOldest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := receivers(8, 1)
-		a.breaker.after = 0
-		for i := range originsKept {
-			a.call(t, fmt.Sprint(i), lost)
+		a := newOriginAccount(8, 1)
+		a.breaker.failureThreshold = 0
+		for i := range maxOrigins {
+			a.completeCall(t, fmt.Sprint(i), lostResult)
 			time.Sleep(time.Millisecond)
 		}
-		a.call(t, "works", well)
-		if !a.visit("0").PutOff() {
+		a.completeCall(t, "works", sentResult)
+		if !a.startAttempt("0").PutOff() {
 			t.Error("one that works takes the place of one that fails")
 		}
-		a.call(t, "fails", lost)
-		if !a.visit("fails").PutOff() || !a.visit("1").PutOff() || a.visit("0").PutOff() {
+		a.completeCall(t, "fails", lostResult)
+		if !a.startAttempt("fails").PutOff() || !a.startAttempt("1").PutOff() || a.startAttempt("0").PutOff() {
 			t.Error("want the first forgotten for the newest, and no other")
 		}
 	})

@@ -18,7 +18,7 @@ func (a *Account) nextProbe() Next {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	next, now := Next{Sleep: untilWoken}, time.Now()
-	if a.spare() < 1 {
+	if a.unusedSlots() < 1 {
 		return next
 	}
 	for _, lane := range notifier.Priorities {
@@ -30,14 +30,14 @@ func (a *Account) nextProbe() Next {
 			next.ProbeFrom = append(next.ProbeFrom, lane)
 		}
 	}
-	if len(next.ProbeFrom) == 0 || a.pace == nil {
+	if len(next.ProbeFrom) == 0 || a.rateLimit == nil {
 		return next
 	}
-	if a.pace.ready(notifier.PriorityHigh, now) == 0 {
-		sleep := a.starve(notifier.PriorityHigh, now)
-		return Next{LacksStarts: a.lacks != nil, Sleep: sleep}
+	if a.rateLimit.usableTokens(notifier.PriorityHigh, now) == 0 {
+		sleep := a.planTokenRefill(notifier.PriorityHigh, now)
+		return Next{LacksStarts: a.poolToRefill != nil, Sleep: sleep}
 	}
-	a.pace.use(notifier.PriorityHigh, 1, now)
+	a.rateLimit.consumeTokens(notifier.PriorityHigh, 1, now)
 	return next
 }
 
@@ -48,7 +48,7 @@ func (a *Account) nextProbe() Next {
 func (a *Account) TakeCandidates(lane notifier.Priority, most, above int) Slots {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n := min(max(1, a.spare()/(above+1)), most)
+	n := min(max(1, a.unusedSlots()/(above+1)), most)
 	delete(a.due, lane)
 	a.used[lane] += n
 	return Slots{Lane: lane, N: n, candidates: true}

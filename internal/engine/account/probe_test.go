@@ -10,10 +10,10 @@ import (
 )
 
 // newTrippedAccount returns an account whose circuit breaker has just opened.
-func opened(probeEvery time.Duration, l Limits) *Account {
+func newTrippedAccount(probeEvery time.Duration, l Limits) *Account {
 	l.BreakAfter, l.ProbeEvery = 1, probeEvery
 	a := New(l)
-	a.Learn(Call{}, lost)
+	a.Learn(Call{}, lostResult)
 	return a
 }
 
@@ -21,7 +21,7 @@ func opened(probeEvery time.Duration, l Limits) *Account {
 func TestProbe_UsesOneStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := opened(time.Second, Limits{MaxInFlight: 8, MaxPerSecond: 1, Rates: rates.NewMemory(), RateKey: "sms/main"})
+		a := newTrippedAccount(time.Second, Limits{MaxInFlight: 8, MaxPerSecond: 1, Rates: rates.NewMemory(), RateKey: "sms/main"})
 		a.DueAt(notifier.PriorityNormal, time.Now())
 		<-time.After(time.Second)
 		if next := a.Next(); next.ProbeFrom != nil || !next.LacksStarts {
@@ -45,17 +45,17 @@ func TestProbe_UsesOneStart(t *testing.T) {
 func TestProbe_Abandoned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a := opened(time.Minute, Limits{MaxInFlight: 8})
+		a := newTrippedAccount(time.Minute, Limits{MaxInFlight: 8})
 		a.DueAt(notifier.PriorityNormal, time.Now())
 		<-a.Woken()
 		<-time.After(time.Minute)
 		a.BeginProbe()
 		a.AbandonProbe()
 		<-a.Woken()
-		if next := a.Next(); next.ProbeFrom != nil || next.Sleep != probeAgain {
-			t.Errorf("got %+v, want the next probe after %v", next, probeAgain)
+		if next := a.Next(); next.ProbeFrom != nil || next.Sleep != probeRetryDelay {
+			t.Errorf("got %+v, want the next probe after %v", next, probeRetryDelay)
 		}
-		<-time.After(probeAgain)
+		<-time.After(probeRetryDelay)
 		if next := a.Next(); next.ProbeFrom == nil {
 			t.Errorf("got %+v, want a probe", next)
 		}
@@ -66,7 +66,7 @@ func TestProbe_Abandoned(t *testing.T) {
 func TestAccount_Paused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for name, a := range map[string]*Account{"closed": New(Limits{MaxInFlight: 8}), "open": opened(0, Limits{MaxInFlight: 8})} {
+		for name, a := range map[string]*Account{"closed": New(Limits{MaxInFlight: 8}), "open": newTrippedAccount(0, Limits{MaxInFlight: 8})} {
 			a.DueAt(notifier.PriorityNormal, time.Now())
 			<-a.Woken()
 			a.SetPaused(true)

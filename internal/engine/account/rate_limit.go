@@ -19,59 +19,59 @@ const (
 	// tokenGrace is how long a token stays valid after its scheduled time, to allow for batching
 	// and scheduling delays. Each second's tokens are spread over a second plus tokenGrace, so late
 	// calls cannot exceed the rate limit.
-	paceLate = 50 * time.Millisecond
-	// paceAtOnce limits the time span of the tokens that a process reserves in one request.
-	paceAtOnce = 100 * time.Millisecond
+	tokenGrace = 50 * time.Millisecond
+	// maxTokenSpan limits the time span of the tokens that a process reserves in one request.
+	maxTokenSpan = 100 * time.Millisecond
 	// tokenRequestTimeout limits one request to Rates. tokenRetryDelay is the delay after a
 	// failure.
-	paceTimeout = 250 * time.Millisecond
-	paceRefused = 200 * time.Millisecond
+	tokenRequestTimeout = 250 * time.Millisecond
+	tokenRetryDelay     = 200 * time.Millisecond
 )
 
-// pace holds this process's unused rate limit tokens for an account. A quarter of the rate
+// rateLimiter holds this process's unused rate limit tokens for an account. A quarter of the rate
 // is reserved for high priority, and all lanes share the rest. It is guarded by Account.mu.
-type pace struct {
-	own, shared starts
+type rateLimiter struct {
+	highPriority, shared tokenPool
 }
 
-// starts is a pool of n rate limit tokens. Token i becomes usable at the time at + i*every.
-type starts struct {
+// tokenPool is a pool of n rate limit tokens. Token i becomes usable at the time at + i*every.
+type tokenPool struct {
 	rates.Pace
 	at    time.Time
 	every time.Duration
 	n     int
 	// requestSize is the number of tokens to request next, and nextRequestAt is the earliest time
 	// to do so.
-	size  int
-	askAt time.Time
+	requestSize   int
+	nextRequestAt time.Time
 }
 
-// newPace returns nil if there is no rate limit. Below four calls per second, nothing is
+// newRateLimiter returns nil if there is no rate limit. Below four calls per second, nothing is
 // reserved for high priority.
-func newPace(key string, perSecond float64) *pace {
+func newRateLimiter(key string, perSecond float64) *rateLimiter {
 	if perSecond == 0 {
 		return nil
 	}
-	p := &pace{}
+	p := &rateLimiter{}
 	own := math.Floor(perSecond / 4)
-	p.shared = newStarts(key, perSecond-own)
+	p.shared = newTokenPool(key, perSecond-own)
 	if own > 0 {
-		p.own = newStarts(key+"/high", own)
+		p.highPriority = newTokenPool(key+"/high", own)
 	}
 	return p
 }
 
-func newStarts(key string, perSecond float64) starts {
-	every := time.Duration(float64(time.Second+paceLate) / perSecond)
-	return starts{Pace: rates.Pace{Key: key, Every: every}, every: every, size: 1}
+func newTokenPool(key string, perSecond float64) tokenPool {
+	every := time.Duration(float64(time.Second+tokenGrace) / perSecond)
+	return tokenPool{Pace: rates.Pace{Key: key, Every: every}, every: every, requestSize: 1}
 }
 
-// ready discards expired tokens and returns the number that are usable now.
-func (s *starts) ready(now time.Time) int {
-	if over := now.Add(-paceLate).Sub(s.at); s.n > 0 && over > 0 {
+// usableTokens discards expired tokens and returns the number that are usable now.
+func (s *tokenPool) usableTokens(now time.Time) int {
+	if over := now.Add(-tokenGrace).Sub(s.at); s.n > 0 && over > 0 {
 		gone := min(s.n, int((over-1)/s.every)+1)
 		s.at, s.n = s.at.Add(time.Duration(gone)*s.every), s.n-gone
-		s.size = max(1, s.size/2)
+		s.requestSize = max(1, s.requestSize/2)
 	}
 	if s.n == 0 || s.at.After(now) {
 		return 0
@@ -79,59 +79,59 @@ func (s *starts) ready(now time.Time) int {
 	return min(s.n, int(now.Sub(s.at)/s.every)+1)
 }
 
-// move consumes n tokens, or puts tokens back if n is negative.
-func (s *starts) move(n int) {
+// consumeTokens consumes n tokens, or puts tokens back if n is negative.
+func (s *tokenPool) consumeTokens(n int) {
 	s.at, s.n = s.at.Add(time.Duration(n)*s.every), s.n-n
 	if s.n == 0 {
-		s.size = min(2*s.size, int(paceAtOnce/s.Every)+1)
+		s.requestSize = min(2*s.requestSize, int(maxTokenSpan/s.Every)+1)
 	}
 }
 
-// sleep returns the time until a batch of tokens is usable or, if the pool is empty, until
+// untilTokens returns the time until a batch of tokens is usable or, if the pool is empty, until
 // more can be requested.
-func (s *starts) sleep(now time.Time) time.Duration {
+func (s *tokenPool) untilTokens(now time.Time) time.Duration {
 	if s.n == 0 {
-		return s.askAt.Sub(now)
+		return s.nextRequestAt.Sub(now)
 	}
-	return s.at.Add(min(paceLate/2, time.Duration(s.n-1)*s.every)).Sub(now)
+	return s.at.Add(min(tokenGrace/2, time.Duration(s.n-1)*s.every)).Sub(now)
 }
 
-// ready returns the number of tokens that a lane may use now.
-func (p *pace) ready(lane notifier.Priority, now time.Time) int {
-	n := p.shared.ready(now)
-	if lane == notifier.PriorityHigh && p.own.Key != "" {
-		n += p.own.ready(now)
+// usableTokens returns the number of tokens that a lane may use now.
+func (p *rateLimiter) usableTokens(lane notifier.Priority, now time.Time) int {
+	n := p.shared.usableTokens(now)
+	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
+		n += p.highPriority.usableTokens(now)
 	}
 	return n
 }
 
-// use consumes n tokens. The high-priority lane uses its reserved pool first.
-func (p *pace) use(lane notifier.Priority, n int, now time.Time) {
-	if lane == notifier.PriorityHigh && p.own.Key != "" {
-		mine := min(n, p.own.ready(now))
-		p.own.move(mine)
+// consumeTokens consumes n tokens. The high-priority lane uses its reserved pool first.
+func (p *rateLimiter) consumeTokens(lane notifier.Priority, n int, now time.Time) {
+	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
+		mine := min(n, p.highPriority.usableTokens(now))
+		p.highPriority.consumeTokens(mine)
 		n -= mine
 	}
-	p.shared.move(n)
+	p.shared.consumeTokens(n)
 }
 
-// wants returns the empty token pool to refill for a lane. It returns nil if no pool is
+// findEmptyPool returns the empty token pool to refill for a lane. It returns nil if no pool is
 // empty or it is too early to request more.
-func (p *pace) wants(lane notifier.Priority, now time.Time) *starts {
-	if s := &p.own; lane == notifier.PriorityHigh && s.Key != "" && s.n == 0 && !now.Before(s.askAt) {
+func (p *rateLimiter) findEmptyPool(lane notifier.Priority, now time.Time) *tokenPool {
+	if s := &p.highPriority; lane == notifier.PriorityHigh && s.Key != "" && s.n == 0 && !now.Before(s.nextRequestAt) {
 		return s
 	}
-	if s := &p.shared; s.n == 0 && !now.Before(s.askAt) {
+	if s := &p.shared; s.n == 0 && !now.Before(s.nextRequestAt) {
 		return s
 	}
 	return nil
 }
 
-// sleep returns how long a lane with no usable token should wait.
-func (p *pace) sleep(lane notifier.Priority, now time.Time) time.Duration {
-	d := p.shared.sleep(now)
-	if lane == notifier.PriorityHigh && p.own.Key != "" {
-		d = min(d, p.own.sleep(now))
+// untilTokens returns how long a lane with no usable token should wait.
+func (p *rateLimiter) untilTokens(lane notifier.Priority, now time.Time) time.Duration {
+	d := p.shared.untilTokens(now)
+	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
+		d = min(d, p.highPriority.untilTokens(now))
 	}
 	return max(d, time.Millisecond)
 }
@@ -140,15 +140,15 @@ func (p *pace) sleep(lane notifier.Priority, now time.Time) time.Duration {
 // true.
 func (a *Account) AskForStarts(ctx context.Context) error {
 	a.mu.Lock()
-	s := a.lacks
-	a.lacks = nil
+	s := a.poolToRefill
+	a.poolToRefill = nil
 	if s == nil {
 		a.mu.Unlock()
 		return nil
 	}
-	p, n := s.Pace, s.size
+	p, n := s.Pace, s.requestSize
 	a.mu.Unlock()
-	asking, cancel := context.WithTimeout(ctx, paceTimeout)
+	asking, cancel := context.WithTimeout(ctx, tokenRequestTimeout)
 	defer cancel()
 	got, err := a.rates.Take(asking, p, n)
 	now := time.Now()
@@ -156,12 +156,12 @@ func (a *Account) AskForStarts(ctx context.Context) error {
 	defer a.mu.Unlock()
 	switch {
 	case err != nil:
-		s.askAt = now.Add(paceRefused)
+		s.nextRequestAt = now.Add(tokenRetryDelay)
 	case got.N == 0:
-		s.askAt = now.Add(got.First)
+		s.nextRequestAt = now.Add(got.First)
 	default:
 		s.at, s.n, s.every = now.Add(got.First), got.N, got.Every
-		s.askAt = time.Time{}
+		s.nextRequestAt = time.Time{}
 	}
 	return err
 }

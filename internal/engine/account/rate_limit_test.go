@@ -13,29 +13,29 @@ import (
 
 // rateLimitedCluster simulates nodes that share an account's rate limit. Their leases and calls
 // take no time.
-type paced struct {
+type rateLimitedCluster struct {
 	t     *testing.T
-	rates *store
+	rates *flakyRates
 	nodes []*Account
 	calls map[notifier.Priority][]time.Time
 	all   []time.Time
 }
 
 // flakyRates is a rate limiter that fails while unavailable is set.
-type store struct {
+type flakyRates struct {
 	Rates
-	away bool
+	unavailable bool
 }
 
-func (s *store) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots, error) {
-	if s.away {
+func (s *flakyRates) Take(ctx context.Context, p rates.Pace, n int) (rates.Slots, error) {
+	if s.unavailable {
 		return rates.Slots{}, errors.New("away")
 	}
 	return s.Rates.Take(ctx, p, n)
 }
 
-func newPaced(t *testing.T, perSecond float64, nodes int) *paced {
-	p := &paced{t: t, rates: &store{Rates: rates.NewMemory()}, calls: map[notifier.Priority][]time.Time{}}
+func newRateLimitedCluster(t *testing.T, perSecond float64, nodes int) *rateLimitedCluster {
+	p := &rateLimitedCluster{t: t, rates: &flakyRates{Rates: rates.NewMemory()}, calls: map[notifier.Priority][]time.Time{}}
 	for range nodes {
 		p.nodes = append(p.nodes, New(Limits{MaxInFlight: 10_000, MaxPerSecond: perSecond, Rates: p.rates, RateKey: "sms/main"}))
 	}
@@ -43,7 +43,7 @@ func newPaced(t *testing.T, perSecond float64, nodes int) *paced {
 }
 
 // runDispatchers runs every node for a duration, with an endless backlog in the given lanes.
-func (p *paced) drive(lasts time.Duration, lanes ...notifier.Priority) {
+func (p *rateLimitedCluster) runDispatchers(lasts time.Duration, lanes ...notifier.Priority) {
 	type wake struct{ at time.Time }
 	next := make([]wake, len(p.nodes))
 	for start := time.Now(); time.Since(start) < lasts; <-time.After(time.Millisecond) {
@@ -55,8 +55,8 @@ func (p *paced) drive(lasts time.Duration, lanes ...notifier.Priority) {
 				does := a.Next()
 				if does.Lease.N == 0 {
 					if does.LacksStarts {
-						if err := a.AskForStarts(context.Background()); (err != nil) != p.rates.away {
-							p.t.Errorf("got %v from a store that is away: %v", err, p.rates.away)
+						if err := a.AskForStarts(context.Background()); (err != nil) != p.rates.unavailable {
+							p.t.Errorf("got %v from a store that is away: %v", err, p.rates.unavailable)
 						}
 						continue
 					}
@@ -76,7 +76,7 @@ func (p *paced) drive(lasts time.Duration, lanes ...notifier.Priority) {
 }
 
 // checkRate fails the test if any one-second window contains too many calls.
-func (p *paced) within(calls []time.Time, most int) {
+func (p *rateLimitedCluster) checkRate(calls []time.Time, most int) {
 	p.t.Helper()
 	for i := range calls {
 		if j := i + most; j < len(calls) && calls[j].Sub(calls[i]) < time.Second {
@@ -91,11 +91,11 @@ func TestPace_NeverMoreInAnySecond(t *testing.T) {
 		for _, nodes := range []int{1, 3} {
 			synctest.Test(t, func(t *testing.T) {
 				const lasts = 10 * time.Second
-				p := newPaced(t, float64(perSecond), nodes)
-				p.drive(lasts, notifier.Priorities[:]...)
+				p := newRateLimitedCluster(t, float64(perSecond), nodes)
+				p.runDispatchers(lasts, notifier.Priorities[:]...)
 				<-time.After(time.Minute)
-				p.drive(lasts, notifier.Priorities[:]...)
-				p.within(p.all, perSecond)
+				p.runDispatchers(lasts, notifier.Priorities[:]...)
+				p.checkRate(p.all, perSecond)
 				if least := perSecond * 20 * 4 / 5; len(p.all) < least {
 					t.Errorf("%d a second, %d nodes: got %d calls in 20 s, want %d or more", perSecond, nodes, len(p.all), least)
 				}
@@ -109,17 +109,17 @@ func TestPace_Lanes(t *testing.T) {
 	t.Parallel()
 	const high, normal, bulk = notifier.PriorityHigh, notifier.PriorityNormal, notifier.PriorityBulk
 	synctest.Test(t, func(t *testing.T) {
-		p := newPaced(t, 100, 1)
-		p.drive(10*time.Second, normal, bulk)
-		p.within(p.all, 75)
+		p := newRateLimitedCluster(t, 100, 1)
+		p.runDispatchers(10*time.Second, normal, bulk)
+		p.checkRate(p.all, 75)
 		if n, b := len(p.calls[normal]), len(p.calls[bulk]); b < n/10 || b > n/6 {
 			t.Errorf("got %d calls of normal and %d of bulk, want about an eighth", n, b)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		p := newPaced(t, 100, 1)
-		p.drive(10*time.Second, high, normal, bulk)
-		p.within(p.all, 100)
+		p := newRateLimitedCluster(t, 100, 1)
+		p.runDispatchers(10*time.Second, high, normal, bulk)
+		p.checkRate(p.all, 100)
 		n := map[notifier.Priority]int{}
 		for _, lane := range notifier.Priorities {
 			n[lane] = len(p.calls[lane])
@@ -134,23 +134,23 @@ func TestPace_Lanes(t *testing.T) {
 func TestPace_GivenBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p := newPace("k", 1000)
+		p := newRateLimiter("k", 1000)
 		now := time.Now()
 		p.shared.at, p.shared.n = now.Add(-20*time.Millisecond), 30
 		lane := notifier.PriorityNormal
-		ready := p.ready(lane, now)
+		ready := p.usableTokens(lane, now)
 		if want := int(20*time.Millisecond/p.shared.every) + 1; ready != want {
 			t.Fatalf("got %d ready, want %d", ready, want)
 		}
-		p.use(lane, ready, now)
-		if got := p.ready(lane, now); got != 0 {
+		p.consumeTokens(lane, ready, now)
+		if got := p.usableTokens(lane, now); got != 0 {
 			t.Errorf("got %d ready after all were used, want none", got)
 		}
-		p.shared.move(-5)
-		if got := p.ready(lane, now); got != 5 {
+		p.shared.consumeTokens(-5)
+		if got := p.usableTokens(lane, now); got != 5 {
 			t.Errorf("got %d ready after five were given back, want 5", got)
 		}
-		if got := p.ready(lane, now.Add(paceLate+30*time.Millisecond)); got != 0 {
+		if got := p.usableTokens(lane, now.Add(tokenGrace+30*time.Millisecond)); got != 0 {
 			t.Errorf("got %d ready when their time is over, want none", got)
 		}
 	})
@@ -159,14 +159,14 @@ func TestPace_GivenBack(t *testing.T) {
 func TestPace_StoreThatFailsStopsIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p := newPaced(t, 100, 1)
-		p.rates.away = true
-		p.drive(time.Second, notifier.PriorityNormal)
+		p := newRateLimitedCluster(t, 100, 1)
+		p.rates.unavailable = true
+		p.runDispatchers(time.Second, notifier.PriorityNormal)
 		if len(p.all) != 0 {
 			t.Errorf("got %d calls without a start, want none", len(p.all))
 		}
-		p.rates.away = false
-		p.drive(time.Second, notifier.PriorityNormal)
+		p.rates.unavailable = false
+		p.runDispatchers(time.Second, notifier.PriorityNormal)
 		if len(p.all) < 50 {
 			t.Errorf("got %d calls in the second after it came back, want 50 or more", len(p.all))
 		}

@@ -10,11 +10,11 @@ import (
 func TestBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{share: 0.1}
+		b := &budget{retryRatio: 0.1}
 		take := func() (n int, putOff time.Duration) {
 			for ; n < 10_000; n++ {
 				var ok bool
-				if putOff, ok = b.take(time.Now()); !ok {
+				if putOff, ok = b.spendRetry(time.Now()); !ok {
 					return n, putOff
 				}
 			}
@@ -33,7 +33,7 @@ func TestBudget(t *testing.T) {
 			}
 		}
 		for range 1000 {
-			b.countFirst(time.Now())
+			b.countFirstAttempt(time.Now())
 		}
 		// The budget is a tenth of 1,000 first attempts, less the 15 retries of the last minute.
 		if n, _ := take(); n != 100-budgetBurst-5 {
@@ -57,20 +57,20 @@ func TestBudget(t *testing.T) {
 func TestBudget_PutsManyAwayApart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{share: 0.5}
+		b := &budget{retryRatio: 0.5}
 		for range budgetBurst {
-			b.take(time.Now())
+			b.spendRetry(time.Now())
 		}
 		for i := range 10_000 {
-			putOff, ok := b.take(time.Now())
+			putOff, ok := b.spendRetry(time.Now())
 			if ok {
 				t.Fatalf("retry %d is granted", i)
 			}
 			if want := time.Duration(i+1) * time.Second; i < 300 && putOff != want {
 				t.Fatalf("retry %d is put off for %v, want %v", i, putOff, want)
 			}
-			if putOff > budgetPatience {
-				t.Fatalf("retry %d is put off for %v, more than %v", i, putOff, budgetPatience)
+			if putOff > maxBudgetDeferral {
+				t.Fatalf("retry %d is put off for %v, more than %v", i, putOff, maxBudgetDeferral)
 			}
 		}
 	})
@@ -80,7 +80,7 @@ func TestBudget_None(t *testing.T) {
 	t.Parallel()
 	b := &budget{}
 	for range 1000 {
-		if _, ok := b.take(time.Now()); !ok {
+		if _, ok := b.spendRetry(time.Now()); !ok {
 			t.Fatal("a retry is put off by no budget")
 		}
 	}
@@ -90,18 +90,18 @@ func TestBudget_None(t *testing.T) {
 func TestBudget_GivesBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{share: 0.1}
+		b := &budget{retryRatio: 0.1}
 		for i := range 10 * budgetBurst {
-			if putOff, ok := b.take(time.Now()); !ok {
+			if putOff, ok := b.spendRetry(time.Now()); !ok {
 				t.Fatalf("retry %d is put off for %v", i, putOff)
 			}
-			b.giveBack(time.Now())
+			b.refundRetry(time.Now())
 		}
 		for range 2 * budgetBurst {
-			b.giveBack(time.Now())
+			b.refundRetry(time.Now())
 		}
 		for i := range budgetBurst + 1 {
-			if _, ok := b.take(time.Now()); ok != (i < budgetBurst) {
+			if _, ok := b.spendRetry(time.Now()); ok != (i < budgetBurst) {
 				t.Fatalf("retry %d: got %v; what is given back never makes more than %d", i, ok, budgetBurst)
 			}
 		}
@@ -122,7 +122,7 @@ func TestTakeRetry_OriginsHaveTheirOwn(t *testing.T) {
 			}
 			return n
 		}
-		for i := range originsKept {
+		for i := range maxOrigins {
 			if n := use(fmt.Sprint(i)); n != budgetBurst {
 				t.Fatalf("origin %d had %d retries, want %d", i, n, budgetBurst)
 			}

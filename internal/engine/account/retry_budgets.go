@@ -16,8 +16,8 @@ type budgets struct {
 	byOrigin map[string]*budget
 }
 
-// of returns the origin's budget, or the account-wide budget if the origin has none.
-func (b *budgets) of(origin string) *budget {
+// forOrigin returns the origin's budget, or the account-wide budget if the origin has none.
+func (b *budgets) forOrigin(origin string) *budget {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if own := b.byOrigin[origin]; own != nil {
@@ -28,7 +28,7 @@ func (b *budgets) of(origin string) *budget {
 
 // forRetry is like forOrigin, but creates a missing budget if byOrigin has space.
 func (b *budgets) forRetry(origin string, now time.Time) *budget {
-	if origin == "" || b.all.share == 0 {
+	if origin == "" || b.all.retryRatio == 0 {
 		return &b.all
 	}
 	b.mu.Lock()
@@ -36,20 +36,20 @@ func (b *budgets) forRetry(origin string, now time.Time) *budget {
 	if own := b.byOrigin[origin]; own != nil {
 		return own
 	}
-	if len(b.byOrigin) >= originsKept {
+	if len(b.byOrigin) >= maxOrigins {
 		for name, own := range b.byOrigin {
-			if own.idle(now) {
+			if own.isIdle(now) {
 				delete(b.byOrigin, name)
 			}
 		}
-		if len(b.byOrigin) >= originsKept {
+		if len(b.byOrigin) >= maxOrigins {
 			return &b.all
 		}
 	}
 	if b.byOrigin == nil {
 		b.byOrigin = map[string]*budget{}
 	}
-	own := &budget{share: b.all.share}
+	own := &budget{retryRatio: b.all.retryRatio}
 	b.byOrigin[origin] = own
 	return own
 }

@@ -17,11 +17,11 @@ type Slots struct {
 	candidates bool
 }
 
-// leastDivided is the lowest concurrency limit at which slots are reserved per lane.
-const leastDivided = 4
+// minSlotsForReservations is the lowest concurrency limit at which slots are reserved per lane.
+const minSlotsForReservations = 4
 
-// spare returns the number of unused slots, ignoring per-lane reservations.
-func (a *Account) spare() int {
+// unusedSlots returns the number of unused slots, ignoring per-lane reservations.
+func (a *Account) unusedSlots() int {
 	free := a.slots
 	for _, n := range a.used {
 		free -= n
@@ -29,12 +29,12 @@ func (a *Account) spare() int {
 	return free
 }
 
-// free returns the number of slots that a lane may take now. A quarter of all slots is
+// availableSlots returns the number of slots that a lane may take now. A quarter of all slots is
 // reserved for high priority, and an eighth for each lower lane with due deliveries, to
 // prevent starvation.
-func (a *Account) free(lane notifier.Priority, now time.Time) int {
-	free := a.spare()
-	if a.slots < leastDivided {
+func (a *Account) availableSlots(lane notifier.Priority, now time.Time) int {
+	free := a.unusedSlots()
+	if a.slots < minSlotsForReservations {
 		return free
 	}
 	for _, other := range notifier.Priorities {
@@ -57,7 +57,7 @@ func (a *Account) free(lane notifier.Priority, now time.Time) int {
 func (a *Account) CouldLease() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.spare() > 0 && !a.paused.Load() && !a.shut(time.Now())
+	return a.unusedSlots() > 0 && !a.paused.Load() && !a.isBlocked(time.Now())
 }
 
 // Reserve takes a slot for a delivery that is being accepted. It returns false if the
@@ -75,14 +75,14 @@ func (a *Account) Reserve(lane notifier.Priority) bool {
 			break
 		}
 	}
-	if a.shut(now) || a.free(lane, now) < 1 {
+	if a.isBlocked(now) || a.availableSlots(lane, now) < 1 {
 		return false
 	}
-	if a.pace != nil {
-		if a.pace.ready(lane, now) < 1 {
+	if a.rateLimit != nil {
+		if a.rateLimit.usableTokens(lane, now) < 1 {
 			return false
 		}
-		a.pace.use(lane, 1, now)
+		a.rateLimit.consumeTokens(lane, 1, now)
 	}
 	a.used[lane]++
 	return true
@@ -96,15 +96,15 @@ func (a *Account) Release(lane notifier.Priority) { a.Leave(lane, nil) }
 func (a *Account) Leased(s Slots, got int) {
 	a.mu.Lock()
 	a.used[s.Lane] -= s.N - got
-	if a.pace != nil && !s.candidates { // candidates share the single token that nextProbe took
+	if a.rateLimit != nil && !s.candidates { // candidates share the single token that nextProbe took
 		// Put back the unused rate limit tokens, which are valid until they expire.
-		a.pace.shared.move(got - s.N)
+		a.rateLimit.shared.consumeTokens(got - s.N)
 	}
-	if now := time.Now(); a.turns != nil && !s.candidates && got > 0 {
-		a.turns.had(s.Lane, got, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
+	if now := time.Now(); a.credits != nil && !s.candidates && got > 0 {
+		a.credits.recordUsage(s.Lane, got, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
 	}
 	if got == s.N {
-		a.filled[s.Lane] = time.Now()
+		a.lastFullLease[s.Lane] = time.Now()
 	}
 	a.mu.Unlock()
 	if got == s.N {

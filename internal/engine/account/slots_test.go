@@ -41,7 +41,7 @@ func TestAccount_Free(t *testing.T) {
 			a.used = tc.used
 		}
 		a.due = tc.due
-		if got := a.free(tc.lane, now); got != tc.want {
+		if got := a.availableSlots(tc.lane, now); got != tc.want {
 			t.Errorf("%s: got %d, want %d", tc.name, got, tc.want)
 		}
 	}
@@ -61,8 +61,8 @@ func TestAccount_TurnsOverTwoSlots(t *testing.T) {
 			a.Release(taken.Lane)
 		}
 	}
-	if share := float64(got[notifier.PriorityNormal]) / float64(got[notifier.PriorityBulk]); share < turnOf-1 || share > turnOf+1 {
-		t.Errorf("got %v, want %d for each of bulk", got, turnOf)
+	if share := float64(got[notifier.PriorityNormal]) / float64(got[notifier.PriorityBulk]); share < callsPerCredit-1 || share > callsPerCredit+1 {
+		t.Errorf("got %v, want %d for each of bulk", got, callsPerCredit)
 	}
 }
 
@@ -131,8 +131,8 @@ func TestAccount_GathersSlots(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		a := full(notifier.PriorityBulk, true) // 11 of the lane's 12 slots are in use
-		if next := a.Next(); next.Lease.N != 0 || next.Sleep != gatherFor {
-			t.Errorf("one slot is free: got %+v, want no slots for %v", next, gatherFor)
+		if next := a.Next(); next.Lease.N != 0 || next.Sleep != maxGatherDelay {
+			t.Errorf("one slot is free: got %+v, want no slots for %v", next, maxGatherDelay)
 		}
 		a.Release(notifier.PriorityBulk)
 		a.Release(notifier.PriorityBulk)
@@ -140,9 +140,9 @@ func TestAccount_GathersSlots(t *testing.T) {
 			t.Errorf("a quarter is free: got %d slots, want 3", n)
 		}
 		a = full(notifier.PriorityBulk, true)
-		<-time.After(gatherFor)
+		<-time.After(maxGatherDelay)
 		if n := a.Next().Lease.N; n != 1 {
-			t.Errorf("one slot has been free for %v: got %d, want 1", gatherFor, n)
+			t.Errorf("one slot has been free for %v: got %d, want 1", maxGatherDelay, n)
 		}
 		if n := full(notifier.PriorityHigh, true).Next().Lease.N; n != 1 {
 			t.Errorf("urgent: got %d slots, want 1 at once", n)

@@ -13,8 +13,8 @@ func TestBrake(t *testing.T) {
 	// suppression was suspended.
 	dead := func(n int) (allowed, tripped int) {
 		for range n {
-			b.countAnswered(now)
-			may, first := b.countDead(now)
+			b.countResponse(now)
+			may, first := b.countInvalidAddress(now)
 			if may {
 				allowed++
 			}
@@ -24,30 +24,30 @@ func TestBrake(t *testing.T) {
 		}
 		return allowed, tripped
 	}
-	if allowed, tripped := dead(100); allowed != 10 || tripped != 1 || !b.isOn(now) {
-		t.Errorf("100 of 100: got %d suppressed, tripped %d times, on: %v; want a fifth of 50, once, and on", allowed, tripped, b.isOn(now))
+	if allowed, tripped := dead(100); allowed != 10 || tripped != 1 || !b.isSuspended(now) {
+		t.Errorf("100 of 100: got %d suppressed, tripped %d times, on: %v; want a fifth of 50, once, and on", allowed, tripped, b.isSuspended(now))
 	}
 	// Other responses lower the share of invalid addresses, but idle time alone does not.
 	now = now.Add(30 * time.Minute)
 	for range 399 {
-		b.countAnswered(now)
+		b.countResponse(now)
 	}
-	if !b.isOn(now) {
+	if !b.isSuspended(now) {
 		t.Error("100 of 499: it is not on any more")
 	}
-	b.countAnswered(now)
-	if b.isOn(now) {
+	b.countResponse(now)
+	if b.isSuspended(now) {
 		t.Error("100 of 500: it is still on")
 	}
 	if allowed, tripped := dead(1); allowed != 0 || tripped != 1 {
 		t.Errorf("101 of 501: got %d suppressed, tripped %d times; want none, and once more", allowed, tripped)
 	}
 	// Counts expire after an hour.
-	now = now.Add(brakeHour - 30*time.Minute)
-	if b.isOn(now) {
+	now = now.Add(brakeWindow - 30*time.Minute)
+	if b.isSuspended(now) {
 		t.Error("1 of 401: it is still on")
 	}
-	now = now.Add(3 * brakeHour)
+	now = now.Add(3 * brakeWindow)
 	if allowed, tripped := dead(11); allowed != 10 || tripped != 1 {
 		t.Errorf("hours later: got %d suppressed, tripped %d times; want 10 and once", allowed, tripped)
 	}

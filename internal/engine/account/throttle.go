@@ -6,28 +6,28 @@ import (
 )
 
 const (
-	// throttleTime is how long calls are suspended if the provider specifies no delay.
+	// defaultThrottle is how long calls are suspended if the provider specifies no delay.
 	// maxThrottle limits the delay, so that a bad Retry-After header cannot stop the account for
 	// days.
-	throttleTime = 10 * time.Second
-	maxThrottle  = time.Hour
+	defaultThrottle = 10 * time.Second
+	maxThrottle     = time.Hour
 )
 
 // throttle suspends all of an account's calls for the period that its provider requested.
 type throttle struct {
 	// last is the latest suspension, or nil if there has been none.
-	last atomic.Pointer[stillness]
+	last atomic.Pointer[suspension]
 }
 
-// stillness is a period in which calls are suspended.
-type stillness struct{ since, until time.Time }
+// suspension is a period in which calls are suspended.
+type suspension struct{ since, until time.Time }
 
-// extend starts or extends the suspension and reports whether it now ends later.
-func (t *throttle) extend(lasts time.Duration, now time.Time) bool {
+// suspendCalls starts or extends the suspension and reports whether it now ends later.
+func (t *throttle) suspendCalls(lasts time.Duration, now time.Time) bool {
 	if lasts <= 0 {
-		lasts = throttleTime
+		lasts = defaultThrottle
 	}
-	next := &stillness{since: now, until: now.Add(min(lasts, maxThrottle))}
+	next := &suspension{since: now, until: now.Add(min(lasts, maxThrottle))}
 	for {
 		was := t.last.Load()
 		if was != nil && !was.until.Before(next.until) {
@@ -42,17 +42,17 @@ func (t *throttle) extend(lasts time.Duration, now time.Time) bool {
 	}
 }
 
-// left returns the time remaining in the suspension. It is zero or negative if there is
+// timeRemaining returns the time remaining in the suspension. It is zero or negative if there is
 // none.
-func (t *throttle) left(now time.Time) time.Duration {
+func (t *throttle) timeRemaining(now time.Time) time.Duration {
 	if last := t.last.Load(); last != nil {
 		return last.until.Sub(now)
 	}
 	return 0
 }
 
-// began returns the start of the latest suspension, or zero if there has been none.
-func (t *throttle) began() time.Time {
+// startedAt returns the start of the latest suspension, or zero if there has been none.
+func (t *throttle) startedAt() time.Time {
 	if last := t.last.Load(); last != nil {
 		return last.since
 	}

@@ -17,8 +17,8 @@ func TestThrottle(t *testing.T) {
 		for _, tc := range []struct {
 			asked, want time.Duration
 			longer      bool
-		}{{0, throttleTime, true}, {time.Second, throttleTime, false}, {time.Minute, time.Minute, true}, {240 * time.Hour, maxThrottle, true}} {
-			if got := a.throttle.extend(tc.asked, start); got != tc.longer {
+		}{{0, defaultThrottle, true}, {time.Second, defaultThrottle, false}, {time.Minute, time.Minute, true}, {240 * time.Hour, maxThrottle, true}} {
+			if got := a.throttle.suspendCalls(tc.asked, start); got != tc.longer {
 				t.Errorf("asked for %v: got longer %v, want %v", tc.asked, got, tc.longer)
 			}
 			if next := a.Next(); next.Lease.N != 0 || next.ProbeFrom != nil || next.Sleep != tc.want {

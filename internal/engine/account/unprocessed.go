@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// refusalTime is the period in which a delivery gets at most one immediate retry.
-const refusalTime = time.Minute
+// immediateRetryWindow is the period in which a delivery gets at most one immediate retry.
+const immediateRetryWindow = time.Minute
 
 // refusals tracks requests that the server provably did not process. This is normal during a
 // graceful restart, so they are retried immediately and do not count as failures.
@@ -27,46 +27,46 @@ const refusalTime = time.Minute
 //
 // The counts are per node, so a delivery can get one immediate retry on each node.
 type refusals struct {
-	// row counts the refusals since the provider's last healthy response.
-	row atomic.Int32
+	// streak counts the refusals since the provider's last healthy response.
+	streak atomic.Int32
 
 	mu sync.Mutex
-	// again holds the time at which each delivery was last granted an immediate retry.
-	again  map[notifier.DeliveryID]time.Time
-	pruned time.Time
+	// retriedAt holds the time at which each delivery was last granted an immediate retry.
+	retriedAt map[notifier.DeliveryID]time.Time
+	pruned    time.Time
 }
 
-// unprocessed reports whether the peer proved that it did not process the request.
-func unprocessed(res *channels.Result) bool {
+// wasUnprocessed reports whether the peer proved that it did not process the request.
+func wasUnprocessed(res *channels.Result) bool {
 	return res.Again && res.Reason == notifier.ReasonUnreachable
 }
 
-// excuse records a refusal and reports whether the delivery may be retried immediately.
+// allowImmediateRetry records a refusal and reports whether the delivery may be retried immediately.
 // slots is the account's concurrency limit.
-func (r *refusals) excuse(id notifier.DeliveryID, slots int, now time.Time) bool {
-	if int(r.row.Add(1)) > slots {
+func (r *refusals) allowImmediateRetry(id notifier.DeliveryID, slots int, now time.Time) bool {
+	if int(r.streak.Add(1)) > slots {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	recent := func(t time.Time) bool { return now.Sub(t) < refusalTime }
-	if t, ok := r.again[id]; ok && recent(t) {
+	recent := func(t time.Time) bool { return now.Sub(t) < immediateRetryWindow }
+	if t, ok := r.retriedAt[id]; ok && recent(t) {
 		return false
 	}
-	if r.again == nil {
-		r.again = map[notifier.DeliveryID]time.Time{}
+	if r.retriedAt == nil {
+		r.retriedAt = map[notifier.DeliveryID]time.Time{}
 	}
 	if !recent(r.pruned) {
-		maps.DeleteFunc(r.again, func(_ notifier.DeliveryID, t time.Time) bool { return !recent(t) })
+		maps.DeleteFunc(r.retriedAt, func(_ notifier.DeliveryID, t time.Time) bool { return !recent(t) })
 		r.pruned = now
 	}
-	r.again[id] = now
+	r.retriedAt[id] = now
 	return true
 }
 
-// answered resets the count of consecutive refusals.
-func (r *refusals) answered() {
-	if r.row.Load() != 0 {
-		r.row.Store(0)
+// resetStreak resets the count of consecutive refusals.
+func (r *refusals) resetStreak() {
+	if r.streak.Load() != 0 {
+		r.streak.Store(0)
 	}
 }

@@ -15,7 +15,7 @@ func TestRefusals(t *testing.T) {
 		r := &refusals{}
 		excuse := func(what string, ordinal uint16, want bool) {
 			t.Helper()
-			if got := r.excuse(notifier.DeliveryID{Ordinal: ordinal}, slots, time.Now()); got != want {
+			if got := r.allowImmediateRetry(notifier.DeliveryID{Ordinal: ordinal}, slots, time.Now()); got != want {
 				t.Errorf("%s: got %v, want %v", what, got, want)
 			}
 		}
@@ -23,16 +23,16 @@ func TestRefusals(t *testing.T) {
 		excuse("the second", 2, true)
 		excuse("the third", 3, true)
 		excuse("more than were under way", 4, false)
-		r.answered()
+		r.resetStreak()
 		excuse("after an answer", 5, true)
 		excuse("the new attempt is refused too", 5, false)
-		r.answered()
+		r.resetStreak()
 		excuse("and once more, although others are answered", 5, false)
-		<-time.After(refusalTime)
-		r.answered()
+		<-time.After(immediateRetryWindow)
+		r.resetStreak()
 		excuse("long after", 5, true)
-		if len(r.again) != 1 {
-			t.Errorf("%d deliveries are remembered, want the last alone", len(r.again))
+		if len(r.retriedAt) != 1 {
+			t.Errorf("%d deliveries are remembered, want the last alone", len(r.retriedAt))
 		}
 	})
 }

@@ -8,23 +8,23 @@ import (
 
 // Refused reports whether the provider has rejected the credentials since the last healthy
 // call. This can be true long before the circuit breaker opens if traffic is low.
-func (a *Account) Refused() bool { return a.breaker.refused.Load() }
+func (a *Account) Refused() bool { return a.breaker.credentialsRejected.Load() }
 
 // View returns the account's status for operators. The caller fills in the channel and name.
 func (a *Account) View(now time.Time) notifier.AccountView {
 	v := notifier.AccountView{State: notifier.AccountWorking}
 	if v.Why, v.Until = a.ShutBy(now); v.Why == notifier.ReasonNone {
-		if v.Why, v.Since = a.shutOrigins(now); v.Why != notifier.ReasonNone {
+		if v.Why, v.Since = a.totalOriginOutage(now); v.Why != notifier.ReasonNone {
 			v.State = notifier.AccountStopped
 		}
 		return v
 	}
 	v.State = notifier.AccountStopped
 	if v.Why == notifier.ReasonThrottled {
-		v.Since = a.throttle.began()
+		v.Since = a.throttle.startedAt()
 		return v
 	}
-	v.Since = a.breaker.opened()
+	v.Since = a.breaker.lastOpenedAt()
 	if a.Breaker() == BreakerHalfOpen {
 		v.State = notifier.AccountProbing
 	}

@@ -25,21 +25,21 @@ func TestAccount_View(t *testing.T) {
 		want(notifier.AccountView{State: notifier.AccountWorking})
 
 		start := time.Now()
-		a.throttle.extend(time.Minute, start)
+		a.throttle.suspendCalls(time.Minute, start)
 		time.Sleep(time.Second)
-		a.throttle.extend(2*time.Minute, time.Now())
+		a.throttle.suspendCalls(2*time.Minute, time.Now())
 		want(notifier.AccountView{State: notifier.AccountStopped, Why: notifier.ReasonThrottled, Since: start, Until: start.Add(2*time.Minute + time.Second)})
 
 		time.Sleep(time.Hour)
 		start = time.Now()
 		refused := &channels.Result{Reason: notifier.ReasonBadCredentials}
-		a.breaker.learn(refused, false, start)
+		a.breaker.recordResult(refused, false, start)
 		time.Sleep(time.Minute)
 		a.BeginProbe()
 		want(notifier.AccountView{State: notifier.AccountProbing, Why: notifier.ReasonBadCredentials, Since: start})
-		a.breaker.learn(refused, true, time.Now())
+		a.breaker.recordResult(refused, true, time.Now())
 		want(notifier.AccountView{State: notifier.AccountStopped, Why: notifier.ReasonBadCredentials, Since: start})
-		a.breaker.learn(&channels.Result{Outcome: notifier.OutcomeSent}, true, time.Now())
+		a.breaker.recordResult(&channels.Result{Outcome: notifier.OutcomeSent}, true, time.Now())
 		want(notifier.AccountView{State: notifier.AccountWorking})
 	})
 }

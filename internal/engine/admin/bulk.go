@@ -61,9 +61,9 @@ func checkFailedState(f *notifier.Filter) error {
 	return checkState(f, notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected, notifier.StateSuppressed)
 }
 
-// onFinished builds a bulk action for finished deliveries. The action selects the state in
+// newFinishedAction builds a bulk action for finished deliveries. The action selects the state in
 // f.State or, if that is empty, every state in defaults.
-func onFinished(f notifier.Filter, apply applyFunc, defaults ...notifier.State) *bulkAction {
+func newFinishedAction(f notifier.Filter, apply applyFunc, defaults ...notifier.State) *bulkAction {
 	if f.State != "" {
 		defaults = []notifier.State{f.State}
 	}

@@ -17,9 +17,9 @@ type bulkResult struct {
 	conflicts map[string]*notifier.Refusal
 }
 
-// add counts the results for targets. A state conflict does not stop the action, but any
+// addResults counts the results for targets. A state conflict does not stop the action, but any
 // other rejection is returned.
-func (r *bulkResult) add(targets []target, results []action.Result) error {
+func (r *bulkResult) addResults(targets []target, results []action.Result) error {
 	for i, result := range results {
 		switch {
 		case result.Err != nil:

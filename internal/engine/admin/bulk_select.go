@@ -25,7 +25,7 @@ type target struct {
 	endedAt, redrivenAt time.Time
 }
 
-func targetIn(n *notifier.Notification, d *notifier.DeliveryState) target {
+func newTarget(n *notifier.Notification, d *notifier.DeliveryState) target {
 	t := target{id: d.ID, isRedrive: d.RedriveOf != notifier.DeliveryID{}, typ: n.Type, account: d.Account, order: n.Order,
 		channel: d.Channel, state: d.State, reason: d.Reason, endedAt: d.EndedAt}
 	for i := range n.Deliveries {
@@ -38,7 +38,7 @@ func targetIn(n *notifier.Notification, d *notifier.DeliveryState) target {
 	return t
 }
 
-func (t *target) end(tenant string, state notifier.State, reason notifier.Reason) stats.End {
+func (t *target) toEnd(tenant string, state notifier.State, reason notifier.Reason) stats.End {
 	return stats.End{ID: t.id, Tenant: tenant, Type: t.typ, Order: t.order, Lane: notifier.Lane{Channel: t.channel, Account: t.account}, State: state, Reason: reason}
 }
 
@@ -59,7 +59,7 @@ func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]tar
 	if err != nil {
 		return nil, store.ReadError(err)
 	}
-	return []target{targetIn(&notifier.Notification{Type: d.Type, Order: d.Order}, state)}, nil
+	return []target{newTarget(&notifier.Notification{Type: d.Type, Order: d.Order}, state)}, nil
 }
 
 // selectPage returns the matching deliveries of one page of a search, and the page's cursor.
@@ -67,7 +67,7 @@ func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]tar
 func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []target, next notifier.ID, err error) {
 	onPage := make(map[notifier.ID]bool)
 	q.Collect = func(n *notifier.Notification, d *notifier.DeliveryState) {
-		targets, onPage[n.ID] = append(targets, targetIn(n, d)), false
+		targets, onPage[n.ID] = append(targets, newTarget(n, d)), false
 	}
 	page, err := store.Read(ctx, func(ctx context.Context) (notifier.Page, error) { return s.ledger.Searcher.Search(ctx, q) })
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []
 	}
 	for _, id := range page.IDs {
 		if _, collected := onPage[id]; !collected {
-			if err := s.collect(ctx, &q, id); err != nil {
+			if err := s.collectDeliveries(ctx, &q, id); err != nil {
 				return nil, next, err
 			}
 		}
@@ -86,8 +86,8 @@ func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []
 	return slices.CompactFunc(targets, func(a, b target) bool { return a.id == b.id }), page.Next, nil
 }
 
-// collect calls q.Collect for one notification, on behalf of a ledger that ignores it.
-func (s *Service) collect(ctx context.Context, q *notifier.Search, id notifier.ID) error {
+// collectDeliveries calls q.Collect for one notification, on behalf of a ledger that ignores it.
+func (s *Service) collectDeliveries(ctx context.Context, q *notifier.Search, id notifier.ID) error {
 	n, err := s.loadNotification(ctx, q.Tenant, id)
 	if store.ErrorCode(err) == notifier.CodeNotFound {
 		return nil // retention deleted the notification after the search

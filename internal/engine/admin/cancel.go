@@ -30,9 +30,9 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	for cancelled := 0; cancelled < len(n.Deliveries); {
 		var targets []target
 		for ; cancelled < len(n.Deliveries); cancelled++ {
-			targets = append(targets, targetIn(n, &n.Deliveries[cancelled]))
+			targets = append(targets, newTarget(n, &n.Deliveries[cancelled]))
 		}
-		if _, _, err := s.cancel(tenant, targets, by); err != nil {
+		if _, _, err := s.cancelTargets(tenant, targets, by); err != nil {
 			return nil, err
 		}
 		if n, err = s.loadNotification(ctx, tenant, id); err != nil {
@@ -48,8 +48,8 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	return s.loadNotification(ctx, tenant, id)
 }
 
-// cancel cancels deliveries in one commit and returns the counts of recordCancelled.
-func (s *Service) cancel(tenant string, targets []target, by notifier.Cancellation) (cancelled, tooLate int, err error) {
+// cancelTargets cancels deliveries in one commit and returns the counts of recordCancelled.
+func (s *Service) cancelTargets(tenant string, targets []target, by notifier.Cancellation) (cancelled, tooLate int, err error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	actor, _ := s.ledger.Actor()
@@ -71,7 +71,7 @@ func (s *Service) recordCancelled(tenant string, targets []target, results []act
 		}
 		if r.Ended && !targets[0].state.Finished() {
 			ended++
-			end := targets[0].end(tenant, notifier.StateCancelled, by.Reason)
+			end := targets[0].toEnd(tenant, notifier.StateCancelled, by.Reason)
 			end.EarlierEffects = r.Maybe
 			s.stats.RecordEnd(&end)
 		} else if r.State != notifier.StateCancelled {
@@ -99,7 +99,7 @@ func (s *Service) CancelAll(ctx context.Context, sel notifier.Selection, by noti
 	}
 	sel.Unfinished = true
 	apply := func(res *bulkResult, targets []target) error {
-		cancelled, tooLate, err := s.cancel(sel.Tenant, targets, by)
+		cancelled, tooLate, err := s.cancelTargets(sel.Tenant, targets, by)
 		res.Done += cancelled
 		res.Refused += tooLate
 		return err

@@ -31,7 +31,7 @@ func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string)
 		page, err := store.Read(ctx, func(ctx context.Context) (notifier.Page, error) { return s.ledger.Searcher.Search(ctx, q) })
 		inFlight := 0
 		if err == nil && !sel.DryRun && len(page.IDs) > 0 {
-			inFlight, err = s.erase(ctx, eraser, sel.Tenant, page.IDs, by)
+			inFlight, err = s.eraseNotifications(ctx, eraser, sel.Tenant, page.IDs, by)
 		}
 		if err != nil {
 			return out, err
@@ -59,21 +59,21 @@ func (s *Service) Forget(ctx context.Context, sel notifier.Selection, by string)
 	return out, s.ledger.Scrub(ctx)
 }
 
-// erase erases notifications, cancelling them where necessary, and returns how many remain.
-func (s *Service) erase(ctx context.Context, eraser store.Eraser, tenant string, ids []notifier.ID, by string) (remaining int, err error) {
+// eraseNotifications erases notifications, cancelling them where necessary, and returns how many remain.
+func (s *Service) eraseNotifications(ctx context.Context, eraser store.Eraser, tenant string, ids []notifier.ID, by string) (remaining int, err error) {
 	eraseFinished := func(ctx context.Context) ([]notifier.ID, error) { return eraser.Erase(ctx, ids) }
 	if ids, err = store.Read(ctx, eraseFinished); err != nil || len(ids) == 0 {
 		return 0, err
 	}
 	var targets []target
 	q := notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unfinished: true},
-		Collect: func(n *notifier.Notification, d *notifier.DeliveryState) { targets = append(targets, targetIn(n, d)) }}
+		Collect: func(n *notifier.Notification, d *notifier.DeliveryState) { targets = append(targets, newTarget(n, d)) }}
 	for _, id := range ids {
-		if err := s.collect(ctx, &q, id); err != nil {
+		if err := s.collectDeliveries(ctx, &q, id); err != nil {
 			return 0, err
 		}
 	}
-	if _, _, err := s.cancel(tenant, targets, notifier.Cancellation{Reason: notifier.ReasonForgotten, By: by}); err != nil {
+	if _, _, err := s.cancelTargets(tenant, targets, notifier.Cancellation{Reason: notifier.ReasonForgotten, By: by}); err != nil {
 		return 0, err
 	}
 	ids, err = store.Read(ctx, eraseFinished)

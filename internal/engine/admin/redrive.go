@@ -24,7 +24,7 @@ func (s *Service) Redrive(ctx context.Context, tenant string, r notifier.Redrive
 	if err != nil {
 		return nil, false, err
 	}
-	created, err := action.Only(s.redrive(tenant, targets, r))
+	created, err := action.Only(s.redriveTargets(tenant, targets, r))
 	if err != nil {
 		return nil, false, s.actionError(ctx, r.ID, err)
 	}
@@ -38,14 +38,14 @@ func (s *Service) Redrive(ctx context.Context, tenant string, r notifier.Redrive
 	return state, created.Already, nil
 }
 
-// redrive redrives deliveries in one commit and wakes their dispatchers.
-func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) ([]action.Result, error) {
+// redriveTargets redrives deliveries in one commit and wakes their dispatchers.
+func (s *Service) redriveTargets(tenant string, targets []target, r notifier.Redrive) ([]action.Result, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	results := make([]action.Result, len(targets))
 	var allowed []notifier.DeliveryID
 	for i := range targets {
-		blocker, err := s.findBlocker(ctx, tenant, &targets[i])
+		blocker, err := s.findBlockingSuppression(ctx, tenant, &targets[i])
 		switch {
 		case err != nil:
 			return nil, err
@@ -87,9 +87,9 @@ func (s *Service) redrive(tenant string, targets []target, r notifier.Redrive) (
 	return results, nil
 }
 
-// findBlocker returns the ID of an active suppression that would end a redrive of t like it
+// findBlockingSuppression returns the ID of an active suppression that would end a redrive of t like it
 // ended t, or "".
-func (s *Service) findBlocker(ctx context.Context, tenant string, t *target) (string, error) {
+func (s *Service) findBlockingSuppression(ctx context.Context, tenant string, t *target) (string, error) {
 	if t.reason != notifier.ReasonSuppression {
 		return "", nil
 	}
@@ -113,16 +113,16 @@ func (s *Service) RedriveAll(ctx context.Context, sel notifier.Selection, r noti
 	}
 	r.DryRun, r.Bulk = sel.DryRun, true
 	apply, err := s.skipRedrives(ctx, sel.IncludeRedrivesBefore, func(res *bulkResult, targets []target) error {
-		results, err := s.redrive(sel.Tenant, targets, r)
+		results, err := s.redriveTargets(sel.Tenant, targets, r)
 		if err != nil {
 			return err
 		}
-		return res.add(targets, results)
+		return res.addResults(targets, results)
 	})
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	return s.runBulk(ctx, &sel, onFinished(sel.Filter, apply, notifier.StateDead, notifier.StateUnknown))
+	return s.runBulk(ctx, &sel, newFinishedAction(sel.Filter, apply, notifier.StateDead, notifier.StateUnknown))
 }
 
 // skipRedrives wraps apply to skip deliveries that were created by a redrive at or after cutoff,

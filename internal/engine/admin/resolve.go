@@ -18,7 +18,7 @@ func (s *Service) Resolve(ctx context.Context, tenant string, r notifier.Resolut
 	if err != nil {
 		return nil, false, err
 	}
-	result, err := action.Only(s.resolve(tenant, targets, r))
+	result, err := action.Only(s.resolveTargets(tenant, targets, r))
 	if err != nil {
 		return nil, false, s.actionError(ctx, r.ID, err)
 	}
@@ -28,8 +28,8 @@ func (s *Service) Resolve(ctx context.Context, tenant string, r notifier.Resolut
 	return state, result.Already, nil
 }
 
-// resolve resolves deliveries in one commit.
-func (s *Service) resolve(tenant string, targets []target, r notifier.Resolution) ([]action.Result, error) {
+// resolveTargets resolves deliveries in one commit.
+func (s *Service) resolveTargets(tenant string, targets []target, r notifier.Resolution) ([]action.Result, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	actor, _ := s.ledger.Actor()
@@ -44,11 +44,11 @@ func (s *Service) resolve(tenant string, targets []target, r notifier.Resolution
 		t := &targets[i]
 		s.log.Info("delivery resolved", "delivery", t.id.String(), "sent", r.Sent, "by", r.By, "why", r.Why)
 		if r.Sent {
-			end := t.end(tenant, notifier.StateSent, notifier.ReasonNone)
+			end := t.toEnd(tenant, notifier.StateSent, notifier.ReasonNone)
 			end.Previous = &notifier.DeliveryState{State: t.state, Reason: t.reason, EndedAt: t.endedAt}
 			s.stats.RecordEnd(&end)
 		} else {
-			s.stats.RecordNotSent(t.end(tenant, t.state, t.reason), t.endedAt)
+			s.stats.RecordNotSent(t.toEnd(tenant, t.state, t.reason), t.endedAt)
 		}
 	}
 	return results, nil
@@ -66,11 +66,11 @@ func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r noti
 	r.DryRun = sel.DryRun
 	redrives := redrive != nil && !r.Sent
 	apply := func(res *bulkResult, targets []target) error {
-		results, err := s.resolve(sel.Tenant, targets, r)
+		results, err := s.resolveTargets(sel.Tenant, targets, r)
 		if err != nil {
 			return err
 		}
-		if err := res.add(targets, results); err != nil || !redrives {
+		if err := res.addResults(targets, results); err != nil || !redrives {
 			return err
 		}
 		return s.redriveResolved(res, &sel, targets, results, *redrive)
@@ -80,7 +80,7 @@ func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r noti
 			return notifier.Acted{}, err
 		}
 	}
-	return s.runBulk(ctx, &sel, onFinished(sel.Filter, apply, notifier.StateUnknown))
+	return s.runBulk(ctx, &sel, newFinishedAction(sel.Filter, apply, notifier.StateUnknown))
 }
 
 // redriveResolved redrives the targets whose resolution succeeded.
@@ -96,7 +96,7 @@ func (s *Service) redriveResolved(res *bulkResult, sel *notifier.Selection, targ
 		}
 	}
 	r.DryRun, r.Bulk = sel.DryRun, true
-	results, err := s.redrive(sel.Tenant, resolved, r)
+	results, err := s.redriveTargets(sel.Tenant, resolved, r)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func (s *Service) Search(ctx context.Context, q notifier.Search) (notifier.Page,
 	// matching notifications is probably a typo, so report an error.
 	policies := s.rules().Policies
 	if q.Type != "" && len(page.IDs) == 0 && page.Next.IsZero() && q.Before.IsZero() && policies.Policy(q.Type) == nil {
-		return notifier.Page{}, request.NoSuchType(fmt.Sprintf("type %q has no policy and no matching notifications", request.Clip(q.Type)),
+		return notifier.Page{}, request.NoSuchType(fmt.Sprintf("type %q has no policy and no matching notifications", request.Truncate(q.Type)),
 			q.Type, policies.Types())
 	}
 	return page, nil

@@ -67,7 +67,7 @@ func foldToken(s string) string {
 }
 
 func newEntry(pattern string, normalize func(string) string, channels ...notifier.Channel) Entry {
-	re := compile(pattern)
+	re := compileWildcard(pattern)
 	return Entry{channels, func(address string) bool { return re.MatchString(normalize(address)) }}
 }
 
@@ -91,7 +91,7 @@ func parseURL(pattern string) (Entry, error) {
 	if path == "" || path == "/" {
 		path = "*"
 	}
-	origins, paths := compile(origin), compile(path)
+	origins, paths := compileWildcard(origin), compileWildcard(path)
 	return Entry{[]notifier.Channel{notifier.ChannelWebhook, notifier.ChannelWebPush}, func(address string) bool {
 		u, err := url.Parse(spelling.URL(address))
 		if err != nil {
@@ -103,7 +103,7 @@ func parseURL(pattern string) (Entry, error) {
 	}}, nil
 }
 
-func compile(pattern string) *regexp.Regexp {
+func compileWildcard(pattern string) *regexp.Regexp {
 	quoted := regexp.QuoteMeta(strings.ToValidUTF8(pattern, "\uFFFD"))
 	return regexp.MustCompile("^" + strings.ReplaceAll(quoted, `\*`, ".*") + "$")
 }

@@ -187,10 +187,10 @@ func (b *Batcher[I, O]) Run(stop <-chan struct{}) {
 			b.stopped, running = true, false
 			b.mu.Unlock()
 		}
-		b.linger()
+		b.waitForMoreItems()
 		for items := b.takeBatch(0); len(items) > 0; items = b.takeBatch(0) {
-			b.flush(b.topUp(items))
-			b.linger()
+			b.writeBatch(b.topUp(items))
+			b.waitForMoreItems()
 		}
 	}
 }
@@ -207,8 +207,8 @@ func (b *Batcher[I, O]) dropExpired() {
 	})
 }
 
-// linger waits up to Config.Linger for a partial batch to fill, unless load is low.
-func (b *Batcher[I, O]) linger() {
+// waitForMoreItems waits up to Config.Linger for a partial batch to fill, unless load is low.
+func (b *Batcher[I, O]) waitForMoreItems() {
 	if b.cfg.Linger == 0 || b.lastSize < lingerThreshold {
 		return
 	}
@@ -310,7 +310,7 @@ func (b *Batcher[I, O]) takeAdmitted(limit int) (items []*item[I, O]) {
 	return items
 }
 
-func (b *Batcher[I, O]) flush(items []*item[I, O]) {
+func (b *Batcher[I, O]) writeBatch(items []*item[I, O]) {
 	ins := make([]I, len(items))
 	for i := range items {
 		ins[i] = items[i].in

@@ -17,8 +17,8 @@ func newBatcher(size int, write func(context.Context, []int) ([]int, error)) *Ba
 	return New(Config[int, int]{MaxSize: size, Timeout: time.Minute, Write: write})
 }
 
-// start runs a batcher until the test ends.
-func start(t *testing.T, b *Batcher[int, int]) {
+// startBatcher runs a batcher until the test ends.
+func startBatcher(t *testing.T, b *Batcher[int, int]) {
 	t.Helper()
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
@@ -42,7 +42,7 @@ func TestBatcher_ItemsQueuedDuringWriteShareBatch(t *testing.T) {
 			}
 		})
 	}
-	start(t, b)
+	startBatcher(t, b)
 	submit(1)
 	if got := <-entered; !cmp.Equal(got, []int{1}) {
 		t.Fatalf("got the batch %v, want one item: it does not wait for more", got)
@@ -82,7 +82,7 @@ func TestBatcher_Linger(t *testing.T) {
 				began := time.Now()
 				b := newBatcher(tc.max, func(_ context.Context, in []int) ([]int, error) { return in, nil })
 				b.cfg.Linger, b.lastSize = time.Millisecond, tc.last
-				start(t, b)
+				startBatcher(t, b)
 				if _, err := b.Submit(1); err != nil || time.Since(began) != tc.want {
 					t.Errorf("got a result after %v, %v; want it after %v", time.Since(began), err, tc.want)
 				}
@@ -108,7 +108,7 @@ func TestBatcher_RetrySinglyIsolatesBadItem(t *testing.T) {
 		for i := range items {
 			items[i] = newItem[int, int](i)
 		}
-		b.flush(items)
+		b.writeBatch(items)
 		failed := 0
 		for i := range items {
 			if items[i].done.Wait(); items[i].err != nil {
@@ -165,7 +165,7 @@ func TestBatcher_Admit(t *testing.T) {
 	for b.CountQueued(func(n int) bool { return n > 0 }) < items-1 {
 		runtime.Gosched()
 	}
-	start(t, b)
+	startBatcher(t, b)
 	if n := <-batches; n != 1 {
 		t.Errorf("%d items were in a batch, want the one that is admitted", n)
 	}
@@ -187,7 +187,7 @@ func TestBatcher_BlockedItemExpiresUnwritten(t *testing.T) {
 		deadline := time.Now().Add(time.Second)
 		b.cfg.Admit = func(int) bool { return false }
 		b.cfg.Expired = func(int) bool { return time.Now().After(deadline) }
-		start(t, b)
+		startBatcher(t, b)
 		if _, err := b.Submit(1); !errors.Is(err, ErrExpired) {
 			t.Errorf("got %v, want %v", err, ErrExpired)
 		}

@@ -45,9 +45,9 @@ func toCap(c notifier.Cap) caps.Cap {
 // unitID returns the ID under which the frequency caps count this send. The ID changes only after
 // an attempt that may have reached the recipient, so retrying an unsent message does not count
 // twice.
-func (u *CapUnits) name() string { return u.lease.CapUnit(u.lease.Maybe + 1) }
+func (u *CapUnits) unitID() string { return u.lease.CapUnit(u.lease.Maybe + 1) }
 
-func (u *CapUnits) holder() string { return u.lease.ID.String() }
+func (u *CapUnits) holderID() string { return u.lease.ID.String() }
 
 // Spend counts the attempt against all of its frequency caps, provided that every cap has room.
 // It returns an error if the store is unavailable or the counts are being rebuilt.
@@ -66,9 +66,9 @@ func (u *CapUnits) Spend(ctx context.Context) (caps.Decision, error) {
 		// This message may already be counted because of an earlier attempt that sent nothing. A
 		// rebuild of the caps adds such entries without checking the limit, so remove the entry
 		// to force a new check.
-		c.recordResult(c.caps.Refund(ctx, u.name(), u.holder(), u.caps))
+		c.recordResult(c.caps.Refund(ctx, u.unitID(), u.holderID(), u.caps))
 	}
-	decision, err := c.caps.Spend(ctx, u.name(), u.holder(), u.caps)
+	decision, err := c.caps.Spend(ctx, u.unitID(), u.holderID(), u.caps)
 	c.recordResult(err)
 	return decision, err
 }
@@ -98,7 +98,7 @@ func (u *CapUnits) forceCount(ctx context.Context) {
 	defer cancel()
 	now := time.Now()
 	for _, c := range u.caps {
-		err := u.client.caps.Fill(ctx, c, u.name(), u.holder(), now)
+		err := u.client.caps.Fill(ctx, c, u.unitID(), u.holderID(), now)
 		if u.client.recordBestEffort("failed to update frequency caps", u.lease.ID, err); err != nil {
 			return // the rebuild after the outage counts the units
 		}
@@ -123,5 +123,5 @@ func (u *CapUnits) Refund(ctx context.Context, claim *Claim) {
 	}
 	// If the refund fails, the units stay spent until the cap's window has passed. The
 	// recipient may then get fewer messages than allowed, but never more.
-	c.recordBestEffort("failed to refund frequency caps", u.lease.ID, c.caps.Refund(ctx, u.name(), u.holder(), u.caps))
+	c.recordBestEffort("failed to refund frequency caps", u.lease.ID, c.caps.Refund(ctx, u.unitID(), u.holderID(), u.caps))
 }

@@ -94,10 +94,10 @@ func (c *Claim) ReleaseLater() {
 func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
 	// Write the route's first. If the process crashes in between, the claim still blocks this hop.
 	c.WriteRouteTombstone(ctx, o, ttl)
-	c.settle(ctx, c.id, o, ttl)
+	c.settleClaim(ctx, c.id, o, ttl)
 }
 
-func (c *Claim) settle(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
+func (c *Claim) settleClaim(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
 	err := c.client.claims.Settle(ctx, id, o.String(), ttl)

@@ -143,7 +143,7 @@ func TestRewindDetector(t *testing.T) {
 		return nil
 	}}
 	for _, marker.commit = range []string{"1", "5", "2", "3"} {
-		enginetest.Must(t, d.check(t.Context()))
+		enginetest.Must(t, d.checkForRewind(t.Context()))
 	}
 	if !slices.Equal(calls, []bool{true, false}) || server.mark != "5" {
 		t.Errorf("got calls %v and stored mark %s, want [true false] and 5", calls, server.mark)

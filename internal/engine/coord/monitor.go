@@ -116,7 +116,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 			return fmt.Errorf("check whether the ledger is empty: %w", err)
 		}
 	}
-	m.inspect(ctx)
+	m.inspectServer(ctx)
 	if m.rebuildDone != nil {
 		// Deliveries with a frequency cap may be postponed while the counts are being rebuilt.
 		// Most rebuilds are quick, so wait briefly for this one before sending starts.
@@ -128,7 +128,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 		case <-timeout.C:
 		}
 	}
-	return m.rewind.check(ctx)
+	return m.rewind.checkForRewind(ctx)
 }
 
 // Run inspects the server every second until ctx is done.
@@ -150,15 +150,15 @@ func (m *Monitor) Run(ctx context.Context) {
 			}
 			return
 		}
-		m.inspect(ctx)
-		if err := m.rewind.check(ctx); err != nil && ctx.Err() == nil {
+		m.inspectServer(ctx)
+		if err := m.rewind.checkForRewind(ctx); err != nil && ctx.Err() == nil {
 			m.log.Error("failed to check the ledger for lost commits", "err", err)
 		}
 	}
 }
 
-// inspect checks the server once and starts a cap rebuild if one is needed.
-func (m *Monitor) inspect(runCtx context.Context) {
+// inspectServer checks the server once and starts a cap rebuild if one is needed.
+func (m *Monitor) inspectServer(runCtx context.Context) {
 	ctx, cancel := context.WithTimeout(runCtx, inspectTimeout)
 	defer cancel()
 	defer m.updateRejections()

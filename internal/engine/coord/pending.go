@@ -55,8 +55,8 @@ func (p *pendingWrites) find(id claims.Claim) (pendingWrite, bool) {
 	return w, ok
 }
 
-// unexpired drops expired writes and returns the claims of the writes that remain.
-func (p *pendingWrites) unexpired() []claims.Claim {
+// pruneAndListClaims drops expired writes and returns the claims of the writes that remain.
+func (p *pendingWrites) pruneAndListClaims() []claims.Claim {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -106,7 +106,7 @@ func (c *Client) Run(ctx context.Context) {
 		case <-ctx.Done():
 			done = true
 		}
-		for _, id := range c.pending.unexpired() {
+		for _, id := range c.pending.pruneAndListClaims() {
 			c.retryWrite(context.WithoutCancel(ctx), id)
 			if c.down.Load() {
 				break

@@ -39,7 +39,7 @@ func (c *Claim) FindOtherHop(ctx context.Context) (*claims.Answer, error) {
 // delivery is in a claim_first route. A failure is retried in the background.
 func (c *Claim) WriteRouteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
 	if c.route.Key != "" {
-		c.settle(ctx, c.route, o, ttl)
+		c.settleClaim(ctx, c.route, o, ttl)
 	}
 }
 

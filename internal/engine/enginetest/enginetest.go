@@ -84,13 +84,13 @@ func Must(t *testing.T, err error) {
 // Accept stores a notification with one pending send_first delivery.
 func (f *Fixture) Accept(key string) notifier.DeliveryID {
 	f.t.Helper()
-	return notifier.DeliveryID{Notification: f.accept(key, notifier.FirstLease{}).ID}
+	return notifier.DeliveryID{Notification: f.storeNotification(key, notifier.FirstLease{}).ID}
 }
 
 // Lease stores a notification with one send_first delivery and leases the delivery to Owner.
 func (f *Fixture) Lease(key string) *notifier.Leased {
 	f.t.Helper()
-	return &f.accept(key, notifier.FirstLease{Owner: Owner, Count: 1}).Leased[0]
+	return &f.storeNotification(key, notifier.FirstLease{Owner: Owner, Count: 1}).Leased[0]
 }
 
 // Unknown stores a notification with one delivery and ends the delivery with an unknown outcome.
@@ -113,7 +113,7 @@ func (f *Fixture) State(id notifier.DeliveryID) *notifier.DeliveryState {
 	return state
 }
 
-func (f *Fixture) accept(key string, lease notifier.FirstLease) notifier.Stored {
+func (f *Fixture) storeNotification(key string, lease notifier.FirstLease) notifier.Stored {
 	f.t.Helper()
 	stored, err := f.Ledger.Accept(f.t.Context(), []notifier.Intent{{
 		Tenant: Tenant, Key: key, Type: Type, Recipient: "u_1", Order: notifier.OrderSendFirst,

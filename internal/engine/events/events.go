@@ -91,7 +91,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 	var logged time.Time
 	for ctx.Err() == nil {
-		more, err := store.Query(ctx, s.step)
+		more, err := store.Query(ctx, s.runJobs)
 		if err != nil && ctx.Err() == nil {
 			s.metrics.publishFailures.Inc()
 			if time.Since(logged) > time.Minute {
@@ -109,13 +109,13 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // runJobs does one batch of publishing and maintenance, and reports whether more work is waiting.
-func (s *Service) step(ctx context.Context) (more bool, err error) {
+func (s *Service) runJobs(ctx context.Context) (more bool, err error) {
 	status, err := s.refreshStatus(ctx)
 	if err != nil {
 		return false, err
 	}
 	if time.Now().After(s.nextMaintenance) {
-		if more, err = s.maintain(ctx); !more {
+		if more, err = s.maintainFeeds(ctx); !more {
 			s.nextMaintenance = time.Now().Add(maintenanceInterval)
 		}
 		if err != nil {
@@ -129,8 +129,8 @@ func (s *Service) step(ctx context.Context) (more bool, err error) {
 	return more, s.checkCapturing()
 }
 
-// maintain keeps the feeds registered and trims one batch of events.
-func (s *Service) maintain(ctx context.Context) (more bool, err error) {
+// maintainFeeds keeps the feeds registered and trims one batch of events.
+func (s *Service) maintainFeeds(ctx context.Context) (more bool, err error) {
 	if err := s.ledger.RegisterFeeds(ctx, s.tenants); err != nil {
 		return false, err
 	}

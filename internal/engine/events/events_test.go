@@ -17,38 +17,38 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-func check(t *testing.T, err error) {
+func mustSucceed(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// withOneEvent returns a service whose tenant "shop" has one published event.
-func withOneEvent(t *testing.T, dir string, hook Webhook) (*Service, *ledgertest.Clock) {
+// newServiceWithEvent returns a service whose tenant "shop" has one published event.
+func newServiceWithEvent(t *testing.T, dir string, hook Webhook) (*Service, *ledgertest.Clock) {
 	t.Helper()
 	ctx, clock := t.Context(), ledgertest.NewClock()
 	l, err := sqlite.Open(ctx, filepath.Join(dir, "notifier.db"), sqlite.WithClock(clock.Now))
-	check(t, err)
-	t.Cleanup(func() { check(t, l.Close()) })
+	mustSucceed(t, err)
+	t.Cleanup(func() { mustSucceed(t, l.Close()) })
 	hook.Secret = "whsec_" + strings.Repeat("a", 32)
 	s, err := Open(ctx, Config{Ledger: l, Tenants: map[string]Webhook{"shop": hook}, Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	mustSucceed(t, err)
 	stored, err := l.Accept(ctx, []notifier.Intent{{Tenant: "shop", Key: "k", Type: "note", Order: notifier.OrderSendFirst, KeepFor: time.Hour,
 		Deliveries: []notifier.Delivery{{Lane: notifier.Lane{Channel: notifier.ChannelSMS, Account: "main", Priority: notifier.PriorityNormal}}}}})
-	check(t, err)
+	mustSucceed(t, err)
 	_, err = l.Cancel(ctx, "shop", []notifier.DeliveryID{{Notification: stored[0].ID}}, notifier.ReasonCaller)
-	check(t, err)
-	_, err = s.step(ctx)
-	check(t, err)
+	mustSucceed(t, err)
+	_, err = s.runJobs(ctx)
+	mustSucceed(t, err)
 	return s, clock
 }
 
 func pushOnce(t *testing.T, s *Service) Status {
 	t.Helper()
-	check(t, s.pushers["shop"].pushNext(t.Context()))
+	mustSucceed(t, s.pushers["shop"].pushNext(t.Context()))
 	status, err := s.Status(t.Context(), "shop")
-	check(t, err)
+	mustSucceed(t, err)
 	return status
 }
 
@@ -56,7 +56,7 @@ func TestPush_BlocksPrivateAddresses(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewTLSServer(http.NotFoundHandler())
 	defer receiver.Close()
-	s, _ := withOneEvent(t, t.TempDir(), Webhook{URL: receiver.URL + "/token"})
+	s, _ := newServiceWithEvent(t, t.TempDir(), Webhook{URL: receiver.URL + "/token"})
 	if got := pushOnce(t, s); got.Pending != 1 || !strings.HasPrefix(got.LastError, "forbidden_address") || strings.Contains(got.LastError, "/token") {
 		t.Errorf("got %+v, want a pending event and forbidden_address without the URL", got)
 	}
@@ -67,7 +67,7 @@ func TestPush_RetriesUntil2xx(t *testing.T) {
 	statuses := make(chan int, 1)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(<-statuses) }))
 	defer receiver.Close()
-	s, clock := withOneEvent(t, t.TempDir(), Webhook{URL: receiver.URL, AllowPrivate: true})
+	s, clock := newServiceWithEvent(t, t.TempDir(), Webhook{URL: receiver.URL, AllowPrivate: true})
 	for i, status := range []int{302, 400, 410, 413, 429, 500} {
 		statuses <- status
 		if got := pushOnce(t, s); got.Pending != 1 || got.Failures != i+1 {
@@ -95,11 +95,11 @@ func TestRetryDelay(t *testing.T) {
 
 func TestStep_TrimsOldEvents(t *testing.T) {
 	t.Parallel()
-	s, clock := withOneEvent(t, t.TempDir(), Webhook{})
+	s, clock := newServiceWithEvent(t, t.TempDir(), Webhook{})
 	clock.Add(feed.Retention + time.Second)
 	s.nextMaintenance = time.Time{}
-	_, err := s.step(t.Context())
-	check(t, err)
+	_, err := s.runJobs(t.Context())
+	mustSucceed(t, err)
 	if _, err := s.Events(t.Context(), "shop", feed.Position{}.String(), 1); store.ErrorCode(err) != notifier.CodeCursorExpired {
 		t.Errorf("got %v, want cursor_expired", err)
 	}
@@ -108,7 +108,7 @@ func TestStep_TrimsOldEvents(t *testing.T) {
 func TestService_WithoutTenantsNeverUsesTheLedger(t *testing.T) {
 	t.Parallel()
 	s, err := Open(t.Context(), Config{})
-	check(t, err)
+	mustSucceed(t, err)
 	s.Run(t.Context())
 	if _, err := s.Events(t.Context(), "shop", "", 1); store.ErrorCode(err) != notifier.CodeNotFound {
 		t.Errorf("got %v, want not_found", err)
@@ -118,16 +118,16 @@ func TestService_WithoutTenantsNeverUsesTheLedger(t *testing.T) {
 func TestEvents_OutliveTheirNotification(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, _ := withOneEvent(t, dir, Webhook{})
+	s, _ := newServiceWithEvent(t, dir, Webhook{})
 	db, err := sql.Open("sqlite", filepath.Join(dir, "notifier.db"))
-	check(t, err)
+	mustSucceed(t, err)
 	defer db.Close()
 	for _, change := range []string{
 		`UPDATE event SET reason = 'invalid_address'; UPDATE notification SET key = '', recipient = ''; UPDATE delivery SET address = ''`,
 		`DELETE FROM notification; DELETE FROM delivery; DELETE FROM outcome`,
 	} {
 		_, err := db.ExecContext(t.Context(), change)
-		check(t, err)
+		mustSucceed(t, err)
 		page, err := s.Events(t.Context(), "shop", "", 1)
 		if err != nil || len(page.Events) != 1 || page.Events[0].Key != "" || page.Events[0].Type != "note" {
 			t.Errorf("after %s: got %+v, %v; want the event without its key", change, page, err)

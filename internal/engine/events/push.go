@@ -121,7 +121,7 @@ func (p *pusher) pushNext(ctx context.Context) error {
 		return err
 	}
 	// Crash from here on: the lease expires, and the same events are posted with the same ID.
-	result, err := p.post(ctx, push)
+	result, err := p.postEvents(ctx, push)
 	if err != nil {
 		return err
 	}
@@ -147,8 +147,8 @@ func retryDelay(earlierFailures int, retryAfter time.Duration) time.Duration {
 	return max(min(firstRetry<<min(earlierFailures, 10), maxRetry), min(retryAfter, maxRetryAfter))
 }
 
-// post reads and sends the leased events.
-func (p *pusher) post(ctx context.Context, push *feed.Push) (channels.Result, error) {
+// postEvents reads and sends the leased events.
+func (p *pusher) postEvents(ctx context.Context, push *feed.Push) (channels.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 	var renewing sync.WaitGroup
 	renewing.Go(func() { p.renewLease(ctx, push) })

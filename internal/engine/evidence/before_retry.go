@@ -29,7 +29,7 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 		return found
 	}
 	s.log.Info("provider lookup before retry found no message", "delivery", l.ID.String(), "found", false, "err", stats.RedactError(err, l.Address))
-	if err == nil && found.AskAgain > 0 && s.retryMisses.record(l, time.Now()) {
+	if err == nil && found.AskAgain > 0 && s.retryMisses.recordMiss(l, time.Now()) {
 		return found
 	}
 	return channels.Found{}
@@ -52,9 +52,9 @@ type miss struct {
 	at       time.Time
 }
 
-// record records a "not found" response and reports whether it is the first since the
+// recordMiss records a "not found" response and reports whether it is the first since the
 // delivery's latest unknown outcome.
-func (r *retryMisses) record(l *notifier.Leased, now time.Time) (first bool) {
+func (r *retryMisses) recordMiss(l *notifier.Leased, now time.Time) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	expired := func(m miss) bool { return now.Sub(m.at) > retryMissTTL }

@@ -112,7 +112,7 @@ func TestIsAbout(t *testing.T) {
 		"": true, "Ann@xn--bcher-kva.example": true, addressDigest("ANN@bücher.example"): true,
 		"archive@example.org": false, addressDigest("archive@example.org"): false,
 	} {
-		if got := isAbout(&notifier.Receipt{Address: reported}, address); got != want {
+		if got := matchesAddress(&notifier.Receipt{Address: reported}, address); got != want {
 			t.Errorf("%q: got %t, want %t", reported, got, want)
 		}
 	}

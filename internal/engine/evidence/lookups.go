@@ -67,7 +67,7 @@ func (s *Lookups) Run(ctx context.Context) {
 	if !supported {
 		return
 	}
-	progress := scan{misses: map[notifier.DeliveryID]int{}, seen: map[notifier.DeliveryID]bool{}}
+	progress := lookupScan{misses: map[notifier.DeliveryID]int{}, seen: map[notifier.DeliveryID]bool{}}
 	tick := time.NewTicker(s.schedule.Interval)
 	defer tick.Stop()
 	for {
@@ -82,10 +82,10 @@ func (s *Lookups) Run(ctx context.Context) {
 	}
 }
 
-// scan tracks progress through the list of unknown deliveries that need a provider lookup. The
+// lookupScan tracks progress through the list of unknown deliveries that need a provider lookup. The
 // scan moves on even if lookups fail, so that one unavailable provider does not hold up the
 // others.
-type scan struct {
+type lookupScan struct {
 	// cursor is where the scan continues: the time at which the last listed delivery ended. It is
 	// zero at the start of a scan.
 	cursor time.Time
@@ -96,7 +96,7 @@ type scan struct {
 	seen map[notifier.DeliveryID]bool
 }
 
-func (s *Lookups) lookUpBatch(ctx context.Context, progress *scan) error {
+func (s *Lookups) lookUpBatch(ctx context.Context, progress *lookupScan) error {
 	batch, err := store.Query(ctx, func(ctx context.Context) ([]notifier.Unsettled, error) {
 		return s.ledger.Unsettled(ctx, clock.Later(progress.cursor, s.ledger.Clock.Now().Add(-maxLookupAge)), lookupBatch)
 	})

@@ -103,7 +103,7 @@ func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) e
 	case 0:
 		return nil
 	case 1:
-		return s.save(ctx, &receipts[0])
+		return s.saveReceipt(ctx, &receipts[0])
 	}
 	var errs [batchWorkers]error
 	var wg sync.WaitGroup
@@ -112,7 +112,7 @@ func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) e
 		wg.Go(func() {
 			for i := 0; i < len(receipts) && errs[worker] == nil; i++ {
 				if maphash.Comparable(seed, receipts[i].Delivery)%batchWorkers == worker {
-					errs[worker] = s.save(ctx, &receipts[i])
+					errs[worker] = s.saveReceipt(ctx, &receipts[i])
 				}
 			}
 		})
@@ -121,8 +121,8 @@ func (s *Receipts) saveBatch(ctx context.Context, receipts []notifier.Receipt) e
 	return cmp.Or(errs[:]...)
 }
 
-// save stores one receipt. If its delivery is not found, the receipt is kept for Run to match later.
-func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
+// saveReceipt stores one receipt. If its delivery is not found, the receipt is kept for Run to match later.
+func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	began := time.Now()
 	ctx, cancelRead := context.WithTimeout(ctx, store.Timeout)
 	defer cancelRead()
@@ -142,7 +142,7 @@ func (s *Receipts) save(ctx context.Context, r *notifier.Receipt) error {
 		// One account's signature does not authorize changes to another account's deliveries.
 		s.log.Warn("receipt ignored: the delivery belongs to another account", "delivery", d.ID.String(), "channel", string(r.Channel), "account", r.Account)
 		return nil
-	case !isAbout(r, d.Address.Value):
+	case !matchesAddress(r, d.Address.Value):
 		s.log.Info("receipt ignored: it is about another address", "delivery", d.ID.String(), "state", string(r.State))
 		return nil
 	}
@@ -191,10 +191,10 @@ func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.Delivery
 	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
 }
 
-// isAbout reports whether r may be about a delivery's address. A copy of an email carries the
+// matchesAddress reports whether r may be about a delivery's address. A copy of an email carries the
 // same delivery ID, for example to an archive or to a list's members. Addresses that are
 // missing from r or were erased cannot be compared.
-func isAbout(r *notifier.Receipt, address string) bool {
+func matchesAddress(r *notifier.Receipt, address string) bool {
 	return r.Address == "" || address == "" || notifier.Folded(r.Address) == notifier.Folded(address) || r.Address == addressDigest(address)
 }
 
@@ -284,7 +284,7 @@ func (s *Receipts) retryUnmatched(ctx context.Context) error {
 	}
 	s.stats.ReceiptsUnmatched.Add(float64(discarded))
 	for i := range matched {
-		if err := s.save(ctx, &matched[i]); err != nil {
+		if err := s.saveReceipt(ctx, &matched[i]); err != nil {
 			return err
 		}
 		writeCtx, cancel := store.WriteContext()

@@ -46,7 +46,7 @@ func (s *Receipts) saveUntagged(ctx context.Context, receipts []notifier.Receipt
 			}
 			if !found {
 				s.logUnmatched(ctx, r)
-			} else if err := s.save(ctx, r); err != nil {
+			} else if err := s.saveReceipt(ctx, r); err != nil {
 				return err
 			}
 		}

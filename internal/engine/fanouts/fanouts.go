@@ -57,7 +57,7 @@ func (s *Service) Validate(member *notifier.Request) error {
 // hasValidMember returns true. Otherwise it returns nil, which leaves the key free for a
 // corrected request.
 func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMember func() bool) (*fanout.Fanout, error) {
-	in, err := request.Repeat(shared)
+	in, err := request.ReplayIntent(shared)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 	f, err := s.Find(ctx, shared.Tenant, id)
 	if f == nil && err == nil {
 		f = &fanout.Fanout{ID: id, Tenant: shared.Tenant, Key: shared.Key, Type: shared.Type, Fingerprint: in.Fingerprint[:]}
-		f, err = s.create(ctx, f, hasValidMember)
+		f, err = s.createFanout(ctx, f, hasValidMember)
 	}
 	switch {
 	case f == nil:
@@ -74,14 +74,14 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 		return nil, keyError(notifier.CodeKeyReused, f, "has a different type or different shared data")
 	case !f.CancelledAt.IsZero():
 		return nil, keyError(notifier.CodeStateConflict, f, "was cancelled")
-	case s.closed(f):
+	case s.isClosed(f):
 		return nil, keyError(notifier.CodeStateConflict, f, "closed at "+f.ClosesAt.Format(time.RFC3339))
 	}
 	return f, nil
 }
 
-// create returns the stored fan-out, which differs from f if a concurrent call came first.
-func (s *Service) create(ctx context.Context, f *fanout.Fanout, hasValidMember func() bool) (*fanout.Fanout, error) {
+// createFanout returns the stored fan-out, which differs from f if a concurrent call came first.
+func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, hasValidMember func() bool) (*fanout.Fanout, error) {
 	policies := s.rules().Policies
 	p := policies.Policy(f.Type)
 	if p == nil {
@@ -102,7 +102,7 @@ func (s *Service) create(ctx context.Context, f *fanout.Fanout, hasValidMember f
 	return stored, err
 }
 
-func (s *Service) closed(f *fanout.Fanout) bool { return !s.ledger.Clock.Now().Before(f.ClosesAt) }
+func (s *Service) isClosed(f *fanout.Fanout) bool { return !s.ledger.Clock.Now().Before(f.ClosesAt) }
 
 func keyError(code notifier.Code, f *fanout.Fanout, problem string) error {
 	return &notifier.Error{Code: code, Field: "key",

@@ -22,7 +22,7 @@ func TestClosedFanout(t *testing.T) {
 	}
 	defer l.Close()
 	shared := &notifier.Request{Tenant: "shop", Key: "k", Type: "digest"}
-	in, err := request.Repeat(shared)
+	in, err := request.ReplayIntent(shared)
 	if err != nil {
 		t.Fatal(err)
 	}

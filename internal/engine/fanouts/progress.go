@@ -38,7 +38,7 @@ type count struct {
 // Progress counts a fan-out's members, or returns nil if it has closed. The result is
 // shared and must not be modified.
 func (s *Service) Progress(ctx context.Context, f *fanout.Fanout) (*fanout.Progress, error) {
-	if s.closed(f) {
+	if s.isClosed(f) {
 		return nil, nil
 	}
 	c := s.startCount(f.Tenant, f.ID)

@@ -60,7 +60,7 @@ func (c *Cache) Open(ctx context.Context, id notifier.ID) (files []notifier.Atta
 	e.users++
 	c.mu.Unlock()
 	if !found {
-		e.err = c.load(ctx, id, e)
+		e.err = c.loadFiles(ctx, id, e)
 		close(e.loaded)
 	}
 	<-e.loaded // the first caller's context limits the wait
@@ -72,7 +72,7 @@ func (c *Cache) Open(ctx context.Context, id notifier.ID) (files []notifier.Atta
 
 // loadFiles reads a notification's files into e. It reserves the largest possible size until the
 // actual size is known.
-func (c *Cache) load(ctx context.Context, id notifier.ID, e *entry) (err error) {
+func (c *Cache) loadFiles(ctx context.Context, id notifier.ID, e *entry) (err error) {
 	if c.ledger == nil {
 		return errors.New("this ledger does not support attachments")
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/notifier/notifier"
 )
 
-type ledger struct {
+type fakeLoader struct {
 	files []notifier.Attachment
 	err   error
 	loads int
 }
 
-func (l *ledger) Attachments(context.Context, notifier.ID) ([]notifier.Attachment, error) {
+func (l *fakeLoader) Attachments(context.Context, notifier.ID) ([]notifier.Attachment, error) {
 	l.loads++
 	return l.files, l.err
 }
@@ -23,7 +23,7 @@ func (l *ledger) Attachments(context.Context, notifier.ID) ([]notifier.Attachmen
 func TestCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const fit = capacity / notifier.MaxAttachmentBytes
-		l := &ledger{err: errors.New("unavailable")}
+		l := &fakeLoader{err: errors.New("unavailable")}
 		c := New(l)
 		open := func(id byte, want error) {
 			t.Helper()
@@ -32,7 +32,7 @@ func TestCache(t *testing.T) {
 			}
 		}
 		open(0, l.err) // a failed load is not cached and releases its capacity
-		*l = ledger{files: []notifier.Attachment{{Content: make([]byte, notifier.MaxAttachmentBytes)}}}
+		*l = fakeLoader{files: []notifier.Attachment{{Content: make([]byte, notifier.MaxAttachmentBytes)}}}
 		for id := range byte(fit) {
 			open(id, nil)
 		}

@@ -62,7 +62,7 @@ func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, gau
 // identical pause is active, Pause returns that one.
 func (m *Manager) Pause(p notifier.Pause) (notifier.Pause, error) {
 	p.Cause = cmp.Or(p.Cause, notifier.PauseOperator)
-	if err := m.validate(&p); err != nil {
+	if err := m.validatePause(&p); err != nil {
 		return notifier.Pause{}, err
 	}
 	m.mu.Lock()
@@ -73,7 +73,7 @@ func (m *Manager) Pause(p notifier.Pause) (notifier.Pause, error) {
 	if err != nil {
 		return notifier.Pause{}, store.WriteError(err)
 	}
-	m.setActive(append(without(m.Active(), created.ID), created))
+	m.setActive(append(withoutPause(m.Active(), created.ID), created))
 	m.log.Info("paused", "pause", created)
 	return created, nil
 }
@@ -107,7 +107,7 @@ func (m *Manager) Resume(id, by, why string) (notifier.Pause, error) {
 	if err != nil {
 		return notifier.Pause{}, store.WriteError(err)
 	}
-	m.setActive(without(m.Active(), id))
+	m.setActive(withoutPause(m.Active(), id))
 	if changed {
 		m.log.Info("resumed", "pause", p, "by", by, "why", why)
 	}
@@ -124,13 +124,13 @@ func (m *Manager) ListEnded(ctx context.Context, since time.Time) ([]notifier.Pa
 	return store.Read(ctx, func(ctx context.Context) ([]notifier.Pause, error) { return m.ledger.PausesEnded(ctx, since) })
 }
 
-func without(list []notifier.Pause, id string) []notifier.Pause {
+func withoutPause(list []notifier.Pause, id string) []notifier.Pause {
 	return slices.DeleteFunc(slices.Clone(list), func(p notifier.Pause) bool { return p.ID == id })
 }
 
-// validate checks a pause against the configuration, so that a typo is reported instead
+// validatePause checks a pause against the configuration, so that a typo is reported instead
 // of creating a pause that matches nothing.
-func (m *Manager) validate(p *notifier.Pause) error {
+func (m *Manager) validatePause(p *notifier.Pause) error {
 	invalid := func(field, format string, args ...any) error {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: fmt.Sprintf(format, args...)}
 	}

@@ -61,7 +61,7 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.refreshed) > backlogCacheTTL {
-		c.refresh()
+		c.refreshCounts()
 	}
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
@@ -87,7 +87,7 @@ func (c *backlogCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func (c *backlogCollector) refresh() {
+func (c *backlogCollector) refreshCounts() {
 	ctx, cancel := context.WithTimeout(context.Background(), backlogTimeout)
 	defer cancel()
 	c.refreshed = time.Now()

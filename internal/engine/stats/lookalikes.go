@@ -47,9 +47,9 @@ func newLookalikes(capacity int) *lookalikes {
 	return &lookalikes{epoch: time.Now(), seed: maphash.MakeSeed(), capacity: capacity, current: map[uint64]firstSeen{}}
 }
 
-// observe reports whether the same content was requested with a different idempotency key
+// observeRequest reports whether the same content was requested with a different idempotency key
 // during the last hour. It remembers content that it has not seen in that time.
-func (l *lookalikes) observe(in *notifier.Intent) bool {
+func (l *lookalikes) observeRequest(in *notifier.Intent) bool {
 	const window = uint32(lookalikeWindow / time.Second)
 	content := maphash.String(l.seed, in.Tenant) ^ binary.LittleEndian.Uint64(in.Fingerprint[:]) // Fingerprint is already a hash
 	key := uint32(maphash.String(l.seed, in.Key))

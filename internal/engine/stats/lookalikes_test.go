@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func intent(tenant, key string, content byte) *notifier.Intent {
+func newIntent(tenant, key string, content byte) *notifier.Intent {
 	return &notifier.Intent{Tenant: tenant, Key: key, Fingerprint: [32]byte{content}}
 }
 
@@ -22,18 +22,18 @@ func TestLookalikes(t *testing.T) {
 			in    *notifier.Intent
 			want  bool
 		}{
-			{"the first", 0, intent("a", "1", 1), false},
-			{"the same key again", time.Minute, intent("a", "1", 1), false},
-			{"another key", 0, intent("a", "2", 1), true},
-			{"that key again", 0, intent("a", "2", 1), true},
-			{"something else", 0, intent("a", "3", 2), false},
-			{"of another tenant", 0, intent("b", "4", 1), false},
-			{"just within the hour", 58 * time.Minute, intent("a", "5", 1), true},
-			{"an hour after the first", time.Minute, intent("a", "6", 1), false},
-			{"which is the first from now on", 59 * time.Minute, intent("a", "7", 1), true},
+			{"the first", 0, newIntent("a", "1", 1), false},
+			{"the same key again", time.Minute, newIntent("a", "1", 1), false},
+			{"another key", 0, newIntent("a", "2", 1), true},
+			{"that key again", 0, newIntent("a", "2", 1), true},
+			{"something else", 0, newIntent("a", "3", 2), false},
+			{"of another tenant", 0, newIntent("b", "4", 1), false},
+			{"just within the hour", 58 * time.Minute, newIntent("a", "5", 1), true},
+			{"an hour after the first", time.Minute, newIntent("a", "6", 1), false},
+			{"which is the first from now on", 59 * time.Minute, newIntent("a", "7", 1), true},
 		} {
 			time.Sleep(step.after)
-			if got := l.observe(step.in); got != step.want {
+			if got := l.observeRequest(step.in); got != step.want {
 				t.Errorf("%s: got %v, want %v", step.name, got, step.want)
 			}
 		}
@@ -46,11 +46,11 @@ func TestLookalikes_Bounded(t *testing.T) {
 	const capacity = 10
 	l := newLookalikes(capacity)
 	for content := range byte(200) {
-		l.observe(intent("a", "1", content))
+		l.observeRequest(newIntent("a", "1", content))
 		if kept := len(l.current) + len(l.previous); kept > 2*capacity {
 			t.Fatalf("%d are kept after %d requests, want at most %d", kept, content+1, 2*capacity)
 		}
-		if content >= capacity && !l.observe(intent("a", "2", content-capacity+1)) {
+		if content >= capacity && !l.observeRequest(newIntent("a", "2", content-capacity+1)) {
 			t.Fatalf("the %dth request from the end is forgotten", capacity)
 		}
 	}

@@ -51,19 +51,19 @@ type Metrics struct {
 // collectors creates metrics and remembers them for registration.
 type collectors []prometheus.Collector
 
-func (all *collectors) counter(name, help string, labels ...string) *prometheus.CounterVec {
+func (all *collectors) newCounter(name, help string, labels ...string) *prometheus.CounterVec {
 	c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "notifier_" + name, Help: help}, labels)
 	*all = append(*all, c)
 	return c
 }
 
-func (all *collectors) gauge(name, help string, labels ...string) *prometheus.GaugeVec {
+func (all *collectors) newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "notifier_" + name, Help: help}, labels)
 	*all = append(*all, g)
 	return g
 }
 
-func (all *collectors) histogram(name, help string, buckets []float64, labels ...string) *prometheus.HistogramVec {
+func (all *collectors) newHistogram(name, help string, buckets []float64, labels ...string) *prometheus.HistogramVec {
 	h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "notifier_" + name, Help: help, Buckets: buckets}, labels)
 	*all = append(*all, h)
 	return h
@@ -75,25 +75,25 @@ func newMetrics() *Metrics {
 	// The age buckets extend beyond the longest deduplication window.
 	ages := []float64{1, 10, 60, 600, 3600, 6 * 3600, 86400, 3 * 86400, 7 * 86400, 14 * 86400, 31 * 86400}
 	m := &Metrics{
-		accepted:          all.counter("accepted_total", "Notifications accepted.", "type"),
-		repeats:           all.counter("repeats_total", "Duplicate requests, attempts and receipts that were detected and stopped.", "hop", "type"),
-		Mismatches:        all.counter("fingerprint_mismatches_total", "Requests rejected because their idempotency key was already used for different content.", "type"),
-		lookalikeRequests: all.counter("lookalikes_total", "Requests with the same content as a request in the last hour but a different idempotency key.", "type"),
-		attempts:          all.counter("attempts_total", "Provider calls.", "channel", "account", "outcome", "reason"),
-		finished:          all.counter("finished_total", "Deliveries that reached a final state. A delivery is counted again if a receipt changes its state.", "type", "channel", "state", "reason"),
-		possibleRepeats:   all.counter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
-		LeasesLapsed:      all.counter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
-		LateOutcomes:      all.counter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),
-		CapsDenied:        all.counter("caps_denied_total", "Deliveries suppressed or deferred by a frequency cap.", "cap"),
-		CapsUncounted:     all.counter("caps_uncounted_total", "Attempts made while their frequency cap could not be checked.", "cap"),
-		BudgetExhausted:   all.counter("retry_budget_exhausted_total", "Retries postponed because the retry budget was exhausted.", "channel", "account"),
-		AssertionsFailed:  all.counter("assertions_failed_total", "Violations of internal invariants. Any value above 0 indicates a bug.", "assertion"),
-		ReceiptsUnmatched: all.counter("receipts_unmatched_total", "Receipts discarded because no matching delivery was found within 72 hours.").WithLabelValues(),
-		Pauses:            all.gauge("pauses", "Active pauses.", "cause"),
-		effects:           all.gauge("reconciled_deliveries", "Deliveries finished since this process started, by the number of requests that may have reached the recipient.", "type", "order", "effects"),
-		repeatAge:         all.histogram("repeat_age_seconds", "Time between an original request, attempt or receipt and its duplicate.", ages, "hop"),
-		acceptToSend:      all.histogram("accept_to_send_seconds", "Time from acceptance, or from send_at, until the first byte is sent to the provider.", latencies, "type"),
-		sendSeconds:       all.histogram("send_seconds", "Duration of provider calls.", latencies, "channel", "account"),
+		accepted:          all.newCounter("accepted_total", "Notifications accepted.", "type"),
+		repeats:           all.newCounter("repeats_total", "Duplicate requests, attempts and receipts that were detected and stopped.", "hop", "type"),
+		Mismatches:        all.newCounter("fingerprint_mismatches_total", "Requests rejected because their idempotency key was already used for different content.", "type"),
+		lookalikeRequests: all.newCounter("lookalikes_total", "Requests with the same content as a request in the last hour but a different idempotency key.", "type"),
+		attempts:          all.newCounter("attempts_total", "Provider calls.", "channel", "account", "outcome", "reason"),
+		finished:          all.newCounter("finished_total", "Deliveries that reached a final state. A delivery is counted again if a receipt changes its state.", "type", "channel", "state", "reason"),
+		possibleRepeats:   all.newCounter("possible_repeats_total", "Retries that may cause a duplicate because an earlier attempt may have reached the recipient.", "type", "channel", "cause"),
+		LeasesLapsed:      all.newCounter("leases_lapsed_total", "Leases and permits that expired before their worker reported an outcome.", "type", "order"),
+		LateOutcomes:      all.newCounter("late_outcomes_total", "Outcomes reported by a worker that had already lost its lease.", "channel"),
+		CapsDenied:        all.newCounter("caps_denied_total", "Deliveries suppressed or deferred by a frequency cap.", "cap"),
+		CapsUncounted:     all.newCounter("caps_uncounted_total", "Attempts made while their frequency cap could not be checked.", "cap"),
+		BudgetExhausted:   all.newCounter("retry_budget_exhausted_total", "Retries postponed because the retry budget was exhausted.", "channel", "account"),
+		AssertionsFailed:  all.newCounter("assertions_failed_total", "Violations of internal invariants. Any value above 0 indicates a bug.", "assertion"),
+		ReceiptsUnmatched: all.newCounter("receipts_unmatched_total", "Receipts discarded because no matching delivery was found within 72 hours.").WithLabelValues(),
+		Pauses:            all.newGauge("pauses", "Active pauses.", "cause"),
+		effects:           all.newGauge("reconciled_deliveries", "Deliveries finished since this process started, by the number of requests that may have reached the recipient.", "type", "order", "effects"),
+		repeatAge:         all.newHistogram("repeat_age_seconds", "Time between an original request, attempt or receipt and its duplicate.", ages, "hop"),
+		acceptToSend:      all.newHistogram("accept_to_send_seconds", "Time from acceptance, or from send_at, until the first byte is sent to the provider.", latencies, "type"),
+		sendSeconds:       all.newHistogram("send_seconds", "Duration of provider calls.", latencies, "channel", "account"),
 	}
 	m.all = all
 	return m

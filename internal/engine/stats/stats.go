@@ -76,8 +76,8 @@ func (r *Recorder) RequestFlush() {
 // RecordAccept counts a newly accepted notification.
 func (r *Recorder) RecordAccept(in *notifier.Intent) {
 	r.accepted.WithLabelValues(in.Type).Inc()
-	r.supplement(in.Tenant, in.Type, "").add(tally.Notifications, 1)
-	if r.lookalikes.observe(in) {
+	r.supplementFor(in.Tenant, in.Type, "").addCount(tally.Notifications, 1)
+	if r.lookalikes.observeRequest(in) {
 		r.lookalikeRequests.WithLabelValues(in.Type).Inc()
 	}
 	for i := range in.Deliveries {
@@ -87,7 +87,7 @@ func (r *Recorder) RecordAccept(in *notifier.Intent) {
 
 // RecordFailedAccept remembers a request that may have been stored despite an error. If the
 // client retries it under a different idempotency key, the metrics then show a likely duplicate.
-func (r *Recorder) RecordFailedAccept(in *notifier.Intent) { r.lookalikes.observe(in) }
+func (r *Recorder) RecordFailedAccept(in *notifier.Intent) { r.lookalikes.observeRequest(in) }
 
 // RecordReplay counts a request that reused an idempotency key. age is the time since the
 // original request. typeLabel is the request's type, or UnknownType if that type has no

@@ -17,17 +17,17 @@ type supplement struct {
 	at          time.Time
 }
 
-func (r *Recorder) supplement(tenant, typ string, channel notifier.Channel) supplement {
+func (r *Recorder) supplementFor(tenant, typ string, channel notifier.Channel) supplement {
 	return supplement{r.tallies, tenant, typ, channel, r.ledger.Clock.Now()}
 }
 
-func (s supplement) add(state notifier.State, n int64) {
+func (s supplement) addCount(state notifier.State, n int64) {
 	s.tallies.addAt(tallyKey{supplementary: true, tenant: s.tenant, typ: s.typ, channel: s.channel, state: state}, s.at, n)
 }
 
-func (s supplement) move(from, to notifier.State) {
-	s.add(from, -1)
-	s.add(to, 1)
+func (s supplement) moveCount(from, to notifier.State) {
+	s.addCount(from, -1)
+	s.addCount(to, 1)
 }
 
 // atEndOf returns s for the minute in which d ended, so that a correction changes the same
@@ -43,26 +43,26 @@ func (s supplement) atEndOf(d *notifier.DeliveryState) supplement {
 // typeLabel is as in RecordReplay.
 func (r *Recorder) RecordKeyConflict(tenant, typeLabel string) {
 	r.Mismatches.WithLabelValues(typeLabel).Inc()
-	r.supplement(tenant, typeLabel, "").add(tally.KeyConflicts, 1)
+	r.supplementFor(tenant, typeLabel, "").addCount(tally.KeyConflicts, 1)
 }
 
 // RecordRedrive counts the delivery that a redrive created.
 func (r *Recorder) RecordRedrive(tenant, typ string, channel notifier.Channel) {
-	r.supplement(tenant, typ, channel).add(notifier.StatePending, 1)
+	r.supplementFor(tenant, typ, channel).addCount(notifier.StatePending, 1)
 }
 
 // RecordNotSent counts the resolution of a delivery as not sent. e has the delivery's state,
 // which the resolution does not change.
 func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
-	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel).atEndOf(&notifier.DeliveryState{EndedAt: endedAt})
+	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(&notifier.DeliveryState{EndedAt: endedAt})
 	if e.State == notifier.StateUnknown {
-		s.move(notifier.StateUnknown, tally.ResolvedNotSent)
-		s.add(tally.PossiblyLost, -1)
+		s.moveCount(notifier.StateUnknown, tally.ResolvedNotSent)
+		s.addCount(tally.PossiblyLost, -1)
 		return
 	}
 	r.readLater(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
 		if reach.MayHaveArrived(d) {
-			s.add(tally.PossiblyLost, -1)
+			s.addCount(tally.PossiblyLost, -1)
 		}
 	})
 }
@@ -73,19 +73,19 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 	if len(previous.Receipts) > 0 || previous.State == notifier.StateUnknown || previous.State.Finished() && !reach.PossiblyLost(previous) {
 		return
 	}
-	s := r.supplement(of.Tenant, of.Type, of.Lane.Channel)
+	s := r.supplementFor(of.Tenant, of.Type, of.Lane.Channel)
 	r.readLater(of.Tenant, of.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
 		s := s.atEndOf(d)
 		receiptsApply := d.State == notifier.StateSent || d.State == notifier.StateDelivered || d.State == notifier.StateRejected
 		switch {
 		case receiptsApply && endedWithUnknownAttempt(d): // the receipt arrived before the outcome
-			s.move(notifier.StateUnknown, notifier.StateSent)
+			s.moveCount(notifier.StateUnknown, notifier.StateSent)
 		case receiptsApply || d.PossibleEffects == 0:
 			return
 		}
-		s.add(tally.PossiblyLost, -1)
+		s.addCount(tally.PossiblyLost, -1)
 		if d.Arrived() && mayDuplicate(n, d) {
-			s.add(tally.PossiblyDuplicated, 1)
+			s.addCount(tally.PossiblyDuplicated, 1)
 		}
 	})
 }
@@ -94,49 +94,49 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 func (r *Recorder) supplementEnd(e *End) {
 	switch {
 	case e.State == notifier.StateSent && e.EarlierEffects > 0 && e.LastEffect:
-		r.supplement(e.Tenant, e.Type, e.Lane.Channel).add(tally.PossiblyDuplicated, 1)
+		r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).addCount(tally.PossiblyDuplicated, 1)
 	case e.State == notifier.StateSent:
 		if e.EarlierEffects > 0 || e.followsAnother {
 			r.countIfDuplicate(e, 1)
 		}
 	case e.State == notifier.StateUnknown || e.State.Finished() && (e.EarlierEffects > 0 || e.LastEffect):
-		r.supplement(e.Tenant, e.Type, e.Lane.Channel).add(tally.PossiblyLost, 1)
+		r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).addCount(tally.PossiblyLost, 1)
 	}
 }
 
 // supplementChange corrects the counts after evidence has changed a delivery's state.
 func (r *Recorder) supplementChange(e *End) {
 	previous := e.Previous
-	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel).atEndOf(previous)
+	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(previous)
 	bounced := e.State == notifier.StateRejected
 	switch {
 	case previous.State == notifier.StateUnknown:
 		if reach.Has(previous, notifier.ActNotSent) {
-			s.move(tally.ResolvedNotSent, notifier.StateUnknown) // retractUnknown subtracts it again
+			s.moveCount(tally.ResolvedNotSent, notifier.StateUnknown) // retractUnknown subtracts it again
 		} else {
-			s.add(tally.PossiblyLost, -1)
+			s.addCount(tally.PossiblyLost, -1)
 		}
 		if !bounced {
 			r.countIfDuplicate(e, 1)
 		}
 	case previous.State == notifier.StateRejected:
-		s.add(notifier.StateRejected, -1)
+		s.addCount(notifier.StateRejected, -1)
 		if e.State == notifier.StateDelivered {
-			s.add(notifier.StateSent, 1)
+			s.addCount(notifier.StateSent, 1)
 		}
 		r.countIfDuplicate(e, 1)
 	case bounced:
-		s.add(notifier.StateSent, -1)
+		s.addCount(notifier.StateSent, -1)
 		r.countIfDuplicate(e, -1)
 	}
 }
 
 // countIfDuplicate adds delta to the possible duplicates if the delivery is one.
 func (r *Recorder) countIfDuplicate(e *End, delta int64) {
-	s := r.supplement(e.Tenant, e.Type, e.Lane.Channel)
+	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel)
 	r.readLater(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
 		if mayDuplicate(n, d) {
-			s.atEndOf(d).add(tally.PossiblyDuplicated, delta)
+			s.atEndOf(d).addCount(tally.PossiblyDuplicated, delta)
 		}
 	})
 }

@@ -41,12 +41,12 @@ func (l *Ledger) Actor() (a Actor, setBased bool) {
 	if a, ok := l.Ledger.(Actor); ok {
 		return a, true
 	}
-	return oneByOne{l}, false
+	return sequentialActor{l}, false
 }
 
-type oneByOne struct{ *Ledger }
+type sequentialActor struct{ *Ledger }
 
-func (l oneByOne) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
+func (l sequentialActor) CancelMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, by notifier.Cancellation) ([]action.Cancelled, error) {
 	results, err := l.CancelFor(ctx, tenant, ids, by)
 	out := make([]action.Cancelled, len(results))
 	for i, r := range results {
@@ -58,7 +58,7 @@ func (l oneByOne) CancelMany(ctx context.Context, tenant string, ids []notifier.
 	return out, err
 }
 
-func (l oneByOne) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
+func (l sequentialActor) ResolveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Resolution) ([]action.Result, error) {
 	if l.Resolver == nil {
 		return nil, Unsupported("manual resolutions")
 	}
@@ -69,7 +69,7 @@ func (l oneByOne) ResolveMany(ctx context.Context, tenant string, ids []notifier
 	})
 }
 
-func (l oneByOne) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
+func (l sequentialActor) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
 	if l.Redriver == nil {
 		return nil, Unsupported("redrives")
 	}

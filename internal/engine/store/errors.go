@@ -16,21 +16,21 @@ func ErrorCode(err error) notifier.Code {
 
 // ReadError converts a failed ledger read to an API error.
 func ReadError(err error) error {
-	return unavailable(err, "the ledger is unavailable; retry the request")
+	return wrapUnavailable(err, "the ledger is unavailable; retry the request")
 }
 
 // WriteError converts a failed idempotent ledger write to an API error.
 func WriteError(err error) error {
-	return unavailable(err, "the ledger is unavailable and the change may not have been saved; it is safe to retry the request")
+	return wrapUnavailable(err, "the ledger is unavailable and the change may not have been saved; it is safe to retry the request")
 }
 
 // AcceptError converts a failure to store a new notification to an API error.
 func AcceptError(err error) error {
-	return unavailable(err, "the request may or may not have been stored; retry with the same idempotency key")
+	return wrapUnavailable(err, "the request may or may not have been stored; retry with the same idempotency key")
 }
 
-// unavailable wraps err as CodeLedgerUnavailable, unless it is already an API error.
-func unavailable(err error, message string) error {
+// wrapUnavailable wraps err as CodeLedgerUnavailable, unless it is already an API error.
+func wrapUnavailable(err error, message string) error {
 	if ErrorCode(err) != "" {
 		return err
 	}

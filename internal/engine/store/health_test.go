@@ -20,7 +20,7 @@ type fakeProber struct {
 	probes int
 }
 
-func (l *fakeProber) set(err error, hangs int) {
+func (l *fakeProber) setFailure(err error, hangs int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.err, l.hangs = err, hangs
@@ -58,7 +58,7 @@ func withHealth(t *testing.T, embedded bool, test func(*testing.T, *Health, *fak
 }
 
 // waitForWritable checks that Writable returns want within the given time.
-func becomes(t *testing.T, h *Health, want bool, within time.Duration) {
+func waitForWritable(t *testing.T, h *Health, want bool, within time.Duration) {
 	t.Helper()
 	began := time.Now()
 	for h.Writable() != want {
@@ -69,8 +69,8 @@ func becomes(t *testing.T, h *Health, want bool, within time.Duration) {
 	}
 }
 
-// stays checks that Writable keeps returning want for the given time.
-func stays(t *testing.T, h *Health, want bool, lasts time.Duration) {
+// checkWritableStays checks that Writable keeps returning want for the given time.
+func checkWritableStays(t *testing.T, h *Health, want bool, lasts time.Duration) {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < lasts; <-time.After(10 * time.Millisecond) {
 		if h.Writable() != want {
@@ -83,23 +83,23 @@ var errFull = errors.New("no space left")
 
 func TestHealth_LedgerRejectsWrites(t *testing.T) {
 	withHealth(t, false, func(t *testing.T, h *Health, l *fakeProber) {
-		stays(t, h, true, time.Minute)
-		l.set(errFull, 0)
-		becomes(t, h, false, 2*time.Second)
-		stays(t, h, false, time.Minute)
-		l.set(nil, 0)
-		becomes(t, h, true, 2*time.Second)
+		checkWritableStays(t, h, true, time.Minute)
+		l.setFailure(errFull, 0)
+		waitForWritable(t, h, false, 2*time.Second)
+		checkWritableStays(t, h, false, time.Minute)
+		l.setFailure(nil, 0)
+		waitForWritable(t, h, true, 2*time.Second)
 	})
 }
 
 func TestHealth_LedgerHangs(t *testing.T) {
 	withHealth(t, false, func(t *testing.T, h *Health, l *fakeProber) {
-		l.set(nil, 1<<30)
-		becomes(t, h, false, 3*time.Second+100*time.Millisecond)
-		stays(t, h, false, time.Minute)
-		l.set(nil, 0)
-		becomes(t, h, true, Timeout)
-		stays(t, h, true, time.Minute)
+		l.setFailure(nil, 1<<30)
+		waitForWritable(t, h, false, 3*time.Second+100*time.Millisecond)
+		checkWritableStays(t, h, false, time.Minute)
+		l.setFailure(nil, 0)
+		waitForWritable(t, h, true, Timeout)
+		checkWritableStays(t, h, true, time.Minute)
 	})
 }
 
@@ -109,8 +109,8 @@ func TestHealth_OneStatementIsNoOutage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withHealth(t, embedded, func(t *testing.T, h *Health, l *fakeProber) {
 				for range 5 {
-					l.set(nil, 1)
-					stays(t, h, true, 30*time.Second)
+					l.setFailure(nil, 1)
+					checkWritableStays(t, h, true, 30*time.Second)
 				}
 			})
 		})
@@ -121,15 +121,15 @@ func TestHealth_OneStatementIsNoOutage(t *testing.T) {
 func TestHealth_FailedWriteTriggersProbe(t *testing.T) {
 	withHealth(t, true, func(t *testing.T, h *Health, l *fakeProber) {
 		<-time.After(time.Second) // let the initial probe age
-		l.set(errFull, 0)
+		l.setFailure(errFull, 0)
 		h.RecordAccept(&notifier.Error{Code: notifier.CodeKeyBusy})
-		stays(t, h, true, time.Second)
+		checkWritableStays(t, h, true, time.Second)
 		h.RecordAccept(errFull)
-		becomes(t, h, false, 2*healthTick)
-		l.set(nil, 0)
-		becomes(t, h, true, 2*time.Second)
+		waitForWritable(t, h, false, 2*healthTick)
+		l.setFailure(nil, 0)
+		waitForWritable(t, h, true, 2*time.Second)
 		h.RecordAccept(errFull)
-		stays(t, h, true, time.Minute)
+		checkWritableStays(t, h, true, time.Minute)
 	})
 }
 

@@ -43,10 +43,10 @@ func New(l *store.Ledger, accounts account.Set, rules func() *request.Rules, lin
 // Add validates and stores an operator's suppression. If an identical one is active, Add
 // returns that one.
 func (m *Manager) Add(s notifier.Suppression) (notifier.Suppression, error) {
-	if err := m.prepare(&s); err != nil {
+	if err := m.prepareSuppression(&s); err != nil {
 		return notifier.Suppression{}, err
 	}
-	return m.save(s)
+	return m.saveSuppression(s)
 }
 
 // Import stores a copy of s for each valid address, in one commit. It returns the reason
@@ -57,7 +57,7 @@ func (m *Manager) Import(s notifier.Suppression, addresses []string) (rejected m
 	for i, address := range addresses {
 		s.Address.Value = address
 		var invalid *notifier.Error
-		switch err := m.prepare(&s); {
+		switch err := m.prepareSuppression(&s); {
 		case err == nil:
 			list = append(list, s)
 		case errors.As(err, &invalid) && invalid.Field == "address":
@@ -75,18 +75,18 @@ func (m *Manager) Import(s notifier.Suppression, addresses []string) (rejected m
 	return rejected, nil
 }
 
-// prepare sets the defaults of an operator's suppression and validates it.
-func (m *Manager) prepare(s *notifier.Suppression) error {
+// prepareSuppression sets the defaults of an operator's suppression and validates it.
+func (m *Manager) prepareSuppression(s *notifier.Suppression) error {
 	s.Cause = cmp.Or(s.Cause, notifier.CauseOperator)
 	if s.Cause == notifier.CauseInvalidAddress && s.Since.IsZero() {
 		// Use the local clock, not the ledger's, because Since is compared with the address
 		// registration times that API clients supply.
 		s.Since = time.Now()
 	}
-	return validate(m.rules(), s)
+	return validateSuppression(m.rules(), s)
 }
 
-func (m *Manager) save(s notifier.Suppression) (notifier.Suppression, error) {
+func (m *Manager) saveSuppression(s notifier.Suppression) (notifier.Suppression, error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()
 	saved, err := m.ledger.Suppress(ctx, s)
@@ -139,7 +139,7 @@ func (m *Manager) AddFromReceipt(d *notifier.Delivery, cause notifier.Suppressio
 	}
 	ctx, cancel := store.WriteContext()
 	defer cancel()
-	if _, err := m.ledger.Suppress(ctx, forDelivery(d, cause, evidence, since)); err != nil {
+	if _, err := m.ledger.Suppress(ctx, newAddressSuppression(d, cause, evidence, since)); err != nil {
 		return fmt.Errorf("suppress the address of %v: %w", d.ID, err)
 	}
 	return nil
@@ -164,14 +164,14 @@ func (m *Manager) ForResult(l *notifier.Leased, res *channels.Result, started ti
 		return nil
 	}
 	evidence := fmt.Sprintf("%s%s; %s, attempt %d", res.ProviderStatus, detail, l.ID, l.Fence)
-	s := forDelivery(&l.Delivery, cause, evidence, since)
+	s := newAddressSuppression(&l.Delivery, cause, evidence, since)
 	return &s
 }
 
-// forDelivery builds a suppression of the delivery's address on its channel. If the recipient
+// newAddressSuppression builds a suppression of the delivery's address on its channel. If the recipient
 // replied STOP to an SMS, only that notification type is suppressed. The recipient opted out of
 // one sender and may still want other messages, such as login codes.
-func forDelivery(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) notifier.Suppression {
+func newAddressSuppression(d *notifier.Delivery, cause notifier.SuppressionCause, evidence string, since time.Time) notifier.Suppression {
 	s := notifier.Suppression{
 		Tenant: d.Tenant, Address: notifier.Address{Value: d.Address.Value}, Channel: d.Lane.Channel,
 		Cause: cause, Evidence: evidence, By: notifier.ByProvider, Since: since,

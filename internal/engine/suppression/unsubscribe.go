@@ -43,7 +43,7 @@ func (m *Manager) ParseToken(token string) (notifier.Suppression, error) {
 	if err != nil {
 		return notifier.Suppression{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "unsubscribe link not found", Err: err}
 	}
-	s := forDelivery(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
+	s := newAddressSuppression(d, notifier.CauseUnsubscribe, "the link in "+d.ID.String(), time.Time{})
 	s.Type, s.By = d.Type, notifier.ByRecipient
 	return s, nil
 }
@@ -56,7 +56,7 @@ func (m *Manager) Unsubscribe(token, method string) (notifier.Suppression, error
 		return s, err
 	}
 	s.Evidence += ", " + method
-	return m.save(s)
+	return m.saveSuppression(s)
 }
 
 var errInvalidToken = errors.New("invalid unsubscribe token")

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// validate checks a suppression against the configuration, so that a typo is reported
+// validateSuppression checks a suppression against the configuration, so that a typo is reported
 // instead of creating a suppression that matches nothing.
-func validate(rules *request.Rules, s *notifier.Suppression) error {
+func validateSuppression(rules *request.Rules, s *notifier.Suppression) error {
 	invalid := func(field, format string, args ...any) error {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: fmt.Sprintf(format, args...)}
 	}
@@ -21,11 +21,11 @@ func validate(rules *request.Rules, s *notifier.Suppression) error {
 	case (s.Address.Value == "") == (s.Recipient == ""):
 		return invalid("address", "a suppression requires exactly one of address, recipient")
 	case !slices.Contains(notifier.SuppressionCauses[:], s.Cause):
-		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, join(notifier.SuppressionCauses[:]))
+		return invalid("cause", "unknown cause %q; allowed: %s", s.Cause, joinNames(notifier.SuppressionCauses[:]))
 	case s.Cause == notifier.CauseInvalidAddress && s.Address.Value == "":
 		return invalid("cause", "invalid_address requires an address, not a recipient")
 	case s.Channel != "" && !slices.Contains(notifier.Channels[:], s.Channel):
-		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, join(notifier.Channels[:]))
+		return invalid("channel", "unknown channel %q; allowed: %s", s.Channel, joinNames(notifier.Channels[:]))
 	}
 	if s.Address.Value != "" {
 		if err := CheckAddress(rules, s.Channel, s.Address.Value); err != nil {
@@ -68,7 +68,7 @@ func inferChannel(address string) notifier.Channel {
 	return notifier.ChannelFCM // FCM's token syntax also accepts APNs tokens
 }
 
-func join[S ~string](values []S) string {
+func joinNames[S ~string](values []S) string {
 	out := make([]string, len(values))
 	for i, v := range values {
 		out[i] = string(v)

@@ -35,8 +35,8 @@ type Redriver interface {
 	RedriveAll(ctx context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error)
 }
 
-// Wish holds the parameters of a cancel, resolve or redrive. Each call uses a subset.
-type Wish struct {
+// ActionParams holds the parameters of a cancel, resolve or redrive. Each call uses a subset.
+type ActionParams struct {
 	// Key is the idempotency key of a notification to cancel.
 	Key string
 	// Filter selects deliveries. It is nil if the request has none.
@@ -57,7 +57,7 @@ type Wish struct {
 // the operate scope, as all callers do on a server without API keys.
 func (c *Caller) newCancellation(why string) notifier.Cancellation {
 	by := notifier.Cancellation{Reason: notifier.ReasonCaller, By: c.Name, Why: why}
-	if c.May(ScopeOperate) == nil {
+	if c.RequireScope(ScopeOperate) == nil {
 		by.Reason = notifier.ReasonOperator
 	}
 	return by
@@ -65,11 +65,11 @@ func (c *Caller) newCancellation(why string) notifier.Cancellation {
 
 // Cancel cancels a notification's unfinished deliveries. If id is empty, o.Key selects the
 // notification.
-func (svc *Desk) Cancel(ctx context.Context, who *Caller, id string, o *Wish) (*notifier.Notification, error) {
+func (svc *Service) Cancel(ctx context.Context, who *Caller, id string, o *ActionParams) (*notifier.Notification, error) {
 	return withHomeCheck(ctx, svc, who, func() (*notifier.Notification, error) { return svc.cancelNotification(ctx, who, id, o) })
 }
 
-func (svc *Desk) cancelNotification(ctx context.Context, who *Caller, id string, o *Wish) (n *notifier.Notification, err error) {
+func (svc *Service) cancelNotification(ctx context.Context, who *Caller, id string, o *ActionParams) (n *notifier.Notification, err error) {
 	if err := o.checkLimits(); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (svc *Desk) cancelNotification(ctx context.Context, who *Caller, id string,
 		if n, err = svc.Reader.ByKey(ctx, who.Tenant, o.Key); err != nil {
 			return nil, withIDField(fmt.Errorf("read notification by key: %w", err))
 		}
-		if err := who.MayType(n.Type); err != nil {
+		if err := who.RequireType(n.Type); err != nil {
 			return nil, err
 		}
 	} else if n, err = svc.findNotification(ctx, who, id); err != nil { // a delivery ID must not cancel its siblings
@@ -107,7 +107,7 @@ type Resolved struct {
 }
 
 // Resolve records whether a delivery was sent, and redrives it if o.Redrive is set.
-func (svc *Desk) Resolve(ctx context.Context, who *Caller, id string, o *Wish) (out Resolved, err error) {
+func (svc *Service) Resolve(ctx context.Context, who *Caller, id string, o *ActionParams) (out Resolved, err error) {
 	resolution, again, err := o.parseResolution(who)
 	if err != nil {
 		return out, err
@@ -131,7 +131,7 @@ func (svc *Desk) Resolve(ctx context.Context, who *Caller, id string, o *Wish) (
 }
 
 // Redrive sends a delivery again. already is true if an earlier call did so.
-func (svc *Desk) Redrive(ctx context.Context, who *Caller, id string, o *Wish) (made *notifier.DeliveryState, already bool, err error) {
+func (svc *Service) Redrive(ctx context.Context, who *Caller, id string, o *ActionParams) (made *notifier.DeliveryState, already bool, err error) {
 	if err := o.checkLimits(); err != nil {
 		return nil, false, err
 	}
@@ -147,7 +147,7 @@ func (svc *Desk) Redrive(ctx context.Context, who *Caller, id string, o *Wish) (
 }
 
 // findDelivery returns a delivery's ID and notification, if the caller may access its type.
-func (svc *Desk) findDelivery(ctx context.Context, who *Caller, name string) (id notifier.DeliveryID, n *notifier.Notification, err error) {
+func (svc *Service) findDelivery(ctx context.Context, who *Caller, name string) (id notifier.DeliveryID, n *notifier.Notification, err error) {
 	none := &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "delivery not found"}
 	if id, err = notifier.ParseDeliveryID(name); err != nil {
 		return id, nil, none
@@ -158,12 +158,12 @@ func (svc *Desk) findDelivery(ctx context.Context, who *Caller, name string) (id
 	if int(id.Ordinal) >= len(n.Deliveries) {
 		return id, nil, none
 	}
-	return id, n, who.MayType(n.Type)
+	return id, n, who.RequireType(n.Type)
 }
 
 // parseResolution validates the parameters of a resolution. again is nil unless they request a
 // redrive.
-func (o *Wish) parseResolution(who *Caller) (r notifier.Resolution, again *notifier.Redrive, err error) {
+func (o *ActionParams) parseResolution(who *Caller) (r notifier.Resolution, again *notifier.Redrive, err error) {
 	if err := o.checkLimits(); err != nil {
 		return r, nil, err
 	}

@@ -13,7 +13,7 @@ type policyReader interface{ Policies() *policy.Set }
 
 // SendLimit returns the size limit of a caller's send request. It does not vary with
 // max_bytes, so a replay still succeeds after that setting is lowered.
-func (svc *Desk) SendLimit(who *Caller) int {
+func (svc *Service) SendLimit(who *Caller) int {
 	r, ok := svc.Reader.(policyReader)
 	if ok && r.Policies().AllowsAttachments(func(typ string) bool { return request.MatchType(who.Types, typ) }) {
 		return maxAttachmentBody

@@ -35,9 +35,9 @@ type Caller struct {
 	home string
 }
 
-// May returns an error unless the caller has the scope. ScopeOperate includes
+// RequireScope returns an error unless the caller has the scope. ScopeOperate includes
 // ScopeMetrics, except for a caller confined to its tenant: metrics span tenants.
-func (c *Caller) May(s Scope) error {
+func (c *Caller) RequireScope(s Scope) error {
 	if slices.Contains(c.Scopes, s) || s == ScopeMetrics && !c.TenantOnly && slices.Contains(c.Scopes, ScopeOperate) {
 		return nil
 	}
@@ -45,8 +45,8 @@ func (c *Caller) May(s Scope) error {
 		Message: fmt.Sprintf("this request requires the %s scope; the API key has %s", s, cmp.Or(joinNames(c.Scopes), "none"))}
 }
 
-// MayType returns an error unless the caller may send and read the type.
-func (c *Caller) MayType(typ string) error {
+// RequireType returns an error unless the caller may send and read the type.
+func (c *Caller) RequireType(typ string) error {
 	if request.MatchType(c.Types, typ) {
 		return nil
 	}
@@ -56,26 +56,26 @@ func (c *Caller) MayType(typ string) error {
 // hideForeignTypes removes the types that the caller may not use from an unknown_type error.
 func (c *Caller) hideForeignTypes(err error) error {
 	if unknown, ok := errors.AsType[*request.UnknownType](err); ok && len(c.Types) > 0 {
-		return unknown.Among(func(typ string) bool { return c.MayType(typ) == nil })
+		return unknown.Among(func(typ string) bool { return c.RequireType(typ) == nil })
 	}
 	return err
 }
 
-// Ring holds the API keys that all APIs of a process share.
-type Ring struct {
+// Keyring holds the API keys that all APIs of a process share.
+type Keyring struct {
 	keys atomic.Pointer[keySet]
 }
 
-// NewRing returns a Ring with the given keys. Without any, only loopback host names are served.
-func NewRing(keys []Key) *Ring {
-	r := &Ring{}
+// NewKeyring returns a Keyring with the given keys. Without any, only loopback host names are served.
+func NewKeyring(keys []Key) *Keyring {
+	r := &Keyring{}
 	r.keys.Store(newKeySet(keys, len(keys) == 0))
 	return r
 }
 
 // Replace replaces all API keys. A ring that has ever had a key keeps requiring one,
 // so removing the last key rejects every caller.
-func (r *Ring) Replace(keys []Key) {
+func (r *Keyring) Replace(keys []Key) {
 	if len(keys) == 0 && r.keys.Load().open {
 		return
 	}
@@ -83,7 +83,7 @@ func (r *Ring) Replace(keys []Key) {
 }
 
 // RejectsAll reports whether the last API key has been removed.
-func (r *Ring) RejectsAll() bool {
+func (r *Keyring) RejectsAll() bool {
 	ring := r.keys.Load()
 	return !ring.open && len(ring.keys) == 0
 }
@@ -119,7 +119,7 @@ func newKeySet(keys []Key, open bool) *keySet {
 
 // Authenticate identifies the caller from the Authorization and Host headers. If the
 // ring has never had a key, loopback callers have every scope as DefaultTenant.
-func (r *Ring) Authenticate(authorizations []string, host string) (*Caller, error) {
+func (r *Keyring) Authenticate(authorizations []string, host string) (*Caller, error) {
 	ring := r.keys.Load()
 	if ring.open {
 		if err := ring.checkHost(host); err != nil {
@@ -149,9 +149,9 @@ func (r *Ring) Authenticate(authorizations []string, host string) (*Caller, erro
 	return found, nil
 }
 
-// Holder returns the caller of the API key whose hash satisfies match, or nil. It always tests
+// FindCaller returns the caller of the API key whose hash satisfies match, or nil. It always tests
 // every key.
-func (r *Ring) Holder(match func(sum [sha256.Size]byte) bool) (found *Caller) {
+func (r *Keyring) FindCaller(match func(sum [sha256.Size]byte) bool) (found *Caller) {
 	ring := r.keys.Load()
 	for i := range ring.credentials {
 		if match(ring.credentials[i].hash) {
@@ -170,7 +170,7 @@ const authorization = "Authorization"
 
 // CheckHost rejects host names other than loopback on a server without API keys. This prevents DNS
 // rebinding, in which a web page reaches 127.0.0.1 under its own host name.
-func (r *Ring) CheckHost(host string) error { return r.keys.Load().checkHost(host) }
+func (r *Keyring) CheckHost(host string) error { return r.keys.Load().checkHost(host) }
 
 func (k *keySet) checkHost(host string) error {
 	if !k.open || isLoopback(host) {
@@ -197,7 +197,7 @@ func isLoopback(host string) bool {
 
 // checkTenant rejects a tenant that has no API key, so that a typo cannot create a pause without
 // effect.
-func (r *Ring) checkTenant(tenant string) error {
+func (r *Keyring) checkTenant(tenant string) error {
 	ring := r.keys.Load()
 	var tenants []string
 	for i := range ring.keys {

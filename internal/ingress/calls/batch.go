@@ -60,7 +60,7 @@ func CheckBatchSize(n int) error {
 // item is called in order on the calling goroutine as capacity becomes free, so only a
 // limited number of decoded items is in memory. Items that cannot start in time fail with
 // CodeOverloaded, possibly without being decoded.
-func (svc *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
+func (svc *Service) AcceptAll(ctx context.Context, who *Caller, n int, item func(i int) Item) []Result {
 	results := make([]Result, n)
 	if !svc.Limits.batches.TryAcquire(1) {
 		rejectAll(results, "too many concurrent batches; retry this item later")
@@ -80,7 +80,7 @@ func (svc *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i 
 			it.Err = notifier.CheckKey(it.Request.Key)
 		}
 		if it.Err != nil {
-			results[i].Err = Shown(it.Err)
+			results[i].Err = PublicError(it.Err)
 			continue
 		}
 		weight := int64(min(1+it.Size/itemUnit, MaxActiveItems))
@@ -111,7 +111,7 @@ func (svc *Desk) AcceptAll(ctx context.Context, who *Caller, n int, item func(i 
 }
 
 func rejectAll(results []Result, message string) {
-	err := Shown(Overloaded(message))
+	err := PublicError(Overloaded(message))
 	for i := range results {
 		results[i].Err = err
 	}
@@ -119,7 +119,7 @@ func rejectAll(results []Result, message string) {
 
 // batch is the state that the items of one AcceptAll call share.
 type batch struct {
-	svc *Desk
+	svc *Service
 	who *Caller
 	// logged limits the log to one error per batch.
 	logged sync.Once
@@ -130,15 +130,15 @@ func (b *batch) acceptItem(ctx context.Context, req *notifier.Request) (result R
 	defer func() {
 		if p := recover(); p != nil {
 			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item panicked", slog.String("panic", PanicText(p)), slog.String("stack", string(debug.Stack())))
-			result = Result{Err: Shown(nil)}
+			result = Result{Err: PublicError(nil)}
 		}
 	}()
 	acc, err := b.svc.Accept(ctx, b.who, *req, time.Now())
 	if err == nil {
 		return Result{ID: acc.ID, Replayed: acc.Replayed, Ignored: acc.Ignored}
 	}
-	shown := Shown(err)
-	if Ours(shown.Code) && LevelOf(shown.Code) == slog.LevelError && ctx.Err() == nil {
+	shown := PublicError(err)
+	if IsServerError(shown.Code) && LogLevel(shown.Code) == slog.LevelError && ctx.Err() == nil {
 		b.logged.Do(func() {
 			b.svc.Log.LogAttrs(ctx, slog.LevelError, "batch item failed", slog.String("code", string(shown.Code)), slog.Any("error", err))
 		})

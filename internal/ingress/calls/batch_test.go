@@ -31,7 +31,7 @@ func TestAcceptAll_Limits(t *testing.T) {
 	for size, active := range map[int]int64{100: MaxActiveItems, 3 * itemUnit: MaxActiveItems / 4, BodyBudget: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			engine := &stalledAccepter{resume: make(chan struct{})}
-			svc, who := NewDesk(Config{Accepter: engine}), &Caller{}
+			svc, who := NewService(Config{Accepter: engine}), &Caller{}
 			item := func(i int) Item {
 				return Item{Request: notifier.Request{Type: "digest", Key: strconv.Itoa(i)}, Size: size}
 			}

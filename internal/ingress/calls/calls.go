@@ -59,7 +59,7 @@ type Suppressor interface {
 	Suppressions(ctx context.Context, f notifier.SuppressionFilter) ([]notifier.Suppression, error)
 }
 
-// Config holds the dependencies of a Desk.
+// Config holds the dependencies of a Service.
 type Config struct {
 	Accepter Accepter
 	Reader   Reader
@@ -76,7 +76,7 @@ type Config struct {
 	Redriver   Redriver
 	Fanouts    Fanouts
 	// Ring holds the API keys. The APIs share it, so a reload applies to all of them at once.
-	Ring *Ring
+	Ring *Keyring
 	// Limits is shared by all APIs of a node. If nil, new limits are created.
 	Limits *Limits
 	// Regions determines which requests belong to another installation.
@@ -88,20 +88,20 @@ type Config struct {
 	Draining <-chan struct{}
 }
 
-// Desk implements the calls for one API. That API must authenticate the caller and check the scope
+// Service implements the calls for one API. That API must authenticate the caller and check the scope
 // before it reads a request.
-type Desk struct {
+type Service struct {
 	Config
 	waits  chan struct{}
 	accept prometheus.Histogram
 }
 
-// NewDesk returns a Desk. It panics if cfg.Registerer has conflicting metrics.
-func NewDesk(cfg Config) *Desk {
+// NewService returns a Service. It panics if cfg.Registerer has conflicting metrics.
+func NewService(cfg Config) *Service {
 	if cfg.Limits == nil {
 		cfg.Limits = NewLimits()
 	}
-	svc := &Desk{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
+	svc := &Service{Config: cfg, waits: make(chan struct{}, MaxWaits), accept: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "notifier_accept_seconds",
 		Help:    "Time from reading the request body to the ledger commit, for accepted and replayed requests.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},

@@ -22,9 +22,9 @@ type CancelledDelivery struct {
 	PossibleEffects int                 `json:"possible_effects"`
 }
 
-// CancellationOf summarizes a notification after a cancel. In a dry run, pending deliveries count
+// NewCancelResult summarizes a notification after a cancel. In a dry run, pending deliveries count
 // as cancelled.
-func CancellationOf(n *notifier.Notification, dryRun bool) *CancelResult {
+func NewCancelResult(n *notifier.Notification, dryRun bool) *CancelResult {
 	c := &CancelResult{ID: n.ID, DryRun: dryRun}
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]

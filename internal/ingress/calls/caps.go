@@ -16,7 +16,7 @@ type capReader interface {
 
 // CapUsage returns a recipient's frequency cap counters, restricted to the caller's
 // tenant and message types.
-func (svc *Desk) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
+func (svc *Service) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery) ([]notifier.CapUsage, error) {
 	reader, ok := svc.Reader.(capReader)
 	if !ok {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not report frequency caps"}
@@ -28,7 +28,7 @@ func (svc *Desk) CapUsage(ctx context.Context, who *Caller, q notifier.CapQuery)
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: problem}
 	}
 	if q.Type != "" {
-		if err := who.MayType(q.Type); err != nil {
+		if err := who.RequireType(q.Type); err != nil {
 			return nil, err
 		}
 	}

@@ -14,12 +14,12 @@ type dryRunner interface {
 
 // DryRun authorizes a request like Accept. It returns the notification that would be stored, and
 // the content of each delivery.
-func (svc *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
+func (svc *Service) DryRun(ctx context.Context, who *Caller, req notifier.Request) (*notifier.Notification, []notifier.Content, error) {
 	runner, ok := svc.Reader.(dryRunner)
 	if !ok {
 		return nil, nil, &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "dry_run", Message: "this server does not support dry runs"}
 	}
-	if err := who.MayType(req.Type); err != nil {
+	if err := who.RequireType(req.Type); err != nil {
 		return nil, nil, err
 	}
 	if err := svc.checkHome(who, req.Home); err != nil {
@@ -32,7 +32,7 @@ func (svc *Desk) DryRun(ctx context.Context, who *Caller, req notifier.Request) 
 
 // DryRunFanout validates a call like SendFanout, but stores nothing. It returns one result per
 // recipient, and the contents of the first valid one. It does not detect replays.
-func (svc *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (results []Result, preview []notifier.Content, err error) {
+func (svc *Service) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (results []Result, preview []notifier.Content, err error) {
 	id, err := svc.authorizeFanout(who, c)
 	if err == nil {
 		_, err = svc.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
@@ -53,9 +53,9 @@ func (svc *Desk) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall) (
 		}
 		item := c.buildMember(id, i)
 		if item.Err != nil {
-			results[i].Err = Shown(item.Err)
+			results[i].Err = PublicError(item.Err)
 		} else if n, contents, err := svc.DryRun(ctx, who, item.Request); err != nil {
-			results[i].Err = Shown(err)
+			results[i].Err = PublicError(err)
 		} else if results[i].Ignored = n.Ignored; preview == nil {
 			preview = contents
 		}

@@ -29,7 +29,7 @@ type Erased struct {
 }
 
 // Forget cancels and erases a recipient's notifications of all types.
-func (svc *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
+func (svc *Service) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
 	if err := checkTexts(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
 		return Erased{}, err
 	}
@@ -37,7 +37,7 @@ func (svc *Desk) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, er
 	switch {
 	case e.Recipient == "":
 		return Erased{}, invalidField("recipient", "is required")
-	case who.MayType("") != nil:
+	case who.RequireType("") != nil:
 		return Erased{}, &notifier.Error{Code: notifier.CodeForbidden, Message: "erasure covers all message types; use an API key that is not restricted by types"}
 	case !ok:
 		return Erased{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support erasure"}

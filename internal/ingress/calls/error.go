@@ -19,9 +19,9 @@ const DetailRetryAfter = "retry_after"
 // keyBusyFor is the retry delay while a request with the same key is being stored.
 const keyBusyFor = time.Second
 
-// Shown returns the error to send to the client. Internal errors are replaced by a
+// PublicError returns the error to send to the client. Internal errors are replaced by a
 // generic message.
-func Shown(err error) *notifier.Error {
+func PublicError(err error) *notifier.Error {
 	if e := asError(err); e != nil && e.Code != notifier.CodeInternal {
 		if _, hasDelay := e.Details[DetailRetryAfter]; e.Code != notifier.CodeKeyBusy || hasDelay {
 			return e
@@ -43,8 +43,8 @@ func Overloaded(message string) error {
 	return &notifier.Error{Code: notifier.CodeOverloaded, Message: message, Details: map[string]any{DetailRetryAfter: time.Second}}
 }
 
-// Ours reports whether code is a server error rather than a client error.
-func Ours(code notifier.Code) bool {
+// IsServerError reports whether code is a server error rather than a client error.
+func IsServerError(code notifier.Code) bool {
 	switch code {
 	case notifier.CodeInternal, notifier.CodeLedgerUnavailable, notifier.CodeOverloaded, notifier.CodeKeyBusy:
 		return true
@@ -52,9 +52,9 @@ func Ours(code notifier.Code) bool {
 	return false
 }
 
-// LevelOf returns the log level of a server error. Load-related errors use the debug
+// LogLevel returns the log level of a server error. Load-related errors use the debug
 // level so that a burst of requests cannot flood the log.
-func LevelOf(code notifier.Code) slog.Level {
+func LogLevel(code notifier.Code) slog.Level {
 	if code == notifier.CodeOverloaded || code == notifier.CodeKeyBusy {
 		return slog.LevelDebug
 	}

@@ -75,7 +75,7 @@ func (c *FanoutCall) buildMember(id string, i int) Item {
 
 // SendFanout adds recipients to a fan-out and returns its ID and one result per recipient.
 // A fan-out is created with its first valid recipient; until then the ID is empty.
-func (svc *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
+func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (string, []Result, error) {
 	id, err := svc.authorizeFanout(who, c)
 	if hasCode(err, notifier.CodeWrongRegion) {
 		return svc.replayFanout(ctx, who, c, id, err)
@@ -96,7 +96,7 @@ func (svc *Desk) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) (st
 }
 
 // acceptMembers passes each recipient of the call to Accept.
-func (svc *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
+func (svc *Service) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
 	results := svc.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
@@ -107,9 +107,9 @@ func (svc *Desk) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, 
 }
 
 // authorizeFanout validates the shared fields, sets their tenant and returns the fan-out's ID.
-func (svc *Desk) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
+func (svc *Service) authorizeFanout(who *Caller, c *FanoutCall) (string, error) {
 	c.Shared.Tenant = who.Tenant
-	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(svc.requireFanouts(), c.checkShared(), who.MayType(c.Shared.Type), svc.checkHome(who, c.Shared.Home))
+	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(svc.requireFanouts(), c.checkShared(), who.RequireType(c.Shared.Type), svc.checkHome(who, c.Shared.Home))
 }
 
 // memberConflict returns the result for a recipient that differs from the stored one. If only
@@ -125,7 +125,7 @@ func memberConflict(e *notifier.Error) Result {
 }
 
 // rejectIfAllInvalid returns each recipient's error, or nil as soon as one is valid.
-func (svc *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string) []Result {
+func (svc *Service) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id string) []Result {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout/2)
 	defer cancel()
 	results := make([]Result, c.Count)
@@ -141,13 +141,13 @@ func (svc *Desk) rejectIfAllInvalid(ctx context.Context, c *FanoutCall, id strin
 		if item.Err == nil {
 			return nil
 		}
-		results[i].Err = Shown(item.Err)
+		results[i].Err = PublicError(item.Err)
 	}
 	return results
 }
 
 // Fanout returns a fan-out with its progress.
-func (svc *Desk) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fanout, error) {
+func (svc *Service) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fanout, error) {
 	f, err := svc.findFanout(ctx, who, "id", id)
 	if err != nil {
 		return nil, err
@@ -158,17 +158,17 @@ func (svc *Desk) Fanout(ctx context.Context, who *Caller, id string) (*fanout.Fa
 
 // RecentFanouts returns the newest fan-outs that the caller may read, without their
 // progress. A limit of zero means DefaultLimit.
-func (svc *Desk) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
+func (svc *Service) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
 	limit = cmp.Or(limit, DefaultLimit)
 	if err := cmp.Or(svc.requireFanouts(), checkLimit(limit)); err != nil {
 		return nil, err
 	}
 	recent, err := svc.Fanouts.Recent(ctx, who.Tenant, maxLimit)
-	recent = slices.DeleteFunc(recent, func(f fanout.Fanout) bool { return who.MayType(f.Type) != nil })
+	recent = slices.DeleteFunc(recent, func(f fanout.Fanout) bool { return who.RequireType(f.Type) != nil })
 	return recent[:min(limit, len(recent))], err
 }
 
-func (svc *Desk) requireFanouts() error {
+func (svc *Service) requireFanouts() error {
 	if svc.Fanouts == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not support fan-outs"}
 	}
@@ -176,7 +176,7 @@ func (svc *Desk) requireFanouts() error {
 }
 
 // findFanout returns a fan-out that the caller may access. field names id in errors.
-func (svc *Desk) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
+func (svc *Service) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
 	if !fanout.ValidID(id) {
 		return nil, invalidField(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
 	}
@@ -187,12 +187,12 @@ func (svc *Desk) findFanout(ctx context.Context, who *Caller, field, id string) 
 	if f == nil {
 		return nil, cmp.Or[error](err, &notifier.Error{Code: notifier.CodeNotFound, Field: field, Message: "fan-out not found"})
 	}
-	return f, who.MayType(f.Type)
+	return f, who.RequireType(f.Type)
 }
 
 // narrowToFanout returns the fan-out that a filter names, if any. It sets the filter's
 // default type and start time to those of the fan-out, so that a search can use indexes.
-func (svc *Desk) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
+func (svc *Service) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
 	const clockMargin = time.Minute // in case the ledger's clock was set back
 	if filter.Fanout == "" {
 		return nil, nil

@@ -23,7 +23,7 @@ const (
 // Pauses lists the active pauses or, if ended is true, those that ended in the last
 // 30 days. A caller confined to its tenant sees the pauses that can affect the tenant:
 // its own and those for all tenants.
-func (svc *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
+func (svc *Service) Pauses(ctx context.Context, who *Caller, ended bool) (list []notifier.Pause, err error) {
 	if ended {
 		list, err = svc.Pauser.PausesEnded(ctx, time.Now().Add(-endedPauseHistory))
 	} else {
@@ -40,13 +40,13 @@ func (svc *Desk) Pauses(ctx context.Context, who *Caller, ended bool) (list []no
 
 // Pause creates a pause. An API key restricted to some types can pause only those.
 // For an API key confined to its tenant, p.Tenant defaults to that tenant.
-func (svc *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
+func (svc *Service) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
 	err := checkTexts(textField{"type", p.Type, request.MaxType}, textField{"channel", string(p.Channel), request.MaxLabel},
 		textField{"account", p.Account, request.MaxLabel}, textField{"tenant", p.Tenant, MaxTenant}, textField{"why", p.Why, MaxWhy})
 	if err != nil {
 		return p, err
 	}
-	if err := who.MayType(p.Type); err != nil {
+	if err := who.RequireType(p.Type); err != nil {
 		return p, err
 	}
 	// An empty request stays invalid, rather than pausing the whole tenant.
@@ -67,7 +67,7 @@ func (svc *Desk) Pause(ctx context.Context, who *Caller, p notifier.Pause) (noti
 }
 
 // Resume ends a pause.
-func (svc *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notifier.Pause, error) {
+func (svc *Service) Resume(ctx context.Context, who *Caller, id, why string) (notifier.Pause, error) {
 	if err := CheckWhy(why); err != nil {
 		return notifier.Pause{}, err
 	}
@@ -82,7 +82,7 @@ func (svc *Desk) Resume(ctx context.Context, who *Caller, id, why string) (notif
 }
 
 // authorizeResume checks the API key's tenant and type restrictions against the pause.
-func (svc *Desk) authorizeResume(ctx context.Context, who *Caller, id string) error {
+func (svc *Service) authorizeResume(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 && !who.TenantOnly {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (svc *Desk) authorizeResume(ctx context.Context, who *Caller, id string) er
 			if who.TenantOnly && list[i].Tenant != who.Tenant {
 				return outsideTenantError(who)
 			}
-			return who.MayType(list[i].Type)
+			return who.RequireType(list[i].Type)
 		}
 		if !who.TenantOnly {
 			return nil // the pause is not active, and the caller may read all ended ones

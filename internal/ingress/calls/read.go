@@ -11,7 +11,7 @@ import (
 
 // Notification returns a notification by its ID or by the ID of one of its deliveries, as found in
 // messages and logs.
-func (svc *Desk) Notification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
+func (svc *Service) Notification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	if strings.HasPrefix(id, notifier.DeliveryPrefix) {
 		_, n, err := svc.findDelivery(ctx, who, id)
 		if err != nil {
@@ -23,7 +23,7 @@ func (svc *Desk) Notification(ctx context.Context, who *Caller, id string) (*not
 }
 
 // findNotification returns a notification by its own ID. A malformed ID yields CodeNotFound.
-func (svc *Desk) findNotification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
+func (svc *Service) findNotification(ctx context.Context, who *Caller, id string) (*notifier.Notification, error) {
 	parsed, err := notifier.ParseID(id)
 	if _, other := notifier.ParseDeliveryID(id); other == nil {
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "id", Message: "this is a delivery id; use the notification id, which begins with " + notifier.IDPrefix}
@@ -35,7 +35,7 @@ func (svc *Desk) findNotification(ctx context.Context, who *Caller, id string) (
 	if err != nil {
 		return nil, withIDField(fmt.Errorf("read notification %s: %w", parsed, err))
 	}
-	if err := who.MayType(n.Type); err != nil {
+	if err := who.RequireType(n.Type); err != nil {
 		return nil, err
 	}
 	return n, nil
@@ -43,7 +43,7 @@ func (svc *Desk) findNotification(ctx context.Context, who *Caller, id string) (
 
 // ByKey returns a notification by its idempotency key, or nil if there is none that the caller may
 // read.
-func (svc *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.Notification, error) {
+func (svc *Service) ByKey(ctx context.Context, who *Caller, key string) (*notifier.Notification, error) {
 	if err := notifier.CheckKey(key); err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (svc *Desk) ByKey(ctx context.Context, who *Caller, key string) (*notifier.
 	if err != nil {
 		return nil, fmt.Errorf("read notification by key: %w", err)
 	}
-	if who.MayType(n.Type) != nil {
+	if who.RequireType(n.Type) != nil {
 		return nil, nil
 	}
 	return n, nil
@@ -67,7 +67,7 @@ type Explainer interface {
 }
 
 // Faults explains the degraded components, if Health is an Explainer.
-func (svc *Desk) Faults() []string {
+func (svc *Service) Faults() []string {
 	if e, ok := svc.Health.(Explainer); ok {
 		return e.Faults()
 	}
@@ -79,7 +79,7 @@ const readyTimeout = 2 * time.Second
 
 // Ready reports whether the server can accept notifications, and lists the degraded components. Its
 // errors have a retryable code.
-func (svc *Desk) Ready(ctx context.Context) ([]string, error) {
+func (svc *Service) Ready(ctx context.Context) ([]string, error) {
 	select {
 	case <-svc.Draining:
 		return nil, &notifier.Error{Code: notifier.CodeOverloaded, Message: "the server is shutting down"}
@@ -95,7 +95,7 @@ func (svc *Desk) Ready(ctx context.Context) ([]string, error) {
 		return degraded, nil
 	}
 	e := asError(err)
-	if e != nil && Ours(e.Code) && e.Code != notifier.CodeInternal {
+	if e != nil && IsServerError(e.Code) && e.Code != notifier.CodeInternal {
 		return nil, err
 	}
 	out := &notifier.Error{Code: notifier.CodeLedgerUnavailable, Message: "the server cannot accept notifications right now", Err: err}

@@ -48,7 +48,7 @@ func (c *Caller) WithHome(home string) *Caller {
 }
 
 // checkHome returns an error unless home is this region. An empty home means the tenant's.
-func (svc *Desk) checkHome(who *Caller, home string) error {
+func (svc *Service) checkHome(who *Caller, home string) error {
 	r := &svc.Regions
 	home = cmp.Or(home, r.Homes[who.Tenant], r.Local)
 	if home == r.Local {
@@ -59,7 +59,7 @@ func (svc *Desk) checkHome(who *Caller, home string) error {
 	}
 	url, known := r.URLs[home]
 	if !known {
-		return invalidField("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Clip(home), strings.Join(r.Names(), ", ")))
+		return invalidField("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Truncate(home), strings.Join(r.Names(), ", ")))
 	}
 	return &notifier.Error{Code: notifier.CodeWrongRegion, Field: "home", Details: map[string]any{"home": home, "url": url},
 		Message: fmt.Sprintf("this server is in region %s, but the request's home is %s; send it to %s", r.Local, home, url)}
@@ -67,7 +67,7 @@ func (svc *Desk) checkHome(who *Caller, home string) error {
 
 // acceptAtHome stores a request if this region is its home. Otherwise it only recognizes replays:
 // after a 421, the client would send a message again that this region has already sent.
-func (svc *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
+func (svc *Service) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
 	err := svc.checkHome(who, req.Home)
 	if err == nil {
 		return svc.Accepter.Accept(ctx, req)
@@ -81,12 +81,14 @@ func (svc *Desk) acceptAtHome(ctx context.Context, who *Caller, req notifier.Req
 // replayFanout handles a fan-out call whose home is elsewhere, which misdirected reports. If this
 // region holds any of the recipients, it returns one result each, so that the client takes only
 // the others to their home.
-func (svc *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
+func (svc *Service) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
 	if f, err := svc.Fanouts.Find(ctx, who.Tenant, id); f == nil {
 		return "", nil, cmp.Or(err, misdirected)
 	}
 	results := svc.acceptMembers(ctx, who, c, id)
-	mayBeStored := func(r Result) bool { return r.Err == nil || r.Err.Code == notifier.CodeKeyReused || Ours(r.Err.Code) }
+	mayBeStored := func(r Result) bool {
+		return r.Err == nil || r.Err.Code == notifier.CodeKeyReused || IsServerError(r.Err.Code)
+	}
 	if !slices.ContainsFunc(results, mayBeStored) {
 		return "", nil, misdirected
 	}
@@ -96,7 +98,7 @@ func (svc *Desk) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, i
 // checkActionHome returns an error if an erasure, suppression or cancellation would have no effect
 // in this region. A call without a home field may also go to a region that holds notifications of
 // the tenant, such as its former home.
-func (svc *Desk) checkActionHome(ctx context.Context, who *Caller) error {
+func (svc *Service) checkActionHome(ctx context.Context, who *Caller) error {
 	misdirected := svc.checkHome(who, who.home)
 	former, ok := svc.Reader.(FormerHome)
 	if misdirected == nil || who.home != "" || !ok {
@@ -110,7 +112,7 @@ func (svc *Desk) checkActionHome(ctx context.Context, who *Caller) error {
 
 // withHomeCheck runs an action on one stored object. If the object is in this region, the action
 // has its effect whatever the home is. If not, a wrong region is reported in place of a 404.
-func withHomeCheck[T any](ctx context.Context, svc *Desk, who *Caller, action func() (T, error)) (result T, err error) {
+func withHomeCheck[T any](ctx context.Context, svc *Service, who *Caller, action func() (T, error)) (result T, err error) {
 	if err := svc.checkHome(who, who.home); hasCode(err, notifier.CodeInvalid) {
 		return result, err
 	}

@@ -18,11 +18,11 @@ type Searcher interface {
 	Search(ctx context.Context, s notifier.Search) (notifier.Page, error)
 }
 
-// SearchFor is the default time range of a filter. It never applies to unfinished deliveries.
-const SearchFor = 7 * 24 * time.Hour
+// DefaultSearchRange is the default time range of a filter. It never applies to unfinished deliveries.
+const DefaultSearchRange = 7 * 24 * time.Hour
 
-// Found is the result of a search.
-type Found struct {
+// SearchResult is the result of a search.
+type SearchResult struct {
 	Notifications []*notifier.Notification
 	// Next is the cursor of the next page, or empty on the last page.
 	Next string
@@ -32,7 +32,7 @@ type Found struct {
 
 // Search returns a page of the caller's matching notifications, newest first. cursor is the
 // previous page's Next. A zero Limit selects the default.
-func (svc *Desk) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out Found, err error) {
+func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s notifier.Search) (out SearchResult, err error) {
 	if _, err := svc.narrowToFanout(ctx, who, "fanout", &s.Filter); err != nil {
 		return out, err
 	}
@@ -40,7 +40,7 @@ func (svc *Desk) Search(ctx context.Context, who *Caller, cursor string, s notif
 		return out, err
 	}
 	if s.Type != "" {
-		if err := who.MayType(s.Type); err != nil {
+		if err := who.RequireType(s.Type); err != nil {
 			return out, err
 		}
 	}
@@ -79,8 +79,8 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 	}
 	if s.Since.IsZero() {
 		s.OlderUnfinished = true
-		if s.Since = time.Now().Add(-SearchFor); !s.Until.IsZero() {
-			s.Since = s.Until.Add(-SearchFor)
+		if s.Since = time.Now().Add(-DefaultSearchRange); !s.Until.IsZero() {
+			s.Since = s.Until.Add(-DefaultSearchRange)
 		}
 	}
 	if !s.Until.IsZero() && !s.Until.After(s.Since) {
@@ -95,7 +95,7 @@ type batchReader interface {
 }
 
 // readAll returns notifications in the order of ids, except those that were just deleted.
-func (svc *Desk) readAll(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
+func (svc *Service) readAll(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
 	if reader, ok := svc.Reader.(batchReader); ok && len(ids) > 1 {
 		if all, err := reader.Notifications(ctx, tenant, ids); !errors.Is(err, errors.ErrUnsupported) {
 			return all, err

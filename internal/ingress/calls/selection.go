@@ -18,7 +18,7 @@ const (
 
 // CancelAll cancels the deliveries that a filter selects, except those in flight. If it
 // selects a whole fan-out, it first cancels the fan-out itself.
-func (svc *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+func (svc *Service) CancelAll(ctx context.Context, who *Caller, o *ActionParams) (notifier.Acted, error) {
 	if err := svc.checkActionHome(ctx, who); err != nil {
 		return notifier.Acted{}, err
 	}
@@ -40,7 +40,7 @@ func (svc *Desk) CancelAll(ctx context.Context, who *Caller, o *Wish) (notifier.
 }
 
 // ResolveAll resolves the deliveries that match a filter.
-func (svc *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+func (svc *Service) ResolveAll(ctx context.Context, who *Caller, o *ActionParams) (notifier.Acted, error) {
 	resolution, again, err := o.parseResolution(who)
 	if err != nil {
 		return notifier.Acted{}, err
@@ -57,7 +57,7 @@ func (svc *Desk) ResolveAll(ctx context.Context, who *Caller, o *Wish) (notifier
 }
 
 // RedriveAll redrives the deliveries that match a filter.
-func (svc *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier.Acted, error) {
+func (svc *Service) RedriveAll(ctx context.Context, who *Caller, o *ActionParams) (notifier.Acted, error) {
 	s, _, err := svc.buildSelection(ctx, who, o)
 	if err != nil {
 		return notifier.Acted{}, err
@@ -71,7 +71,7 @@ func (svc *Desk) RedriveAll(ctx context.Context, who *Caller, o *Wish) (notifier
 
 // buildSelection validates o's filter and also returns the fan-out that it names, if any. An
 // API key that is limited to some types must name one of them, or a fan-out.
-func (svc *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (notifier.Selection, *fanout.Fanout, error) {
+func (svc *Service) buildSelection(ctx context.Context, who *Caller, o *ActionParams) (notifier.Selection, *fanout.Fanout, error) {
 	if err := o.checkLimits(); err != nil {
 		return notifier.Selection{}, nil, err
 	}
@@ -84,13 +84,13 @@ func (svc *Desk) buildSelection(ctx context.Context, who *Caller, o *Wish) (noti
 		return notifier.Selection{}, nil, err
 	}
 	if s.Since.IsZero() {
-		s.Since = time.Now().Add(-SearchFor)
+		s.Since = time.Now().Add(-DefaultSearchRange)
 	}
-	return s, f, who.MayType(s.Type)
+	return s, f, who.RequireType(s.Type)
 }
 
 // checkLimits validates the text fields and the filter.
-func (o *Wish) checkLimits() error {
+func (o *ActionParams) checkLimits() error {
 	err := checkTexts(textField{"key", o.Key, notifier.MaxKeyBytes}, textField{"why", o.Why, MaxWhy}, textField{"cursor", o.Cursor, MaxCursor})
 	if err != nil || o.Filter == nil {
 		return err

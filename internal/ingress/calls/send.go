@@ -19,8 +19,8 @@ const (
 // Accept stores a request that passed request.Check and has an idempotency key.
 // arrived is when its body was fully read. After acceptance, the response must be a
 // success or a server error, never a client error.
-func (svc *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, arrived time.Time) (notifier.Accepted, error) {
-	if err := who.MayType(req.Type); err != nil {
+func (svc *Service) Accept(ctx context.Context, who *Caller, req notifier.Request, arrived time.Time) (notifier.Accepted, error) {
+	if err := who.RequireType(req.Type); err != nil {
 		return notifier.Accepted{}, err
 	}
 	req.Tenant = who.Tenant
@@ -34,7 +34,7 @@ func (svc *Desk) Accept(ctx context.Context, who *Caller, req notifier.Request, 
 // Hold blocks until all deliveries finish, the wait times out or the server drains.
 // It returns false without waiting if MaxWaits requests are already waiting. begin
 // is called before the wait starts.
-func (svc *Desk) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.Duration, begin func()) bool {
+func (svc *Service) Hold(ctx context.Context, who *Caller, id notifier.ID, wait time.Duration, begin func()) bool {
 	if svc.Waiter == nil {
 		return false
 	}
@@ -62,13 +62,13 @@ func (svc *Desk) Hold(ctx context.Context, who *Caller, id notifier.ID, wait tim
 
 // Accepted returns the accepted notification. held is true if the request waited.
 // The notification is already stored, so a failed read is a server error.
-func (svc *Desk) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted, held bool) (*notifier.Notification, error) {
+func (svc *Service) Accepted(ctx context.Context, who *Caller, acc notifier.Accepted, held bool) (*notifier.Notification, error) {
 	n := acc.Fresh
 	if held || n == nil {
 		var err error
 		if n, err = svc.Reader.Notification(ctx, who.Tenant, acc.ID); err != nil {
 			err = fmt.Errorf("read accepted notification %s: %w", acc.ID, err)
-			if e := asError(err); e != nil && !Ours(e.Code) {
+			if e := asError(err); e != nil && !IsServerError(e.Code) {
 				return nil, &notifier.Error{Code: notifier.CodeInternal, Err: err}
 			}
 			return nil, err

@@ -31,7 +31,7 @@ func checkSuppressionFilter(f *notifier.SuppressionFilter) error {
 }
 
 // Suppress creates a suppression for the caller's tenant.
-func (svc *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
+func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppression) (notifier.Suppression, error) {
 	if err := svc.prepareSuppression(ctx, who, &s); err != nil {
 		return s, err
 	}
@@ -43,12 +43,12 @@ func (svc *Desk) Suppress(ctx context.Context, who *Caller, s notifier.Suppressi
 }
 
 // prepareSuppression checks the limits, permissions and region for s and makes it the caller's.
-func (svc *Desk) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
+func (svc *Service) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
 	err := checkTexts(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
 		textField{"channel", string(s.Channel), request.MaxLabel}, textField{"type", s.Type, request.MaxType},
 		textField{"cause", string(s.Cause), request.MaxLabel}, textField{"evidence", s.Evidence, MaxEvidence})
-	if err := cmp.Or(err, who.MayType(s.Type)); err != nil {
+	if err := cmp.Or(err, who.RequireType(s.Type)); err != nil {
 		return err
 	}
 	return svc.checkActionHome(ctx, who)
@@ -72,7 +72,7 @@ type RejectedAddress struct {
 }
 
 // SuppressAll creates a suppression like s for each valid address.
-func (svc *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
+func (svc *Service) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
 	if len(addresses) == 0 {
 		return out, invalidField("addresses", "at least one address is required")
 	}
@@ -97,7 +97,7 @@ func (svc *Desk) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppre
 }
 
 // Unsuppress removes a suppression.
-func (svc *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (notifier.Suppression, error) {
+func (svc *Service) Unsuppress(ctx context.Context, who *Caller, id, why string) (notifier.Suppression, error) {
 	if err := CheckWhy(why); err != nil {
 		return notifier.Suppression{}, err
 	}
@@ -111,14 +111,14 @@ func (svc *Desk) Unsuppress(ctx context.Context, who *Caller, id, why string) (n
 		return ended, withIDField(fmt.Errorf("remove suppression: %w", err))
 	}
 	// An already ended suppression was not checked above, and nothing was changed.
-	if err := who.MayType(ended.Type); err != nil {
+	if err := who.RequireType(ended.Type); err != nil {
 		return notifier.Suppression{}, err
 	}
 	return ended, nil
 }
 
 // authorizeUnsuppress checks the API key's type restriction against the suppression.
-func (svc *Desk) authorizeUnsuppress(ctx context.Context, who *Caller, id string) error {
+func (svc *Service) authorizeUnsuppress(ctx context.Context, who *Caller, id string) error {
 	if len(who.Types) == 0 {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (svc *Desk) authorizeUnsuppress(ctx context.Context, who *Caller, id string
 		return fmt.Errorf("find suppression: %w", err)
 	}
 	if len(list) == 1 && list[0].ID == id {
-		return who.MayType(list[0].Type)
+		return who.RequireType(list[0].Type)
 	}
 	return nil // it was removed, or does not exist
 }

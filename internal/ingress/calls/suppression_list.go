@@ -14,7 +14,7 @@ const maxPageQueries = 20
 // Suppressions returns a page of the suppressions visible to the caller, newest
 // first. next is the Before of the next page, or empty on the last page. A zero
 // Limit selects the default.
-func (svc *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) (page []notifier.Suppression, next string, err error) {
+func (svc *Service) Suppressions(ctx context.Context, who *Caller, f notifier.SuppressionFilter) (page []notifier.Suppression, next string, err error) {
 	if f.Limit == 0 {
 		f.Limit = DefaultLimit
 	}
@@ -22,7 +22,7 @@ func (svc *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppr
 		return nil, "", err
 	}
 	if f.Type != "" {
-		if err := who.MayType(f.Type); err != nil {
+		if err := who.RequireType(f.Type); err != nil {
 			return nil, "", err
 		}
 	}
@@ -57,5 +57,5 @@ func (svc *Desk) Suppressions(ctx context.Context, who *Caller, f notifier.Suppr
 // canSeeSuppression reports whether a suppression applies to a type that the caller may send.
 // Callers can see why their own messages are suppressed, but not those of others.
 func (c *Caller) canSeeSuppression(s *notifier.Suppression) bool {
-	return s.Type == "" || c.MayType(s.Type) == nil
+	return s.Type == "" || c.RequireType(s.Type) == nil
 }

@@ -13,11 +13,11 @@ func (s *notifierService) Cancel(ctx context.Context, in *notifierv1.CancelReque
 	if in.GetId() == "" && in.GetKey() == "" {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "id", Message: "either id or key is required"}
 	}
-	n, err := s.svc.Cancel(ctx, callerOf(ctx).WithHome(in.Home), in.GetId(), &calls.Wish{Key: in.GetKey(), Why: in.Why, DryRun: in.DryRun})
+	n, err := s.svc.Cancel(ctx, callerOf(ctx).WithHome(in.Home), in.GetId(), &calls.ActionParams{Key: in.GetKey(), Why: in.Why, DryRun: in.DryRun})
 	if err != nil {
 		return nil, err
 	}
-	c := calls.CancellationOf(n, in.DryRun)
+	c := calls.NewCancelResult(n, in.DryRun)
 	out := &notifierv1.CancelResponse{Id: c.ID.String(), Cancelled: int32(c.Cancelled), TooLate: int32(c.TooLate)}
 	for i := range c.Deliveries {
 		d := &c.Deliveries[i]
@@ -29,7 +29,7 @@ func (s *notifierService) Cancel(ctx context.Context, in *notifierv1.CancelReque
 
 // CancelAll cancels the deliveries that match a filter, except those in flight.
 func (s *notifierService) CancelAll(ctx context.Context, in *notifierv1.CancelAllRequest) (*notifierv1.CancelAllResponse, error) {
-	o := &calls.Wish{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
+	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
 	var err error
 	if o.Filter, err = readFilter(in.Filter); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s *notifierService) CancelAll(ctx context.Context, in *notifierv1.CancelAl
 
 // Resolve records whether a delivery with an unknown outcome was sent.
 func (s *notifierService) Resolve(ctx context.Context, in *notifierv1.ResolveRequest) (*notifierv1.ResolveResponse, error) {
-	o := &calls.Wish{Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
+	o := &calls.ActionParams{Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
 	var err error
 	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *notifierService) Resolve(ctx context.Context, in *notifierv1.ResolveReq
 
 // ResolveAll resolves the deliveries that match a filter.
 func (s *notifierService) ResolveAll(ctx context.Context, in *notifierv1.ResolveAllRequest) (*notifierv1.ResolveAllResponse, error) {
-	o := &calls.Wish{Cursor: in.Cursor, Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
+	o := &calls.ActionParams{Cursor: in.Cursor, Sent: in.Sent, Why: in.Why, Force: in.Force, Redrive: in.Redrive, DryRun: in.DryRun}
 	var err error
 	if o.Filter, err = readFilter(in.Filter); err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (s *notifierService) ResolveAll(ctx context.Context, in *notifierv1.Resolve
 
 // Redrive sends a delivery again.
 func (s *notifierService) Redrive(ctx context.Context, in *notifierv1.RedriveRequest) (*notifierv1.RedriveResponse, error) {
-	o := &calls.Wish{Why: in.Why, DryRun: in.DryRun}
+	o := &calls.ActionParams{Why: in.Why, DryRun: in.DryRun}
 	var err error
 	if o.ExpiresAt, err = readTime("expires_at", in.ExpiresAt); err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (s *notifierService) Redrive(ctx context.Context, in *notifierv1.RedriveReq
 
 // RedriveAll redrives the deliveries that match a filter.
 func (s *notifierService) RedriveAll(ctx context.Context, in *notifierv1.RedriveAllRequest) (*notifierv1.RedriveAllResponse, error) {
-	o := &calls.Wish{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
+	o := &calls.ActionParams{Cursor: in.Cursor, Why: in.Why, DryRun: in.DryRun}
 	var err error
 	if o.Filter, err = readFilter(in.Filter); err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 // batchService implements notifier.v1.BatchService.
 type batchService struct {
 	notifierv1.UnsafeBatchServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // SendBatch stores each item independently.

@@ -28,8 +28,8 @@ func TestSendBatch(t *testing.T) {
 	t.Parallel()
 	for _, encoding := range []string{"identity", "gzip"} {
 		t.Run(encoding, func(t *testing.T) {
-			svc := calls.NewDesk(calls.Config{Accepter: scriptedEngine{newEngine(t)}, Ring: calls.NewRing(keys), Log: slog.New(slog.DiscardHandler)})
-			client := notifierv1.NewBatchServiceClient(serveAndDial(t, rpc.New(rpc.Config{Desk: svc})))
+			svc := calls.NewService(calls.Config{Accepter: scriptedEngine{newEngine(t)}, Ring: calls.NewKeyring(keys), Log: slog.New(slog.DiscardHandler)})
+			client := notifierv1.NewBatchServiceClient(serveAndDial(t, rpc.New(rpc.Config{Service: svc})))
 			send := func(as string, want codes.Code, items ...*notifierv1.SendRequest) []*notifierv1.ItemResult {
 				t.Helper()
 				ctx := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer nk_"+as)

@@ -12,7 +12,7 @@ import (
 // method on NotifierService would break implementations of its generated Go interfaces.
 type capService struct {
 	notifierv1.UnsafeCapServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // ListCaps lists a recipient's frequency cap counters.

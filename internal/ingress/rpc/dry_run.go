@@ -11,7 +11,7 @@ import (
 // dryRunService implements notifier.v1.DryRunService.
 type dryRunService struct {
 	notifierv1.UnsafeDryRunServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // DryRun validates and renders a request without storing it.

@@ -10,7 +10,7 @@ import (
 // eventService implements notifier.v1.EventService.
 type eventService struct {
 	notifierv1.UnsafeEventServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // ListEvents returns a page of the caller's event feed.

@@ -15,7 +15,7 @@ import (
 // fanoutService implements notifier.v1.FanoutService.
 type fanoutService struct {
 	notifierv1.UnsafeFanoutServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // SendFanout adds recipients to a fan-out.

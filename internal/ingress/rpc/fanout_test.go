@@ -116,7 +116,7 @@ func TestFanouts_LateMembers(t *testing.T) {
 	}
 	req.Key, req.Recipient, req.FanoutClosesAt = fanout.MemberKey(f.ID, "ann"), "ann", f.CreatedAt.Add(-time.Second)
 	req.To = map[notifier.Channel][]notifier.Address{notifier.ChannelWebhook: {{Value: "https://example.com/"}}}
-	if _, err := e.Accept(ctx, req); calls.Shown(err).Code != notifier.CodeStateConflict {
+	if _, err := e.Accept(ctx, req); calls.PublicError(err).Code != notifier.CodeStateConflict {
 		t.Errorf("after closing: got %v, want a conflict", err)
 	}
 	req.FanoutClosesAt = f.ClosesAt

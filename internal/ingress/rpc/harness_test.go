@@ -86,10 +86,10 @@ type backend interface {
 func newHarness(t *testing.T, in backend) *harness {
 	t.Helper()
 	w := &harness{reg: prometheus.NewRegistry(), ids: map[string]string{}, seenFields: map[protoreflect.FullName]bool{}}
-	ring, log := calls.NewRing(keys), slog.New(slog.DiscardHandler)
+	ring, log := calls.NewKeyring(keys), slog.New(slog.DiscardHandler)
 	w.http = api.NewHandler(api.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})
-	w.conn = serveAndDial(t, rpc.New(rpc.Config{Desk: calls.NewDesk(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
+	w.conn = serveAndDial(t, rpc.New(rpc.Config{Service: calls.NewService(calls.Config{Fanouts: fanoutsOf(in), Regions: regions, Accepter: in, Reader: in, Searcher: in, Waiter: in, Health: in, Pauser: in, Suppressor: in,
 		Canceller: in, Resolver: in, Redriver: in, Ring: ring, Registerer: w.reg, Log: log})}))
 	return w
 }

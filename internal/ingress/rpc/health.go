@@ -22,12 +22,12 @@ const healthInterval = time.Second
 // the empty name, which means the whole server.
 type health struct {
 	*grpchealth.Server // implements Watch
-	svc                *calls.Desk
+	svc                *calls.Service
 	names              []string
 }
 
 // newHealth reports on the services that are already registered with server.
-func newHealth(svc *calls.Desk, server *grpc.Server) *health {
+func newHealth(svc *calls.Service, server *grpc.Server) *health {
 	h := &health{grpchealth.NewServer(), svc, slices.AppendSeq([]string{""}, maps.Keys(server.GetServiceInfo()))}
 	h.setStatus(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	return h

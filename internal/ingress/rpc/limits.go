@@ -33,12 +33,12 @@ func (s *Server) messageLimit(ctx context.Context, method string) int {
 // load.
 func (s *Server) admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if err := s.svc.Ring.CheckHost(readAuthority(metadata.MD(info.Header))); err != nil {
-		return ctx, newStatus(calls.Shown(err)).Err()
+		return ctx, newStatus(calls.PublicError(err)).Err()
 	}
 	select {
 	case s.open <- struct{}{}:
 	default:
-		return ctx, newStatus(calls.Shown(calls.Overloaded("too many concurrent requests; retry later"))).Err()
+		return ctx, newStatus(calls.PublicError(calls.Overloaded("too many concurrent requests; retry later"))).Err()
 	}
 	context.AfterFunc(ctx, func() { <-s.open })
 	return ctx, nil
@@ -69,9 +69,9 @@ func (s *Server) serveLongLived(srv any, stream grpc.ServerStream, _ *grpc.Strea
 	case err := <-ended:
 		return err
 	case <-evicted:
-		return newStatus(calls.Shown(calls.Overloaded("too many concurrent streams, so the oldest was closed; reconnect later"))).Err()
+		return newStatus(calls.PublicError(calls.Overloaded("too many concurrent streams, so the oldest was closed; reconnect later"))).Err()
 	case <-s.ending:
-		return newStatus(calls.Shown(calls.Overloaded("the server is shutting down"))).Err()
+		return newStatus(calls.PublicError(calls.Overloaded("the server is shutting down"))).Err()
 	}
 }
 

@@ -62,11 +62,11 @@ type testServer struct {
 func newTestServer(change ...func(*calls.Config)) *testServer {
 	f := &blockingBackend{began: make(chan struct{}, 10), proceed: make(chan struct{}), notReady: make(chan error, 1)}
 	f.notReady <- nil
-	cfg := calls.Config{Accepter: f, Reader: f, Health: f, Ring: calls.NewRing(nil), Log: slog.New(slog.DiscardHandler)}
+	cfg := calls.Config{Accepter: f, Reader: f, Health: f, Ring: calls.NewKeyring(nil), Log: slog.New(slog.DiscardHandler)}
 	for _, c := range change {
 		c(&cfg)
 	}
-	return &testServer{New(Config{Desk: calls.NewDesk(cfg)}), f, bufconn.Listen(1 << 20)}
+	return &testServer{New(Config{Service: calls.NewService(cfg)}), f, bufconn.Listen(1 << 20)}
 }
 
 // start serves until the test ends, and returns a client connection.

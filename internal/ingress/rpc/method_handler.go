@@ -70,7 +70,7 @@ func (s *Server) authenticate(ctx context.Context, scope calls.Scope) (*calls.Ca
 	if err != nil {
 		return nil, err
 	}
-	return who, who.May(scope)
+	return who, who.RequireScope(scope)
 }
 
 // readAuthority returns the host name that the client connected to.
@@ -86,9 +86,9 @@ func (c methodHandler) convertError(ctx context.Context, err error) error {
 	if _, ok := status.FromError(err); ok {
 		return err // a transport error from grpc-go
 	}
-	e := calls.Shown(err)
-	if calls.Ours(e.Code) && ctx.Err() == nil {
-		c.server.log.LogAttrs(ctx, calls.LevelOf(e.Code), "rpc failed",
+	e := calls.PublicError(err)
+	if calls.IsServerError(e.Code) && ctx.Err() == nil {
+		c.server.log.LogAttrs(ctx, calls.LogLevel(e.Code), "rpc failed",
 			slog.String("method", c.method.MethodName), slog.String("code", string(e.Code)), slog.Any("error", err))
 	}
 	return newStatus(e).Err()
@@ -98,5 +98,5 @@ func (c methodHandler) convertError(ctx context.Context, err error) error {
 func (c methodHandler) handlePanic(ctx context.Context, p any) error {
 	c.server.log.LogAttrs(ctx, slog.LevelError, "rpc panicked",
 		slog.String("method", c.method.MethodName), slog.String("panic", calls.PanicText(p)), slog.String("stack", string(debug.Stack())))
-	return newStatus(&notifier.Error{Code: notifier.CodeInternal, Message: calls.Shown(nil).Message}).Err()
+	return newStatus(&notifier.Error{Code: notifier.CodeInternal, Message: calls.PublicError(nil).Message}).Err()
 }

@@ -10,7 +10,7 @@ import (
 // privacyService implements notifier.v1.PrivacyService.
 type privacyService struct {
 	notifierv1.UnsafePrivacyServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // Forget cancels and erases a recipient's notifications.

@@ -58,15 +58,15 @@ const (
 
 // Config configures a Server.
 type Config struct {
-	// Desk implements the calls.
-	Desk *calls.Desk
+	// Service implements the calls.
+	Service *calls.Service
 	// TLS is nil for plaintext connections.
 	TLS *tls.Config
 }
 
 // Server is the gRPC server.
 type Server struct {
-	svc  *calls.Desk
+	svc  *calls.Service
 	log  *slog.Logger
 	grpc *grpc.Server
 
@@ -81,7 +81,7 @@ type Server struct {
 
 // New returns a server. The caller starts it and shuts it down.
 func New(cfg Config) *Server {
-	s := &Server{svc: cfg.Desk, log: cfg.Desk.Log, connections: peers.ForListener(),
+	s := &Server{svc: cfg.Service, log: cfg.Service.Log, connections: peers.ForListener(),
 		arriving: newStreamLimit(maxArriving), longLived: newStreamLimit(maxLongLived),
 		slots: make(chan struct{}, maxInFlight), open: make(chan struct{}, maxOpen), ending: make(chan struct{})}
 	options := []grpc.ServerOption{

@@ -43,7 +43,7 @@ var scopes = map[string]calls.Scope{
 // decoding. It embeds the Unsafe interface so that a missing method is a compile error.
 type notifierService struct {
 	notifierv1.UnsafeNotifierServiceServer
-	svc *calls.Desk
+	svc *calls.Service
 }
 
 // Send stores a notification. All validation precedes Accept, because a stored request must never

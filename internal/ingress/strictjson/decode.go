@@ -138,7 +138,7 @@ func (d *Decoder) syntaxError(err error) error {
 	case errors.Is(err, jsontext.ErrDuplicateName):
 		message := "duplicate field name in an object"
 		if errors.As(err, &syn) {
-			message = fmt.Sprintf("duplicate field %q", request.Clip(syn.JSONPointer.LastToken()))
+			message = fmt.Sprintf("duplicate field %q", request.Truncate(syn.JSONPointer.LastToken()))
 		}
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.currentPath(), Message: message}
 	case errors.Is(err, io.EOF) && d.dec.InputOffset() == 0:
@@ -150,7 +150,7 @@ func (d *Decoder) syntaxError(err error) error {
 			Message: fmt.Sprintf("%s is not UTF-8 at byte %d, on line %d; encode it as UTF-8", d.documentName(), notUTF8+d.skipped, textfile.LineAt(d.text, notUTF8))}
 	case errors.As(err, &syn):
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.currentPath(),
-			Message: fmt.Sprintf("%s is not valid JSON at byte %d: %s", d.documentName(), syn.ByteOffset+int64(d.skipped), request.Clip(syn.Err.Error()))}
+			Message: fmt.Sprintf("%s is not valid JSON at byte %d: %s", d.documentName(), syn.ByteOffset+int64(d.skipped), request.Truncate(syn.Err.Error()))}
 	default:
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: d.rootField(), Message: d.documentName() + " is not valid JSON; send a JSON object"}
 	}
@@ -190,7 +190,7 @@ func (d *Decoder) currentPath() string {
 	if b.Len() == 0 {
 		return Body
 	}
-	return request.Clip(b.String())
+	return request.Truncate(b.String())
 }
 
 // Null consumes the next value if it is null, and reports whether it did. Callers treat null as an

@@ -195,7 +195,7 @@ func unixTime(seconds float64) time.Time {
 // headers holds the headers of the original email.
 type headers []struct{ Name, Value string }
 
-func (h headers) delivery() string {
+func (h headers) deliveryID() string {
 	for _, header := range h {
 		if strings.EqualFold(header.Name, "X-Delivery") {
 			return strings.TrimSpace(header.Value)
@@ -204,7 +204,7 @@ func (h headers) delivery() string {
 	return ""
 }
 
-func first(values []string) string {
+func firstOrEmpty(values []string) string {
 	if len(values) == 0 {
 		return ""
 	}

@@ -54,7 +54,7 @@ func parseSES(data []byte) ([]Event, error) {
 		return nil, err
 	}
 	e := Event{
-		Delivery:  cmp.Or(first(v.Mail.Tags.Delivery), v.Mail.Headers.delivery()),
+		Delivery:  cmp.Or(firstOrEmpty(v.Mail.Tags.Delivery), v.Mail.Headers.deliveryID()),
 		MessageID: v.Mail.MessageID,
 		ID:        envelope.MessageID,
 		At:        cmp.Or(v.Delivery.Timestamp, v.DeliveryDelay.Timestamp, v.Bounce.Timestamp, v.Complaint.Timestamp, v.Mail.Timestamp),

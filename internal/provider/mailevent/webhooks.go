@@ -165,7 +165,7 @@ func parseResend(data []byte) ([]Event, error) {
 	if v.Type == "" || v.Data == nil {
 		return nil, errors.New("type and data are required")
 	}
-	e := Event{Delivery: v.Data.Headers.delivery(), MessageID: v.Data.EmailID, At: v.CreatedAt, Status: v.Type}
+	e := Event{Delivery: v.Data.Headers.deliveryID(), MessageID: v.Data.EmailID, At: v.CreatedAt, Status: v.Type}
 	switch v.Type {
 	case "email.sent":
 		e.Kind = Accepted

@@ -40,7 +40,7 @@ func (keys sendGrid) verify(header http.Header, body []byte) error {
 	const field = "X-Twilio-Email-Event-Webhook-Signature"
 	signature, err := base64.StdEncoding.DecodeString(header.Get(field))
 	if err != nil || len(signature) == 0 {
-		return unauthenticated(field, "is missing or malformed: enable signature verification for the webhook in SendGrid")
+		return unauthenticatedError(field, "is missing or malformed: enable signature verification for the webhook in SendGrid")
 	}
 	h := sha256.New()
 	h.Write([]byte(header.Get("X-Twilio-Email-Event-Webhook-Timestamp")))
@@ -50,7 +50,7 @@ func (keys sendGrid) verify(header http.Header, body []byte) error {
 			return nil
 		}
 	}
-	return unauthenticated(field, "does not match any verification key in receipt_secrets")
+	return unauthenticatedError(field, "does not match any verification key in receipt_secrets")
 }
 
 const minSecretLength = 16
@@ -72,7 +72,7 @@ func (passwords postmark) verify(header http.Header, _ []byte) error {
 			return nil
 		}
 	}
-	return unauthenticated("Authorization", "must be basic authentication with a password from receipt_secrets")
+	return unauthenticatedError("Authorization", "must be basic authentication with a password from receipt_secrets")
 }
 
 // resend holds signing keys. Resend uses Standard Webhooks with Svix's header names.

@@ -43,7 +43,7 @@ func (m *mailgun) verify(_ http.Header, body []byte) error {
 		}
 	}
 	if json.Unmarshal(body, &request) != nil {
-		return unauthenticated("signature", "is required: the body must be a Mailgun webhook in JSON")
+		return unauthenticatedError("signature", "is required: the body must be a Mailgun webhook in JSON")
 	}
 	s := request.Signature
 	signed := []byte(s.Timestamp.String() + s.Token)
@@ -53,16 +53,16 @@ func (m *mailgun) verify(_ http.Header, body []byte) error {
 		want := hex.AppendEncode(nil, mac.Sum(nil))
 		return hmac.Equal(want, []byte(s.Signature)) || hmac.Equal(want, []byte(s.Parent))
 	}) {
-		return unauthenticated("signature", "does not match any HTTP webhook signing key in receipt_secrets")
+		return unauthenticatedError("signature", "does not match any HTTP webhook signing key in receipt_secrets")
 	}
 	if seconds, err := s.Timestamp.Int64(); err != nil || time.Since(time.Unix(seconds, 0)).Abs() > mailgunMaxAge {
-		return unauthenticated("signature.timestamp", "must be within nine hours of the current time")
+		return unauthenticatedError("signature.timestamp", "must be within nine hours of the current time")
 	}
 	// Compare parsed events, in case a retry is serialized differently. The caller reports
 	// parse errors.
 	events, _ := mailevent.Parse(mailevent.Mailgun, body)
 	if !m.bindToken(sha256.Sum256(signed), sha256.Sum256(fmt.Appendf(nil, "%q", events))) {
-		return unauthenticated("signature.token", "was already used for a different event")
+		return unauthenticatedError("signature.token", "was already used for a different event")
 	}
 	return nil
 }

@@ -134,6 +134,6 @@ func (r *Receiver) Receipts(_ string, header http.Header, body []byte) ([]notifi
 	return receipts, nil
 }
 
-func unauthenticated(field, message string) error {
+func unauthenticatedError(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeUnauthenticated, Field: field, Message: message}
 }

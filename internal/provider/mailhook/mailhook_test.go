@@ -51,10 +51,12 @@ func (f *fixture) post(r request) error {
 	return f.receipts.Receive(f.t.Context(), "email.main", "", r.header, r.body)
 }
 
-// sent stores a delivery that the provider accepted as message m1.
-func (f *fixture) sent() notifier.DeliveryID { return f.sentAs(notifier.Attempt{ProviderID: "m1"}) }
+// storeSentDelivery stores a delivery that the provider accepted as message m1.
+func (f *fixture) storeSentDelivery() notifier.DeliveryID {
+	return f.storeSentAttempt(notifier.Attempt{ProviderID: "m1"})
+}
 
-func (f *fixture) sentAs(attempt notifier.Attempt) notifier.DeliveryID {
+func (f *fixture) storeSentAttempt(attempt notifier.Attempt) notifier.DeliveryID {
 	attempt.StartedAt, attempt.Outcome = time.Now(), notifier.OutcomeSent
 	l := f.Lease(rand.Text())
 	must(f.Ledger.Complete(f.t.Context(), enginetest.Owner, []notifier.Completion{{Hold: l.Hold(), State: notifier.StateSent, Called: true,
@@ -128,7 +130,7 @@ func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 			} {
 				kinds := strings.Fields(tc.events)
 				for _, order := range permutations(kinds) {
-					id := f.sent()
+					id := f.storeSentDelivery()
 					var requests []request
 					for _, kind := range order {
 						requests = append(requests, f.sign(f.event(kind, id, start.Add(tc.interval*time.Duration(slices.Index(kinds, kind))))))
@@ -150,7 +152,7 @@ func TestReceipts_AnotherAddress(t *testing.T) {
 	ledger := enginetest.New(t, sqlite.Open)
 	for _, name := range mailevent.Providers() {
 		f := newFixture(t, ledger, name)
-		id := f.sent()
+		id := f.storeSentDelivery()
 		for _, kind := range []string{"delivered", "hard", "complaint"} {
 			enginetest.Must(t, f.post(f.sign(strings.ReplaceAll(f.event(kind, id, time.Now()), enginetest.Address, "archive@example.org"))))
 		}
@@ -169,8 +171,8 @@ func TestReceipts_MatchByProviderID(t *testing.T) {
 			enginetest.Must(t, f.post(f.sign(event)))
 		}
 		const uuid = "49a3999c-0ce1-4ea6-ab68-afcd6dc2e794"
-		byAttempt, byStatus := f.sentAs(notifier.Attempt{ProviderID: "m2"}), f.sentAs(notifier.Attempt{ProviderStatus: "250 " + uuid})
-		byReceipt, other := f.sentAs(notifier.Attempt{}), f.sent()
+		byAttempt, byStatus := f.storeSentAttempt(notifier.Attempt{ProviderID: "m2"}), f.storeSentAttempt(notifier.Attempt{ProviderStatus: "250 " + uuid})
+		byReceipt, other := f.storeSentAttempt(notifier.Attempt{}), f.storeSentDelivery()
 		post("queued", byReceipt, "m3")
 		post("hard", notifier.DeliveryID{}, "foreign")
 		if got, want := f.takeResult(other), "sent() receipts=0 []"; got != want {
@@ -204,7 +206,7 @@ func TestReceipts_Unauthenticated(t *testing.T) {
 	ledger := enginetest.New(t, sqlite.Open)
 	for _, name := range mailevent.Providers() {
 		f := newFixture(t, ledger, name)
-		id, other := f.sent(), f.sent()
+		id, other := f.storeSentDelivery(), f.storeSentDelivery()
 		event := f.event("hard", id, time.Now())
 		requests := map[string]request{"empty": {}, "unsigned": {body: []byte(event)}, "another account": newProvider(t, name).sign(event)}
 		if name != mailevent.Postmark {

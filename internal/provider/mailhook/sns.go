@@ -86,37 +86,37 @@ func (m *snsMessage) signedText() []byte {
 func (s *sns) verify(_ http.Header, body []byte) error {
 	var m snsMessage
 	if json.Unmarshal(body, &m) != nil || len(m.Signature) == 0 {
-		return unauthenticated("Signature", "is missing or malformed: disable raw message delivery for the SNS subscription")
+		return unauthenticatedError("Signature", "is missing or malformed: disable raw message delivery for the SNS subscription")
 	}
 	i := slices.IndexFunc(s.topics, func(t topic) bool { return t.arn == m.TopicArn })
 	if i < 0 {
-		return unauthenticated("TopicArn", "is not listed in receipt_topics")
+		return unauthenticatedError("TopicArn", "is not listed in receipt_topics")
 	}
 	algorithm, ok := map[string]x509.SignatureAlgorithm{"1": x509.SHA1WithRSA, "2": x509.SHA256WithRSA}[m.SignatureVersion]
 	if !ok {
-		return unauthenticated("SignatureVersion", "must be 1 or 2")
+		return unauthenticatedError("SignatureVersion", "must be 1 or 2")
 	}
 	baseURL := s.topics[i].baseURL
 	if name, ok := strings.CutPrefix(m.SigningCertURL, baseURL); !ok || !certificateName.MatchString(name) {
-		return unauthenticated("SigningCertURL", "must be a certificate under "+baseURL)
+		return unauthenticatedError("SigningCertURL", "must be a certificate under "+baseURL)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), snsTimeout)
 	defer cancel()
 	certificate, err := s.loadCertificate(ctx, m.SigningCertURL)
 	if err != nil {
-		return unavailable("cannot download the SNS signing certificate", err)
+		return unavailableError("cannot download the SNS signing certificate", err)
 	}
 	if certificate.CheckSignature(algorithm, m.signedText(), m.Signature) != nil {
-		return unauthenticated("Signature", "does not match the message")
+		return unauthenticatedError("Signature", "does not match the message")
 	}
 	if m.Type != "SubscriptionConfirmation" {
 		return nil
 	}
 	if !strings.HasPrefix(m.SubscribeURL, baseURL) {
-		return unauthenticated("SubscribeURL", "must be under "+baseURL)
+		return unauthenticatedError("SubscribeURL", "must be under "+baseURL)
 	}
 	if _, err := s.fetch(ctx, m.SubscribeURL); err != nil {
-		return unavailable("cannot confirm the SNS subscription", err)
+		return unavailableError("cannot confirm the SNS subscription", err)
 	}
 	slog.Info("SNS subscription confirmed", "topic", m.TopicArn)
 	return nil
@@ -168,9 +168,9 @@ func (s *sns) fetch(ctx context.Context, url string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(resp.Body, maxSNSResponseBytes))
 }
 
-// unavailable returns an error with status 503, which SNS retries. It logs the cause because
+// unavailableError returns an error with status 503, which SNS retries. It logs the cause because
 // the API logs this code only at debug level.
-func unavailable(message string, err error) error {
+func unavailableError(message string, err error) error {
 	slog.Warn(message, "err", err)
 	return &notifier.Error{Code: notifier.CodeOverloaded, Message: message}
 }

@@ -18,7 +18,7 @@ type Problem struct {
 	Message string
 }
 
-func (p *Problem) under(step any) *Problem {
+func (p *Problem) withPathPrefix(step any) *Problem {
 	return &Problem{Path: append([]any{step}, p.Path...), Message: p.Message}
 }
 
@@ -71,7 +71,7 @@ func (o *Option) checkItems(items []any) (any, *Problem) {
 	for i, item := range items {
 		v, problem := o.Item.Check(item)
 		if problem != nil {
-			return nil, problem.under(i)
+			return nil, problem.withPathPrefix(i)
 		}
 		if v != nil {
 			checked = append(checked, v)
@@ -97,7 +97,7 @@ func (o *Option) checkFields(fields map[string]any) (any, *Problem) {
 		}
 		v, problem := field.Check(fields[name])
 		if problem != nil {
-			return nil, problem.under(name)
+			return nil, problem.withPathPrefix(name)
 		}
 		if v != nil {
 			checked[name] = v

@@ -80,7 +80,7 @@ var All = &Option{Type: Object, Fields: []Option{
 			{Name: "volume", Type: Fraction, Needs: "name", Doc: "The volume."},
 		}},
 		{Name: "alert", Type: Object, Doc: "Localization keys.", Fields: slices.Concat(
-			localized("title", "title-loc-"), localized("subtitle", "subtitle-loc-"), localized("body", "loc-"))},
+			localizationOptions("title", "title-loc-"), localizationOptions("subtitle", "subtitle-loc-"), localizationOptions("body", "loc-"))},
 	}},
 	{Name: Android, Type: Object, Doc: "Fields of FCM's android.notification.", Fields: slices.Concat([]Option{
 		{Name: "channel_id", Doc: "The app's notification channel."},
@@ -94,7 +94,7 @@ var All = &Option{Type: Object, Fields: []Option{
 		{Name: "notification_priority", Doc: "How prominently Android 7.1 and earlier display the notification.",
 			Pattern: regexp.MustCompile(`^PRIORITY_(MIN|LOW|DEFAULT|HIGH|MAX)$`),
 			Allowed: "PRIORITY_MIN, PRIORITY_LOW, PRIORITY_DEFAULT, PRIORITY_HIGH or PRIORITY_MAX"},
-	}, localized("title", "title_loc_"), localized("body", "body_loc_"))},
+	}, localizationOptions("title", "title_loc_"), localizationOptions("body", "body_loc_"))},
 	{Name: WebPush, Type: Object, Doc: "Options of the browser's showNotification, sent through Web Push and FCM.", Fields: []Option{
 		{Name: "icon", Type: URL, Doc: "The URL of the icon."},
 		{Name: "badge", Type: URL, Doc: "The URL of the small monochrome icon."},
@@ -112,7 +112,7 @@ var All = &Option{Type: Object, Fields: []Option{
 	}},
 }}
 
-func localized(field, prefix string) []Option {
+func localizationOptions(field, prefix string) []Option {
 	return []Option{
 		{Name: prefix + "key", Doc: "The app's string resource that replaces the " + field + "."},
 		{Name: prefix + "args", Type: List, Item: &Option{}, Needs: prefix + "key", Doc: "The values for that string's placeholders."},

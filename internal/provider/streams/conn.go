@@ -230,7 +230,7 @@ func (c *conn) cancelStream(s *stream, err error) {
 		return
 	}
 	if s.id != 0 {
-		c.reset(s.id, http2.ErrCodeCancel)
+		c.queueReset(s.id, http2.ErrCodeCancel)
 	}
 	c.finishStream(s, err)
 }

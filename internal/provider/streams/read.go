@@ -55,7 +55,7 @@ func (c *conn) failMalformed(wrong http2.StreamError) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.open[wrong.StreamID]; s != nil {
-		c.reset(s.id, wrong.Code)
+		c.queueReset(s.id, wrong.Code)
 		c.finishStream(s, fmt.Errorf("malformed response: %w", wrong))
 	}
 }
@@ -233,7 +233,7 @@ func (c *conn) handleData(f *http2.DataFrame, s *stream) {
 // reading the whole body, the rest is not sent.
 func (c *conn) finishResponse(s *stream, err error) {
 	if len(s.rest) > 0 {
-		c.reset(s.id, http2.ErrCodeCancel)
+		c.queueReset(s.id, http2.ErrCodeCancel)
 	}
 	c.finishStream(s, err)
 }

@@ -171,8 +171,8 @@ func (r *resets) unconfirmed() int { return r.pinged + r.since }
 // GOAWAY. pingAlive is the health check, and pingResets confirms resets.
 var pingHello, pingAlive, pingResets = [8]byte{'h'}, [8]byte{'a'}, [8]byte{'r'}
 
-// reset queues a RST_STREAM frame. The caller holds mu.
-func (c *conn) reset(id uint32, code http2.ErrCode) {
+// queueReset queues a RST_STREAM frame. The caller holds mu.
+func (c *conn) queueReset(id uint32, code http2.ErrCode) {
 	c.control = appendReset(c.control, id, code)
 	c.resets.since++
 	c.confirmResets()

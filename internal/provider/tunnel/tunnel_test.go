@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/tunnel/tunneltest"
 )
 
-func start(t *testing.T, h http.Handler) *Proxy {
+func startProxy(t *testing.T, h http.Handler) *Proxy {
 	t.Helper()
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
@@ -48,7 +48,7 @@ func TestDialResolved(t *testing.T) {
 		"no address":          {},
 	} {
 		proxy := &tunneltest.Proxy{Routes: map[string]string{up + ":443": target.Listener.Addr().String()}}
-		p := start(t, proxy)
+		p := startProxy(t, proxy)
 		p.lookup = func(context.Context, string, string) (ips []netip.Addr, _ error) {
 			for _, ip := range tc.resolved {
 				ips = append(ips, netip.MustParseAddr(ip))
@@ -72,7 +72,7 @@ func TestDialResolved(t *testing.T) {
 
 func TestDial_BrokenProxy(t *testing.T) {
 	for _, response := range []string{"", "220 ready\r\n", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\n\r\n<html>", "HTTP/1.1 302 Found\r\n\r\n"} {
-		p := start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		p := startProxy(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			conn, _, _ := http.NewResponseController(w).Hijack()
 			defer conn.Close()
 			_, _ = io.WriteString(conn, response)
@@ -86,7 +86,7 @@ func TestDial_BrokenProxy(t *testing.T) {
 func TestDial_Cancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	p := start(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	p := startProxy(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		cancel()
 		<-r.Context().Done()
 	}))

@@ -38,7 +38,7 @@ type backend struct {
 // newHandlers returns the HTTP handlers. If listen.admin is set, admin serves the dashboard and
 // metrics. Otherwise all serves them, and admin is nil. Keep the settings in sync with
 // newCallHandler.
-func (b *backend) newHandlers(c *config.Settings, ring *calls.Ring, draining <-chan struct{}) (all, admin http.Handler) {
+func (b *backend) newHandlers(c *config.Settings, ring *calls.Keyring, draining <-chan struct{}) (all, admin http.Handler) {
 	served := api.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
@@ -72,14 +72,14 @@ func (b *backend) newHandlers(c *config.Settings, ring *calls.Ring, draining <-c
 	return b.tracer.Handler(api.NewHandler(served)), api.NewHandler(apart)
 }
 
-func (b *backend) newDashboard(ring *calls.Ring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
+func (b *backend) newDashboard(ring *calls.Keyring, draining <-chan struct{}, tls bool) *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{Desk: b.newCallHandler(ring, draining), Accounts: b, Queue: b, Policies: b, Clock: b, Tallier: b, Settler: b, Archive: b,
 		Inspector: delivery.NewInspector(b.Engine), Events: b.events, Sessions: b.sessions, Secret: b.secret, TLS: tls, Log: b.log})
 }
 
 // newCallHandler returns the request logic for the gRPC API and the dashboard.
-func (b *backend) newCallHandler(ring *calls.Ring, draining <-chan struct{}) *calls.Desk {
-	return calls.NewDesk(calls.Config{
+func (b *backend) newCallHandler(ring *calls.Keyring, draining <-chan struct{}) *calls.Service {
+	return calls.NewService(calls.Config{
 		Fanouts:    b.fanouts,
 		Limits:     b.limits,
 		Regions:    b.regions,

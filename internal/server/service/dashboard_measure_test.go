@@ -193,7 +193,7 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	go func() { ended <- s.Run(ctx, func() { close(ready) }) }()
 	b := &backend{Engine: s.engine, accepter: s.engine, fanouts: delivery.NewFanouts(s.engine), limits: calls.NewLimits(), health: s.health, events: s.events,
 		metrics: prometheus.NewRegistry(), secret: s.stores.ledger.LinkSecret(), log: log}
-	m := &measured{Service: s, pages: b.newDashboard(calls.NewRing(nil), nil, false), rows: rows,
+	m := &measured{Service: s, pages: b.newDashboard(calls.NewKeyring(nil), nil, false), rows: rows,
 		receiver: httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) })),
 		end: sync.OnceFunc(func() {
 			stop()
@@ -216,14 +216,14 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	}
 	m.send(t, "first")
 	if rows > 0 {
-		m.addFanoutAndSuppressions(t, b.newCallHandler(calls.NewRing(nil), nil))
+		m.addFanoutAndSuppressions(t, b.newCallHandler(calls.NewKeyring(nil), nil))
 	}
 	return m
 }
 
 // addFanoutAndSuppressions adds the same data to each ledger. Counting a fan-out takes time in
 // proportion to its own size.
-func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Desk) {
+func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Service) {
 	const size = 100
 	who, err := desk.Ring.Authenticate(nil, "localhost")
 	if err != nil {

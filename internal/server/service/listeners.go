@@ -28,14 +28,14 @@ type listeners struct {
 	// certificates is nil without TLS.
 	certificates *certificates
 	// ring holds the API keys.
-	ring *calls.Ring
+	ring *calls.Keyring
 	// draining is closed when the service stops accepting notifications.
 	draining chan struct{}
 }
 
 // openListeners opens the ports. Connections wait until serve is called.
 func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
-	l := &listeners{scheme: "http", ring: calls.NewRing(c.APIKeys), draining: make(chan struct{})}
+	l := &listeners{scheme: "http", ring: calls.NewKeyring(c.APIKeys), draining: make(chan struct{})}
 	defer func() {
 		if err != nil {
 			l.close()
@@ -72,7 +72,7 @@ func openListeners(c *config.Settings, b *backend) (_ *listeners, err error) {
 	if l.onGRPC, err = openPort("grpc", c.Listen.GRPC); err != nil {
 		return nil, err
 	}
-	settings := rpc.Config{Desk: b.newCallHandler(l.ring, l.draining)}
+	settings := rpc.Config{Service: b.newCallHandler(l.ring, l.draining)}
 	if certificates != nil {
 		settings.TLS = certificates.serverConfig("h2")
 	}

@@ -58,7 +58,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 	if _, err := delivery.New(delivery.Config{Policies: new(policy.Set), Registerer: others}); err != nil {
 		t.Fatal(err)
 	}
-	calls.NewDesk(calls.Config{Registerer: others})
+	calls.NewService(calls.Config{Registerer: others})
 	known := make(chan *prometheus.Desc)
 	go func() { others.Describe(known); close(known) }()
 	for d := range known {

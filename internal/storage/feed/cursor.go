@@ -42,17 +42,17 @@ func (b Bounds) Seek(cursor string, tagOf func(sequence int64) (int64, error)) (
 		return p, &notifier.Error{Code: notifier.CodeInvalid, Field: "cursor", Message: `must be a next_cursor, an event ID or "latest"`}
 	}
 	if p.Sequence < b.Trimmed.Sequence {
-		return p, expired("events after this cursor are past retention")
+		return p, expiredCursorError("events after this cursor are past retention")
 	}
 	if p.Sequence > b.Trimmed.Sequence && p.Sequence <= b.Head {
 		if tag, err := tagOf(p.Sequence); err != nil || tag == p.Tag {
 			return p, err
 		}
 	}
-	return p, expired("the cursor belongs to another feed, or the ledger was restored from a backup")
+	return p, expiredCursorError("the cursor belongs to another feed, or the ledger was restored from a backup")
 }
 
-func expired(cause string) error {
+func expiredCursorError(cause string) error {
 	return &notifier.Error{Code: notifier.CodeCursorExpired, Field: "cursor", Message: cause + "; omit the cursor to restart from the oldest event"}
 }
 

@@ -45,7 +45,7 @@ func Redrive(r *notifier.Redrive) Action {
 		}
 		expires, err := d.standing.Redrive(r, now)
 		if err == nil {
-			err = reach.CheckRedrive(d.Order, n.views(), int(d.ID.Ordinal), r.Bulk)
+			err = reach.CheckRedrive(d.Order, n.deliveryViews(), int(d.ID.Ordinal), r.Bulk)
 		}
 		if err == nil && !n.hasFreeOrdinals() {
 			err = &notifier.Error{Code: notifier.CodeStateConflict, Message: "the notification has too many deliveries: send a new notification"}
@@ -61,8 +61,8 @@ func Redrive(r *notifier.Redrive) Action {
 		if !restarts {
 			return out
 		}
-		for _, later := range n.filter(func(l *Delivery) bool { return l.Terms.Hop > d.Terms.Hop && !l.NoContent && l.View.Redrivable(l.Order) }) {
-			n.createRedrive(later, r.By, expires, now).park()
+		for _, later := range n.filterDeliveries(func(l *Delivery) bool { return l.Terms.Hop > d.Terms.Hop && !l.NoContent && l.View.Redrivable(l.Order) }) {
+			n.createRedrive(later, r.By, expires, now).waitForEarlierHop()
 			out.Parked = append(out.Parked, later.Lane.Channel)
 		}
 		n.moveTo(Begin(&created.Delivery, now))
@@ -72,7 +72,7 @@ func Redrive(r *notifier.Redrive) Action {
 
 // restartsAt reports whether a redrive of d restarts its route.
 func (n *Notification) restartsAt(d *Delivery) bool {
-	return d.Terms.Hop > 0 && !d.Terms.Copy && !reach.Cancelled(n.views()) && !slices.ContainsFunc(n.Deliveries, func(o *Delivery) bool {
+	return d.Terms.Hop > 0 && !d.Terms.Copy && !reach.Cancelled(n.deliveryViews()) && !slices.ContainsFunc(n.Deliveries, func(o *Delivery) bool {
 		return !o.Terms.Copy && (o.View.Arrived() || o.Terms.Hop != d.Terms.Hop && o.isOpen() && !reach.AwaitsRestart(&o.View))
 	})
 }
@@ -91,5 +91,7 @@ func (n *Notification) createRedrive(original *Delivery, by string, expires, now
 	return d
 }
 
-// park makes a new delivery wait for an earlier hop, as Delivery.FirstDue does at acceptance.
-func (d *Delivery) park() { d.View.Reason, d.Due = notifier.ReasonNextChannel, d.ExpiresAt }
+// waitForEarlierHop makes a new delivery wait for an earlier hop, as Delivery.FirstDue does at acceptance.
+func (d *Delivery) waitForEarlierHop() {
+	d.View.Reason, d.Due = notifier.ReasonNextChannel, d.ExpiresAt
+}

@@ -140,7 +140,7 @@ func (n *Notification) Correctable() bool {
 	if len(n.Deliveries) == 0 || slices.ContainsFunc(n.Deliveries, (*Delivery).isOpen) {
 		return false
 	}
-	class := notifier.Classify(n.Deliveries[0].Order, n.views()...).Class
+	class := notifier.Classify(n.Deliveries[0].Order, n.deliveryViews()...).Class
 	return class == notifier.ClassDeclined || class == notifier.ClassFailed
 }
 
@@ -177,7 +177,7 @@ func (d *Delivery) isOpen() bool { return !d.View.State.Finished() }
 // isParked reports whether d waits for an earlier hop.
 func (d *Delivery) isParked() bool { return d.isOpen() && d.View.Reason == notifier.ReasonNextChannel }
 
-func (n *Notification) views() []notifier.DeliveryState {
+func (n *Notification) deliveryViews() []notifier.DeliveryState {
 	views := make([]notifier.DeliveryState, len(n.Deliveries))
 	for i, d := range n.Deliveries {
 		views[i] = d.View
@@ -185,7 +185,7 @@ func (n *Notification) views() []notifier.DeliveryState {
 	return views
 }
 
-func (n *Notification) filter(match func(*Delivery) bool) []*Delivery {
+func (n *Notification) filterDeliveries(match func(*Delivery) bool) []*Delivery {
 	return slices.DeleteFunc(slices.Clone(n.Deliveries), func(d *Delivery) bool { return !match(d) })
 }
 

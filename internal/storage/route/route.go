@@ -72,7 +72,7 @@ func Begin(d *notifier.Delivery, start time.Time) Position {
 func (n *Notification) Advance(now time.Time, o Options) {
 	for _, d := range n.Deliveries {
 		if d.View.State == notifier.StatePending && d.View.PossibleEffects > 0 && wasAccepted(&d.View) {
-			n.end(d, notifier.StateSent, notifier.ReasonNone, now)
+			n.endDelivery(d, notifier.StateSent, notifier.ReasonNone, now)
 		}
 	}
 	if len(n.Deliveries) == 0 || n.Deliveries[0].Terms.Hop == 0 {
@@ -86,11 +86,11 @@ func (n *Notification) Advance(now time.Time, o Options) {
 	if at.Hop == 0 {
 		at.Hop = n.lastStartedHop()
 	}
-	views := n.views()
+	views := n.deliveryViews()
 	stopped := slices.ContainsFunc(n.Deliveries, func(d *Delivery) bool { return d.stopsRoute(at.Hop) })
-	for _, d := range n.filter((*Delivery).isOpen) {
+	for _, d := range n.filterDeliveries((*Delivery).isOpen) {
 		if stopped && d.isParked() || reach.Superseded(d.Order, views, int(d.ID.Ordinal)) {
-			n.abandon(d, now)
+			n.abandonDelivery(d, now)
 		}
 	}
 	n.moveTo(n.startNextHop(at, now, o))
@@ -99,7 +99,7 @@ func (n *Notification) Advance(now time.Time, o Options) {
 // startNextHop starts the first parked hop if the active one has failed or reached its
 // deadline. It returns the route's new position.
 func (n *Notification) startNextHop(at Position, now time.Time, o Options) Position {
-	open, parked := n.filter((*Delivery).isOpen), n.filter((*Delivery).isParked)
+	open, parked := n.filterDeliveries((*Delivery).isOpen), n.filterDeliveries((*Delivery).isParked)
 	poll := Position{Hop: at.Hop, Deadline: at.Deadline, Due: now.Add(minPoll)}
 	switch {
 	case len(open) == 0:
@@ -109,16 +109,16 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options) Posit
 	case len(parked) == 0 || !now.Before(parked[0].ExpiresAt):
 		return poll // Expire ends the deliveries
 	}
-	active := n.filter(func(d *Delivery) bool {
+	active := n.filterDeliveries(func(d *Delivery) bool {
 		return d.isOpen() && !d.isParked() && (d.Terms.Hop == at.Hop || d.atMostOnce())
 	})
-	if next := schedule(at, active, now, o); next.Due.After(now) {
+	if next := scheduleNextCheck(at, active, now, o); next.Due.After(now) {
 		return next
 	}
 	mustWait := false
 	for _, d := range active {
 		if d.atMostOnce() {
-			n.abandon(d, now)
+			n.abandonDelivery(d, now)
 			mustWait = mustWait || d.InFlight
 		}
 	}
@@ -159,16 +159,16 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 			}
 		}
 	}
-	if bounced == nil || !now.Before(n.ExpiresAt) || reach.Cancelled(n.views()) || !n.hasFreeOrdinals() {
+	if bounced == nil || !now.Before(n.ExpiresAt) || reach.Cancelled(n.deliveryViews()) || !n.hasFreeOrdinals() {
 		return 0
 	}
 	inTime := reported.Sub(bounced.View.EndedAt) <= bounced.Terms.GiveUpAfter
-	for _, d := range n.filter(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
+	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
 		switch {
 		case d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce():
 			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now)
 		case d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce():
-			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now).park()
+			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now).waitForEarlierHop()
 		default:
 			continue
 		}
@@ -180,7 +180,7 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 // lastStartedHop returns the active hop of a route that has no stored position. Nodes of
 // earlier releases delete the position of a restarted route.
 func (n *Notification) lastStartedHop() (hop int) {
-	parked := n.filter((*Delivery).isParked)
+	parked := n.filterDeliveries((*Delivery).isParked)
 	for _, d := range n.Deliveries {
 		if len(parked) == 0 || d.Terms.Hop < slices.MinFunc(parked, compareHops).Terms.Hop {
 			hop = d.Terms.Hop
@@ -213,9 +213,9 @@ func (d *Delivery) stopsRoute(activeHop int) bool {
 	return !d.Terms.Copy && c.Stop && (d.Terms.Hop == activeHop || hasEffect || unsubscribed)
 }
 
-// schedule returns the position of a route that stays at its active hop. Due is in the
+// scheduleNextCheck returns the position of a route that stays at its active hop. Due is in the
 // future only if the hop has time left.
-func schedule(at Position, active []*Delivery, now time.Time, o Options) (next Position) {
+func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options) (next Position) {
 	for _, d := range active {
 		if d.Cancel != notifier.ReasonNone {
 			continue // already abandoned
@@ -235,7 +235,7 @@ func schedule(at Position, active []*Delivery, now time.Time, o Options) (next P
 		if start = d.Terms.Quiet.NextAllowed(start); start.After(now) || at.Deadline.IsZero() {
 			own = Begin(&d.Delivery, start)
 		}
-		if !start.After(now) && d.awaitsTurn(now, o) {
+		if !start.After(now) && d.isQueuedBulk(now, o) {
 			own = Position{Hop: at.Hop, Due: poll}
 		}
 		if own.Due.After(next.Due) {
@@ -245,25 +245,25 @@ func schedule(at Position, active []*Delivery, now time.Time, o Options) (next P
 	return next
 }
 
-// awaitsTurn reports whether d is a bulk delivery that waits only for this service, for example
+// isQueuedBulk reports whether d is a bulk delivery that waits only for this service, for example
 // behind a rate limit. That stops the hop's timer during the first half of its lifetime.
-func (d *Delivery) awaitsTurn(now time.Time, o Options) bool {
+func (d *Delivery) isQueuedBulk(now time.Time, o Options) bool {
 	blocked := d.View.Reason == notifier.ReasonBreaker || d.View.Reason == notifier.ReasonThrottled || d.View.Reason == notifier.ReasonBadCredentials
 	failing := d.Fails > 0 || blocked && d.Due.After(now) || o.Failing != nil && o.Failing(d.Lane)
 	return d.Lane.Priority == notifier.PriorityBulk && !failing && now.Sub(d.SendAt) < d.ExpiresAt.Sub(now)
 }
 
-// abandon ends an unfinished delivery, or prevents its retry if it is in flight.
-func (n *Notification) abandon(d *Delivery, now time.Time) {
+// abandonDelivery ends an unfinished delivery, or prevents its retry if it is in flight.
+func (n *Notification) abandonDelivery(d *Delivery, now time.Time) {
 	switch {
 	case !d.InFlight:
-		n.end(d, notifier.StateSuppressed, notifier.ReasonGaveUp, now)
+		n.endDelivery(d, notifier.StateSuppressed, notifier.ReasonGaveUp, now)
 	case d.Cancel == notifier.ReasonNone:
 		d.Cancel, n.Plan.Flag = notifier.ReasonGaveUp, append(n.Plan.Flag, d)
 	}
 }
 
-func (n *Notification) end(d *Delivery, state notifier.State, reason notifier.Reason, now time.Time) {
+func (n *Notification) endDelivery(d *Delivery, state notifier.State, reason notifier.Reason, now time.Time) {
 	n.Plan.End = append(n.Plan.End, Ending{d, state, reason})
 	d.View.State, d.View.Reason = notifier.Settle(state, reason, "", d.View.Receipts)
 	d.View.EndedAt = now

@@ -28,7 +28,7 @@ type Lab struct {
 	URL string
 
 	server *http.Server
-	ring   *calls.Ring
+	ring   *calls.Keyring
 	// token is the CSRF token in every form.
 	token string
 	hops  []hop
@@ -55,7 +55,7 @@ func Open(addr string) (*Lab, error) {
 			return nil, fmt.Errorf("serve the lab: %w", err)
 		}
 	}
-	l := &Lab{URL: "http://" + listener.Addr().String(), ring: calls.NewRing(nil), token: rand.Text(), hops: hops(),
+	l := &Lab{URL: "http://" + listener.Addr().String(), ring: calls.NewKeyring(nil), token: rand.Text(), hops: hops(),
 		runLock: make(chan struct{}, 1), results: map[string]*result{}}
 	l.lifetime, l.cancel = context.WithCancel(context.Background())
 	l.server = &http.Server{Handler: l.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}

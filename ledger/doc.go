@@ -28,7 +28,7 @@
 //	T8'    Sweep     permitted → unknown                                the permit has expired
 //	T9     Cancel    pending, or leased under claim_first → cancelled   belongs to the tenant, unfinished
 //	T10    Expire    pending → expired                                  its expiry has passed
-//	T11    Redrive   dead, unknown, expired or rejected → a new delivery, pending  no evidence of arrival; for claim_first, no possible effect or resolved as not sent
+//	T11    Redrive   failed → a new delivery, pending                   no evidence of arrival; for claim_first, no possible effect or resolved as not sent
 //
 // T7 and T8 end the delivery if it has no attempts left. The missing numbers are steps
 // that do not write to the ledger: T2 acquires the claim, T3 spends the cap units, and

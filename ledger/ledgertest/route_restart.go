@@ -82,6 +82,29 @@ var routeRestartRows = []row{
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
+	{"an opt-out stops the route although the hop is not leased before its deadline", bothOrders(func(w *world, o notifier.Order) {
+		for cause, want := range map[notifier.SuppressionCause]string{notifier.CauseUnsubscribe: hopGaveUp, notifier.CauseInvalidAddress: hopDue} {
+			in := w.routedIntent(o, 1, 2)
+			in.Key, in.Deliveries[0].Address.Value = string(o)+string(cause), string(o)+string(cause)
+			id := w.accept(in)[0].ID
+			w.suppress(notifier.Suppression{Address: in.Deliveries[0].Address, Cause: cause})
+			w.advanceDue(giveUpAfter)
+			first := hopDue
+			if o == claimFirst && want == hopDue {
+				first = hopGaveUp
+			}
+			w.wantRoute(id, first, want)
+		}
+	})},
+	{"a bounce in a restarted route uses the new expiry", func(w *world) {
+		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
+		w.advanceClock(expiry)
+		w.expire()
+		w.advanceDue(0)
+		w.noError(w.redriveInBulk(notifier.DeliveryID{Notification: id}))
+		w.storeBounce(w.finishHop(w.sentCompletion))
+		w.wantRoute(id, hopExpired, hopExpired, hopBounced, hopGaveUp, hopDue)
+	}},
 	{"a bounce starts nothing late, after a cancel, without content or under claim_first", func(w *world) {
 		for name, prepare := range map[string]func(notifier.DeliveryID){
 			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWhole, "erased": nil, "claim_first": nil,

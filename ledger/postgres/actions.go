@@ -88,14 +88,14 @@ func (l *Ledger) beginRetrying(ctx context.Context, run func(tx pgx.Tx, now time
 }
 
 // recordActions records who applied an action to deliveries, and why. The first record is kept.
-func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, at time.Time, by, why string) error {
+func recordActions(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, kind notifier.EvidenceKind, o notifier.Outcome, at time.Time, by, why string, notes ...string) error {
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, at, person, why)
-		SELECT nid, ch, 0, '', $3, $4, '', '', '', $5, $6, $7 FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch) ON CONFLICT DO NOTHING`
+		SELECT nid, ch, 0, '', $3, $4, '', '', coalesce(note, ''), $5, $6, $7 FROM unnest($1::uuid[], $2::int[], $8::text[]) AS s(nid, ch, note) ON CONFLICT DO NOTHING`
 	if len(ids) == 0 {
 		return nil
 	}
 	nids, chs := splitIDs(ids)
-	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, sanitizeText(by), sanitizeText(why)); err != nil {
+	if _, err := tx.Exec(ctx, insert, nids, chs, kind, o.String(), at, sanitizeText(by), sanitizeText(why), notes); err != nil {
 		return fmt.Errorf("record operator action: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/reach"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -59,7 +60,10 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 			all.byID[id] = &route.Notification{ID: id, Position: positions[id]}
 		}
 		n := all.byID[id]
-		n.Advance(now, o)
+		err = n.Advance(now, o, func(d *route.Delivery) (notifier.SuppressionCause, error) { return l.suppressionCause(ctx, tx, d) })
+		if err != nil {
+			return err
+		}
 		if needsLock = len(n.Plan.Create) > 0 && !o.Reopen; needsLock {
 			return nil
 		}
@@ -73,6 +77,21 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 		return l.AdvanceRoute(ctx, id, o)
 	}
 	return result, nil
+}
+
+// suppressionCause implements route.FindSuppression.
+func (l *Ledger) suppressionCause(ctx context.Context, tx pgx.Tx, d *route.Delivery) (notifier.SuppressionCause, error) {
+	stored, err := l.readDeliveries(ctx, tx, []notifier.DeliveryID{d.ID})
+	if err != nil {
+		return "", err
+	}
+	probe := notifier.Leased{Delivery: d.Delivery}
+	probe.Recipient, probe.Address = stored[d.ID].Recipient, stored[d.ID].Address
+	found, err := readSuppressions(ctx, tx, findSuppressionsSQL, probe.EverySubject())
+	for i := range found {
+		reach.MarkSuppressed(&probe, &found[i].Suppression)
+	}
+	return probe.Cause, err
 }
 
 // storePlans writes the planned changes, except resolutions. why is stored with each redrive.
@@ -132,11 +151,12 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 		originals        []notifier.DeliveryID
 		ordinals, leases []int64
 		orders, reasons  []string
+		notes            []string
 		due, expiries    []pgtype.Timestamptz
 	)
 	for _, d := range redrives {
 		originals, ordinals = append(originals, d.RedriveOf), append(ordinals, int64(d.ID.Ordinal))
-		orders, reasons = append(orders, string(d.Order)), append(reasons, string(d.View.Reason))
+		orders, reasons, notes = append(orders, string(d.Order)), append(reasons, string(d.View.Reason)), append(notes, d.RedriveNote())
 		due, expiries, leases = append(due, orNever(d.Due)), append(expiries, orNever(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
 	nids, chs := splitIDs(originals)
@@ -147,7 +167,7 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 	if err != nil {
 		return fmt.Errorf("store redrives: %w", err)
 	}
-	return recordActions(ctx, tx, originals, notifier.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why)
+	return recordActions(ctx, tx, originals, notifier.EvidenceRedrive, notifier.OutcomeUnknown, now, redrives[0].By, why, notes...)
 }
 
 // wakeRoute makes the route of a locked delivery due, if it has one.

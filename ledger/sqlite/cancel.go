@@ -94,5 +94,5 @@ func (w *writer) recordCancellation(id notifier.DeliveryID, by *notifier.Cancell
 	if by.By == "" && by.Why == "" && !by.Whole {
 		return nil
 	}
-	return w.recordAction(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why)
+	return w.recordAction(id, notifier.EvidenceCancel, notifier.OutcomeUnknown, by.By, by.Why, "")
 }

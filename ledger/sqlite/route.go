@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"github.com/notifier/notifier"
@@ -38,7 +39,9 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 		if err != nil || n.Position.Hop == 0 && !o.Reopen {
 			return err
 		}
-		n.Advance(w.now, o)
+		if err := n.Advance(w.now, o, w.suppressionCause); err != nil {
+			return err
+		}
 		result = n.Plan.Result()
 		return w.storePlan(n, "")
 	})
@@ -46,6 +49,23 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 		return route.Result{}, fmt.Errorf("advance the route of %v: %w", id, err)
 	}
 	return result, nil
+}
+
+// suppressionCause implements route.FindSuppression.
+func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause, error) {
+	const find = `SELECT n.recipient, d.address FROM queue q CROSS JOIN delivery d ON d.d = q.d
+		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ? AND q.ch = ?`
+	r, err := w.queryRow(find, d.ID.Notification[:], int64(d.ID.Ordinal))
+	if err != nil || r == nil {
+		return "", orMissing(err)
+	}
+	probe := notifier.Leased{Delivery: d.Delivery}
+	probe.Recipient = r.str(0)
+	if err := json.Unmarshal([]byte(r.str(1)), &probe.Address); err != nil {
+		return "", fmt.Errorf("decode the address of %v: %w", d.ID, err)
+	}
+	err = w.markSuppressed(&probe, ledger.RecipientEntry(d.Tenant, probe.Recipient), ledger.AddressEntry(d.Tenant, probe.Address.Value))
+	return probe.Cause, err
 }
 
 // loaded is a notification with the rows that its plan can change, indexed by ordinal.
@@ -183,7 +203,7 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 		return fmt.Errorf("find the delivery's queue: %w", orMissing(err))
 	}
 	w.moved[queueGroup{lane.int(0), notifier.StatePending, reason}]++
-	return w.recordAction(d.RedriveOf, notifier.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why)
+	return w.recordAction(d.RedriveOf, notifier.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RedriveNote())
 }
 
 func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {

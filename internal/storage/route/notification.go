@@ -43,6 +43,8 @@ type Delivery struct {
 	// By is the author of a delivery in Plan.Create.
 	By       string
 	standing ledger.Standing
+	// redriveExpiry is the expiry of this delivery's redrive, if it is recorded.
+	redriveExpiry time.Time
 
 	// The remaining fields describe an unfinished delivery.
 	Fence int64
@@ -63,6 +65,10 @@ func (d *Delivery) SetQueued(c *ledger.Course, fence int64, leased, permitted bo
 	}
 	d.Fence, d.Fails, d.Cancel, d.InFlight = fence, c.Fails, c.Cancel, leased && ledger.MayBeArriving(c.Order, permitted)
 }
+
+// RedriveNote returns the text to store as the provider ID of the evidence for redrive d. It
+// preserves the expiry, which the ledgers drop when a delivery finishes.
+func (d *Delivery) RedriveNote() string { return d.ExpiresAt.UTC().Format(time.RFC3339Nano) }
 
 // Plan lists the writes that a notification needs.
 type Plan struct {
@@ -98,6 +104,11 @@ func (n *Notification) Add(d *Delivery, providerID string, evidence []ledger.Wor
 		d.standing.ApplyEvidence(providerID, evidence)
 	}
 	ApplyEvidence(v, providerID, evidence)
+	for _, e := range evidence {
+		if e.Kind == notifier.EvidenceRedrive {
+			d.redriveExpiry, _ = time.Parse(time.RFC3339Nano, e.Message) // earlier releases left it empty
+		}
+	}
 	if d.Cancel != notifier.ReasonNone && d.Cancel != notifier.ReasonGaveUp {
 		v.Acts = append(v.Acts, notifier.ActView{Act: notifier.ActCancel})
 	}

@@ -30,6 +30,10 @@ type Options struct {
 	Reopen bool
 }
 
+// FindSuppression returns the cause of the suppression that would apply if a stored delivery
+// were leased now, or "" if there is none.
+type FindSuppression func(*Delivery) (notifier.SuppressionCause, error)
+
 // Postpones reports whether waiting for reason r postpones a hop's deadline. Such a wait is
 // deliberate and does not indicate a failing provider.
 func Postpones(r notifier.Reason) bool {
@@ -69,7 +73,7 @@ func Begin(d *notifier.Delivery, start time.Time) Position {
 // Under send_first, a deadline starts the next hop and leaves the current one retrying, so a
 // next hop that cannot be sent loses nothing. If the policy prefers a loss to a duplicate, only
 // one hop is live at a time.
-func (n *Notification) Advance(now time.Time, o Options) {
+func (n *Notification) Advance(now time.Time, o Options, find FindSuppression) error {
 	for _, d := range n.Deliveries {
 		if d.View.State == notifier.StatePending && d.View.PossibleEffects > 0 && wasAccepted(&d.View) {
 			n.endDelivery(d, notifier.StateSent, notifier.ReasonNone, now)
@@ -77,7 +81,7 @@ func (n *Notification) Advance(now time.Time, o Options) {
 	}
 	if len(n.Deliveries) == 0 || n.Deliveries[0].Terms.Hop == 0 {
 		n.moveTo(Position{})
-		return
+		return nil
 	}
 	at := n.Position
 	if bounced := n.resumeAfterBounce(now); bounced > 0 {
@@ -93,27 +97,37 @@ func (n *Notification) Advance(now time.Time, o Options) {
 			n.abandonDelivery(d, now)
 		}
 	}
-	n.moveTo(n.startNextHop(at, now, o))
+	at, err := n.startNextHop(at, now, o, find)
+	n.moveTo(at)
+	return err
 }
 
 // startNextHop starts the first parked hop if the active one has failed or reached its
 // deadline. It returns the route's new position.
-func (n *Notification) startNextHop(at Position, now time.Time, o Options) Position {
+func (n *Notification) startNextHop(at Position, now time.Time, o Options, find FindSuppression) (Position, error) {
 	open, parked := n.filterDeliveries((*Delivery).isOpen), n.filterDeliveries((*Delivery).isParked)
 	poll := Position{Hop: at.Hop, Deadline: at.Deadline, Due: now.Add(minPoll)}
 	switch {
 	case len(open) == 0:
-		return Position{}
+		return Position{}, nil
 	case len(parked) == 0 && now.Before(open[0].ExpiresAt):
-		return Position{Hop: at.Hop, Due: open[0].ExpiresAt}
+		return Position{Hop: at.Hop, Due: open[0].ExpiresAt}, nil
 	case len(parked) == 0 || !now.Before(parked[0].ExpiresAt):
-		return poll // Expire ends the deliveries
+		return poll, nil // Expire ends the deliveries
 	}
 	active := n.filterDeliveries(func(d *Delivery) bool {
 		return d.isOpen() && !d.isParked() && (d.Terms.Hop == at.Hop || d.atMostOnce())
 	})
 	if next := scheduleNextCheck(at, active, now, o); next.Due.After(now) {
-		return next
+		return next, nil
+	}
+	if stop, err := n.optedOut(at.Hop, find); err != nil {
+		return at, err
+	} else if stop {
+		for _, d := range parked {
+			n.abandonDelivery(d, now)
+		}
+		return poll, nil
 	}
 	mustWait := false
 	for _, d := range active {
@@ -123,7 +137,7 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options) Posit
 		}
 	}
 	if mustWait {
-		return poll
+		return poll, nil
 	}
 	next := slices.MinFunc(parked, compareHops)
 	for _, d := range parked {
@@ -137,7 +151,25 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options) Posit
 			n.Plan.Start = append(n.Plan.Start, d)
 		}
 	}
-	return Begin(&next.Delivery, next.Due)
+	return Begin(&next.Delivery, next.Due), nil
+}
+
+// optedOut reports whether an unfinished hop will end with a suppression that stops the route.
+// Suppressions normally apply at the lease, which a backoff can delay past the hop's deadline.
+func (n *Notification) optedOut(activeHop int, find FindSuppression) (bool, error) {
+	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.isOpen() && !d.isParked() && !slices.Contains(n.Plan.Create, d) }) {
+		cause, err := find(d)
+		if err != nil {
+			return false, err
+		}
+		ended := *d
+		ended.View.State, ended.View.Reason, ended.View.Cause = notifier.StateSuppressed, notifier.ReasonSuppression, cause
+		ended.View.PossibleEffects, ended.View.Acts = 0, nil
+		if ended.stopsRoute(activeHop) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // resumeAfterBounce continues a send_first route that ended because a hop was sent, if a
@@ -154,21 +186,30 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 			return 0
 		}
 		for _, r := range d.View.Receipts {
-			if !d.Terms.Copy && d.View.State == notifier.StateRejected && r.State == notifier.StateRejected && !r.At.Before(reported) {
+			if !d.Terms.Copy && !d.isOpen() && !d.View.Arrived() && r.State == notifier.StateRejected && !r.At.Before(reported) {
 				bounced, reported = d, r.At
 			}
 		}
 	}
-	if bounced == nil || !now.Before(n.ExpiresAt) || reach.Cancelled(n.deliveryViews()) || !n.hasFreeOrdinals() {
+	if bounced == nil || reach.Cancelled(n.deliveryViews()) || !n.hasFreeOrdinals() {
+		return 0
+	}
+	expires := n.ExpiresAt
+	if reach.IsRedrive(&bounced.View) {
+		expires = cmp.Or(n.Deliveries[bounced.RedriveOf.Ordinal].redriveExpiry, expires)
+	}
+	if !now.Before(expires) {
 		return 0
 	}
 	inTime := reported.Sub(bounced.View.EndedAt) <= bounced.Terms.GiveUpAfter
 	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
 		switch {
+		case reach.IsRedrive(&d.View) && d.SendAt.After(bounced.View.EndedAt):
+			continue // this bounce has already resumed it
 		case d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce():
-			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now)
+			n.createRedrive(d, reach.ByRoute, expires, now)
 		case d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce():
-			n.createRedrive(d, reach.ByRoute, n.ExpiresAt, now).waitForEarlierHop()
+			n.createRedrive(d, reach.ByRoute, expires, now).waitForEarlierHop()
 		default:
 			continue
 		}

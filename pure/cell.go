@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 
 	"github.com/notifier/notifier/internal/text/cell"
 )
@@ -117,16 +118,19 @@ func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 	return c.text, b, nil
 }
 
+// identifier matches a number that is more likely a postal code, phone number or hash.
+var identifier = regexp.MustCompile(`^(0\d|\+)|[eE]`)
+
 // comparableCells returns two numbers if both cells are numbers, and otherwise two strings.
 // For ordering, it rewrites dates so that they sort correctly.
 func comparableCells(a, b tableCell, ordering bool) (_, _ any, err error) {
 	x, errA := cellAsNumber(a)
 	y, errB := cellAsNumber(b)
+	if !ordering && (errA != nil || errB != nil || identifier.MatchString(a.text) || identifier.MatchString(b.text)) {
+		return a.text, b.text, nil
+	}
 	if !errors.Is(errA, cell.ErrNotNumber) && !errors.Is(errB, cell.ErrNotNumber) {
 		return basicValue(x), basicValue(y), cmp.Or(errA, errB)
-	}
-	if !ordering {
-		return a.text, b.text, nil
 	}
 	x, errA = cell.Date(a.text, a.locale)
 	y, errB = cell.Date(b.text, b.locale)

@@ -16,6 +16,8 @@ func TestCell(t *testing.T) {
 		{`{{eq .x "0"}} {{eq .x 0}} {{eq .x "0.0"}} {{if .x}}1{{end}}`, "0", "", "true true false "},
 		{`{{gt .x 9}} {{lt 9 .x}} {{gt .x "9"}} {{gt .x .nine}} {{printf "%03d %.1f %s" .x .x .x}}`, "10", "", "true true true true 010 10.0 10"},
 		{`{{eq .x .nine}} {{eq .x 9}}`, "9,00", "", "true true"},
+		{`{{eq .x .nine}} {{lt .x .nine}}`, "09", "", "false false"},
+		{`{{eq .x .nine}}`, "2.500", "", "false"},
 		{`{{eq .x 9}} {{eq .x .nine}} {{gt .x "A"}}`, "Ann", "", "false false true"},
 		{`{{.x}} {{money .x "USD"}}`, "2.500", "de", "2.500 $2,500.00"},
 		{`{{.x}} {{upper .x}} {{eq .x "2.500"}}`, "2.500", "", "2.500 2.500 true"},

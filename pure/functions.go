@@ -78,7 +78,7 @@ func allFunctions() texttemplate.FuncMap {
 	f := customFunctions()
 	f[printFunc], f[jsonFunc] = printValue, printJSON
 	f[markFunc], f[safeFunc] = printMarker, checkSafeValue
-	f[markedJoinFunc], f[markedPrintfFunc] = joinWith(markValue), printfWith(markValue)
+	f[markedJoinFunc], f[markedPrintfFunc], f[checkedPrintfFunc] = joinWith(markValue), printfWith(markValue), checkedPrintf
 	f[valueFunc] = func(_ string, v any) string { return markValue(fmt.Sprint(v)) }
 	f[partFunc] = func(at string, v any) (string, error) {
 		if html, ok := v.(htmltemplate.HTML); ok { // returned by printValue

@@ -16,9 +16,10 @@ const valueStart, valueEnd = "\xfe", "\xff"
 
 // The functions that markValues inserts.
 const (
-	valueFunc        = "_value"
-	markedJoinFunc   = "_join"
-	markedPrintfFunc = "_printf"
+	valueFunc         = "_value"
+	markedJoinFunc    = "_join"
+	markedPrintfFunc  = "_printf"
+	checkedPrintfFunc = "_jsonPrintf" // see checkFormats
 )
 
 func markValue(s string) string {
@@ -57,6 +58,33 @@ func (w *walker) markValues() bool {
 	return true
 }
 
+// checkFormats makes each printf call that builds JSON check its own result, unless markValues
+// has marked its arguments. Markers would not survive the functions that the result passes through.
+func (w *walker) checkFormats() {
+	for _, c := range w.commands {
+		function, _ := c.Args[0].(*parse.IdentifierNode)
+		if function == nil || function.Ident != "printf" || len(c.Args) < 2 {
+			continue
+		}
+		if format, ok := c.Args[1].(*parse.StringNode); ok && (opensJSON.MatchString(format.Text) || opensMember.MatchString(format.Text)) {
+			function.Ident = checkedPrintfFunc
+		}
+	}
+}
+
+func checkedPrintf(format string, args ...any) (string, error) {
+	marked, err := sprintf(markValue, format, args)
+	if err != nil {
+		return "", err
+	}
+	prefix := ""
+	if opensMember.MatchString(format) {
+		prefix = `{"":0`
+	}
+	s, err := checkJSON(prefix + marked)
+	return strings.TrimPrefix(s, prefix), err
+}
+
 // constantCall returns the function whose result the action prints, if any. For printf and
 // join, text is the format or separator if that is a constant.
 func (p printAction) constantCall() (function *parse.IdentifierNode, text string) {
@@ -72,6 +100,7 @@ func (p printAction) constantCall() (function *parse.IdentifierNode, text string
 
 var (
 	opensJSON   = regexp.MustCompile(`^\s*[{\[]`)
+	opensMember = regexp.MustCompile(`^[\s,]*"[^"]*"\s*:\s*"`)
 	opensObject = regexp.MustCompile(`^[\s\[]*\{\s*"`)
 )
 

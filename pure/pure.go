@@ -130,6 +130,9 @@ func Parse(text string, form Form) (*Template, error) {
 	if maybeJSON && w.markValues() {
 		t.marked, t.plain, t.single = true, nil, false
 	}
+	if maybeJSON {
+		w.checkFormats()
+	}
 	if form == HTML {
 		w.keepConditionals()
 		if verbatim {

@@ -23,9 +23,10 @@ type walker struct {
 	prints   []printAction
 	uses     []Use
 	newlines []int
-	// lists and texts hold every node of those types, in source order.
-	lists []*parse.ListNode
-	texts []*parse.TextNode
+	// commands, lists and texts hold every node of those types, in source order.
+	commands []*parse.CommandNode
+	lists    []*parse.ListNode
+	texts    []*parse.TextNode
 	// context describes the text before the next action. urlParts holds the URL part of each
 	// printing action.
 	context  textContext
@@ -126,6 +127,7 @@ func (w *walker) walkPipe(p *parse.PipeNode, root bool) {
 			w.walkArg(a, root)
 			c.Args[i] = makeFieldsOptional(a)
 		}
+		w.commands = append(w.commands, c)
 		w.bindFormat(c, stage > 0)
 	}
 }

@@ -13,13 +13,13 @@ import (
 )
 
 var (
-	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT N/A n/a #N/A #NV #N/D #N/B`)
+	nullWords  = strings.Fields(`\N NULL null (null) [NULL] <null> <NA> NaN NaT #N/A #NV #N/D #N/B`)
 	errorWords = strings.Fields(`#NULL! #REF! #VALUE! #NAME? #NUM! #DIV/0! #ERROR! #SPILL! #WERT! #BEZUG! #VALEUR! #¡VALOR! #VALORE! #VALOR!`)
 	trueWords  = strings.Fields(`true t yes y on 1 wahr vrai verdadero vero verdadeiro waar sant sand sann tosi prawda pravda
-		igaz doğru истина ja oui sí sì sim`)
+		igaz doğru истина ja oui sí sì sim tak kyllä 是`)
 	falseWords = strings.Fields(`false f no n off falsch faux falso onwaar falskt falsk usann epätosi fałsz nepravda
-		hamis yanliş yanlış ложь nein non não nee nej`)
-	zero = regexp.MustCompile(`^-?0([.,]0+)?$`)
+		hamis yanliş yanlış ложь nein non não nee nej nie ei 否 ψευδεσ ψευδές n/a`)
+	zero = regexp.MustCompile(`^-?(\p{Sc}\pZ?)?(0|0?[.,]0+)(e[-+]?\d+)?(\pZ?[\p{Sc}%])?$`)
 )
 
 // IsNull reports whether s marks a missing value, as \N and #N/A do. "Null", "None" and "NA"

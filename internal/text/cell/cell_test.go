@@ -48,7 +48,7 @@ func TestDate(t *testing.T) {
 func TestBool(t *testing.T) {
 	for want, texts := range map[string][]string{
 		"true true":   {"t", "TRUE", "Y", "1", "WAHR"},
-		"false true":  {"f", "False", "no", "0", "0,00", "FAUX", "None", "YANLIŞ"},
+		"false true":  {"f", "False", "no", "0", "0,00", "FAUX", "None", "YANLIŞ", "N/A", "ΨΕΥΔΕΣ", "$0.00", "0,00\u00a0€", ".00", "0E-8", "0%"},
 		"false false": {"Ann", "Na", "0000", "2"},
 	} {
 		for _, text := range texts {

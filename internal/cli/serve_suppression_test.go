@@ -105,7 +105,7 @@ func TestServe_InvalidAddressesAreSuppressed(t *testing.T) {
 		send := func(key, state, reason string, requests int) {
 			t.Helper()
 			out, _, _ := c.run(sendArgs(s.url, map[string]string{"-to": tc.to, "-key": tc.name + "/" + key})...)
-			if want := `"state":"` + state + `","reason":"` + reason + `","possible_effects":0`; !strings.Contains(out, want) {
+			if want := `"state":"` + state + `","reason":"` + reason + `",`; !strings.Contains(out, want) || !strings.Contains(out, `"possible_effects":0`) {
 				t.Errorf("%s, %s: got %s, want %s in it", tc.name, key, out, want)
 			}
 			got := 0

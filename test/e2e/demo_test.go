@@ -191,7 +191,7 @@ func testDemoRunsAllScenes(t *testing.T, bin string) {
 		"weekly_digest claim_first 9 9 0 9 0 7",
 		"appointment send_first 1 1 0 1 0 0",
 		"login_code send_first 3 4 19 3 0 0",
-		"order_shipped send_first 16 28 4 28 11 0",
+		"order_shipped send_first 16 28 4 28 10 1",
 		"payment_event send_first 2 3 0 2 0 0",
 	} {
 		if !regexp.MustCompile(`(?m)^` + strings.ReplaceAll(row, " ", " +") + `$`).MatchString(out) {

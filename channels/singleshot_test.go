@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 )
 
 // server is a loopback server that counts complete requests.
@@ -221,7 +222,7 @@ func TestSingleShot_GuardSparesOtherStreams(t *testing.T) {
 	if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
 		t.Fatal(err)
 	}
-	const calls = 400
+	const calls = 200 // below the server's stream limit
 	var wg sync.WaitGroup
 	for i := range calls {
 		wg.Go(func() {
@@ -334,5 +335,40 @@ func TestSingleShot_NothingToRewind(t *testing.T) {
 		if header["Idempotency-Key"] == nil {
 			t.Error("the caller's own headers were changed")
 		}
+	}
+}
+
+// The server holds every response until it has more requests than one connection allows.
+func TestSingleShot_AddsConnectionsWhenStreamsRunOut(t *testing.T) {
+	t.Parallel()
+	const streams = 4
+	var hold atomic.Bool
+	release := make(chan struct{})
+	s := newServer(func(http.ResponseWriter, *http.Request) {
+		if hold.Load() {
+			<-release
+		}
+	})
+	s.EnableHTTP2, s.Config.HTTP2 = true, &http.HTTP2Config{MaxConcurrentStreams: streams}
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	c, calls := s.newClient(t, HTTP2), 0
+	send := func() {
+		if err := sendRequest(t.Context(), t, c, &Guard{}, s.URL, "{}", nil); err != nil {
+			t.Error(err)
+		}
+	}
+	send()
+	hold.Store(true)
+	var wg sync.WaitGroup
+	testkit.Eventually(t, "three connections are full", func() bool {
+		calls++
+		wg.Go(send)
+		return s.whole.Load() > 3*streams
+	})
+	close(release)
+	wg.Wait()
+	if got := int(s.whole.Load()); got != calls+1 {
+		t.Errorf("the server read %d requests, want %d", got, calls+1)
 	}
 }

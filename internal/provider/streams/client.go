@@ -1,8 +1,9 @@
 // Package streams is an HTTP/2 client for small requests, which can prove that a request was not
 // processed.
 //
-// Each peer has one connection, with one reading and one writing goroutine. Requests that arrive
-// during a write are combined into the next one. A request's Leave callback runs once it has a
+// A peer gets another connection whenever its streams run out. Each connection has one reading and
+// one writing goroutine, and requests that arrive during a write are combined into the next one.
+// A request's Leave callback runs once it has a
 // connection and a stream, immediately before its bytes are written.
 //
 // The client never retries a request. See [Client.Do] for the meaning of errors.
@@ -15,6 +16,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -26,6 +28,10 @@ const (
 	// accepting any request. The next connection may reach a healthy server, but a peer that closes
 	// all of them must not cause a reconnect loop.
 	maxUnusedConns = 3
+	// maxConns limits the connections to one peer. redialDelay is how long no further connection
+	// is added after one has failed.
+	maxConns    = 32
+	redialDelay = 10 * time.Second
 )
 
 // Request is a request whose body is in memory.
@@ -93,7 +99,7 @@ var ErrRefused = errors.New("the peer sent REFUSED_STREAM after the whole reques
 // errRetired means that the connection takes no more requests, and this one was not started.
 var errRetired = errors.New("the connection is closed")
 
-// Client keeps a connection to each peer.
+// Client keeps connections to each peer.
 type Client struct {
 	dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	tls  *tls.Config
@@ -130,7 +136,6 @@ func (c *Client) Do(ctx context.Context, addr string, r *Request) (*Answer, erro
 		if !errors.Is(err, errRetired) {
 			return answer, err
 		}
-		p.forgetConn(conn)
 		if !conn.startedAny() {
 			useless++
 		}
@@ -159,12 +164,14 @@ func (c *Client) peerFor(addr string) *peer {
 	return p
 }
 
-// peer holds the connection to one address.
+// peer holds the connections to one address.
 type peer struct {
 	addr string
 
-	mu   sync.Mutex
-	conn *conn
+	mu    sync.Mutex
+	conns []*conn
+	// failedAt is when a connection attempt last failed.
+	failedAt time.Time
 	// dialling is the connection attempt in progress, if any.
 	dialling *dialCall
 	// retired limits a connection that is being dialed to the requests already waiting for it.
@@ -178,22 +185,23 @@ type dialCall struct {
 	err  error
 }
 
-// awaitConn returns the peer's connection, dialing one if necessary. If the dial fails, all waiting
-// requests get its error.
+// awaitConn returns a connection for a request. If there is none, it waits for a new one, and all
+// waiting requests get the error of a failed dial. If all are busy, it returns the one with the
+// shortest queue, and adds a connection for later requests.
 func (p *peer) awaitConn(ctx context.Context, c *Client) (*conn, error) {
 	p.mu.Lock()
-	if p.conn != nil {
-		defer p.mu.Unlock()
-		return p.conn, nil
+	best, room := p.pickConn()
+	mayAdd := room <= 0 && len(p.conns) < maxConns && time.Since(p.failedAt) > redialDelay
+	if p.dialling == nil && (best == nil || mayAdd) {
+		p.dialling = &dialCall{done: make(chan struct{})}
+		// Dial in the background, because the request that started it may be cancelled.
+		go p.dial(c, p.dialling)
 	}
 	d := p.dialling
-	if d == nil {
-		d = &dialCall{done: make(chan struct{})}
-		p.dialling = d
-		// Dial in the background, because the request that started it may be cancelled.
-		go p.dial(c, d)
-	}
 	p.mu.Unlock()
+	if best != nil {
+		return best, nil
+	}
 	select {
 	case <-d.done:
 		return d.conn, d.err
@@ -202,11 +210,32 @@ func (p *peer) awaitConn(ctx context.Context, c *Client) (*conn, error) {
 	}
 }
 
+// pickConn returns the oldest connection with a free stream, so that surplus ones become idle and
+// close, or else the least busy one. It drops retired connections. The caller holds mu.
+func (p *peer) pickConn() (best *conn, room int) {
+	p.conns = slices.DeleteFunc(p.conns, func(c *conn) bool {
+		if room > 0 {
+			return false
+		}
+		free, usable := c.freeStreams()
+		if usable && (best == nil || free > room) {
+			best, room = c, free
+		}
+		return !usable
+	})
+	return best, room
+}
+
 func (p *peer) dial(c *Client, d *dialCall) {
 	d.conn, d.err = c.connect(p.addr)
 	p.mu.Lock()
-	if p.conn, p.dialling = d.conn, nil; p.retired && d.conn != nil {
+	switch p.dialling = nil; {
+	case d.err != nil:
+		p.failedAt = time.Now()
+	case p.retired:
 		defer d.conn.retire()
+	default:
+		p.conns = append(p.conns, d.conn)
 	}
 	p.mu.Unlock()
 	close(d.done)
@@ -238,19 +267,11 @@ func (c *Client) connect(addr string) (*conn, error) {
 	return conn, nil
 }
 
-func (p *peer) forgetConn(c *conn) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.conn == c {
-		p.conn = nil
-	}
-}
-
 func (p *peer) retire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.retired = true
-	if p.conn != nil {
-		p.conn.retire()
+	for _, c := range p.conns {
+		c.retire()
 	}
 }

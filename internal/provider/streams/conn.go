@@ -166,6 +166,14 @@ func (c *conn) countFailure(s *stream) {
 	}
 }
 
+// freeStreams returns how many more requests could start at once, which is negative if some are
+// waiting. usable is false if the connection takes no requests.
+func (c *conn) freeStreams() (n int, usable bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.settings.streams - len(c.open) - len(c.queue) - c.starting, c.acceptsRequests()
+}
+
 // startedAny reports whether any request was written to the connection.
 func (c *conn) startedAny() bool {
 	c.mu.Lock()

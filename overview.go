@@ -62,6 +62,9 @@ type AccountView struct {
 	Since time.Time
 	// Until is when requests to the provider resume, or zero if that time is unknown.
 	Until time.Time
+	// Limit is the current concurrency limit. It is below the configured MaxInFlight while the
+	// provider refuses more.
+	Limit, MaxInFlight int
 }
 
 // CapQuery selects the frequency cap counters of one recipient.

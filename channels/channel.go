@@ -93,6 +93,10 @@ type Result struct {
 	// AccountWide is true if all of the account's deliveries must wait for the provider's
 	// retry delay, not only this one.
 	AccountWide bool
+	// Congested marks an OutcomeNotSent that may be due to too many concurrent requests or
+	// connections. It lowers the concurrency limit of the account or, for a webhook or Web
+	// Push, of the host.
+	Congested bool
 	// AddressOnly marks a failure that is specific to this address or its template and
 	// does not affect the account's other deliveries.
 	AddressOnly bool

@@ -27,15 +27,22 @@ func (e *Engine) degradedAccounts() (parts []string) {
 
 var breakerDesc = prometheus.NewDesc("notifier_breaker_state", "State of each account's circuit breaker on this node: 0 closed, 1 half-open, 2 open.", []string{"channel", "account"}, nil)
 
-// breakerCollector exports the state of the circuit breakers at scrape time.
-type breakerCollector struct{ e *Engine }
+var limitDesc = prometheus.NewDesc("notifier_concurrency_limit", "Current concurrency limit of each account on this node.", []string{"channel", "account"}, nil)
+
+// accountCollector exports each account's circuit breaker and concurrency limit at scrape time.
+type accountCollector struct{ e *Engine }
 
 // Describe implements prometheus.Collector.
-func (breakerCollector) Describe(ch chan<- *prometheus.Desc) { ch <- breakerDesc }
+func (accountCollector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- breakerDesc
+	ch <- limitDesc
+}
 
 // Collect implements prometheus.Collector.
-func (c breakerCollector) Collect(ch chan<- prometheus.Metric) {
+func (c accountCollector) Collect(ch chan<- prometheus.Metric) {
 	for key, a := range c.e.accounts {
 		ch <- prometheus.MustNewConstMetric(breakerDesc, prometheus.GaugeValue, float64(a.Breaker()), string(key.Channel), key.Name)
+		limit, _ := a.Limit()
+		ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(limit), string(key.Channel), key.Name)
 	}
 }

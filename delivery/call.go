@@ -25,6 +25,7 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	w.guard.Look = w.checkGate
 	w.callStart = time.Now()
 	w.visit.Begin()
+	w.account.BeginCall()
 	stopRenewing := w.startRenewing()
 
 	w.faultPoint(callBefore)

@@ -133,7 +133,7 @@ func New(cfg Config) (*Engine, error) {
 	if err := e.initServices(); err != nil {
 		return nil, err
 	}
-	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, breakerCollector{e}); err != nil {
+	if err := e.stats.Register(cfg.Registerer, stats.NewBacklogCollector(e.admin, e.ledger), degradedCollector{e}, accountCollector{e}); err != nil {
 		return nil, err
 	}
 	if err := e.setRules(rules); err != nil {

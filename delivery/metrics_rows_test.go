@@ -101,6 +101,14 @@ var metricRows = []struct {
 		w.startOutage(newResult(notifier.OutcomeUnknown, notifier.ReasonProviderError))
 		w.accept(newRequest("nudge", "k"))
 	}},
+	{"notifier_concurrency_limit", "shop", func(_ *testing.T, open engineStarter) {
+		w := open(func(c *delivery.Config, _ map[string]string) {
+			c.Accounts[notifier.ChannelAPNs]["shop"] = delivery.Account{Channel: &limitedProvider{capacity: 1, sent: map[string]int{}}}
+		})
+		for i := range 20 {
+			w.accept(newRequest("alert", numberedKey(i)))
+		}
+	}},
 	{"notifier_retry_budget_exhausted_total", "shop", func(_ *testing.T, open engineStarter) {
 		w := open(withBreaker(100, 0))
 		w.provider.answer = scriptResults(lostReply)

@@ -258,6 +258,7 @@ func (b *harness) checkResult(c Case, got channels.Result, received []simulate.E
 	if want.InvalidSince.IsZero() {
 		want.InvalidSince = got.InvalidSince
 	}
+	want.Congested = want.Congested || got.Congested && got.Reason == notifier.ReasonThrottled // optional
 	if c.Fault.Code == simulate.GoAwayUnprocessed {
 		want.Draining = got.Draining // depends on whether the connection was new
 	}

@@ -110,13 +110,15 @@ func classifyReply(at stage, reply *smtp.SMTPError, to string) channels.Result {
 		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: f.reason, RetryAfter: f.wait,
 			AddressOnly: f.sender, AccountWide: f.reason == notifier.ReasonThrottled}
 	case permanent && connectionLimitText.MatchString(text):
-		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled}
+		return channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, Congested: true}
 	case res.Outcome == notifier.OutcomeInvalidAddress && contradictsInvalidAddress(reply):
 		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused}
 	}
 	// A temporary login failure or an exhausted quota affects the whole account. Any other
 	// temporary error (4xx) affects only this message or connection.
 	res.AccountWide = res.Reason == notifier.ReasonThrottled && (permanent || reply.Code == 454 && at == stageAuth)
+	res.Congested = res.Reason == notifier.ReasonThrottled && !res.AccountWide && !greylistText.MatchString(text) &&
+		(reply.Code == 421 && at == stageConnect || connectionLimitText.MatchString(text))
 	return res
 }
 

@@ -194,6 +194,7 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, u
 		res.RetryAfter = quotaWait
 	}
 	res.AccountWide = a.Status == http.StatusTooManyRequests && !body.isPerTargetQuota()
+	res.Congested = res.AccountWide
 	res.AddressOnly = row.code == thirdParty
 	return res, a.Status == http.StatusUnauthorized && row.code == ""
 }

@@ -35,7 +35,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got, unauthenticated := classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"33"}}, Body: []byte(body)}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 33 * time.Second,
-			AccountWide: row.status == 429, AddressOnly: row.code == "THIRD_PARTY_AUTH_ERROR"}
+			AccountWide: row.status == 429, Congested: row.status == 429, AddressOnly: row.code == "THIRD_PARTY_AUTH_ERROR"}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", words, diff)
 		}

@@ -162,6 +162,7 @@ func (c Config) classifyResponse(a *channels.Answer, now time.Time) channels.Res
 	res.RetryAfter, _ = channels.ParseRetryAfter(a.Header.Get("Retry-After"), now)
 	// Rate and queue limits apply to the account or sender, not the recipient.
 	res.AccountWide = res.Reason == notifier.ReasonThrottled
+	res.Congested = a.Status == http.StatusTooManyRequests
 	res.AddressOnly = c.mayBeForeignRecipient(body.Code)
 	return res
 }

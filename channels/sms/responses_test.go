@@ -24,7 +24,7 @@ func TestClassify_EveryRow(t *testing.T) {
 		}
 		got := Config{}.classifyResponse(&channels.Answer{Status: row.status, Header: http.Header{"Retry-After": {"3"}}, Body: body}, time.Now())
 		want := channels.Result{Outcome: row.outcome, Reason: row.reason, ProviderStatus: words, RetryAfter: 3 * time.Second,
-			AccountWide: row.status == 429 || row.code == 21611}
+			AccountWide: row.status == 429 || row.code == 21611, Congested: row.status == 429}
 		if row.code == 21610 {
 			want.Cause = notifier.CauseStop
 		}

@@ -57,6 +57,7 @@ func checkFinal(field string, status int) *channels.FieldError {
 func classifyResponse(a *channels.Answer, final []int, now time.Time) channels.Result {
 	res := channels.Result{ProviderStatus: strconv.Itoa(a.Status)}
 	res.Outcome, res.Reason = findRule(a.Status)
+	res.Congested = a.Status == http.StatusTooManyRequests
 	// Standard Webhooks recommends retrying non-2xx responses. A proxy may return 404
 	// or a redirect while the receiver is being deployed.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && !slices.Contains(final, a.Status)

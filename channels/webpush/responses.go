@@ -123,6 +123,7 @@ func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	// its own push service and sender key. Otherwise one stale or forged subscription
 	// could block the whole account.
 	res.AddressOnly = res.Reason == notifier.ReasonBadCredentials
+	res.Congested = a.Status == http.StatusTooManyRequests
 	res.ProviderStatus = strconv.Itoa(a.Status)
 	if body.Errno != 0 {
 		res.ProviderStatus += " errno " + strconv.Itoa(body.Errno)

@@ -353,6 +353,7 @@ func TestRead(t *testing.T) {
 		default:
 			want.Outcome, want.Reason, want.NotFinal = notifier.OutcomeRejected, notifier.ReasonRefused, status != 400
 		}
+		want.Congested = status == 429
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%d (-want +got):\n%s", status, diff)
 		}

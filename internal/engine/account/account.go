@@ -68,12 +68,17 @@ type Account struct {
 	brake    brake
 	rates    Rates
 
+	// calls counts the provider calls in flight.
+	calls atomic.Int32
+
 	mu sync.Mutex
+	// learned lowers the concurrency limit to what the provider accepts.
+	learned adaptiveLimit
 	// rateLimit is nil if the account has no rate limit.
 	rateLimit *rateLimiter
 	// poolToRefill is the pool of rate limit tokens that AskForStarts must refill, or nil.
 	poolToRefill *tokenPool
-	// credits is nil if reserved slots are enough to keep every lane from starving.
+	// credits applies only if takesTurns is true.
 	credits laneCredits
 	// used counts the slots in use by each lane.
 	used map[notifier.Priority]int
@@ -87,19 +92,15 @@ type Account struct {
 
 // New returns an idle Account with the given limits.
 func New(l Limits) *Account {
-	a := &Account{
+	return &Account{
 		slots: l.MaxInFlight, gathersSlots: l.GatherSlots,
 		woken:   make(chan struct{}, 1),
 		breaker: breaker{failureThreshold: l.BreakAfter, probeEvery: l.ProbeEvery},
 		budgets: budgets{all: budget{retryRatio: l.RetryBudget}},
 		rates:   l.Rates, rateLimit: newRateLimiter(l.RateKey, l.MaxPerSecond),
 		used: map[notifier.Priority]int{}, due: map[notifier.Priority]time.Time{}, lastFullLease: map[notifier.Priority]time.Time{},
-		origins: newOrigins(l),
+		origins: newOrigins(l), credits: laneCredits{},
 	}
-	if a.rateLimit != nil || a.slots < minSlotsForReservations {
-		a.credits = laneCredits{}
-	}
-	return a
 }
 
 // Woken returns a channel that signals the dispatcher to stop sleeping and call Next again.

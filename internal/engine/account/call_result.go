@@ -46,12 +46,19 @@ type Verdict struct {
 	OriginClosed bool
 }
 
-// Learn updates the account from a call's result. It clears res.Again if an immediate retry
-// is not allowed.
+// Learn updates the account from a call's result. It sets or clears res.Again, which
+// decides whether the delivery is retried immediately.
 func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	now := time.Now()
 	if wasUnprocessed(res) && !res.Draining && (c.Probe || !a.refusals.allowImmediateRetry(c.Delivery, a.slots, now)) {
 		res.Again = false
+	}
+	others := int(a.calls.Add(-1))
+	// A host that refuses one delivery repeatedly probably limits its URL, not the concurrency.
+	congested := res.Congested && res.Outcome == notifier.OutcomeNotSent && (a.origins == nil || a.refusals.isFirst(c.Delivery, now))
+	if congested && a.lowerLimit(c.Visit, others, now) && res.RetryAfter == 0 && !c.Probe {
+		// The lower limit is the remedy, so neither the delivery nor the account has to wait.
+		res.Again, res.AccountWide = true, false
 	}
 	switch {
 	case c.First:

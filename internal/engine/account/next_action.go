@@ -55,6 +55,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 	if a.paused.Load() {
 		return Slots{}, sleep
 	}
+	a.learned.expire(now)
 	gathered := 0 // free slots held back for an earlier lane's batch
 	for _, lane := range a.laneOrder(now) {
 		t, known := a.due[lane]
@@ -70,7 +71,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 			sleep, gathered = min(sleep, more), gathered+n
 			continue
 		}
-		if n > 0 && a.credits != nil {
+		if n > 0 && a.takesTurns() {
 			n = min(n, a.credits.slotLimit(lane))
 		}
 		if n > 0 && a.rateLimit != nil {
@@ -95,7 +96,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 // laneCredits).
 func (a *Account) laneOrder(now time.Time) [len(notifier.Priorities)]notifier.Priority {
 	lanes := notifier.Priorities
-	if a.credits == nil {
+	if !a.takesTurns() {
 		return lanes
 	}
 	first := a.credits.nextOwedLane(func(lane notifier.Priority) bool { return a.isDue(lane, now) })

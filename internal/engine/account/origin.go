@@ -79,6 +79,8 @@ type origin struct {
 	congestedAt, backlogUntil time.Time
 	expiry                    *time.Timer
 
+	// learned lowers the concurrency limit to what the server accepts.
+	learned adaptiveLimit
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	meanLatency    time.Duration
 	latencySamples int

@@ -123,7 +123,8 @@ func (s *origins) registerAttempt(v *Visit, now time.Time) {
 // admitOrDefer admits or defers v. If patient is true, it may instead return true to wait for the
 // origin's calls in flight, because a healthy server usually responds quickly.
 func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
-	most := o.concurrencyLimit(s, now)
+	o.learned.expire(now)
+	most := o.learned.apply(o.concurrencyLimit(s, now))
 	switch {
 	case !o.breakerAllows(v, now):
 		v.why, v.after = o.why, o.breakerDeferral(v, now)
@@ -209,6 +210,9 @@ func (a *Account) Leave(lane notifier.Priority, v *Visit) {
 		a.origins.unregisterAttempt(v, now)
 		a.evictIfIdle(v.o, now)
 	}
+	if a.learned.isLowered() {
+		a.learned.raise(a.learned.limit-a.unusedSlots(), a.slots, time.Now())
+	}
 	a.used[lane]--
 	known := len(a.due) > 0
 	a.mu.Unlock()
@@ -230,6 +234,7 @@ func (s *origins) unregisterAttempt(v *Visit, now time.Time) {
 	}
 	o.visits--
 	if v.admitted {
+		o.learned.raise(o.calls, s.slots, now)
 		o.calls--
 		o.recordAttemptEnd(v, now)
 	}

@@ -22,19 +22,28 @@ const minSlotsForReservations = 4
 
 // unusedSlots returns the number of unused slots, ignoring per-lane reservations.
 func (a *Account) unusedSlots() int {
-	free := a.slots
+	free := a.learned.apply(a.slots)
 	for _, n := range a.used {
 		free -= n
 	}
 	return free
 }
 
+// reservesSlots reports whether lanes have reserved slots. Under a lowered limit they do not,
+// so that all of the provider's capacity is used. High priority then gets the next free slot.
+func (a *Account) reservesSlots() bool {
+	return a.slots >= minSlotsForReservations && !a.learned.isLowered()
+}
+
+// takesTurns reports whether reserved slots are not enough to keep every lane from starving.
+func (a *Account) takesTurns() bool { return a.rateLimit != nil || !a.reservesSlots() }
+
 // availableSlots returns the number of slots that a lane may take now. A quarter of all slots is
 // reserved for high priority, and an eighth for each lower lane with due deliveries, to
 // prevent starvation.
 func (a *Account) availableSlots(lane notifier.Priority, now time.Time) int {
 	free := a.unusedSlots()
-	if a.slots < minSlotsForReservations {
+	if !a.reservesSlots() {
 		return free
 	}
 	for _, other := range notifier.Priorities {
@@ -100,7 +109,7 @@ func (a *Account) Leased(s Slots, got int) {
 		// Put back the unused rate limit tokens, which are valid until they expire.
 		a.rateLimit.shared.consumeTokens(got - s.N)
 	}
-	if now := time.Now(); a.credits != nil && !s.candidates && got > 0 {
+	if now := time.Now(); a.takesTurns() && !s.candidates && got > 0 {
 		a.credits.recordUsage(s.Lane, got, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
 	}
 	if got == s.N {

@@ -13,6 +13,7 @@ func (a *Account) Refused() bool { return a.breaker.credentialsRejected.Load() }
 // View returns the account's status for operators. The caller fills in the channel and name.
 func (a *Account) View(now time.Time) notifier.AccountView {
 	v := notifier.AccountView{State: notifier.AccountWorking}
+	v.Limit, v.MaxInFlight = a.Limit()
 	if v.Why, v.Until = a.ShutBy(now); v.Why == notifier.ReasonNone {
 		if v.Why, v.Since = a.totalOriginOutage(now); v.Why != notifier.ReasonNone {
 			v.State = notifier.AccountStopped

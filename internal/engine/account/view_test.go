@@ -18,6 +18,7 @@ func TestAccount_View(t *testing.T) {
 		a := New(Limits{MaxInFlight: 1, BreakAfter: 1, ProbeEvery: time.Second})
 		want := func(w notifier.AccountView) {
 			t.Helper()
+			w.Limit, w.MaxInFlight = 1, 1
 			if diff := cmp.Diff(w, a.View(time.Now())); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}

@@ -7,7 +7,6 @@
 package pure
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	htmltemplate "html/template"
@@ -16,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	texttemplate "text/template"
 	"text/template/parse"
 	"unicode/utf8"
@@ -80,6 +80,8 @@ type Template struct {
 	formats bool
 	// marked is true if the output must go through checkJSON.
 	marked bool
+	// lastSize is the size of the previous output, which predicts the next.
+	lastSize atomic.Int32
 }
 
 // name is the template's name in text/template's errors, from which it is removed.
@@ -207,7 +209,9 @@ func (t *Template) RenderFor(locale Locale, budget *Budget, data map[string]any)
 		seen[n] = convert(data[n])
 	}
 	out := limitedWriter{budget: *budget}
+	out.buf.Grow(int(t.lastSize.Load()) * 17 / 16)
 	err := t.execute(&out, seen)
+	t.lastSize.Store(int32(min(out.buf.Len(), maxPresized)))
 	*budget = out.budget
 	if err != nil {
 		return "", renderError(err)
@@ -301,10 +305,13 @@ var (
 	hiddenCalls = regexp.MustCompile(`^_`)
 )
 
+// maxPresized limits the memory reserved for an output before its size is known.
+const maxPresized = 128 << 10
+
 // limitedWriter enforces a Budget. The walker adds an empty write to each loop iteration, so
 // counting writes also limits loops.
 type limitedWriter struct {
-	buf    bytes.Buffer
+	buf    strings.Builder
 	budget Budget
 }
 

@@ -15,13 +15,15 @@
 package email
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/mail"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/internal/provider/channeltable"
@@ -177,7 +179,8 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(c)
+	// Unlike encoding/json, this does not escape HTML, which is faster and smaller.
+	b, err := json.Marshal(&c, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 	if err != nil {
 		return nil, fmt.Errorf("encode email: %w", err)
 	}

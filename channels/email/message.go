@@ -269,6 +269,7 @@ func mailboxWords(field string, a *mail.Address) []string {
 // links.
 func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken) error {
 	plain, html := token.fillPlaceholders(c.Text), token.fillPlaceholders(c.HTML)
+	w.Grow((len(plain) + len(html)) * 9 / 8) // the typical size in quoted-printable
 	switch {
 	case html == "":
 		return w.writePart("plain", plain)

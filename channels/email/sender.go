@@ -3,15 +3,16 @@ package email
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"net/mail"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/emersion/go-smtp"
+	"github.com/go-json-experiment/json"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -28,7 +29,6 @@ const (
 	// idleTime is how long an idle connection is kept. It is below typical server
 	// timeouts.
 	idleTime = 20 * time.Second
-	maxIdle  = 8
 )
 
 // Sender sends email through one account. It reuses a connection after a 250 reply and
@@ -225,15 +225,21 @@ func (s *Sender) takeSession() *session {
 	return nil
 }
 
-// releaseSession returns a connection to the pool, or closes it if the pool is full or closed.
+// releaseSession returns a connection to the pool, or closes it if the Sender is closed. The pool
+// needs no size limit, because a connection is opened only when the pool is empty.
 func (s *Sender) releaseSession(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || len(s.idle) >= maxIdle {
+	if s.closed {
 		c.close()
 		return
 	}
-	c.expire = time.AfterFunc(idleTime, c.close)
+	c.expire = time.AfterFunc(idleTime, func() {
+		c.close()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.idle = slices.DeleteFunc(s.idle, func(idle *session) bool { return idle == c })
+	})
 	s.idle = append(s.idle, c)
 }
 

@@ -416,3 +416,23 @@ func TestSend_QuotedLocalPart(t *testing.T) {
 		t.Errorf("got %q, want the address redacted", got.ProviderStatus)
 	}
 }
+
+// Large messages take a separate path to the connection, which must also escape leading dots.
+func TestSend_LeadingDotsInALargeMessage(t *testing.T) {
+	t.Parallel()
+	received := make(chan string, 2)
+	s, err := simulate.Start(simulate.Config{Dir: t.TempDir(), Arrived: func(e simulate.Entry) { received <- e.Text }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	sender := openSender(t, simulatedAccount(s))
+	defer sender.Close()
+	text := strings.Repeat(".\r\n..\r\n.QUIT\r\nline\r\n", 1000) + "."
+	if got := sendAttempt(t, sender, newDelivery(t, map[string]any{"subject": "Dots", "text": text}), time.Minute, nil); got.Outcome != notifier.OutcomeSent {
+		t.Fatalf("got %+v, want sent", got)
+	}
+	if _, body, _ := strings.Cut(<-received, "\r\n\r\n"); body != text+"\r\n" {
+		t.Errorf("the server received a different text of %d bytes, want %d", len(body), len(text)+2)
+	}
+}

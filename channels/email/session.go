@@ -2,6 +2,7 @@ package email
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -21,6 +22,7 @@ import (
 // session is an established SMTP connection, used by one attempt at a time.
 type session struct {
 	wire   *wire
+	conn   *lines
 	client *smtp.Client
 	data   *smtp.DataCommand
 	expire *time.Timer
@@ -90,7 +92,8 @@ func (c *session) login(ctx context.Context, srv server, t *tls.Config) (stage, 
 		// go-smtp expects a greeting, but the server does not repeat it after STARTTLS.
 		greeting = "220 " + crlf
 	}
-	c.client = smtp.NewClient(newLines(conn, greeting))
+	c.conn = newLines(conn, greeting)
+	c.client = smtp.NewClient(c.conn)
 	if err := c.client.Hello(srv.hello); err != nil {
 		return stageConnect, err
 	}
@@ -160,7 +163,7 @@ func (c *session) sendEnvelope(ctx context.Context, m *message) (stage, error) {
 // 4.1.1.4).
 func (c *session) transmitMessage(ctx, open context.Context, g *channels.Guard, m *message) (channels.Result, bool) {
 	stop := context.AfterFunc(open, func() { _ = c.wire.Close() })
-	err := m.writeTo(c.data)
+	err := c.writeContent(m)
 	if !stop() && err == nil {
 		err = context.Cause(open)
 	}
@@ -196,3 +199,23 @@ func (c *session) sendFinalDot(ctx context.Context, to string) (channels.Result,
 // close closes the connection without sending QUIT, which the server would read as
 // message text if an email is being transmitted.
 func (c *session) close() { _ = c.wire.Close() }
+
+// writeContent writes the message after DATA, without the final dot. The whole lines of a large
+// message bypass go-smtp, which copies byte by byte and makes a system call for every 4 KB.
+func (c *session) writeContent(m *message) error {
+	const smallMessage = 4096
+	rest := *m
+	if len(m.bytes) > smallMessage {
+		// Keep the last line, so that go-smtp knows how the message ends.
+		cut := bytes.LastIndex(m.bytes[:len(m.bytes)-1], []byte(crlf)) + len(crlf)
+		head := m.bytes[:cut] // begins with a header, not a dot
+		if bytes.Contains(head, []byte("\n.")) {
+			head = bytes.ReplaceAll(head, []byte("\n."), []byte("\n.."))
+		}
+		if _, err := c.conn.Write(head); err != nil {
+			return err
+		}
+		rest.bytes = m.bytes[cut:]
+	}
+	return rest.writeTo(c.data)
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -122,7 +123,7 @@ type renderedChannel struct {
 	Channel notifier.Channel `json:"channel"`
 	// Template is the path of the template file.
 	Template string `json:"template"`
-	// Bytes is the size of the stored content.
+	// Bytes is the size of Content.
 	Bytes int `json:"bytes"`
 	// Segments is the number of SMS segments, or 0 for other channels.
 	Segments   int             `json:"segments,omitempty"`
@@ -138,8 +139,14 @@ func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel,
 	if err != nil {
 		return nil, errors.New(withAdvice(err))
 	}
-	return &renderedChannel{Channel: ch.Channel, Template: m.File, Bytes: len(m.Content),
-		Segments: notifier.Segments(ch.Channel, m.Content), CollapseID: m.CollapseID, Content: m.Content}, nil
+	content := m.Content
+	if ch.Channel == notifier.ChannelEmail { // keep the output of earlier releases, which stored HTML escaped
+		var escaped bytes.Buffer
+		json.HTMLEscape(&escaped, content)
+		content = escaped.Bytes()
+	}
+	return &renderedChannel{Channel: ch.Channel, Template: m.File, Bytes: len(content),
+		Segments: notifier.Segments(ch.Channel, content), CollapseID: m.CollapseID, Content: content}, nil
 }
 
 // print writes the content as indented text.

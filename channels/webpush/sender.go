@@ -1,10 +1,10 @@
 package webpush
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
@@ -12,10 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
-
-	push "github.com/SherClockHolmes/webpush-go"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels"
@@ -29,9 +26,10 @@ const maxTTL = 4 * 7 * 24 * time.Hour
 type Sender struct {
 	client  *http.Client
 	account channels.AccountConfig
-	subject string // without "mailto:", which the library adds
-	private string
-	public  string
+	subject string
+	key     *ecdsa.PrivateKey
+	// public is the VAPID public key in base64url.
+	public string
 	// via, if set, is a proxy or simulator that receives every request. The Host header
 	// and the authentication token still name the original push service.
 	via    *url.URL
@@ -55,9 +53,11 @@ func New(cfg Config) (*Sender, error) {
 		client:  hc,
 		account: cfg.AccountConfig,
 		tokens:  &vapid{},
-		subject: strings.TrimPrefix(cfg.Subject, "mailto:"),
-		private: base64.RawURLEncoding.EncodeToString(key.Bytes()),
+		subject: cfg.Subject,
 		public:  base64.RawURLEncoding.EncodeToString(key.PublicKey().Bytes()),
+	}
+	if s.key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), key.Bytes()); err != nil {
+		return nil, fmt.Errorf("read the VAPID key: %w", err)
 	}
 	if cfg.Endpoint != "" {
 		if s.via, err = url.Parse(cfg.Endpoint); err != nil {
@@ -73,34 +73,15 @@ func (s *Sender) Close() error {
 	return nil
 }
 
-// Check verifies locally that the account's private and public keys match. It makes no
-// request, because push services cannot test credentials without delivering a message.
+// Check verifies locally that the account's key can sign. It makes no request, because push
+// services cannot test credentials without delivering a message.
 func (s *Sender) Check(context.Context) error {
-	raw, err := decodeKey(s.private)
-	if err != nil {
-		return fmt.Errorf("read the VAPID key: %w", err)
-	}
-	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), raw)
-	if err != nil {
-		return fmt.Errorf("read the VAPID key: %w", err)
-	}
-	sum := sha256.Sum256([]byte(s.subject))
-	signature, err := ecdsa.SignASN1(rand.Reader, key, sum[:])
-	if err != nil {
-		return fmt.Errorf("sign with the VAPID key: %w", err)
-	}
-	point, err := decodeKey(s.public)
-	if err != nil {
-		return fmt.Errorf("read the VAPID public key: %w", err)
-	}
-	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
-	if err != nil {
-		return fmt.Errorf("read the VAPID public key: %w", err)
-	}
-	if !ecdsa.VerifyASN1(public, sum[:], signature) {
+	point, err := s.key.PublicKey.Bytes()
+	if err != nil || base64.RawURLEncoding.EncodeToString(point) != s.public {
 		return errors.New("the VAPID public key does not match the private key")
 	}
-	return nil
+	_, err = s.signAuthorization("https://push.example.com", time.Now())
+	return err
 }
 
 // Send makes at most one request and classifies the response.
@@ -114,16 +95,11 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	if err != nil || (Kind{}).CheckAddress(d.Address) != nil {
 		return localFailure(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
-	resp, err := push.SendNotificationWithContext(channels.WithGuard(ctx, c.Guard), text,
-		&push.Subscription{Endpoint: endpoint.String(), Keys: push.Keys{Auth: toBase64URL(d.Address.Keys.Auth), P256dh: toBase64URL(d.Address.Keys.P256dh)}},
-		&push.Options{
-			HTTPClient: outgoing{s, c},
-			// Set the exact size of the encrypted message. Otherwise the Web Push library pads
-			// every message to 4096 bytes.
-			RecordSize: uint32(len(text) + overhead),
-			Subscriber: s.subject, VAPIDPublicKey: s.public, VAPIDPrivateKey: s.private,
-			Topic: topicHeader(d), TTL: ttlSeconds(d.ExpiresAt, time.Now()), Urgency: urgencyHeader(d.Lane.Priority),
-		})
+	req, err := s.newRequest(channels.WithGuard(ctx, c.Guard), c, endpoint, text)
+	if err != nil {
+		return channels.TransportResult(err, c.Guard)
+	}
+	resp, err := s.client.Do(req)
 	if err == nil {
 		resp.Body.Close()
 	}
@@ -145,25 +121,33 @@ func localFailure(reason notifier.Reason, status string) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }
 
-// outgoing is the HTTP client passed to the Web Push library. It puts the cached
-// authentication token on each request, and sends the request to the account's custom
-// endpoint if there is one.
-type outgoing struct {
-	*Sender
-	call *channels.Call
-}
-
-func (o outgoing) Do(req *http.Request) (*http.Response, error) {
-	req.Header.Set("User-Agent", "notifier")
-	o.tokens.setAuthorization(req, time.Now())
-	if o.via != nil {
-		req.Host = req.URL.Host
-		req.URL.Scheme, req.URL.Host = o.via.Scheme, o.via.Host
-		// Identify the attempt in the custom endpoint's log.
-		req.Header.Set("X-Delivery", o.call.Delivery.ID.String())
-		req.Header.Set("X-Attempt", strconv.FormatInt(o.call.Fence, 10))
+// newRequest returns the request that delivers plaintext to a subscription (RFC 8030 section 5).
+func (s *Sender) newRequest(ctx context.Context, c *channels.Call, endpoint *url.URL, plaintext []byte) (*http.Request, error) {
+	d, now := c.Delivery, time.Now()
+	body, err := encrypt(plaintext, d.Address.Keys)
+	if err != nil {
+		return nil, fmt.Errorf("encrypt the message: %w", err)
 	}
-	return o.client.Do(req)
+	authorization, err := s.tokens.authorization(endpoint.Scheme+"://"+endpoint.Host, now, s.signAuthorization)
+	if err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint.String(), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header = http.Header{
+		"Authorization": {authorization}, "User-Agent": {"notifier"},
+		"Content-Encoding": {"aes128gcm"}, "Content-Type": {"application/octet-stream"},
+		"Ttl": {strconv.Itoa(ttlSeconds(d.ExpiresAt, now))}, "Topic": {topicHeader(d)}, "Urgency": {urgencyHeader(d.Lane.Priority)},
+	}
+	if s.via != nil {
+		req.URL.Scheme, req.URL.Host = s.via.Scheme, s.via.Host
+		// Identify the attempt in the custom endpoint's log.
+		req.Header.Set("X-Delivery", d.ID.String())
+		req.Header.Set("X-Attempt", strconv.FormatInt(c.Fence, 10))
+	}
+	return req, nil
 }
 
 // ttlSeconds returns the seconds until expiry, up to maxTTL. Zero means deliver
@@ -174,15 +158,15 @@ func ttlSeconds(expires, now time.Time) int {
 
 // urgencyHeader maps a priority to the Urgency header, which devices use to save battery
 // (RFC 8030 section 5.3).
-func urgencyHeader(p notifier.Priority) push.Urgency {
+func urgencyHeader(p notifier.Priority) string {
 	switch p {
 	case notifier.PriorityHigh:
-		return push.UrgencyHigh
+		return "high"
 	case notifier.PriorityBulk:
-		return push.UrgencyLow
+		return "low"
 	case notifier.PriorityNormal:
 	}
-	return push.UrgencyNormal
+	return "normal"
 }
 
 // topicBytes is the maximum length of the Topic header, which carries the collapse ID

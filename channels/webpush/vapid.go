@@ -1,14 +1,16 @@
 package webpush
 
 import (
-	"net/http"
+	"fmt"
 	"sync"
 	"time"
+
+	"github.com/golang-jwt/jwt/v4"
 )
 
 const (
-	// tokenLife is the lifetime of the authentication tokens that the Web Push library
-	// signs. A token is reused for an hour less (reuseFor), in case the push service's
+	// tokenLife is the lifetime of the authentication tokens.
+	// A token is reused for an hour less (reuseFor), in case the push service's
 	// clock is ahead of ours.
 	tokenLife = 12 * time.Hour
 	reuseFor  = tokenLife - time.Hour
@@ -21,9 +23,8 @@ const (
 	maxOrigins = 1000
 )
 
-// vapid caches one authentication token per push service (RFC 8292 section 2). Without
-// it, the Web Push library would send a new token with every message. The zero value
-// is ready to use.
+// vapid caches one authentication token per push service (RFC 8292 section 2).
+// The zero value is ready to use.
 type vapid struct {
 	mu     sync.Mutex
 	tokens map[string]signed
@@ -36,17 +37,30 @@ type signed struct {
 	at     time.Time
 }
 
-// setAuthorization replaces req's Authorization header with the one cached for its push service. If
-// none is cached or the cached one is too old, it caches req's header instead.
-func (v *vapid) setAuthorization(req *http.Request, now time.Time) {
-	origin, now := req.URL.Scheme+"://"+req.URL.Host, now.Round(0)
+// signAuthorization returns a new Authorization header for a push service (RFC 8292 section 3).
+func (s *Sender) signAuthorization(origin string, now time.Time) (string, error) {
+	claims := jwt.MapClaims{"aud": origin, "exp": now.Add(tokenLife).Unix(), "sub": s.subject}
+	token, err := jwt.NewWithClaims(jwt.SigningMethodES256, claims).SignedString(s.key)
+	if err != nil {
+		return "", fmt.Errorf("sign with the VAPID key: %w", err)
+	}
+	return "vapid t=" + token + ", k=" + s.public, nil
+}
+
+// authorization returns the cached Authorization header for a push service. It calls sign if there
+// is none or it is too old.
+func (v *vapid) authorization(origin string, now time.Time, sign func(string, time.Time) (string, error)) (string, error) {
+	now = now.Round(0)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if s, ok := v.tokens[origin]; ok {
 		if age := now.Sub(s.at); age >= 0 && age < reuseFor {
-			req.Header.Set("Authorization", s.header)
-			return
+			return s.header, nil
 		}
+	}
+	header, err := sign(origin, now)
+	if err != nil {
+		return "", err
 	}
 	if v.tokens == nil {
 		v.tokens = map[string]signed{}
@@ -57,7 +71,8 @@ func (v *vapid) setAuthorization(req *http.Request, now time.Time) {
 			break
 		}
 	}
-	v.tokens[origin] = signed{req.Header.Get("Authorization"), now}
+	v.tokens[origin] = signed{header, now}
+	return header, nil
 }
 
 // evictRejected removes an authentication token from the cache after the push service

@@ -2,8 +2,6 @@ package webpush
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 )
@@ -18,10 +16,8 @@ func TestVapid(t *testing.T) {
 	v := &vapid{}
 	use := func(origin string, at time.Duration) string {
 		made++
-		req := httptest.NewRequest(http.MethodPost, origin+"/abc", nil)
-		req.Header.Set("Authorization", fmt.Sprint(made))
-		v.setAuthorization(req, start.Add(at))
-		return req.Header.Get("Authorization")
+		header, _ := v.authorization(origin, start.Add(at), func(string, time.Time) (string, error) { return fmt.Sprint(made), nil })
+		return header
 	}
 	for _, step := range []struct {
 		what    string

@@ -83,9 +83,11 @@ func decodeKey(s string) ([]byte, error) {
 	return base64.RawURLEncoding.Strict().DecodeString(toBase64URL(s))
 }
 
+var base64ToURL = strings.NewReplacer("+", "-", "/", "_")
+
 // toBase64URL converts a key to unpadded base64url.
 func toBase64URL(s string) string {
-	return strings.NewReplacer("+", "-", "/", "_").Replace(strings.TrimRight(spelling.Trim(s), "="))
+	return base64ToURL.Replace(strings.TrimRight(spelling.Trim(s), "="))
 }
 
 // readEndpoint parses a subscription URL, lowercases its host and removes the default

@@ -77,6 +77,9 @@ GRANT SELECT, INSERT ON region TO notifier_node;
 -- The secret that protects unsubscribe links.
 GRANT SELECT ON link_secret TO notifier_node;
 
+-- The tenant or fan-out that each queue serves.
+GRANT SELECT, INSERT, UPDATE (name, seen) ON flow TO notifier_node;
+
 -- Append-only lookup tables.
 GRANT SELECT, INSERT ON lane, terms, policy TO notifier_node;
 

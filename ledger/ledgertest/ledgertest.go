@@ -63,6 +63,7 @@ func Run(t *testing.T, open Open) {
 		{"T0 accept", acceptRows},
 		{"T0 accept and lease", acceptLeaseRows},
 		{"T1 lease", leaseRows},
+		{"T1 lease fairly", fairnessRows},
 		{"T1 renew", renewRows},
 		{"T4 permit", permitRows},
 		{"T6 complete", completeRows},

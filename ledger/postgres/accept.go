@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -199,6 +200,7 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 	var in intentColumns
 	var de deliveryColumns
 	var owner notifier.Owner
+	changes := a.l.Changes()
 	for _, i := range which {
 		if a.intents[i].ReplayOnly {
 			continue
@@ -221,6 +223,10 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 		return nil, err
 	}
 	defer conn.Release()
+	if a.l.Changes() != changes { // the IDs came from another server
+		conn.Release()
+		return a.insertIntents(ctx, which)
+	}
 	if a.l.failover.requireChecked() != nil {
 		a.cancelFirstLeases(de.first)
 	}
@@ -323,7 +329,14 @@ type deliveryColumns struct {
 func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifier.Intent) error {
 	for ch := range in.Deliveries {
 		d := &in.Deliveries[ch]
-		lane, err := l.lookups.laneID(ctx, l.hot, d.Lane)
+		first, queue := in.Lease.Owner != "" && ch < in.Lease.Count, d.Lane
+		if !first {
+			var err error
+			if queue, err = l.sublane(ctx, flow.KeyOf(in, d)); err != nil {
+				return err
+			}
+		}
+		lane, err := l.lookups.laneID(ctx, l.hot, queue)
 		if err != nil {
 			return err
 		}
@@ -348,7 +361,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 		c.collapse, c.effect = append(c.collapse, packCollapse(d.CollapseID, d.EffectKey)), append(c.effect, packString(d.EffectKey))
 		c.content, c.expiresAt = append(c.content, d.Content), append(c.expiresAt, orNever(expires))
 		c.lease = append(c.lease, int32(d.Terms.Lease.Milliseconds()))
-		c.first = append(c.first, in.Lease.Owner != "" && ch < in.Lease.Count)
+		c.first = append(c.first, first)
 	}
 	return nil
 }

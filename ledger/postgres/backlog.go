@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -48,7 +49,7 @@ func (l *Ledger) TimedLanes(ctx context.Context) (lanes map[notifier.Lane]time.T
 	var due *time.Time
 	_, err = pgx.ForEachRow(rows, []any{&now, &lane.Channel, &lane.Account, &lane.Priority, &due}, func() error {
 		if due != nil {
-			lanes[lane] = due.UTC()
+			flow.KeepEarliest(lanes, lane, due.UTC())
 		}
 		return nil
 	})

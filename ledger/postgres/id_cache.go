@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -30,6 +31,8 @@ type idCache struct {
 	policiesOf map[int32]policyRow
 	// bodies caches the JSON of terms, so that Accept need not encode them.
 	bodies map[ledger.TermsKey]string
+	// changes is the value of Ledger.Changes for which the IDs are valid.
+	changes int64
 }
 
 func newIDCache() idCache {
@@ -162,14 +165,14 @@ type querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// laneFor returns the lane with the given ID.
+// laneFor returns the lane with the given ID or, for a sub-lane, its base lane.
 func (w *idCache) laneFor(ctx context.Context, db querier, id int16) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = $1`
 	w.mu.Lock()
 	l, ok := w.laneOf[id]
 	w.mu.Unlock()
 	if ok {
-		return l, nil
+		return flow.Base(l), nil
 	}
 	if err := db.QueryRow(ctx, find, id).Scan(&l.Channel, &l.Account, &l.Priority); err != nil {
 		return l, fmt.Errorf("find account queue %d: %w", id, err)
@@ -177,7 +180,7 @@ func (w *idCache) laneFor(ctx context.Context, db querier, id int16) (notifier.L
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lanes[l], w.laneOf[id] = id, l
-	return l, nil
+	return flow.Base(l), nil
 }
 
 // termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
@@ -217,4 +220,26 @@ func (l *Ledger) allLanes(ctx context.Context, db querier) (map[int16]notifier.L
 		return nil
 	})
 	return out, err
+}
+
+// checkServer runs on each new connection. After a restart or failover it drops the cached IDs,
+// because their rows may be among the lost commits.
+func (l *Ledger) checkServer(ctx context.Context, c *pgx.Conn) error {
+	if err := l.failover.identifyServer(ctx, c); err != nil {
+		return err
+	}
+	w, changes := &l.lookups, l.Changes()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.changes != changes {
+		w.changes = changes
+		clear(w.lanes)
+		clear(w.laneOf)
+		clear(w.terms)
+		clear(w.termsOf)
+		clear(w.policies)
+		clear(w.policiesOf)
+		l.flows.reset()
+	}
+	return nil
 }

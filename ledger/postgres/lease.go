@@ -40,17 +40,22 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 		EXISTS (SELECT 1 FROM later WHERE lane = $2 AND due <= t.now AND expires_at > t.now)
 	FROM (SELECT * FROM h UNION ALL SELECT * FROM u) x CROSS JOIN t`
 
-// Lease leases up to limit due deliveries of a lane, earliest first, each for its
-// Terms.Lease, and increments their fences (T1). It leaves expired deliveries to
-// Expire.
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments
+// their fences (T1). Tenants and fan-outs take turns, each with its earliest deliveries. It
+// leaves expired deliveries to Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	id, err := l.lookups.laneID(ctx, l.hot, lane)
-	if err != nil {
-		return nil, err
+	leased, err := l.leaseFairly(ctx, lane, limit, owner)
+	if len(leased) > 0 {
+		return leased, nil // a lasting error is returned by the next call
 	}
+	return nil, err
+}
+
+// leaseFrom leases from the stored lane with the given ID, which is lane or one of its sub-lanes.
+func (l *Ledger) leaseFrom(ctx context.Context, lane notifier.Lane, id int16, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	from, move, back := l.watermarks.leaseStart(id)
 	if move {
 		if err := l.updateWatermark(ctx, id, from); err != nil {

@@ -137,8 +137,8 @@ func TestMigrate_LockThatWasLeftBehind(t *testing.T) {
 	}
 }
 
-// Managed servers may reject queries about the WAL: Aurora without logical replication, and those that
-// restrict them to superusers.
+// Some managed services reject WAL queries. Aurora requires logical replication for them, and other
+// services require a superuser.
 func TestOpen_WALFunctionsUnavailable(t *testing.T) {
 	t.Parallel()
 	const raise = `SET allow_system_table_mods = on;

@@ -44,8 +44,9 @@ type Ledger struct {
 	jobs        jobs
 	lastMark    issuedMark
 	failover    failoverGuard
-	// finishedOn is Changes()+1 as of when the upgrade was last seen finished.
-	finishedOn atomic.Int64
+	// finishedOn and currentOn are Changes()+1 as of when routesLevel and currentLevel were last seen.
+	finishedOn, currentOn atomic.Int64
+	flows                 flowCache
 }
 
 // Option configures Open.
@@ -58,7 +59,7 @@ func WithClock(now func() time.Time) Option { return func(l *Ledger) { l.clock =
 // Open connects to the ledger at a postgres:// URL. It does not migrate: the error
 // wraps ErrSchema if the schema is incompatible.
 func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err error) {
-	l := &Ledger{lookups: newIDCache(), lanes: newLaneCache(), watermarks: newWatermarks(), trims: tableScan{pages: trimPages}}
+	l := &Ledger{lookups: newIDCache(), lanes: newLaneCache(), watermarks: newWatermarks(), flows: newFlowCache(), trims: tableScan{pages: trimPages}}
 	for _, o := range options {
 		o(l)
 	}
@@ -68,7 +69,7 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	if _, err := resolveSearchPath(ctx, url); err != nil {
 		return nil, err
 	}
-	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.failover.identifyServer); err != nil {
+	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.checkServer); err != nil {
 		return nil, err
 	}
 	defer func() {

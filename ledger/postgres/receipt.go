@@ -15,7 +15,7 @@ import (
 // Delivery returns the addressing and state of any tenant's delivery, without content
 // or terms, or a *notifier.Error with CodeNotFound.
 func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifier.Delivery, *notifier.DeliveryState, error) {
-	const facts = `SELECT d.address, l.priority FROM delivery d JOIN lane l ON l.id = d.lane WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`
+	const facts = `SELECT d.address, split_part(l.priority, '/', 1) FROM delivery d JOIN lane l ON l.id = d.lane WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2`
 	n, err := l.readNotification(ctx, id.Notification, nil)
 	if err != nil {
 		return nil, nil, err

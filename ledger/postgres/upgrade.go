@@ -4,50 +4,61 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// Nodes of earlier releases ignore delivery terms that they do not know, such as quiet
-// hours. Those terms may be stored only after FinishUpgrade has locked such nodes out.
+// Nodes of earlier releases would mishandle some stored data, such as quiet hours or sub-lanes.
+// It may be stored only after FinishUpgrade has locked such nodes out.
 const (
 	// applicationName distinguishes this release's connections from those of earlier ones.
-	applicationName = "notifier/2"
+	applicationName = "notifier/3"
 	// levelTag is written to the column "ended" by leases and redrives, where earlier
-	// releases write ''. The column has no other meaning until a lease ends.
-	levelTag = `'level2'`
-	// finishedVersion is the row of schema_version that records a finished upgrade. Earlier
-	// releases take it for a newer schema and do not start. Migrations stay below 1000.
-	finishedVersion = `1002`
-	finishedSQL     = `SELECT EXISTS (SELECT 1 FROM schema_version WHERE version = ` + finishedVersion + `)`
+	// releases write '' or 'level2'. The column has no other meaning until a lease ends.
+	levelTag = `'level3'`
+	// Rows of schema_version with these versions record finished upgrades. routesLevel enables
+	// Intent.NeedsUpgrade, and currentLevel sub-lanes. Migrations stay below 900. The release
+	// of routesLevel takes a version below 1000 for a newer schema, and so does not start.
+	routesLevel, currentLevel = `1002`, `903`
 )
+
+func hasLevelSQL(level string) string {
+	return `SELECT EXISTS (SELECT 1 FROM schema_version WHERE version = ` + level + `)`
+}
 
 var errUnfinished = errors.New(`the upgrade is not finished: run "notifier migrate -finish"`)
 
-// UpgradeFinished reports whether nodes of earlier releases are locked out. A true result is
-// cached until the server restarts or fails over.
+// UpgradeFinished reports whether the nodes that would ignore the features of
+// Intent.NeedsUpgrade are locked out.
 func (l *Ledger) UpgradeFinished(ctx context.Context) (finished bool, err error) {
+	return l.hasLevel(ctx, &l.finishedOn, routesLevel)
+}
+
+// hasLevel reports whether an upgrade is finished. A true result is cached in seenOn until the
+// server restarts or fails over.
+func (l *Ledger) hasLevel(ctx context.Context, seenOn *atomic.Int64, level string) (finished bool, err error) {
 	server := l.Changes() + 1
-	if l.finishedOn.Load() == server {
+	if seenOn.Load() == server {
 		return true, nil
 	}
-	if err := l.hot.QueryRow(ctx, finishedSQL).Scan(&finished); err != nil {
+	if err := l.hot.QueryRow(ctx, hasLevelSQL(level)).Scan(&finished); err != nil {
 		return false, fmt.Errorf("read the upgrade level: %w", err)
 	}
 	if finished {
-		l.finishedOn.Store(server)
+		seenOn.Store(server)
 	}
 	return finished, nil
 }
 
-// FinishUpgrade permanently prevents nodes of earlier releases from starting, leasing and
-// redriving, which enables the features that they would ignore. Call it after Migrate, once
+// FinishUpgrade permanently prevents nodes of earlier releases from starting and leasing,
+// which enables the features that they would ignore. Call it after Migrate, once
 // all nodes are upgraded. Unless force is set, it fails while such a node is connected.
 // already is true if there was nothing to do.
 func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, err error) {
 	const earlier = `SELECT string_agg(DISTINCT coalesce(host(client_addr), 'role ' || usename, 'unknown'), ', ') FROM pg_stat_activity
-		WHERE datname = current_database() AND application_name IN ('notifier', 'notifier read')`
+		WHERE datname = current_database() AND application_name IN ('notifier', 'notifier read', 'notifier/2', 'notifier/2 read')`
 	c, err := connectForMigration(ctx, url)
 	if err != nil {
 		return false, err
@@ -57,7 +68,7 @@ func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, e
 		return false, err
 	}
 	var clients *string
-	if err := c.QueryRow(ctx, `SELECT (`+finishedSQL+`), (`+earlier+`)`).Scan(&already, &clients); err != nil || already {
+	if err := c.QueryRow(ctx, `SELECT (`+hasLevelSQL(currentLevel)+`), (`+earlier+`)`).Scan(&already, &clients); err != nil || already {
 		return already, err
 	}
 	if clients != nil && !force {
@@ -76,8 +87,9 @@ func lockOutEarlierReleases(ctx context.Context, c *pgx.Conn) error {
 			ADD CONSTRAINT upgrade_this_node CHECK (fence > 0 OR reason <> 'due' OR ended <> '') NOT VALID`
 		// A lease that an earlier release left behind must remain cancellable.
 		leases = `ALTER TABLE q DROP CONSTRAINT IF EXISTS upgrade_this_node,
-			ADD CONSTRAINT upgrade_this_node CHECK (status = 0 OR ended <> '' OR cancel <> '') NOT VALID;
-			INSERT INTO schema_version (version, name) VALUES (` + finishedVersion + `, 'finished upgrade') ON CONFLICT DO NOTHING`
+			ADD CONSTRAINT upgrade_this_node CHECK (status = 0 OR ended NOT IN ('', 'level2') OR cancel <> '') NOT VALID;
+			INSERT INTO schema_version (version, name) VALUES (` + routesLevel + `, 'finished upgrade'), (` + currentLevel + `, 'finished upgrade')
+				ON CONFLICT DO NOTHING`
 	)
 	for _, statements := range []string{redrives, leases} {
 		if err := alterQueue(ctx, c, statements); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A holds, for each lane, an ID at or below all of its pending rows. Leases start there, to skip the
+// watermarks holds, for each lane, an ID at or below all of its pending rows. Leases start there, to skip the
 // dead index entries at the head of the queue, which accumulate while any long transaction blocks
 // vacuum. Each lease advances the watermark.
 //
@@ -63,6 +63,16 @@ func (w *watermarks) leaseStart(lane int16) (from notifier.ID, move, back bool) 
 		return lowestID(m.low.Time().Add(-lateCommit)), move, true
 	}
 	return m.low, move, false
+}
+
+// list returns the lanes that have a watermark, and their watermarks.
+func (w *watermarks) list() (lanes []int16, lows [][16]byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for lane, m := range w.of {
+		lanes, lows = append(lanes, lane), append(lows, m.low)
+	}
+	return lanes, lows
 }
 
 // recordLookback records the duration of a lease that started below the watermark.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -25,11 +26,14 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	if len(intents) == 0 {
 		return nil, nil
 	}
-	out := make([]notifier.Stored, len(intents))
+	out, contents := make([]notifier.Stored, len(intents)), make([][][]byte, len(intents))
+	for i := range intents {
+		contents[i] = l.codec.compress(intents[i].Deliveries)
+	}
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		for i := range intents {
 			var err error
-			if out[i], err = w.acceptIntent(&intents[i]); err != nil {
+			if out[i], err = w.acceptIntent(&intents[i], contents[i]); err != nil {
 				return fmt.Errorf("accept key %q: %w", intents[i].Key, err)
 			}
 		}
@@ -43,7 +47,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 
 // acceptIntent creates queue rows only for a new or expired idempotency key, because an existing key's
 // deliveries may have been sent.
-func (w *writer) acceptIntent(in *notifier.Intent) (notifier.Stored, error) {
+func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
 	if in.ReplayOnly {
 		return w.findReplay(in)
@@ -72,7 +76,7 @@ func (w *writer) acceptIntent(in *notifier.Intent) (notifier.Stored, error) {
 		}
 	}
 	w.next += int64(len(in.Deliveries))
-	return w.insertNotification(in, n)
+	return w.insertNotification(in, n, contents)
 }
 
 // findReplay returns the notification that has the intent's idempotency key, if any. It creates nothing.
@@ -135,7 +139,7 @@ func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 	return s, nil
 }
 
-func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stored, error) {
+func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]byte) (notifier.Stored, error) {
 	const insert = `INSERT INTO notification (n, nid, deliveries, tenant, key, type, recipient, ord, policy_version,
 		fingerprint, parts, accepted_at, send_at, expires_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
 	s := notifier.Stored{ID: w.ids.nextID(w.now), Fingerprint: in.Fingerprint, Parts: in.Parts, AcceptedAt: w.now}
@@ -168,7 +172,14 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64) (notifier.Stor
 			}
 		}
 		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && orNever(d.ExpiresAt) > toMicros(w.now)
-		if err := w.enqueueDelivery(&d, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
+		stored := d
+		if stored.Content = contents[i]; !leased {
+			var err error
+			if stored.Lane, err = w.assignSublane(flow.KeyOf(in, &d)); err != nil {
+				return s, err
+			}
+		}
+		if err := w.enqueueDelivery(&stored, n+int64(i), due, reason, in.Lease.Owner, leased); err != nil {
 			return s, err
 		}
 		if leased {

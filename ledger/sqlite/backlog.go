@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -27,15 +28,16 @@ func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error)
 		open = `SELECT l.channel, l.account, l.priority, max(min(q.lease_until), ?) + 1000000
 			FROM queue q INDEXED BY queue_open CROSS JOIN lane l ON l.id = q.lane WHERE ` + isOpen + ` GROUP BY l.id`
 	)
-	out := make(map[notifier.Lane]time.Time)
+	out, listed := make(map[notifier.Lane]time.Time), make(map[notifier.Lane]bool)
 	add := func(scan func(...any) error) error {
 		var lane notifier.Lane
 		var due int64
 		if err := scan(&lane.Channel, &lane.Account, &lane.Priority, &due); err != nil {
 			return err
 		}
-		if _, ok := out[lane]; !ok {
-			out[lane] = fromMicros(due)
+		if !listed[lane] {
+			listed[lane] = true
+			flow.KeepEarliest(out, lane, fromMicros(due))
 		}
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/testkit"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -63,7 +64,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 		for _, name := range []string{path, path + "-wal"} {
 			file, err := os.ReadFile(name)
 			requireNoError(t, err)
-			for _, m := range regexp.MustCompile(`PRIVATE-.(\d+)\.`).FindAllSubmatch(file, -1) {
+			for _, m := range regexp.MustCompile(`PRIVATE-.(\d+)\.`).FindAllSubmatch(testkit.WithDecompressed(file), -1) {
 				if erased[string(m[1])] {
 					left = append(left, string(m[0]))
 				}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -44,10 +45,11 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 	return r.int(0), nil
 }
 
+// laneFor returns the lane with the given ID or, for a sub-lane, its base lane.
 func (w *writer) laneFor(id int64) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = ?`
 	if l, ok := w.lookups.laneOf[id]; ok {
-		return l, nil
+		return flow.Base(l), nil
 	}
 	r, err := w.queryRow(find, id)
 	if err != nil || r == nil {
@@ -55,7 +57,7 @@ func (w *writer) laneFor(id int64) (notifier.Lane, error) {
 	}
 	l := notifier.Lane{Channel: notifier.Channel(r.str(0)), Account: r.str(1), Priority: notifier.Priority(r.str(2))}
 	w.lookups.lanes[l], w.lookups.laneOf[id] = id, l
-	return l, nil
+	return flow.Base(l), nil
 }
 
 func (w *writer) termsID(t notifier.Terms) (int64, error) {

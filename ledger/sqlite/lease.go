@@ -9,25 +9,30 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Lease leases up to limit due deliveries of a lane, earliest first, each for its
-// Terms.Lease, and increments their fences (T1). It leaves expired deliveries to
-// Expire.
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments
+// their fences (T1). Tenants and fan-outs take turns, each with its earliest deliveries. It
+// leaves expired deliveries to Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
 	var out []notifier.Leased
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {
-		out, err = w.leaseDue(lane, limit, owner)
+		out, err = w.leaseFairly(lane, limit, owner)
 		return err
 	})
+	// Decompress here, to keep the work off the writer's goroutine.
+	for i := 0; i < len(out) && err == nil; i++ {
+		out[i].Content, err = l.codec.decompress(out[i].Content)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("lease: %w", err)
 	}
 	return out, nil
 }
 
-func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
+// leaseDue leases from the stored lane with the given ID, which is lane or one of its sub-lanes.
+func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	const (
 		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
 				d.terms, d.caps, d.address, d.content, d.collapse_id, d.effect_key, d.send_at,
@@ -38,15 +43,11 @@ func (w *writer) leaseDue(lane notifier.Lane, limit int, owner notifier.Owner) (
 		take = `UPDATE queue SET state = 'leased', reason = '', timed = 0, fence = fence + 1, permit_fence = NULL, owner = ?, ended = '',
 				leased_at = ?, lease_until = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND fence = ?`
 	)
-	id, err := w.laneID(lane)
-	if err != nil {
-		return nil, err
-	}
 	now := toMicros(w.now)
 	var out []notifier.Leased
 	var terms []int64
 	var caps []string
-	err = w.forEachRow(due, func(r row) error {
+	err := w.forEachRow(due, func(r row) error {
 		w.moved[queueGroup{id, notifier.StatePending, notifier.Reason(r.str(20))}]--
 		d, err := scanLeased(r, lane)
 		out, terms, caps = append(out, d), append(terms, r.int(7)), append(caps, r.str(8))

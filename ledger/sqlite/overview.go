@@ -71,7 +71,10 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	if err := json.Unmarshal(encodedTerms, &terms); err != nil {
 		return nil, fmt.Errorf("decode the policy settings of %v: %w", id, err)
 	}
-	d := &notifier.Delivery{ID: id, EffectKey: string(effectKey), Terms: terms, Content: c}
+	d := &notifier.Delivery{ID: id, EffectKey: string(effectKey), Terms: terms}
+	if d.Content, err = l.codec.decompress(c); err != nil {
+		return nil, fmt.Errorf("read %v: %w", id, err)
+	}
 	if err := json.Unmarshal(address, &d.Address); err != nil {
 		return nil, fmt.Errorf("decode the address of %v: %w", id, err)
 	}

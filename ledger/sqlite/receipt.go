@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -31,6 +32,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	if err = errors.Join(err, json.Unmarshal([]byte(address), &d.Address)); err != nil {
 		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
 	}
+	d.Lane = flow.Base(d.Lane)
 	return d, &n.Deliveries[id.Ordinal], nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/internal/storage/route"
 	"github.com/notifier/notifier/ledger"
 )
@@ -105,7 +106,7 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	err = w.forEachRow(list, func(r row) error {
 		d := &route.Delivery{NoContent: r.int(13) != 0, Due: r.time(14), Delivery: notifier.Delivery{
 			ID: deliveryID(id[:], r.int(0)), EffectKey: r.str(3), SendAt: r.time(4),
-			Lane:   notifier.Lane{Channel: notifier.Channel(r.str(6)), Account: r.str(7), Priority: notifier.Priority(r.str(8))},
+			Lane:   flow.Base(notifier.Lane{Channel: notifier.Channel(r.str(6)), Account: r.str(7), Priority: notifier.Priority(r.str(8))}),
 			Tenant: r.str(9), Type: r.str(10), Order: notifier.Order(r.str(11)), ExpiresAt: r.time(15),
 		}}
 		d.RedriveOf, n.ExpiresAt = originalDeliveryID(d.ID, r.int(5)), r.time(12)

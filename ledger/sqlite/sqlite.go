@@ -62,6 +62,7 @@ type Ledger struct {
 	closed  error
 	queued  *queueCounter
 	commits atomic.Int64
+	codec   codec
 }
 
 type settings struct {
@@ -99,7 +100,7 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter()}
+	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter(), codec: newCodec()}
 	var w *writer
 	l.file.path = path
 	if l.file.file, err = locked.itself.Stat(); err == nil {

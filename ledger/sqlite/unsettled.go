@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
 	"github.com/notifier/notifier/ledger"
 )
 
@@ -37,7 +38,10 @@ func (l *Ledger) Unsettled(ctx context.Context, since time.Time, limit int) ([]n
 		if err != nil {
 			return err
 		}
-		u.ID = deliveryID(nid, ch)
+		if u.Content, err = l.codec.decompress(u.Content); err != nil {
+			return err
+		}
+		u.ID, u.Lane = deliveryID(nid, ch), flow.Base(u.Lane)
 		u.RedriveOf = originalDeliveryID(u.ID, of.Int64)
 		u.FinishedAt, u.SendAt, u.AcceptedAt = fromMicros(finished), fromMicros(sendAt), fromMicros(acceptedAt)
 		if err := json.Unmarshal([]byte(terms), &u.Terms); err != nil {

@@ -32,6 +32,7 @@ type writer struct {
 	// is rolled back leaves a gap.
 	next    int64
 	lookups idCache
+	flows   flows
 	// leases caches the lanes of leased deliveries. Entries cannot go stale, because a delivery's lane never changes.
 	leases map[notifier.DeliveryID]int64
 	// moved holds the current transaction's changes to the queue counts.
@@ -50,7 +51,7 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the newest delivery: %w", err)
 	}
-	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
+	w := &writer{conn: c, clock: clock, next: r.int(0) + 1, lookups: newIDCache(), flows: newFlows(), leases: make(map[notifier.DeliveryID]int64), moved: make(map[queueGroup]int64)}
 	if r, err = c.queryRow(newest); err != nil {
 		return nil, fmt.Errorf("find the newest id: %w", err)
 	}

@@ -125,7 +125,7 @@ func TestWriter_FailedOperationIsIsolated(t *testing.T) {
 		key := strconv.Itoa(i)
 		group[i] = &op{done: make(chan struct{}), run: func(w *writer) error {
 			in := newIntent(key)
-			_, err := w.acceptIntent(&in)
+			_, err := w.acceptIntent(&in, make([][]byte, 1))
 			if err == nil && key == "2" {
 				err = bad // fail after writing
 			}
@@ -216,7 +216,7 @@ func TestWriter_ContextEndsWhileItWrites(t *testing.T) {
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		cancel()
 		in := newIntent("k")
-		_, err := w.acceptIntent(&in)
+		_, err := w.acceptIntent(&in, make([][]byte, 1))
 		return err
 	})
 	if err != nil {

@@ -157,7 +157,9 @@ func startForgetServer(t *testing.T, bin string, sim *simulate.Server, shared bo
 	if !shared {
 		s = newServer(t, bin, dir)
 		s.start()
-		return s, func() []byte { return append(read("notifier.db-wal"), read("notifier.db")...) }
+		return s, func() []byte {
+			return testkit.WithDecompressed(append(read("notifier.db-wal"), read("notifier.db")...))
+		}
 	}
 	database := servertest.SharedPostgres(t).Database(t)
 	s = newCluster(t, bin, dir, 1, database, database, servertest.SharedRedis(t).URL()).nodes[0]

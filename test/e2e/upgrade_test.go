@@ -23,12 +23,12 @@ import (
 // oldRelease is a release to upgrade from.
 type oldRelease struct {
 	variable    string // the environment variable that names its binary
-	needsFinish bool   // its ledger needs "migrate -finish"
+	lacksRoutes bool   // routes and versions are refused until "migrate -finish"
 }
 
 var (
 	previousRelease   = oldRelease{variable: "NOTIFIER_PREVIOUS"}
-	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", needsFinish: true}
+	unfinishedRelease = oldRelease{variable: "NOTIFIER_UNFINISHED", lacksRoutes: true}
 )
 
 // upgrade is a cluster of an old release, on a ledger that the release created.
@@ -83,11 +83,7 @@ func (u *upgrade) psql(args ...string) {
 
 func (u *upgrade) migrate() {
 	u.t.Helper()
-	want := ""
-	if u.needsFinish {
-		want = "migrate -finish"
-	}
-	u.run(u.current, 0, want, "migrate")
+	u.run(u.current, 0, "migrate -finish", "migrate")
 	u.psql("-f", filepath.Join(deploy, "roles.sql"), "-f", filepath.Join(deploy, "node.sql"))
 }
 
@@ -142,24 +138,23 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	}
 	traffic()
 	u.migrate()
-	u.nodes[2].stop()
-	u.nodes[2].start() // the old release starts on the new schema
+	if from == previousRelease { // only it can start on the new schema
+		u.nodes[2].stop()
+		u.nodes[2].start()
+	}
 	var ids []string
 	for i, s := range u.nodes {
 		traffic()
-		if u.needsFinish {
-			u.run(u.current, 1, "still connected", "migrate", "-finish")
-		}
+		u.run(u.current, 1, "still connected", "migrate", "-finish")
 		u.replace(s)
-		if !u.needsFinish { // routes and versions keep working beside old nodes
+		if !u.lacksRoutes { // routes and versions keep working beside old nodes
 			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
 		}
 	}
 	traffic()
-	if u.needsFinish {
-		u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
-	}
+	u.run(u.current, 0, "upgrade finished", "migrate", "-finish")
 	u.run(u.current, 0, "already finished", "migrate", "-finish")
+	u.run(u.previous, 1, "schema", "serve")
 	for i, s := range u.nodes {
 		ids = append(ids, s.mustSend(u.message("claim_first", i+1, 1), false))
 	}
@@ -250,4 +245,23 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 		t.Errorf("got %d provider requests, want the first hop, the keyed message and the newest version", len(sent))
 	}
 	u.checkLedger()
+}
+
+// A node of the previous release cannot lease after a forced finish, and its messages are sent by the others.
+func TestUpgrade_ForcedFinish(t *testing.T) {
+	u := startOldRelease(t, previousRelease, 2)
+	old, current := u.nodes[0], u.nodes[1]
+	u.migrate()
+	u.replace(current)
+	current.stop()
+	m := u.message("claim_first", 1, 0)
+	m.SendAt = time.Now().Add(30 * time.Minute)
+	id := old.mustSend(m, false)
+	u.run(u.current, 0, "upgrade finished", "migrate", "-finish", "-force")
+	u.psql("-c", "UPDATE later SET due = now()")
+	testkit.Eventually(t, "the old node fails to lease", func() bool { return strings.Contains(old.readLog(), "upgrade_this_node") })
+	current.start()
+	if n := current.awaitFinished([]string{id})[0]; n.State != notifier.StateSent || len(u.sim.Effects()) != 1 {
+		t.Errorf("got %s and %d provider requests, want sent and 1", n.State, len(u.sim.Effects()))
+	}
 }

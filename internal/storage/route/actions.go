@@ -35,8 +35,9 @@ func Resolve(r *notifier.Resolution) Action {
 }
 
 // Redrive returns the action that sends a delivery again. If the delivery's route has ended
-// without reaching the recipient, the route restarts at the delivery's hop.
-func Redrive(r *notifier.Redrive) Action {
+// without reaching the recipient, the route restarts at the delivery's hop. mayRestart is false
+// while nodes of earlier releases can run, because they would never start its later hops.
+func Redrive(r *notifier.Redrive, mayRestart bool) Action {
 	return func(n *Notification, d *Delivery, now time.Time) (out action.Result) {
 		out.Maybe = d.standing.Maybe
 		if i := slices.IndexFunc(n.Deliveries, func(c *Delivery) bool { return c.RedriveOf == d.ID }); i >= 0 {
@@ -53,7 +54,7 @@ func Redrive(r *notifier.Redrive) Action {
 		if out.Err = err; err != nil {
 			return out
 		}
-		restarts := n.restartsAt(d)
+		restarts := mayRestart && n.restartsAt(d)
 		created := n.createRedrive(d, r.By, expires, now)
 		if out.Lane = created.Lane; !r.DryRun {
 			out.ID = created.ID

@@ -1,0 +1,160 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
+)
+
+// flowCache holds this node's view of the sub-lanes (see package flow). A stale entry costs only
+// fairness.
+type flowCache struct {
+	mu       sync.Mutex
+	assigned map[flow.Key]assignment
+	turns    map[notifier.Lane]dueLanes
+	prunedAt time.Time
+}
+
+type assignment struct {
+	lane notifier.Lane
+	at   time.Time
+}
+
+// dueLanes lists the sub-lanes that had due deliveries at a time.
+type dueLanes struct {
+	turns flow.Turns
+	at    time.Time
+	// nextFull is when a search next starts below the watermarks, to find late commits.
+	nextFull time.Time
+}
+
+// turnsTime is how long leases use a list of due sub-lanes, as long as it fills their batches.
+const turnsTime = 100 * time.Millisecond
+
+func newFlowCache() flowCache {
+	return flowCache{assigned: map[flow.Key]assignment{}, turns: map[notifier.Lane]dueLanes{}}
+}
+
+func (c *flowCache) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.assigned)
+	clear(c.turns)
+}
+
+// sublane returns the lane in which a flow's deliveries wait. That is the base lane while nodes of
+// earlier releases can run, because they never lease sub-lanes, or if the role lacks privileges.
+func (l *Ledger) sublane(ctx context.Context, k flow.Key) (notifier.Lane, error) {
+	c, now := &l.flows, time.Now()
+	c.mu.Lock()
+	a, ok := c.assigned[k]
+	c.mu.Unlock()
+	if ok && now.Sub(a.at) < flow.CacheTime {
+		return a.lane, nil
+	}
+	a = assignment{k.Lane, now}
+	finished, err := l.hasLevel(ctx, &l.currentOn, currentLevel)
+	if finished {
+		a.lane, err = l.assignSublane(ctx, k)
+	}
+	if sqlState(err) == permissionDenied {
+		a.lane, err = k.Lane, nil
+	}
+	if err != nil {
+		return a.lane, fmt.Errorf("assign a queue: %w", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.prunedAt) > flow.IdleTime {
+		maps.DeleteFunc(c.assigned, func(_ flow.Key, a assignment) bool { return now.Sub(a.at) > flow.CacheTime })
+		c.prunedAt = now
+	}
+	c.assigned[k] = a
+	return a.lane, nil
+}
+
+// assignSublane renews the flow's assignment, or gives it an idle or new sub-lane.
+func (l *Ledger) assignSublane(ctx context.Context, k flow.Key) (notifier.Lane, error) {
+	const assign = `WITH sub AS MATERIALIZED (SELECT l.id, l.priority, f.name, f.seen FROM lane l LEFT JOIN flow f ON f.lane = l.id
+			WHERE l.channel = $1 AND l.account = $2 AND starts_with(l.priority, $3 || '/')),
+		pick AS (SELECT id FROM sub WHERE name = $4 OR coalesce(seen < clock_timestamp() - $5::interval, true)
+			AND NOT EXISTS (SELECT FROM q WHERE q.lane = sub.id OFFSET 0) AND NOT EXISTS (SELECT FROM later WHERE later.lane = sub.id OFFSET 0)
+			ORDER BY name IS NOT DISTINCT FROM $4 DESC, id LIMIT 1),
+		taken AS (INSERT INTO flow SELECT id, $4, clock_timestamp() FROM pick ON CONFLICT (lane) DO UPDATE SET name = excluded.name, seen = excluded.seen
+			WHERE flow.name = excluded.name OR flow.seen < excluded.seen - $5::interval RETURNING lane)
+		SELECT coalesce((SELECT priority FROM sub JOIN taken ON taken.lane = sub.id), ''), (SELECT count(*) FROM sub)`
+	for range 4 { // other nodes may take a new sub-lane first
+		lane, count := k.Lane, 0
+		err := l.hot.QueryRow(ctx, assign, lane.Channel, lane.Account, lane.Priority, sanitizeText(k.Name()), flow.IdleTime).Scan(&lane.Priority, &count)
+		if err != nil || lane.Priority != "" {
+			return lane, err
+		}
+		if count >= flow.MaxSublanes {
+			return k.Shared(), nil
+		}
+		if _, err := l.lookups.laneID(ctx, l.hot, k.Sublane(count+1)); err != nil {
+			return lane, err
+		}
+	}
+	return k.Sublane(1), nil
+}
+
+// leaseFairly leases from a lane and its sub-lanes in turns. It returns fewer than limit
+// deliveries only after a fresh search for due sub-lanes, or with an error.
+func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) (all []notifier.Leased, err error) {
+	c := &l.flows
+	c.mu.Lock()
+	due := c.turns[lane]
+	c.mu.Unlock()
+	lease := func() {
+		var got []notifier.Leased
+		got, due.turns, err = due.turns.Lease(limit-len(all), func(id int64, n int) ([]notifier.Leased, error) {
+			return l.leaseFrom(ctx, lane, int16(id), n, owner)
+		})
+		all = append(all, got...)
+	}
+	if time.Since(due.at) < turnsTime {
+		lease()
+	}
+	if err == nil && len(all) < limit {
+		if err = l.findDueLanes(ctx, lane, &due); err == nil {
+			lease()
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.turns[lane] = due
+	return all, err
+}
+
+// findDueLanes updates the list of a lane's queues that may have due deliveries. It keeps the
+// busy ones without reading them.
+func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueLanes) error {
+	const find = `SELECT l.id FROM lane l LEFT JOIN unnest($6::smallint[], $7::uuid[]) w(id, low) ON w.id = l.id
+		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id ORDER BY later.lane, later.due LIMIT 1) r ON true
+		WHERE l.channel = $2 AND l.account = $3 AND split_part(l.priority, '/', 1) = $4 AND (l.id = ANY ($5::bigint[]) OR r.due <= ` + sqlNow + `
+			OR (SELECT true FROM q WHERE q.lane = l.id AND q.nid >= coalesce(w.low, '00000000000000000000000000000000') AND q.status = 0
+				ORDER BY q.lane, q.nid, q.ch LIMIT 1)) ORDER BY l.id`
+	began := time.Now()
+	var marked []int16
+	var lows [][16]byte
+	if began.Before(due.nextFull) {
+		marked, lows = l.watermarks.list()
+	}
+	rows, _ := l.hot.Query(ctx, find, l.clockArgument(), lane.Channel, lane.Account, lane.Priority, []int64(due.turns), marked, lows) // CollectRows returns the error
+	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
+	if err != nil {
+		return fmt.Errorf("find due queues: %w", err)
+	}
+	if due.turns, due.at = due.turns.With(ids), time.Now(); !began.Before(due.nextFull) {
+		due.nextFull = began.Add(max(nearEvery, scanIntervalFactor*time.Since(began)))
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package sqlite
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/notifier/notifier"
+	"github.com/notifier/notifier/internal/storage/flow"
+)
+
+// flows assigns sub-lanes (see package flow). The assignments are not stored: after a restart, a
+// flow continues in a new sub-lane while its old one drains.
+type flows struct {
+	sublanes map[flow.Key]notifier.Lane
+	owners   map[notifier.Lane]*flowOwner
+	turns    map[notifier.Lane]flow.Turns
+	// fullUntil is when a lane without a free sub-lane is searched again.
+	fullUntil map[notifier.Lane]time.Time
+}
+
+type flowOwner struct {
+	key    flow.Key
+	usedAt time.Time
+}
+
+func newFlows() flows {
+	return flows{map[flow.Key]notifier.Lane{}, map[notifier.Lane]*flowOwner{}, map[notifier.Lane]flow.Turns{}, map[notifier.Lane]time.Time{}}
+}
+
+// assignSublane returns the flow's sub-lane, and takes an idle one if it has none.
+func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
+	const waiting = `SELECT 1 FROM queue INDEXED BY queue_due WHERE state = 'pending' AND lane = ? LIMIT 1`
+	f := &w.flows
+	if lane, ok := f.sublanes[k]; ok {
+		f.owners[lane].usedAt = w.now
+		return lane, nil
+	}
+	if w.now.Before(f.fullUntil[k.Lane]) {
+		return k.Shared(), nil
+	}
+	for n := 1; n <= flow.MaxSublanes; n++ {
+		lane := k.Sublane(n)
+		owner := f.owners[lane]
+		if owner != nil && w.now.Sub(owner.usedAt) < flow.IdleTime {
+			continue
+		}
+		id, err := w.laneID(lane)
+		if err != nil {
+			return lane, err
+		}
+		if r, err := w.queryRow(waiting, id); err != nil {
+			return lane, fmt.Errorf("find an idle queue: %w", err)
+		} else if r != nil {
+			continue
+		}
+		if owner != nil {
+			delete(f.sublanes, owner.key)
+		}
+		f.sublanes[k], f.owners[lane] = lane, &flowOwner{k, w.now}
+		return lane, nil
+	}
+	f.fullUntil[k.Lane] = w.now.Add(time.Second)
+	return k.Shared(), nil
+}
+
+// leaseFairly leases from a lane and its sub-lanes in turns.
+func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner notifier.Owner) (leased []notifier.Leased, err error) {
+	const find = `SELECT l.id FROM lane l WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0' AND EXISTS (
+		SELECT 1 FROM queue q INDEXED BY queue_due WHERE q.state = 'pending' AND q.lane = l.id AND q.due <= ?)`
+	var due []int64
+	priority := string(lane.Priority) // '0' follows '/'
+	err = w.forEachRow(find, func(r row) error { due = append(due, r.int(0)); return nil }, string(lane.Channel), lane.Account, priority, priority, toMicros(w.now))
+	if err != nil {
+		return nil, fmt.Errorf("find due queues: %w", err)
+	}
+	leased, w.flows.turns[lane], err = w.flows.turns[lane].With(due).Lease(limit, func(id int64, n int) ([]notifier.Leased, error) {
+		return w.leaseDue(lane, id, n, owner)
+	})
+	return leased, err
+}

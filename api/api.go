@@ -74,7 +74,7 @@ type Pages interface {
 // endpoint returns 404 if the field that serves it is nil.
 type Config struct {
 	Accepter Accepter
-	// Reader also serves /v1/caps if it has the CapUsage method of delivery.Engine.
+	// Reader also serves /v1/caps and /v1/types if it has the CapUsage and Policies methods of delivery.Engine.
 	Reader Reader
 	// Waiter serves "Prefer: wait". If nil, the preference is ignored.
 	Waiter Waiter

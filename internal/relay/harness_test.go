@@ -63,6 +63,11 @@ func newStubServer(t *testing.T) *stubServer {
 }
 
 func (s *stubServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/v1/types" {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"types":[{"type":"code","priority":"high"},{"type":"code.digest","priority":"bulk"}]}`)
+		return
+	}
 	var batch struct {
 		Notifications []struct {
 			Key       string

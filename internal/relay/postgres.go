@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,6 +20,8 @@ type postgresSource struct {
 	pool *pgxpool.Pool
 	// searchPath, if not empty, is set in each transaction, which works through PgBouncer.
 	searchPath string
+	// backlogged is true if the last batch was full.
+	backlogged atomic.Bool
 }
 
 // The timeout releases the row locks of a relay that freezes or loses its network.
@@ -38,7 +41,8 @@ func (s *postgresSource) inTransaction(ctx context.Context, run func(pgx.Tx) err
 func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) error {
 	idle := false
 	err := s.inTransaction(ctx, func(tx pgx.Tx) error {
-		ids, err := lockDue(ctx, tx)
+		ids, full, err := lockDue(ctx, tx)
+		s.backlogged.Store(full)
 		if idle = len(ids) == 0; err != nil || idle {
 			return err
 		}
@@ -69,7 +73,7 @@ WHERE state = 'pending' AND due_at <= now()
 ORDER BY due_at LIMIT $1 FOR UPDATE SKIP LOCKED`
 
 // lockDue locks the next due rows, and returns the IDs of those that may fit in a batch.
-func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, err error) {
+func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, full bool, err error) {
 	var id, size, total int64
 	rows, _ := tx.Query(ctx, lockDueSQL, batchSize) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{&id, &size}, func() error {
@@ -78,7 +82,7 @@ func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, err error) {
 		}
 		return nil
 	})
-	return ids, err
+	return ids, len(ids) == batchSize || total >= batchBytes, err
 }
 
 // An oversized message is read only far enough to reject it. The timestamp is clamped and

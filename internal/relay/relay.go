@@ -55,6 +55,11 @@ func New(source Source, c *client.Client, maxAge time.Duration, log *slog.Logger
 
 // Run forwards records until ctx ends. It logs and retries all failures.
 func (r *Relay) Run(ctx context.Context) {
+	if outbox, ok := r.source.(*postgresSource); ok {
+		var promoter sync.WaitGroup
+		promoter.Go(func() { r.promoteBacklog(ctx, outbox) })
+		defer promoter.Wait()
+	}
 	for ctx.Err() == nil {
 		var pause time.Duration
 		// A shutdown interrupts the request, but not the acknowledgements.

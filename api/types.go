@@ -1,0 +1,25 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/notifier/notifier/internal/ingress/calls"
+)
+
+// listTypes serves GET /v1/types.
+func (h *handler) listTypes(w *recorder, r *http.Request) error {
+	who, err := h.authorize(r, ScopeSend)
+	if err != nil {
+		return err
+	}
+	if err := checkQuery(r, nil, nil); err != nil {
+		return err
+	}
+	types, err := h.svc.Types(who)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, &struct {
+		Types []calls.MessageType `json:"types"`
+	}{types})
+}

@@ -1,0 +1,31 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/notifier/notifier/policy"
+)
+
+type policiesFake struct {
+	Reader
+	set *policy.Set
+}
+
+func (f policiesFake) Policies() *policy.Set { return f.set }
+
+func TestListTypes(t *testing.T) {
+	t.Parallel()
+	const common = "order: send_first\nchannels: [{channel: sms}]\nexpires_after: 1h\n"
+	set, problems := policy.Load(fstest.MapFS{"code.yaml": {Data: []byte(common + "priority: high")}, "order_paid.yaml": {Data: []byte(common)}}, ".")
+	if set == nil {
+		t.Fatal(problems)
+	}
+	s := newTestAPI(func(c *Config) { c.Reader = policiesFake{c.Reader, set} })
+	const want = `{"types":[{"type":"code","priority":"high"},{"type":"order_paid","priority":"normal"}]}`
+	if w := s.doRequest("GET", "/v1/types", ""); w.Code != http.StatusOK || strings.TrimSpace(w.Body.String()) != want {
+		t.Errorf("got %d %s, want %s", w.Code, w.Body, want)
+	}
+}

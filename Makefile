@@ -175,6 +175,10 @@ bench-attachments: servers ## measure ledger growth and memory use with large at
 bench-reconcile: ## measure the time and memory of "notifier reconcile" for 100,000 and one million notifications
 	$(call measure,TestReconcile_PlantedDifferences,./test/e2e)
 
+.PHONY: bench-providers
+bench-providers: ## measure throughput at realistic provider latency, a connection limit and fairness
+	$(call measure,TestMeasureProviders,./test/e2e)
+
 bench-fanout: servers ## send a fan-out to 200,000 recipients on three nodes, with and without kills; RECIPIENTS=N sets the size
 	$(call measure,TestMeasureFanout TestFanout_Kills,./test/e2e)
 

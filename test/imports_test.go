@@ -57,7 +57,7 @@ var graph = map[string]imports{
 			"internal/request", "internal/storage/fanout", "internal/text/timestamp",
 		},
 		theirs: []string{jsonv2, prometheus},
-		tests:  []string{openapi},
+		tests:  []string{"policy", openapi},
 	},
 	"caps":          {ours: []string{"redisscript"}, tests: []string{"caps/capstest", "servertest", goredis}},
 	"caps/capstest": {ours: []string{"caps", "internal/tools/storeclock"}},
@@ -66,7 +66,7 @@ var graph = map[string]imports{
 			".", "internal/provider/streams", "internal/provider/tunnel", "internal/text/keyfile", "internal/text/serverurl",
 			"internal/text/textfile",
 		},
-		tests: []string{"internal/provider/tunnel/tunneltest", http2},
+		tests: []string{"internal/provider/tunnel/tunneltest", "internal/testkit", http2},
 	},
 	"channels/apns": {
 		ours: []string{
@@ -83,7 +83,7 @@ var graph = map[string]imports{
 			"internal/text/serverurl", "internal/text/spelling", "internal/text/textfile",
 		},
 		theirs: []string{
-			"github.com/emersion/go-message", "github.com/emersion/go-sasl", "github.com/emersion/go-smtp", "golang.org/x/oauth2",
+			"github.com/emersion/go-message", "github.com/emersion/go-sasl", "github.com/emersion/go-smtp", "golang.org/x/oauth2", jsonv2,
 		},
 		tests: []string{
 			"channels/channelstest", "channels/simulate", "internal/provider/tunnel/tunneltest", "internal/request",
@@ -120,8 +120,8 @@ var graph = map[string]imports{
 			".", "channels", "channels/push", "internal/provider/channeltable", "internal/provider/pushoptions", "internal/text/keyfile",
 			"internal/text/serverurl", "internal/text/spelling",
 		},
-		theirs: []string{"github.com/SherClockHolmes/webpush-go"},
-		tests:  []string{"channels/channelstest", "channels/simulate"},
+		theirs: []string{jwt},
+		tests:  []string{"channels/channelstest", "channels/simulate", "github.com/SherClockHolmes/webpush-go"},
 	},
 	"claims":            {ours: []string{"redisscript"}, tests: []string{"claims/claimstest", "servertest", goredis}},
 	"claims/claimstest": {ours: []string{"claims", "internal/tools/storeclock"}},
@@ -337,9 +337,10 @@ var graph = map[string]imports{
 	"internal/storage/attachment": {ours: []string{"."}},
 	"internal/storage/fanout":     {ours: []string{".", "internal/reach", "ledger"}},
 	"internal/storage/feed":       {ours: []string{".", "ledger"}},
+	"internal/storage/flow":       {ours: []string{"."}},
 	"internal/storage/route":      {ours: []string{".", "internal/reach", "internal/storage/action", "ledger"}},
 	"internal/tally":              {ours: []string{"."}},
-	"internal/testkit":            {ours: []string{"."}},
+	"internal/testkit":            {ours: []string{"."}, theirs: []string{"github.com/klauspost/compress"}},
 	"internal/testkit/golden":     {ours: []string{"strictyaml"}, theirs: []string{gocmp, "golang.org/x/tools"}},
 	"internal/testkit/uitest":     {ours: []string{"internal/testkit", "servertest/browser"}, theirs: []string{"github.com/chromedp/chromedp"}},
 	"internal/text/cell":          {ours: []string{"internal/text/localize"}},
@@ -403,18 +404,18 @@ var graph = map[string]imports{
 	"ledger/postgres": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
-			"internal/storage/feed", "internal/storage/route", "internal/text/serverurl", "ledger",
+			"internal/storage/feed", "internal/storage/flow", "internal/storage/route", "internal/text/serverurl", "ledger",
 		},
 		theirs: []string{pgx, sys},
-		tests:  []string{"ledger/ledgertest", "servertest"},
+		tests:  []string{"internal/testkit", "ledger/ledgertest", "servertest"},
 	},
 	"ledger/sqlite": {
 		ours: []string{
 			".", "internal/reach", "internal/storage/action", "internal/storage/attachment", "internal/storage/fanout",
-			"internal/storage/feed", "internal/storage/route", "ledger",
+			"internal/storage/feed", "internal/storage/flow", "internal/storage/route", "ledger",
 		},
-		theirs: []string{"modernc.org/libc", "modernc.org/sqlite", sys},
-		tests:  []string{"ledger/ledgertest"},
+		theirs: []string{"github.com/klauspost/compress", "modernc.org/libc", "modernc.org/sqlite", sys},
+		tests:  []string{"internal/testkit", "ledger/ledgertest"},
 	},
 	"policy": {
 		ours:  []string{".", "internal/provider/channeltable", "internal/text/textfile", "internal/text/timestamp", "pure", "strictyaml"},

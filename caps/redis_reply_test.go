@@ -86,7 +86,8 @@ var (
 
 func TestRedis_LostReplyOfSpend(t *testing.T) {
 	l := newLossy(t)
-	// The execution whose reply is lost fills the cap, so its retry must recognize the unit.
+	// The first call reaches the cap's limit, but its reply is lost. The retry must detect that the
+	// send is already counted.
 	l.withLostReply(spendSource, func() { l.wantSpend("u1", "h", granted, once, twice) })
 	l.withLostReply(spendSource, func() { l.wantSpend("u1", "h2", granted, once, twice) })
 	l.withLostReply(spendSource, func() { l.wantSpend("u2", "h", denied, twice, once) })

@@ -13,8 +13,8 @@ import (
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // ProviderDialer returns the dial function for HTTP requests to hosts that the operator
-// configured. Without Proxy, it is [Dialer]. With Proxy, hosts are tunnelled by name, so only
-// those that are [NeverPublic] can be blocked. t verifies an https proxy.
+// configured. Without Proxy, it is [Dialer]. With Proxy, the proxy resolves host names, so only
+// [NeverPublic] hosts can be blocked. t is the TLS configuration for an HTTPS proxy.
 func (c AccountConfig) ProviderDialer(t *tls.Config) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return c.dialer(t, func(ctx context.Context, proxy *tunnel.Proxy, addr string) (net.Conn, error) {
 		if host, _, _ := net.SplitHostPort(addr); !c.AllowPrivate && NeverPublic(host) {

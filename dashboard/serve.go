@@ -62,7 +62,7 @@ var endpoints = []endpoint{
 	{notificationPath, "", "", (*Dashboard).showNotification, (*Dashboard).submitNotification},
 	{attentionPath, "/settle", "Needs attention", (*Dashboard).showAttention, (*Dashboard).submitGroup},
 	{fanoutsPath, "", "Fan-outs", (*Dashboard).showFanouts, (*Dashboard).cancelFanout},
-	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).submitSuppression},
+	{suppressionsPath, "", "Suppressions", (*Dashboard).showSuppressions, (*Dashboard).addOrRemoveSuppression},
 	{pausesPath, "/stopped", "Pauses", (*Dashboard).showPauses, (*Dashboard).submitPause},
 	{"/policies", "", "Policies", (*Dashboard).showPolicies, nil},
 }

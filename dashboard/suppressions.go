@@ -37,8 +37,8 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	return out, nil
 }
 
-// submitSuppression adds or removes a suppression.
-func (d *Dashboard) submitSuppression(v *request, form url.Values) (result, error) {
+// addOrRemoveSuppression adds or removes a suppression.
+func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result, error) {
 	if d.desk.Suppressor == nil {
 		return result{}, unsupportedError("suppressions")
 	}

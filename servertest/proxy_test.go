@@ -123,7 +123,8 @@ func TestProxy_LosesTheReplyOfACommit(t *testing.T) {
 	}
 }
 
-// A prepared statement matches by its text each time it is executed, but not when it is prepared.
+// The proxy drops a reply if the SQL text matches. It checks a prepared statement on each execution,
+// not when it is prepared.
 func TestProxy_LosesTheReplyOfAPreparedStatement(t *testing.T) {
 	t.Parallel()
 	url := servertest.SharedPostgres(t).Database(t)

@@ -152,17 +152,17 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 func (r *reconciler) mayBeDiscarded(n *notifier.Notification, i int, matches []match) bool {
 	return repeatCause(n, i, func(j int) bool {
 		d := &n.Deliveries[j]
-		return d.Hop == n.Deliveries[i].Hop && (matches[j].arrived || matches[j].messages == 0 && reach.MayHaveArrived(d) && !r.spans(d))
+		return d.Hop == n.Deliveries[i].Hop && (matches[j].arrived || matches[j].messages == 0 && reach.MayHaveArrived(d) && !r.logCoversAttempts(d))
 	}) == notifier.ReasonOperator
 }
 
 // expectsRecord reports whether the log must contain the delivery if it was sent.
 func (r *reconciler) expectsRecord(d *notifier.DeliveryState) bool {
-	return (r.Log.keyedByDelivery || len(providerIDs(d)) > 0) && r.spans(d)
+	return (r.Log.keyedByDelivery || len(providerIDs(d)) > 0) && r.logCoversAttempts(d)
 }
 
-// spans reports whether the log spans every attempt that may have sent the delivery.
-func (r *reconciler) spans(d *notifier.DeliveryState) (spanned bool) {
+// logCoversAttempts reports whether the log spans every attempt that may have sent the delivery.
+func (r *reconciler) logCoversAttempts(d *notifier.DeliveryState) (spanned bool) {
 	first, last := r.Log.summary.First.Add(r.Slack), r.Log.summary.Last.Add(-r.Slack)
 	for i := range d.Attempts {
 		if a := &d.Attempts[i]; mayTakeEffect(a) {

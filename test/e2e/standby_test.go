@@ -29,7 +29,7 @@ func TestStandby_Promotion(t *testing.T) {
 			t.Parallel()
 			sim, bin := startProviders(t), testkit.Binary(t)
 			primary := servertest.NewPostgres(t)
-			migrateWithNodeRole(t, primary.URL())
+			migrateAndCreateNodeRole(t, primary.URL())
 			standby := startStandby(t, primary, mode)
 			ledger := fmt.Sprintf("postgres://node@%s,%s/postgres?sslmode=disable", standby.Addr(), primary.Addr())
 			dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
@@ -76,8 +76,8 @@ func TestStandby_Promotion(t *testing.T) {
 	}
 }
 
-// migrateWithNodeRole creates a ledger, and the login "node" with the privileges of roles.sql.
-func migrateWithNodeRole(t *testing.T, url string) {
+// migrateAndCreateNodeRole creates a ledger, and the login "node" with the privileges of roles.sql.
+func migrateAndCreateNodeRole(t *testing.T, url string) {
 	t.Helper()
 	if _, err := postgres.Migrate(t.Context(), url); err != nil {
 		t.Fatal(err)

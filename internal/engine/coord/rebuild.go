@@ -20,10 +20,9 @@ const (
 	throttledRebuildInterval = 5 * time.Second
 )
 
-// rebuildThrottled reports whether the next rebuild of the frequency caps must wait. A server
-// that rejects only some commands appears to fail and recover constantly, and each recovery would
-// otherwise trigger a scan of the ledger. The rebuild after a newly detected data loss never
-// waits.
+// rebuildThrottled reports whether the next rebuild of the frequency caps must wait. If Redis
+// rejects only some commands, it appears to fail and recover repeatedly, and each recovery would
+// scan the ledger. A new data loss (neither intact nor dataLost is set) is never throttled.
 func (m *Monitor) rebuildThrottled(intact bool) bool {
 	return m.client.rejecting.Load() && (intact || m.dataLost) && time.Since(m.rebuildStarted) < throttledRebuildInterval
 }

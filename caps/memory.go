@@ -122,7 +122,7 @@ func (m *Memory) Fill(ctx context.Context, c Cap, unit, holder string, at time.T
 	return nil
 }
 
-// checkCall returns the validation error, if any, or else the context's error.
+// checkCall returns the validation error fault if it is not nil, and otherwise ctx.Err().
 func checkCall(ctx context.Context, fault error) error {
 	if fault != nil {
 		return fault
@@ -156,7 +156,7 @@ func (m *Memory) spend(c Cap, u, h name, at, now time.Duration) {
 		heap.Push(&m.ends, s)
 	}
 	s.prune(now)
-	s.spend(u, h, at, c.Window) // only delays expiry, so tick can update the heap later
+	s.spend(u, h, at, c.Window) // can only delay expiry, so evictExpired can update the heap later
 }
 
 // rescheduleExpiry reschedules a counter's expiry check, or deletes the counter if it holds no
@@ -175,7 +175,7 @@ func (m *Memory) hashName(s string) name {
 	return name{maphash.String(m.seeds[0], s), maphash.String(m.seeds[1], s)}
 }
 
-// byEnd is a min-heap ordered by expiry.
+// byEnd is a min-heap of counters, ordered by the time of their next expiry check.
 type byEnd []*scope
 
 func (h byEnd) Len() int           { return len(h) }

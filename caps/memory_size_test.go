@@ -47,7 +47,7 @@ func TestMemory_EvictsExpiredCounters(t *testing.T) {
 	})
 }
 
-// A counter in constant use drops its expired sends.
+// A counter that is always in use, and so is never evicted, still drops its expired sends.
 func TestMemory_BusyCounterDropsExpiredUnits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -168,7 +168,6 @@ func ceilMicros(window time.Duration) int64 {
 	return (min(window, maxWindow) + time.Microsecond - 1).Microseconds()
 }
 
-// parseIntegers parses a script reply as n integers.
 func parseIntegers(reply any, n int) ([]int64, error) {
 	list, ok := reply.([]any)
 	if !ok || len(list) != n {

@@ -59,7 +59,6 @@ func memoryOf(t *testing.T, client redis.UniversalClient) int64 {
 	return int64(all - others)
 }
 
-// cpuTime returns the CPU time that the server has used.
 func cpuTime(b *testing.B, client redis.UniversalClient) time.Duration {
 	b.Helper()
 	is := infoOf(b, client, "cpu")

@@ -60,8 +60,8 @@ func (in *keyInspector) wantExpiry(c Cap, want time.Time) {
 	}
 }
 
-// wantMembers checks the size of the cap's sorted set: one member for the span, plus two per unit with a
-// single holder. A missing key has none.
+// wantMembers checks the size of the cap's sorted set. The set has one member that stores the window's length, plus
+// two for each send to a single destination. A missing key has none.
 func (in *keyInspector) wantMembers(c Cap, want int64) {
 	in.Helper()
 	if got := in.countMembers(c); got != want {
@@ -89,7 +89,8 @@ func (in *keyInspector) hasPassed(at time.Time) bool {
 	return !now.Before(at)
 }
 
-// A key expires when its last unit leaves the longest window used with it, for any order of Spend and Fill.
+// A counter's key expires when its last send leaves the longest window used with the counter, in whatever order Spend
+// and Fill are called.
 func TestRedis_KeysExpire(t *testing.T) {
 	t.Parallel()
 	in := newKeyInspector(t, servertest.SharedRedis(t).URL())
@@ -104,7 +105,7 @@ func TestRedis_KeysExpire(t *testing.T) {
 	short, long := scope()
 	in.wantExpiry(short, in.mustSpend("u1", "h", short).Add(time.Minute))
 	in.wantExpiry(short, in.mustSpend("u2", "h", long).Add(time.Hour))
-	in.wantExpiry(short, in.mustSpend("u3", "h", short).Add(time.Hour)) // u2 must stay
+	in.wantExpiry(short, in.mustSpend("u3", "h", short).Add(time.Hour)) // the key must last as long as u2 counts
 
 	ago := time.Now().Truncate(time.Microsecond).Add(-40 * time.Second)
 	short, long = scope()
@@ -122,7 +123,7 @@ func TestRedis_KeysExpire(t *testing.T) {
 	in.wantExpiry(short, at.Add(time.Hour))
 }
 
-// A counter stores only the units that still count.
+// A counter stores only the sends that are still inside the window.
 func TestRedis_StoresOnlyLiveUnits(t *testing.T) {
 	t.Parallel()
 	in := newKeyInspector(t, servertest.SharedRedis(t).URL())
@@ -149,7 +150,7 @@ func TestRedis_StoresOnlyLiveUnits(t *testing.T) {
 	in.wantMembers(c, 0)
 }
 
-// Each spend removes the counter's expired units.
+// Each Spend removes the counter's expired sends.
 func TestRedis_BusyCounterDropsExpiredUnits(t *testing.T) {
 	t.Parallel()
 	in := newKeyInspector(t, servertest.SharedRedis(t).URL())

@@ -43,7 +43,6 @@ func (h history) countedUnits(c Cap, unit string, now int64) (times []int64, kno
 	return times, known
 }
 
-// expectedDecision returns the correct result of a spend.
 func (h history) expectedDecision(e event) Decision {
 	d := Decision{Granted: true}
 	for _, c := range e.on {
@@ -76,9 +75,9 @@ func (h history) applyEvent(e event) {
 	}
 }
 
-// testRedisAgreesWithTheModel spends and refunds concurrently over separate connections, then replays the
-// calls on the model in server time order. Every result must match to the microsecond, and no window may
-// exceed its limit. The first older callers use an earlier release's script.
+// testRedisAgreesWithTheModel spends and refunds concurrently over separate connections, then replays the calls on
+// the model in server time order. Every result must match to the microsecond, and no window may exceed its limit.
+// older is the number of callers that use an earlier release's script.
 func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 	const callers, calls = 16, 250
 	prefix := crand.Text()

@@ -30,7 +30,7 @@ func newLossy(t *testing.T) *lossy {
 	}
 	t.Cleanup(func() { _ = client.Close() })
 	l := &lossy{t, NewRedis(redisscript.NewRunner(client).Patient(time.Minute), rand.Text()), p, time.Now()}
-	// Load the scripts first, so that a lost reply is that of an execution.
+	// Load the scripts first, so that the dropped reply is a script's result and not a NOSCRIPT error.
 	warm := Cap{Name: "warm", Key: "warm", Limit: 9, Window: time.Minute}
 	l.wantSpend("warm", "h", Decision{Granted: true}, warm)
 	l.mustRefund("warm", "h", warm)
@@ -102,7 +102,7 @@ func TestRedis_LostReplyOfRefund(t *testing.T) {
 			l.wantSpend("u1", "h", granted, once, twice)
 			l.wantSpend("u1", "h2", granted, once, twice)
 			l.withLostReply(source, func() { l.mustRefund("u1", "h", once, twice) })
-			l.wantSpend("u2", "h", denied, once, twice) // h2 still has its share
+			l.wantSpend("u2", "h", denied, once, twice) // the send still counts for holder h2
 			l.withLostReply(source, func() { l.mustRefund("u1", "h2", once, twice) })
 			l.wantSpend("u2", "h", granted, once, twice)
 			l.wantSpend("u3", "h", denied, once)

@@ -32,7 +32,6 @@ func openStore(tb testing.TB, url string) *caps.Redis {
 	return caps.NewRedis(redisscript.NewRunner(client).Patient(time.Minute), rand.Text())
 }
 
-// runSuite runs the conformance suite against a real server.
 func runSuite(t *testing.T, url string) {
 	capstest.Run(t, func(t *testing.T, test func(*testing.T, capstest.Subject)) {
 		test(t, capstest.Subject{

@@ -41,7 +41,7 @@ type holding struct {
 // is exclusive.
 func inWindow(at, now, span time.Duration) bool { return at > now-span }
 
-// countedUnits returns the units inside the window ending now, oldest first.
+// countedUnits returns the sends inside the window that ends now, oldest first.
 func (w *window) countedUnits(now, span time.Duration) []unit {
 	old := 0
 	for old < len(w.units) && !inWindow(w.units[old].at, now, span) {
@@ -113,7 +113,6 @@ func (w *window) insert(x unit) {
 	w.units = slices.Insert(w.units, i, x)
 }
 
-// prune removes expired units.
 func (w *window) prune(now time.Duration) {
 	i := 0
 	for i < len(w.units) && !inWindow(w.units[i].at, now, w.span) {
@@ -122,7 +121,7 @@ func (w *window) prune(now time.Duration) {
 	w.units = slices.Delete(w.units, 0, i)
 }
 
-// expiresAt returns when the last unit leaves the window.
+// expiresAt returns when the newest send leaves the window.
 func (w *window) expiresAt() time.Duration {
 	if len(w.units) == 0 {
 		return 0

@@ -9,7 +9,7 @@ import (
 const (
 	// storeTimeout limits how long an unresponsive store delays a request.
 	storeTimeout = 100 * time.Millisecond
-	// maxReservation is how much of the rate one process reserves at a time.
+	// maxReservation limits one reservation to the slots in this much time.
 	maxReservation = 100 * time.Millisecond
 	// minBackoff is the minimum time between store calls while the limit is exhausted. Slots that become free
 	// meanwhile are not lost.
@@ -32,12 +32,12 @@ type Limit struct {
 	// lock guards the fields below and is held during store calls, so concurrent requests share one round
 	// trip. It is a channel so that waiting can be cancelled.
 	lock chan struct{}
-	// held is the number of reserved, unused slots, the first of which is at next. A slot can be used early,
-	// but not late.
+	// held is the number of reserved, unused slots. The first starts at l.next. A slot can be used early, but not
+	// late.
 	held  int
 	next  time.Time
 	every time.Duration
-	// size is the number of slots to reserve next, and fullUntil is the earliest time to try.
+	// size is the number of slots to request in the next reservation, which is not made before fullUntil.
 	size      int
 	fullUntil time.Time
 }
@@ -51,7 +51,7 @@ type store interface {
 // limit and must use the same rate.
 func NewLimit(from store, key string, perSecond float64) *Limit {
 	every := time.Duration(ceilMicros(time.Duration(float64(time.Second)/perSecond))) * time.Microsecond
-	// The first slot of a burst is now, and the last is this far ahead. Zero would select the default.
+	// ahead is the time from the first slot of a burst to the last. It must not be zero, which selects the default.
 	ahead := max(time.Microsecond, time.Duration(int(perSecond)-1)*every)
 	return &Limit{store: from, pace: Pace{Key: key, Every: every, Ahead: ahead}, lock: make(chan struct{}, 1), size: 1}
 }

@@ -46,7 +46,7 @@ func TestLimit_Burst(t *testing.T) {
 	}
 }
 
-// A caller above the limit is held to the rate, and a caller below it is never rejected.
+// A caller that exceeds the limit is throttled to the rate, and a caller below the limit is never rejected.
 func TestLimit_OverTime(t *testing.T) {
 	t.Parallel()
 	const rate, lasts = 200, 20 * time.Second

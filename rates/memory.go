@@ -26,8 +26,8 @@ func (m *Memory) Take(ctx context.Context, p Pace, n int) (Slots, error) {
 	return m.reserveSlots(&p, ceilMicros(p.Every), n), nil
 }
 
-// reserveSlots uses the interval every instead of p.Every, so that Redis can pass its local share of the
-// rate.
+// reserveSlots reserves up to n slots that are every microseconds apart. It ignores p.Every, so that the Redis store
+// can pass a longer interval when it falls back to this process's share of the rate.
 func (m *Memory) reserveSlots(p *Pace, every int64, n int) Slots {
 	m.mu.Lock()
 	defer m.mu.Unlock()

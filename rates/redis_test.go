@@ -37,7 +37,7 @@ func runSuite(t *testing.T, url string) {
 		prefix := rand.Text()
 		r, run := openRunner(t, url, prefix)
 		test(t, ratestest.Subject{Rates: r, Other: openStore(t, url, prefix), Pass: func(d time.Duration) { <-time.After(d) }})
-		// Take hides rejected scripts, so check for them here.
+		// Take returns no error when Redis rejects its script, so check for rejections here.
 		if refused := run.Refused(); len(refused) > 0 {
 			t.Error(refused)
 		}
@@ -66,7 +66,7 @@ func TestRedis_LostReplyTakesOnce(t *testing.T) {
 	proxy := servertest.NewProxy(t, server.Addr())
 	prefix := rand.Text()
 	p := rates.Pace{Key: "k", Every: time.Hour}
-	// Load the script first, so that the lost reply is that of its execution.
+	// Load the script first, so that the dropped reply is the script's result and not a NOSCRIPT error.
 	if _, err := openStore(t, server.URL(), "another").Take(t.Context(), p, 1); err != nil {
 		t.Fatal(err)
 	}

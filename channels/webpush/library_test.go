@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// subscribeBrowser creates a subscription at the simulator.
 func subscribeBrowser(t *testing.T, s *simulate.Server, body string) push.Subscription {
 	t.Helper()
 	resp, err := http.Post(s.HTTPURL()+"/_simulate/webpush/subscribe", "application/json", bytes.NewReader([]byte(body)))
@@ -26,8 +25,8 @@ func subscribeBrowser(t *testing.T, s *simulate.Server, body string) push.Subscr
 	return sub
 }
 
-// The simulator accepts a message from a library with default settings and padding, and rejects
-// those that browsers would.
+// The simulator accepts a padded message from a third-party Web Push library with default settings, and rejects
+// messages that a push service or browser would reject.
 func TestSimulator_LibraryOfDefaultSettings(t *testing.T) {
 	t.Parallel()
 	sim := startSimulator(t)

@@ -102,7 +102,7 @@ func findRule(status, errno int, body string) (notifier.Outcome, notifier.Reason
 	return channels.ClassifyStatus(status)
 }
 
-// classifyResponse classifies a response. A truncated or non-JSON body is not an error.
+// classifyResponse maps a push service's response to an outcome. A truncated or non-JSON body is not an error.
 func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	// Mozilla's push service describes errors in the errno and message fields. Apple's
 	// uses the reason field.

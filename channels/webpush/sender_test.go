@@ -52,7 +52,6 @@ func sendAttempt(t *testing.T, s *webpush.Sender, d *notifier.Delivery, fence in
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: fence, Guard: &channels.Guard{}})
 }
 
-// recorded is a captured request.
 type recorded struct {
 	*http.Request
 	body []byte
@@ -261,8 +260,7 @@ func TestSender_OneToken(t *testing.T) {
 	}
 }
 
-// Covers the push service's responses for a subscription that has another key, has expired or never
-// existed.
+// Send classifies the responses for a subscription that uses another VAPID key, has expired or never existed.
 func TestSender_Subscriptions(t *testing.T) {
 	t.Parallel()
 	sim := startSimulator(t)

@@ -62,7 +62,6 @@ func TestTopic_AnyText(t *testing.T) {
 	}
 }
 
-// randomText is up to 60 characters from anywhere in Unicode.
 func randomText(r *rand.Rand) string {
 	var b strings.Builder
 	for range r.IntN(60) {

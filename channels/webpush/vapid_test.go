@@ -50,7 +50,7 @@ func TestVapid(t *testing.T) {
 	}
 }
 
-// An unreachable contact is only a warning, because some push services accept it.
+// A contact URL (Subject) that cannot be reached is only a warning, because some push services accept it.
 func TestConfig_Doubts(t *testing.T) {
 	t.Parallel()
 	for subject, doubted := range map[string]bool{

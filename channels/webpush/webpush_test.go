@@ -261,7 +261,7 @@ func TestConfig_Validate(t *testing.T) {
 	}
 }
 
-// Covers the other output of key generators, and other encodings of the private key.
+// If the private key setting holds something else, such as the public key or a PEM file, the error says what it is.
 func TestConfig_NamesTheWrongKey(t *testing.T) {
 	t.Parallel()
 	right := Config{VAPIDPrivateKey: base64.RawURLEncoding.EncodeToString(append([]byte{0xfb, 0xff}, make([]byte, 30)...))}

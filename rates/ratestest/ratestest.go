@@ -24,8 +24,8 @@ type Subject struct {
 	Other Rates
 	// Pass advances the store's clock.
 	Pass func(time.Duration)
-	// Exact is true if only Pass advances the clock. Otherwise the suite checks limits
-	// instead of exact values.
+	// Exact is true if only Pass advances the clock. Otherwise the suite checks upper and lower bounds instead of
+	// exact values.
 	Exact bool
 }
 
@@ -77,8 +77,8 @@ func (s script) mustTake(from Rates, p rates.Pace, n int) rates.Slots {
 	return got
 }
 
-// wantSlots checks for n slots, the first of which is due after first. With a real clock, the first slot may
-// be due sooner and there may be more slots.
+// wantSlots checks that got has n slots, starting after the delay first. With a real clock, the first slot may start
+// sooner and there may be more slots.
 func (s script) wantSlots(got rates.Slots, n int, first time.Duration) {
 	s.Helper()
 	if s.Exact && (got.N != n || got.First != first) || got.N < n || got.First > first {

@@ -96,7 +96,7 @@ func TestAlerts_HaveAnEntry(t *testing.T) {
 type queryChecker struct {
 	t       *testing.T
 	metrics metricSet
-	// docs is the text of the pages that document every label value.
+	// docs is the text of the manual pages in which every label value must appear.
 	docs string
 	// rated collects the metrics that are passed to rate or increase.
 	rated nameSet

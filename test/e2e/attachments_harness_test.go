@@ -31,7 +31,7 @@ type fileWorld struct {
 	database string // empty with SQLite
 
 	inboxMu sync.Mutex
-	// inbox has the digest of each attempt's file, by recipient.
+	// inbox maps each recipient to the SHA-256 of the attachment in every email sent to it.
 	inbox map[string][][32]byte
 }
 
@@ -113,7 +113,7 @@ func randomFile(size int) []byte {
 	return file
 }
 
-// fileMessage sends a file to key@example.com.
+// fileMessage returns an email to <key>@example.com with file attached.
 func fileMessage(key string, file []byte) client.Message {
 	return client.Message{Key: key, Type: "note", Recipient: key, To: client.To{Email: []client.Email{{Address: key + "@example.com"}}},
 		Attachments: []notifier.Attachment{{Filename: "領収書.pdf", ContentType: "application/pdf", Content: file}}}

@@ -34,8 +34,8 @@ func TestAttachments(t *testing.T) {
 	}
 }
 
-// A file is stored once, and every address, retry and redrive gets the first request's bytes,
-// even after a kill.
+// An attachment is stored once. Every address, retry and redrive gets the file from the original request, even after
+// the server is killed.
 func (w *fileWorld) testStoredOnce(t *testing.T) {
 	file, before := randomFile(byScale(300<<10, 5<<20)), w.ledgerBytes(t)
 	m := fileMessage("failing", file)
@@ -74,7 +74,7 @@ func (w *fileWorld) testStoredOnce(t *testing.T) {
 	}
 }
 
-// Requests beyond the node's budget get a retryable error, and each email is sent once.
+// Concurrent uploads beyond the node's memory budget get a retryable error, and each email is sent once.
 func (w *fileWorld) testConcurrentUploads(t *testing.T, size int) {
 	file, service := randomFile(size), w.grpcClient()
 	for _, protocol := range []string{"http", "grpc"} {

@@ -23,7 +23,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// crowdSize sets the size of the backlogs and the length of the measurement.
+// crowdSize holds the backlog sizes and durations of TestMeasureCrowd.
 type crowdSize struct {
 	dead, bulk int // due deliveries of the unreachable account and of the bulk tenant
 	rounds     int
@@ -145,7 +145,7 @@ func (w *crowdWorld) startSide(name string) *crowdSide {
 	return s
 }
 
-// leaseSample has a node accept a scheduled notification, and returns its delivery as a model for the backlog.
+// leaseSample submits a scheduled notification and leases its delivery, for fillBacklog to copy.
 func (w *crowdWorld) leaseSample(s *crowdSide, typ string) notifier.Leased {
 	w.t.Helper()
 	const ahead = 10 * time.Minute
@@ -208,7 +208,7 @@ func (s *crowdSide) fillBacklog(first notifier.Leased, n int) {
 	}
 }
 
-// copyIntent returns a notification with the same content as first, for recipient n.
+// copyIntent returns a copy of first's notification for recipient number n.
 func copyIntent(first notifier.Leased, tenant string, n int) notifier.Intent {
 	d := first.Delivery
 	d.Key = fmt.Sprintf("%s-%d", first.Type, n)
@@ -234,7 +234,7 @@ func (s *crowdSide) vacuum() {
 	}
 }
 
-// checkBacklogs checks that both backlogs lasted for the whole measurement.
+// checkBacklogs checks that neither backlog ran out during the measurement.
 func (s *crowdSide) checkBacklogs(size crowdSize) {
 	s.t.Helper()
 	conn, err := pgx.Connect(s.t.Context(), s.database)

@@ -167,7 +167,7 @@ func (o *operator) testRedrive(sim *simulate.Server) {
 	}
 	const filter = `{"filter": {"type": "digest", "state": "unknown"}`
 	for _, dry := range []string{`, "dry_run": true}`, `}`} {
-		o.applyBulk("redrives", filter+dry, bulkCounts{Already: 1, Refused: n - 1}) // they are not resolved as not sent yet
+		o.applyBulk("redrives", filter+dry, bulkCounts{Already: 1, Refused: n - 1}) // rejected, because a redrive requires a resolution as not sent
 		o.applyBulk("resolutions", filter+`, "sent": false`+dry, bulkCounts{Already: 1, Refused: n - 1})
 	}
 	for _, dry := range []string{`, "dry_run": true}`, `, "dry_run": true}`, `}`} {

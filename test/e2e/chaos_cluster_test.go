@@ -33,8 +33,8 @@ type arena struct {
 	faults   string
 	postgres *servertest.Postgres
 	toLedger *servertest.Proxy
-	// Either redis and toRedis are set, or pair. A Sentinel pair cannot be proxied, because the sentinels
-	// announce the servers' real addresses.
+	// An arena has either a single Redis behind a proxy (redis and toRedis) or a Sentinel pair (pair). The pair
+	// cannot be proxied, because the sentinels announce the servers' real addresses.
 	redis   *servertest.Redis
 	toRedis *servertest.Proxy
 	pair    *servertest.Sentinel
@@ -83,10 +83,9 @@ func startArena(t *testing.T, bin, dir string, nodes int, sim *simulate.Server, 
 	return a
 }
 
-// chaosPolicy returns a policy with minimal backoff and a send timeout equal to the lease. Use a short lease
-// if it must expire, and otherwise one that is ample on a busy machine. The frequency cap verifies that no
-// unit leaks or counts twice: claim_first has a limit of one, which the retry needs, and send_first counts
-// every attempt that may have arrived.
+// chaosPolicy returns a policy with minimal backoff and a send timeout equal to the lease. Pass a short lease only if
+// the test needs it to expire. The frequency cap detects miscounted sends: under claim_first the limit is one, so a
+// leaked count would block the retry. Under send_first, every attempt that may have arrived counts.
 func chaosPolicy(order notifier.Order, lease string) string {
 	limit := 1
 	if order == notifier.OrderSendFirst {
@@ -98,8 +97,8 @@ func chaosPolicy(order notifier.Order, lease string) string {
 		"caps: [{name: hourly-%s-%s, per: [recipient], limit: %d, window: 1h}]\n", order, lease, lease, strings.ReplaceAll(string(order), "_", "-"), lease, limit)
 }
 
-// armFault injects a fault at a point of the delivery with the given idempotency key, and returns the fault's
-// file name.
+// armFault writes the file that makes a node fail at a fault point of the delivery with the given idempotency key. It
+// returns the file's name.
 func (a *arena) armFault(key, point, what string) string {
 	a.t.Helper()
 	if point == "lease.before" || strings.HasPrefix(point, "advance.") {
@@ -121,7 +120,6 @@ func fileExists(name string) bool {
 	return err == nil
 }
 
-// awaitFault waits until a node has triggered an armed fault.
 func (a *arena) awaitFault(name string) {
 	a.t.Helper()
 	testkit.Eventually(a.t, name+" strikes", func() bool { return fileExists(name + ".struck") })
@@ -153,7 +151,6 @@ func (a *arena) sendWithFailover(m message, first int) (id string, err error) {
 	return "", fmt.Errorf("%s was not answered: %w", m.Key, err)
 }
 
-// awaitEnd waits until a notification has finished.
 func (a *arena) awaitEnd(id string) notifier.Notification {
 	a.t.Helper()
 	nid, err := notifier.ParseID(id)
@@ -180,7 +177,6 @@ func (a *arena) restartDeadNodes() {
 	}
 }
 
-// awaitNodeDeath waits until any node has exited.
 func (a *arena) awaitNodeDeath() {
 	a.t.Helper()
 	testkit.Eventually(a.t, "a node dies", func() bool {

@@ -34,7 +34,7 @@ type chaosCell struct {
 	order notifier.Order
 	step  string
 	fault string
-	// none explains why the combination is impossible.
+	// none, if set, explains why this fault cannot occur at this step.
 	none string
 	// effects is the number of requests that took effect at the provider.
 	effects int
@@ -58,11 +58,11 @@ func (c *chaosCell) String() string {
 	return fmt.Sprintf("%s effects %d, lost %d, repeated %d; %s", row, c.effects, c.countLost(), c.countDuplicates(), c.state)
 }
 
-// chaosExceptions lists the cells that do not end as sent with exactly one effect. In each, a process is gone
-// for longer than its lease, or a response is lost, between the write that allows the call and the write of
-// its outcome.
+// chaosExceptions lists the cells that do not end as sent with exactly one effect. In each, the fault strikes after
+// the provider call is authorized and before its outcome is stored: either a node is down for longer than its lease,
+// or a response is lost.
 var chaosExceptions = map[string]chaosCell{
-	// claim_first has a permit, and the ledger cannot tell whether the request was sent.
+	// Under claim_first, the permit is stored, so the ledger cannot tell whether the request was sent.
 	"claim_first permit killed after":        {effects: 0, state: notifier.StateUnknown},
 	"claim_first call killed before":         {effects: 0, state: notifier.StateUnknown},
 	"claim_first call killed after":          {effects: 1, state: notifier.StateUnknown},

@@ -23,7 +23,8 @@ import (
 
 var update = flag.Bool("update", false, "write the tables that the matrices are compared with")
 
-// These files hold the expected results for one process and for several nodes.
+// These golden files hold the expected results of the crash matrix (one process) and the chaos matrix (several
+// nodes).
 const (
 	crashTable = "testdata/crash.txt"
 	chaosTable = "testdata/chaos.txt"
@@ -33,7 +34,7 @@ const (
 // share one additional cluster.
 const arenas = 4
 
-// This injects every fault at every step of both orders on a real cluster, and checks the provider's log.
+// TestChaosMatrix injects every fault at every step of both orders on a real cluster, and checks the provider's log.
 func TestChaosMatrix(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
@@ -133,8 +134,8 @@ func compareTable(t *testing.T, name, table string) {
 	}
 }
 
-// loseProviderReplies sets the provider faults that the cells need: a lost first response, or a 429 in the
-// cells that lose the reply to the requeue's commit.
+// loseProviderReplies configures the simulator to drop the first response in chaosProviderLost cells. In
+// chaosCommitLost cells it returns a 429, which causes the requeue whose commit reply the cell loses.
 func loseProviderReplies(sim *simulate.Server, cells []chaosCell) {
 	var faults []simulate.Fault
 	for i := range cells {
@@ -189,8 +190,8 @@ func (a *arena) runCell(c *chaosCell, n int) *chaosCell {
 	return got
 }
 
-// holdsDelivery reports whether the delivery is blocked at its step while the fault is injected. Its lease
-// must outlast that.
+// holdsDelivery reports whether the test blocks the delivery at its step while it injects the fault. The delivery's
+// lease must outlast that wait.
 func holdsDelivery(fault string) bool {
 	switch fault {
 	case chaosRedisFlushed, chaosRedisEmpty, chaosRedisFailover, chaosPostgresKilled:
@@ -301,7 +302,6 @@ func claimCallNumber(c *chaosCell) int {
 	return 3
 }
 
-// suspendedNode returns the node that has suspended itself, or nil.
 func (a *arena) suspendedNode() *server {
 	for _, s := range a.nodes {
 		if processState(s.cmd.Process.Pid) == "T" {

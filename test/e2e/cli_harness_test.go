@@ -25,7 +25,6 @@ type cli struct {
 
 func newCLI(t *testing.T, env map[string]string) *cli { return &cli{t, env} }
 
-// run returns a command's output and exit code.
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	c.t.Helper()
 	bin := testkit.Binary(c.t)
@@ -46,7 +45,6 @@ func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 
-// mustRun runs a command that must succeed.
 func (c *cli) mustRun(args ...string) (stdout string) {
 	c.t.Helper()
 	stdout, stderr, code := c.run(args...)

@@ -27,8 +27,7 @@ type sendResult struct {
 	id       string
 	replayed bool
 	ignored  []string
-	// code is the error code, or empty on success.
-	code notifier.Code
+	code     notifier.Code
 }
 
 // sendHTTP sends a request once. retry reports whether the server was unavailable.
@@ -73,7 +72,7 @@ func sendGRPC(ctx context.Context, service notifierv1.NotifierServiceClient, m *
 	return c, false, err
 }
 
-// differences lists the ways in which half of the copies differ from the rest.
+// differences lists the test cases. Each one changes half of the concurrent copies of a request.
 var differences = []struct {
 	name   string
 	change func(*notifierv1.SendRequest)

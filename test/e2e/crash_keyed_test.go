@@ -28,7 +28,8 @@ func startKeyed(t *testing.T, window time.Duration) (*simulate.Server, *server) 
 	return sim, s
 }
 
-// Every message loses its first response. Keyed resends confirm them without a duplicate.
+// The provider's first response to every message is lost. Resending with the same idempotency key confirms the
+// message without a duplicate.
 func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	t.Parallel()
 	const batch = 200
@@ -88,7 +89,8 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	}
 }
 
-// After an outage longer than the window, a plain resend duplicates and a keyed one stops.
+// The outage outlasts the receiver's memory of idempotency keys. The type "resend" then sends a duplicate, and
+// "resend_keyed" stops retrying.
 func TestCrash_KeyedResendAfterTheWindow(t *testing.T) {
 	t.Parallel()
 	const window = 2 * time.Second

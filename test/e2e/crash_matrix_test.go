@@ -23,13 +23,13 @@ type crashCell struct {
 	order notifier.Order
 	step  string
 	fault string
-	// none explains why the combination is impossible. The fields below are then empty.
+	// none, if set, explains why this fault cannot occur at this step. The fields below are then empty.
 	none string
 
 	effects  int // requests that took effect at the provider
 	state    notifier.State
 	reason   notifier.Reason
-	possible int // possible_effects
+	possible int // the delivery's possible_effects field
 	// timeline lists the attempts as "fence outcome reason".
 	timeline []string
 }
@@ -128,7 +128,7 @@ var crashMatrix = func() []crashCell {
 		// process.
 		{order: sf, step: "settle", fault: killedBefore, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
 		{order: sf, step: "settle", fault: killedAfter, effects: 2, state: sent, reason: none, possible: 2, timeline: lapsedOnce},
-		// A lost response writes no tombstone, so it is the retry that reaches this step.
+		// No tombstone is written after a lost response, so the kill at this step hits the retry.
 		{order: sf, step: "settle", fault: replyLost, effects: 3, state: sent, reason: none, possible: 3,
 			timeline: []string{"1 unknown reply_lost", "2 unknown lease_lapsed", "3 sent"}},
 		{order: sf, step: "advance", fault: killedBefore, effects: 1, state: sent, reason: none, possible: 1, timeline: fellBack},

@@ -19,8 +19,8 @@ import (
 // messages arrive at once, and the process dies just after a permit.
 func TestCrash_PermitsOpenAtTheKill(t *testing.T) {
 	t.Parallel()
-	// permitBatch matches the engine's constant. inTheProcess allows for requests that had passed the gate
-	// but were not yet written, which the provider never sees.
+	// permitBatch matches the engine's constant. inTheProcess allows for requests that had passed their last check
+	// but were not yet written to the connection, so the provider never sees them.
 	const messages, permitBatch, inTheProcess = 100, 32, 8
 	bin := testkit.Binary(t, "faultpoint")
 	sim := startProviders(t)

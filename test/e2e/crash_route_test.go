@@ -18,7 +18,7 @@ import (
 type pushFailure struct {
 	name  string
 	fault simulate.Fault
-	// point is the only fault point that is tested without the measure tag.
+	// point is the fault point to test in a normal run. With the measure build tag, all points are tested.
 	point string
 }
 
@@ -62,7 +62,7 @@ func (f pushFailure) reaches(order notifier.Order, point string) bool {
 
 func (f pushFailure) run(t *testing.T, bin string, order notifier.Order, point string) {
 	const giveUpAfter = 2 * time.Second
-	// Under send_first, a hanging push must outlast the latest time allowed for the SMS.
+	// A hanging push must not time out before the test's deadline for the SMS under send_first.
 	pushTimeout := giveUpAfter + byScale(time.Second, 3*time.Second)
 	sim := startProviders(t)
 	f.fault.Channel = "apns"

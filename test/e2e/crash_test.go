@@ -151,9 +151,8 @@ func setCrashFaults(sim *simulate.Server) {
 	sim.SetFaults(faults)
 }
 
-// runCell injects the cell's fault and returns the observed row. The frequency cap verifies that no unit
-// leaks: claim_first has a limit of one, which the retry needs, and send_first counts every attempt that may
-// have arrived.
+// runCell injects the cell's fault and returns the observed result. See chaosPolicy for how the frequency cap detects
+// miscounted sends.
 func (c *crashCell) runCell(t *testing.T, bin string, sim *simulate.Server, channel string, n int) *crashCell {
 	capped := 1
 	if c.order == notifier.OrderSendFirst {
@@ -197,8 +196,8 @@ func (c *crashCell) observedRow(entries []simulate.Entry, notes []notifier.Notif
 	return got
 }
 
-// This checks that the matrix can fail. Without permits, a claim_first message is sent again after a crash,
-// and checkLog must detect that.
+// The crash matrix must be able to fail. In a build without permits, a claim_first message is sent again after a
+// crash, and checkLog must detect the duplicate.
 func TestCrashMatrix_SeesAMissingPermit(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint", "mutant_no_permit")

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// Over a finished run, the overview and "notifier reconcile" report the same figures.
+// Once all deliveries have finished, the dashboard's overview and "notifier reconcile" report the same figures.
 func TestOverview_MatchesReconcile(t *testing.T) {
 	t.Parallel()
 	bin, sim := testkit.Binary(t), startProviders(t)

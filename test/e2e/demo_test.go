@@ -75,7 +75,6 @@ func startDemo(t *testing.T, bin string, args ...string) *demoRun {
 	return r
 }
 
-// awaitExit waits for the process to exit and checks its exit code.
 func (r *demoRun) awaitExit(want int) {
 	r.t.Helper()
 	select {
@@ -90,7 +89,6 @@ func (r *demoRun) awaitExit(want int) {
 	}
 }
 
-// awaitOutput waits until stdout contains text.
 func (r *demoRun) awaitOutput(text string) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the demo prints "+text, func() bool {
@@ -139,7 +137,6 @@ func isRunning(pid int, binary string) bool {
 	return err == nil && exe == binary
 }
 
-// checkTempDirEmpty checks that the demo removed its temporary files.
 func (r *demoRun) checkTempDirEmpty() {
 	r.t.Helper()
 	left, err := os.ReadDir(r.tmp)
@@ -151,7 +148,6 @@ func (r *demoRun) checkTempDirEmpty() {
 	}
 }
 
-// TestDemo covers each way of starting and stopping the demo.
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t)
@@ -170,7 +166,6 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// terminalWidth is the default width of a terminal.
 const terminalWidth = 80
 
 func testDemoRunsAllScenes(t *testing.T, bin string) {
@@ -185,7 +180,7 @@ func testDemoRunsAllScenes(t *testing.T, bin string) {
 			t.Errorf("the output lacks the title or conclusion of scene %s", s.Name)
 		}
 	}
-	// type, order, accepted, requests, replays, effects, possibly duplicated, possibly lost
+	// The columns are type, order, accepted, requests, replays, effects, possibly duplicated and possibly lost.
 	for _, row := range []string{
 		"price_drop claim_first 11 12 0 11 0 8",
 		"weekly_digest claim_first 9 9 0 9 0 7",

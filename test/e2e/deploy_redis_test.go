@@ -24,7 +24,7 @@ func TestDeploy_RedisACLMatchesCommands(t *testing.T) {
 	for _, right := range regexp.MustCompile(` \+(\S+)`).FindAllStringSubmatch(line, -1) {
 		has = append(has, right[1])
 	}
-	// These are sent by go-redis itself, to run scripts, and by redisaudit.
+	// findRedisCommands misses the commands that go-redis sends to connect and run scripts, and redisaudit's INFO.
 	needs := []string{"hello", "auth", "select", "cluster|slots", "asking", "eval", "evalsha", "info"}
 	needs = append(needs, findRedisCommands(t, "../..")...)
 	slices.Sort(has)

@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// deploy is the directory of the deployment files.
 var deploy = filepath.Join("../..", "deploy")
 
 // readSettings parses "name value" and "name = value" lines from a file in deploy/.

@@ -20,7 +20,6 @@ type shellExample struct {
 
 var shellBlock = regexp.MustCompile("(?ms)^(?:<!-- test:([^\n]*?) -->\n)?```sh\n(.*?)\n```$")
 
-// readShellExamples returns the shell blocks of a page.
 func readShellExamples(t *testing.T, page string) []shellExample {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -95,7 +94,7 @@ func repoPath(names ...string) string {
 	return filepath.Join(append([]string{"../.."}, names...)...)
 }
 
-// markedCommands returns the commands in a page's blocks with the given mark.
+// markedCommands returns the commands in a page's shell blocks that are marked <!-- test:mark -->.
 func markedCommands(t *testing.T, page, mark string) []string {
 	t.Helper()
 	var all []string
@@ -164,7 +163,8 @@ func TestREADME_FirstMessageOnOtherPorts(t *testing.T) {
 	wantSent(t, newHostTerminal(t).runCommands(t, markedCommands(t, repoPath("README.md"), "readme")))
 }
 
-// startInstallation returns a terminal with a running server and simulator, as the manual assumes.
+// startInstallation starts the server and simulator that the manual's examples assume, and returns a terminal in
+// their directory.
 func startInstallation(t *testing.T) *terminal {
 	t.Helper()
 	term := newTerminal(t)

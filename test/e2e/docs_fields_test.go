@@ -70,7 +70,6 @@ func readFieldPage(t *testing.T, name string) *fieldPage {
 	return p
 }
 
-// wantMention checks that the page has name as a code span.
 func (p *fieldPage) wantMention(name string) {
 	p.t.Helper()
 	if !p.code[name] {
@@ -109,7 +108,8 @@ func parseAllowed(t *testing.T, message string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// allowedAPIFields posts a body that contains noField, and returns the fields allowed in its place.
+// allowedAPIFields posts a body that contains the unknown field noField, and returns the valid field names that the
+// error lists.
 func allowedAPIFields(t *testing.T, path, body string) []string {
 	t.Helper()
 	// Decoding fails first, so the handler never calls these stubs.
@@ -155,7 +155,6 @@ func TestPages_APIFields(t *testing.T) {
 	}
 }
 
-// errorCodes returns the values of the notifier.Code constants.
 func errorCodes(t *testing.T) (codes []string) {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "error.go"), nil, parser.SkipObjectResolution)
@@ -185,7 +184,7 @@ func errorCodes(t *testing.T) (codes []string) {
 	return codes
 }
 
-// allowedYAMLFields returns the fields that the problems list as allowed in place of noField.
+// allowedYAMLFields returns the valid field names that the errors about the unknown field noField list.
 func allowedYAMLFields(t *testing.T, problems []strictyaml.Problem) (fields []string) {
 	t.Helper()
 	for _, p := range problems {
@@ -242,7 +241,6 @@ func TestPages_TemplateFields(t *testing.T) {
 	}
 }
 
-// taggedField is a struct field under its JSON or YAML name.
 type taggedField struct {
 	name string
 	typ  reflect.Type

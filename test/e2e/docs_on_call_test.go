@@ -22,7 +22,6 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// repository is the module's root directory.
 var repository = "../.."
 
 func readManualPage(t *testing.T, name string) string {
@@ -78,7 +77,6 @@ func parseGoFile(t *testing.T, name string) *ast.File {
 	return f
 }
 
-// findStringLiterals returns the string literals under n that match a pattern.
 func findStringLiterals(t *testing.T, n ast.Node, pattern string) (texts []string) {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
@@ -97,7 +95,6 @@ func findStringLiterals(t *testing.T, n ast.Node, pattern string) (texts []strin
 	return texts
 }
 
-// reasonValues returns every value of notifier.Reason.
 func reasonValues(t *testing.T) (words []string) {
 	t.Helper()
 	ast.Inspect(parseGoFile(t, "reason.go"), func(n ast.Node) bool {
@@ -160,7 +157,7 @@ func registeredMetrics(t *testing.T) *recordingRegistry {
 	return r
 }
 
-// degradedParts returns the fixed values of notifier_degraded's label, which /readyz also uses.
+// degradedParts returns the component names, other than accounts, that notifier_degraded and /readyz can report.
 func (r *recordingRegistry) degradedParts(t *testing.T) (words []string) {
 	t.Helper()
 	families, err := r.Gather()

@@ -39,7 +39,7 @@ type drill struct {
 func newDrill(t *testing.T) *drill {
 	d := &drill{postgres: servertest.NewPostgres(t), redis: servertest.NewRedisSentinel(t), prometheus: testkit.FreeAddress(t)}
 	d.outageWorld = newOutageWorldOver(t, testkit.Binary(t), d.postgres.Database(t), d.redis.URL(),
-		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)) // by default 15 minutes
+		fmt.Sprintf("tombstone: %s\n", 15*time.Minute/speedup)) // the default of 15 minutes, scaled
 	dir := t.TempDir()
 	d.targets = filepath.Join(dir, "targets.json")
 	d.writeTargets()
@@ -81,7 +81,7 @@ func speedUpRules(rules string) string {
 	})
 }
 
-// writeTargets updates the scrape targets, because a node's port changes at each start.
+// writeTargets writes the nodes' addresses to Prometheus's discovery file. A node's port changes at each start.
 func (d *drill) writeTargets() {
 	d.t.Helper()
 	type target struct {
@@ -224,7 +224,6 @@ func (d *drill) restartNode(s *server) {
 	d.writeTargets()
 }
 
-// replaceInConfigs replaces text in the configuration of every node.
 func (d *drill) replaceInConfigs(from, to string) {
 	d.t.Helper()
 	for _, s := range d.nodes {

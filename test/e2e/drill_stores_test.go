@@ -78,7 +78,7 @@ func (d *drill) awaitSends(t *testing.T) {
 	testkit.Eventually(t, "more messages are sent", func() bool { return len(d.sim.Effects()) >= before+20 })
 }
 
-// checkRunbookOutput runs an alert's runbook commands on every node, and checks that each prints want.
+// checkRunbookOutput runs an alert's runbook commands on every node, and checks that each prints word.
 func (d *drill) checkRunbookOutput(t *testing.T, alert, word string) {
 	t.Helper()
 	for _, s := range d.nodes {

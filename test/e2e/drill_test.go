@@ -68,7 +68,7 @@ func (d *drill) testRejectedCredentials(t *testing.T) {
 	if out, code := d.runCommand(d.nodes[0], look[0]); code != 3 || !strings.Contains(out, "apns.shop: bad_credentials") {
 		t.Errorf("%s: got exit code %d, want 3 and the account's name:\n%s", look[0], code, out)
 	}
-	// Two restarts within five minutes count as a crash loop.
+	// Wait for the earlier restarts to age out, because two within five minutes count as a crash loop.
 	testkit.Eventually(t, "the first restarts are forgotten", func() bool { return len(d.queryAlerts(`ALERTS{alertname="NotifierNodeAway"}`)) == 0 })
 	d.replaceInConfigs("OTHERKEY01", key)
 	for _, s := range d.nodes {

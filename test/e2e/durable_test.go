@@ -73,7 +73,8 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 		case d.State == notifier.StateSent:
 			sent[notes[i].Order]++
 		case notes[i].Order == notifier.OrderClaimFirst && d.State == notifier.StateUnknown && permitted[d.ID.String()]:
-			// The kill came between the permit and the outcome, the only loss that claim_first allows.
+			// The kill came between the permit and the outcome, which is the only time that claim_first may lose a
+			// message.
 		default:
 			t.Errorf("%s %s ended %s %s", notes[i].Order, d.ID, d.State, d.Reason)
 		}
@@ -82,7 +83,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 	t.Logf("%d kills; sent: %v; claim-first permits open at a kill: %d", kills, sent, kills-sent[notifier.OrderClaimFirst])
 }
 
-// notSynced describes a response that was sent before its commit was durable.
+// notSynced is checkDurable's result for a commit that is written but not yet synced.
 const notSynced = "its commit was in the log and not on the disk"
 
 // Every 202 is sent only after its commit has been synced, so it survives a power failure.
@@ -93,7 +94,8 @@ func TestDurable_SyncedBeforeEveryAnswer(t *testing.T) {
 	}
 }
 
-// This checks that the test above can fail, by dropping all syncs as the mutant_sync_off build does.
+// TestDurable_SyncedBeforeEveryAnswer must be able to fail. This test drops all syncs, as the mutant_sync_off build
+// does.
 func TestDurable_SeesAMissingSync(t *testing.T) {
 	t.Parallel()
 	recorder := recordSyncs(t)
@@ -146,7 +148,7 @@ func findEarlyResponses(t *testing.T, recorder *syncRecorder) (all []string) {
 	return all
 }
 
-// onStatus calls look just before it writes the response's status.
+// onStatus is a ResponseWriter that passes the status to a callback before writing it.
 type onStatus struct {
 	http.ResponseWriter
 	look func(status int)
@@ -198,7 +200,6 @@ func startInProcess(t *testing.T, opts ...sqlite.Option) http.Handler {
 	return api.NewHandler(api.Config{Accepter: engine, Reader: ledger, Waiter: engine, Health: engine})
 }
 
-// acceptingProvider accepts every message.
 type acceptingProvider struct{}
 
 func (acceptingProvider) Send(_ context.Context, c *channels.Call) channels.Result {

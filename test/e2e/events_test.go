@@ -25,12 +25,12 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// eventWebhook returns a value for tenants.NAME.events.
+// eventWebhook returns the YAML for a tenant's "events" setting, which pushes events to url.
 func eventWebhook(url string, sim *simulate.Server) string {
 	return fmt.Sprintf("{url: %q, secret: %q, allow_private: true}", url, sim.Files().WebhookSecret)
 }
 
-// eventConsumer follows the feed and receives its webhooks.
+// eventConsumer collects events in both ways: by polling the event feed and by receiving webhooks.
 type eventConsumer struct {
 	t      *testing.T
 	secret string
@@ -102,8 +102,8 @@ func (c *eventConsumer) awaitStates(notes []notifier.Notification) {
 	})
 }
 
-// Nodes are killed while they publish and push, and the receiver is down for a while. On
-// Postgres, one transaction also commits long after later ones.
+// No event is missed, although nodes are killed while they publish and push events, and the webhook receiver is down
+// for a while. On Postgres, one transaction also commits long after later ones.
 func TestEvents_NoGaps(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"sqlite", "postgres"} {
@@ -142,7 +142,7 @@ func testEventFeed(t *testing.T, shared bool) {
 			ids = append(ids, node.mustSend(messageTo(sim, []string{"note", "digest"}[len(ids)%2], "apns", len(ids)), false))
 		}
 		if shared {
-			node.awaitFinished(ids[start:]) // avoids waiting for delivery leases to expire
+			node.awaitFinished(ids[start:]) // so that no kill leaves a delivery lease that must expire first
 		}
 		node.kill()
 		c.down.Store(round%10 == 0)

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Reports the latency of high-priority messages that use the same node and provider account
-// as a fan-out.
+// TestMeasureFanout reports the latency of high-priority messages that share a node and provider account with a
+// fan-out.
 func TestMeasureFanout(t *testing.T) {
 	t.Run("unlimited", func(t *testing.T) { measureFanout(t) })
 	t.Run("paced", func(t *testing.T) { measureFanout(t, "-rate", "500") })

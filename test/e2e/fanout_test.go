@@ -74,7 +74,6 @@ func (r *fanoutRun) finishUpload(cmd *exec.Cmd) {
 	}
 }
 
-// evalCondition evaluates an SQL condition on the ledger.
 func (r *fanoutRun) evalCondition(condition string, args ...any) (ok bool) {
 	if err := r.db.QueryRow(r.t.Context(), "SELECT "+condition, args...).Scan(&ok); err != nil {
 		r.t.Fatal(err)
@@ -92,7 +91,7 @@ func (r *fanoutRun) awaitCondition(condition string, args ...any) {
 
 const queueIsEmpty = "NOT EXISTS (SELECT FROM q) AND NOT EXISTS (SELECT FROM later)"
 
-// recordRSS updates peakRSS in a measured run.
+// recordRSS records the nodes' peak resident memory. It does nothing without the measure build tag.
 func (r *fanoutRun) recordRSS(nodes ...*server) {
 	for _, s := range byScale(nil, nodes) {
 		proc, err := procfs.NewProc(s.cmd.Process.Pid)

@@ -20,7 +20,7 @@ func byScale[T any](little, full T) T {
 	return little
 }
 
-// flood sends messages to all nodes in turn until it is stopped.
+// flood is a load generator that sends messages to each node in turn until it is stopped.
 type flood struct {
 	c     *cluster
 	to    func(n int) map[string][]map[string]string
@@ -121,7 +121,6 @@ func (f *flood) end(t testing.TB) {
 	}
 }
 
-// acceptP99 returns the 99th percentile of the accept latency.
 func acceptP99(sent []floodMessage) time.Duration {
 	var took []time.Duration
 	for _, s := range sent {
@@ -161,7 +160,8 @@ func providerLatencies(entries []simulate.Entry, sent []floodMessage) (took []ti
 	return took
 }
 
-// parallelUnlessMeasured runs the test in parallel with others, except in measured runs, which check latency.
+// parallelUnlessMeasured calls t.Parallel, except with the measure build tag, where other tests would distort
+// latencies.
 func parallelUnlessMeasured(t *testing.T) {
 	if !measured {
 		t.Parallel()

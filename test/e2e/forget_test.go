@@ -24,10 +24,11 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// forgotten appears in the recipient, address and content of every message to be erased.
+// forgotten is a marker string in the recipient, address and content of every message that the test erases.
 const forgotten = "zq7private"
 
-// Erasure races with sends, the server is killed before it completes, and the command finishes it.
+// A recipient is erased while messages are being sent, and the server is killed during the erasure. The CLI then
+// completes the erasure.
 func TestForget_LeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"sqlite", "postgres"} {
@@ -122,7 +123,8 @@ func checkForgottenSends(t *testing.T, effects []simulate.Entry) {
 	}
 }
 
-// containsText also finds text in hexadecimal, which is how pg_dump writes binary columns.
+// containsText reports whether data contains text, either literally or in the hexadecimal form in which pg_dump
+// writes binary columns.
 func containsText(data []byte, text string) bool {
 	return bytes.Contains(data, []byte(text)) || bytes.Contains(data, hex.AppendEncode(nil, []byte(text)))
 }

@@ -38,7 +38,6 @@ func listenForGRPC(t testing.TB, dir string) {
 
 var listensForGRPC = regexp.MustCompile(`(?m)^listening on (\S+) for gRPC$`)
 
-// grpcAddr returns the server's gRPC address.
 func (s *server) grpcAddr() (addr string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, "the server prints its gRPC address", func() bool {
@@ -51,7 +50,6 @@ func (s *server) grpcAddr() (addr string) {
 	return addr
 }
 
-// grpcClient returns a client that is closed when the test ends.
 func (s *server) grpcClient() notifierv1.NotifierServiceClient {
 	s.t.Helper()
 	conn, err := grpc.NewClient(s.grpcAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))

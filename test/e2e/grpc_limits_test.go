@@ -52,7 +52,6 @@ type stalledCalls struct {
 	statuses map[string]int
 }
 
-// countRejected returns the number of calls that have received a response.
 func (s *stalledCalls) countRejected() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

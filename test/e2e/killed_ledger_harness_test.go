@@ -14,7 +14,7 @@ import (
 
 // openLease is a delivery that was leased or permitted when its server was killed.
 type openLease struct {
-	id    string // the delivery ID
+	id    string
 	fence int64
 	order notifier.Order
 	// permitted means that the provider request may have been made, and must not be retried.

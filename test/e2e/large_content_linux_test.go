@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Small requests that render to a lot of content are all stored, after the client's retries,
-// and keep the node below 400 MB.
+// Small requests that render to large messages are all stored, after client retries, and the node's memory stays
+// below 400 MB.
 func TestAccept_LargeContent(t *testing.T) {
 	t.Parallel()
 	for _, ledger := range []string{"sqlite", "postgres"} {

@@ -25,7 +25,7 @@ type cluster struct {
 	database string
 }
 
-// newCluster starts n nodes from the installation in dir. They connect to the URLs ledger and claims.
+// newCluster starts n nodes from the installation in dir. ledger and claims are the nodes' Postgres and Redis URLs.
 func newCluster(t testing.TB, bin, dir string, n int, database, ledger, claims string, env ...string) *cluster {
 	t.Helper()
 	if _, err := postgres.Migrate(t.Context(), database); err != nil {
@@ -64,7 +64,6 @@ func nodeFolder(t testing.TB, dir, ledger, claims string) string {
 	return node
 }
 
-// eachNode runs do on all nodes concurrently.
 func (c *cluster) eachNode(do func(*server)) {
 	var all sync.WaitGroup
 	for _, s := range c.nodes {
@@ -73,7 +72,6 @@ func (c *cluster) eachNode(do func(*server)) {
 	all.Wait()
 }
 
-// checkLedger verifies the ledger's invariants.
 func (c *cluster) checkLedger() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -86,7 +84,6 @@ func (c *cluster) checkLedger() {
 	}
 }
 
-// awaitAllFinished waits until no delivery is pending or in flight.
 func (c *cluster) awaitAllFinished() {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -106,7 +103,6 @@ func (c *cluster) awaitAllFinished() {
 	}
 }
 
-// readNotifications reads notifications directly from the ledger.
 func (c *cluster) readNotifications(ids []string) []notifier.Notification {
 	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
@@ -139,7 +135,6 @@ func effectsOf(sim *simulate.Server, addresses map[string]bool) (out []simulate.
 	return out
 }
 
-// metrics returns the node's /metrics page.
 func (s *server) metrics() string {
 	s.t.Helper()
 	res, err := testkit.Client.Get(s.url() + "/metrics")

@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// startSingleNode starts one node with Postgres and the given Redis.
 func startSingleNode(t *testing.T, sim *simulate.Server, redis *servertest.Redis) *cluster {
 	t.Helper()
 	dir := writeInstallation(t, sim, 0, map[string]string{"claim_first": chaosPolicy(notifier.OrderClaimFirst, "1m")})

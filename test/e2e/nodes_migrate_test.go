@@ -20,7 +20,6 @@ func sharedFolder(t *testing.T) (dir string) {
 	return nodeFolder(t, dir, servertest.SharedPostgres(t).Database(t), servertest.SharedRedis(t).AsNode(t, filepath.Join(deploy, "redis.conf")))
 }
 
-// runToExit runs a command in a separate process and waits for it.
 func runToExit(bin, dir string, args ...string) (stdout, stderr string, code int) {
 	var out, errs strings.Builder
 	cmd := exec.Command(bin, append(args, "-config", filepath.Join(dir, configName))...)
@@ -65,7 +64,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	}
 }
 
-// Two nodes that migrate an empty database concurrently both start.
+// Two nodes that start at once with -migrate on an empty database both come up.
 func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	t.Parallel()
 	bin, dir := testkit.Binary(t), sharedFolder(t)

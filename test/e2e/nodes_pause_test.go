@@ -100,7 +100,7 @@ func typeOf(address string) string {
 	return []string{"", "held", "brief", "open"}[numberOf(address)/1_000_000]
 }
 
-// checkFlood checks against the providers' log that every message was sent once or expired unsent.
+// checkFlood checks against the providers' log that every generated message was sent once or expired unsent.
 func (c *cluster) checkFlood(t *testing.T, f *flood, entries []simulate.Entry) {
 	t.Helper()
 	var ids []string
@@ -170,7 +170,6 @@ func (c *cluster) resumePause(t *testing.T, id string) {
 	}
 }
 
-// listPauses returns the active pauses.
 func (c *cluster) listPauses(t *testing.T) []notifier.Pause {
 	t.Helper()
 	res, err := testkit.Client.Get(c.nodes[0].url() + "/v1/pauses")

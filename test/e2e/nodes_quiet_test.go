@@ -15,7 +15,7 @@ func TestNodes_QuietHours(t *testing.T) {
 	t.Parallel()
 	bin, sim := testkit.Binary(t, "faultpoint"), startProviders(t)
 	database, redis := servertest.SharedPostgres(t).Database(t), servertest.NewRedis(t)
-	// Only the measured run waits for the window to end.
+	// Only a run with the measure build tag waits for the quiet hours to end.
 	end := time.Now().UTC().Add(byScale(time.Hour, 80*time.Second)).Truncate(time.Minute)
 	dir := writeInstallation(t, sim, 0, map[string]string{"note": fmt.Sprintf(
 		"order: claim_first\nchannels: [{channel: apns}]\ndata: {text: {required: true}}\nexpires_after: 24h\nquiet_hours: {from: %q, to: %q, zone: UTC}\n",

@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// readyWithin is how soon a node must report an unavailable ledger in a measured run: the three-second target
-// plus slack for a busy machine.
+// readyWithin is how soon a node must report an unavailable ledger, with the measure build tag. It is the
+// three-second target plus slack for a busy machine.
 const readyWithin = 8 * time.Second
 
 // awaitReady waits until /readyz and the notifier_ready metric report the given status. It returns how long

@@ -13,15 +13,15 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// redisAway is the length of the Redis outage, which is ten leases in a measured run. Otherwise the lease is
-// long, so that it cannot expire on a busy machine.
+// With the measure build tag, the Redis outage (redisAway) lasts ten leases. Without it, the lease is long enough
+// never to expire on a busy machine.
 var (
 	redisLease = byScale("1m", "1s")
 	redisAway  = byScale(3*time.Second, 10*time.Second)
 )
 
-// During a Redis outage, notifications are still accepted, send_first continues, and claim_first waits until
-// recovery. A cap is exceeded by no more than the unchecked attempts that a metric counts.
+// During a Redis outage, notifications are still accepted, send_first continues, and claim_first waits for recovery.
+// A frequency cap is exceeded by at most the number of attempts that the metrics report as unchecked.
 func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	parallelUnlessMeasured(t)
 	rounds, calm, every := byScale(1, 5), byScale(time.Second, redisAway), byScale(100*time.Millisecond, 10*time.Millisecond)
@@ -134,7 +134,6 @@ func (c *cluster) awaitDegraded(t *testing.T, part string) {
 	}
 }
 
-// awaitHealthy waits until every node is ready and has no degraded component.
 func (c *cluster) awaitHealthy(t *testing.T) {
 	t.Helper()
 	for _, s := range c.nodes {
@@ -145,8 +144,8 @@ func (c *cluster) awaitHealthy(t *testing.T) {
 	}
 }
 
-// checkWithoutRedis checks the providers' log for each order's behavior during the outages, and for the limit
-// on exceeding a cap.
+// checkWithoutRedis checks in the providers' log that send_first continued and claim_first waited during the outages,
+// and that frequency caps were exceeded by no more than allowed.
 func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.Entry, away []redisOutage) {
 	t.Helper()
 	var ids []string

@@ -26,9 +26,9 @@ func digestOf(t *testing.T, name string) []byte {
 	return []byte(hex.EncodeToString(sum[:]))
 }
 
-// The provider throttles a request, and the release of the claim is lost, in one case during a Redis outage
-// that outlasts the lease. A permitted claim lasts as long as a tombstone, and the retry must not wait for
-// that.
+// The provider throttles a request, and the Redis call that releases the claim is lost, in one case during an outage
+// that outlasts the lease. The retry must not wait for the claim to expire, because a claim with a permit lasts as
+// long as a tombstone.
 func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 	t.Parallel()
 	for name, away := range map[string]time.Duration{"its reply": 0, "for longer than the call": 5 * time.Second} {

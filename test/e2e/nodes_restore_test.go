@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// pendingAtBackup is the number of messages that the backup shows as unsent. acceptedAfterBackup is the
-// number that it lacks entirely, and that clients retry after the restore.
+// pendingAtBackup messages are in the backup as unsent. acceptedAfterBackup messages are missing from the backup, so
+// clients resubmit them after the restore.
 var (
 	pendingAtBackup     = byScale(60, 500)
 	acceptedAfterBackup = byScale(10, 40)
@@ -114,7 +114,7 @@ func newRestore(t *testing.T, tombstone, lease string) *restore {
 	return r
 }
 
-// backUpAndSend takes a backup while messages are paused. It then sends them, and further messages that the
+// backUpAndSend takes a backup while messages are paused, then resumes them and submits more messages, which the
 // backup lacks.
 func (r *restore) backUpAndSend() {
 	r.t.Helper()
@@ -138,7 +138,6 @@ func (r *restore) backUpAndSend() {
 	}
 }
 
-// endHolds ends the pauses that were active during the backup.
 func (r *restore) endHolds() {
 	r.t.Helper()
 	for _, id := range r.holds {
@@ -229,7 +228,6 @@ func (r *restore) awaitSendFirst() {
 	r.notes = r.c.readNotifications(r.ids)
 }
 
-// countRequests returns the number of provider requests per address.
 func (r *restore) countRequests() map[string]int {
 	out := map[string]int{}
 	for address := range r.orderOf {
@@ -249,8 +247,8 @@ func (r *restore) resumeAll() {
 	}
 }
 
-// The backup has the lease but not the permit, and the node dies during the request. The sweep
-// of the restored ledger records the attempt as not sent, which must not release its claim.
+// The backup contains a delivery's lease but not its permit, and the node dies during the provider request. After the
+// restore, the sweep records the attempt as not sent, but must keep the claim in Redis.
 func TestNodes_RestoreLosesPermit(t *testing.T) {
 	t.Parallel()
 	sim, faults, backup := startProviders(t), t.TempDir(), t.TempDir()+"/backup"

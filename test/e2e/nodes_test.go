@@ -11,9 +11,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Every request is sent to two of three nodes at once, and creates one notification and one effect. Each
-// recipient gets exactly as many messages as the cap allows, so a replay that counted against it would block
-// one.
+// Every request is sent to two of three nodes at once, and must create one notification and one message. Each
+// recipient's frequency cap has no room to spare, so a replay that counted against the cap would block a message.
 func TestNodes_EveryRequestTwiceAtOnce(t *testing.T) {
 	t.Parallel()
 	each := byScale(100, 3000)

@@ -69,7 +69,7 @@ func TestNodes_EntityVersions(t *testing.T) {
 		if d.Reason == notifier.ReasonStale {
 			stale++
 		}
-		// Only a claim_first delivery whose node was killed may lose the highest version.
+		// The highest version may fail to arrive only if it is claim_first and its node was killed.
 		mayBeLost := notes[i].Order == notifier.OrderClaimFirst && d.State == notifier.StateUnknown
 		arrived := slices.ContainsFunc(log, func(e simulate.Entry) bool { return e.TookEffect && e.Delivery == d.ID.String() })
 		if i%versions == versions-1 && !arrived && !mayBeLost {

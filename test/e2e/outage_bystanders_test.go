@@ -10,12 +10,11 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// bystanders holds the results of a healthy account on the cluster with the outage (here) and on one without
-// (elsewhere). Both get the same steady load at the same time, because background load on the machine can
+// bystanders compares a healthy account on the cluster that has the outage (here) with the same account on a cluster
+// that does not (elsewhere). Both get the same load at the same time, because background load on the machine can
 // double a percentile within a minute.
 type bystanders struct{ here, elsewhere bystanderStats }
 
-// bystanderStats holds the healthy account's results on one cluster.
 type bystanderStats struct {
 	// p99 is the 99th percentile of the time from acceptance to outcome, per round.
 	p99 []time.Duration
@@ -43,7 +42,6 @@ func (w *outageWorld) measureBystanders(calm *outageWorld) (b bystanders) {
 	return b
 }
 
-// startBystanders starts a steady load on the healthy account.
 func (w *outageWorld) startBystanders() *flood {
 	f := &flood{c: w.cluster, stop: make(chan struct{}), to: func(n int) map[string][]map[string]string {
 		return map[string][]map[string]string{"fcm": {{"token": fmt.Sprintf("fGh-12345678:APA91b%0120d", n)}}}
@@ -76,7 +74,6 @@ func (w *outageWorld) outcomeP99(f *flood, rounds []span) (all []time.Duration) 
 	return all
 }
 
-// cpuTime returns the total CPU time of the nodes.
 func (w *outageWorld) cpuTime() (total time.Duration) {
 	for _, s := range w.nodes {
 		p, err := procfs.NewProc(s.cmd.Process.Pid)

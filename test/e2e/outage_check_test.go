@@ -66,8 +66,8 @@ func (w *outageWorld) checkResults(name string, began, ended time.Time) string {
 	}
 	w.checkLedger()
 
-	// Each node can lose its requests in flight, the failures that open its breaker, and one probe per
-	// interval plus one at each end.
+	// On each node, these attempts can end as unknown: the requests in flight, the failures that open the circuit
+	// breaker, and one probe per interval plus one at each end of the outage.
 	bound := outageNodes * (w.inFlight + outageAfter + int(ended.Sub(began)/w.probe) + 2)
 	unknown := states["claim"][notifier.StateUnknown]
 	if unknown > bound {
@@ -155,8 +155,8 @@ func (w *outageWorld) checkRecovery(entries []simulate.Entry, from time.Time, ty
 	slices.Sort(normal)
 	highs, normals, bulks := high[len(high)/2], normal[len(normal)/2], bulk[len(bulk)/2]
 	w.t.Logf("half of high after %d calls, of normal after %d, of bulk after %d", highs, normals, bulks)
-	// High priority goes first, except for deliveries that are backing off after a probe. Bulk runs beside
-	// normal, with an eighth of the turns or one slot.
+	// High priority goes first, except for deliveries that are backing off after a circuit breaker's probe. Bulk
+	// priority is sent alongside normal, but gets only an eighth of the turns or one concurrent request.
 	if highs > normals {
 		w.t.Error("half of normal was sent before half of high")
 	}

@@ -19,9 +19,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// outageSize holds the parameters of an outage test.
 type outageSize struct {
-	orders  int // deliveries of each order
+	orders  int // deliveries of each of claim_first and send_first
 	few     int // deliveries of each of the types high, bulk and soon
 	callers int // concurrent API requests
 	lasts   time.Duration
@@ -33,7 +32,7 @@ type outageSize struct {
 	perSecond    int
 	// sendTimeout applies to the failing provider. Both durations are ample for a busy machine.
 	sendTimeout, lease time.Duration
-	// drainSlack is how much longer the backlog may take than at the full rate.
+	// drainSlack is the extra time allowed for sending the backlog, beyond what the rate limit requires.
 	drainSlack time.Duration
 	// expires is the lifetime of the type "soon".
 	expires time.Duration
@@ -45,8 +44,8 @@ var outageNodes = byScale(2, 3)
 
 const outageAfter = 5
 
-// sizeOfOutage returns the test's parameters. Normally an outage lasts until every breaker is open. "make
-// outages" simulates ten minutes in one, with probes ten times as frequent as by default.
+// sizeOfOutage returns the test's parameters. By default, an outage lasts until every circuit breaker is open. "make
+// outages" compresses a ten-minute outage into one minute by probing ten times as often.
 func sizeOfOutage() outageSize {
 	if measured {
 		orders := 50_000
@@ -63,7 +62,7 @@ func sizeOfOutage() outageSize {
 // outages lists the ways in which the provider fails.
 var outages = [...]struct {
 	name string
-	// An outage is either a simulator fault, or a network failure between begin and end.
+	// An outage is either a simulator fault, or a network failure that the functions begin and end start and stop.
 	fault      *simulate.Fault
 	begin, end func(*servertest.Proxy) error
 	why        notifier.Reason
@@ -212,7 +211,7 @@ func (w *outageWorld) must(do func() error) {
 	}
 }
 
-// sendMany submits n messages of a type concurrently, numbering their recipients from at.
+// sendMany submits n messages of a type concurrently. at is the number of the first recipient.
 func (w *outageWorld) sendMany(typ string, n, at int) (ids []string) {
 	ids = make([]string, n)
 	work := make(chan int)

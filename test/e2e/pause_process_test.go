@@ -62,7 +62,7 @@ func (l *pauseLoad) count(typ string) int {
 	return len(l.ids[typ])
 }
 
-// awaitAccepted waits until more additional messages of each type have been accepted.
+// awaitAccepted waits until the accepted count of each type has grown by more.
 func (l *pauseLoad) awaitAccepted(t *testing.T, more int, types ...string) {
 	t.Helper()
 	want := map[string]int{}
@@ -74,7 +74,7 @@ func (l *pauseLoad) awaitAccepted(t *testing.T, more int, types ...string) {
 	}
 }
 
-// Pauses of types with both orders hold under load and across a kill, until they are resumed.
+// Paused claim_first and send_first types send nothing until they are resumed, even under load and after a kill.
 func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	t.Parallel()
 	sim := startProviders(t)
@@ -85,7 +85,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 		"brief": strings.Replace(quickPolicy(notifier.OrderClaimFirst, 0), "expires_after: 1h", "expires_after: 2s", 1),
 		"open":  quickPolicy(notifier.OrderSendFirst, 0),
 	})
-	testkit.Binary(t) // for cliFor, so that the load does not run during the build
+	testkit.Binary(t) // build the binary now, so that the load does not run during the build
 	s := newServer(t, testkit.Binary(t, "faultpoint"), dir)
 	s.start()
 	held := []string{"claim", "send", "brief"}

@@ -59,17 +59,16 @@ func checkLog(entries []simulate.Entry, notifications []notifier.Notification) [
 	return c.found
 }
 
-// loggedDelivery is a delivery together with its provider requests.
 type loggedDelivery struct {
 	order notifier.Order
 	*notifier.DeliveryState
-	// lines holds the requests that may have taken effect.
+	// lines holds the provider's log entries for requests that may have taken effect.
 	lines []*simulate.Entry
 	// refused holds the requests that the provider did not process, such as throttled ones.
 	refused []*simulate.Entry
 }
 
-// findAttempt returns the ledger's record of a fence, ignoring late evidence.
+// findAttempt returns the attempt with the given fence, ignoring responses that were recorded late.
 func (d *loggedDelivery) findAttempt(fence int64) *notifier.AttemptView {
 	for i := range d.Attempts {
 		if a := &d.Attempts[i]; a.Fence == fence && !a.Late {
@@ -79,7 +78,6 @@ func (d *loggedDelivery) findAttempt(fence int64) *notifier.AttemptView {
 	return nil
 }
 
-// lastFence returns the fence of the delivery's last attempt.
 func (d *loggedDelivery) lastFence() (fence int64) {
 	for i := range d.Attempts {
 		fence = max(fence, d.Attempts[i].Fence)
@@ -87,8 +85,8 @@ func (d *loggedDelivery) lastFence() (fence int64) {
 	return fence
 }
 
-// countPossibleArrivals returns the number of requests that may have arrived. A rejected request counts only
-// under claim_first, where a rejection proves nothing.
+// countPossibleArrivals returns the number of requests that may have arrived. Rejected requests are excluded only
+// under send_first.
 func (d *loggedDelivery) countPossibleArrivals() (n int) {
 	for _, e := range d.lines {
 		if a := d.findAttempt(e.Fence); d.order != notifier.OrderSendFirst || a == nil || !wasRefused(a) {
@@ -213,7 +211,7 @@ func (c *logCheck) checkTotals() {
 		switch {
 		case d.order == notifier.OrderSendFirst:
 			for i := range d.Attempts {
-				// A rejection that ended the delivery was not transient.
+				// A rejection of the last attempt ended the delivery, so it justifies no retry.
 				if a := &d.Attempts[i]; justifiesRetry(a) && !(wasRefused(a) && a.Fence == d.lastFence()) {
 					licensed++
 				}

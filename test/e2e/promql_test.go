@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// nameSet is a set of label or metric names.
 type nameSet map[string]bool
 
 func setOf(all ...string) nameSet {
@@ -26,7 +25,8 @@ func setOf(all ...string) nameSet {
 type expression struct {
 	// metrics maps every known metric to its labels.
 	metrics map[string]nameSet
-	// rated collects the metrics passed to rate or increase. They hide their first event unless they start at 0.
+	// rated collects the metrics passed to rate or increase. Those functions miss the first increment of a series
+	// that does not start at 0.
 	rated nameSet
 	// values collects the label matchers, as "label=value".
 	values nameSet

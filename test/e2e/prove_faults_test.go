@@ -47,7 +47,8 @@ func (p *proof) require(err error) {
 // rejectedToken is a device for which every push fails, so that its route falls back.
 var rejectedToken = strings.Repeat("e", 64)
 
-// providerBehavior delays responses so that faults interrupt requests in flight.
+// providerBehavior returns the simulator's permanent faults: it rejects rejectedToken, and delays other responses so
+// that injected faults interrupt requests in flight.
 func providerBehavior() []simulate.Fault {
 	return []simulate.Fault{
 		{Address: rejectedToken, Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge, Reason: "PayloadTooLarge"},
@@ -71,7 +72,7 @@ func (p *proof) loseLedgerResponse() {
 	p.armed[p.toLedger.DropReply(servertest.Contains(statement), 1)] = ledgerResponseLost
 }
 
-// discountUntriggered removes the faults that no request triggered from the counts.
+// discountUntriggered subtracts the faults that were armed but never triggered from p.faults.
 func (p *proof) discountUntriggered() {
 	for triggered, name := range p.armed {
 		select {
@@ -82,7 +83,7 @@ func (p *proof) discountUntriggered() {
 	}
 }
 
-// kill fails the test if the node has already exited, as it does when an invariant is violated.
+// kill kills a node. It fails the test if the node had already exited, as it does when an invariant is violated.
 func (p *proof) kill(s *server) {
 	if s.kill(); s.cmd.ProcessState.Exited() {
 		p.t.Errorf("a node ended with %s:\n%s", s.cmd.ProcessState, s.logTail())
@@ -96,7 +97,8 @@ func (p *proof) killNode() {
 	p.available <- s
 }
 
-// killAllAndFlush leaves the ledger as the only record of the requests in flight.
+// killAllAndFlush kills every running node, flushes Redis and restarts the nodes. The ledger is then the only record
+// of the requests that were in flight.
 func (p *proof) killAllAndFlush() {
 	var victims cluster
 	for range max(1, len(p.available)) {
@@ -110,8 +112,8 @@ func (p *proof) killAllAndFlush() {
 	}
 }
 
-// suspendNode stops a node while later faults continue. In a full run, a quarter of the
-// suspensions also outlast the node's permits.
+// suspendNode suspends a node while later faults are injected. In a full run, a quarter of the suspensions outlast
+// the node's permits.
 func (p *proof) suspendNode() {
 	length := proveLease + time.Second
 	if measured && rand.N(4) == 0 {

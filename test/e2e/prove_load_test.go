@@ -35,7 +35,7 @@ func provePolicies() map[string]string {
 	return policies
 }
 
-// message returns notification number n. Each group of ten has the same order.
+// message returns notification number n. Each group of ten shares one order, claim_first or send_first.
 func (p *proof) message(n int) client.Message {
 	m := client.Message{Key: fmt.Sprint(n), Type: string(bothOrders[n/10%2]), Recipient: fmt.Sprint("u_", n), Data: map[string]any{"text": "hello"},
 		To: client.To{APNs: []client.Device{{Token: addressOf(p.sim, "apns", n)}}}}
@@ -120,7 +120,7 @@ func (p *proof) countOutbox() (pending int) {
 	return pending
 }
 
-// startOperator repeats the operator's actions until stop is called.
+// startOperator simulates an operator who cancels, redrives and pauses until stop is called.
 func (p *proof) startOperator() (stop func()) {
 	done := make(chan struct{})
 	var operator sync.WaitGroup
@@ -196,7 +196,7 @@ func (p *proof) search(api *client.Client, query string) (_ []notifier.Notificat
 	return page.Notifications, page.NextCursor
 }
 
-// act retries an action until it has a response, and returns the body if it succeeded.
+// act sends an operator's request with retries, and returns the response body, or nil if the request fails.
 func (p *proof) act(name, method, path string, body []byte) []byte {
 	ctx, cancel := p.withTimeout()
 	defer cancel()

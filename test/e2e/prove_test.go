@@ -57,11 +57,11 @@ func proveSetting(t *testing.T, name string, fallback int) int {
 const (
 	proveNodes = 3
 	proveLease = 4 * time.Second
-	// proveWindow is the number of rounds that may be waiting to be accepted.
+	// proveWindow is the maximum number of rounds whose notifications are being submitted at once.
 	proveWindow = 4
 )
 
-// A proof is one run of the load and the faults.
+// A proof is one run of TestProve: a cluster, its load and the injected faults.
 type proof struct {
 	*arena
 	bin   string
@@ -78,12 +78,12 @@ type proof struct {
 	background sync.WaitGroup
 
 	notifications int
-	// requests counts the provider's requests.
-	requests atomic.Int64
+	requests      atomic.Int64
 	// lostResponses is the number of API responses that the balancer has yet to discard.
 	lostResponses   atomic.Int64
 	faults, actions map[string]int
-	// armed names the faults that wait for a matching request, which closes the channel.
+	// armed holds the names of faults that take effect at the next matching request. The key is closed when that
+	// happens.
 	armed map[<-chan struct{}]string
 }
 
@@ -154,7 +154,8 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 			defer func() { <-window }()
 			p.send(from, to)
 		})
-		// Aim for a moment with requests in flight. An earlier fault may still prevent them.
+		// Try to inject the fault while provider requests are in flight. An earlier fault may have stopped all
+		// sending.
 		target := before + 1 + rand.N(int64(to-from)/3+1)
 		testkit.Within(proveLease, func() bool { return p.requests.Load() >= target })
 		if round%len(kinds) == 0 {
@@ -179,8 +180,8 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	p.logProgress("verifying")
 }
 
-// awaitIdle waits for all deliveries to finish, for as long as the provider receives requests.
-// A restarted node has an empty retry budget, so it schedules its retries a second apart.
+// awaitIdle waits until the provider receives no more requests, and then until all deliveries have finished. A
+// restarted node has an empty retry budget, so it schedules its retries a second apart.
 func (p *proof) awaitIdle() {
 	for seen := int64(-1); seen != p.requests.Load(); {
 		seen = p.requests.Load()
@@ -193,7 +194,6 @@ func (p *proof) logProgress(stage string) {
 	p.t.Logf("%s: %s, %d provider requests, %d in the outbox", time.Since(p.began).Round(time.Second), stage, p.requests.Load(), p.countOutbox())
 }
 
-// withTimeout returns a context that limits a call's retries.
 func (p *proof) withTimeout() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(p.t.Context(), testkit.Timeout)
 }

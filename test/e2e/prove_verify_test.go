@@ -23,12 +23,12 @@ import (
 type verdict struct {
 	report   *reconcile.Report
 	exitCode int
-	// broken lists the harness's findings, and disagreements its differences from the report.
+	// broken lists the violations that the test found. disagreements lists where its totals differ from reconcile's.
 	broken, disagreements []string
 	totals                map[notifier.Order]*proveTotals
 }
 
-// sharedTotals are the figures that both checkers compute.
+// sharedTotals are the figures that both the test and "notifier reconcile" compute.
 type sharedTotals struct {
 	Notifications, Messages, Duplicates, Requested, Unknown, UnknownArrived, Unfinished int
 }
@@ -67,7 +67,7 @@ func (p *proof) verify() *verdict {
 	return v
 }
 
-// readAll returns the notifications by number, and requires exactly one for each key.
+// readAll returns the notifications, indexed by message number. It requires exactly one for each idempotency key.
 func (p *proof) readAll(url string) []notifier.Notification {
 	api, err := client.New(client.Config{URL: url})
 	p.require(err)

@@ -40,7 +40,6 @@ const textFaults = `[
  {"channel": "sms", "address": "` + deadNumber + `", "kind": "dead_token", "reason": "30005"}
 ]`
 
-// mailSecret signs email receipts.
 var mailSecret = "whsec_" + base64.StdEncoding.EncodeToString([]byte(strings.Repeat("s", 32)))
 
 const textPolicy = "channels: [{channel: sms, template: note, send_timeout: 20s}]\ndata: {text: {required: true}}\nlease: 2s\nexpires_after: 1h\n" +
@@ -89,7 +88,6 @@ func newReceiptEnv(t *testing.T) *receiptEnv {
 	return w
 }
 
-// sendSMS sends a message and returns its ID.
 func (w *receiptEnv) sendSMS(typ, number string) string {
 	w.t.Helper()
 	id, err := w.send(message{Key: typ + number, Type: typ, Recipient: "u" + number, Data: map[string]string{"text": "to " + number},

@@ -22,7 +22,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// Notification i has the difference i % plantPeriod. Even notifications are claim_first.
+// The discrepancies that the test plants between the ledger and the provider's log. Notification i has the one equal
+// to i % plantPeriod, if any. Even-numbered notifications are claim_first.
 const (
 	plantDuplicate = iota + 50
 	plantExcess
@@ -121,7 +122,7 @@ func (l *plantedLedger) writeExport(t *testing.T) string {
 	return f.Name()
 }
 
-// checkReport requires exactly the planted differences.
+// checkReport checks that the report contains exactly the planted discrepancies.
 func (l *plantedLedger) checkReport(t *testing.T, report *reconcile.Report, slack time.Duration) {
 	kinds := map[int]reconcile.Kind{plantDuplicate: reconcile.KindDuplicate, plantExcess: reconcile.KindExcess, plantMissing: reconcile.KindMissing, plantStuck: reconcile.KindStuck}
 	want, got, atEdge := map[string]reconcile.Kind{}, map[string]reconcile.Kind{}, 0

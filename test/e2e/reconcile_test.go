@@ -35,7 +35,6 @@ func runReconcile(t *testing.T, bin, url string, args ...string) (*reconcile.Rep
 	return &report, cmd.ProcessState
 }
 
-// providerLog returns the path of the simulator's log.
 func providerLog(sim *simulate.Server) string {
 	return filepath.Join(filepath.Dir(sim.CAFile()), simulate.LogName)
 }

@@ -30,7 +30,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// runningRelay is a "notifier relay" process.
 type runningRelay struct {
 	t   *testing.T
 	cmd *exec.Cmd
@@ -173,7 +172,7 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 		}
 		wantRelayed(t, s, sim, want)
 
-		// Records older than -max-age are still replays while the server has their keys.
+		// Records older than -max-age still count as replays while the server remembers their idempotency keys.
 		replay := launchRelay(t, source.Rewind(), s.url(), "-max-age", "1ms")
 		replay.awaitNoLag()
 		if replayed, accepted := replay.countResults("replayed"), replay.countResults("accepted"); replayed < len(want) || accepted > 0 {
@@ -186,7 +185,8 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 	})
 }
 
-// After the dedupe window, a replayed record is an old record with an unknown key.
+// After the dedupe window, the server has forgotten a record's idempotency key, so the relay must reject the record
+// by its age.
 func TestRelay_ReplayAfterWindowSendsNothing(t *testing.T) {
 	t.Parallel()
 	sim, source := startProviders(t), relaytest.NewPostgres(t)

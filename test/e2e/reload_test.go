@@ -48,7 +48,6 @@ func (s *server) reload(t *testing.T) string {
 	return s.readLog()[before:]
 }
 
-// replaceInFile replaces the first occurrence of old in one of the server's files.
 func (s *server) replaceInFile(t *testing.T, name, old, changed string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(s.dir, name))
@@ -114,7 +113,6 @@ func TestReload_UnderLoad(t *testing.T) {
 	awaitEffect(t, sim, m)
 }
 
-// awaitEffect waits until a message has reached its provider.
 func awaitEffect(t *testing.T, sim *simulate.Server, m message) {
 	t.Helper()
 	testkit.Eventually(t, m.Key+" arrives", func() bool {

@@ -171,7 +171,6 @@ func (s *server) url() string {
 	return s.base
 }
 
-// ledgerPath returns the path of the server's SQLite ledger.
 func (s *server) ledgerPath() string { return filepath.Join(s.dir, "notifier.db") }
 
 // readLog returns the server's log, including earlier starts.
@@ -197,7 +196,6 @@ func statusOf(addr string) int {
 	return res.StatusCode
 }
 
-// message is the request for one notification.
 type message struct {
 	Key       string                         `json:"-"`
 	Type      string                         `json:"type"`
@@ -223,7 +221,7 @@ func (m *message) address() string {
 // errNoResponse means that a request may or may not have been stored. Retry it with the same idempotency key.
 var errNoResponse = errors.New("no response")
 
-// post sends a message once. A transport error or a 5xx status is errNoResponse.
+// post sends a message once. It returns errNoResponse for a transport error or a 5xx status.
 func (s *server) post(m message) (id string, status int, err error) {
 	base := s.url()
 	if base == "" {

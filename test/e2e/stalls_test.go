@@ -16,9 +16,9 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// stalls is the number of times that a process is suspended beyond its lease. lateSends is the percentage of
-// those in which a send_first request may start after its lease, because the process stopped between the gate
-// and the write.
+// stalls is how many times the test suspends a node beyond its lease. lateSends is the tolerated percentage of stalls
+// in which a send_first request starts after its lease, because the node stopped between its last lease check and the
+// write.
 const (
 	stalls    = 200
 	lateSends = 2
@@ -111,8 +111,8 @@ func (a *arena) stallNode(n int) []string {
 			answered <- struct{}{}
 		})
 	}
-	// A delivery takes a few milliseconds. Every other suspension waits for the first acceptance, to hit the
-	// later steps.
+	// A delivery takes only a few milliseconds. To hit its later steps too, wait for the first acceptance before
+	// every second suspension.
 	if n%2 == 0 {
 		<-answered
 	}
@@ -128,7 +128,6 @@ func (a *arena) stallNode(n int) []string {
 	return ids
 }
 
-// findRequest returns the provider request of a delivery's attempt, or nil.
 func findRequest(entries []simulate.Entry, delivery string, fence int64) *simulate.Entry {
 	for i := range entries {
 		if e := &entries[i]; e.Delivery == delivery && e.Fence == fence && e.MayTakeEffect {

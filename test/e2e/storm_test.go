@@ -26,8 +26,8 @@ var (
 const (
 	// stormPerRound is the number of notifications of each order between two kills.
 	stormPerRound = 15
-	// stormCappedPerRound is the number of capped notifications of each order between two kills. Each of
-	// their recipients gets six in total, of which the cap allows three.
+	// stormCappedPerRound is the number of frequency-capped notifications of each order between two kills. Each
+	// capped recipient is sent six in total, of which the cap allows three.
 	stormCappedPerRound = 3
 	stormCap            = 3
 	// stormAnswerDelay is the provider's latency, which makes kills interrupt requests in flight.
@@ -38,7 +38,6 @@ const (
 	stormOnWire   = 3 * stormInFlight
 )
 
-// storm is one run of TestStorm.
 type storm struct {
 	t      *testing.T
 	sim    *simulate.Server
@@ -112,7 +111,6 @@ func (s *storm) sendAndKill() {
 	}
 }
 
-// sendRound submits one round's messages at random times.
 func (s *storm) sendRound(round int) {
 	channels := [...]string{"apns", "email", "webhook"}
 	for _, typ := range []string{"claim", "send"} {
@@ -285,7 +283,6 @@ func (s *storm) checkCaps(entries []simulate.Entry, notes []notifier.Notificatio
 	s.t.Logf("caps: %d notifications to %d people, %d suppressed", capped, len(reached), suppressed)
 }
 
-// deliveriesOf returns the deliveries of the given types.
 func deliveriesOf(notes []notifier.Notification, types ...string) []notifier.DeliveryState {
 	var of []notifier.DeliveryState
 	for i := range notes {

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// When nearly all tokens are reported invalid at once, the cause is the provider or the
-// configuration. The server stops suppressing them and reports the account as degraded.
+// When a provider reports nearly all device tokens as invalid at once, the fault lies with the provider or the
+// configuration. The server stops suppressing tokens and reports the account as degraded.
 func TestServe_MassInvalidation(t *testing.T) {
 	t.Parallel()
 	const all = 120

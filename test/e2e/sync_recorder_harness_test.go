@@ -21,14 +21,15 @@ type syncRecorder struct {
 	// skipSyncs makes syncs succeed without reaching the disk.
 	skipSyncs bool
 
-	// SQLite keeps the VFS outside Go's heap, so functions keeps its callbacks alive.
+	// SQLite stores the VFS outside Go's heap, so the functions field keeps the callbacks from being garbage
+	// collected.
 	tls       *libc.TLS
 	base      uintptr // the default VFS
 	functions [3]any
 	logs      sync.Map // the default VFS's methods, by the address of each open WAL file
 
 	mu     sync.Mutex
-	writes int // the number of writes
+	writes int
 	synced int // how many of the writes are synced
 	header []byte
 	open   logCommit
@@ -64,7 +65,7 @@ func fromC[F any](f uintptr) F { return *(*F)(unsafe.Pointer(&struct{ uintptr }{
 
 var recorders atomic.Int64
 
-// recordSyncs registers a recorder. Open a ledger with its name as the VFS.
+// recordSyncs registers a syncRecorder with SQLite. To use it, open a ledger with the recorder's name as the VFS.
 func recordSyncs(t *testing.T) *syncRecorder {
 	t.Helper()
 	r := &syncRecorder{tls: libc.NewTLS(), name: fmt.Sprintf("recorded-%d", recorders.Add(1))}
@@ -172,7 +173,6 @@ func (r *syncRecorder) checkDurable(key string) (why string) {
 	return ""
 }
 
-// counts returns the number of commits, writes and synced writes.
 func (r *syncRecorder) counts() (commits, writes, synced int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// terminal runs the manual's commands in an empty directory, with the binary on the PATH. The ports
-// in the commands need not be free: they run in a network namespace, or with other ports.
+// terminal runs the manual's commands in an empty directory, with the binary on the PATH. The ports in the commands
+// need not be free, because terminal either uses a network namespace or substitutes other ports.
 type terminal struct {
 	t     *testing.T
 	dir   string
@@ -75,7 +75,7 @@ func makeTerminal(t *testing.T, start func(*exec.Cmd) error) *terminal {
 		"PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))}
 }
 
-// runCommands runs commands that must succeed, and returns their output keyed by their second word.
+// runCommands runs commands that must succeed. It returns their output by subcommand, the second word of each line.
 func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string]string) {
 	t.Helper()
 	seen = map[string]string{}
@@ -97,7 +97,7 @@ func (term *terminal) runCommands(t *testing.T, lines []string) (seen map[string
 		var stdout, stderr bytes.Buffer
 		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = term.dir, term.env, &stdout, &stderr
 		if background {
-			// A reader would wait for the command to start before typing the next one.
+			// A person following the manual would wait for the command to start before typing the next one.
 			log := startAndCapture(term.t, cmd, term.start)
 			up := "listening on "
 			if strings.Contains(line, "notifier simulate") {

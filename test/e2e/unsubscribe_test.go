@@ -47,7 +47,6 @@ func startSimulatorProcess(t *testing.T, bin, dir string, args ...string) map[st
 	return at
 }
 
-// readEmailLog returns the entries of the simulator's log.
 func readEmailLog(t *testing.T, log string) (mails []simulate.Entry) {
 	t.Helper()
 	text, err := os.ReadFile(log)

@@ -20,7 +20,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// oldRelease is a release to upgrade from.
 type oldRelease struct {
 	variable    string // the environment variable that names its binary
 	lacksRoutes bool   // routes and versions are refused until "migrate -finish"
@@ -108,7 +107,7 @@ func (u *upgrade) replace(s *server) {
 	s.start()
 }
 
-// message returns a notification to recipient n, for a version of an entity if version > 0.
+// message returns a request for recipient n. If version is positive, it is that version of an entity.
 func (u *upgrade) message(typ string, n, version int) message {
 	m := message{Key: fmt.Sprint(typ, n, "v", version), Type: typ, Recipient: fmt.Sprint("u", n), To: addressesFor(u.sim, "apns", n),
 		Data: map[string]string{"text": "x"}}
@@ -138,7 +137,7 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 	}
 	traffic()
 	u.migrate()
-	if from == previousRelease { // only it can start on the new schema
+	if from == previousRelease { // older releases cannot start on the new schema
 		u.nodes[2].stop()
 		u.nodes[2].start()
 	}
@@ -147,7 +146,7 @@ func testRollingUpgrade(t *testing.T, from oldRelease) {
 		traffic()
 		u.run(u.current, 1, "still connected", "migrate", "-finish")
 		u.replace(s)
-		if !u.lacksRoutes { // routes and versions keep working beside old nodes
+		if !u.lacksRoutes { // routes and entity versions keep working while old nodes run
 			ids = append(ids, s.mustSend(u.message("routed", 10+i, 0), false), s.mustSend(u.message("send_first", 20+i, 1), false))
 		}
 	}
@@ -212,7 +211,7 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 		ids = append(ids, current.mustSend(m, false))
 	}
 
-	// Leave the old node alone with deliveries that are due.
+	// Stop the new node and make the deliveries due, so that only the old node could send them.
 	current.stop()
 	before := len(u.sim.Effects())
 	u.psql("-c", "UPDATE later SET due = now() WHERE reason <> 'next_channel'")

@@ -27,9 +27,9 @@ func NotifyContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, syscall.SIGHUP)
 }
 
-// Watch returns a context that SIGHUP cancels if the process has lost its terminal. Any other
-// SIGHUP is sent on reloads, which buffers one. Under nohup, or without a terminal as under
-// systemd, every SIGHUP is a reload.
+// Watch returns a context that SIGHUP cancels if the process has lost its terminal. Any other SIGHUP is sent on the
+// reloads channel, which buffers one signal. Under nohup, or without a terminal as under systemd, every SIGHUP is a
+// reload.
 func Watch(ctx context.Context) (_ context.Context, reloads <-chan struct{}, stop func()) {
 	hadTerminal := !signal.Ignored(syscall.SIGHUP) && probeTerminal() == nil
 	ctx, cancel := context.WithCancelCause(ctx)

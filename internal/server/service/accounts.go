@@ -21,7 +21,8 @@ type openAccount struct {
 
 func fullName(ch config.Channel, name string) string { return string(ch.Kind.Channel()) + "." + name }
 
-// openAll adds every configured account, and returns them with their limits for the engine.
+// openAll opens every configured account and adds it to all. It returns the accounts with their limits, for the
+// engine.
 func (all accounts) openAll(c *config.Settings) (map[notifier.Channel]map[string]delivery.Account, error) {
 	byChannel := map[notifier.Channel]map[string]delivery.Account{}
 	for _, of := range c.Channels.All() {

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// checkAllowlist returns an error if the ledger may have nodes that would ignore the list.
+// checkAllowlist returns an error if list is not empty and nodes of older releases, which ignore it, may still run.
 func (s *Service) checkAllowlist(ctx context.Context, list allowlist.List) error {
 	if len(list) == 0 {
 		return nil

@@ -26,7 +26,7 @@ func TestAllowlist(t *testing.T) {
 		n.expect(`"counts":{"sent":2,"suppressed":4}`, postNotification, message(typ, typ, to))
 	}
 
-	// A backlog is checked against the list that is active when it is sent.
+	// Queued deliveries are checked against the allowlist that is active when they are sent.
 	var pause struct{ ID string }
 	noError(t, json.Unmarshal([]byte(n.expect(`"id"`, "POST /v1/pauses", `{"type": "send_first"}`)), &pause))
 	backlog := message("send_first", "backlog", `"email": [{"address": "ann@example.com"}]`)

@@ -35,9 +35,9 @@ type backend struct {
 	log    *slog.Logger
 }
 
-// newHandlers returns the HTTP handlers. If listen.admin is set, admin serves the dashboard and
-// metrics. Otherwise all serves them, and admin is nil. Keep the settings in sync with
-// newCallHandler.
+// newHandlers returns the handlers of the main port (all) and the admin port. The dashboard and metrics are on the
+// admin port if listen.admin is set. Otherwise they are on the main port, and admin is nil. Keep the settings in sync
+// with newCallHandler.
 func (b *backend) newHandlers(c *config.Settings, ring *calls.Keyring, draining <-chan struct{}) (all, admin http.Handler) {
 	served := api.Config{
 		Fanouts:    b.fanouts,

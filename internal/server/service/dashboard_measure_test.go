@@ -34,7 +34,7 @@ import (
 const (
 	// fewRows is the size of the baseline ledger.
 	fewRows = 1000
-	// acceptEvery is the interval at which both services accept notifications meanwhile.
+	// acceptEvery is the interval between the notifications that each service accepts during the measurement.
 	acceptEvery = 20 * time.Millisecond
 	// Each page is loaded rounds times, at the interval of the automatic refresh.
 	rounds    = 15
@@ -154,7 +154,6 @@ type measured struct {
 	end      func()
 }
 
-// measuredProject returns a project that sends webhooks and uses the given stores.
 func measuredProject(t *testing.T, stores string) *config.Project {
 	t.Helper()
 	dir := t.TempDir()
@@ -221,8 +220,8 @@ func measuredService(t *testing.T, p *config.Project, rows int) *measured {
 	return m
 }
 
-// addFanoutAndSuppressions adds the same data to each ledger. Counting a fan-out takes time in
-// proportion to its own size.
+// addFanoutAndSuppressions adds a fan-out and suppressions of the same size to either ledger, because the time to
+// count a fan-out depends on its size.
 func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Service) {
 	const size = 100
 	who, err := desk.Ring.Authenticate(nil, "localhost")
@@ -243,7 +242,6 @@ func (m *measured) addFanoutAndSuppressions(t *testing.T, desk *calls.Service) {
 	}
 }
 
-// acceptUntil submits notifications until stop is closed.
 func (m *measured) acceptUntil(t *testing.T, stop <-chan struct{}) {
 	tick := time.NewTicker(acceptEvery)
 	defer tick.Stop()

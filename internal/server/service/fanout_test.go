@@ -56,7 +56,8 @@ func TestFanout_RequiresFinishedUpgrade(t *testing.T) {
 	n.expect(`"status":202`, "POST /v1/batches", `{"notifications": [`+message("claim_first", "a", toAPNs)+`]}`)
 }
 
-// A forgotten member still counts, and a rerun neither notifies it nor stores its data again.
+// A recipient who was erased still counts in the fan-out's totals. Uploading the fan-out again neither notifies that
+// recipient nor stores their data.
 func TestFanout_ForgottenMember(t *testing.T) {
 	t.Parallel()
 	_, shared := migratedStores(t)

@@ -28,7 +28,7 @@ type filler struct {
 	now   time.Time
 	exec  func(text string) error
 	texts []string
-	// blob is the format of the database's hexadecimal literals.
+	// blob is the fmt format for a binary literal in this database's SQL.
 	blob string
 }
 
@@ -94,8 +94,8 @@ var insertTallies = `INSERT INTO tally (tenant, span, minute, type, channel, sta
 			CROSS JOIN (SELECT 'notifications' AS kind, '' AS bucket UNION ALL SELECT 'time_to_send', '10ms') k GROUP BY 2, 3, 4, 5) s
 	CROSS JOIN (SELECT 1 AS span UNION ALL SELECT 15) l GROUP BY 1, 2, 3, 4, 6, 7`
 
-// fillSQLite replaces a SQLite ledger's notifications. It reuses the lane and terms of the first
-// one.
+// fillSQLite replaces the notifications in a SQLite ledger with rows generated ones, which copy the lane and policy
+// terms of the first.
 func fillSQLite(t *testing.T, path string, rows int) {
 	t.Helper()
 	db, err := sql.Open("sqlite", path)

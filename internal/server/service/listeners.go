@@ -142,7 +142,6 @@ func (l *listeners) serve() error {
 	return nil
 }
 
-// httpServers returns the HTTP servers with their listeners.
 func (l *listeners) httpServers() map[*http.Server]net.Listener {
 	all := map[*http.Server]net.Listener{l.http: l.onHTTP}
 	if l.admin != nil {

@@ -17,8 +17,8 @@ import (
 // retentionInterval is how often a retention job that has caught up looks for more work.
 const retentionInterval = time.Minute
 
-// enforceRetention calls expire until ctx ends, unless keep is zero. While there is a backlog,
-// it rests as long as each call took, which leaves the ledger time for sending.
+// enforceRetention calls expire repeatedly to remove data older than keep, until ctx ends. It does nothing if keep is
+// zero. While there is a backlog, it sleeps as long as each call took, which leaves the ledger time for sending.
 func enforceRetention(ctx context.Context, expire func(context.Context, time.Duration) (more bool, err error), keep time.Duration, log *slog.Logger) {
 	for keep > 0 {
 		began, rest := time.Now(), retentionInterval
@@ -62,8 +62,8 @@ func maintainPostgres(ctx context.Context, l *postgres.Ledger, c *config.Setting
 	}
 }
 
-// auditPostgres returns a function that lists the Postgres settings that weaken the delivery
-// guarantees, except the accepted ones.
+// auditPostgres returns a function that lists the Postgres settings that weaken the delivery guarantees. It skips the
+// settings named in accepted.
 func auditPostgres(l *postgres.Ledger, accepted []string) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) (faults []string, err error) {
 		weak, err := l.Audit(ctx)
@@ -80,7 +80,6 @@ func auditPostgres(l *postgres.Ledger, accepted []string) func(context.Context) 
 	}
 }
 
-// dropExpiredRecords drops the records that are older than keep.
 func dropExpiredRecords(ctx context.Context, l *postgres.Ledger, keep time.Duration, log *slog.Logger) {
 	dropped, err := l.Drop(ctx, keep)
 	if err != nil && ctx.Err() == nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Every metric that the service itself registers changes with its event. Package delivery tests
-// the metrics of the engine and the APIs.
+// Every metric that this package registers changes when its event occurs. Package delivery tests the metrics of the
+// engine and the APIs.
 func TestMetrics_EachMoves(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -42,7 +42,7 @@ func TestMetrics_EachMoves(t *testing.T) {
 	if began["notifier_ready"] != 1 {
 		t.Errorf("notifier_ready is %v, want 1", began["notifier_ready"])
 	}
-	delete(began, "notifier_ready")                         // TestNodes_ReadinessFollowsTheLedger in e2e sees it fall with /readyz
+	delete(began, "notifier_ready")                         // covered by TestNodes_ReadinessFollowsTheLedger in test/e2e
 	delete(began, "notifier_config_last_reload_successful") // see TestReload_FailureIsReported in e2e
 	rows := []string{"notifier_ledger_commits_total", "notifier_rate_limited_total"}
 	for _, name := range rows {

@@ -8,8 +8,8 @@ import (
 
 const homeElsewhere = "region: us\nregions: {eu: {url: 'https://eu.invalid'}, us: {url: 'https://us.invalid'}}\ntenants: {default: {home: eu}}\n"
 
-// A former home replays the items of a batch or fan-out that it holds, and returns 421 for the
-// others. The explicit home stands in for the time before the move.
+// A region that is no longer the home still replays the batch and fan-out items that it has stored, and returns 421
+// for the others. The test stores items by setting "home" explicitly, as if the home had not moved yet.
 func TestRegions_FormerHomeReplays(t *testing.T) {
 	t.Parallel()
 	_, postgres := migratedStores(t)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier/internal/server/config"
 )
 
-// commits activates prepared changes. None of them can fail.
+// commits holds the functions that activate a prepared reload. None of them can fail.
 type commits []func()
 
 func (c commits) apply() {

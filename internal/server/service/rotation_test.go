@@ -68,7 +68,7 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-// reload applies new settings. needRestart names the changes that must not take effect.
+// reload applies new settings. needRestart lists the changed settings that are expected to require a restart.
 func (n *node) reload(settings string, needRestart ...string) {
 	n.t.Helper()
 	noError(n.t, os.WriteFile(n.active.Source, []byte(anyPorts+settings), 0o600))
@@ -140,7 +140,7 @@ var (
 		"sms": [{"number": "+15555550123"}], "webhook": [{"url": "https://hooks.invalid/a"}]`
 )
 
-// sixAddresses adds a Web Push subscription, which works only with sim's VAPID key.
+// sixAddresses returns fiveAddresses plus a Web Push subscription, which works only with sim's VAPID key.
 func sixAddresses(sim *simulate.Server) string {
 	s := sim.Subscription("ann")
 	return fiveAddresses + fmt.Sprintf(`, "webpush": [{"endpoint": %q, "keys": {"p256dh": %q, "auth": %q}}]`, s.Endpoint, s.Keys.P256dh, s.Keys.Auth)

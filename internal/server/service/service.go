@@ -215,7 +215,7 @@ func (s *Service) Run(ctx context.Context, ready func()) error {
 	// While attempts finish, /readyz reports draining and sends get a retryable error.
 	s.listeners.drain()
 	stopEngine()
-	// An engine that was still starting returns context.Canceled, which is not a failure.
+	// An engine that is stopped during its startup returns context.Canceled, which is not a failure.
 	if err := <-engineEnd; err != nil && !errors.Is(err, context.Canceled) {
 		failed = errors.Join(failed, fmt.Errorf("stop delivery engine: %w", err))
 	}

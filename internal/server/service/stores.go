@@ -82,8 +82,8 @@ func openStores(ctx context.Context, c *config.Settings) (*stores, error) {
 	return s, nil
 }
 
-// useRedis keeps claims, caps and rate limits in Redis. Keys include the ledger's ID, so that a
-// new ledger never sees an old one's data. accepted names the settings not to warn about.
+// useRedis stores claims, caps and rate limits in Redis. Keys include the ledger's ID, so that a new ledger never
+// sees an old one's data. accepted lists the unsafe Redis settings that should not cause a warning.
 func (s *stores) useRedis(client redis.UniversalClient, ledgerID string, accepted ...string) {
 	runner := redisscript.NewRunner(client)
 	s.claims, s.caps = claims.NewRedis(runner, ledgerID), caps.NewRedis(runner, ledgerID)
@@ -111,9 +111,8 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
 }
 
-// pauseRestored pauses claim_first, because a restored ledger may lack deliveries that were
-// already sent. The pause applies on every node before the first lease, until an operator resumes
-// it. It is idempotent.
+// pauseRestored pauses claim_first deliveries, because a restored ledger may have no record that some were already
+// sent. The pause applies on every node before the first lease, until an operator ends it. It is idempotent.
 func (s *stores) pauseRestored(ctx context.Context, log *slog.Logger) error {
 	p, err := s.ledger.Pause(ctx, notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound,
 		Why: "started with -restored: the ledger may be missing deliveries sent after the backup", By: "serve -restored"})

@@ -20,7 +20,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// logBuffer is a buffer that is safe for concurrent use.
 type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer

@@ -34,7 +34,6 @@ func TestLimitTenants(t *testing.T) {
 
 var errReachedEngine = errors.New("taken")
 
-// stubAccepter returns errReachedEngine for every request.
 type stubAccepter struct{}
 
 func (stubAccepter) Accept(_ context.Context, _ notifier.Request) (notifier.Accepted, error) {

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Called traces an attempt that called the provider, starting at its lease. A first attempt is a
-// child of the notification's accept span. A retry starts a new trace.
+// Called records a span, from lease to outcome, for an attempt that called the provider. A first attempt is a child
+// of the notification's accept span. A retry starts a new trace.
 func (t *Tracer) Called(l *notifier.Leased, a notifier.Attempt, leased, ended time.Time) {
 	accepted := acceptSpan(l.ID.Notification)
 	options := []trace.SpanStartOption{trace.WithTimestamp(leased), trace.WithAttributes(

@@ -11,7 +11,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// spanRef holds derived IDs, by which any node can refer to a span that it did not create.
+// spanRef holds a trace ID and span ID that are derived from a notification's ID, so that any node can refer to a
+// span that it did not create.
 type spanRef struct {
 	trace trace.TraceID
 	span  trace.SpanID
@@ -21,7 +22,6 @@ type spanRef struct {
 // the last bytes of a trace ID, and notification IDs are not random enough.
 func acceptSpan(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
 
-// attemptSpan returns the IDs of an attempt's span.
 func attemptSpan(h notifier.Hold) spanRef {
 	b := binary.BigEndian.AppendUint16(h.ID.Notification[:], h.ID.Ordinal)
 	return deriveSpanRef(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))

@@ -19,7 +19,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// newMemoryTracer returns a tracer that keeps its spans in memory.
 func newMemoryTracer() (*Tracer, *tracetest.InMemoryExporter) {
 	kept := tracetest.NewInMemoryExporter()
 	return newTracer(sdktrace.AlwaysSample(), sdktrace.WithSyncer(kept)), kept

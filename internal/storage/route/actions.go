@@ -14,8 +14,8 @@ import (
 // Action plans an operator's action on one delivery of a notification.
 type Action func(n *Notification, d *Delivery, now time.Time) action.Result
 
-// Apply plans an action on a tenant's delivery. n may be nil if the notification does not
-// exist. An action sees the effects of those planned before it.
+// Apply plans the action on the delivery of n with the given ordinal, which must belong to tenant. n may be nil if
+// the notification does not exist. An action sees the effects of those planned before it.
 func (a Action) Apply(n *Notification, tenant string, ordinal uint16, now time.Time) action.Result {
 	if n == nil || int(ordinal) >= len(n.Deliveries) || n.Deliveries[ordinal].Tenant != tenant {
 		return action.Result{Err: ledger.NoSuch("delivery")}
@@ -78,7 +78,8 @@ func (n *Notification) restartsAt(d *Delivery) bool {
 	})
 }
 
-// hasFreeOrdinals reports whether every delivery could be redriven once more.
+// hasFreeOrdinals reports whether there are enough unused 16-bit delivery ordinals to redrive every delivery once
+// more.
 func (n *Notification) hasFreeOrdinals() bool { return 2*len(n.Deliveries) <= math.MaxUint16 }
 
 // createRedrive plans a redrive of original that is due at once.

@@ -40,7 +40,7 @@ type Delivery struct {
 	View notifier.DeliveryState
 	// NoContent is true if retention or erasure has removed the content.
 	NoContent bool
-	// By is the author of a delivery in Plan.Create.
+	// By identifies who requested a redrive in Plan.Create.
 	By       string
 	standing ledger.Standing
 	// redriveExpiry is the expiry of this delivery's redrive, if it is recorded.
@@ -66,15 +66,15 @@ func (d *Delivery) SetQueued(c *ledger.Course, fence int64, leased, permitted bo
 	d.Fence, d.Fails, d.Cancel, d.InFlight = fence, c.Fails, c.Cancel, leased && ledger.MayBeArriving(c.Order, permitted)
 }
 
-// RedriveNote returns the text to store as the provider ID of the evidence for redrive d. It
-// preserves the expiry, which the ledgers drop when a delivery finishes.
+// RedriveNote encodes the expiry of d, a delivery created by a redrive. The ledgers store it in the provider ID field
+// of the redrive's evidence, because they drop a delivery's own expiry when it finishes.
 func (d *Delivery) RedriveNote() string { return d.ExpiresAt.UTC().Format(time.RFC3339Nano) }
 
 // Plan lists the writes that a notification needs.
 type Plan struct {
 	// End lists the deliveries that end without a provider call.
 	End []Ending
-	// Flag lists the deliveries in flight that get gave_up as their cancel reason.
+	// Flag lists the deliveries in flight that must not be retried. Their cancel reason becomes gave_up.
 	Flag []*Delivery
 	// Start lists the stored deliveries that get a new View.Reason and Due.
 	Start []*Delivery
@@ -115,8 +115,9 @@ func (n *Notification) Add(d *Delivery, providerID string, evidence []ledger.Wor
 	n.Deliveries = append(n.Deliveries, d)
 }
 
-// ApplyEvidence turns the stored state of a delivery into an input for notifier.Classify,
-// without the cost of a full timeline. v.Cause may hold the stored reason of any attempt.
+// ApplyEvidence updates v, the stored state of a delivery, with its later evidence, such as receipts. The result is
+// an input for notifier.Classify that costs less than a full timeline. On entry, v.Cause may hold the stored reason
+// of any attempt.
 func ApplyEvidence(v *notifier.DeliveryState, providerID string, evidence []ledger.Word) {
 	if v.Reason != notifier.ReasonSuppression {
 		v.Cause = ""

@@ -19,8 +19,8 @@ const (
 // Paused reports whether a pause applies to a delivery.
 type Paused func(*notifier.Delivery) bool
 
-// Options describes what the ledger does not store. The functions may be nil. They run inside
-// a transaction and must not block.
+// Options holds the inputs of Advance that the ledger does not store. The functions may be nil. They run inside a
+// transaction and must not block.
 type Options struct {
 	Paused Paused
 	// Failing reports whether a lane's account is throttled or has an open circuit breaker.
@@ -102,8 +102,8 @@ func (n *Notification) Advance(now time.Time, o Options, find FindSuppression) e
 	return err
 }
 
-// startNextHop starts the first parked hop if the active one has failed or reached its
-// deadline. It returns the route's new position.
+// startNextHop starts the first waiting hop if the active hop has failed or reached its deadline. It returns the
+// route's new position.
 func (n *Notification) startNextHop(at Position, now time.Time, o Options, find FindSuppression) (Position, error) {
 	open, parked := n.filterDeliveries((*Delivery).isOpen), n.filterDeliveries((*Delivery).isParked)
 	poll := Position{Hop: at.Hop, Deadline: at.Deadline, Due: now.Add(minPoll)}
@@ -113,7 +113,7 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options, find 
 	case len(parked) == 0 && now.Before(open[0].ExpiresAt):
 		return Position{Hop: at.Hop, Due: open[0].ExpiresAt}, nil
 	case len(parked) == 0 || !now.Before(parked[0].ExpiresAt):
-		return poll, nil // Expire ends the deliveries
+		return poll, nil // the ledger's Expire method will end the deliveries
 	}
 	active := n.filterDeliveries(func(d *Delivery) bool {
 		return d.isOpen() && !d.isParked() && (d.Terms.Hop == at.Hop || d.atMostOnce())
@@ -145,7 +145,7 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options, find 
 			continue
 		}
 		first := d.Delivery
-		first.Terms.Hop = 1 // the hop is now scheduled like a first one
+		first.Terms.Hop = 1 // makes FirstDue ignore the earlier hops
 		d.Due, d.View.Reason = first.FirstDue(now)
 		if !slices.Contains(n.Plan.Create, d) {
 			n.Plan.Start = append(n.Plan.Start, d)
@@ -154,8 +154,8 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options, find 
 	return Begin(&next.Delivery, next.Due), nil
 }
 
-// optedOut reports whether an unfinished hop will end with a suppression that stops the route.
-// Suppressions normally apply at the lease, which a backoff can delay past the hop's deadline.
+// optedOut reports whether the recipient has a suppression that will end an unfinished hop and stop the route.
+// Suppressions are normally checked when a delivery is leased, which a backoff can delay past the hop's deadline.
 func (n *Notification) optedOut(activeHop int, find FindSuppression) (bool, error) {
 	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.isOpen() && !d.isParked() && !slices.Contains(n.Plan.Create, d) }) {
 		cause, err := find(d)
@@ -205,7 +205,7 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.View.Reason == notifier.ReasonGaveUp && d.View.Redrivable(d.Order) }) {
 		switch {
 		case reach.IsRedrive(&d.View) && d.SendAt.After(bounced.View.EndedAt):
-			continue // this bounce has already resumed it
+			continue // the route was already resumed for this bounce
 		case d.Terms.Hop < bounced.Terms.Hop && !d.atMostOnce():
 			n.createRedrive(d, reach.ByRoute, expires, now)
 		case d.Terms.Hop > bounced.Terms.Hop && inTime && !bounced.atMostOnce():
@@ -245,8 +245,9 @@ func (d *Delivery) classify() notifier.Classification {
 	return notifier.Classify(notifier.OrderSendFirst, d.View)
 }
 
-// stopsRoute reports whether d keeps the parked hops from starting. A hop other than the
-// active one does so only by its effects, so cancelling a parked hop merely skips it.
+// stopsRoute reports whether d's result prevents the waiting hops from starting. Outside the active hop, only a
+// message that counts as arrived or an unsubscribe on an earlier hop does, so cancelling a waiting hop merely skips
+// it.
 func (d *Delivery) stopsRoute(activeHop int) bool {
 	c := d.classify()
 	hasEffect := c.Class == notifier.ClassReached || c.Class == notifier.ClassPossiblyReached && d.atMostOnce()
@@ -286,8 +287,8 @@ func scheduleNextCheck(at Position, active []*Delivery, now time.Time, o Options
 	return next
 }
 
-// isQueuedBulk reports whether d is a bulk delivery that waits only for this service, for example
-// behind a rate limit. That stops the hop's timer during the first half of its lifetime.
+// isQueuedBulk reports whether d is a bulk delivery in the first half of its lifetime that is delayed only by
+// queueing, such as for a rate limit, and not by a failing provider. The hop's timer is stopped while that is true.
 func (d *Delivery) isQueuedBulk(now time.Time, o Options) bool {
 	blocked := d.View.Reason == notifier.ReasonBreaker || d.View.Reason == notifier.ReasonThrottled || d.View.Reason == notifier.ReasonBadCredentials
 	failing := d.Fails > 0 || blocked && d.Due.After(now) || o.Failing != nil && o.Failing(d.Lane)

@@ -26,7 +26,8 @@ var (
 // do not, because they can be names.
 func IsNull(s string) bool { return slices.Contains(nullWords, s) }
 
-// Check returns an error if a spreadsheet has destroyed the value.
+// Check returns an error if s is a spreadsheet's formula error, or a long number that a spreadsheet has rounded to
+// scientific notation.
 func Check(s string) error {
 	switch {
 	case slices.Contains(errorWords, s):

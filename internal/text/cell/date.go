@@ -23,9 +23,8 @@ var (
 	monthNameLayouts = [...]string{"2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "Monday, January 2, 2006", "Monday, 2 January 2006"}
 )
 
-// Date converts a date such as 14.03.2026 to the form 2026-03-14, and keeps any time of day
-// after it. It returns other text unchanged. Dates such as 03/04/2026 are an error without
-// the locale of the table.
+// Date converts a date such as 14.03.2026 to the form 2026-03-14, and keeps any time of day after it. It returns
+// other text unchanged. An ambiguous date such as 03/04/2026 is an error unless locale determines the order.
 func Date(s, locale string) (string, error) {
 	if serialDate.MatchString(s) {
 		return "", errSerialDate

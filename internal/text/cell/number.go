@@ -25,8 +25,8 @@ var (
 	fromComma        = strings.NewReplacer("+", "", "_", "", ".", "", ",", ".")
 )
 
-// Number converts a number such as 1.234,50 to the form 1234.50. The locale of the table
-// matters only for numbers such as 2.500, which are an error without it.
+// Number converts a number such as 1.234,50 to the form 1234.50. locale matters only for an ambiguous number such as
+// 2.500, which is an error without it.
 func Number(s, locale string) (string, error) {
 	if rounded.MatchString(s) {
 		return "", errRounded

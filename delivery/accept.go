@@ -235,7 +235,7 @@ func (e *Engine) typeLabel(typ string) string {
 	return typ
 }
 
-// acceptBatcher returns the batcher that stores a notification.
+// acceptBatcher selects the batcher for a notification by its priority and attachment size.
 func (e *Engine) acceptBatcher(in *notifier.Intent) *batch.Batcher[notifier.Intent, notifier.Stored] {
 	switch {
 	case attachment.Size(in.Attachments) > maxSharedFiles:

@@ -19,14 +19,14 @@ const (
 	maxRenders = 8
 	// maxPendingBytes limits the rendered content that waits for a commit.
 	maxPendingBytes = 32 << 20
-	// Content up to smallContent is exempt from maxPendingBytes. The APIs limit the number of
-	// concurrent requests, which is sufficient at this size.
+	// Content of up to smallContent bytes is exempt from maxPendingBytes. The APIs' limit on concurrent requests is
+	// enough to limit the memory that it uses.
 	smallContent = 32 << 10
-	// maxBudgetWait leaves time to store the notification before the APIs' write timeout.
+	// maxBudgetWait limits a request's wait for memory, so that it can be stored before the APIs' write timeout.
 	maxBudgetWait = 5 * time.Second
 )
 
-// contentSize returns the size of the rendered content as stored: once per delivery.
+// contentSize returns the stored size of the rendered content. Each delivery stores its own copy.
 func contentSize(in *notifier.Intent) (size int) {
 	for i := range in.Deliveries {
 		size += len(in.Deliveries[i].Content)
@@ -47,11 +47,11 @@ func newRenderBudget() *renderBudget {
 	return &renderBudget{make(chan struct{}, maxRenders), semaphore.NewWeighted(maxPendingBytes)}
 }
 
-// renderAndReserve calls render, which fills in, and reserves room for the content. The caller
-// releases the reservation after the commit, even if there is an error.
+// renderAndReserve calls render, which writes the content to the intent, and reserves memory for that content. The
+// caller must release the reservation after the commit, even if there is an error.
 //
-// If the budget is full, the content is discarded and rendered again once there is room, so a
-// waiting request holds no content and does not delay small notifications.
+// If the budget is full, the content is discarded and rendered again once there is room, so a waiting request holds no
+// content and does not delay small notifications.
 func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent, render func() error) (reservation, error) {
 	if err := b.limitRenders(render); err != nil {
 		return reservation{}, err
@@ -69,7 +69,7 @@ func (b *renderBudget) renderAndReserve(ctx context.Context, in *notifier.Intent
 	if b.pending.Acquire(ctx, size) != nil {
 		return reservation{}, &notifier.Error{Code: notifier.CodeOverloaded, Message: "too many large notifications are waiting to be stored; retry with the same idempotency key"}
 	}
-	// This render skips the queue of limitRenders, because its size is already reserved.
+	// This render bypasses the limit on concurrent renders, because its memory is already reserved.
 	return reservation{b.pending, size}, render()
 }
 

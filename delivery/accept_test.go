@@ -171,8 +171,8 @@ func TestAccept_OneMailboxInTwoSpellings(t *testing.T) {
 	})
 }
 
-// Upper- and lowercase spellings of one device token produce one delivery. It uses the first
-// spelling and its IDs, and the latest registration time.
+// Upper- and lowercase spellings of one device token produce one delivery, which has the spelling and IDs of the first
+// address and the latest registration time.
 func TestAccept_OneTokenInTwoSpellings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Accounts are sorted by channel and name.
 func TestAccountViews(t *testing.T) {
 	t.Parallel()
 	set := loadPolicy(t, "note", "order: claim_first\nchannels: [{channel: email, account: main}]\n")

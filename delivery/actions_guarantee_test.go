@@ -183,8 +183,8 @@ func TestRedriveAll_SelectsRejectedOnlyByName(t *testing.T) {
 	})
 }
 
-// The receipt is for the first of three deliveries in a chain of redrives. The ledger is
-// unreadable when the last one is first leased.
+// A late receipt for the original delivery applies to the last of a chain of two redrives, even if the ledger is
+// unreadable when that redrive is first leased.
 func TestRedrive_LateReceiptForTheOriginal(t *testing.T) {
 	t.Parallel()
 	stopped := endSummary{notifier.StateSuppressed, notifier.ReasonGaveUp, 0, 2}

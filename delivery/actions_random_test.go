@@ -84,15 +84,15 @@ func (p *lossyProvider) snapshot() map[notifier.DeliveryID]int {
 	return maps.Clone(p.effects)
 }
 
-// randomOperator acts on the notifications of one recipient per round. Each step takes
-// one random number, whose bits choose its variant and its target.
+// randomOperator performs random operator actions, on one recipient's notifications per round. Each action takes a
+// random number, choice, whose bits select the action's variant and target.
 type randomOperator struct {
 	*world
 	log       *lossyProvider
 	rand      *rand.Rand
 	recipient string
 	ids       []notifier.ID
-	// frozen holds the highest number of effects allowed for each stopped delivery.
+	// frozen maps each stopped delivery to the most messages that the provider may receive for it.
 	frozen map[notifier.DeliveryID]int
 	seen   struct{ redriven, skipped, cancelled, tooLate, stoppedByReceipt int }
 }
@@ -151,7 +151,6 @@ func (o *randomOperator) pickDelivery(choice uint64) notifier.DeliveryID {
 	return all[choice>>8%uint64(len(all))].ID
 }
 
-// drain waits until all deliveries have finished.
 func (o *randomOperator) drain() {
 	for _, id := range o.ids {
 		o.waitDeliveries(id)
@@ -169,7 +168,7 @@ func (o *randomOperator) send() {
 	}
 }
 
-// actWhilePaused leaves redrives waiting behind a pause, and then posts receipts and may cancel.
+// actWhilePaused creates redrives during a pause. Before resuming, it posts receipts and sometimes cancels.
 func (o *randomOperator) actWhilePaused(choice uint64) {
 	o.send()
 	o.drain()
@@ -187,8 +186,8 @@ func (o *randomOperator) actWhilePaused(choice uint64) {
 	o.requireNoErrorButConflict(err)
 }
 
-// postRandomReceipts posts receipts for about half of the messages in the provider's log. A redrive
-// that is waiting after its original's receipt was acknowledged must never be sent.
+// postRandomReceipts posts receipts for about half of the messages in the provider's log. Once a receipt has been
+// acknowledged, a pending redrive of that message must never be sent.
 func (o *randomOperator) postRandomReceipts(choice uint64) {
 	effects := o.log.snapshot()
 	for i, original := range o.deliveries() {
@@ -216,7 +215,7 @@ func (o *randomOperator) markStopped(d *notifier.DeliveryState) {
 	}
 }
 
-// runBulkAction follows the cursor of an action by filter, and returns the totals.
+// runBulkAction repeats call with each returned cursor until the action is complete, and returns the totals.
 func (o *randomOperator) runBulkAction(s notifier.Selection, call func(notifier.Selection) (notifier.Acted, error)) (done, refused int) {
 	for more := true; more; more = s.Cursor != "" {
 		got, err := call(s)
@@ -300,8 +299,8 @@ func (o *randomOperator) redriveSome(choice uint64) {
 	})
 }
 
-// runAndRetry runs an action, lets its output finish, and runs it again. Neither run may
-// resolve or redrive a delivery that the action created.
+// runAndRetry runs an action, waits for all deliveries to finish, and runs the action again. Neither run may resolve or
+// redrive a delivery that the action itself created.
 func (o *randomOperator) runAndRetry(action func()) {
 	existed := map[notifier.DeliveryID]bool{}
 	for _, d := range o.deliveries() {

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// acceptUnknown accepts a claim-first delivery whose reply is lost.
+// acceptUnknown creates a claim_first delivery that ends as unknown because the provider's response is lost.
 func (w *world) acceptUnknown(key string) notifier.DeliveryID {
 	w.t.Helper()
 	d := w.waitEnded(w.accept(newRequest("nudge", key)).ID)

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// A delivery that waits for an earlier version is retried after busyStep at first. The delay
-// grows to maxBusyDelay, because each retry costs three ledger writes.
+// A delivery that waits for an earlier version of its entity is first retried after busyStep. The delay grows to
+// maxBusyDelay, because each retry costs three ledger writes.
 const (
 	busyStep     = 100 * time.Millisecond
 	maxBusyDelay = time.Second
@@ -42,8 +42,8 @@ func (w *work) admitVersion(ctx context.Context) bool {
 	return false
 }
 
-// checkVersion returns ReasonNone if the attempt may proceed, and ReasonStale if the delivery is
-// superseded. Any other reason requeues the delivery with the returned delay, even with an error.
+// checkVersion returns ReasonNone if the attempt may proceed, and ReasonStale if the delivery is superseded. For any
+// other reason the caller must requeue the delivery with the returned delay, even if there is an error.
 func checkVersion(ctx context.Context, ledger store.Admitter, l *notifier.Leased) (notifier.Reason, time.Duration, error) {
 	if ledger == nil {
 		return notifier.ReasonBackoff, maxBusyDelay, errors.New("this ledger does not support entity versions")

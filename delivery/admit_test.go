@@ -17,7 +17,7 @@ func versionedRequest(key string, version int64) notifier.Request {
 	return req
 }
 
-// failFirstAdmit is a ledger whose first admission fails.
+// failFirstAdmit is a ledger whose first Admit call fails.
 type failFirstAdmit struct {
 	*faultyLedger
 	failed atomic.Bool
@@ -33,7 +33,7 @@ func (l *failFirstAdmit) Admit(ctx context.Context, d *notifier.Delivery) (notif
 func TestEntityVersions(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"claim_first", "send_first"} {
-		// With a single attempt, any wait that used one would end the delivery.
+		// With max_attempts 1, the delivery would fail if waiting for another version counted as an attempt.
 		policy := "channels: [{channel: apns}]\nexpires_after: 1h\nretry: {max_attempts: 1, max_unknown: 1}\norder: " + order
 		runScenario(t, order+"/lower and equal versions are stale", policy, func(s *scenario) {
 			s.wantEnd(s.send(versionedRequest("v2", 2)), "sent")
@@ -68,7 +68,7 @@ func TestEntityVersions(t *testing.T) {
 	}
 }
 
-// A claim_first permit outlasts its lease, but delays the next version for one lease only.
+// A claim_first permit outlasts its lease, but the entity's next version waits only until the lease expires.
 func TestEntityVersions_PermitOutlastsLease(t *testing.T) {
 	t.Parallel()
 	const policy = "order: claim_first\nlease: 4s\nchannels: [{channel: apns, send_timeout: 10m}]\nexpires_after: 1h"

@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// policiesWith returns the default policies with one of them replaced.
 func policiesWith(typ, body string) map[string]string {
 	bodies := map[string]string{typ: body}
 	for name, text := range defaultPolicies {

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// flakyFiles fails the first three attachment loads.
+// flakyFiles is a ledger that fails the first three attempts to load attachments.
 type flakyFiles struct {
 	*faultyLedger
 	loads atomic.Int32

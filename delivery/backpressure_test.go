@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// Acceptance slows to the rate of permits, so deliveries can be leased as they are stored. The
+// Accept slows down when permit writes fall behind, so that deliveries can still be leased as they are stored. The
 // added delay is limited.
 func TestAccept_AtThePaceOfPermits(t *testing.T) {
 	t.Parallel()

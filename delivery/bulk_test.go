@@ -91,7 +91,7 @@ func TestBulkActions_AtScale(t *testing.T) {
 	})
 }
 
-// acceptScheduled accepts n notifications for later, 100 at a time, and returns the duration.
+// acceptScheduled accepts n scheduled notifications, 100 at a time, and returns how long that took.
 func acceptScheduled(t *testing.T, e *delivery.Engine, n int) time.Duration {
 	var callers sync.WaitGroup
 	began := time.Now()

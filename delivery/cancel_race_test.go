@@ -19,7 +19,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// checkedLedger is a ledger that can verify its own invariants.
 type checkedLedger interface {
 	delivery.Ledger
 	Check(ctx context.Context) []string

@@ -35,7 +35,8 @@ func (w *work) acquireClaim(ctx context.Context) bool {
 		return true
 	case claims.StatusHeld:
 		w.recordDuplicate(&ans)
-		// A claim that had a permit lasts as long as a tombstone, but its owner may still release it.
+		// A claim that was extended for a permit has a long lifetime but may be released early, so wait one lease at
+		// most.
 		w.requeueForClaim(min(ans.Left, w.lease.Terms.Lease), notifier.ReasonClaimHeld)
 	case claims.StatusDone, claims.StatusStale, claims.StatusConflict:
 		w.recordDuplicate(&ans)
@@ -46,9 +47,9 @@ func (w *work) acquireClaim(ctx context.Context) bool {
 	return false
 }
 
-// holderSentNothing reports whether the ledger proves that the attempt that holds the claim sent
-// nothing. Such a claim remains if its process died before it could release it. A lower fence
-// alone is no proof, because a restored ledger may have lost the holder's permit.
+// holderSentNothing reports whether the ledger proves that the claim's current holder sent nothing. Such a claim is
+// left behind when a process dies before releasing it. A lower fence alone is no proof, because a restored ledger may
+// have lost the holder's permit.
 func (w *work) holderSentNothing(ctx context.Context, holder *claims.Answer) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(store.Timeout, w.timeLeft()/2))
 	defer cancel()
@@ -168,10 +169,9 @@ func (w *work) lostAttemptCompletion(age time.Duration) notifier.Completion {
 		Attempt: notifier.Attempt{StartedAt: w.e.ledger.Clock.Now().Add(-age), Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonLedgerRewound}}
 }
 
-// stopIfOtherHopSent ends a hop of a claim_first route as unknown, which stops the route, if a
-// tombstone shows that another hop may have been sent and the ledger has lost that record.
-// Redrives are exempt, because an operator requested them. If it returns true, the caller has
-// nothing to clean up.
+// stopIfOtherHopSent stops a claim_first route if a tombstone shows that another of its hops (channels) may have been
+// sent and the ledger has lost that record. It ends this delivery as unknown. Redrives are exempt, because an operator
+// requested them. If it returns true, the caller has nothing to clean up.
 func (w *work) stopIfOtherHopSent(ctx context.Context) bool {
 	if w.lease.Terms.Hop == 0 || w.lease.RedriveOf != (notifier.DeliveryID{}) {
 		return false

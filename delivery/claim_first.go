@@ -49,7 +49,7 @@ func (w *work) claimFirst(ctx context.Context) {
 		// its latest commits.
 		w.capUnits.Refund(ctx, &w.claim)
 		if res.Reason == notifier.ReasonRefused {
-			// A proxy can return this after forwarding the request, so no other hop may follow.
+			// A proxy may reject a request that it has already forwarded, so block the route's other channels.
 			w.claim.WriteRouteTombstone(ctx, notifier.OutcomeUnknown, w.tombstoneTTL())
 		}
 	case notifier.OutcomeNotSent:

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// lateRelease reports an older attempt's 15-minute claim until the time of its release.
+// lateRelease is a claim store in which an older attempt holds every claim, with 15 minutes left, until l.at.
 type lateRelease struct {
 	*claims.Memory
 	at time.Time

@@ -136,7 +136,7 @@ func TestStoreUnavailable_UncountedAttemptsMetric(t *testing.T) {
 	})
 }
 
-// sumCounterByLabel sums a counter's values with a label value.
+// sumCounterByLabel sums the series of a counter that have the given label value.
 func sumCounterByLabel(t *testing.T, reg *prometheus.Registry, name, label string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
@@ -158,7 +158,7 @@ func sumCounterByLabel(t *testing.T, reg *prometheus.Registry, name, label strin
 	return sum
 }
 
-// effectKey is the claim's key of a request's only delivery.
+// effectKey returns the key under which the only delivery of a request is claimed.
 func effectKey(key string) string {
 	return notifier.EffectKey("default", key, notifier.ChannelAPNs, "token-of-"+key)
 }
@@ -220,7 +220,6 @@ func TestClaim_NewerThanLedgerPostponesDelivery(t *testing.T) {
 	}
 }
 
-// sharedLedger is a ledger that several engines use.
 type sharedLedger struct{ *faultyLedger }
 
 func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {

@@ -14,8 +14,7 @@ import (
 const shortLivedPolicy = "order: send_first\nchannels: [{channel: apns}]\nexpires_after: 20s\nlease: 10s\ndata: {n: {required: true}}\n" +
 	"retry: {initial: 1s, factor: 1, max: 1s, max_attempts: 100}\n"
 
-// clockRows lists the cases in which ledger time is compared with a node's, a client's or a
-// provider's time.
+// clockRows lists the test cases that compare ledger time with a node's, a client's or a provider's time.
 var clockRows = []struct {
 	name string
 	run  func(t *testing.T, w *world, s *sharedStore)
@@ -133,7 +132,7 @@ func alwaysRespond(r channels.Result) func(context.Context, int, *channels.Call)
 	return func(context.Context, int, *channels.Call) channels.Result { return r }
 }
 
-// wantAbout checks a time, allowing for the engine's one-second polling.
+// wantAbout checks a duration, allowing for the engine's one-second polling interval.
 func wantAbout(t *testing.T, what string, got, want time.Duration) {
 	t.Helper()
 	if (got - want).Abs() > 3*time.Second {

@@ -41,7 +41,6 @@ func (p *limitedProvider) Send(_ context.Context, c *channels.Call) channels.Res
 
 func (p *limitedProvider) Close() error { return nil }
 
-// The clock is fake, so the durations are exact.
 func TestAdaptiveConcurrency(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"claim_first", "send_first"} {

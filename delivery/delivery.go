@@ -81,8 +81,8 @@ type Engine struct {
 	files        *filecache.Cache
 
 	accepts   *batch.Batcher[notifier.Intent, notifier.Stored]
-	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // accepts with priority high
-	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // accepts with large attachments
+	urgent    *batch.Batcher[notifier.Intent, notifier.Stored] // stores high-priority notifications
+	uploads   *batch.Batcher[notifier.Intent, notifier.Stored] // stores notifications with large attachments
 	permits   *batch.Batcher[*work, bool]
 	completes outcomeWriter[notifier.Completion]
 	returns   outcomeWriter[notifier.Return]
@@ -194,7 +194,7 @@ const (
 	returnLinger   = 2 * time.Millisecond
 )
 
-// initBatchers creates the batchers for the four frequent ledger writes.
+// initBatchers creates the batchers that combine frequent ledger writes into fewer commits.
 func (e *Engine) initBatchers() {
 	accepts := batch.Config[notifier.Intent, notifier.Stored]{
 		MaxSize: acceptBatch, MaxBytes: maxCommitBytes, Bytes: commitSize, Timeout: store.Timeout, RetrySingly: true,

@@ -46,8 +46,8 @@ func (w *work) stopIfAlreadySent(ctx context.Context) bool {
 // the recipient. When it returns true, the claim, cap units and lease are released.
 func (w *work) stopIfSuperseded(ctx context.Context) bool {
 	l := w.lease
-	// Several send_first hops can be live at once. The route ends the others when one is sent,
-	// but a crash can delay that.
+	// Several hops of a send_first route can be active at once. When one is sent, the others are ended, but a crash can
+	// delay that.
 	hasRivals := l.Order == notifier.OrderSendFirst && (l.Terms.Hop > 1 || l.Terms.Hop == 1 && l.Fence > 1)
 	if !hasRivals && l.RedriveOf == (notifier.DeliveryID{}) {
 		return false

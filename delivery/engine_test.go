@@ -226,7 +226,6 @@ func loadPoliciesAndTemplates(t *testing.T, bodies map[string]string) (*policy.S
 	return ps, ts
 }
 
-// waitUntil polls a condition until it is true.
 func waitUntil(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -281,7 +280,6 @@ func (w *world) readStored(id notifier.ID) notifier.DeliveryState {
 	return n.Deliveries[0]
 }
 
-// endSummary summarizes a finished delivery for comparison.
 type endSummary struct {
 	State    notifier.State
 	Reason   notifier.Reason

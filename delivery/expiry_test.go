@@ -15,7 +15,6 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// withClock makes the ledger use now as its clock.
 func withClock(t *testing.T, now func() time.Time) option {
 	return func(c *delivery.Config, _ map[string]string) {
 		l, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "clock.db"), sqlite.WithClock(now))

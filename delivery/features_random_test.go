@@ -30,7 +30,7 @@ func TestFeatures_Random(t *testing.T) {
 		for i := range 110 {
 			m.submit(m.drawCase(i))
 		}
-		// Faults outlast two deadlines, so that routes try all their hops.
+		// The faults last longer than two hop deadlines, so that every route tries all its channels.
 		for step := range 40 {
 			m.postReceipts()
 			if p := m.plots[m.rand.IntN(len(m.plots))]; step%4 == 0 {
@@ -59,13 +59,13 @@ func TestFeatures_Random(t *testing.T) {
 
 const mixDeadline, mixLease = time.Second, 30 * time.Second
 
-// fate is how an address behaves.
+// fate is how the provider treats the messages to an address.
 type fate string
 
 const (
 	fateHealthy      fate = "healthy"
 	fateOutage       fate = "outage"       // sends nothing until the faults stop
-	fateErrors       fate = "errors"       // inconclusive until then, so retries use up the cap
+	fateErrors       fate = "errors"       // inconclusive until the faults stop, so retries use up the cap
 	fateLostReply    fate = "lost reply"   // arrives, and only a receipt confirms it
 	fateBounce       fate = "bounce"       // accepted, and then reported as failed
 	fateRejected     fate = "rejected"     // rejected until the operator redrives it
@@ -75,7 +75,7 @@ const (
 
 var mixChannels = []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelEmail}
 
-// mixCase is one notification, with an address on each of mixChannels, and its provider requests.
+// mixCase is one test notification, with an address on each of mixChannels, and the requests the provider got for it.
 type mixCase struct {
 	key, typ   string
 	fates      [3]fate
@@ -84,7 +84,7 @@ type mixCase struct {
 	id         notifier.ID
 	cancelled  bool
 	requests   []mixRequest
-	// forbidden holds the checks that requests must pass from a point in time on.
+	// forbidden holds checks for later provider requests. Each returns why a request is forbidden, or "".
 	forbidden []func(mixRequest) string
 }
 
@@ -111,7 +111,7 @@ func (p *mixCase) hopsReached() (hops []int) {
 	return hops
 }
 
-// featureMix drives the engine and is the provider of all its accounts.
+// featureMix drives the engine in TestFeatures_Random, and acts as the provider of every account.
 type featureMix struct {
 	*world
 	receiptProvider
@@ -249,7 +249,8 @@ func (m *featureMix) notification(id notifier.ID) *notifier.Notification {
 	return n
 }
 
-// forbidRequests makes later requests fail the test, except allowed ones and those already in flight.
+// forbidRequests fails the test on any later provider request for p, unless allowed returns true or the delivery is
+// already in flight.
 func (m *featureMix) forbidRequests(p *mixCase, cause string, allowed func(mixRequest) bool) {
 	n := m.notification(p.id)
 	m.withLock(func() {
@@ -298,8 +299,8 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 	return outstanding
 }
 
-// drain posts receipts until every notification has ended. Nothing waits for more than a
-// deadline, so a notification that is open two leases after the faults stopped is stuck.
+// drain posts receipts until every notification has ended. No wait lasts longer than a hop's deadline, so the test
+// fails if a notification is still pending after two lease periods.
 func (m *featureMix) drain() {
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		m.postReceipts()
@@ -313,8 +314,8 @@ func (m *featureMix) drain() {
 	}
 }
 
-// checkDelivered requires that a send_first message arrived if any hop works and no earlier one
-// was unsubscribed, and that a bulk message used its first channel.
+// checkDelivered checks that a send_first message arrived if any of its channels works and no earlier channel was
+// unsubscribed. It also checks that a bulk message used its first channel.
 func (m *featureMix) checkDelivered(p *mixCase) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -334,7 +335,7 @@ func (m *featureMix) checkDelivered(p *mixCase) {
 	}
 }
 
-// redriveFailures redrives all failed and unused hops in bulk, and then retries the requests.
+// redriveFailures redrives all failed and unused hops in bulk. It does so twice, as a retrying client would.
 func (m *featureMix) redriveFailures() {
 	for _, p := range m.plots {
 		if n := m.notification(p.id); n.State == notifier.StateSent || n.State == notifier.StateDelivered {
@@ -355,7 +356,7 @@ func (m *featureMix) redriveFailures() {
 	}
 }
 
-// checkNothingExtra looks for requests that the recipient should not have got.
+// checkNothingExtra checks that the provider received no request that should have been prevented.
 func (m *featureMix) checkNothingExtra(p *mixCase) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

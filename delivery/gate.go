@@ -96,8 +96,8 @@ func (w *work) checkGate() error {
 	validity, now := w.validity.Load(), clock.Read()
 	slack := validity.Remaining(now) - safetyMargin(validity.Length)
 	if w.lease.Terms.Versioned && w.lease.Order == notifier.OrderClaimFirst {
-		// The ledger admits a newer version once the lease has run out, even if the permit is
-		// still valid. This request must not start after that.
+		// Once the lease expires, the ledger lets a newer version of the entity be sent, even if this attempt's permit
+		// is still valid. This request must therefore start before the lease expires.
 		slack = min(slack, w.initialLease.Remaining(now)-safetyMargin(w.initialLease.Length))
 	}
 	switch {

@@ -25,7 +25,7 @@ func withSharedLedger(c *delivery.Config, _ map[string]string) { c.SoleOwner = f
 const cappedNudge = "order: claim_first\nchannels: [{channel: apns}]\nlease: 1s\ndata: {n: {required: true}}\n" +
 	"retry: {initial: 10ms, factor: 1, max: 10ms}\ncaps: [{name: one, per: [recipient], limit: 1, window: 1h, then: suppress}]\n"
 
-// countedCaps counts the spends of each holder.
+// countedCaps counts the Spend calls of each delivery.
 type countedCaps struct {
 	*caps.Memory
 	mu     sync.Mutex
@@ -104,7 +104,7 @@ func TestClaimFirst_FullPermitWindowUsesNoAttempt(t *testing.T) {
 		for i := range ids {
 			ids[i] = w.accept(newRequest("nudge", numberedKey(i))).ID
 		}
-		// Keep the permit window full for longer than max_attempts leases.
+		// Keep the account at its limit on unused permits for longer than max_attempts lease periods.
 		enough := time.After(4 * time.Second)
 		tick := time.NewTicker(500 * time.Millisecond)
 		defer tick.Stop()
@@ -147,7 +147,7 @@ func TestAccept_HighPriorityDoesNotWaitForOtherCommits(t *testing.T) {
 			held.faultyLedger = c.Ledger.(*faultyLedger)
 			c.Ledger = held
 		})
-		// The delay ensures that this goroutine is receiving when the commit signals.
+		// Delay Accept, so that this goroutine is already waiting on held.committed when the commit happens.
 		time.AfterFunc(time.Millisecond, func() { _, _ = w.engine.Accept(t.Context(), newRequest("nudge", "slow")) })
 		<-held.committed
 		release := time.AfterFunc(time.Second, func() { close(held.hold) })
@@ -261,7 +261,6 @@ func TestMetrics_FinalUnknownIsCountedOnce(t *testing.T) {
 	})
 }
 
-// sumCounter sums a counter over its labels.
 func sumCounter(t *testing.T, reg *prometheus.Registry, name string) (sum float64) {
 	t.Helper()
 	families, err := reg.Gather()
@@ -278,7 +277,6 @@ func sumCounter(t *testing.T, reg *prometheus.Registry, name string) (sum float6
 	return sum
 }
 
-// addressRejecter is an account that rejects every address.
 type addressRejecter struct{ *provider }
 
 func (addressRejecter) CheckAddress(notifier.Address) error {
@@ -297,7 +295,6 @@ func TestAccept_AccountRejectsAddress(t *testing.T) {
 	})
 }
 
-// Reads also report an unavailable ledger as ledger_unavailable.
 func TestRead_LedgerUnavailable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -55,8 +55,8 @@ func TestPause_ResumedByTheLedgersClock(t *testing.T) {
 	}
 }
 
-// A timed pause ends by the ledger's clock. A node whose clock is ahead postpones a delivery
-// once until then, instead of retrying every second.
+// A timed pause ends by the ledger's clock. A node whose clock is ahead postpones a delivery once, to the end of the
+// pause, instead of retrying it every second.
 func TestPause_PostponesByLedgerClock(t *testing.T) {
 	t.Parallel()
 	const behind = 40 * time.Minute

@@ -16,7 +16,6 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// lookupProvider is a provider that supports lookups.
 type lookupProvider struct {
 	*provider
 	lookupCount atomic.Int64
@@ -125,7 +124,7 @@ func TestLookup_AfterARestart(t *testing.T) {
 	})
 }
 
-// Deliveries whose provider has no lookups do not crowd out the others.
+// Deliveries whose provider does not support lookups do not block the lookups of other deliveries.
 func TestLookup_Unsupported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -183,8 +182,8 @@ func TestLookup_OneProviderUnresponsive(t *testing.T) {
 	})
 }
 
-// A provider that lists messages late is queried twice per unknown outcome, and sooner if the
-// delivery is about to expire.
+// If a provider's lookups show messages only after a delay, each unknown outcome is looked up twice. The second lookup
+// comes sooner if the delivery is about to expire.
 func TestLookup_ListsLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -202,7 +201,6 @@ func TestLookup_ListsLate(t *testing.T) {
 	})
 }
 
-// hangingLookups is a provider whose lookups hang.
 type hangingLookups struct{ *provider }
 
 func (hangingLookups) Lookup(ctx context.Context, _ *notifier.Delivery, _ time.Time) (channels.Found, error) {

@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// emptyLedger is an empty ledger.
 type emptyLedger struct{ Ledger }
 
 func (emptyLedger) Backlog(context.Context) ([]notifier.Backlog, error)   { return nil, nil }

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// engineStarter starts an engine. It is called once, before the event.
+// engineStarter starts the engine for a case in metricRows. Call it once, before causing the case's event.
 type engineStarter func(...option) *meteredWorld
 
 // metricRows lists, for each metric, an event that changes it. A row may select a series by
@@ -161,7 +161,6 @@ func sendOne(typ string) func(*testing.T, engineStarter) {
 	return func(_ *testing.T, open engineStarter) { open().wantSent(typ, "k") }
 }
 
-// loseFirstResponse loses the reply to the first attempt.
 func loseFirstResponse(typ string) func(*testing.T, engineStarter) {
 	return func(_ *testing.T, open engineStarter) {
 		w := open()
@@ -220,7 +219,6 @@ func (l *lostAccept) Accept(ctx context.Context, in []notifier.Intent) ([]notifi
 	return got, err
 }
 
-// gateSkippingChannel is a channel that sends without checking the gate.
 type gateSkippingChannel struct{}
 
 func (gateSkippingChannel) Send(context.Context, *channels.Call) channels.Result {
@@ -245,7 +243,7 @@ func withExpiringFirstLease(c *delivery.Config, policies map[string]string) {
 		"lease: 1500ms\ndata: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms}\n"
 }
 
-// outlastLease makes the first call outlast its lease.
+// outlastLease makes the first provider call take longer than its lease.
 func outlastLease(_ *testing.T, open engineStarter) {
 	w := open(withExpiringFirstLease)
 	w.provider.answer = func(_ context.Context, n int, _ *channels.Call) channels.Result {

@@ -55,7 +55,7 @@ func TestMetrics_EachChangesOnItsEvent(t *testing.T) {
 // ledgerGauges are computed from the ledger and have no series while it is empty.
 var ledgerGauges = []string{"notifier_deliveries", "notifier_oldest_due_seconds", "notifier_queue_delay_seconds", "notifier_unknown_deliveries", "notifier_unknown_oldest_seconds"}
 
-// Every metric must have a row in metricRows.
+// Every metric must have a test case in metricRows.
 func TestMetrics_EachHasARow(t *testing.T) {
 	t.Parallel()
 	reg := prometheus.NewRegistry()

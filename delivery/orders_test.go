@@ -82,7 +82,7 @@ func TestOrders_EachOutcome(t *testing.T) {
 	}
 }
 
-// If the breaker opened, its next probe would come after the message has expired.
+// If the circuit breaker opened, the message would expire before the provider was next tested.
 func TestSendFirst_TransientRejectionKeepsBreakerClosed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

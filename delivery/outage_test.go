@@ -100,15 +100,14 @@ func TestBreaker_Outage(t *testing.T) {
 					}
 					fences += int(d.Attempts[len(d.Attempts)-1].Fence)
 				}
-				// The last calls may have been counted after the clock was read.
+				// Allow two extra calls, which may have been counted after the clock was read.
 				if most := slots + after + probes + 2; unknown > most {
 					t.Errorf("%d claim-first deliveries are unknown, want at most %d", unknown, most)
 				}
 				if slices.Contains(w.listDegraded(), "account:apns.shop") || sumGauge(t, reg, "notifier_breaker_state") != 0 {
 					t.Error("the breaker is still open after the backlog was sent")
 				}
-				// Allow one lease per request, plus at most one candidate per slot for each
-				// probe.
+				// Allow one lease per request. Each probe may also lease one candidate delivery per slot.
 				if most := w.provider.requests() + (probes+6)*slots; fences > most {
 					t.Errorf("%d leases, want at most %d: waiting deliveries must not be leased", fences, most)
 				}
@@ -118,8 +117,7 @@ func TestBreaker_Outage(t *testing.T) {
 	}
 }
 
-// A probe is a send-first delivery if there is one, however many claim-first
-// ones are due before it.
+// An open circuit breaker tests the provider with a send_first delivery, even if many claim_first ones are due first.
 func TestBreaker_ProbesWithSendFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -174,8 +172,8 @@ func TestBreaker_ProbesWithTheLeastUrgent(t *testing.T) {
 	})
 }
 
-// A send_first probe is chosen even if lower priorities have many claim_first deliveries,
-// which a failed probe would leave permanently unknown.
+// An open circuit breaker tests the provider with a send_first delivery, even if lower priorities have many claim_first
+// deliveries. A failed test would leave one of those permanently unknown.
 func TestBreaker_ProbesWithSendFirstOfAnyLane(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

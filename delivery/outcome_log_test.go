@@ -34,7 +34,7 @@ type endLine struct {
 	Delivery string `json:"delivery"`
 }
 
-// parseEndLines parses those lines from a log and drops the fields that all of them share.
+// parseEndLines returns the endLines in a log, without the fields that all of them share.
 func parseEndLines(t *testing.T, log string, d notifier.DeliveryState) (all []endLine) {
 	t.Helper()
 	for text := range strings.Lines(log) {

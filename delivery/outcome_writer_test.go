@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// An outcome is retried for the whole of a ledger outage. It is abandoned at its deadline
-// only if other outcomes are being written.
+// A failed outcome write is retried for the whole of a ledger outage. It is abandoned at its deadline only if other
+// outcome writes are succeeding.
 func TestOutcomeWriter_OutlastsAnOutage(t *testing.T) {
 	t.Parallel()
 	for _, others := range []bool{false, true} {

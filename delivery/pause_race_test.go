@@ -26,7 +26,6 @@ func newCallBlocker() *callBlocker {
 	return &callBlocker{reached: make(chan struct{}), let: make(chan struct{})}
 }
 
-// blockOnce blocks the first caller.
 func (h *callBlocker) blockOnce() {
 	h.once.Do(func() {
 		close(h.reached)
@@ -45,7 +44,7 @@ func (h *heldClaims) Acquire(ctx context.Context, c claims.Claim, ttl time.Durat
 	return a, err
 }
 
-// heldChannel blocks before the gate, like a slow connection.
+// heldChannel is a channel that blocks just before sending, like a slow connection.
 type heldChannel struct {
 	channels.Channel
 	held *callBlocker
@@ -56,8 +55,8 @@ func (h *heldChannel) Send(ctx context.Context, c *channels.Call) channels.Resul
 	return h.Channel.Send(ctx, c)
 }
 
-// A pause created during an attempt stops it before the permit, before the call or at the
-// gate, and releases its claim and cap unit.
+// A pause that is created during an attempt stops the attempt at its next check: before the permit, before the call or
+// before the first byte. The attempt then releases its claim and its frequency cap count.
 func TestPause_DuringAttempt(t *testing.T) {
 	t.Parallel()
 	const capped = "caps: [{name: one, per: [recipient], limit: 1, window: 1h}]\n"
@@ -98,7 +97,7 @@ func TestPause_DuringAttempt(t *testing.T) {
 					if d := w.waitEnded(id); d.State != notifier.StateSent || d.PossibleEffects != 1 {
 						t.Errorf("got %s %s with %d possible effects, want sent with 1", d.State, d.Reason, d.PossibleEffects)
 					}
-					// The cap's only unit is now spent, so the next delivery is denied.
+					// The frequency cap of one message is now reached, so the next delivery is denied.
 					if d := w.waitEnded(w.accept(newRequest(typ, "next")).ID); d.Reason != notifier.ReasonCapped {
 						t.Errorf("the next ended %s %s, want capped", d.State, d.Reason)
 					}
@@ -156,7 +155,7 @@ func TestPause_SpendsNoCap(t *testing.T) {
 	})
 }
 
-// lateReturns blocks the first write that requeues a delivery as paused.
+// lateReturns is a ledger that blocks the first write that requeues a delivery as paused.
 type lateReturns struct {
 	*faultyLedger
 	held *callBlocker

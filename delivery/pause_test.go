@@ -127,7 +127,6 @@ func TestPause_WholeLaneIsNotLeased(t *testing.T) {
 		p := w.pause(notifier.Pause{Channel: notifier.ChannelAPNs})
 		w.pause(notifier.Pause{Account: "shop", Type: "nudge"})
 		id := w.accept(newRequest("nudge", "k")).ID
-		// Long enough for two polls of the lanes.
 		waitUntil(t, "the gauge counts it", func() bool { return sumGauge(t, reg, "notifier_deliveries", "apns", "pending", "paused") == 1 })
 		if got := sumGauge(t, reg, "notifier_deliveries", "due"); got != 0 {
 			t.Errorf("%v deliveries count as due, want none", got)

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/engine/batch"
 )
 
-// A full permit window delays acceptance only while it is making progress.
+// An account at its limit on unused permits delays new notifications only while it is still sending.
 func TestExpectsPermitSoon(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

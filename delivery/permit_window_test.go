@@ -11,11 +11,11 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// slowToConnect is a channel that blocks before the gate, as if connecting, and after it, as
-// if waiting for a response.
+// slowToConnect is a channel that blocks twice: before sending, as if connecting, and afterwards, as if waiting for a
+// response.
 type slowToConnect struct {
 	connected, answered chan struct{}
-	// ahead is the number of calls waiting before the gate, and most is its peak.
+	// ahead counts the calls that are still connecting, most is its peak, and onWire counts the calls past that point.
 	ahead, most, onWire atomic.Int64
 }
 
@@ -35,7 +35,7 @@ func (s *slowToConnect) Send(_ context.Context, c *channels.Call) channels.Resul
 
 func (*slowToConnect) Close() error { return nil }
 
-// The permit window limits permitted but unsent requests, without limiting calls in flight.
+// The permit window limits the requests that have a permit but are not yet sent. It does not limit calls in flight.
 func TestClaimFirst_PermitWindow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// laneLedger is a ledger that implements only Lanes.
 type laneLedger struct {
 	Ledger
 	due   map[notifier.Lane]time.Time
@@ -59,7 +58,6 @@ func TestPoll_FastWhileOthersLeaveWork(t *testing.T) {
 	}
 }
 
-// timedLedger is a laneLedger with a clock of its own.
 type timedLedger struct {
 	laneLedger
 	off time.Duration

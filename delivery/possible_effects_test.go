@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// stalledProvider is a provider whose first call reaches the gate after its lease has expired.
+// stalledProvider is a provider whose first call stalls before sending until its lease has expired.
 type stalledProvider struct{ *provider }
 
 func (s stalledProvider) Send(ctx context.Context, c *channels.Call) channels.Result {

@@ -79,7 +79,7 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 	})
 }
 
-// A second rejection causes the normal backoff.
+// If the immediate retry is also rejected, the normal backoff applies.
 func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 					t.Errorf("%s %d: next attempt at %v after %d requests in total; want two requests each and then the policy's backoff",
 						typ, i, d.NextAttemptAt, w.provider.requests())
 				}
-				// The second of the two requests counts as a failure of the provider.
+				// Each delivery's second request counts as one provider failure towards the circuit breaker.
 				if open := slices.Contains(w.listDegraded(), "account:apns.shop"); open != (i == 1) {
 					t.Errorf("%s %d: the breaker is open: %v, want it to open with the second delivery", typ, i, open)
 				}
@@ -103,7 +103,7 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 	})
 }
 
-// An immediate resend of a rejected retry is not charged to the retry budget again.
+// If a restarting provider rejects a retry, the immediate resend is not charged to the retry budget again.
 func TestRestart_ResendSpendsNoRetryBudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -66,7 +66,6 @@ func TestRate_TwoEnginesTogether(t *testing.T) {
 	t.Logf("%d calls in %v", 2*each, took)
 }
 
-// A rate limit without Config.Rates is an error.
 func TestNew_RateWithoutAStore(t *testing.T) {
 	t.Parallel()
 	_, err := delivery.New(delivery.Config{Accounts: map[notifier.Channel]map[string]delivery.Account{

@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// receiverWorld is a world in which one account sends to many receivers, addressed by URL.
+// receiverWorld is a test engine in which one account sends to many receivers, which are servers addressed by URL.
 type receiverWorld struct {
 	*world
 	mu sync.Mutex
@@ -89,14 +89,12 @@ func (w *receiverWorld) waitEndedAfterProbe(id notifier.ID) notifier.DeliverySta
 	return w.waitEnded(id)
 }
 
-// setLatency sets how long each call to a receiver takes from now on.
 func (w *receiverWorld) setLatency(host string, takes time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.takes[host] = takes
 }
 
-// callsInFlight returns the number of unfinished calls to a receiver.
 func (w *receiverWorld) callsInFlight(host string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -168,7 +166,8 @@ func TestReceivers_OneIsDead(t *testing.T) {
 				if unknown > after {
 					t.Errorf("%d claim-first deliveries are unknown, want at most %d: send-first ones probe", unknown, after)
 				}
-				// The first calls, and probes after 10, 30, 70, 150 and 310 seconds.
+				// Allow for the calls that open the circuit breaker, and for probes after 10, 30, 70, 150 and 310
+				// seconds.
 				if calls := requests - 2*rounds; calls > after+5 {
 					t.Errorf("the dead receiver was called %d times", calls)
 				}

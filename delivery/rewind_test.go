@@ -23,9 +23,9 @@ type markedLedger struct {
 	mu      sync.Mutex
 	given   int
 	rewound bool
-	// forgetful hides the pauses that operators created.
+	// forgetful makes the ledger hide the pauses that operators created.
 	forgetful bool
-	// used is the result of Used.
+	// used makes the ledger report that it already holds notifications.
 	used  bool
 	asked []string
 }
@@ -76,8 +76,8 @@ func (m *markedLedger) rewind() {
 	m.rewound = true
 }
 
-// wantRewound checks that exactly one pause stops claim_first, and that it does not return
-// after a resume.
+// wantRewound checks that exactly one pause stops claim_first deliveries, and that the pause is not created again after
+// it is resumed.
 func wantRewound(t *testing.T, w *world, s *sharedStore) {
 	t.Helper()
 	w.awaitDegraded(s.reg, "paused", "ledger_rewound")
@@ -111,7 +111,7 @@ func TestRewound_AtTheStartBeforeAnyLease(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		first := newWorld(t)
-		persons := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs}) // its rows stay due
+		persons := first.pause(notifier.Pause{Channel: notifier.ChannelAPNs}) // the paused deliveries stay due in the ledger
 		due := first.accept(newRequest("nudge", "a")).ID
 		first.stop()
 
@@ -146,7 +146,8 @@ func TestRewound_WhileRunning(t *testing.T) {
 	})
 }
 
-// No new mark is issued until the stored one has been read, because that could hide a rewind.
+// The ledger's commit position in Redis is not overwritten before it has been read, because that could hide lost
+// commits.
 func TestRewound_DetectedAfterRedisRecovers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -164,7 +165,7 @@ func TestRewound_DetectedAfterRedisRecovers(t *testing.T) {
 	})
 }
 
-// After a failover, the new database server is trusted once its mark has been checked.
+// After a failover, the new database server is trusted once it has been checked for lost commits.
 func TestRewound_NewServerIsTrustedAfterCheck(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -127,8 +127,8 @@ func TestRoute(t *testing.T) {
 	})
 }
 
-// A suppressed send_first notification needs attention until an operator redrives it, which
-// requires removing the suppression.
+// A suppressed send_first notification is listed as needing attention until an operator removes the suppression and
+// redrives it.
 func TestRoute_UnreachedNeedsAttention(t *testing.T) {
 	t.Parallel()
 	runScenario(t, "suppressed", "order: send_first\nexpires_after: 1h\n"+pushThenEmail, func(s *scenario) {

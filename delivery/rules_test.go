@@ -22,7 +22,6 @@ func loadPolicy(t *testing.T, name, body string) *policy.Set {
 	return set
 }
 
-// Rules are replaced atomically.
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	const body = "order: send_first\nexpires_after: 1h\nchannels: [{channel: email}]\ntombstone: "
@@ -52,7 +51,7 @@ func TestAdopt(t *testing.T) {
 		t.Errorf("got %v, want an error that names the account", err)
 	}
 	want("second", "third", "30m0s")
-	// Retention does not shrink, because accepted deliveries keep their longer tombstones.
+	// The tombstone retention period does not shrink, because accepted deliveries keep their original settings.
 	if err := e.Adopt(t.Context(), loadPolicy(t, "fifth", body+"15m\n"), nil); err != nil {
 		t.Fatal(err)
 	}

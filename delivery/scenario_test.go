@@ -23,7 +23,7 @@ type scenario struct {
 	mu        sync.Mutex
 	responses []response
 	calls     []loggedCall
-	// window and scope are what the accounts report as channels.Keyed.
+	// window and scope are the values that the accounts return from their channels.Keyed methods.
 	window time.Duration
 	scope  string
 }
@@ -31,7 +31,7 @@ type scenario struct {
 // response is the scripted result of one provider call. Unscripted calls succeed at once.
 type response struct {
 	channels.Result
-	// connect passes before the gate, and wait after it.
+	// connect is the delay before the request is sent, and wait the delay before the response.
 	connect, wait time.Duration
 }
 
@@ -107,7 +107,7 @@ func (s *scenario) KeyWindow() (window time.Duration, scope string) {
 	return window, scope
 }
 
-// respond scripts the next provider calls.
+// respond sets the results of the next provider calls.
 func (s *scenario) respond(r ...response) { s.withLock(func() { s.responses = r }) }
 
 // noteRequest returns a request with a push and an email address.
@@ -137,7 +137,6 @@ func describeStates(n *notifier.Notification) string {
 	return strings.Join(states, ", ")
 }
 
-// wantStates checks the current state and reason of each delivery.
 func (s *scenario) wantStates(id notifier.ID, want string) {
 	s.t.Helper()
 	synctest.Wait()
@@ -161,7 +160,7 @@ func (s *scenario) wantEnd(id notifier.ID, want string) {
 	s.wantStates(id, want)
 }
 
-// wantCalls checks the providers' log. The last call must start within two seconds after last.
+// wantCalls checks the providers' log, and that the final call started between last and last plus two seconds.
 func (s *scenario) wantCalls(want string, last time.Duration) {
 	s.t.Helper()
 	s.mu.Lock()

@@ -23,7 +23,7 @@ type fakeSearchLedger struct {
 	ids   []notifier.ID // the newest first
 	takes time.Duration
 	asked []notifier.Search
-	// faulty makes actions panic.
+	// faulty makes the ledger panic during an action.
 	faulty bool
 }
 

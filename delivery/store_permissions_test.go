@@ -32,9 +32,8 @@ func (s refusingStore) Refused() (faults []string) {
 	return faults
 }
 
-// Missing Redis permissions act like an outage: rate limits fall back to a local share, and
-// each type proceeds or waits. Once permissions are granted, the caps include the messages
-// sent meanwhile.
+// Missing Redis permissions act like an outage: each node enforces its share of the rate limit alone, and each type's
+// redis_down policy applies. Once permissions are granted, the caps include the messages sent meanwhile.
 func TestStore_RefusedCalls(t *testing.T) {
 	t.Parallel()
 	for name, rights := range map[string]string{"claims": "evalsha set", "caps and rates": "zmscore hgetall"} {

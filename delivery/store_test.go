@@ -34,10 +34,10 @@ type sharedStore struct {
 	lost time.Time
 	// filling, if set, blocks Filled until it is closed.
 	filling chan struct{}
-	// held is true once Filled is blocked, which means that all cap units are restored.
+	// held is true once Filled is blocked. By then all frequency cap counts have been restored.
 	held  bool
 	fills int
-	// refuse is how many times Filled fails first.
+	// refuse is the number of Filled calls that fail before one succeeds.
 	refuse int
 	reg    *prometheus.Registry
 }
@@ -60,7 +60,6 @@ func (s *sharedStore) loseData() {
 	s.withLock(func() { s.caps, s.intact, s.lost = caps.NewMemory(), false, time.Time{} })
 }
 
-// capsIfAvailable returns the caps, or an error while the store is unavailable.
 func (s *sharedStore) capsIfAvailable() (*caps.Memory, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,7 +215,7 @@ func TestStore_LostDataIsRebuiltFromTheLedger(t *testing.T) {
 		s.withLock(func() { s.filling = make(chan struct{}) })
 		s.loseData()
 		w.awaitDegraded(s.reg, "redis_data_lost", "caps_rebuilding")
-		// A rebuild counts leased deliveries as spent, because they may be in flight.
+		// A rebuild of the frequency caps counts leased deliveries as sent, because they may be in flight.
 		waitUntil(t, "the ledger has been read", func() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.held })
 		// During the rebuild, types that wait for Redis are not sent.
 		id := w.accept(newRequest("alert", "b")).ID
@@ -242,7 +241,7 @@ func (h *heldStore) Acquire(ctx context.Context, c claims.Claim, ttl time.Durati
 	return a, err
 }
 
-// A rebuild counts a leased delivery as spent. If that lease made no call, the retry is still
+// A rebuild of the frequency caps counts a leased delivery as sent. If its attempt made no call, the retry is still
 // checked against the cap.
 func TestStore_LeasedWhileTheCapsAreRebuilt(t *testing.T) {
 	t.Parallel()

@@ -72,7 +72,7 @@ func TestSuppression_NoCallAndNoCap(t *testing.T) {
 					}
 					w.unsuppress(over)
 				}
-				// The suppression is gone, and the suppressed delivery used no cap unit.
+				// The suppression is gone, and the suppressed delivery did not count towards the frequency cap.
 				got := w.summarizeEnd(w.waitEnded(w.accept(requestTo("capped", "free", "x", time.Time{})).ID))
 				if d := cmp.Diff(endSummary{notifier.StateSent, "", 1, 1}, got); d != "" {
 					t.Errorf("after unsuppressing (-want +got):\n%s", d)
@@ -82,8 +82,7 @@ func TestSuppression_NoCallAndNoCap(t *testing.T) {
 	}
 }
 
-// A suppression added between attempts ends the delivery. Earlier possible effects still
-// count.
+// A suppression added between attempts ends the delivery. Its possible_effects still includes the earlier attempts.
 func TestSuppression_BetweenAttempts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -156,7 +155,7 @@ func TestInvalidation_OnlyForInvalidAddress(t *testing.T) {
 	}
 }
 
-// An invalid address is not called again until it is registered again or unsuppressed.
+// Nothing more is sent to an invalid address until it is registered again or unsuppressed.
 func TestInvalidation_LastsUntilRegisteredAgain(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -242,7 +241,6 @@ func TestInvalidation_Stop(t *testing.T) {
 	})
 }
 
-// The suppression is committed together with the outcome.
 func TestInvalidation_WithItsOutcome(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

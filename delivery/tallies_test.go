@@ -18,7 +18,6 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// sumTallies returns the ledger's tallies summed over time.
 func (w *world) sumTallies() map[notifier.Tally]int64 {
 	w.t.Helper()
 	got, err := w.ledger.Tallies(w.t.Context(), "default", time.Time{}, time.Minute)
@@ -34,7 +33,7 @@ func (w *world) sumTallies() map[notifier.Tally]int64 {
 	return sums
 }
 
-// alertTally identifies one tally of the alert type.
+// alertTally returns the key under which "alert" deliveries with this state and reason are counted.
 func alertTally(s notifier.State, r notifier.Reason) notifier.Tally {
 	return notifier.Tally{Type: "alert", Channel: notifier.ChannelAPNs, State: s, Reason: r}
 }
@@ -101,7 +100,6 @@ func TestTallies_ReadTriggersFlush(t *testing.T) {
 	})
 }
 
-// tallyFaults wraps the ledger to inject errors into tally writes.
 type tallyFaults struct {
 	*faultyLedger
 	// loseAnswers is the number of writes that commit but report an error. dead drops all

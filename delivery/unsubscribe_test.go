@@ -23,7 +23,6 @@ const (
 		"data: {n: {required: true}}\nretry: {initial: 10ms, factor: 1, max: 10ms, max_attempts: 8, max_unknown: 3}\n"
 )
 
-// withEmailLinks adds an email channel with unsubscribe links.
 func withEmailLinks(c *delivery.Config, policies map[string]string) {
 	policies["digest"] = digest
 	policies["notes"] = strings.Replace(digest, "unsubscribe: true\n", "", 1)

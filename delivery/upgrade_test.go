@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/delivery"
 )
 
-// upgradingLedger is a ledger whose upgrade the test finishes.
+// upgradingLedger is a ledger that reports an upgrade in progress until the test ends it.
 type upgradingLedger struct {
 	*faultyLedger
 	finished atomic.Bool

@@ -23,7 +23,7 @@ type work struct {
 	// attachments is set while the attempt holds the delivery's files.
 	attachments *[]notifier.Attachment
 
-	// initialLease is the period of the lease as first granted, on the local clocks.
+	// initialLease is the period of the lease as first granted, measured in this process's time.
 	initialLease clock.Period
 	// validity is the period in which the attempt may send. It starts as initialLease and
 	// is replaced by each renewal and by the permit.

@@ -23,17 +23,17 @@ import (
 type Audit struct {
 	client redis.UniversalClient
 	run    *redisscript.Runner
-	// watched holds the runners whose rejections are reported, starting with run.
+	// watched holds the script runners whose rejected commands Refused reports. The first is a.run.
 	watched []*redisscript.Runner
 	ledger  string
 	// accepted lists the settings whose warnings are suppressed.
 	accepted []string
-	// markers holds the keys of the data-loss markers.
+	// markers holds the Redis keys whose absence shows that data was lost.
 	markers []string
 
 	mu sync.Mutex
-	// seen maps each marker's key to the ID that it had when the data was last known to be complete. missed
-	// holds the IDs of the markers that failed the last Intact.
+	// seen maps each marker key to its ID when the data was last known to be complete. missed holds the IDs of the
+	// markers that made the last Intact call return false.
 	seen, missed map[string]string
 }
 
@@ -96,8 +96,8 @@ func (a *Audit) Audit(ctx context.Context) ([]string, error) {
 	return slices.Compact(faults), nil
 }
 
-// auditServer checks one server. It uses INFO, which is often allowed where CONFIG GET is not. If INFO is
-// denied too, HELLO still reveals the kind of server.
+// auditServer checks the settings of one server. It uses INFO, which is often allowed where CONFIG GET is not. If INFO
+// is denied too, HELLO still reveals the kind of server.
 func (a *Audit) auditServer(ctx context.Context, c *redis.Client) ([]string, error) {
 	text, err := c.Info(ctx).Result()
 	if err == nil {
@@ -107,7 +107,7 @@ func (a *Audit) auditServer(ctx context.Context, c *redis.Client) ([]string, err
 		}
 		return a.checkSettings(info), nil
 	}
-	// A wrapped Redis error comes from setting up the connection, not from INFO.
+	// Avoid errors.As: a wrapped Redis error comes from setting up the connection, not from INFO.
 	if _, isReply := err.(redis.Error); !isReply || !redisscript.Refuses(err) {
 		return nil, err
 	}

@@ -135,7 +135,6 @@ func TestKinds_NodeOfAClusterRefusesAtOnce(t *testing.T) {
 	}
 }
 
-// An old server is reported with its version.
 func TestKinds_OlderServer(t *testing.T) {
 	t.Parallel()
 	proxy := servertest.NewProxy(t, servertest.SharedRedis(t).Addr())

@@ -36,9 +36,9 @@ var (
 	markScript   = redisscript.Named("redisaudit/mark.lua", markSource)
 )
 
-// Intact reports whether Redis has kept its data since this process last checked or,
-// on the first call, whether any process has filled it. It creates missing marker
-// keys. After returning false, it does so until Filled is called.
+// Intact reports whether Redis has kept its data since this process last checked. The first call reports whether any
+// process has called Filled. Intact creates missing marker keys. Once it has returned false, it keeps returning false
+// until Filled is called.
 func (a *Audit) Intact(ctx context.Context) (bool, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -81,10 +81,9 @@ func (a *Audit) Filled(ctx context.Context) error {
 	return nil
 }
 
-// Lost returns the remaining lifetime of the data-loss record, or zero if there is
-// none. Given a positive duration, it first writes a record with that lifetime. Write
-// it before Filled so that every process that sees the refilled data also sees the
-// record. Intact detects a further loss that takes the record with it.
+// Lost returns the remaining lifetime of the record of a data loss, or zero if there is none. If lasts is positive,
+// Lost first writes a record with that lifetime. Write the record before calling Filled, so that every process that
+// sees the restored data also sees the record. If another data loss erases the record, Intact detects that loss.
 func (a *Audit) Lost(ctx context.Context, lasts time.Duration) (time.Duration, error) {
 	reply, err := a.run.Run(ctx, lostScript, []string{"{" + a.ledger + "}:lost"}, max(lasts, 0).Milliseconds())
 	if err != nil {
@@ -94,10 +93,9 @@ func (a *Audit) Lost(ctx context.Context, lasts time.Duration) (time.Duration, e
 	return time.Duration(left) * time.Millisecond, nil
 }
 
-// Mark compares and swaps the stored ledger mark and returns the resulting value,
-// which is another process's mark if the swap failed. If the new mark is empty, it
-// only reads, and returns "" if none is stored. Marks never expire, so a restored
-// backup is detected regardless of its age.
+// Mark stores a position in the ledger's commit history by compare-and-swap, and returns the stored value. If the swap
+// fails, that value is another process's position. If the new position is empty, Mark only reads, and returns "" if
+// none is stored. The value never expires, so a restored backup is detected regardless of its age.
 func (a *Audit) Mark(ctx context.Context, was, is string) (string, error) {
 	reply, err := a.run.Run(ctx, markScript, []string{"{" + a.ledger + "}:mark"}, was, is)
 	if err != nil {

@@ -60,7 +60,6 @@ func TestIntact_LostData(t *testing.T) {
 	}
 }
 
-// awaitRecovery waits until a restarted server is reachable again.
 func awaitRecovery(t *testing.T, a *Audit) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -92,7 +91,7 @@ func TestIntact_RestartedWithItsData(t *testing.T) {
 	wantIntact(t, a, true)
 }
 
-// The data does not count as rebuilt if the rebuilding process dies, or if it is lost again meanwhile.
+// A rebuild does not count as finished if its process dies, or if the data is lost again meanwhile.
 func TestIntact_UnfinishedRebuild(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
@@ -201,7 +200,6 @@ func TestMark_CompareAndSwap(t *testing.T) {
 	wantMark(t, b, "2", "3", "3")
 }
 
-// Exactly one of many concurrent swaps succeeds.
 func TestMark_ConcurrentSwaps(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
@@ -226,7 +224,7 @@ func TestMark_ConcurrentSwaps(t *testing.T) {
 	}
 }
 
-// The marker and the ledger's mark survive a failover.
+// The data-loss marker and the ledger's stored commit position survive a failover.
 func TestSentinel_Failover(t *testing.T) {
 	t.Parallel()
 	pair := servertest.NewRedisSentinel(t)

@@ -3,7 +3,6 @@ package redisaudit
 import "strconv"
 
 const (
-	// slots is the number of hash slots in a cluster.
 	slots = 16384
 	// clusterMarkers is the number of markers in a cluster. They are spread evenly over the slots, so every
 	// primary has one unless it serves much less than a sixteenth of them.

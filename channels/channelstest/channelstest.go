@@ -94,7 +94,6 @@ func Run(t *testing.T, s Subject) {
 	t.Run("content/same_bytes", func(t *testing.T) { t.Parallel(); s.testDeterministicPrepare(t) })
 }
 
-// harness is a test fixture with a dedicated simulator and a sender.
 type harness struct {
 	t       *testing.T
 	subject *Subject
@@ -314,7 +313,6 @@ func (b *harness) mustSend(d *notifier.Delivery, fence int64) {
 	}
 }
 
-// runConcurrently runs f(0) through f(n-1) concurrently and waits for them.
 func runConcurrently(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	for i := range n {

@@ -138,7 +138,6 @@ func (s *Subject) testUnreachable(t *testing.T) {
 	}
 }
 
-// testDeterministicPrepare checks that Kind.Prepare is deterministic.
 func (s *Subject) testDeterministicPrepare(t *testing.T) {
 	first, err := s.Kind.Prepare(s.Fields)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/reach"
 )
 
-// Causes that only reports use.
+// These causes appear only in reconciliation reports, never in the ledger.
 const (
 	causeFallback notifier.Reason = "fallback"
 	causeResolved notifier.Reason = "resolved"
@@ -72,8 +72,8 @@ func duplicateCause(n *notifier.Notification, i int) notifier.Reason {
 	return notifier.ReasonReplyLost
 }
 
-// repeatCause returns why delivery i repeats an earlier delivery that arrived: it is a
-// redrive, or another hop of the route. It returns "" if there is no such delivery.
+// repeatCause reports whether delivery i duplicates an earlier delivery that arrived. It returns ReasonOperator for a
+// redrive, causeFallback for another hop of the route, and "" if there is no such delivery.
 func repeatCause(n *notifier.Notification, i int, arrived func(j int) bool) notifier.Reason {
 	switch {
 	case !reach.Repeats(n.Deliveries, i, arrived):

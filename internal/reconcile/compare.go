@@ -13,13 +13,13 @@ import (
 // A match summarizes the provider's records of one delivery.
 type match struct {
 	messages int
-	// arrived is true if there is a message that the provider did not report as failed.
+	// arrived is true if the provider has a message for the delivery that it did not report as failed.
 	arrived bool
 	// inRange is true if a record is within the report's time range.
 	inRange bool
 }
 
-// match returns a match for each delivery. They are all zero if there is no log.
+// match finds and summarizes the provider's records of each delivery. Without a log, all results are zero.
 func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
 	matches := make([]match, len(n.Deliveries))
 	if r.Log == nil {
@@ -81,7 +81,6 @@ func mayTakeEffect(a *notifier.AttemptView) bool {
 	return a.Outcome == notifier.OutcomeSent.String() || a.Outcome == notifier.OutcomeUnknown.String()
 }
 
-// appendUnique appends s unless it is empty or already in the list.
 func appendUnique(list []string, s string) []string {
 	if s == "" || slices.Contains(list, s) {
 		return list
@@ -89,7 +88,7 @@ func appendUnique(list []string, s string) []string {
 	return append(list, s)
 }
 
-// covers reports whether there is a log for the delivery's account.
+// covers reports whether a provider log was given for the delivery's channel and account.
 func (r *reconciler) covers(d *notifier.DeliveryState) bool {
 	return r.Log != nil && (r.Channel == "" || r.Channel == d.Channel) && (r.Account == "" || r.Account == d.Account)
 }
@@ -112,7 +111,7 @@ func (r *reconciler) checkDuplicates(n *notifier.Notification, i int, matches []
 	}
 }
 
-// compare adds finished delivery i to its row's comparison with the log.
+// compare checks finished delivery i against the provider's log and adds the result to the report.
 func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 	d, m, row := &n.Deliveries[i], matches[i], r.rowOf(n)
 	if row.Provider == nil {
@@ -146,9 +145,9 @@ func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
 	}
 }
 
-// mayBeDiscarded reports whether delivery i is a redrive that the provider may have discarded as
-// a duplicate: the original is in the log, or may have arrived outside the log's span. Other hops
-// do not count, because they have different idempotency keys.
+// mayBeDiscarded reports whether delivery i is a redrive that the provider may have discarded as a duplicate. That is
+// possible if the original is in the log, or may have arrived outside the period that the log covers. Other hops do not
+// count, because they have different idempotency keys.
 func (r *reconciler) mayBeDiscarded(n *notifier.Notification, i int, matches []match) bool {
 	return repeatCause(n, i, func(j int) bool {
 		d := &n.Deliveries[j]
@@ -175,8 +174,8 @@ func (r *reconciler) logCoversAttempts(d *notifier.DeliveryState) (spanned bool)
 	return spanned
 }
 
-// checkUnmatched handles the records in the range that the scan did not match. They can
-// belong to notifications that were accepted earlier, such as scheduled ones.
+// checkUnmatched handles the provider's records in the time range that matched no scanned delivery. They can belong to
+// notifications that were accepted earlier, such as scheduled ones.
 func (r *reconciler) checkUnmatched(ctx context.Context, ledger Ledger) error {
 	err := r.Log.eachUntaken(ctx, r.report.Since, r.report.Until, func(key string) error {
 		id, err := notifier.ParseDeliveryID(key)
@@ -202,7 +201,7 @@ func (r *reconciler) checkUnmatched(ctx context.Context, ledger Ledger) error {
 		}
 		return nil
 	})
-	// An attempt whose response was lost has no provider ID, so it can explain one message.
+	// An attempt whose response was lost has no provider ID, so each such attempt accounts for one unmatched message.
 	if r.Exclusive && anonymous.ViolationCount > r.unidentified {
 		r.report.ViolationCount += anonymous.ViolationCount
 		room := maxListed - len(r.report.Violations)

@@ -24,7 +24,7 @@ type Log struct {
 	db             *sql.DB
 	tx             *sql.Tx
 	insert, lookup *sql.Stmt
-	// copies finds the emails with a Message-ID. It is nil unless the log is from Postfix.
+	// copies queries the emails that have a given Message-ID. It is nil unless the log is from Postfix.
 	copies  *sql.Stmt
 	postfix bool
 

@@ -7,14 +7,14 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// withSameMessageID adds to the queue IDs of delivery i those of the other emails with its
-// Message-ID in a Postfix log. The ledger lacks the queue ID of an attempt whose response was lost.
+// withSameMessageID returns queueIDs plus the IDs of any other emails that delivery i sent, found by Message-ID in a
+// Postfix log. This is needed because the ledger has no queue ID for an attempt whose response was lost.
 func (l *Log) withSameMessageID(n *notifier.Notification, i int, queueIDs []string) ([]string, error) {
 	if l.copies == nil {
 		return queueIDs, nil
 	}
-	// The Message-ID starts with the collapse ID, unless the policy sets its own. In that case, it
-	// is found through a known queue ID.
+	// The Message-ID starts with the collapse ID, unless the policy sets its own Message-ID. In that case the query
+	// finds the Message-ID through a known queue ID.
 	known := ""
 	if len(queueIDs) > 0 {
 		known = queueIDs[0]
@@ -38,9 +38,9 @@ func (l *Log) withSameMessageID(n *notifier.Notification, i int, queueIDs []stri
 	return queueIDs, storageError(rows.Err())
 }
 
-// findSender returns the delivery that sent a queued email, among delivery i, its original and
-// their redrives, which share a Message-ID. Unless one of them has the queue ID, it is the last
-// that had started by then.
+// findSender returns the index of the delivery that sent the email with queueID at the given time. The candidates share
+// a Message-ID: delivery i, its original and their redrives. If none has recorded queueID, findSender picks the last
+// one that had started by that time.
 func findSender(n *notifier.Notification, i int, queueID string, at time.Time) int {
 	original := originalOf(n, i)
 	sender := original

@@ -28,9 +28,9 @@ type Ledger interface {
 // Options configures a reconciliation.
 type Options struct {
 	Since, Until time.Time
-	// Slack is excluded from both ends of the time range and of the log's span.
+	// Slack is a margin that is trimmed from both ends of the time range and of the period that the log covers.
 	Slack time.Duration
-	// StuckBefore is explained at [Row.Add].
+	// StuckBefore is the time by which an unfinished delivery should have made progress. See [Row.Add].
 	StuckBefore time.Time
 
 	// Log is the optional provider log. The remaining options apply only to it.
@@ -53,14 +53,14 @@ type reconciler struct {
 	Options
 	report Report
 	rows   map[rowKey]*Row
-	// resolvable lists the unknown deliveries that arrived.
+	// resolvable lists the deliveries in state unknown that the log shows to have arrived.
 	resolvable []notifier.DeliveryID
-	// unidentified counts the attempts that may explain an unmatched message.
+	// unidentified counts the attempts without a provider ID. Each may account for one unmatched message.
 	unidentified int
 }
 
-// Run reconciles a time range. The ledger can be in use: the log was read first, so the
-// ledger already has an attempt for each of its messages.
+// Run reconciles a time range. It is safe while notifications are being sent: the log was read first, so the ledger
+// already has an attempt for every message in the log.
 func Run(ctx context.Context, ledger Ledger, o Options) (*Report, error) {
 	r := &reconciler{Options: o, rows: map[rowKey]*Row{},
 		report: Report{Since: o.Since.Add(o.Slack).UTC(), Until: o.Until.Add(-o.Slack).UTC(), Violations: []Violation{}, Unreached: []notifier.ID{}}}
@@ -70,7 +70,7 @@ func Run(ctx context.Context, ledger Ledger, o Options) (*Report, error) {
 			return nil, err
 		}
 	}
-	// The edges are scanned too, because their messages can fall within the range.
+	// Scan the range including its Slack margins, whose notifications may have been sent within the trimmed range.
 	if err := ledger.Scan(ctx, o.Since, o.Until, r.check); err != nil {
 		return nil, err
 	}
@@ -102,8 +102,8 @@ func (r *reconciler) rowOf(n *notifier.Notification) *Row {
 	return r.rows[key]
 }
 
-// check counts a notification if it was accepted in the range. It looks for violations if
-// the notification was accepted or has a provider record in the range.
+// check adds a notification to the report's counts if it was accepted in the time range. It looks for violations in
+// such a notification, and in any other that has a provider record in the range.
 func (r *reconciler) check(n *notifier.Notification) error {
 	matches, err := r.match(n)
 	if err != nil {

@@ -88,7 +88,6 @@ func TestRow_Add(t *testing.T) {
 	}
 }
 
-// singleLedger holds one notification.
 type singleLedger struct{ n *notifier.Notification }
 
 func (l singleLedger) Scan(_ context.Context, since, _ time.Time, visit func(*notifier.Notification) error) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// maxListed limits the length of each list in a report. All are counted.
+// maxListed limits the length of each list in a report. The totals include the omitted entries.
 const maxListed = 10_000
 
 // A Report is the result of a reconciliation. docs/reconcile.md defines its figures.
@@ -35,8 +35,8 @@ type Row struct {
 	Type          string         `json:"type"`
 	Order         notifier.Order `json:"order"`
 	Notifications int            `json:"notifications"`
-	// Unreached counts the finished send_first notifications that are not known to have
-	// reached anyone, and were not declined.
+	// Unreached counts the finished send_first notifications that are not known to have reached anyone. It excludes
+	// declined notifications, as defined in docs/states.md.
 	Unreached  int                    `json:"unreached"`
 	Deliveries int                    `json:"deliveries"`
 	States     map[notifier.State]int `json:"states"`
@@ -71,14 +71,14 @@ func (c Counts) Total() (total int) {
 // A Comparison holds the figures that a provider log adds for finished deliveries.
 type Comparison struct {
 	Messages int `json:"messages"`
-	// Duplicates counts extra messages, except the Requested ones that a redrive caused.
+	// Duplicates counts unwanted extra messages, and Requested counts those that a redrive caused.
 	Duplicates int `json:"duplicates"`
 	Requested  int `json:"requested_duplicates"`
-	// Missing and Unchecked count sent deliveries without a message. A delivery is unchecked
-	// if the log cannot be expected to show it.
+	// Missing and Unchecked count the sent deliveries that have no message in the log. A delivery is unchecked if the
+	// log cannot be expected to show it.
 	Missing   int `json:"missing"`
 	Unchecked int `json:"unchecked"`
-	// Unknown counts deliveries in that state, and UnknownArrived those with a message.
+	// Unknown counts the deliveries in state unknown, and UnknownArrived those of them that have a message in the log.
 	Unknown        int `json:"unknown"`
 	UnknownArrived int `json:"unknown_arrived"`
 }
@@ -88,7 +88,7 @@ type LogSummary struct {
 	Records int `json:"records"`
 	// Ignored counts the entries that describe no outgoing message.
 	Ignored int `json:"ignored"`
-	// First and Last are the span of the records.
+	// First and Last are the times of the earliest and the latest record.
 	First time.Time `json:"first,omitzero"`
 	Last  time.Time `json:"last,omitzero"`
 	// Unmatched counts the messages in the time range that belong to no delivery.

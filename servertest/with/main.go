@@ -32,7 +32,7 @@ func run(args []string) (err error) {
 	if len(args) == 0 {
 		return errors.New("name a command to run")
 	}
-	// The command receives a keyboard interrupt too. Let it exit before the servers stop.
+	// Ctrl-C also interrupts the child command. Wait for it to exit before stopping the servers.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	db, err := servertest.StartPostgres("max_wal_size=8GB", "checkpoint_timeout=15min", "wal_compression=lz4", "shared_buffers=512MB")
 	if err != nil {

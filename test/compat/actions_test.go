@@ -58,7 +58,6 @@ func (o *opened) checkActions() {
 	o.checkSentExactly(append(want, o.flushAndStop()...))
 }
 
-// groupIDs returns the notification IDs in the given groups.
 func (o *opened) groupIDs(groups ...string) (ids []string) {
 	for _, group := range groups {
 		if len(o.Groups[group]) == 0 {
@@ -86,7 +85,6 @@ func (o *opened) postJSON(status int, path string, body map[string]any) map[stri
 	return o.expectStatus(status, "POST "+path, string(b))
 }
 
-// sendNotification posts a notification and returns its ID.
 func (o *opened) sendNotification(status int, body map[string]any) string {
 	o.Helper()
 	return o.postJSON(status, "/v1/notifications", body)["id"].(string)

@@ -80,7 +80,6 @@ func notifierCommand(t *testing.T, env []string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// service is a running notifier.
 type service struct {
 	url  string
 	grpc atomic.Pointer[string] // set when the server prints its gRPC address

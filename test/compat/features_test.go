@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// checkFeatures checks a ledger with fan-outs, routes, entity versions, attachments, receipts,
-// erasures and events. The stored data must read as recorded, and must govern new requests.
+// checkFeatures checks a ledger with fan-outs, routes, entity versions, attachments, receipts, erasures and events. The
+// API must return the stored data as it was recorded, and that data must still apply to new requests.
 func (o *opened) checkFeatures() {
 	o.checkRegionIsFixed()
 	for path, want := range o.Responses {
@@ -47,7 +47,7 @@ func (o *opened) checkFeatures() {
 	o.awaitAddresses(all)
 }
 
-// checkRegionIsFixed checks that a node of another region refuses the ledger.
+// checkRegionIsFixed checks that a node of another region cannot start with this ledger.
 func (o *opened) checkRegionIsFixed() {
 	ctx, cancel := context.WithTimeout(o.Context(), testkit.Timeout)
 	defer cancel()
@@ -71,8 +71,8 @@ func (o *opened) compareEvents(cursor string, want []any) {
 	o.compareJSON("events after "+cursor, want, got[:min(len(got), len(want))])
 }
 
-// replayRequestsAndReceipts repeats the recorded input, which must change nothing, even for an
-// erased recipient.
+// replayRequestsAndReceipts resends the recorded requests and receipts. This must change nothing, even for an erased
+// recipient.
 func (o *opened) replayRequestsAndReceipts() {
 	for name, body := range o.Requests {
 		switch {
@@ -91,8 +91,8 @@ func (o *opened) replayRequestsAndReceipts() {
 	}
 }
 
-// useStoredWork extends, cancels, erases and resumes stored notifications, and sends new ones
-// that the stored versions and suppressions apply to.
+// useStoredWork extends, cancels, erases and resumes stored notifications. It also sends new ones, to check that the
+// stored entity versions and suppressions still apply.
 func (o *opened) useStoredWork() {
 	emailTo := func(name string) any {
 		return map[string]any{"email": []any{map[string]any{"address": name + "@example.com"}}}

@@ -72,7 +72,6 @@ func (r release) readDescriptors(t *testing.T) (files []protoreflect.FileDescrip
 	return files
 }
 
-// listMethods returns the RPCs of all services in files.
 func listMethods(files []protoreflect.FileDescriptor) (all []protoreflect.MethodDescriptor) {
 	for _, file := range files {
 		for i := range file.Services().Len() {

@@ -24,7 +24,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// recording holds a release's responses for a ledger, taken when the ledger was saved.
+// recording holds the API responses that a release returned when its ledger was saved.
 type recording struct {
 	Notifications map[string]map[string]any // by key
 	Suppressions  []map[string]any
@@ -37,12 +37,12 @@ type recording struct {
 	Groups map[string][]string
 	// States counts the deliveries of each group by "state/reason".
 	States map[string]map[string]int
-	// Requests holds request bodies by name. For a group, it is the first notification's.
+	// Requests holds request bodies by name. A group's entry is the request of its first notification.
 	Requests map[string]map[string]any
 	// Searches maps each query to the notification IDs that it returned, in order.
 	Searches map[string][]string
 
-	// The remaining fields exist since a1eb76e.
+	// The remaining fields are set only in recordings from commit a1eb76e onwards.
 	Recorded  int64                      // Unix time
 	IDs       map[string]string          // by the names in Requests
 	Receipts  map[string]json.RawMessage // provider events, by the same names
@@ -52,10 +52,10 @@ type recording struct {
 	Hook      eventBatch     // the batch that the webhook had not acknowledged
 }
 
-// finishedGroups have only finished deliveries, which must not change.
+// finishedGroups names the groups whose deliveries have all finished and must not change.
 var finishedGroups = []string{"sent", "many", "mail", "unknown", "unknowns_used", "rejected", "dead", "undelivered", "suppressed", "capped", "expired", "repeated"}
 
-// opened is the current server, running on a copy of a release's ledger.
+// opened is a server built from the current source, running on a copy of a release's ledger.
 type opened struct {
 	*testing.T
 	*service

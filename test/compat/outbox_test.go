@@ -33,7 +33,6 @@ func TestOutbox(t *testing.T) {
 	}
 }
 
-// createOutbox runs schema in a new database.
 func createOutbox(t *testing.T, schema string) (db *pgx.Conn, url string) {
 	t.Helper()
 	url = servertest.SharedPostgres(t).Database(t)

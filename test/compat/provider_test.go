@@ -95,14 +95,12 @@ func (p *provider) email(address string) string {
 	return p.emails[address]
 }
 
-// countMessages returns how many messages arrived for a notification.
 func (p *provider) countMessages(notification string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent[notification]
 }
 
-// receivedIDs returns the IDs of all notifications that arrived.
 func (p *provider) receivedIDs() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

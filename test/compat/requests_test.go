@@ -22,8 +22,8 @@ type request struct {
 	Ask  string // an HTTP method and path
 	Call string // a gRPC method
 	Run  string // the arguments of a command, separated by spaces
-	// Name distinguishes steps with the same Ask or Call in the baseline. It replaces a Run
-	// whose arguments vary.
+	// Name labels the step in the baseline file. It is added to an Ask or Call that several steps share, and is used
+	// instead of a Run whose arguments vary.
 	Name   string
 	Header map[string]string
 	Body   json.RawMessage

@@ -24,7 +24,7 @@ import (
 
 var update = flag.String("update", "", "record the baselines of this new `release` from the current code")
 
-// surface is a set of lines, each describing one public name or behavior.
+// surface is a set of lines for comparison with a baseline file. Each describes one public name or behavior.
 type surface map[string]bool
 
 func (s surface) add(format string, args ...any) {

@@ -22,8 +22,8 @@ type CapUnits struct {
 	caps     []caps.Cap
 	// bypassed is true if the attempt proceeds although the caps could not be checked.
 	bypassed bool
-	// rebuilds is how many rebuilds of the frequency caps had started when this attempt was
-	// counted. It is used to detect a later rebuild.
+	// rebuilds is how many rebuilds of the frequency caps had started when this attempt was counted. Recount uses it to
+	// detect a later rebuild.
 	rebuilds int64
 }
 

@@ -15,8 +15,7 @@ type Claim struct {
 	client   *Client
 	id       claims.Claim
 	delivery notifier.DeliveryID
-	// route identifies the route's tombstone. It is zero unless the delivery is a hop of a
-	// claim_first route.
+	// route identifies the tombstone shared by all hops of a claim_first route. It is zero for other deliveries.
 	route    claims.Claim
 	validity *atomic.Pointer[clock.Period]
 	// maxExpiry is the latest time, in Unix nanoseconds, at which the claim may still exist.
@@ -75,8 +74,8 @@ func (c *Claim) Release(ctx context.Context) {
 	}
 }
 
-// ReleaseHolder frees the claim of the earlier attempt that Acquire reported. The caller must
-// have proof that this attempt has ended and sent nothing.
+// ReleaseHolder frees the claim of the earlier attempt that Acquire reported as its holder. The caller must have proof
+// that the holder has ended and sent nothing.
 func (c *Claim) ReleaseHolder(ctx context.Context, holder *claims.Answer) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
@@ -92,7 +91,7 @@ func (c *Claim) ReleaseLater() {
 // WriteTombstone replaces the claim with a record that the message may have been sent.
 // A failure is retried in the background.
 func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
-	// Write the route's first. If the process crashes in between, the claim still blocks this hop.
+	// Write the route's tombstone first. If the process crashes in between, the claim still blocks this hop.
 	c.WriteRouteTombstone(ctx, o, ttl)
 	c.settleClaim(ctx, c.id, o, ttl)
 }
@@ -125,9 +124,8 @@ func (c *Client) WriteSweptTombstone(ctx context.Context, s *notifier.Swept, own
 	c.queueUnknownTombstone(ctx, id, s.Tombstone)
 }
 
-// queueUnknownTombstone writes an "unknown" tombstone. During an outage the write is only queued,
-// so that it does not slow down the sweep; the worker's own claim blocks duplicates in the
-// meantime.
+// queueUnknownTombstone writes an "unknown" tombstone. During an outage it only queues the write, to avoid slowing down
+// the sweep. The worker's own claim blocks duplicates in the meantime.
 func (c *Client) queueUnknownTombstone(ctx context.Context, id claims.Claim, ttl time.Duration) {
 	c.pending.add(id, notifier.OutcomeUnknown.String(), ttl)
 	if !c.down.Load() {

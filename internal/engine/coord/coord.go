@@ -111,7 +111,7 @@ func (c *Client) withTimeout(ctx context.Context, d time.Duration) (context.Cont
 	if c.down.Load() {
 		d = min(d, outageTimeout)
 	}
-	// Nearly all calls have one of these timeouts and cannot be cancelled, so they share timers.
+	// Nearly all calls use one of these two timeouts and a context that cannot be cancelled, so they can share timers.
 	if ctx == context.Background() && (d == decisionTimeout || d == bestEffortTimeout) {
 		return c.deadlines.WithTimeout(ctx, d), func() {}
 	}

@@ -76,7 +76,6 @@ func TestClaim_FailedWritesAreRetried(t *testing.T) {
 	}
 }
 
-// fakeServer is a Server that starts with no data.
 type fakeServer struct {
 	intact bool
 	lost   time.Duration
@@ -99,7 +98,7 @@ func (s *fakeServer) Mark(_ context.Context, old, next string) (string, error) {
 	return s.mark, nil
 }
 
-// fakeMarker is a non-empty ledger whose marks are commit numbers.
+// fakeMarker is a non-empty ledger that identifies positions in its commit history by commit number.
 type fakeMarker struct{ commit string }
 
 func (m *fakeMarker) Mark(_ context.Context, old string) (string, bool, error) {

@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// Server is the management interface of a coordination store that several nodes share.
-// The methods are documented on delivery.Store.
+// Server is the management interface of the Redis server that several nodes share. The methods are documented on
+// delivery.Store.
 type Server interface {
 	Audit(ctx context.Context) (faults []string, err error)
 	Intact(ctx context.Context) (bool, error)
@@ -24,11 +24,10 @@ type Server interface {
 const (
 	inspectInterval = time.Second
 	auditInterval   = 10 * time.Second
-	// inspectTimeout limits one health check of the server. It also limits how long an
-	// unavailable server can delay startup.
+	// inspectTimeout limits one health check of Redis, and so also how long an unavailable Redis can delay startup.
 	inspectTimeout = 2 * time.Second
-	// maxAuditFailures is how many consecutive configuration checks may fail on a reachable
-	// server before that is reported. A single failure may be just a dropped connection.
+	// maxAuditFailures is how many consecutive checks of the Redis settings may fail, while Redis is reachable, before
+	// the failure is reported. A single failure may be just a dropped connection.
 	maxAuditFailures = 3
 )
 
@@ -55,12 +54,11 @@ type Monitor struct {
 	rejections    []string
 	lastAudit     time.Time
 	auditFailures int
-	// wasIntact is true if the server's data was complete at the last inspection or rebuild.
+	// wasIntact is true if the data in Redis was complete at the last inspection or rebuild.
 	wasIntact bool
 	// ledgerUsed is true if the ledger already contained notifications at startup.
 	ledgerUsed bool
-	// lossChecked is true once the server has been queried for a data loss that another
-	// node detected before this one started.
+	// lossChecked is true once this node has checked Redis for a data loss that another node flagged earlier.
 	lossChecked bool
 	// dataLost is true from the detection of a data loss until the rebuild succeeds.
 	dataLost bool
@@ -101,14 +99,13 @@ func (m *Monitor) Status() Status {
 	}
 }
 
-// Start runs the first health check of the server. Call it before leasing any delivery. An
-// unavailable server is not an error: the engine starts without it and reports itself as
-// degraded.
+// Start runs the first health check of Redis. Call it before leasing any delivery. If Redis is unavailable, Start
+// returns no error: the engine starts without it and reports itself as degraded.
 func (m *Monitor) Start(ctx context.Context) error {
 	if m.server == nil {
 		return nil
 	}
-	// Do not trust the caps until the server confirms that its data is complete.
+	// Do not trust the frequency caps until Redis confirms that its data is complete.
 	m.client.rebuilding.Store(true)
 	if marker := m.ledger.Marker; marker != nil {
 		var err error
@@ -131,7 +128,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 	return m.rewind.checkForRewind(ctx)
 }
 
-// Run inspects the server every second until ctx is done.
+// Run checks Redis every second until ctx is done.
 func (m *Monitor) Run(ctx context.Context) {
 	if m.server == nil {
 		return
@@ -157,13 +154,13 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// inspectServer checks the server once and starts a cap rebuild if one is needed.
+// inspectServer checks Redis once and starts a rebuild of the frequency caps if one is needed.
 func (m *Monitor) inspectServer(runCtx context.Context) {
 	ctx, cancel := context.WithTimeout(runCtx, inspectTimeout)
 	defer cancel()
 	defer m.updateRejections()
-	// Check the settings first. On a read-only server the data loss check below fails, and the
-	// settings show the operator why.
+	// Check the settings first. If Redis is read-only, the data loss check below fails, and the settings show the
+	// operator why.
 	if time.Since(m.lastAudit) >= auditInterval {
 		m.auditSettings(ctx)
 	}
@@ -222,8 +219,8 @@ func (m *Monitor) auditSettings(ctx context.Context) {
 	m.faults.Update(m.log, "redis", faults)
 }
 
-// updateRejections records which commands the server rejects and logs any change. It
-// requires a server that implements delivery.Refuser.
+// updateRejections records which commands Redis rejects and logs any change. It requires a Server that implements
+// delivery.Refuser.
 func (m *Monitor) updateRejections() {
 	refuser, ok := m.server.(interface{ Refused() []string })
 	if !ok {

@@ -10,13 +10,12 @@ import (
 )
 
 const (
-	// rebuildBatch is the number of cap units written to the store at a time.
+	// rebuildBatch is the number of sends that a rebuild writes to the frequency caps at a time.
 	rebuildBatch = 4096
 	// rebuildMargin is how long before an outage the recount of sent messages begins. The margin
 	// covers attempts that were already in flight, and clock skew between nodes.
 	rebuildMargin = 2 * time.Minute
-	// throttledRebuildInterval is the minimum time between rebuilds while the server
-	// rejects commands.
+	// throttledRebuildInterval is the minimum time between rebuilds while Redis rejects commands.
 	throttledRebuildInterval = 5 * time.Second
 )
 
@@ -33,7 +32,7 @@ func (m *Monitor) rebuildIfNeeded(ctx context.Context, intact bool) {
 	now, outageStart := time.Now(), m.client.outageStart.Swap(0)
 	switch {
 	case !intact:
-		// An empty server means data loss, unless this is a new installation.
+		// An empty Redis means data loss, unless this is a new installation.
 		if (m.wasIntact || m.ledgerUsed) && !m.dataLost {
 			m.dataLost = true
 			m.reportDataLoss(now.Add(m.Retention.Tombstone()))
@@ -42,7 +41,7 @@ func (m *Monitor) rebuildIfNeeded(ctx context.Context, intact bool) {
 	case !m.wasIntact && outageStart == 0:
 		// Normal startup: Redis already holds the frequency cap counts.
 	case !m.wasIntact:
-		// The server was down at startup, so the length of the outage is unknown.
+		// Redis was down at startup, so the length of the outage is unknown.
 		m.rebuildFrom = m.ledger.Clock.Now().Add(-m.Retention.CapWindow())
 	case outageStart != 0:
 		from := m.ledger.Clock.FromLocal(time.Unix(0, outageStart)).Add(-rebuildMargin)
@@ -68,7 +67,7 @@ func (m *Monitor) reportDataLoss(until time.Time) {
 		"until", until.UTC().Format(time.RFC3339))
 }
 
-// publishDataLoss records the data loss on the server, for nodes that start later.
+// publishDataLoss records the data loss in Redis, for nodes that start later.
 func (m *Monitor) publishDataLoss(ctx context.Context) error {
 	remaining := time.Until(time.Unix(0, m.dataLostUntil.Load()))
 	if remaining <= 0 {
@@ -78,8 +77,7 @@ func (m *Monitor) publishDataLoss(ctx context.Context) error {
 	return err
 }
 
-// rebuildCaps copies the cap units spent since the given time from the ledger into the
-// store.
+// rebuildCaps adds the sends that the ledger has recorded since from to the frequency cap counts.
 func (m *Monitor) rebuildCaps(ctx context.Context, from time.Time, dataLost bool) error {
 	m.client.rebuilds.Add(1)
 	started, units := time.Now(), 0
@@ -128,8 +126,7 @@ func (m *Monitor) writeUnits(ctx context.Context, units []caps.Spent) error {
 	return nil
 }
 
-// finishRebuild handles the result of a rebuild. After a failure, the next inspection
-// that reaches the server starts another.
+// finishRebuild handles the result of a rebuild. A failed rebuild is retried the next time that Redis is reachable.
 func (m *Monitor) finishRebuild(ctx context.Context, err error) {
 	m.rebuildDone = nil
 	if err != nil {

@@ -35,9 +35,9 @@ type rewindDetector struct {
 	rewound bool
 }
 
-// checkForRewind detects lost commits by verifying that the ledger still contains its last known commit
-// position. If it does, check saves the current position in Redis. After a switch to another
-// database server, the ledger grants no leases until this check has run.
+// checkForRewind detects lost commits by verifying that the ledger still contains its last known commit position. If
+// so, it saves the current position in Redis. After a switch to another database server, the ledger grants no leases
+// until this check has run.
 func (d *rewindDetector) checkForRewind(ctx context.Context) error {
 	if d.marker == nil {
 		return nil

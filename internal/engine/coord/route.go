@@ -8,10 +8,10 @@ import (
 	"github.com/notifier/notifier/claims"
 )
 
-// A delivery's tombstone covers one address on one channel. After a restore, a claim_first route
-// could still send a different hop, so each hop also leaves a tombstone for the whole route. Its
-// fence is the number of the hop. Its key derives from the idempotency key, which stays the same
-// if the ledger loses the notification and the client retries.
+// A delivery's tombstone covers one address on one channel. After the ledger is restored from a backup, a claim_first
+// route could still send a different hop, so each hop also writes a tombstone for the whole route. That tombstone
+// stores the hop's number as its fence. Its key derives from the idempotency key, which stays the same if the ledger
+// loses the notification and the client retries.
 
 // routeClaim identifies the route's tombstone. It is zero if d is not in a claim_first route.
 func routeClaim(d *notifier.Delivery, hop int, owner notifier.Owner) claims.Claim {
@@ -26,7 +26,7 @@ func routeClaim(d *notifier.Delivery, hop int, owner notifier.Owner) claims.Clai
 func (c *Claim) FindOtherHop(ctx context.Context) (*claims.Answer, error) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, decisionTimeout, c.validity)
 	defer cancel()
-	// Acquire is the store's only way to read. The claim that it may create blocks nobody.
+	// The store has no read operation, so call Acquire. Any claim that this creates is too short to block anyone.
 	ans, err := c.client.claims.Acquire(ctx, c.route, time.Millisecond)
 	c.client.recordResult(err)
 	if err != nil || ans.Status != claims.StatusDone || ans.Fence == c.route.Fence {

@@ -24,8 +24,7 @@ import (
 )
 
 const (
-	// dueBatch is how many notifications are read at a time to check whether they must fall back
-	// to their next channel.
+	// dueBatch is how many notifications with a due route are read from the ledger at a time.
 	dueBatch = 256
 	// concurrency limits how many routes the sweep updates at once, so that database connections
 	// remain available for sending.
@@ -82,7 +81,7 @@ func (a *Advancer) Advance(ctx context.Context, id notifier.ID, reopen bool) boo
 	return true
 }
 
-// isFailing reports whether this node has stopped calling a lane's provider, or cannot call it.
+// isFailing reports whether a lane's account is missing from this node's configuration, or is currently blocked.
 func (a *Advancer) isFailing(lane notifier.Lane) bool {
 	provider := a.Accounts[account.KeyOf(lane)]
 	if provider == nil {

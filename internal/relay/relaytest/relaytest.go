@@ -19,10 +19,10 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Name and DeadName are the subjects or topics for records and dead letters.
+// Name is the subject or topic for records, and DeadName the one for dead letters.
 const Name, DeadName = "orders", "dead.orders"
 
-// Source is the producer's view of a source.
+// Source is a queue or outbox table that a relay reads, as seen by the application that writes to it.
 type Source interface {
 	URL() string
 	Publish(bodies ...string)

@@ -20,17 +20,17 @@ func (c *checker) checkAllowlist() {
 	}
 }
 
-// rejectNullList reports a restricting list that has a key but no value, as happens when its
-// last entry is commented out. An empty list would lift the restriction.
+// rejectNullList reports an error if a restriction, such as the allowlist, has a YAML key but no value. That happens
+// when its last entry is commented out, and an empty list would allow everything.
 func (c *checker) rejectNullList(path []any, item string) {
 	if c.doc.IsNull(path...) {
 		c.addError(path, "has no entries; add one, or remove the field to allow every %s", item)
 	}
 }
 
-// EmptyRestrictions returns the paths of the restricting lists that are present but empty,
-// and so allow everything. They are not Problems, which would fail "check -strict" for
-// configurations that earlier releases documented.
+// EmptyRestrictions returns the paths of the restrictions, such as the allowlist, that are present but empty and so
+// allow everything. They are not reported as Problems, because "check -strict" would then fail for configurations that
+// earlier releases documented.
 func (c *Settings) EmptyRestrictions() (paths []string) {
 	if len(c.Only) == 0 && c.doc.Has("only") {
 		paths = append(paths, "only")

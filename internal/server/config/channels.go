@@ -76,12 +76,12 @@ type Account struct {
 	// Common holds the settings that all channels share.
 	Common channels.AccountConfig
 
-	// encoded holds all of the account's settings, and files lists the files that Open reads.
+	// encoded is the account's settings as JSON, and files lists the files that Open reads.
 	encoded []byte
 	files   []string
 }
 
-// AccountVersion returns a value that changes with an account's settings and key files.
+// AccountVersion returns a digest that changes whenever an account's settings or key files change.
 func (c *Settings) AccountVersion(a Account) Digest {
 	h := sha256.New()
 	h.Write(a.encoded)
@@ -151,7 +151,7 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 	return ch
 }
 
-// warningsFunc returns the Doubts method of an account's configuration, which is optional.
+// warningsFunc returns the optional Doubts method of an account's configuration, or a function that returns nil.
 func warningsFunc(c any) func() []*channels.FieldError {
 	if d, ok := c.(interface{ Doubts() []*channels.FieldError }); ok {
 		return d.Doubts
@@ -159,7 +159,6 @@ func warningsFunc(c any) func() []*channels.FieldError {
 	return func() []*channels.FieldError { return nil }
 }
 
-// supportsLookup reports whether an account's configuration enables status lookups.
 func supportsLookup(c any) bool {
 	l, ok := c.(interface{ LooksUp() bool })
 	return ok && l.LooksUp()

@@ -39,7 +39,6 @@ func (c *checker) addError(path []any, format string, args ...any) {
 
 func at(path ...any) []any { return path }
 
-// validate returns the problems in the decoded values.
 func (c *Settings) validate() []strictyaml.Problem {
 	k := &checker{Settings: c}
 	k.checkListeners()
@@ -81,7 +80,6 @@ func (c *checker) checkListeners() {
 	}
 }
 
-// checkListenAddress validates one listener's address.
 func (c *checker) checkListenAddress(listener, value string) {
 	path := at("listen", listener)
 	host, port, err := net.SplitHostPort(value)
@@ -92,7 +90,7 @@ func (c *checker) checkListenAddress(listener, value string) {
 	switch {
 	case len(c.APIKeys) > 0 || isLoopback(host):
 	case c.reloading:
-		// Failing the reload would keep the removed API keys valid.
+		// Only warn: if the reload failed, the API keys that were just removed would stay valid.
 		c.problems = append(c.problems, c.doc.Warning(path, "%s: %s is not a loopback address and api_keys is empty; add an API key, or the next start will fail", strictyaml.Path(path...), value))
 	default:
 		c.addError(path, "%s is not a loopback address and api_keys is empty; add an API key or listen on 127.0.0.1", value)
@@ -178,7 +176,7 @@ func (c *checker) checkClaims(shared bool) {
 	}
 }
 
-// checkAcceptedSettings validates the names of the silenced Postgres and Redis warnings.
+// checkAcceptedSettings validates accepted_settings, which silences warnings about Postgres and Redis settings.
 func (c *checker) checkAcceptedSettings(shared bool) {
 	if len(c.AcceptedSettings) > 0 && !shared {
 		c.addError(at("accepted_settings"), "applies only to Postgres and Redis, which this configuration does not use; remove this setting")

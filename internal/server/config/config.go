@@ -83,8 +83,8 @@ type Settings struct {
 	// unread is true if the file is not valid YAML.
 	unread  bool
 	secrets []string
-	// files records the files of this load. retiredFiles records those of earlier loads, because an
-	// account that a reload removed stays open until the restart.
+	// files holds the digests of the files that were just loaded. retiredFiles holds those from earlier loads, because
+	// an account that a reload removed stays open until the next restart.
 	files, retiredFiles snapshot
 	// reloading is true if the settings were read for a running server.
 	reloading bool
@@ -125,7 +125,7 @@ func readSettings(from Sources, getenv func(string) string) (*Settings, []strict
 	}
 	problems = append(problems, e.problems...)
 	for _, p := range c.validate() {
-		// A failed reference leaves an empty value, which is not reported again.
+		// A ${NAME} or file: reference that failed leaves an empty value. Do not report that line twice.
 		if !slices.ContainsFunc(e.problems, func(q strictyaml.Problem) bool { return q.Line == p.Line }) {
 			problems = append(problems, p)
 		}

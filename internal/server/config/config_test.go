@@ -13,7 +13,6 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// testEnv returns the environment variables that the files in testdata use.
 func testEnv(name string) string {
 	return map[string]string{
 		"PASSWORD":       "hunter2hunter2",

@@ -26,13 +26,13 @@ type crossChecker struct {
 	channels map[notifier.Channel]Channel
 	accounts bool
 	used     map[*templates.Template]bool
-	// partial is true if the templates of some channel could not be determined.
+	// partial is true if some channel's templates could not be determined.
 	partial bool
 	found   []strictyaml.Problem
 }
 
-// crossCheck returns the inconsistencies between policies and templates, and also with the
-// configuration if accounts is true.
+// crossCheck returns the inconsistencies between policies and templates. If accounts is true, it also checks the
+// policies against the configured accounts.
 func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 	c := &crossChecker{Project: p, rules: p.Rules(), channels: map[notifier.Channel]Channel{}, accounts: accounts, used: map[*templates.Template]bool{}}
 	for _, ch := range p.Channels.All() {
@@ -59,8 +59,8 @@ func (p *Project) crossCheck(accounts bool) []strictyaml.Problem {
 	return c.found
 }
 
-// checkCapRetention warns about caps whose window outlasts the retention period. Lost counters are
-// rebuilt from the ledger's records.
+// checkCapRetention warns about frequency caps whose window is longer than the retention period. Lost counts are
+// rebuilt from the ledger, which would no longer have the older sends.
 func (c *crossChecker) checkCapRetention(p *policy.Policy) {
 	if !c.accounts || c.RecordsKept == 0 {
 		return
@@ -78,8 +78,8 @@ func (c *crossChecker) checkCapRetention(p *policy.Policy) {
 	}
 }
 
-// checkDedupeWindow checks that the type keeps idempotency keys for as long as the API keys that
-// can send it may retry.
+// checkDedupeWindow checks that the type stores idempotency keys for at least the retry period of every API key that
+// may send it.
 func (c *crossChecker) checkDedupeWindow(p *policy.Policy) {
 	if p.DedupeWindow <= 0 || p.Unread("dedupe_window") {
 		return // already reported
@@ -140,8 +140,8 @@ func (c *crossChecker) checkUnsubscribeURL(p *policy.Policy) {
 	}
 }
 
-// checkAccount checks that channel i selects exactly one account, which supports the policy's
-// "unknown" rule.
+// checkAccount checks that the policy's channel i selects exactly one account, and that this account supports the
+// policy's "unknown" setting.
 func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel) {
 	ch, names := &p.Channels[i], configured.AccountNames()
 	where := "channels." + string(ch.Channel) + " in " + c.configName()
@@ -171,7 +171,6 @@ func (c *crossChecker) checkAccount(p *policy.Policy, i int, configured Channel)
 	}
 }
 
-// accountsFailedToDecode reports whether a channel's accounts already have a decoding error.
 func (c *crossChecker) accountsFailedToDecode(ch notifier.Channel) bool {
 	if c.doc.Unread("channels", string(ch)) {
 		return true
@@ -189,7 +188,6 @@ func (c *crossChecker) configName() string {
 	return c.Source
 }
 
-// templatePath returns the expected path of a channel's template.
 func (c *crossChecker) templatePath(ch *policy.Channel) string {
 	dir := strings.TrimSuffix(c.TemplatesDir, "/") + "/" + ch.Template + "/"
 	if channeltable.Rows[ch.Channel].Push {
@@ -274,7 +272,6 @@ func (c *crossChecker) checkSampleRender(p *policy.Policy, t *templates.Template
 	}
 }
 
-// messageWithoutFile returns an error's text without its leading file name.
 func messageWithoutFile(err error) string {
 	var e *notifier.Error
 	if !errors.As(err, &e) {

@@ -17,7 +17,6 @@ import (
 // maxValueFile is the largest file that a "file:" reference may name.
 const maxValueFile = 64 << 10
 
-// variable matches a ${NAME} reference.
 var variable = regexp.MustCompile(`\$\{([^}]*)\}`)
 
 // IsReference reports whether a configuration string refers to a file or contains an environment
@@ -26,7 +25,6 @@ func IsReference(s string) bool {
 	return strings.HasPrefix(s, "file:") || variable.MatchString(s)
 }
 
-// variableName matches valid environment variable names.
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // expander resolves ${NAME} and file:PATH in every string of the configuration, and resolves paths
@@ -46,7 +44,7 @@ func (e *expander) addError(path []any, format string, args ...any) {
 	e.problems = append(e.problems, e.doc.Problem(path, "%s: %s", strictyaml.Path(path...), fmt.Sprintf(format, args...)))
 }
 
-// expandAll expands every string under v, which must be settable.
+// expandAll resolves the references in every string under v, which must be settable.
 func (e *expander) expandAll(v reflect.Value, path []any) {
 	switch v.Kind() {
 	case reflect.String:
@@ -152,7 +150,6 @@ func (e *expander) resolvePath(name string) string {
 	return filepath.Join(e.dir, name)
 }
 
-// redactSecrets removes the expanded values from a message.
 func redactSecrets(secrets []string, message string) string {
 	for _, s := range secrets {
 		message = strings.ReplaceAll(message, s, "…")

@@ -53,7 +53,7 @@ func Load(from Sources, getenv func(string) string) (*Project, error) {
 	p.Problems = append(p.Problems, more...)
 	p.Templates, more = templates.Load(disk{p.files}, filepath.ToSlash(p.TemplatesDir))
 	p.Problems = append(p.Problems, more...)
-	// Directories that are checked without a configuration need no accounts.
+	// Policy or template directories can be checked on their own, without a configuration file or accounts.
 	alone := p.Source == "" && (from.PoliciesDir != "" || from.TemplatesDir != "")
 	if p.Source == "" && !alone && len(p.Policies.Types()) > 0 {
 		p.Problems = append(p.Problems, missingFileProblem(from.File))
@@ -115,7 +115,7 @@ func (p *Project) NoPolicy() string {
 	return fmt.Sprintf(`no policy in %s/: run "notifier init %s"`, filepath.ToSlash(p.PoliciesDir), filepath.ToSlash(filepath.Dir(p.PoliciesDir)))
 }
 
-// configFlag returns the -config flag, if a suggested command needs one.
+// configFlag returns the -config flag to include in a suggested command, or "" if none is needed.
 func (p *Project) configFlag() string {
 	if p.Source == "" || p.Source == FileName {
 		return ""

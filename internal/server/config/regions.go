@@ -28,7 +28,6 @@ func (f *File) HomeRegions() calls.Regions {
 	return r
 }
 
-// checkRegions validates region, regions and the tenants' homes.
 func (c *checker) checkRegions() {
 	const badName = "invalid region name %q: use up to 64 lowercase letters, digits, hyphens and underscores"
 	const noRegion = "requires region, the name of this installation's region"

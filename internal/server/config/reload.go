@@ -100,7 +100,6 @@ func changedFields(a, b reflect.Value, path string) (names []string) {
 	return names
 }
 
-// hasYAMLTags reports whether a struct's fields have YAML names.
 func hasYAMLTags(t reflect.Type) bool {
 	_, ok := t.Field(0).Tag.Lookup("yaml")
 	return ok

@@ -36,7 +36,6 @@ func (s snapshot) rescan() snapshot {
 	return now
 }
 
-// equal reports whether both snapshots have the same paths and content.
 func (s snapshot) equal(other snapshot) bool { return maps.Equal(s, other) }
 
 // digestPath hashes a file's content or a directory's visible names. It returns zero for anything

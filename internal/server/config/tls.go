@@ -18,7 +18,6 @@ type TLSFiles struct {
 	ClientCAFile string `yaml:"client_ca_file"`
 }
 
-// checkTLS validates the TLS files by loading them.
 func (c *checker) checkTLS() {
 	f := c.TLS
 	switch {
@@ -37,7 +36,7 @@ func (c *checker) checkTLS() {
 	}
 }
 
-// loadClientCAs returns nil if clients need no certificate.
+// loadClientCAs reads ClientCAFile. It returns nil if mutual TLS is not configured.
 func (f TLSFiles) loadClientCAs() (*x509.CertPool, error) {
 	if f.ClientCAFile == "" {
 		return nil, nil

@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// writeFiles writes files to a new temporary directory.
 func writeFiles(t *testing.T, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -36,7 +35,7 @@ func TestLoad_OneErrorPerUnreadableFile(t *testing.T) {
 	)
 	good := map[string]string{"notifier.yaml": settings, "policies/hello.yaml": policy, "templates/hello/webhook.yaml": template}
 	for _, test := range []struct {
-		name, from, to, text string // the file from is removed, and text is written to the file to
+		name, from, to, text string // "from" is a file to remove, and "to" a file to write text to
 		want                 []string
 	}{
 		{"nothing wrong", "", "notifier.yaml", settings, nil},

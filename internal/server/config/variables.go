@@ -44,7 +44,7 @@ func (c *crossChecker) usedVariables(p *policy.Policy) map[string]bool {
 	}
 	for _, limit := range p.Caps {
 		for _, name := range limit.Per {
-			read[name] = name != "recipient" // which is not a variable
+			read[name] = name != "recipient" // "recipient" is not a template variable
 		}
 	}
 	return read

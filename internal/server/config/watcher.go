@@ -2,7 +2,7 @@ package config
 
 // Watcher detects changes to a project's files by polling.
 type Watcher struct {
-	// handled is the state that was last loaded or reported, and polled is the latest state.
+	// handled is the snapshot that was last loaded or reported as a change, and polled is the latest snapshot.
 	handled, polled snapshot
 }
 

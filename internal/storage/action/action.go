@@ -12,8 +12,8 @@ import (
 // Cancelled is the result of cancelling one delivery.
 type Cancelled struct {
 	notifier.Cancelled
-	// Ended is true if this call ended the delivery. Maybe then counts its earlier attempts
-	// that may have arrived.
+	// Ended is true if this call ended the delivery. If so, the Maybe field is the number of its earlier attempts that
+	// may have arrived.
 	Ended bool
 	Maybe int
 }
@@ -32,9 +32,9 @@ type Result struct {
 	// Err is a *notifier.Error if the delivery does not exist or does not allow the action.
 	Err error
 	notifier.Redriven
-	// Lane is the queue of the delivery that this call created.
+	// Lane is the queue of the delivery that a redrive created.
 	Lane notifier.Lane
-	// Parked lists the channels of the deliveries that it created for later hops.
+	// Parked lists the channels of the deliveries that a redrive created for the later hops of a route.
 	Parked []notifier.Channel
 }
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// HeadSize is the number of bytes that the result of Decode can peek at.
+// HeadSize is the number of bytes that can be peeked from the reader that Decode returns.
 const HeadSize = 64 << 10
 
 // ErrBinary is the error for a file that contains NUL bytes.

@@ -21,7 +21,7 @@ const (
 	MaxTitleLines = 20
 	// maxLineBytes limits the memory used by a file without line breaks.
 	maxLineBytes = 8 << 20
-	// maxRowBytes is how far a closing quote is searched for.
+	// maxRowBytes limits the search for a closing quote.
 	maxRowBytes = 256 << 10
 )
 
@@ -96,7 +96,7 @@ func (r *Reader) NextLine() (string, bool) {
 	}
 }
 
-// Unread puts back the most recent lines.
+// Unread puts back the lines that were read last, so that they are read again.
 func (r *Reader) Unread(lines ...string) {
 	r.unread, r.line = slices.Concat(lines, r.unread), r.line-len(lines)
 }
@@ -131,9 +131,9 @@ type HeaderError struct {
 
 func (e *HeaderError) Error() string { return e.Err.Error() }
 
-// FindHeader reads up to the first line that check accepts with one of the separators, and sets
-// Header and Separator. It returns the numbers of the title lines above it. If there is no
-// header, the error is a *HeaderError for the widest row, and the lines are put back.
+// FindHeader reads lines until check accepts one, split at any of the separators, and sets Header and Separator. It
+// returns the line numbers of the titles above the header. If there is no header, it puts the lines back and returns a
+// *HeaderError for the widest row.
 func (r *Reader) FindHeader(check func(header []string) error) (titles []int, err error) {
 	separators, widest := Separators, 0
 	failure := &HeaderError{Line: 1, Err: errors.New("no header row")}

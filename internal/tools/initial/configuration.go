@@ -27,7 +27,6 @@ const (
 // Addresses holds the simulator's listeners as host:port. HTTP serves Web Push, SMS and webhooks.
 type Addresses struct{ APNs, FCM, SMTP, HTTP string }
 
-// settings is the data for the configuration templates.
 type settings struct {
 	simulate.Files
 	APNsAddr, FCMAddr, SMTPAddr, HTTPAddr string

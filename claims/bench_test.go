@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// This measures the round trips and Redis CPU time per delivery with 100 in flight. A delivery makes four
-// calls: acquire, spend caps (simulated by another claim), renew and settle. wait is the mean latency of the
+// BenchmarkRedis_Delivery measures the round trips and Redis CPU time per delivery with 100 in flight. A delivery makes
+// four calls: acquire, spend caps (simulated by another claim), renew and settle. wait is the mean latency of the
 // ledger and the provider.
 func BenchmarkRedis_Delivery(b *testing.B) {
 	for _, wait := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 25 * time.Millisecond} {
@@ -68,14 +68,13 @@ func simulateDelivery(tb testing.TB, s *claims.Redis, key string, wait time.Dura
 	if ours, err := s.Renew(tb.Context(), c, 10*time.Second); err != nil || !ours {
 		tb.Errorf("renew: %v, %v", ours, err)
 	}
-	pause() // the permit
-	pause() // the provider
+	pause() // the ledger commits the permit
+	pause() // the provider responds
 	if err := s.Settle(tb.Context(), c, "sent", 10*time.Second); err != nil {
 		tb.Errorf("settle: %v", err)
 	}
 }
 
-// cpuTime returns the CPU time that the server has used.
 func cpuTime(tb testing.TB, client *redis.Client) time.Duration {
 	tb.Helper()
 	all := readInfo(tb, client)

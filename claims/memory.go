@@ -232,7 +232,6 @@ func (e *entry) toAnswer(status Status, now time.Duration) Answer {
 	return a
 }
 
-// isTombstone reports whether the entry is a tombstone.
 func (e *entry) isTombstone() bool { return e.outcome != unique.Handle[string]{} }
 
 // heldBy reports whether e is a claim, not a tombstone, with c's fence and owner.

@@ -57,7 +57,6 @@ func TestRedis_BytesPerClaim(t *testing.T) {
 	}
 }
 
-// forEachClaim calls do concurrently for n different claims.
 func forEachClaim(t *testing.T, n int, do func(context.Context, claims.Claim) error) {
 	t.Helper()
 	var all sync.WaitGroup
@@ -94,7 +93,6 @@ func readInfo(tb testing.TB, client *redis.Client) string {
 	return all
 }
 
-// infoNumber extracts a numeric field from an INFO reply.
 func infoNumber(tb testing.TB, info, name string) float64 {
 	tb.Helper()
 	_, rest, _ := strings.Cut(info, name)

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	servertest.Main(m)
 }
 
-// conf defines the production ACL user, which the suite runs as.
+// conf is the production Redis configuration. The suite runs as the ACL user that it defines.
 const conf = "../deploy/redis.conf"
 
 func TestRedis(t *testing.T) {
@@ -126,7 +126,6 @@ func retryUnreachable(call func() error) error {
 	}
 }
 
-// newRunner returns a runner with its own client.
 func newRunner(tb testing.TB, url string) *redisscript.Runner {
 	tb.Helper()
 	client, err := redisscript.Open(url)
@@ -353,7 +352,6 @@ func TestRedis_Unreachable(t *testing.T) {
 	}
 }
 
-// awaitRecovery waits until the store reaches its server again.
 func awaitRecovery(t *testing.T, s *claims.Redis) {
 	t.Helper()
 	if _, err := (retryingStore{s}).Renew(t.Context(), newClaim(7, "nobody"), time.Second); err != nil {

@@ -19,7 +19,6 @@ var dataName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 // capName matches valid cap names, which are used as metric labels.
 var capName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,63}$`)
 
-// checker validates one policy and collects its problems.
 type checker struct {
 	*Policy
 	// unread holds the problems reported while decoding the policy file.

@@ -7,7 +7,6 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// checkRoute checks the "route" field and each channel's give_up_after.
 func (c *checker) checkRoute() {
 	if c.Route != RouteAll && c.Route != RouteFirst || c.Unread("route") {
 		c.addError(at("route"), "invalid value %q; allowed: all, first", c.Route)

@@ -105,7 +105,6 @@ func (l *loader) typeOf(e fs.DirEntry) (string, bool) {
 	return "", false
 }
 
-// source holds a file's path and contents.
 type source struct {
 	name string
 	text []byte
@@ -145,7 +144,7 @@ func (l *loader) loadPolicy(typ string, defaults source) *Policy {
 	}
 	f := defaultFile()
 	p := &Policy{Type: typ, File: src.name}
-	// loader.defaults has already reported the problems in the defaults file.
+	// loadDefaults has already reported the problems in the defaults file.
 	p.defaults, _ = strictyaml.Decode(defaults.name, defaults.text, &f)
 	f.Order, f.Description, f.Channels, f.Data = "", "", nil, nil
 	var problems []strictyaml.Problem
@@ -164,9 +163,8 @@ func (l *loader) loadPolicy(typ string, defaults source) *Policy {
 	return p
 }
 
-// isRedundant reports whether a validation problem is redundant, because the same field
-// already has a decoding error in unread. An "unknown field" error does not make a
-// problem redundant, because the rest of the YAML mapping is still decoded.
+// isRedundant reports whether the problem's field already has a decoding error in unread. An "unknown field" error does
+// not count, because the rest of the YAML mapping is still decoded.
 func isRedundant(problem strictyaml.Problem, unread []strictyaml.Problem) bool {
 	field, _, _ := strings.Cut(problem.Message, ": ")
 	return slices.ContainsFunc(unread, func(p strictyaml.Problem) bool {

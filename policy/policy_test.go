@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// loadGood loads the valid policies in testdata/good.
 func loadGood(t *testing.T) *policy.Set {
 	t.Helper()
 	set, problems := policy.Load(os.DirFS("testdata"), "good")
@@ -27,7 +26,6 @@ func loadGood(t *testing.T) *policy.Set {
 	return set
 }
 
-// loadOne loads a single policy, which must have no errors.
 func loadOne(t *testing.T, src string) *policy.Policy {
 	t.Helper()
 	set, problems := policy.Load(fstest.MapFS{"t.yaml": {Data: []byte(src)}}, ".")

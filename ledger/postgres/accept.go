@@ -54,8 +54,8 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		if err == nil {
 			continue
 		}
-		// Retrying after a lost response is safe: this call generated the IDs, so it recognizes its own
-		// insert and does not report a replay.
+		// Retrying after a lost response is safe. This call generated the IDs, so it recognizes the rows of its own
+		// earlier insert and does not report them as replays.
 		failed++
 		if sqlState(err) == checkViolation && failed == 1 {
 			// Today's partition is missing, for example because the host was suspended.
@@ -101,25 +101,25 @@ func compareKeys(a, b *notifier.Intent) int {
 	return bytes.Compare([]byte(a.Key), []byte(b.Key))
 }
 
-// acceptCall holds the state of one Accept call.
 type acceptCall struct {
 	l       *Ledger
 	intents []notifier.Intent
 	out     []notifier.Stored
 	extra   *extension // nil for most batches
-	// first lists the deliveries to lease in the same commit, subjects their suppression subjects, and
-	// held the active suppressions for those subjects.
+	// first lists the deliveries to lease in the same commit. subjects lists the addresses and recipients to check for
+	// them, and held has the active suppressions that were found.
 	first    []*notifier.Delivery
 	subjects []string
 	held     suppressions
 
 	floor int64
 	tails []string
-	// open has the indexes of the intents without a result, sorted by idempotency key.
+	// open holds the indexes of the intents that have no result yet, sorted by idempotency key.
 	open []int
 }
 
-// runRound inserts the first open intent of each idempotency key, and treats those that conflict as replays.
+// runRound inserts one unresolved intent per idempotency key. An intent whose key is already stored is treated as a
+// replay.
 func (a *acceptCall) runRound(ctx context.Context) error {
 	var insert, wait []int
 	for n, i := range a.open {
@@ -159,10 +159,11 @@ const acceptSQL = acceptFacts + `
 	n AS (INSERT INTO notification (accepted_at, ` + acceptColumns + `) SELECT ` + sqlNow + `, ` + acceptColumns + ` FROM w),
 	y AS NOT MATERIALIZED (SELECT * FROM x),` + acceptQueue
 
-// acceptColumns are copied from w to the notification table.
+// acceptColumns are copied from the CTE w (see acceptFacts) to the notification table.
 const acceptColumns = `nid, send_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts`
 
-// acceptFacts stores the keys of the new notifications w, and their deliveries x.
+// acceptFacts starts the accept statement. It inserts the idempotency keys and deliveries, and defines the CTEs w (the
+// new notifications) and x (their deliveries).
 const acceptFacts = `WITH s AS MATERIALIZED (
 		SELECT a.*, ((SELECT lpad(to_hex(greatest((extract(epoch FROM ` + sqlNow + `) * 1000)::bigint, $2)), 12, '0')) || a.tail)::uuid AS nid
 		FROM (SELECT unnest($3::int[]) AS idx, unnest($4::text[]) AS tail, unnest($5::text[]) AS tenant, unnest($6::text[]) AS key,
@@ -183,7 +184,7 @@ const acceptFacts = `WITH s AS MATERIALIZED (
 	d AS (INSERT INTO delivery (nid, send_at, ch, terms, lane, caps, address, content, collapse_id, effect_key)
 		SELECT nid, due, ch, terms, lane, caps, address, content, collapse_id, effect_key FROM x),`
 
-// acceptQueue queues the deliveries y.
+// acceptQueue ends the accept statement. It queues the deliveries in the CTE y.
 const acceptQueue = `
 	h AS (INSERT INTO q (lane, nid, ch, ord, status, capped, fence, owner, ended, leased_at, lease_until, due, expires_at, lease_ms, terms,
 			tries, maybe, fails, cancel)
@@ -223,7 +224,7 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 		return nil, err
 	}
 	defer conn.Release()
-	if a.l.Changes() != changes { // the IDs came from another server
+	if a.l.Changes() != changes { // the cached lookup IDs predate a restart or failover
 		conn.Release()
 		return a.insertIntents(ctx, which)
 	}
@@ -290,7 +291,6 @@ func (a *acceptCall) newResult(i int, nid notifier.ID, now time.Time) (notifier.
 	return s, nil
 }
 
-// intentColumns holds intents as one array per column.
 type intentColumns struct {
 	idx, policy                       []int32
 	tail, tenant, key, recipient, ord []string
@@ -316,7 +316,6 @@ func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, 
 	return nil
 }
 
-// deliveryColumns holds deliveries as one array per column.
 type deliveryColumns struct {
 	idx, ch, terms, lease              []int32
 	lane                               []int16
@@ -368,7 +367,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 
 var errMissing = errors.New("an expected ledger row is missing")
 
-// cancelFirstLeases withdraws all requests to lease deliveries in the accepting commit.
+// cancelFirstLeases makes the call store its deliveries without leasing any of them.
 func (a *acceptCall) cancelFirstLeases(first []bool) {
 	clear(first)
 	for i := range a.intents {

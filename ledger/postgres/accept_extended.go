@@ -29,8 +29,8 @@ const acceptExtendedSQL = acceptFacts + `
 		SELECT w.nid, 1, o.deadline, o.deadline FROM unnest($37::int[], $38::timestamptz[]) AS o(idx, deadline) JOIN w USING (idx)),
 	y AS NOT MATERIALIZED (SELECT * FROM deferred WHERE until IS NULL),` + acceptQueue
 
-// extension holds the additional arguments of acceptExtendedSQL, by column. It is computed
-// once per Accept, so that a retry agrees with an insert whose response was lost.
+// extension holds the additional arguments of acceptExtendedSQL, by column. It is computed once per Accept, so that a
+// retry uses the same values as an earlier insert whose response was lost.
 type extension struct {
 	now time.Time
 
@@ -94,14 +94,14 @@ func (x *extension) add(i int, in *notifier.Intent) {
 	}
 }
 
-// isDeferred reports whether a delivery is stored as waiting, so that it is not leased.
+// isDeferred reports whether a delivery must wait for quiet hours or an earlier hop, and so cannot be leased yet.
 func (x *extension) isDeferred(in *notifier.Intent, ch int) bool {
 	d := ledger.Accepted(in, ch, notifier.ID{}, x.now)
 	_, reason := d.FirstDue(x.now)
 	return isDeferral(reason)
 }
 
-// isDeferral excludes ReasonScheduled, which the statement decides by its own clock.
+// isDeferral excludes ReasonScheduled, because the accept statement checks send_at against the database clock.
 func isDeferral(r notifier.Reason) bool {
 	return r == notifier.ReasonNextChannel || r == notifier.ReasonQuietHours
 }

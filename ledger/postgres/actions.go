@@ -81,7 +81,7 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 	return out, nil
 }
 
-// beginRetrying is like begin, but retries a transaction that lost a conflict such as a deadlock.
+// beginRetrying is like inTransaction, but retries after a conflict such as a deadlock.
 func (l *Ledger) beginRetrying(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
 	for range 3 {
 		if err = l.inTransaction(ctx, run); !lostConflict(err) {

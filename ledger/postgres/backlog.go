@@ -16,13 +16,12 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// waitReason is the reason of a row in the later table at time $1. A delivery that was only waiting
-// for a time counts as due once that has passed.
+// waitReason is the SQL for why a row of the later table is waiting at time $1. A delivery that was only waiting for a
+// certain time counts as due once that time has passed.
 const waitReason = `CASE WHEN due <= $1 AND ` + ledger.ClockReasonsSQL + ` THEN 'due' ELSE reason END`
 
-// Lanes returns each lane that has unfinished deliveries, with its earliest due time.
-// If all are leased, that is one second after the first lease expires, and never in
-// the past.
+// Lanes returns each lane that has unfinished deliveries, with its earliest due time. If all of a lane's deliveries are
+// leased, the time is one second after the first lease expires, and never in the past.
 func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
 	lanes, _, err := l.TimedLanes(ctx)
 	return lanes, err
@@ -71,8 +70,8 @@ type backlogCache struct {
 const (
 	backlogCacheFactor = 200
 	maxBacklogAge      = time.Minute
-	// longQueue is the queue size in bytes from which counts are cached. A slow count of a smaller
-	// queue is due to load, not size.
+	// longQueue is the queue size in bytes at which caching begins. If a smaller queue is slow to count, the cause is
+	// load, not size.
 	longQueue = 4 << 20
 )
 

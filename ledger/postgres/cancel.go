@@ -48,7 +48,7 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 
 func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time, tenant string, ids []notifier.DeliveryID, by *notifier.Cancellation) ([]action.Cancelled, error) {
 	const flag = `UPDATE q SET cancel = $4 WHERE lane = $1 AND nid = $2 AND ch = $3`
-	if by.Whole { // a route that resumes after a bounce must see the cancellation, or be seen
+	if by.Whole { // serialize with a route that resumes after a bounce
 		nids, _ := splitIDs(ids)
 		if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
 			return nil, err
@@ -76,14 +76,14 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 				changed = append(changed, id)
 			}
 		case h == nil:
-			continue // not the tenant's
+			continue // the ID does not belong to the tenant
 		case h.status == statusPending, !ledger.MayBeArriving(h.Order, h.status == statusSending):
 			c.endDelivery(h, ledger.ClosedCancel, notifier.StateCancelled, by.Reason)
 			result.State, result.Ended, result.Maybe = notifier.StateCancelled, true, h.Maybe
 			s.ended[id], changed = result.State, append(changed, id) // ids may contain duplicates
 		default:
 			result.State, result.TooLate = notifier.StateSending, true
-			if h.Cancel == "" || h.Cancel == notifier.ReasonGaveUp { // the first request is kept
+			if h.Cancel == "" || h.Cancel == notifier.ReasonGaveUp { // an earlier cancellation keeps its reason
 				c.batch.Queue(flag, h.lane, [16]byte(id.Notification), id.Ordinal, by.Reason)
 				h.Cancel, changed = by.Reason, append(changed, id)
 			}
@@ -96,20 +96,20 @@ func (l *Ledger) cancelDeliveries(ctx context.Context, tx pgx.Tx, now time.Time,
 	return out, recordActions(ctx, tx, changed, notifier.EvidenceCancel, notifier.OutcomeUnknown, now, by.By, by.Why)
 }
 
-// lockedDeliveries are a tenant's deliveries, each finished or locked.
+// lockedDeliveries holds the states of finished deliveries and the locked rows of unfinished ones.
 type lockedDeliveries struct {
 	ended map[notifier.DeliveryID]notifier.State
 	rows  map[notifier.DeliveryID]*lockedRow
 }
 
-// maxLockRounds limits how often seize retries for deliveries that keep moving.
+// maxLockRounds limits lockUnfinished's retries for deliveries that keep moving between tables.
 const maxLockRounds = 20
 
-// lockUnfinished locks the tenant's unfinished deliveries among ids. A delivery can move between
-// later and q, or end, between two statements, so seize retries until it has found each one.
+// lockUnfinished locks the tenant's unfinished deliveries among ids. Between two statements, a delivery can finish or
+// move between the tables later and q, so it retries until it has found each one.
 //
-// It locks later first. Leases then cannot move a row into q behind it, which would make
-// the retry lock q out of key order and risk a deadlock with a batch of outcomes.
+// It locks the rows in later first, so that no lease can move them to q meanwhile. Otherwise a retry would lock rows of
+// q out of key order, and could deadlock with a batch of outcomes.
 func (l *Ledger) lockUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifier.DeliveryID) (lockedDeliveries, error) {
 	s := lockedDeliveries{ended: make(map[notifier.DeliveryID]notifier.State), rows: make(map[notifier.DeliveryID]*lockedRow, len(ids))}
 	isLocked := func(id notifier.DeliveryID) bool { return s.rows[id] != nil }
@@ -174,7 +174,7 @@ func splitIDs(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 	return nids, chs
 }
 
-// lockLater adds the rows of later, locked.
+// lockLater locks the deliveries' rows in the later table and adds them to into.
 func lockLater(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*lockedRow) error {
 	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ch = s.ch FOR UPDATE) q`

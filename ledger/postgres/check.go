@@ -5,10 +5,9 @@ import (
 	"fmt"
 )
 
-// invariant is a query that counts the violations of one invariant, with their description.
+// invariant pairs a description of a violation with the query that counts such violations.
 type invariant struct{ wrong, count string }
 
-// unfinishedSQL selects all unfinished deliveries.
 const unfinishedSQL = `(SELECT nid, ch, ord, status, fence, permit_fence, maybe, cancel FROM q
 	UNION ALL SELECT nid, ch, ord, 0::smallint, fence, NULL, maybe, cancel FROM later)`
 

@@ -80,9 +80,9 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 	return l.completionVerdicts(ctx, owner, done, written)
 }
 
-// completionVerdicts returns a verdict for each completion. One that was not written is either a retry or fenced.
-// If the caller still holds its lease, the row changed during the statement, for example by a
-// cancellation, and the error makes the caller retry.
+// completionVerdicts returns a verdict for each completion. One that was not written is a retry, or its lease was lost.
+// If the caller does still hold the lease, the row changed during the statement, for example by a cancellation, and an
+// error is returned so that the caller retries.
 func (l *Ledger) completionVerdicts(ctx context.Context, owner notifier.Owner, done []notifier.Completion, written []bool) ([]notifier.Settled, error) {
 	out := make([]notifier.Settled, len(done))
 	seen := make(map[notifier.Hold]bool, len(done))
@@ -142,7 +142,6 @@ func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner notif
 	return s, nil
 }
 
-// completionColumns holds completions as one array per column.
 type completionColumns struct {
 	state, reason, outcome, attemptReason, status, ref []string
 	called, arrived                                    []bool
@@ -167,8 +166,8 @@ func sanitizeText(s string) string {
 // Witness stores evidence about attempts whose outcome is already recorded. It is
 // idempotent.
 func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []notifier.Evidence) error {
-	// The provider's text is not stored for an erased notification. The lock orders the insert
-	// with a concurrent erasure.
+	// The provider's text is not stored for an erased notification. The lock serializes the insert with a concurrent
+	// erasure.
 	const insert = `INSERT INTO evidence (nid, ch, fence, owner, kind, outcome, reason, provider_status, provider_id, started_at, at)
 		SELECT $2::uuid, $3, $4, $5, $6, $7, $8, CASE WHEN erased THEN '' ELSE $9 END, CASE WHEN erased AND $10::text LIKE '%://%' THEN '' ELSE $10 END, $11, ` + sqlNow + `
 		FROM (SELECT (SELECT recipient = '' FROM notification WHERE nid = $2 AND nid BETWEEN $day FOR SHARE) AS erased OFFSET 0) n ON CONFLICT DO NOTHING`

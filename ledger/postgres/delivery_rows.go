@@ -42,7 +42,6 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 	return out, nil
 }
 
-// readDeliveriesOfDay adds the immutable fields of one day's deliveries to out.
 func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
 	nids, chs := splitIDs(ids)
 	rows, err := db.Query(ctx, onDay(deliveriesSQL, day), nids, chs)

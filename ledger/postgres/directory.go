@@ -15,11 +15,12 @@ import (
 
 const (
 	directoryEvery = 10 * time.Second
-	// directoryStretches limits the stretches added in one run, which allows for 8,000 notifications per second.
+	// directoryStretches limits the segments (ledger.Stretch) that one run adds to the search directory. It is enough
+	// for 8,000 notifications per second.
 	directoryStretches = 40
 )
 
-// directoryEnd returns the first millisecond that the directory does not cover.
+// directoryEnd returns the first Unix millisecond that the search directory does not cover.
 func directoryEnd(ctx context.Context, db querier) (end int64, err error) {
 	const last = `SELECT coalesce((SELECT until FROM directory WHERE page = 0 ORDER BY page DESC, since DESC LIMIT 1), 0)`
 	err = db.QueryRow(ctx, last).Scan(&end)
@@ -47,7 +48,7 @@ func (l *Ledger) appendStretch(ctx context.Context) (more bool, err error) {
 		insert = `INSERT INTO directory (page, since, until, entries)
 			SELECT ordinality - 1, $1, $2, coalesce(entries, '') FROM unnest($3::bytea[]) WITH ORDINALITY AS p(entries)`
 	)
-	// With READ COMMITTED, the node that takes the lock sees the previous holder's stretch.
+	// With READ COMMITTED, the node that takes the lock sees the segment that the previous holder added.
 	err = l.inSearchTransaction(ctx, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx, now time.Time, directory bool) error {
 		if !directory {
 			return nil
@@ -96,9 +97,9 @@ func (l *Ledger) readNextStretch(ctx context.Context, tx pgx.Tx, end int64, now 
 	}
 }
 
-// buildStretch builds a stretch from up to n notifications and their deliveries. It decodes raw rows, because
-// it processes every accepted notification. The last millisecond may be incomplete, so the next
-// stretch starts with it.
+// buildStretch builds a search directory segment from up to n notifications and their deliveries. It decodes raw rows
+// for speed, because it processes every accepted notification. The limit may cut the last millisecond short, so the
+// next segment starts with that millisecond.
 func buildStretch(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
 	const read = `SELECT n.nid, n.tenant, n.recipient, d.address, n.policy
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= $1 AND nid < $2 ORDER BY nid LIMIT $3) n
@@ -133,7 +134,6 @@ func buildStretch(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *le
 	return s, got, rows.Err()
 }
 
-// readPolicyTypes returns the notification type of each policy ID.
 func readPolicyTypes(ctx context.Context, db querier) (map[int32]string, error) {
 	rows, err := db.Query(ctx, `SELECT id, type FROM policy`)
 	if err != nil {
@@ -149,7 +149,6 @@ func readPolicyTypes(ctx context.Context, db querier) (map[int32]string, error) 
 	return all, err
 }
 
-// trimDirectory deletes the directory pages of dropped days.
 func trimDirectory(ctx context.Context, db querier) error {
 	const (
 		first  = `SELECT nid, has_table_privilege('directory', 'DELETE') FROM notification ORDER BY nid LIMIT 1`

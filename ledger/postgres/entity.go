@@ -25,13 +25,13 @@ func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reas
 
 // admitVersion returns pgx.ErrNoRows if the notification is not its entity's newest.
 //
-// It holds no lock between statements, so a stalled node cannot block Accept. None is
-// needed: once the row names this notification, the previous holder is never admitted
-// again, and every lease under which it was admitted is visible to the next statement.
+// It holds no lock between statements, so a stalled node cannot block Accept. None is needed: once the entity row names
+// this notification, the previous version is never admitted again, and the next statement sees every lease under which
+// that version was admitted.
 //
-// A permit can outlast its lease by many minutes, but blocks the next version only until the
-// lease would have ended, because the worker starts no request after that. Workers of earlier
-// releases might, so their permits block until they expire.
+// A permit can outlast its lease by many minutes, but blocks the next version only until the lease would have ended,
+// because the worker starts no request after that. Workers of earlier releases might, so their permits block until they
+// expire.
 func (l *Ledger) admitVersion(ctx context.Context, nid [16]byte, channel notifier.Channel) (notifier.Reason, error) {
 	const (
 		find   = `SELECT (holders ->> $2::text)::uuid FROM entity WHERE nid = $1`

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// releaseVersions prepares for intents that have a new idempotency key and their entity's
-// current version. If the notification that holds the version had no effect, the version is
-// released, so that the accept statement gives it to the intent.
+// releaseVersions handles intents that reuse their entity's current version under a new idempotency key. If the
+// notification with that version had no effect, the version is released, so that the accept statement assigns it to the
+// intent.
 func (l *Ledger) releaseVersions(ctx context.Context, intents []notifier.Intent, x *extension) error {
 	const equal = `SELECT DISTINCT e.nid FROM unnest($1::bytea[], $2::bigint[], $3::text[], $4::text[]) AS s(digest, version, tenant, key)
 		CROSS JOIN LATERAL (SELECT nid FROM entity f WHERE f.digest = s.digest AND f.version = s.version OFFSET 0) e
@@ -36,9 +36,8 @@ func (l *Ledger) releaseVersions(ctx context.Context, intents []notifier.Intent,
 	return nil
 }
 
-// releaseVersion lowers the entity's version by one and assigns it to no notification, if the
-// holder had no effect. The holder's redrives are stale from then on, and its lock keeps one
-// from starting meanwhile.
+// releaseVersion decrements the entity's version and detaches it from the notification holder, if holder had no effect.
+// Later redrives of holder are stale, and locking holder prevents a concurrent one.
 func (l *Ledger) releaseVersion(ctx context.Context, holder [16]byte) error {
 	const release = `UPDATE entity SET version = version - 1, nid = $2 WHERE nid = $1`
 	nids := [][16]byte{holder}

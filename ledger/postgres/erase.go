@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// retentionBatch is how many new, and how many deferred, notifications ExpireContent visits.
+// retentionBatch limits one ExpireContent call to this many new notifications and as many deferred ones.
 const retentionBatch = 200
 
 // Erase removes the recipient, addresses, content and provider responses of finished

@@ -6,7 +6,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// SQLSTATE codes.
 const (
 	deadlock          = "40P01"
 	serialization     = "40001"

@@ -17,8 +17,8 @@ const capturingSQL = `(SELECT count(*) = 2 FROM pg_trigger
 // serving. Call it after Migrate, as the owner of the tables.
 func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 	const (
-		// The function runs as its owner, so that a missing grant cannot fail an outcome.
-		// Without an active feed nothing empties the inbox, so nothing is added to it.
+		// The function runs as its owner, so that a missing grant cannot prevent recording an outcome. It adds rows to
+		// the event_inbox table only while a feed is active, because nothing else would remove them.
 		install = `CREATE OR REPLACE FUNCTION capture_%[1]s() RETURNS trigger LANGUAGE plpgsql
 			SECURITY DEFINER SET search_path = %[3]s, pg_temp AS $$ BEGIN
 				INSERT INTO event_inbox (nid, ch, at) SELECT nid, ch, %[2]s FROM added
@@ -49,7 +49,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 	if err := c.QueryRow(ctx, find).Scan(&namespace, &capturing); err != nil || enable && capturing {
 		return err
 	}
-	// Evidence comes first, so that no captured outcome misses a later receipt.
+	// Change the evidence trigger first, so that a receipt for a captured outcome is always captured too.
 	for _, table := range []struct{ name, time string }{{"evidence", "at"}, {"outcome", "finished_at"}} {
 		statements := fmt.Sprintf(remove, table.name)
 		if enable {
@@ -64,8 +64,8 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 
 // RegisterFeeds starts or continues the event feeds of tenants.
 func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
-	// Recent registrations are skipped, so that a starting node rarely waits for a publisher's
-	// row lock. Writing one row per transaction avoids deadlocks with it.
+	// Recently registered feeds are skipped, so that a starting node rarely waits for the publisher's row lock. Writing
+	// one row per transaction avoids deadlocks with the publisher.
 	const register = `INSERT INTO event_feed (tenant, active_until)
 		SELECT $2::text, t.until FROM (SELECT ` + sqlNow + ` + $3::bigint * interval '1 millisecond' AS until) t
 		WHERE NOT EXISTS (SELECT 1 FROM event_feed WHERE tenant = $2 AND active_until > t.until - interval '1 hour')

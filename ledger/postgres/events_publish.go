@@ -25,8 +25,7 @@ func (l *Ledger) asPublisher(ctx context.Context, do func(tx pgx.Tx, now time.Ti
 	})
 }
 
-// PublishEvents turns up to limit inbox rows into events, and returns the number of rows
-// consumed.
+// PublishEvents turns up to limit rows of the event_inbox table into events, and returns the number of rows consumed.
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
 	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ch, at`
 	err = l.asPublisher(ctx, func(tx pgx.Tx, now time.Time) error {

@@ -55,7 +55,8 @@ func scanEvent(row pgx.CollectableRow) (e notifier.Event, err error) {
 	return e, err
 }
 
-// joinRecipients adds the key, recipient and invalid address of notifications that still exist.
+// joinRecipients fills in each event's idempotency key, recipient and any invalid address, if its notification still
+// exists.
 func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) error {
 	const join = `SELECT s.i - 1, n.key, n.recipient,
 			CASE WHEN s.invalid THEN (SELECT address FROM delivery WHERE nid = s.nid AND ch = s.ch AND nid BETWEEN $day) END

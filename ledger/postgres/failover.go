@@ -24,9 +24,9 @@ type failoverGuard struct {
 	server string
 	// timeline is the WAL timeline of the most recently connected server.
 	timeline atomic.Int64
-	// changes counts the server changes, and trusted is its value at the last check.
+	// changes counts server restarts and failovers. trusted is the count that was last passed to Trust.
 	changes, trusted atomic.Int64
-	// watched is set by the first call to Trust. Until then, changes block nothing.
+	// watched is set by the first call to Trust. Until then, a server change does not block leases or permits.
 	watched atomic.Bool
 }
 
@@ -92,9 +92,8 @@ func (l *Ledger) acquireChecked(ctx context.Context) (*pgxpool.Conn, error) {
 // Changes returns the number of detected server restarts and failovers. See Trust.
 func (l *Ledger) Changes() int64 { return l.failover.changes.Load() }
 
-// Trust records that the caller checked the ledger after the given number of Changes:
-// either no commits were lost or claim-first deliveries are paused. Once called, it
-// must be called again after every change.
+// Trust records that the caller checked the ledger when Changes returned changes: either no commits were lost or
+// claim-first deliveries are paused. Once called, it must be called again after every restart or failover.
 func (l *Ledger) Trust(changes int64) {
 	l.failover.watched.Store(true)
 	for {

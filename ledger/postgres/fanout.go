@@ -41,7 +41,8 @@ func (l *Ledger) CancelFanout(ctx context.Context, tenant, id string, by notifie
 	return nil
 }
 
-// markCancelled runs after the leases were committed, so it sees every earlier cancellation.
+// markCancelled flags the leased deliveries of cancelled fan-outs. It runs after the leases were committed, so it sees
+// every earlier cancellation.
 func (l *Ledger) markCancelled(ctx context.Context, leased []notifier.Leased) error {
 	const find = `SELECT coalesce((SELECT cancel_reason FROM fanout WHERE tenant = $1 AND id = $2), '')`
 	return fanout.MarkCancelled(leased, func(tenant, id string) (notifier.Reason, error) {

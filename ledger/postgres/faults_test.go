@@ -298,7 +298,7 @@ func TestRelease_Concurrent(t *testing.T) {
 	if _, err := nodes[0].Return(t.Context(), "me", []notifier.Return{{Hold: leased[0].Hold(), Reason: notifier.ReasonPaused, After: time.Hour}}); err != nil {
 		t.Fatal(err)
 	}
-	const n = 6000 // more than one sweep releases
+	const n = 6000 // more than a single sweep can release
 	execSQL(t, url, `CREATE TEMPORARY TABLE more AS SELECT nid AS old, (left(nid::text, 24) || lpad(to_hex(i), 12, '0'))::uuid AS nid FROM later, generate_series(2, 6000) AS i;
 		INSERT INTO notification (nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts)
 			SELECT m.nid, accepted_at, expires_at, policy, deliveries, tenant, key, recipient, fingerprint, parts FROM notification n JOIN more m ON m.old = n.nid;

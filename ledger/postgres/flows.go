@@ -13,8 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/storage/flow"
 )
 
-// flowCache holds this node's view of the sub-lanes (see package flow). A stale entry costs only
-// fairness.
+// flowCache holds this node's view of the sub-lanes (see package flow). A stale entry only makes leasing less fair.
 type flowCache struct {
 	mu       sync.Mutex
 	assigned map[flow.Key]assignment
@@ -27,15 +26,15 @@ type assignment struct {
 	at   time.Time
 }
 
-// dueLanes lists the sub-lanes that had due deliveries at a time.
+// dueLanes caches which sub-lanes had due deliveries, and when they were checked.
 type dueLanes struct {
 	turns flow.Turns
 	at    time.Time
-	// nextFull is when a search next starts below the watermarks, to find late commits.
+	// nextFull is when the search next ignores the watermarks, to find rows that were committed late.
 	nextFull time.Time
 }
 
-// turnsTime is how long leases use a list of due sub-lanes, as long as it fills their batches.
+// turnsTime is how long a cached list of due sub-lanes is reused, provided that it yields full batches.
 const turnsTime = 100 * time.Millisecond
 
 func newFlowCache() flowCache {
@@ -49,8 +48,8 @@ func (c *flowCache) reset() {
 	clear(c.turns)
 }
 
-// sublane returns the lane in which a flow's deliveries wait. That is the base lane while nodes of
-// earlier releases can run, because they never lease sub-lanes, or if the role lacks privileges.
+// sublane returns the lane in which a flow's deliveries wait. It returns the base lane if the database role lacks
+// privileges, or while nodes of earlier releases, which never lease sub-lanes, can still run.
 func (l *Ledger) sublane(ctx context.Context, k flow.Key) (notifier.Lane, error) {
 	c, now := &l.flows, time.Now()
 	c.mu.Lock()
@@ -134,8 +133,8 @@ func (l *Ledger) leaseFairly(ctx context.Context, lane notifier.Lane, limit int,
 	return all, err
 }
 
-// findDueLanes updates the list of a lane's queues that may have due deliveries. It keeps the
-// busy ones without reading them.
+// findDueLanes updates due with the sub-lanes that may have due deliveries. Those already in the list are kept without
+// checking their rows.
 func (l *Ledger) findDueLanes(ctx context.Context, lane notifier.Lane, due *dueLanes) error {
 	const find = `SELECT l.id FROM lane l LEFT JOIN unnest($6::smallint[], $7::uuid[]) w(id, low) ON w.id = l.id
 		LEFT JOIN LATERAL (SELECT due FROM later WHERE later.lane = l.id ORDER BY later.lane, later.due LIMIT 1) r ON true

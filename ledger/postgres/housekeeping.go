@@ -48,9 +48,9 @@ func (l *Ledger) runHousekeeping(ctx context.Context) error {
 	return l.releasePaused(ctx)
 }
 
-// makePartitions creates the partitions for the coming week, and for yesterday, whose accepts may
-// still be in flight. It uses one statement per day, starting with today. On a busy server, a single
-// statement would time out, and so would every starting node that waits for it.
+// makePartitions creates the partitions for the coming week, and for yesterday, whose accepts may still be in flight.
+// It uses one statement per day, starting with today. On a busy server, one statement for all days would time out, and
+// so would every starting node that waits for it.
 func (l *Ledger) makePartitions(ctx context.Context) error {
 	const make = `SELECT make_partitions($1::date, $1::date)`
 	now, err := l.readNow(ctx)
@@ -133,7 +133,6 @@ func (l *Ledger) trimKeys(ctx context.Context) error {
 	return nil
 }
 
-// readNow returns the ledger's current time.
 func (l *Ledger) readNow(ctx context.Context) (now time.Time, err error) {
 	if l.clock != nil {
 		return l.clock(), nil

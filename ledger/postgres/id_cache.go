@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// epoch is the placeholder timestamp of IDs that the database completes.
+// epoch is the placeholder timestamp in new IDs. The database replaces it on insert.
 var epoch = time.Unix(0, 0)
 
 // idCache caches the lookup tables lane, terms and policy in both directions. Their rows are few and
@@ -56,7 +56,6 @@ func findOrInsert[ID int16 | int32](ctx context.Context, db *pgxpool.Pool, find,
 	}
 }
 
-// laneID returns a lane's ID, and inserts the lane if it is new.
 func (w *idCache) laneID(ctx context.Context, db *pgxpool.Pool, l notifier.Lane) (int16, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
@@ -113,14 +112,12 @@ func (w *idCache) termsID(ctx context.Context, db *pgxpool.Pool, t notifier.Term
 	return id, nil
 }
 
-// policyRow is a row of the policy table.
 type policyRow struct {
 	typ     string
 	order   notifier.Order
 	version string
 }
 
-// policyID returns a policy's ID, and inserts the policy if it is new.
 func (w *idCache) policyID(ctx context.Context, db *pgxpool.Pool, p policyRow) (id int32, err error) {
 	const (
 		insert = `INSERT INTO policy (type, ord, version) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`
@@ -141,7 +138,6 @@ func (w *idCache) policyID(ctx context.Context, db *pgxpool.Pool, p policyRow) (
 	return id, nil
 }
 
-// policyFor returns the policy with the given ID.
 func (w *idCache) policyFor(ctx context.Context, db querier, id int32) (policyRow, error) {
 	const find = `SELECT type, ord, version FROM policy WHERE id = $1`
 	w.mu.Lock()
@@ -205,7 +201,6 @@ func (w *idCache) termsFor(ctx context.Context, db querier, id int32, caps strin
 	return t, err
 }
 
-// allLanes returns all lanes by ID.
 func (l *Ledger) allLanes(ctx context.Context, db querier) (map[int16]notifier.Lane, error) {
 	const all = `SELECT id, channel, account, priority FROM lane`
 	out := make(map[int16]notifier.Lane)

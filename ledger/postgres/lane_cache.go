@@ -89,7 +89,7 @@ type holdColumns struct {
 	fence []int64
 }
 
-// holdsSQL is a subquery over a holdColumns passed as $2 to $5.
+// holdsSQL unnests the arrays of a holdColumns, passed as $2 to $5, into rows.
 const holdsSQL = `(SELECT unnest($2::smallint[]) AS lane, unnest($3::uuid[]) AS nid, unnest($4::int[]) AS ch, unnest($5::bigint[]) AS fence)`
 
 func (c *holdColumns) add(lane int16, h notifier.Hold) {

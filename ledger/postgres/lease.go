@@ -40,16 +40,16 @@ const leaseSQL = `WITH t AS MATERIALIZED (SELECT ` + sqlNow + ` AS now),
 		EXISTS (SELECT 1 FROM later WHERE lane = $2 AND due <= t.now AND expires_at > t.now)
 	FROM (SELECT * FROM h UNION ALL SELECT * FROM u) x CROSS JOIN t`
 
-// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments
-// their fences (T1). Tenants and fan-outs take turns, each with its earliest deliveries. It
-// leaves expired deliveries to Expire.
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (T1). It
+// alternates between tenants and fan-outs, taking the earliest deliveries of each. It leaves expired deliveries to
+// Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
 	leased, err := l.leaseFairly(ctx, lane, limit, owner)
 	if len(leased) > 0 {
-		return leased, nil // a lasting error is returned by the next call
+		return leased, nil // a persistent error recurs in the next call
 	}
 	return nil, err
 }
@@ -69,7 +69,7 @@ func (l *Ledger) leaseFrom(ctx context.Context, lane notifier.Lane, id int16, li
 	for len(out) < limit {
 		got, more, err := l.leaseOnce(ctx, lane, id, from, limit-len(out), owner)
 		if err != nil {
-			// The sweep recovers the leases of earlier iterations.
+			// Deliveries leased in earlier iterations are requeued by the sweep when their leases expire.
 			return nil, fmt.Errorf("lease: %w", err)
 		}
 		if out = append(out, got...); len(got) == 0 || !more {
@@ -136,8 +136,8 @@ func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, fr
 	return out, more, l.markCancelled(ctx, out)
 }
 
-// retryRead tries a read up to three times. It is for reads after a commit that leased deliveries: if one
-// failed, they would wait for their leases to expire, and send_first would count an attempt.
+// retryRead tries a read up to three times. It is for reads that follow a committed lease. If such a read failed, the
+// deliveries would stall until their leases expired, and send_first would count an attempt.
 func retryRead[T any](read func() (T, error)) (out T, err error) {
 	for range 3 {
 		if out, err = read(); err == nil {

@@ -63,7 +63,6 @@ func (b *loadGenerator) run(ctx context.Context, t *testing.T, rate int) {
 	}
 }
 
-// runWorker leases, permits and completes until ctx ends.
 func (b *loadGenerator) runWorker(ctx context.Context, t *testing.T, owner notifier.Owner) {
 	for ctx.Err() == nil {
 		began := time.Now()

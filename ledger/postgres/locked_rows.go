@@ -43,7 +43,7 @@ const (
 // might scan the queue for the notification ID.
 const joinQueueSQL = ` CROSS JOIN LATERAL (SELECT * FROM q WHERE q.lane = d.lane AND q.nid = d.nid AND q.ch = d.ch OFFSET 0) q`
 
-// scanLockedRows scans rows of heldColumns and calls each with a copy of every row.
+// scanLockedRows scans rows that select heldColumns or laterColumns, and passes a copy of every row to each.
 func scanLockedRows(rows pgx.Rows, each func(*lockedRow)) error {
 	var h lockedRow
 	var nid [16]byte
@@ -94,8 +94,8 @@ func (c *writeBuffer) flush(ctx context.Context, tx pgx.Tx) error {
 	return results.Close()
 }
 
-// recordAttempt records an attempt that did not finish the delivery. The counters of h already include the
-// attempt, so h.Maybe is the number of its cap unit.
+// recordAttempt records an attempt that did not finish the delivery. The counters of h already include the attempt, so
+// h.Maybe identifies the attempt's frequency cap unit.
 func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a notifier.Attempt, maybe bool) {
 	const insert = `INSERT INTO attempt_end (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id, started_at, finished_at, unit, spent_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`

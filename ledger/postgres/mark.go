@@ -12,9 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// mark identifies a commit, in order to detect data loss. Commits become durable in order, so a ledger
-// that contains a mark also contains everything acknowledged before it was issued. Unlike the newest
-// notification ID, that covers outcomes too.
+// mark identifies a commit, in order to detect data loss. Commits become durable in order, so a ledger that contains a
+// mark also contains every earlier commit. Checking the newest notification ID instead would miss lost outcomes.
 type mark struct {
 	// timeline is the server's WAL timeline, which increases with each promotion. It is informational.
 	timeline int64
@@ -68,14 +67,13 @@ func (g *issuedMark) set(m mark, commits int64) {
 	g.n, g.commits = m.n, commits
 }
 
-// Mark reports whether the ledger contains the commit that issued the mark was, or a
-// ledger_rewound pause has been resumed since. If so, it returns a current mark, which
-// equals was if this process has committed nothing since. If was is empty, it only
-// issues a mark. Nodes can share marks.
+// Mark checks for lost commits. known is true if the ledger contains the commit that issued the earlier mark (was), or
+// a ledger_rewound pause has been resumed since. Mark then also returns a current mark, which is unchanged if this
+// process has committed nothing since. If the earlier mark is empty, Mark only issues a new one. Nodes can share marks.
 func (l *Ledger) Mark(ctx context.Context, was string) (is string, known bool, err error) {
 	const (
 		resumed = `(SELECT coalesce((extract(epoch FROM max(p.resumed_at)) * 1000000)::bigint, 0) FROM pause p WHERE p.cause = 'ledger_rewound')`
-		// $1 is the mark's resumed, $2 its number, $3 its token.
+		// $1, $2 and $3 are the mark's fields resumed, n and token.
 		knows = `m.one AND ($2::bigint = 0 OR ` + resumed + ` > $1::bigint OR ` + resumed + ` = $1 AND m.n >= $2
 			AND (m.n - $2 >= $4::int OR m.recent[m.n - $2 + 1] = $3::bigint))`
 		look = `SELECT m.n FROM mark m WHERE ` + knows

@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// wantKnownMark checks that the ledger contains a mark, and returns the current one.
 func wantKnownMark(t *testing.T, l *postgres.Ledger, was string) string {
 	t.Helper()
 	is, known, err := l.Mark(t.Context(), was)

@@ -132,10 +132,8 @@ func lockMigrations(ctx context.Context, url string) (_ *pgx.Conn, err error) {
 	}
 }
 
-// abandonedLockAge is how long the lock's holder must be idle, outside a transaction, to count as abandoned.
 const abandonedLockAge = 5 * time.Second
 
-// applyMigration runs and records the nth migration in one transaction.
 func applyMigration(ctx context.Context, c *pgx.Conn, n int, name string) error {
 	text, err := schema.ReadFile(name)
 	if err != nil {

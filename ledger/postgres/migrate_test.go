@@ -8,7 +8,8 @@ import (
 	"github.com/notifier/notifier/ledger/postgres"
 )
 
-// A release runs on the next release's schema, because a node may restart between the migration and its upgrade.
+// A release must run on the next release's schema, because a node may restart after the migration but before its own
+// binary is upgraded.
 func TestOpen_OnTheSchemaOfTheNextRelease(t *testing.T) {
 	t.Parallel()
 	const lastRelease = 11 // the schema version of a1eb76e, which also opens the next one

@@ -14,12 +14,10 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// sentTally returns a tally of n deliveries sent at the given time.
 func sentTally(at time.Time, n int64) []ledger.TenantTally {
 	return []ledger.TenantTally{{Tenant: "shop", Tally: notifier.Tally{From: at, Type: "order_shipped", State: notifier.StateSent, Count: n}}}
 }
 
-// sumTallies returns the sum of all tallies.
 func sumTallies(t *testing.T, l *postgres.Ledger) (sum int64) {
 	t.Helper()
 	got, err := l.Tallies(t.Context(), "shop", time.Time{}, time.Minute)

@@ -27,7 +27,7 @@ func packString(s string) []byte {
 	return append([]byte{packedText}, s...)
 }
 
-// unpackString is the inverse of pack.
+// unpackString is the inverse of packString.
 func unpackString(b []byte) (string, error) {
 	switch {
 	case len(b) == 0:
@@ -51,7 +51,6 @@ func packAddress(a notifier.Address) ([]byte, error) {
 	return b, nil
 }
 
-// unpackAddress is the inverse of packAddress.
 func unpackAddress(b []byte) (a notifier.Address, err error) {
 	if len(b) > 0 && b[0] == packedJSON {
 		err = json.Unmarshal(b, &a)

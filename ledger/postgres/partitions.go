@@ -33,7 +33,6 @@ func uuidLiteral(milliseconds int64, rest byte) string {
 	return "'" + digits + "'::uuid"
 }
 
-// groupByDay groups delivery IDs by day.
 func groupByDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
 	days := make(map[int64][]notifier.DeliveryID, 1)
 	for _, id := range ids {
@@ -43,7 +42,6 @@ func groupByDay(ids []notifier.DeliveryID) map[int64][]notifier.DeliveryID {
 	return days
 }
 
-// groupNIDsByDay groups notification IDs by day.
 func groupNIDsByDay(nids [][16]byte) map[int64][][16]byte {
 	days := make(map[int64][][16]byte, 1)
 	for _, nid := range nids {

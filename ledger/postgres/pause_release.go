@@ -16,8 +16,8 @@ const (
 	// releaseSlice is how many paused deliveries one sweep releases. It keeps the statement short, and
 	// is about as many as can be sent before the next sweep.
 	releaseSlice = 5000
-	// releaseWindow is how many waiting deliveries one statement examines, and releaseTime how long a
-	// sweep continues. Another pause may hold millions.
+	// releaseWindow is how many waiting deliveries one statement examines, and releaseTime limits the scan per sweep.
+	// The limits matter because another, active pause may hold millions of deliveries.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
 )
@@ -25,14 +25,13 @@ const (
 // releaseScan tracks this node's scan of the later table, in key order, after a pause has ended.
 type releaseScan struct {
 	mu sync.Mutex
-	// ended lists the pauses that had ended when the scan began, and versions their rows' xmin. A pause
-	// that is resumed again meanwhile needs another scan, because a delivery may have been paused
-	// behind the scan's position.
+	// ended lists the pauses that had ended when the scan began, and versions holds their row versions (xmin). If
+	// Resume is called again meanwhile, the version changes and forces another scan, because a delivery that the scan
+	// has passed may have been paused since.
 	ended, versions []string
 	position        deliveryKey
 }
 
-// deliveryKey is a position in delivery ID order.
 type deliveryKey struct {
 	nid [16]byte
 	ch  int
@@ -40,8 +39,8 @@ type deliveryKey struct {
 
 var maxDeliveryKey = deliveryKey{[16]byte(slices.Repeat([]byte{0xff}, 16)), math.MaxInt32}
 
-// releasePaused makes some of the paused deliveries due that no active pause matches. If no pause has ended
-// since the last complete scan, it reads only the pause table.
+// releasePaused makes paused deliveries due again once no active pause matches them, a limited number per call. If no
+// pause has ended since the last complete scan, it reads only the pause table.
 func (l *Ledger) releasePaused(ctx context.Context) error {
 	const over = `SELECT p.id, p.xmin::text FROM pause p WHERE NOT p.released AND NOT (` + pauseActiveSQL + `)`
 	p := &l.releaseScan

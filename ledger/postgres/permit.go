@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// permitTag is written to the column "ended" by permits. It marks a worker that never starts a
-// versioned request after its lease has run out, which earlier releases may do. See Admit.
+// permitTag is the value that Permit writes to the column "ended". It shows that the worker, unlike those of earlier
+// releases, never starts a request for a versioned entity after its lease has expired. See Admit.
 const permitTag = `'gated'`
 
 // Permit authorizes claim-first provider calls (T4). If the caller crashes after the

@@ -18,7 +18,6 @@ import (
 
 var busyLane = notifier.Lane{Channel: notifier.ChannelAPNs, Account: "shop", Priority: notifier.PriorityNormal}
 
-// newIntents returns n intents with distinct idempotency keys.
 func newIntents(prefix string, n int, order notifier.Order) []notifier.Intent {
 	out := make([]notifier.Intent, n)
 	for i := range out {
@@ -81,7 +80,7 @@ func TestPlans_HoldWithDeadRowsAndEmptyStatistics(t *testing.T) {
 	if len(hot) < 4*rounds {
 		t.Errorf("got %d plans of the hot statements, want those of %d rounds", len(hot), rounds)
 	}
-	// Once a second, a lease starts below the watermark, so repeat until one does not.
+	// About once a second, a lease also scans below the watermark. Repeat until a lease skips that scan.
 	fewest := math.MaxInt
 	for end := time.Now().Add(2 * time.Minute); fewest > rounds*size/4; {
 		if time.Now().After(end) {

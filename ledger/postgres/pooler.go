@@ -39,7 +39,7 @@ func findPooler(ctx context.Context, address string) (pooler, error) {
 	if err != nil || served == first.PgConn().PID() {
 		return noPooler, err
 	}
-	// If the second connection blocks, the pool is exhausted and does not share connections.
+	// If the second connection blocks, the pooler is out of server connections and evidently does not share them.
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	second, err := connectWithoutSettings(ctx, address, applicationName)
@@ -105,8 +105,8 @@ func removeSettings(c *pgx.ConnConfig) map[string]string {
 	return settings
 }
 
-// configurePool adapts a pool's configuration to the pooler. mode is true if the URL sets
-// default_query_exec_mode, as it may for a pooler that tracks prepared statements.
+// configurePool adapts a pool's configuration to the pooler. mode is true if the URL sets default_query_exec_mode, for
+// example for a pooler that tracks prepared statements.
 func (p pooler) configurePool(cfg *pgxpool.Config, mode bool) {
 	switch p {
 	case noPooler:

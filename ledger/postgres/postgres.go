@@ -44,7 +44,8 @@ type Ledger struct {
 	jobs        jobs
 	lastMark    issuedMark
 	failover    failoverGuard
-	// finishedOn and currentOn are Changes()+1 as of when routesLevel and currentLevel were last seen.
+	// finishedOn and currentOn cache hasLevel's results for routesLevel and currentLevel. Each holds Changes()+1 at the
+	// time of the check, so that a restart or failover invalidates it.
 	finishedOn, currentOn atomic.Int64
 	flows                 flowCache
 }
@@ -124,11 +125,10 @@ func (l *Ledger) clockArgument() *time.Time {
 	return &t
 }
 
-// sqlNow is the current time in SQL, which is constant within a statement. Pass Ledger.now as $1.
+// sqlNow is the current time in SQL, which is constant within a statement. Pass Ledger.clockArgument() as $1.
 const sqlNow = `coalesce($1::timestamptz, statement_timestamp())`
 
-// inTransaction calls each with a transaction and the current time. It commits if each returns nil, and
-// otherwise rolls back.
+// inTransaction runs the function each in a transaction, and commits unless it returns an error.
 func (l *Ledger) inTransaction(ctx context.Context, each func(tx pgx.Tx, now time.Time) error) (err error) {
 	tx, err := l.hot.Begin(ctx)
 	if err != nil {

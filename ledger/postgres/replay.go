@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// keyInUseSQL is true if the idem row i has an unfinished delivery. LIMIT keeps the planner from turning
+// keyInUseSQL is true if the idempotency key in row i has an unfinished delivery. LIMIT keeps the planner from turning
 // the subqueries into joins, which could scan the whole queue.
 const keyInUseSQL = `((SELECT true FROM later r WHERE r.nid = i.nid LIMIT 1) IS NOT NULL
 	OR (SELECT true FROM delivery d` + joinQueueSQL + ` WHERE d.nid = i.nid LIMIT 1) IS NOT NULL)`
@@ -69,7 +69,7 @@ func (a *acceptCall) resolveReplays(ctx context.Context, which []int) (left []in
 	return left, a.l.recordReplays(ctx, counted, free)
 }
 
-// existingKey is the stored idempotency key of intent i. over is true if it has expired.
+// existingKey is the stored idempotency key of intent i. The field over is true if the key has expired.
 type existingKey struct {
 	i    int
 	nid  [16]byte
@@ -118,7 +118,6 @@ type original struct {
 	acceptedAt         time.Time
 }
 
-// readOriginals reads the notifications of the given keys, one day at a time.
 func (a *acceptCall) readOriginals(ctx context.Context, keys []existingKey) (map[[16]byte]original, error) {
 	var nids [][16]byte
 	for _, k := range keys {
@@ -162,10 +161,11 @@ func (a *acceptCall) setReplayResult(k existingKey, copies map[[16]byte]original
 	return a.intents[k.i].Repeats(s.Fingerprint), nil
 }
 
-// recordReplays increments the replay counts of counted, and deletes the expired idempotency keys of free.
+// recordReplays increments the replay counts of the notifications in counted, and deletes the expired idempotency keys
+// of those in free.
 func (l *Ledger) recordReplays(ctx context.Context, counted, free [][16]byte) error {
 	const (
-		// Rows are updated in index order, which avoids deadlocks. The count saturates, because an
+		// Rows are updated in index order, which avoids deadlocks. The count stops at the largest integer, because an
 		// overflow would fail every further replay.
 		count = `UPDATE notification n SET repeats = least(repeats + (SELECT count(*) FROM unnest($1::uuid[]) AS u(nid) WHERE u.nid = n.nid), 2147483647)
 			WHERE n.nid = ANY($1::uuid[]) AND n.nid BETWEEN $day`

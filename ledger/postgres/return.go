@@ -58,7 +58,6 @@ func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifi
 	return out, nil
 }
 
-// lockQueueRows locks the deliveries' rows in q, in primary key order.
 func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID) (map[notifier.DeliveryID]*lockedRow, error) {
 	lanes, err := l.findLanes(ctx, tx, ids)
 	if err != nil {

@@ -62,7 +62,6 @@ func execSQL(t *testing.T, url, statements string) {
 	}
 }
 
-// withUser replaces the user in a URL.
 func withUser(t *testing.T, login, address string) string {
 	t.Helper()
 	u, err := url.Parse(address)
@@ -73,7 +72,6 @@ func withUser(t *testing.T, login, address string) string {
 	return u.String()
 }
 
-// connectDirectly opens a connection that is closed when the test ends.
 func connectDirectly(t *testing.T, url string) *pgx.Conn {
 	t.Helper()
 	c, err := pgx.Connect(t.Context(), url)

@@ -28,7 +28,7 @@ func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, e
 	return ids, nil
 }
 
-// Advance is AdvanceRoute with only the option Paused.
+// Advance is like AdvanceRoute with only Options.Paused set.
 func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Paused) (route.Result, error) {
 	return l.AdvanceRoute(ctx, id, route.Options{Paused: paused})
 }
@@ -133,8 +133,8 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 	return c.flush(ctx, tx)
 }
 
-// storeRedrives stores new deliveries of one day and one author. Even those that are due go
-// into later, because in q they would be behind the watermark.
+// storeRedrives stores redrives that share a day and an operator. Even those that are due go into the later table,
+// because in q their old IDs would be below the watermark, where leases do not look.
 func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, now time.Time, why string) error {
 	const insert = `WITH s AS MATERIALIZED (SELECT d.*, s.next, s.ord, s.reason, s.due, s.expires_at, s.lease_ms
 			FROM unnest($1::uuid[], $2::int[], $3::int[], $4::text[], $5::text[], $6::timestamptz[], $7::timestamptz[], $8::int[])
@@ -172,13 +172,13 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 
 // wakeRoute makes the route of a locked delivery due, if it has one.
 //
-// Advance locks the route first, so waiting for it here could deadlock. Skipping is safe:
-// the lock holder is either waking the route too, or is an Advance that must still lock
-// this delivery and will then see its new state.
+// It skips a locked route, because Advance locks routes before deliveries and waiting could deadlock. Skipping is safe:
+// the lock holder is either waking the route too, or is an Advance that must still lock this delivery and will then see
+// its new state.
 func (c *writeBuffer) wakeRoute(h *lockedRow, t *notifier.Terms) {
 	const wake = `WITH woken AS (UPDATE route SET due = least(due, $2)
 			WHERE nid = (SELECT nid FROM route WHERE nid = $1 FOR UPDATE SKIP LOCKED))
-		SELECT 1` // run expects one row
+		SELECT 1` // writeBuffer.flush expects one row
 	if t.Hop > 0 {
 		c.batch.Queue(wake, [16]byte(h.id.Notification), c.now)
 	}

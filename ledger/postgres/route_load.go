@@ -46,8 +46,7 @@ func lockRoutes(ctx context.Context, tx pgx.Tx, nids [][16]byte) (map[notifier.I
 	return positions, err
 }
 
-// loaded holds notifications for the rules of package route, and the locked rows of their
-// unfinished deliveries.
+// loaded holds notifications in the form that package route needs, and the locked rows of their unfinished deliveries.
 type loaded struct {
 	byID   map[notifier.ID]*route.Notification
 	queued map[notifier.DeliveryID]*lockedRow
@@ -92,7 +91,7 @@ func (l *Ledger) loadNotifications(ctx context.Context, tx pgx.Tx, tenant string
 	return all, nil
 }
 
-// deliveryRow is a result of the query in lockDeliveries. State is empty if it is unfinished.
+// deliveryRow is a result of the query in lockDeliveries. State is empty for an unfinished delivery.
 type deliveryRow struct {
 	ID                                            [16]byte
 	Ordinal                                       uint16

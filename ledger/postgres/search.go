@@ -30,9 +30,8 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 	return page, nil
 }
 
-// inSearchTransaction runs a transaction that forces index scans, regardless of statistics, and custom plans,
-// which skip irrelevant partitions. directory is false if the node's role has not yet been granted
-// access to that table.
+// inSearchTransaction runs a transaction that forces index scans, regardless of statistics, and custom plans, which
+// skip irrelevant partitions. It passes directory=false if the node's role cannot access the directory table yet.
 func (l *Ledger) inSearchTransaction(ctx context.Context, options pgx.TxOptions, each func(tx pgx.Tx, now time.Time, directory bool) error) (err error) {
 	const begin = `SELECT ` + sqlNow + `, has_table_privilege('directory', 'INSERT') FROM (
 		SELECT set_config(name, value, true) FROM (VALUES ('enable_seqscan', 'off'), ('enable_bitmapscan', 'off'), ('enable_hashjoin', 'off'),
@@ -61,7 +60,6 @@ func (l *Ledger) inSearchTransaction(ctx context.Context, options pgx.TxOptions,
 	return tx.Commit(ctx)
 }
 
-// searchReader reads the ledger for one search.
 type searchReader struct {
 	l    *Ledger
 	tx   pgx.Tx

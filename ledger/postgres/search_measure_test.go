@@ -33,7 +33,6 @@ var searchFillSQL = []string{
 	`DROP TABLE filled`,
 }
 
-// offsetClock is a running clock that can be advanced, to make periodic jobs due.
 type offsetClock struct{ by atomic.Int64 }
 
 func (s *offsetClock) now() time.Time { return time.Now().Add(time.Duration(s.by.Load())) }
@@ -140,7 +139,6 @@ func TestMeasure_SearchAcceptance(t *testing.T) {
 	}
 }
 
-// intentsWithDistinctRecipients returns n intents, each with a different recipient and address.
 func intentsWithDistinctRecipients(prefix string, n int) []notifier.Intent {
 	all := newIntents(prefix, n, notifier.OrderSendFirst)
 	for i := range all {

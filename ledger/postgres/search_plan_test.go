@@ -26,7 +26,6 @@ var searchRowsSQL = []string{
 	`DROP TABLE many`,
 }
 
-// logPlans makes a database log every statement's plan and page count.
 func logPlans(t *testing.T, url string) {
 	t.Helper()
 	execSQL(t, url, `DO $$ DECLARE setting text; BEGIN
@@ -76,7 +75,7 @@ func TestPlans_SearchesWithEmptyStatistics(t *testing.T) {
 	}
 }
 
-// searchPlans are the plans of statements of searches that the server has logged.
+// searchPlans returns the query plans of search statements from the server's log.
 func searchPlans(t *testing.T) []string {
 	t.Helper()
 	log, err := servertest.SharedPostgres(t).Log()

@@ -15,7 +15,6 @@ import (
 const revertSearchSchemaSQL = `DROP INDEX outcome_state, outcome_reason, evidence_kind, evidence_reason; DROP TABLE directory, tally, tally_added;
 	DELETE FROM schema_version WHERE name >= 'schema/0011'`
 
-// searchRecipients returns the recipients of the notifications that match f.
 func searchRecipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to []string) {
 	t.Helper()
 	page, err := l.Search(t.Context(), notifier.Search{Tenant: "shop", Filter: f, Limit: 100})
@@ -32,7 +31,6 @@ func searchRecipients(t *testing.T, l *postgres.Ledger, f notifier.Filter) (to [
 	return to
 }
 
-// acceptAndComplete accepts a notification for a recipient and completes its delivery in state s.
 func acceptAndComplete(t *testing.T, l *postgres.Ledger, who string, s notifier.State) {
 	t.Helper()
 	in := newIntents(who+string(s), 1, notifier.OrderSendFirst)
@@ -93,7 +91,7 @@ func TestMigrate_IndexesExistingPartitions(t *testing.T) {
 	}
 }
 
-// Concurrent nodes add each stretch once and without overlap. Searches then rely on the directory alone.
+// Concurrent nodes add each directory segment once, without overlap. Searches then rely on the directory alone.
 func TestDirectory(t *testing.T) {
 	t.Parallel()
 	url, clock := privateDatabase(t), new(skewedClock)
@@ -183,7 +181,6 @@ func TestDirectory_EndsWithTheRecords(t *testing.T) {
 	}
 }
 
-// skewedClock is a running clock with an adjustable offset.
 type skewedClock struct{ skew time.Duration }
 
 func (m *skewedClock) now() time.Time      { return time.Now().Add(m.skew) }

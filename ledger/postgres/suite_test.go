@@ -18,8 +18,8 @@ func TestMain(m *testing.M) { servertest.Main(m) }
 // The conformance suite passes with the nodes' role.
 func TestLedger(t *testing.T) {
 	t.Parallel()
-	// The suite has its own databases, because its clock needs other partitions, and each partition
-	// makes statements slower.
+	// The suite has its own databases, because its fake clock needs partitions for other dates, and each extra
+	// partition slows statements down.
 	pool := databasePool{make: func(t *testing.T) string {
 		url := createMigratedDatabase(t, servertest.SharedPostgres(t))
 		captureEvents(t, url, true)
@@ -123,7 +123,6 @@ func privateDatabase(t *testing.T) string {
 	return url
 }
 
-// createMigratedDatabase creates and migrates a database.
 func createMigratedDatabase(t *testing.T, server *servertest.Postgres) string {
 	t.Helper()
 	url, err := server.CreateDatabase()

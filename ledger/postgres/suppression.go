@@ -18,15 +18,15 @@ import (
 const suppressionColumns = `s.id, s.tenant, s.subject, s.address, s.recipient, s.channel, s.type, s.cause, s.evidence, s.placed_by, s.at, s.since,
 	s.ended_at, s.ended_by, s.ended_why`
 
-// onSuppressionConflictSQL handles an insert that conflicts with an active suppression. If an address was
-// registered again and then reported invalid again, it advances since.
+// onSuppressionConflictSQL handles an insert that conflicts with an active suppression. It advances the column "since"
+// if an address was registered again and then reported invalid again.
 const onSuppressionConflictSQL = ` ON CONFLICT (subject, channel, type, cause) WHERE ended_at IS NULL
 	DO UPDATE SET since = excluded.since, evidence = excluded.evidence, placed_by = excluded.placed_by, at = excluded.at
 		WHERE s.cause = 'invalid_address' AND excluded.since > s.since`
 
-// activeBySubject follows a set of subjects in a FROM clause and joins their active
-// suppressions as s. The ORDER BY selects the index on subject. Without it, a plan that was
-// cached while the table was empty scans every suppression.
+// activeBySubject is an SQL fragment that joins a set of subjects to their active suppressions, as s. The ORDER BY
+// makes the planner use the index on subject. Without it, a plan that was cached while the table was empty scans every
+// suppression.
 const activeBySubject = ` AS wanted(name) CROSS JOIN LATERAL (SELECT * FROM suppression s WHERE s.subject = wanted.name AND s.ended_at IS NULL
 	ORDER BY s.channel, s.type, s.cause OFFSET 0) s`
 
@@ -99,7 +99,6 @@ func (l *Ledger) suppressionID() string {
 	return notifier.SuppressionID(l.ids.newID(now))
 }
 
-// suppressionRow is a suppression with the subject under which it is stored.
 type suppressionRow struct {
 	notifier.Suppression
 	subject string
@@ -194,7 +193,6 @@ const completeSuppressionsSQL = `,
 		FROM x JOIN d USING (nid, ch, fence) CROSS JOIN t
 		ORDER BY x.subject, x.channel, x.type, x.cause, x.since DESC` + onSuppressionConflictSQL + `)`
 
-// suppressionColumnArrays holds new suppressions as one array per column.
 type suppressionColumnArrays struct {
 	nid                                                                              [][16]byte
 	ch                                                                               []int32

@@ -77,7 +77,6 @@ func (s *tableScan) resizeSlice(took time.Duration) {
 	s.pages = uint32(min(max(fits, minSlicePages), slicePages))
 }
 
-// advanceTo records that the scan is complete up to page.
 func (s *tableScan) advanceTo(page uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,8 +118,8 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	return sweepResult("sweep", out, errors.Join(err, l.runHousekeeping(ctx)))
 }
 
-// sweepResult drops err if any deliveries were swept, because this is the only report of them. A persistent
-// error recurs in the next sweep.
+// sweepResult drops err if any deliveries were swept, because no later sweep would report them. A persistent error
+// recurs in the next sweep.
 func sweepResult(doing string, out []notifier.Swept, err error) ([]notifier.Swept, error) {
 	if err != nil && len(out) == 0 {
 		return nil, fmt.Errorf("%s: %w", doing, err)
@@ -175,7 +174,6 @@ func (l *Ledger) sweepQueue(ctx context.Context, s *tableScan, limit int, one sw
 	return out, nil
 }
 
-// countPages returns the size of a table in pages.
 func (l *Ledger) countPages(ctx context.Context, table string) (n int64, err error) {
 	const ask = `SELECT pg_relation_size($1::regclass) / current_setting('block_size')::int`
 	if err := l.reads.QueryRow(ctx, ask, table).Scan(&n); err != nil {
@@ -190,8 +188,8 @@ func pageStart(number uint32) pgtype.TID { return pgtype.TID{BlockNumber: number
 // sweepFunc decides a swept row's new state and buffers the writes in c.
 type sweepFunc func(c *writeBuffer, h *lockedRow, t *notifier.Terms) (notifier.State, notifier.Reason)
 
-// sweepRows locks the rows of a query and applies one to each, in one transaction. $1 is the current time,
-// or infinity if all is set, and $2 is the limit. took is the duration of the query.
+// sweepRows locks the rows that the query text selects and calls the sweepFunc on each, in one transaction. $1 is the
+// current time, or infinity if all is set, and $2 is the limit. took is the duration of the query.
 func (l *Ledger) sweepRows(ctx context.Context, limit int, one sweepFunc, text string, all bool, more ...any) (
 	out []notifier.Swept, took time.Duration, err error) {
 	if limit <= 0 {

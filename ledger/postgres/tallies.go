@@ -81,7 +81,6 @@ func (l *Ledger) Tallies(ctx context.Context, tenant string, since time.Time, st
 	return out, nil
 }
 
-// deleteOldTallies deletes the per-minute counts that precede a time.
 func (l *Ledger) deleteOldTallies(ctx context.Context, before time.Time) error {
 	const old = `DELETE FROM tally WHERE minute < $1`
 	err := l.withoutTimeout(ctx, func(tx pgx.Tx) error {

@@ -30,7 +30,7 @@ func timeOrZero(t pgtype.Timestamptz) time.Time {
 	return t.Time.UTC()
 }
 
-// timePtr is like timeOf, but returns nil for the zero time.
+// timePtr is like timeOrZero, but returns nil instead of the zero time.
 func timePtr(t pgtype.Timestamptz) *time.Time {
 	u := timeOrZero(t)
 	if u.IsZero() {

@@ -15,12 +15,12 @@ import (
 const (
 	// applicationName distinguishes this release's connections from those of earlier ones.
 	applicationName = "notifier/3"
-	// levelTag is written to the column "ended" by leases and redrives, where earlier
-	// releases write '' or 'level2'. The column has no other meaning until a lease ends.
+	// levelTag is the value that leases and redrives write to the column "ended", to distinguish them from those of
+	// earlier releases, which write '' or 'level2'. The column has no other meaning until a lease ends.
 	levelTag = `'level3'`
-	// Rows of schema_version with these versions record finished upgrades. routesLevel enables
-	// Intent.NeedsUpgrade, and currentLevel sub-lanes. Migrations stay below 900. The release
-	// of routesLevel takes a version below 1000 for a newer schema, and so does not start.
+	// Rows of schema_version with these versions record finished upgrades. routesLevel enables the features of
+	// Intent.NeedsUpgrade, and currentLevel enables sub-lanes. Migrations stay below 900. currentLevel is below 1000 so
+	// that the release that added routesLevel treats it as a newer schema and does not start.
 	routesLevel, currentLevel = `1002`, `903`
 )
 
@@ -82,7 +82,7 @@ func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, e
 // lock the two in either order.
 func lockOutEarlierReleases(ctx context.Context, c *pgx.Conn) error {
 	const (
-		// An earlier release would redrive one hop of a route although another was sent.
+		// An earlier release could redrive a failed hop of a route even though another hop was sent.
 		redrives = `ALTER TABLE later DROP CONSTRAINT IF EXISTS upgrade_this_node,
 			ADD CONSTRAINT upgrade_this_node CHECK (fence > 0 OR reason <> 'due' OR ended <> '') NOT VALID`
 		// A lease that an earlier release left behind must remain cancellable.

@@ -41,8 +41,8 @@ const (
 
 func newWatermarks() watermarks { return watermarks{of: make(map[int16]*watermark)} }
 
-// leaseStart returns the ID at which the lane's next lease starts. move is true if the watermark is due for
-// an update, and back if the lease starts below it.
+// leaseStart returns the ID at which the lane's next lease starts. move reports whether the watermark is due for an
+// update, and back whether the returned ID is below the watermark.
 func (w *watermarks) leaseStart(lane int16) (from notifier.ID, move, back bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -65,7 +65,6 @@ func (w *watermarks) leaseStart(lane int16) (from notifier.ID, move, back bool) 
 	return m.low, move, false
 }
 
-// list returns the lanes that have a watermark, and their watermarks.
 func (w *watermarks) list() (lanes []int16, lows [][16]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -29,7 +29,7 @@ const (
 	// this many consecutive failures, the database is assumed to be down and the remaining items
 	// fail without a retry.
 	maxSingleFailures = 3
-	// topUpTime is the longest that a batch waits for blocked items.
+	// topUpTime is the longest that a batch waits for Config.Admit to admit more items.
 	topUpTime = 2 * time.Millisecond
 )
 
@@ -60,8 +60,8 @@ type Config[I, O any] struct {
 	Admit func(I) bool
 	// Expired reports whether a queued item has waited too long to be admitted.
 	Expired func(I) bool
-	// Urgent reports whether an item may overtake queued items that are not urgent. At most
-	// MaxSize/4 items are ahead of their turn at once, so that the others are not starved.
+	// Urgent reports whether an item may overtake queued items that are not urgent. Overtaking is limited to the
+	// first MaxSize/4 positions of the queue, so that the other items are not starved.
 	Urgent func(I) bool
 }
 
@@ -231,9 +231,9 @@ func (b *Batcher[I, O]) waitForMoreItems() {
 	}
 }
 
-// topUp waits briefly for more blocked items to join a batch of unblocked ones. Items are
-// usually unblocked one at a time, so a long queue would otherwise produce small batches.
-// A batch with an item that overtook others does not wait.
+// topUp waits briefly for Config.Admit to admit more items, if the batch starts with one that it had blocked. Items are
+// usually unblocked one at a time, so a long queue would otherwise produce small batches. A batch with an urgent item
+// that overtook others does not wait.
 func (b *Batcher[I, O]) topUp(items []*item[I, O]) []*item[I, O] {
 	var timeout <-chan time.Time
 	overtook := func(it *item[I, O]) bool { return it.overtook }
@@ -251,7 +251,7 @@ func (b *Batcher[I, O]) topUp(items []*item[I, O]) []*item[I, O] {
 	return items
 }
 
-// takeBatch removes items from the queue for a batch that already has the given size.
+// takeBatch removes items from the queue to add to a batch that already has size items.
 func (b *Batcher[I, O]) takeBatch(size int) []*item[I, O] {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -17,7 +17,6 @@ func newBatcher(size int, write func(context.Context, []int) ([]int, error)) *Ba
 	return New(Config[int, int]{MaxSize: size, Timeout: time.Minute, Write: write})
 }
 
-// startBatcher runs a batcher until the test ends.
 func startBatcher(t *testing.T, b *Batcher[int, int]) {
 	t.Helper()
 	stop := make(chan struct{})

@@ -36,7 +36,7 @@ func TestBatcher_UrgentItemsOvertake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config[int, int]{MaxSize: 8, Urgent: func(n int) bool { return n < 0 }}
 		got := recordBatches(cfg, []int{1, 2, -1, -2, -3, 3}, func(*Batcher[int, int]) {})
-		// Urgent items keep their order, and only a quarter of a batch overtakes.
+		// Urgent items keep their order, and at most MaxSize/4 of them overtake the others.
 		if diff := cmp.Diff([][]int{{-1, -2, 1, 2, -3, 3}}, got); diff != "" {
 			t.Errorf("batches (-want +got):\n%s", diff)
 		}

@@ -11,8 +11,8 @@ const maxAttachmentBody = 16 << 20
 // policyReader is an optional capability of a Reader.
 type policyReader interface{ Policies() *policy.Set }
 
-// SendLimit returns the size limit of a caller's send request. It does not vary with
-// max_bytes, so a replay still succeeds after that setting is lowered.
+// SendLimit returns the size limit of a caller's send request. It does not vary with a policy's max_bytes, so a replay
+// still succeeds after that setting is lowered.
 func (svc *Service) SendLimit(who *Caller) int {
 	r, ok := svc.Reader.(policyReader)
 	if ok && r.Policies().AllowsAttachments(func(typ string) bool { return request.MatchType(who.Types, typ) }) {

@@ -31,7 +31,7 @@ type Caller struct {
 	Types []string
 	// TenantOnly confines ScopeOperate to Tenant. See Key.TenantOnly.
 	TenantOnly bool
-	// home is the home field of the current call. See WithHome.
+	// home is the region named in the current request's home field. See WithHome.
 	home string
 }
 
@@ -73,8 +73,8 @@ func NewKeyring(keys []Key) *Keyring {
 	return r
 }
 
-// Replace replaces all API keys. A ring that has ever had a key keeps requiring one,
-// so removing the last key rejects every caller.
+// Replace replaces all API keys. A Keyring that has ever had a key keeps requiring one, so removing the last key
+// rejects every caller.
 func (r *Keyring) Replace(keys []Key) {
 	if len(keys) == 0 && r.keys.Load().open {
 		return
@@ -88,7 +88,6 @@ func (r *Keyring) RejectsAll() bool {
 	return !ring.open && len(ring.keys) == 0
 }
 
-// credential is an API key with its decoded hash.
 type credential struct {
 	hash   [sha256.Size]byte
 	caller Caller
@@ -96,7 +95,7 @@ type credential struct {
 
 // keySet is an immutable snapshot of the API keys.
 type keySet struct {
-	// open is true if the ring has never had a key. Loopback callers then need none.
+	// open is true if the Keyring has never had a key. Loopback callers then need none.
 	open        bool
 	keys        []Key
 	credentials []credential

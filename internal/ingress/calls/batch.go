@@ -15,7 +15,7 @@ import (
 const (
 	MaxBatchItems = 1000
 	MaxBatchBytes = 4 << 20
-	// batchTimeout is how long a batch keeps starting items. It leaves time to store them
+	// batchTimeout is the time after which a batch starts no more items. It leaves time to store those already started
 	// and respond before the HTTP server's write timeout.
 	batchTimeout = 10 * time.Second
 )
@@ -24,7 +24,7 @@ const (
 type Item struct {
 	// Request has passed request.Check, unless Err is set.
 	Request notifier.Request
-	// DedupeID, if set, identifies a fan-out's recipient within the fan-out instead of Recipient.
+	// DedupeID, if set, replaces Recipient as the item's identity within a fan-out.
 	DedupeID string
 	// Size is the encoded size in bytes, including any data shared with other items.
 	Size int

@@ -72,7 +72,6 @@ func PanicText(p any) string {
 	return fmt.Sprintf("a %T", p)
 }
 
-// asError returns the *notifier.Error in err's chain, or nil.
 func asError(err error) *notifier.Error {
 	e, _ := errors.AsType[*notifier.Error](err)
 	return e

@@ -95,7 +95,6 @@ func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) 
 	return id, svc.acceptMembers(ctx, who, c, id), nil
 }
 
-// acceptMembers passes each recipient of the call to Accept.
 func (svc *Service) acceptMembers(ctx context.Context, who *Caller, c *FanoutCall, id string) []Result {
 	results := svc.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
@@ -112,8 +111,8 @@ func (svc *Service) authorizeFanout(who *Caller, c *FanoutCall) (string, error) 
 	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(svc.requireFanouts(), c.checkShared(), who.RequireType(c.Shared.Type), svc.checkHome(who, c.Shared.Home))
 }
 
-// memberConflict returns the result for a recipient that differs from the stored one. If only
-// the recipient ID differs, the two share a DedupeID, so the result is a replay.
+// memberConflict returns the result for a fan-out member that differs from the stored one. If only the recipient
+// differs, the two share a DedupeID, so the result is a replay.
 func memberConflict(e *notifier.Error) Result {
 	differs, _ := e.Details["differs"].([]string)
 	stored, _ := e.Details["id"].(string)
@@ -190,8 +189,8 @@ func (svc *Service) findFanout(ctx context.Context, who *Caller, field, id strin
 	return f, who.RequireType(f.Type)
 }
 
-// narrowToFanout returns the fan-out that a filter names, if any. It sets the filter's
-// default type and start time to those of the fan-out, so that a search can use indexes.
+// narrowToFanout returns the fan-out that a filter names, if any. It defaults the filter's type and start time to the
+// fan-out's, so that a search can use indexes.
 func (svc *Service) narrowToFanout(ctx context.Context, who *Caller, field string, filter *notifier.Filter) (*fanout.Fanout, error) {
 	const clockMargin = time.Minute // in case the ledger's clock was set back
 	if filter.Fanout == "" {

@@ -20,7 +20,7 @@ const (
 	// MaxActiveItems limits the batch items that are being rendered or stored. It allows
 	// for one group commit in progress and one being filled.
 	MaxActiveItems = 256
-	// itemUnit is the number of bytes for which a large item counts as one more item.
+	// itemUnit is the size in bytes that counts as one extra item toward MaxActiveItems.
 	itemUnit = 8 << 10
 )
 

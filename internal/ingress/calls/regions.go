@@ -19,7 +19,7 @@ type Regions struct {
 	Local string
 	// URLs maps region names to base URLs. It need not contain Local.
 	URLs map[string]string
-	// Homes maps tenants to the region of their requests that have no home field.
+	// Homes maps each tenant to its default home region, for requests without a home field.
 	Homes map[string]string
 }
 
@@ -39,15 +39,15 @@ type FormerHome interface {
 	HasTenant(ctx context.Context, tenant string) (bool, error)
 }
 
-// WithHome returns a copy of the caller for one erasure, suppression or cancellation whose home
-// field is home.
+// WithHome returns a copy of the caller that carries the home region named in an erasure, suppression or cancellation
+// request.
 func (c *Caller) WithHome(home string) *Caller {
 	with := *c
 	with.home = home
 	return &with
 }
 
-// checkHome returns an error unless home is this region. An empty home means the tenant's.
+// checkHome returns an error unless home is this region. An empty home means the tenant's default home.
 func (svc *Service) checkHome(who *Caller, home string) error {
 	r := &svc.Regions
 	home = cmp.Or(home, r.Homes[who.Tenant], r.Local)
@@ -65,8 +65,8 @@ func (svc *Service) checkHome(who *Caller, home string) error {
 		Message: fmt.Sprintf("this server is in region %s, but the request's home is %s; send it to %s", r.Local, home, url)}
 }
 
-// acceptAtHome stores a request if this region is its home. Otherwise it only recognizes replays:
-// after a 421, the client would send a message again that this region has already sent.
+// acceptAtHome stores a request if this region is its home. Otherwise it accepts only replays. Rejecting a replay with
+// HTTP 421 would make the client send the same message again through another region.
 func (svc *Service) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
 	err := svc.checkHome(who, req.Home)
 	if err == nil {
@@ -78,9 +78,9 @@ func (svc *Service) acceptAtHome(ctx context.Context, who *Caller, req notifier.
 	return notifier.Accepted{}, err
 }
 
-// replayFanout handles a fan-out call whose home is elsewhere, which misdirected reports. If this
-// region holds any of the recipients, it returns one result each, so that the client takes only
-// the others to their home.
+// replayFanout handles a fan-out call whose home is another region. If this region has stored any of the recipients, it
+// returns one result each, so that the client sends only the others to the home region. Otherwise it returns the error
+// misdirected.
 func (svc *Service) replayFanout(ctx context.Context, who *Caller, c *FanoutCall, id string, misdirected error) (string, []Result, error) {
 	if f, err := svc.Fanouts.Find(ctx, who.Tenant, id); f == nil {
 		return "", nil, cmp.Or(err, misdirected)
@@ -110,8 +110,8 @@ func (svc *Service) checkActionHome(ctx context.Context, who *Caller) error {
 	return misdirected
 }
 
-// withHomeCheck runs an action on one stored object. If the object is in this region, the action
-// has its effect whatever the home is. If not, a wrong region is reported in place of a 404.
+// withHomeCheck runs an action on one stored object, regardless of the request's home region. If the object is not
+// found and the request belongs to another region, it returns a wrong-region error instead of a 404.
 func withHomeCheck[T any](ctx context.Context, svc *Service, who *Caller, action func() (T, error)) (result T, err error) {
 	if err := svc.checkHome(who, who.home); hasCode(err, notifier.CodeInvalid) {
 		return result, err

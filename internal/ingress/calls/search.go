@@ -59,7 +59,6 @@ func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s no
 	return out, nil
 }
 
-// checkSearch validates a search and applies its defaults.
 func checkSearch(s *notifier.Search, cursor string) (err error) {
 	if s.Limit == 0 {
 		s.Limit = DefaultLimit

@@ -89,7 +89,6 @@ func (svc *Service) buildSelection(ctx context.Context, who *Caller, o *ActionPa
 	return s, f, who.RequireType(s.Type)
 }
 
-// checkLimits validates the text fields and the filter.
 func (o *ActionParams) checkLimits() error {
 	err := checkTexts(textField{"key", o.Key, notifier.MaxKeyBytes}, textField{"why", o.Why, MaxWhy}, textField{"cursor", o.Cursor, MaxCursor})
 	if err != nil || o.Filter == nil {

@@ -42,7 +42,7 @@ func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppre
 	return created, nil
 }
 
-// prepareSuppression checks the limits, permissions and region for s and makes it the caller's.
+// prepareSuppression sets the tenant and author of s from the caller, and checks its limits, permissions and region.
 func (svc *Service) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
 	err := checkTexts(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
@@ -59,7 +59,7 @@ type importer interface {
 	SuppressAll(ctx context.Context, s notifier.Suppression, addresses []string) (rejected map[int]string, err error)
 }
 
-// Imported is the result of SuppressAll. Suppressed includes addresses that already were.
+// Imported is the result of SuppressAll. Suppressed includes addresses that were already suppressed.
 type Imported struct {
 	Suppressed int               `json:"suppressed"`
 	Rejected   []RejectedAddress `json:"rejected"`
@@ -110,7 +110,8 @@ func (svc *Service) Unsuppress(ctx context.Context, who *Caller, id, why string)
 	if err != nil {
 		return ended, withIDField(fmt.Errorf("remove suppression: %w", err))
 	}
-	// An already ended suppression was not checked above, and nothing was changed.
+	// authorizeUnsuppress checks only active suppressions. If this one had already ended, nothing was changed, but the
+	// caller may not be allowed to see it.
 	if err := who.RequireType(ended.Type); err != nil {
 		return notifier.Suppression{}, err
 	}
@@ -122,7 +123,7 @@ func (svc *Service) authorizeUnsuppress(ctx context.Context, who *Caller, id str
 	if len(who.Types) == 0 {
 		return nil
 	}
-	// If the suppression is active, it is the newest one at or before its id.
+	// There is no lookup by ID, so list the newest active suppression whose ID is at most id.
 	list, err := svc.Suppressor.Suppressions(ctx, notifier.SuppressionFilter{Tenant: who.Tenant, Before: id + "0", Limit: 1})
 	if err != nil {
 		return fmt.Errorf("find suppression: %w", err)

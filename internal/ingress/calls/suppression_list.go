@@ -30,7 +30,7 @@ func (svc *Service) Suppressions(ctx context.Context, who *Caller, f notifier.Su
 	limit := f.Limit
 	f.Limit++ // an extra row shows whether there is a next page
 	if len(who.Types) > 0 {
-		f.Limit = maxLimit + 1 // many of them may be of other types
+		f.Limit = maxLimit + 1 // many rows may have types that the caller cannot see
 	}
 	for range maxPageQueries {
 		list, err := svc.Suppressor.Suppressions(ctx, f)

@@ -15,7 +15,6 @@ const (
 	maxLimit     = 500
 )
 
-// checkLimit validates a page size.
 func checkLimit(limit int) error {
 	if limit < 1 || limit > maxLimit {
 		return invalidField("limit", fmt.Sprintf("must be a number from 1 to %d", maxLimit))

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
-// A field is a value that a column can supply.
+// A field is a part of a Record, such as its time, that is read from a column of the log.
 type field string
 
 const (
@@ -47,7 +47,6 @@ func ParseColumns(s string) (Columns, error) {
 	return c, nil
 }
 
-// A mapping converts rows to records.
 type mapping struct {
 	columns Columns
 	// optional lists the fields that a CSV header may lack.
@@ -115,8 +114,7 @@ func foldName(name string) string {
 	}, name)
 }
 
-// parseTime accepts only unambiguous times, because a wrong guess would move the span that
-// the log covers.
+// parseTime accepts only unambiguous times, because a wrong guess would misstate the period that the log covers.
 func parseTime(s string, zone *time.Location) (time.Time, error) {
 	switch t, err := timestamp.ParseIn(s, zone); {
 	case err == nil:

@@ -34,9 +34,9 @@ type Format struct {
 	// Name is one of Names.
 	Name    string
 	Columns Columns
-	// Zone applies to times without an offset. If it is nil, they are unreadable.
+	// Zone applies to times without an offset. If it is nil, such times are errors.
 	Zone *time.Location
-	// MorePages is set by Read if the highest page of Twilio's API refers to a next one.
+	// MorePages is set by Read if the last Twilio API page in the log links to a further page.
 	MorePages bool
 
 	highestPage int
@@ -70,7 +70,7 @@ func (f *Format) detect(head []byte) error {
 	return nil
 }
 
-// mapping returns nil if the format is not a table.
+// mapping returns the format's column mapping, or nil if the format has no columns.
 func (f *Format) mapping() *mapping {
 	switch f.Name {
 	case "":

@@ -30,7 +30,7 @@ func parseMailExport(p mailevent.Provider, data []byte) ([]Record, error) {
 	return parseMailgunItem(o)
 }
 
-// parseMailgunItem gives an item of the Logs API the form of an event, and converts it.
+// parseMailgunItem rewrites an item of Mailgun's Logs API in the form of a webhook event, and parses it.
 func parseMailgunItem(item jsonObject) ([]Record, error) {
 	if item["@timestamp"] != nil && item["timestamp"] == nil {
 		at, err := timestamp.Parse(item.lookup("@timestamp"))

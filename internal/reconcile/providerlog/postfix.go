@@ -21,12 +21,11 @@ var (
 	postfixStatus = regexp.MustCompile(`^to=.*? status=(\w+)(?:.*(?:queued|forwarded) as (\w+))?`)
 )
 
-// queuedEmail is an email with one queue ID.
 type queuedEmail struct {
 	line               int
 	queueID, messageID string
 	at                 time.Time
-	// accepted is false until the email is queued, because an interrupted one is logged too.
+	// accepted is set once the email is queued. Postfix also logs interrupted submissions, which never are.
 	accepted, sent, failed, removed bool
 	passedOnAs                      string
 }
@@ -87,8 +86,8 @@ func (r *postfixReader) readEvent(line int, logged, queueID, event string) error
 	return nil
 }
 
-// flush visits the emails with a Message-ID. An email that was passed on within the same log is
-// one message, with its first queue ID and its last result.
+// flush reports the emails with the given Message-ID to visit. An email that was requeued within the same log, for
+// example by a content filter, counts as one message, with its first queue ID and its last result.
 func (r *postfixReader) flush(messageID string) error {
 	copies := r.copies[messageID]
 	delete(r.copies, messageID)

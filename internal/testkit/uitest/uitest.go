@@ -32,8 +32,8 @@ func WaitForText(t *testing.T, ctx context.Context, text string) {
 	WaitFor(t, ctx, fmt.Sprintf(`document.querySelector("main")?.innerText.replace(/\s+/g, " ").includes(%q)`, text))
 }
 
-// locateScript scrolls to an element and returns its center, or null if it is missing, hidden
-// or covered. It also watches whether the next click reaches an element that matches.
+// locateScript scrolls to an element and returns its center, or null if it is missing, hidden or covered. It also
+// installs a listener that records whether the next click hits a matching element.
 const locateScript = `((selector) => {
 	const element = document.querySelector(selector);
 	if (!element?.checkVisibility()) return null;

@@ -40,10 +40,10 @@ const (
 )
 
 var (
-	// server matches what follows the credentials in a URL without a path or options.
+	// server is the pattern for the text after the credentials in a URL without a path or options.
 	server = regexp.MustCompile(`^` + hosts + `/?$`)
-	// store also allows a path and options. An option may contain @, but a path may not, because
-	// the text before it would be part of the password.
+	// store is like server but also allows a path and options. An option may contain @. A path may not, because the
+	// text before the @ is then read as part of the password.
 	store = regexp.MustCompile(`^` + hosts + `(?:/([^?#@]*))?(?:\?((?:` + option + `(?:&` + option + `)*)?))?$`)
 )
 

@@ -8,7 +8,7 @@ import (
 // The length of an E.164 number, including its country code.
 const minDigits, maxDigits = 7, 15
 
-// trunk is the usual notation for a zero that is dialed only within the country.
+// trunk is the usual notation for a trunk prefix, a zero that is dialed only within the country.
 const trunk = "(0)"
 
 // Number normalizes a phone number to E.164. Both +49 (0)30 / 12 34-56 and 0049 30 123456 become

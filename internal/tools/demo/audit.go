@@ -18,7 +18,7 @@ type audit struct {
 	requests      int
 	// strays describes the provider requests that match no delivery.
 	strays []string
-	// made holds the client's counts, and counted those from the servers' metrics.
+	// made holds the client's own counts, and counted holds the counts from the servers' metrics.
 	made       totals
 	counted    totals
 	unexpected []string
@@ -67,7 +67,7 @@ func (c *loggedDelivery) String() string { return fmt.Sprintf("%s %s %s", c.typ,
 // checkResult is the result of checking one guarantee.
 type checkResult struct {
 	rule string
-	// of is the amount checked, such as "19 deliveries".
+	// of describes how much was checked, such as "19 deliveries".
 	of         string
 	violations []string
 }
@@ -76,7 +76,6 @@ func (r *checkResult) addViolation(format string, args ...any) {
 	r.violations = append(r.violations, fmt.Sprintf(format, args...))
 }
 
-// loadAudit reads the ledger, the metrics and the provider log.
 func (d *demo) loadAudit(ctx context.Context) (*audit, error) {
 	j := &audit{byID: map[string]*loggedDelivery{}, counted: d.counted, unexpected: d.unexpected, scenes: d.played}
 	if err := d.addMetrics(ctx, &j.counted); err != nil {

@@ -11,7 +11,6 @@ import (
 // terminalWidth is the maximum length of a printed line.
 const terminalWidth = 80
 
-// printer writes the demo's output.
 type printer struct {
 	w     io.Writer
 	began time.Time
@@ -43,7 +42,7 @@ func (s *printer) printHeading(format string, args ...any) {
 	s.printf("\n"+format, args...)
 }
 
-// printConclusion ends a scene with its moral, or with the results that were unexpected.
+// printConclusion ends a scene by printing text, or the unexpected results if there are any.
 func (s *printer) printConclusion(text string, unexpected []string) {
 	if len(unexpected) == 0 {
 		s.printIndented(eventMargin, "→ "+text)
@@ -53,7 +52,6 @@ func (s *printer) printConclusion(text string, unexpected []string) {
 	}
 }
 
-// printIndented prints wrapped text with a left margin.
 func (s *printer) printIndented(indent int, text string) {
 	for _, line := range wrapText(text, terminalWidth-indent) {
 		s.printf("%*s%s", indent, "", line)
@@ -86,7 +84,6 @@ func (s *printer) event(who, format string, args ...any) {
 	s.eventAt(time.Now(), who, format, args...)
 }
 
-// eventAt prints an event that occurred at t.
 func (s *printer) eventAt(t time.Time, who, format string, args ...any) {
 	head := fmt.Sprintf("%5.2fs %-8s ", max(0, t.Sub(s.began).Seconds()), who)
 	for _, line := range wrapText(fmt.Sprintf(format, args...), terminalWidth-eventMargin) {
@@ -113,7 +110,6 @@ func wrapText(text string, width int) []string {
 	}
 }
 
-// shortenID abbreviates an ID for display.
 func shortenID(id string) string {
 	const keep = 8
 	if len(id) <= keep {

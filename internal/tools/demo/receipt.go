@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-// receiptMessage returns the receipt for the shop's nth order.
 func receiptMessage(n int, address string) *client.Message {
 	return &client.Message{
 		Type: receipt, Recipient: customerID(n), To: emailTo(address),

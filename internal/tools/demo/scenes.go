@@ -164,7 +164,7 @@ func (d *demo) keyReuse(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 1})
 }
 
-// lostReply loses the provider's response under each order.
+// lostReply drops the provider's response to a claim_first and to a send_first delivery.
 func (d *demo) lostReply(ctx context.Context) error {
 	drop := simulate.Fault{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}
 	toBob, toCleo := drop, drop
@@ -256,7 +256,7 @@ func (d *demo) retryDelay(id notifier.DeliveryID) (time.Duration, error) {
 	return entries[1].Time.Sub(entries[0].Time), nil
 }
 
-// capped loses every response, so send_first retries until the frequency cap stops it.
+// capped drops every provider response, so send_first retries until the frequency cap stops it.
 func (d *demo) capped(ctx context.Context) error {
 	always := simulate.Fault{Channel: "apns", Address: deviceToken("u_eve"), Kind: simulate.FaultDropReply}
 	if err := d.SetFaults(ctx, always); err != nil {

@@ -95,7 +95,6 @@ func (d *demo) smsLookup(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 1})
 }
 
-// viaFCM moves a message's APNs tokens to FCM.
 func viaFCM(m *client.Message) *client.Message {
 	m.To = client.To{FCM: m.To.APNs}
 	return m

@@ -20,7 +20,6 @@ const sharedTemplates = "_shared"
 
 const enableEvents = "tenants: {default: {events: {}}}\n"
 
-// demo is the state of one run.
 type demo struct {
 	out *printer
 	stage.Stage
@@ -45,7 +44,6 @@ type intent struct {
 	repeats int
 }
 
-// start creates the temporary directory and starts the processes.
 func (d *demo) start(ctx context.Context, listen string) error {
 	d.out.printf("Running notifier locally with simulated providers. No real messages are sent.")
 	if err := d.Open(ctx, "notifier-demo-"); err != nil {
@@ -78,7 +76,6 @@ func (d *demo) start(ctx context.Context, listen string) error {
 	return nil
 }
 
-// writeConfig writes the configuration and the example policies.
 func (d *demo) writeConfig(listen string) error {
 	files, err := initial.Examples(orderShipped, loginCode, weeklyDigest, priceDrop, paymentEvent, appointment, receipt, sharedTemplates)
 	if err != nil {

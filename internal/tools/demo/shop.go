@@ -94,7 +94,7 @@ func (s shop) reuseKey(ctx context.Context, n int) error {
 	return errors.Join(errors.New("a reused idempotency key did not return key_reused"), err)
 }
 
-// exceedCap announces one order under four keys. The frequency cap allows three.
+// exceedCap sends order_shipped for one order under four idempotency keys. The frequency cap allows three.
 func (s shop) exceedCap(ctx context.Context, n int) (err error) {
 	for i := range 4 {
 		m := orderMessage(customerID(n), orderID(n))

@@ -52,7 +52,6 @@ func (d *demo) send(ctx context.Context, key string, m *client.Message) (*intent
 // totals are the counts that the client, the ledger and the metrics must agree on.
 type totals struct{ accepted, repeats, failedAssertions float64 }
 
-// addMetrics adds the running server's counters to a total.
 func (d *demo) addMetrics(ctx context.Context, to *totals) error {
 	metrics, err := d.Metrics(ctx)
 	if err != nil {

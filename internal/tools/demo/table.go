@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/reconcile"
 )
 
-// tableRow holds the totals of one notification type.
 type tableRow struct {
 	typ   string
 	order notifier.Order
@@ -22,7 +21,6 @@ type tableRow struct {
 	requests, effects int
 }
 
-// countByType returns the rows of the summary table.
 func (j *audit) countByType() []*tableRow {
 	byType := map[string]*tableRow{}
 	for _, n := range j.notifications {

@@ -44,9 +44,9 @@ func (w *writer) writeType(o *types.TypeName) {
 	w.WriteString("}\n")
 }
 
-// writeInterface writes code that stops compiling if the interface loses or changes a method.
-// If the interface is frozen and other packages can implement it, adding a method
-// breaks that code too. A constraint is only named.
+// writeInterface writes code that stops compiling if the interface loses or changes a method. If frozen is set and
+// other packages can implement the interface, adding a method breaks that code too. For a type constraint, the code
+// checks only that the name exists.
 func (w *writer) writeInterface(name, declared string, i *types.Interface, frozen bool) {
 	if !i.IsMethodSet() {
 		fmt.Fprintf(w, "func _[T %s]() {}\n", name)
@@ -122,8 +122,7 @@ func (w *writer) writeTags(name string, s *types.Struct) {
 	}
 }
 
-// writeMethods asserts the signature of every exported method, on the value type if
-// its method set has the method.
+// writeMethods asserts the signature of every exported method, using a value receiver where possible.
 func (w *writer) writeMethods(name string, t types.Type) {
 	values := types.NewMethodSet(t)
 	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {

@@ -13,7 +13,6 @@ import (
 	"strings"
 )
 
-// writer generates code that uses exported names.
 type writer struct {
 	bytes.Buffer
 	imports map[string]string // local names by import path
@@ -48,7 +47,6 @@ func Tags() []Tag {
 	return []Tag{
 `
 
-// renderFile returns the unformatted source of the generated file.
 func renderFile(release string, packages []*types.Package) []byte {
 	slices.SortFunc(packages, func(a, b *types.Package) int { return cmp.Compare(a.Path(), b.Path()) })
 	w := &writer{imports: map[string]string{"reflect": "reflect"}}
@@ -78,8 +76,8 @@ func renderFile(release string, packages []*types.Package) []byte {
 	return all.Bytes()
 }
 
-// importName imports a package and returns its local name.
-// Internal packages are not imported: they get the name _, which hidden matches.
+// importName imports a package and returns its local name. Internal packages are not imported. They get the name _,
+// which the pattern hidden matches.
 func (w *writer) importName(p *types.Package) string {
 	if isInternal(p.Path()) {
 		return "_"
@@ -170,7 +168,6 @@ func (w *writer) formatTypeParams(list *types.TypeParamList) (declared, given st
 	return "[" + strings.Join(long, ", ") + "]", "[" + strings.Join(short, ", ") + "]"
 }
 
-// writeTag records a field's JSON and YAML names.
 func (w *writer) writeTag(of string, f *types.Var, tag string) {
 	for _, key := range []string{"json", "yaml"} {
 		name, _, _ := strings.Cut(reflect.StructTag(tag).Get(key), ",")

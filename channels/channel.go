@@ -73,7 +73,7 @@ type Call struct {
 	// Unsubscribe is the unsubscribe URL for this address and notification type, or
 	// empty if the type has none. It is the same in every attempt.
 	Unsubscribe string
-	// Attachments is set if Delivery.Terms.Attachments is. Concurrent calls share the files,
+	// Attachments holds the files to attach if Delivery.Terms.Attachments is set. Concurrent calls share the files,
 	// so a channel must not modify them. It is a pointer to keep Call comparable.
 	Attachments *[]notifier.Attachment
 }
@@ -104,9 +104,9 @@ type Result struct {
 	// receiver is being deployed. A send-first delivery is retried. A claim-first
 	// delivery is not, because the request may have been processed.
 	NotFinal bool
-	// Again requests an immediate retry. It is set after an expired access token is
-	// replaced, or with ReasonUnreachable when the peer reports that it did not
-	// process the request, as during a graceful restart.
+	// Again requests an immediate retry. A channel sets it after replacing an expired access token. It is also set,
+	// with ReasonUnreachable, when the server reports that it did not process the request, as during a graceful
+	// restart.
 	Again bool
 	// Draining is true if an immediate retry is requested because the server was closing
 	// the connection gracefully, after accepting other requests on it. Such an attempt

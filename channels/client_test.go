@@ -14,7 +14,6 @@ import (
 	"testing"
 )
 
-// newCAPEM returns a new CA certificate in PEM format.
 func newCAPEM(t *testing.T, name string) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -98,7 +98,6 @@ func (g *Guard) Answer() *Answer {
 	return g.answer.Load()
 }
 
-// recordError records the first transport error.
 func (g *Guard) recordError(err error) { g.fault.CompareAndSwap(nil, &err) }
 
 func (g *Guard) recordedError() error {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A retired connection takes no new calls and finishes those in flight. Retiring it twice does not
-// affect its successor.
+// After LeaveConnection, a connection takes no new requests but finishes those in flight. A second call does not
+// affect the replacement connection.
 func TestGuard_LeaveConnection(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})

@@ -142,7 +142,7 @@ func TestNewClient_GoAwayOnEachNewConnection(t *testing.T) {
 	}
 }
 
-// Only a graceful GOAWAY on a connection that made progress counts as draining.
+// Result.Draining is set only for a graceful GOAWAY on a connection that has already accepted requests.
 func TestNewClient_Draining(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

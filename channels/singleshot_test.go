@@ -78,7 +78,6 @@ func caFile(t *testing.T, s *httptest.Server) string {
 	return path
 }
 
-// sendRequest sends one request under g and returns the client's error.
 func sendRequest(ctx context.Context, t *testing.T, c *http.Client, g *Guard, url, body string, header http.Header) error {
 	t.Helper()
 	req, err := http.NewRequestWithContext(WithGuard(ctx, g), http.MethodPost, url, strings.NewReader(body))
@@ -131,7 +130,7 @@ func TestSingleShot_IdempotencyKeyOnAKeptConnection(t *testing.T) {
 			t.Errorf("%s: the connection was not kept alive; this test shows nothing", name)
 		}
 
-		// The same fault under a plain client: the request is sent twice.
+		// As a control, check that a plain net/http client sends the request twice after the same fault.
 		plain := s.Client()
 		plain.Transport.(*http.Transport).ForceAttemptHTTP2 = false
 		_ = sendRequest(t.Context(), t, plain, &Guard{}, s.URL, "{}", nil)
@@ -305,7 +304,6 @@ func TestSingleShot_EndlessBody(t *testing.T) {
 	})
 }
 
-// recordingTransport records the request that it receives.
 type recordingTransport struct{ got *http.Request }
 
 func (w *recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -81,7 +81,7 @@ func TestProxy_PrivateTarget(t *testing.T) {
 			t.Errorf("got %v after CONNECT to %v, want ErrForbiddenAddress and no CONNECT", err, handler.Targets())
 		}
 	}
-	// The proxy itself is private, and is the only one to see the provider's name.
+	// A proxy on a private address is allowed, and it resolves the provider's host name itself.
 	if _, err := postOnce(t, byName, "https://provider.invalid"); strings.Join(handler.Targets(), " ") != "provider.invalid:443" {
 		t.Errorf("got %v after CONNECT to %v, want one CONNECT by name", err, handler.Targets())
 	}

@@ -26,7 +26,7 @@ type Standing struct {
 	NoContent bool
 	// ExpiresAt is when the notification expires. Zero means never.
 	ExpiresAt time.Time
-	// Maybe counts the attempts that may have arrived.
+	// Maybe counts the attempts whose message may have reached the recipient.
 	Maybe int
 	// Reason explains why the delivery ended in State.
 	Reason notifier.Reason

@@ -73,9 +73,9 @@ func DecodeCaps(s string) (caps []notifier.Cap, err error) {
 	return caps, nil
 }
 
-// EachSpent calls yield once for each frequency cap that an attempt counted against, so
-// that lost counters can be rebuilt. caps is the output of EncodeCaps. unit is the
-// attempt's number, counting only attempts that may have reached the recipient.
+// EachSpent calls yield once for each frequency cap that an attempt counted against, so that lost counters can be
+// rebuilt. caps is the output of EncodeCaps. The unit parameter is the attempt's position among the delivery's
+// attempts that may have reached the recipient.
 func EachSpent(d *notifier.Delivery, caps string, unit int, at time.Time, yield func(notifier.Spent) error) error {
 	all, err := DecodeCaps(caps)
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"testing"
 )
 
-// transition is a row of a transition table.
 type transition struct{ number, method, changes string }
 
 func parseTransitions(t *testing.T, file string, row *regexp.Regexp) (all []transition) {

@@ -53,9 +53,8 @@ func (c *Course) Expire(t *notifier.Terms) (notifier.State, notifier.Reason) {
 	return notifier.StateExpired, notifier.ReasonTooLate
 }
 
-// Recorded reports whether the attempt of a requeued delivery must be stored. An attempt
-// that may have arrived is always stored, because frequency caps are rebuilt from those
-// records.
+// Recorded reports whether the attempt of a requeued delivery must be stored. An attempt that may have reached the
+// recipient is always stored, because frequency caps are rebuilt from those records.
 func Recorded(b *notifier.Return) bool { return b.Record || b.Maybe }
 
 // Lapse describes an attempt whose lease or permit expired, and the delivery's

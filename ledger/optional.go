@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// A ledger may omit the interfaces in this file, which the engine detects by type
-// assertion. The engine works without Canceller, Timekeeper and Marker and reports no
-// error. An operation that needs any other missing interface fails as unsupported.
+// The interfaces in this file are optional, and the engine detects them by type assertion. A ledger can omit
+// Canceller, Timekeeper and Marker without causing errors. If it omits another interface, the operations that need
+// that interface fail as unsupported.
 
 // Searcher searches notifications by the properties of their deliveries.
 type Searcher interface {

@@ -51,8 +51,8 @@ func CheckCompletions(done []notifier.Completion) error {
 	return nil
 }
 
-// CallOf returns the provider call to store with an outcome and whether it may have
-// arrived. If there was no call, the attempt's reason holds c.Cause and the rest is zero.
+// CallOf returns the provider call to store with a delivery's outcome, and whether the message may have reached the
+// recipient. If no call was made, only call.Reason is set, to c.Cause.
 func CallOf(c *notifier.Completion) (call notifier.Attempt, outcome string, maybe bool) {
 	if !c.Called {
 		return notifier.Attempt{Reason: notifier.Reason(c.Cause)}, "", false

@@ -6,7 +6,6 @@ import (
 	"errors"
 )
 
-// errParts reports corrupt input to DecodeParts.
 var errParts = errors.New("truncated key-value pairs")
 
 // EncodeParts encodes the hashes of a request's fields as length-prefixed name-value

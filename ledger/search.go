@@ -13,8 +13,8 @@ import (
 const (
 	// searchRows is the approximate row limit of one search.
 	searchRows = 50_000
-	// collectTime replaces the row limit for a bulk action, which selects as much as it can
-	// from one snapshot.
+	// collectTime limits how long a search for a bulk action runs. Such a search has no row limit, so that it selects
+	// as many deliveries as possible from one snapshot.
 	collectTime = 3 * time.Second
 	// minSearchBatch and maxSearchBatch limit the number of notifications that a
 	// search requests in one batch.
@@ -59,9 +59,9 @@ type Looker interface {
 	// Accepted returns the IDs of all notifications accepted at the given Unix millisecond
 	// timestamps.
 	Accepted(ctx context.Context, at []int64) ([]notifier.ID, error)
-	// Read loads the notifications in ids that match the search's tenant, type, recipient
-	// and acceptance time. It may omit deliveries that cannot match, unless Unreached is set. If the search filters
-	// on no delivery field (see WantsDeliveries), it may omit all deliveries.
+	// Read loads the notifications in ids that match the search's tenant, type, recipient and acceptance time. Unless
+	// the search sets Unreached, Read may omit deliveries that cannot match. If the search filters on no delivery
+	// field (see WantsDeliveries), Read may omit all deliveries.
 	Read(ctx context.Context, ids []notifier.ID) ([]Seen, error)
 }
 
@@ -83,7 +83,6 @@ func Lowest(ms int64) (id notifier.ID) {
 	return id
 }
 
-// searchRange returns the ID range that s covers.
 func searchRange(s *notifier.Search) Range {
 	in := Range{To: s.Before}
 	if in.To.IsZero() {
@@ -139,7 +138,7 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 			return page, nil
 		}
 		rows += got.Rows + read
-		if s.Collect != nil && !s.Unreached { // the dashboard's count keeps the row limit
+		if s.Collect != nil && !s.Unreached { // bulk actions have no row limit, but the dashboard's count does
 			rows = 0
 		}
 		if got.Next.IsZero() || compareIDs(got.Next, in.From) <= 0 {
@@ -154,10 +153,9 @@ func Search(ctx context.Context, s *notifier.Search, l Looker) (page notifier.Pa
 	}
 }
 
-// maskCursor returns the pagination cursor for a search that stopped at the ID next. That
-// ID may belong to another tenant, so its random bits are overwritten with ones to hide
-// it. If the next page would then repeat this page's last result, the cursor is that
-// result's ID instead.
+// maskCursor returns the pagination cursor for a search that stopped at the ID next. That ID may belong to another
+// tenant, so maskCursor sets all of its random bits to one. If that cursor would make the next page repeat the last
+// ID in found, it returns that ID instead.
 func maskCursor(next notifier.ID, found []notifier.ID) notifier.ID {
 	if n := len(found); n > 0 && [8]byte(found[n-1][:8]) == [8]byte(next[:8]) {
 		return found[n-1]

@@ -59,7 +59,6 @@ func laterID(a, b notifier.ID) notifier.ID {
 	return b
 }
 
-// lookUpIndex looks up d.entry in the search index.
 func (d *indexSearch) lookUpIndex(ctx context.Context, in Range, n int) (Older, error) {
 	pages, err := d.Pages(ctx, d.entry.Page, in, pagesPerQuery)
 	if err != nil {

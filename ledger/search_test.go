@@ -105,8 +105,7 @@ func TestSearch_StopsAtRowLimit(t *testing.T) {
 	}
 }
 
-// A search may stop at another tenant's notification, so a cursor must reveal only IDs that
-// were returned.
+// A search may stop at another tenant's notification, so a cursor must not reveal an ID that is not in the results.
 func TestSearch_CursorHidesOtherTenantsIDs(t *testing.T) {
 	t.Parallel()
 	m := &fakeLooker{n: searchRows + searchRows/2, fits: matchNone}

@@ -25,7 +25,6 @@ const (
 	commonTypeOffset = 1<<(8*(entrySize-hashBytes)) - 1
 )
 
-// typeEntry returns the entry for a tenant's notification type.
 func typeEntry(tenant, typ string) Entry {
 	e := hashEntry(tenant, "t", typ)
 	e.Page = TypesPage

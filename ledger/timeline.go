@@ -137,7 +137,7 @@ func (t *timeline) build(order notifier.Order) error {
 	if w := t.of.Wait; w != nil {
 		t.shown.State, t.shown.Reason, t.shown.NextAttemptAt = notifier.StatePending, w.Reason, w.Due
 		if w.Reason == notifier.ReasonNextChannel {
-			t.shown.NextAttemptAt = nil // it depends on the earlier hops
+			t.shown.NextAttemptAt = nil // the time depends on the route's earlier channels
 		}
 	}
 	if l := t.of.Lease; l != nil {
@@ -241,7 +241,7 @@ type Word struct {
 	// that is unknown, when the report arrived.
 	Message string
 	At      time.Time
-	// By is the author of an operator action.
+	// By identifies the operator who performed an action.
 	By string
 }
 

@@ -13,7 +13,6 @@ import (
 
 var noon = time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 
-// minutesAfterNoon returns a timestamp for a fixture.
 func minutesAfterNoon(minutes int) *time.Time {
 	t := noon.Add(time.Duration(minutes) * time.Minute)
 	return &t
@@ -28,7 +27,6 @@ func newEvidence(kind notifier.EvidenceKind, a notifier.AttemptView) Learned {
 	return Learned{Kind: kind, Attempt: a}
 }
 
-// operatorEvidence returns the record of an operator action.
 func operatorEvidence(kind notifier.EvidenceKind, o notifier.Outcome) Learned {
 	return Learned{Kind: kind, Attempt: notifier.AttemptView{Outcome: o.String(), FinishedAt: minutesAfterNoon(30)}, By: "ann", Why: "looked"}
 }

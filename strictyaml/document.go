@@ -63,7 +63,6 @@ func (d *Document) IsNull(path ...any) bool {
 	return n != nil && isNull(n)
 }
 
-// nodeAt returns the value at path, or nil if there is none.
 func (d *Document) nodeAt(path []any) *yaml.Node {
 	n := d.root
 	for i := 0; i < len(path) && n != nil; i++ {

@@ -10,8 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// isQuoted reports whether n is a quoted scalar that would have one of the tags without its
-// quotes.
+// isQuoted reports whether n is a quoted scalar that, without its quotes, would have one of the given YAML tags.
 func isQuoted(n *yaml.Node, tags ...string) bool {
 	bare := yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(n.Value)}
 	return n.Kind == yaml.ScalarNode && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 && slices.Contains(tags, bare.ShortTag())

@@ -40,7 +40,7 @@ func Sort(problems []Problem) []Problem {
 // Place returns "file:line".
 func (p Problem) Place() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
-// Place returns the last names elements of a file's path. API errors use it to avoid revealing the
+// Place returns the end of a file's path, keeping at most names elements. API errors use it to avoid revealing the
 // server's directory layout.
 func Place(file string, names int) string {
 	all := strings.Split(file, "/")

@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/internal/text/nearest"
 )
 
-// Invisible characters, and ones that resemble a space or a colon, change how a line is parsed.
-// The parser then reports a consequence, often on another line. This file finds the cause.
+// Invisible characters, and characters that resemble a space or a colon, change how a line is parsed. The parser then
+// reports a misleading error, often on another line. This file finds the character that caused it.
 
 var (
 	lineEnd = regexp.MustCompile(`\r\n|[\n\r\x{85}\x{2028}\x{2029}]`)
@@ -46,7 +46,6 @@ func describeInvisible(s string) string {
 	return ""
 }
 
-// firstAndLast returns the first and last characters of s.
 func firstAndLast(s string) string {
 	r := []rune(s)
 	if len(r) == 0 {
@@ -116,7 +115,8 @@ func diagnoseSyntaxError(src []byte, at int, message string) (line int, why stri
 	if !strings.HasPrefix(message, "mapping values") || len(separator.FindAllString(lines[at-1], 2)) > 1 {
 		return at, ""
 	}
-	// This line is valid, so the previous one was parsed as the start of a multi-line string.
+	// The reported line has no typo, so check the previous non-blank line, which the parser may have read as the
+	// start of a multi-line string.
 	for i := at - 1; i >= 1; i-- {
 		if strings.TrimSpace(lines[i-1]) != "" {
 			_, why := diagnoseLine(lines[i-1])
@@ -149,8 +149,7 @@ func diagnoseScalar(n *yaml.Node, v reflect.Value) string {
 	return why
 }
 
-// nameSeparators removes the characters in which spellings such as expiresAfter and Expires-After
-// differ.
+// nameSeparators removes word separators, so that spellings such as expiresAfter and Expires-After can be compared.
 var nameSeparators = strings.NewReplacer("_", "", "-", "", " ", "")
 
 // minPartialName is the shortest part of a name that counts as a match, such as "key" for

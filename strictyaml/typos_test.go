@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// decodeSample decodes src and returns its problems as strings.
 func decodeSample(src string) (got sample, problems []string) {
 	_, found := strictyaml.Decode("f", []byte(src), &got)
 	for _, p := range found {

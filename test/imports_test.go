@@ -511,7 +511,7 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// enter skips test data, hidden directories and other modules.
+// enter returns fs.SkipDir for test data, hidden directories and other modules.
 func enter(name string, entry fs.DirEntry) error {
 	if name == "." {
 		return nil
@@ -569,7 +569,8 @@ func ourFolder(imported string) (string, bool) {
 // middle lists the packages that wire the others together, and may import delivery, api and the ledgers.
 var middle = []string{"internal/cli", "test/e2e", "internal/server/config", "internal/server/service", "internal/tools/bench"}
 
-// The graph itself follows the design, so that an edit cannot loosen it by accident.
+// Only the packages in middle may import delivery, api or a ledger implementation. This test checks the graph
+// variable itself, so that an edit cannot loosen that rule by accident.
 func TestImports_GraphIsAStar(t *testing.T) {
 	t.Parallel()
 	for dir, rules := range graph {

@@ -28,7 +28,6 @@ var resendingVersions = []resendingRange{
 	{"github.com/jackc/pgx/v5", "v5.9.0", "v5.13.0", "it calls a statement whose reply is lost safe to retry, a commit too"},
 }
 
-// parseRequirements returns the module versions in a go.mod file.
 func parseRequirements(t *testing.T, mod string) map[string]string {
 	t.Helper()
 	versions := map[string]string{}
@@ -107,13 +106,13 @@ func TestResends_Versions(t *testing.T) {
 	}
 }
 
-// apiClientDirs call only notifier's own API, where the idempotency key makes a retry safe. The lab
-// also calls the stateless proxy, which ignores the key, but internal/tools/stage does not reuse
-// connections, so net/http never retries there.
+// apiClientDirs lists the packages that call only notifier's own API, where the idempotency key makes a retry safe.
+// The lab also calls the stateless proxy, which ignores the key, but internal/tools/stage does not reuse connections,
+// so net/http never retries there.
 var apiClientDirs = []string{"cmd/notifier", "internal/tools/demo", "internal/tools/lab", "internal/tools/stage"}
 
-// findSilentRetries finds code that makes net/http or go-redis retry. If callsUs is true, it checks
-// only go-redis.
+// findSilentRetries finds code that makes net/http or go-redis retry. If callsUs is true, the file calls only
+// notifier's own API, so only go-redis is checked.
 func findSilentRetries(file *ast.File, callsUs bool) (found []token.Pos, why []string) {
 	report := func(n ast.Node, reason string) { found, why = append(found, n.Pos()), append(why, reason) }
 	ast.Inspect(file, func(n ast.Node) bool {

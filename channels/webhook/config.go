@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/text/serverurl"
 )
 
-// defaultSecret is the secret name used when an address specifies none.
 const defaultSecret = "default"
 
 // Config configures a webhook account.

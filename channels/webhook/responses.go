@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// responseRule maps a response to an outcome.
 type responseRule struct {
 	status  int
 	outcome notifier.Outcome

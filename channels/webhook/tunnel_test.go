@@ -26,7 +26,7 @@ func TestLookup_ThroughAProxy(t *testing.T) {
 	if sent, err := lookup(&tunneltest.Proxy{Routes: map[string]string{addr: addr}}); err != nil || !sent {
 		t.Errorf("got %t, %v; want the message found", sent, err)
 	}
-	// Reading the proxy's 404 as "not found" would cause a duplicate.
+	// A 404 from the proxy must be an error. Treating it as "webhook not received" would cause a duplicate.
 	if sent, err := lookup(http.NotFoundHandler()); err == nil {
 		t.Errorf("404 from the proxy: got %t, want an error", sent)
 	}

@@ -67,8 +67,8 @@ func (c command) newAction(p *process) *action {
 	return a
 }
 
-// defineIncludeRedrives defines -include-redrives-before. It does not accept a duration,
-// which planned select a different set each time the command runs.
+// defineIncludeRedrives defines -include-redrives-before. The flag requires an absolute time, because a duration
+// would select different deliveries each time the command runs.
 func (a *action) defineIncludeRedrives() {
 	a.flags.Func("include-redrives-before", "include deliveries that a redrive created before this past `time`, such as 2026-12-01T09:00:00Z; by default a filter skips all deliveries created by a redrive", func(s string) error {
 		t, err := timestamp.Parse(s)
@@ -88,8 +88,8 @@ func (a *action) setFilter(name, value string) error {
 	return nil
 }
 
-// parse parses the arguments, which must select deliveries in exactly one way: by an ID with the
-// given prefix, by a filter, or by one of the other flags.
+// parse parses the arguments, which must select deliveries in exactly one way: by an ID with the given prefix, by a
+// filter, or by one of the flags whose values are passed as others.
 func (a *action) parse(args []string, prefix string, others ...*string) error {
 	got, err := a.c.parse(a.flags, args, "[ID]")
 	if err != nil {
@@ -222,8 +222,8 @@ func (a *action) applyToFilter(ctx context.Context, path string, body map[string
 	}
 	apply := !*a.dryRun
 	*a.dryRun = true
-	// Cancelling a fan-out also blocks later additions, so it matters even if nothing is
-	// pending. With -yes, it is not delayed by a count.
+	// Cancelling a fan-out also blocks recipients that are added later, so the request is sent even if nothing is
+	// pending. With -yes, the initial count is skipped so that it does not delay the cancellation.
 	stopsFanout := apply && a.c.name == "cancel" && a.filter["fanout"] != ""
 	planned := &actionCounts{}
 	if !stopsFanout || !*a.yes {

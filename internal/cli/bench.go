@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/bench"
 )
 
-// bench benchmarks a server that it starts, next to a baseline, or an existing server.
+// bench benchmarks an existing server, or starts a server and compares it with a stateless proxy.
 func (c command) bench(ctx context.Context, p *process, args []string) error {
 	if len(args) == 2 && args[0] == "chain" {
 		return serveBaseline(ctx, p, args[1])
@@ -70,7 +70,6 @@ func (c command) bench(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// checkBench rejects invalid flags and combinations.
 func checkBench(s *bench.Settings) error {
 	switch {
 	case s.InFlight < 1 || s.InFlight > bench.MaxInFlight:
@@ -99,8 +98,8 @@ func checkBench(s *bench.Settings) error {
 	return nil
 }
 
-// serveBaseline runs the baseline proxy with the APNs account configured in dir. The benchmark
-// starts it as a child process.
+// serveBaseline runs the stateless proxy that the benchmark compares the server with, using the APNs account
+// configured in dir. The benchmark starts it as a child process.
 func serveBaseline(ctx context.Context, p *process, dir string) error {
 	cfg, problems, err := config.Read(filepath.Join(dir, configName), true, p.getenv)
 	if err != nil {

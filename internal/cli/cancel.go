@@ -33,7 +33,6 @@ func (c command) cancel(ctx context.Context, p *process, args []string) error {
 	return a.applyToFilter(ctx, "/v1/cancellations", body)
 }
 
-// cancelByID cancels the notification with the ID a.id.
 func (a *action) cancelByID(ctx context.Context) (*response, error) {
 	cl, err := a.newClient()
 	if err != nil {
@@ -56,7 +55,6 @@ func (a *action) cancelByID(ctx context.Context) (*response, error) {
 	return cl.call(ctx, http.MethodDelete, path, nil, nil, 0)
 }
 
-// printCancelled prints the result for each delivery of one notification.
 func (a *action) printCancelled(got *response, err error) error {
 	if err != nil {
 		return err

@@ -63,7 +63,7 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	return err
 }
 
-// checkResult returns the reason why the project fails the check, or nil.
+// checkResult returns an error that explains why the project fails "notifier check", or nil if it passes.
 func checkResult(p *config.Project, strict bool) error {
 	failures := p.Errors()
 	warnings := len(p.Problems) - failures
@@ -78,7 +78,6 @@ func checkResult(p *config.Project, strict bool) error {
 	return nil
 }
 
-// summarizeProject returns the summary line of a valid project.
 func summarizeProject(p *config.Project) string {
 	return fmt.Sprintf("ok: %s, %s, %s, %s", phrase.Count(len(p.Policies.Types()), "policy"), phrase.Count(len(p.Templates.All()), "template"),
 		phrase.Count(countAccounts(p), "account"), phrase.Count(len(p.Problems), "warning"))
@@ -97,7 +96,7 @@ func describeSchedules(p *config.Project) (lines []string) {
 	for _, typ := range p.Policies.Types() {
 		pol := p.Policies.Policy(typ)
 		for i := range pol.Channels {
-			// A fallback account repeats its channel's schedule.
+			// A fallback account has the same schedule as its channel's first account, so skip duplicate lines.
 			if line := describeSchedule(pol, pol.Channels[i].Channel); !slices.Contains(lines, line) {
 				lines = append(lines, line)
 			}
@@ -123,7 +122,6 @@ func describeSchedule(p *policy.Policy, ch notifier.Channel) string {
 		p.Type, ch, p.Order, joinOrNone(waits), phrase.Count(r.MaxAttempts, "attempt"), r.MaxUnknown, p.ExpiresAfter)
 }
 
-// joinOrNone joins names with commas, or returns "none".
 func joinOrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// liveTimeout limits the live check of one account.
+// liveTimeout is the timeout for verifying one account's credentials in "check -live".
 const liveTimeout = 20 * time.Second
 
 // verifyAccounts verifies the credentials of every account and prints a line for each.

@@ -16,7 +16,7 @@ type checkReport struct {
 	Summary string `json:"summary"`
 	// Problems is never null.
 	Problems []checkProblem `json:"problems"`
-	// Schedules are the lines of -v, one for each type and channel.
+	// Schedules are the retry schedules that -v prints, one for each type and channel.
 	Schedules []string `json:"schedules,omitempty"`
 	// Accounts are the results of -live.
 	Accounts []accountResult `json:"accounts,omitempty"`
@@ -46,7 +46,6 @@ func newCheckReport(problems []strictyaml.Problem) *checkReport {
 	return r
 }
 
-// print writes the problems and schedules as text.
 func (r *checkReport) print(w io.Writer) {
 	for _, p := range r.Problems {
 		fmt.Fprintln(w, strictyaml.Problem(p))
@@ -56,7 +55,6 @@ func (r *checkReport) print(w io.Writer) {
 	}
 }
 
-// countFailedAccounts counts the accounts that failed the live check.
 func (r *checkReport) countFailedAccounts() int {
 	return len(slices.DeleteFunc(slices.Clone(r.Accounts), func(a accountResult) bool { return a.OK }))
 }

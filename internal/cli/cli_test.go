@@ -31,7 +31,6 @@ func (c *cli) newProcess(stdout, stderr io.Writer) *process {
 	return &process{getenv: func(name string) string { return c.env[name] }, stdin: os.Stdin, stdout: stdout, stderr: stderr}
 }
 
-// run runs a command and returns its output and exit code.
 func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	c.t.Helper()
 	var out, errs bytes.Buffer
@@ -41,7 +40,6 @@ func (c *cli) run(args ...string) (stdout, stderr string, code int) {
 	return out.String(), errs.String(), code
 }
 
-// mustRun runs a command that must succeed.
 func (c *cli) mustRun(args ...string) (stdout string) {
 	c.t.Helper()
 	stdout, stderr, code := c.run(args...)
@@ -51,7 +49,6 @@ func (c *cli) mustRun(args ...string) (stdout string) {
 	return stdout
 }
 
-// firstLineWriter is a writer that sends its first line on a channel.
 type firstLineWriter struct {
 	once sync.Once
 	line chan string
@@ -108,7 +105,6 @@ func (c *cli) serve(config string) testServer {
 	return testServer{}
 }
 
-// anyPort lets the system choose a free port.
 const anyPort = "127.0.0.1:0"
 
 // newSimulatedProject creates a project with all example types, whose accounts use a simulator on free
@@ -401,7 +397,7 @@ func copyConfig(t *testing.T, dir, old, changed string) string {
 	return f.Name()
 }
 
-// closedPort refuses connections, because port 1 is outside the ephemeral range.
+// closedPort is an address that refuses connections. Port 1 is never assigned to a test's listener.
 const closedPort = "127.0.0.1:1"
 
 // listenTCP occupies a port until the test ends.

@@ -28,7 +28,7 @@ type client struct {
 	base string // may contain a password; print it with config.Place
 	key  string
 	http *http.Client
-	// retryAdvice is the advice for a request, other than a send, that may have taken effect.
+	// retryAdvice is added to the error of a request that may have taken effect. The send command has its own advice.
 	retryAdvice string
 	// serverFlagSet is true if -server was set.
 	serverFlagSet bool
@@ -42,7 +42,6 @@ func (c *client) statusCommand(id string) string {
 	return "notifier status " + id
 }
 
-// serverFlag defines -server.
 func serverFlag(f *flag.FlagSet) *string {
 	return f.String("server", "", "the server's `URL` (default: $NOTIFIER_SERVER, or "+defaultServer+")")
 }
@@ -82,7 +81,8 @@ func neverConnected(err error) bool {
 	return ok && op.Op == "dial"
 }
 
-// call makes a request and returns a successful response, which the server may delay by wait.
+// call makes an API request and returns an error unless it succeeds. The server may delay its response for up to
+// wait.
 func (c *client) call(ctx context.Context, method, path string, header http.Header, body []byte, wait time.Duration) (*response, error) {
 	resp, err := c.api.Do(ctx, sdk.Request{Method: method, Path: path, Header: header, Body: body, Wait: wait})
 	if err != nil {
@@ -125,13 +125,12 @@ func (c *client) formatAPIError(e *sdk.Error) error {
 	return &apiError{errors.New(phrase.Printable(line)), e.Field, phrase.Printable(e.Detail)}
 }
 
-// apiError is an error response, for callers that branch on its field.
+// apiError is an error response from the server. Callers can inspect which request field it refers to.
 type apiError struct {
 	error
 	field, detail string
 }
 
-// response is an HTTP response.
 type response struct {
 	// Replayed is true if the idempotency key had already been accepted.
 	Replayed bool

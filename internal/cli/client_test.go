@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// Errors distinguish requests that may have been accepted from those that were not.
+// The error message tells the user whether the server may have accepted the request.
 func TestSend_BadResponses(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

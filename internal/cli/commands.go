@@ -16,10 +16,10 @@ type command struct {
 	name string
 	// args is the usage line after the name.
 	args string
-	// about completes a sentence that starts with the name, without a final period.
+	// about describes the command. It continues a sentence that starts with the name, and has no final period.
 	about string
-	// example must work in the directory that init's example creates, while simulate and serve
-	// are running there.
+	// example is a command line for the help text. It must work in the project that the init command's example
+	// creates, while simulate and serve are running there.
 	example string
 	// envVars lists the environment variables that the command uses.
 	envVars []envVar
@@ -150,7 +150,6 @@ func clientCommands() []command {
 	}
 }
 
-// clientEnvVars lists the environment variables of the commands that call a server.
 var clientEnvVars = []envVar{envServer, envKey, envProxy, envCerts}
 
 // actionCommands returns the commands that change or erase existing deliveries.
@@ -217,7 +216,7 @@ func otherCommands() []command {
 	}
 }
 
-// findCommand returns the command with a name. Its error suggests the closest name.
+// findCommand returns the named command. If there is none, the error suggests the closest name.
 func findCommand(name string) (command, error) {
 	for _, c := range commands() {
 		if c.name == name {
@@ -244,7 +243,6 @@ func namesOf(all []command) []string {
 	return names
 }
 
-// channelNames returns the names of the built-in channels.
 func channelNames() []string {
 	var names []string
 	for _, ch := range new(config.Channels).All() {

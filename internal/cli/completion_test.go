@@ -30,7 +30,6 @@ func bashCompletions(t *testing.T, script string, words ...string) []string {
 	return strings.Fields(string(out))
 }
 
-// The generated script runs in a real bash.
 func TestCompletion_Bash(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "notifier.bash")
@@ -83,7 +82,7 @@ func sampleCommand() command {
 	}
 }
 
-// The golden scripts are known to work in zsh and fish.
+// The zsh and fish scripts must match the golden files, which are known to work in those shells.
 func TestCompletion_Golden(t *testing.T) {
 	t.Parallel()
 	for name, script := range map[string]func(io.Writer, []command){"play.zsh": writeZshCompletion, "play.fish": writeFishCompletion} {
@@ -95,7 +94,6 @@ func TestCompletion_Golden(t *testing.T) {
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// checkGolden compares got with a file in testdata.
 func checkGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	file := filepath.Join("testdata", name)

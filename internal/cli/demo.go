@@ -29,8 +29,8 @@ func (c command) demo(ctx context.Context, p *process, args []string) error {
 		return usageErrorf("demo: unknown scene %q: must be one of %s", *only, strings.Join(demo.SceneNames(), ", "))
 	}
 
-	// Clean up even if the reader exits ("demo | head") or a second Ctrl-C arrives.
-	// main handles a closed terminal.
+	// Ignore SIGPIPE and a second Ctrl-C, so that the demo always cleans up, even in "demo | head". Main handles a
+	// closed terminal.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -77,9 +77,9 @@ type upload struct {
 	asJSON     bool
 	bar        progressBar
 	duplicates *recipients.Duplicates
-	// pace limits the rows per second. Its burst is the number of rows in a chunk.
+	// pace limits the rows sent per second. Its burst size is also the number of rows per request.
 	pace *rate.Limiter
-	// reportedOnce lists the ignored fields that are not reported again.
+	// reportedOnce lists the ignored fields that were already reported, so that later rows do not repeat the warning.
 	reportedOnce []string
 }
 
@@ -226,7 +226,8 @@ func (u *upload) addRows(ctx context.Context, rows []recipients.Row) ([]sdk.Resu
 		return nil, err
 	}
 	results := u.addItems(ctx, rowItems(rows))
-	// During an upgrade, any request can reach an older node.
+	// A node of an older release rejects fields that it does not know, so resend those rows in the older format.
+	// During an upgrade, any request can reach such a node.
 	var retries []int
 	var items []json.RawMessage
 	for i := range results {

@@ -19,8 +19,8 @@ import (
 // errNoDryRun is the error for a server that is too old for dry runs of fan-outs.
 var errNoDryRun = errors.New("the server does not support dry runs of fan-outs; upgrade it")
 
-// dryRun has the server validate items. It returns one result for each, and the contents of the
-// first valid one.
+// dryRun asks the server to validate items without storing them. It returns one result per item, and the rendered
+// messages of the first valid item.
 func (u *upload) dryRun(ctx context.Context, items []json.RawMessage) (results []sdk.Result, preview []json.RawMessage, err error) {
 	if len(items) == 0 {
 		return nil, nil, nil
@@ -80,11 +80,11 @@ func (u *upload) showColumns() {
 	}
 }
 
-// checkColumns finds all columns that the policy does not declare, before anything is sent. They
-// are an error, because a misspelled header would send wrong messages. If they are empty in the
-// first rows, they are only skipped.
+// checkColumns checks, before anything is sent, for columns that fill variables that the policy does not declare.
+// Such a column is an error, because a misspelled header would send wrong messages. If all such columns are empty in
+// the first rows, they are skipped instead.
 func (u *upload) checkColumns(ctx context.Context, first []recipients.Row) error {
-	// The server reports one undeclared variable per recipient, so each column gets its own.
+	// The server reports only one undeclared variable per recipient, so use one probe recipient per column.
 	var headers, variables []string
 	var probes []json.RawMessage
 	for _, c := range u.file.Columns() {

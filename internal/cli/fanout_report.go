@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// record counts the result of a row. It returns an error if later rows would fail too.
+// record adds a row's result to the summary. It returns an error if later rows would fail too.
 func (u *upload) record(row *recipients.Row, r *sdk.Result) error {
 	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
 	case r.Err == nil:
@@ -33,7 +33,8 @@ func (u *upload) record(row *recipients.Row, r *sdk.Result) error {
 	return nil
 }
 
-// recordAccepted counts a row that the server accepted, unless its addresses get no message.
+// recordAccepted counts a row that the server accepted as added or already added. It counts the row as rejected if
+// the recipient was added earlier with different addresses.
 func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 	duplicate, err := u.duplicates.Check(row)
 	if !duplicate && slices.Contains(r.Ignored, "to") {
@@ -57,8 +58,8 @@ func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 	}
 }
 
-// reportIgnored reports a field of a row that had no effect. Fields that a flag sets are
-// reported once, because a line for every row would hide the rejected rows.
+// reportIgnored warns about a field of a row that had no effect. send_at and expires_at are reported only once,
+// because a flag sets them on every row and the warnings would hide the rejected rows.
 func (u *upload) reportIgnored(line int, field string) {
 	switch channel, isAddress := strings.CutPrefix(field, "to."); {
 	case isAddress && strings.HasSuffix(field, "]"):

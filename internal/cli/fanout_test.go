@@ -99,7 +99,8 @@ func TestFanout_UnusedColumns(t *testing.T) {
 func TestFanout_AddressAsRecipientID(t *testing.T) {
 	t.Parallel()
 	f := newFanoutTest(t)
-	// Earlier releases lowercased the ID, in the fan-out and therefore in opt-outs.
+	// Earlier releases lowercased a recipient ID that is an email address, so existing fan-outs and opt-outs may
+	// store it in lowercase.
 	f.upload("recipient,email\nold@example.com,Old@example.com\n", "", 0, "1 added")
 	f.mustRun("suppress", "-recipient", "bob@example.com")
 	f.mustRun("suppress", "-recipient", "Cy@example.com")
@@ -110,7 +111,7 @@ func TestFanout_AddressAsRecipientID(t *testing.T) {
 	}
 }
 
-// A node of an earlier release gets the rows that it reads correctly, and no others.
+// A server of an earlier release receives only the rows that it can interpret correctly.
 func TestFanout_OlderServer(t *testing.T) {
 	t.Parallel()
 	f := newFanoutTest(t)

@@ -27,14 +27,13 @@ func (c command) help(_ context.Context, p *process, args []string) error {
 	return nil
 }
 
-// declaredFlags returns the flags and arguments of a command by running it with -h. Every
-// command parses its flags first, so this hasFlags no side effects.
+// declaredFlags returns the flags and arguments of a command by running it with -h. Every command parses its flags
+// first, so this has no side effects.
 func (c command) declaredFlags() *helpRequest {
 	request, _ := errors.AsType[*helpRequest](c.run(c, context.Background(), new(process), []string{"-h"}))
 	return request
 }
 
-// printCommandList lists the commands.
 func printCommandList(w io.Writer) {
 	fmt.Fprintln(w, "usage: notifier COMMAND [flags]; \"notifier COMMAND -h\" lists a command's flags")
 	fmt.Fprintln(w)
@@ -47,7 +46,6 @@ directory, then start "notifier simulate -dir ." and "notifier serve" there.
 `)
 }
 
-// synopsis returns the command's synopsis.
 func (c command) synopsis() string { return strings.TrimSpace("notifier " + c.name + " " + c.args) }
 
 // printHelp prints a command's flags, example and environment variables.

@@ -88,7 +88,6 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// docs/commands.md names every command.
 func TestPageCommands_HasEveryCommand(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/commands.md")

@@ -8,7 +8,8 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// A server without regions rejects any home, which shows that each command sends the flag.
+// Each command sends -home to the server. The test detects this because a server without regions rejects any home
+// region.
 func TestHomeFlag(t *testing.T) {
 	t.Parallel()
 	dir, _ := newSimulatedProject(t)

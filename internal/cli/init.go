@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/internal/tools/initial"
 )
 
-// The example types of a new project, covering both orders. They use the channels
-// that need no provider sign-up, or all channels with -simulated.
+// The example types of a new project, which cover both orders. plainTypes use only channels that need no provider
+// sign-up. simulatedTypes, for "init -simulated", use all channels.
 var (
 	plainTypes     = [...]string{"payment_event", "weekly_digest"}
 	simulatedTypes = [...]string{"order_shipped", "weekly_digest", "payment_event"}

@@ -140,7 +140,6 @@ func TestInit_SimulatedKeepsExistingCredentials(t *testing.T) {
 	}
 }
 
-// loadTestProject loads a folder as serve would.
 func loadTestProject(t *testing.T, dir string) *config.Project {
 	t.Helper()
 	p, err := config.Load(config.Sources{File: filepath.Join(dir, configName), Required: true}, os.Getenv)

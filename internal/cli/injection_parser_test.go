@@ -190,7 +190,6 @@ func (p *parsedMessage) recordPart(h textproto.MIMEHeader, body io.Reader) {
 	p.recordHTML("html", page)
 }
 
-// recordHTML records the elements, attributes and text of parsed HTML.
 func (p *parsedMessage) recordHTML(path string, n *html.Node) {
 	i := 0
 	for c := range n.ChildNodes() {

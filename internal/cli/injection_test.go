@@ -65,7 +65,6 @@ var corpus = []hostileText{
 	{"CJK and emoji", `Q漢字 👨‍👩‍👧 éQ`, true},
 }
 
-// decode returns the decoded string.
 func (h hostileText) decode() string {
 	var s string
 	if json.Unmarshal([]byte(`"`+h.json+`"`), &s) != nil {
@@ -74,8 +73,7 @@ func (h hostileText) decode() string {
 	return s
 }
 
-// requestField is a request field with its usual value, to which the hostile text is appended. words is
-// true if the field accepts free text.
+// requestField is a request field with its usual value, to which the hostile text is appended.
 type requestField struct {
 	name, usual string
 	isFreeText  bool
@@ -135,9 +133,9 @@ func (r *requestLog) add(q *simulate.Request) {
 	r.of[q.Delivery] = append(r.of[q.Delivery], q)
 }
 
-// postAndParse posts a request and returns the parsed messages of all six providers without the
-// injected text, or nil if the request was rejected. Every accepted delivery must be sent, unless
-// its address was modified and is undeliverable; unsent is then its channel.
+// postAndParse posts a request and returns the parsed messages that the six providers received, with the injected
+// text removed. It returns nil if the request was rejected. Every delivery must be sent, except that an injection
+// into an address may make one undeliverable. unsent is that delivery's channel.
 func (r *requestLog) postAndParse(t *testing.T, base string, body []byte, injected string, address bool) (made map[string]string, unsent notifier.Channel) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, base+"/v1/notifications", bytes.NewReader(body))

@@ -99,7 +99,6 @@ Callers send "Authorization: Bearer KEY"; notifier commands read the key from NO
 To rotate a key, add a new one under a different name, update the callers, then remove the old entry.
 `
 
-// splitCommas splits s at commas and trims each part.
 func splitCommas(s string) []string {
 	var all []string
 	for word := range strings.SplitSeq(s, ",") {
@@ -131,7 +130,6 @@ func (k *keyEntry) validate(others []api.Key) error {
 	return nil
 }
 
-// formatYAML returns the entry as a YAML list item.
 func (k *keyEntry) formatYAML() string {
 	scopes := make([]string, len(k.Scopes))
 	for i, s := range k.Scopes {

@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	// listLimit is the default of -limit.
 	listLimit = 50
 	// listPage is the page size. A larger page of notifications with many deliveries could exceed
 	// the response size limit.

@@ -83,7 +83,6 @@ func writeManual(w io.Writer, b build, all []command) {
 	fmt.Fprint(w, manualFoot)
 }
 
-// allEnvVars returns the environment variables of all commands, without duplicates.
 func allEnvVars(all []command) []envVar {
 	var vars []envVar
 	for _, c := range all {
@@ -116,5 +115,4 @@ func escapeRoff(s string) string {
 	return s
 }
 
-// quoteRoff quotes s as one argument of a roff macro.
 func quoteRoff(s string) string { return `"` + strings.ReplaceAll(escapeRoff(s), `"`, `\(dq`) + `"` }

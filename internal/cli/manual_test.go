@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The golden page is known to pass groff without warnings.
+// The man page must match the golden file, which is known to pass groff without warnings.
 func TestManual_Golden(t *testing.T) {
 	t.Parallel()
 	var b bytes.Buffer

@@ -15,7 +15,6 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// pause creates a pause.
 func (c command) pause(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -76,7 +75,6 @@ func parseUntil(s string, now time.Time) (string, error) {
 	return t.Format(time.RFC3339Nano), nil
 }
 
-// resume ends a pause.
 func (c command) resume(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -169,7 +167,6 @@ func (c command) pauses(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-// printPause prints a pause as one line of text.
 func printPause(w io.Writer, one *notifier.Pause) {
 	fmt.Fprint(w, phrase.Printable(one.ID))
 	for _, s := range []struct{ name, value string }{

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// isTerminal reports whether w is a character device. Those that are not terminals, such as
-// /dev/null, are not harmed by progress output.
+// isTerminal reports whether w is a character device. That includes non-terminals such as /dev/null, where progress
+// output is harmless.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -19,14 +19,14 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// showProgress shows a message and the time since began on a terminal, updated every second. Nothing
-// else may be printed until done is called, which erases the line.
+// showProgress displays a message and the elapsed time on a terminal, updating them every second. The caller must
+// print nothing else until it calls done, which erases the line.
 func (p *process) showProgress(began time.Time, format string, args ...any) (done func()) {
 	message := fmt.Sprintf(format, args...)
 	return p.showProgressFunc(began, func() string { return message })
 }
 
-// showProgressFunc is like working, but calls message at each update.
+// showProgressFunc is like showProgress, but calls message at each update.
 func (p *process) showProgressFunc(began time.Time, message func() string) (done func()) {
 	if !p.interactive {
 		return func() {}

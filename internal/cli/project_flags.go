@@ -11,7 +11,6 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// configName is the default configuration file.
 const configName = config.FileName
 
 // projectFlags are the flags of the commands that read a project.
@@ -30,7 +29,6 @@ func (p *projectFlags) define(f *flag.FlagSet, folders bool) {
 	}
 }
 
-// load reads the project that the flags name.
 func (p *projectFlags) load(getenv func(string) string) (*config.Project, error) {
 	p.Required = wasSet(p.set, "config")
 	return config.Load(p.Sources, getenv)

@@ -29,7 +29,6 @@ func reconcileCommand() command {
 	}
 }
 
-// reconciliation holds the flags of the reconcile command.
 type reconciliation struct {
 	reconcile.Options
 	stuckAfter time.Duration

@@ -16,7 +16,7 @@ import (
 // remoteLedger implements reconcile.Ledger over the HTTP API.
 type remoteLedger struct {
 	*client
-	// read counts notifications for the progress display.
+	// read counts the notifications fetched so far, for the progress display.
 	read atomic.Int64
 }
 
@@ -75,7 +75,7 @@ func (l *remoteLedger) Find(ctx context.Context, id notifier.ID) (*notifier.Noti
 }
 
 func (l *remoteLedger) ResolveSent(ctx context.Context, id notifier.DeliveryID) (bool, error) {
-	// force skips the wait for a late response, which could only confirm the log.
+	// Set force to skip waiting for a late provider response, which could only confirm what the provider log shows.
 	const body = `{"sent": true, "force": true, "why": "found in the provider log by notifier reconcile"}`
 	_, err := l.api.Do(ctx, sdk.Request{Method: http.MethodPost, Path: "/v1/deliveries/" + id.String() + "/resolve", Body: []byte(body), Idempotent: true})
 	if err != nil && !hasErrorCode(err, notifier.CodeStateConflict) {

@@ -149,7 +149,6 @@ func renderChannel(rules *request.Rules, pol *policy.Policy, ch *policy.Channel,
 		Segments: notifier.Segments(ch.Channel, content), CollapseID: m.CollapseID, Content: content}, nil
 }
 
-// print writes the content as indented text.
 func (r *renderedChannel) print(w io.Writer) error {
 	fmt.Fprintf(w, "%s, %d bytes, from %s\n", r.Channel, r.Bytes, r.Template)
 	if r.Segments > 0 {

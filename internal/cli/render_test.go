@@ -148,7 +148,7 @@ func TestRender_ReportsLoadErrors(t *testing.T) {
 	}
 }
 
-// Earlier releases skipped the dry run for this template, so it must keep passing.
+// Earlier releases did not test-render a template that uses %.2f, so "check" must keep accepting one.
 func TestCheck_DecimalVerbStillPasses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -44,7 +44,6 @@ func (c command) resolve(ctx context.Context, p *process, args []string) error {
 	return a.resolveOne(ctx, body)
 }
 
-// resolveOne resolves the delivery with the ID a.id, and prints its new state.
 func (a *action) resolveOne(ctx context.Context, body map[string]any) error {
 	var d struct {
 		notifier.DeliveryState

@@ -40,8 +40,7 @@ func usageErrorf(format string, args ...any) error {
 	return &usageError{fmt.Sprintf(format, args...)}
 }
 
-// checkFailedError reports that a command ran, but the condition that it checks is false. Its exit code is
-// 3.
+// checkFailedError reports that a command ran, but its check failed. The exit code is 3.
 type checkFailedError struct{ message string }
 
 func (e *checkFailedError) Error() string { return e.message }
@@ -79,7 +78,6 @@ func errorLine(err error) string {
 	return strings.Join(lines, "; ")
 }
 
-// run runs the command that args name.
 func run(ctx context.Context, p *process, args []string) error {
 	if len(args) == 0 {
 		return usageErrorf("missing command; %s", commandListHint())
@@ -166,7 +164,6 @@ func findNonUTF8Flag(f *flag.FlagSet) (name string) {
 	return name
 }
 
-// wasSet reports whether a flag was given.
 func wasSet(f *flag.FlagSet, name string) (set bool) {
 	f.Visit(func(g *flag.Flag) { set = set || g.Name == name })
 	return set

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// maxServerWait is the longest time for which the server delays a response. A longer -wait
-// continues by polling.
+// maxServerWait is the longest time that the server holds a request open. With a longer -wait, the command then
+// polls.
 const maxServerWait = 30 * time.Second
 
 // sendRequest is the body of POST /v1/notifications.
@@ -118,7 +118,7 @@ func (c command) send(ctx context.Context, p *process, args []string) error {
 	f.StringVar(&m.Home, "home", "", "the recipient's home `region`; a server in another region rejects the request")
 	f.StringVar(&m.Entity, "entity", "", "the `id` of the object that the notification is about, such as order-42; requires -version")
 	f.Func("version", "the entity's version `number`, at least 1; lower versions are no longer sent", func(s string) (err error) {
-		// Int64Var would read a zero-padded number as octal.
+		// Parse in base 10, because flag.Int64Var would read a zero-padded number as octal.
 		if m.Version, err = strconv.ParseInt(s, 10, 64); err != nil || m.Version < 1 {
 			return errors.New("must be a positive 64-bit integer")
 		}

@@ -46,8 +46,8 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	if p.stderr == io.Writer(os.Stderr) {
 		// Capture the output of libraries that use package log, such as net/http.
 		slog.SetDefault(log)
-		// If the log's reader exits, as tee does when its terminal closes, the next line would
-		// otherwise kill the process with requests in flight.
+		// Ignore SIGPIPE. If the program that reads the log exits, as tee does when its terminal closes, the next log
+		// line would otherwise kill the server with requests in flight.
 		signal.Ignore(syscall.SIGPIPE)
 	}
 	if p.getenv("GOGC") == "" {
@@ -82,7 +82,6 @@ func (c command) serve(ctx context.Context, p *process, args []string) (err erro
 	return r.serve(ctx, hangups, func() { printAddresses(p.stdout, s) })
 }
 
-// printAddresses prints the addresses on which the service listens.
 func printAddresses(w io.Writer, s *service.Service) {
 	fmt.Fprintf(w, "listening on %s\n", s.URL())
 	if url := s.AdminURL(); url != s.URL() {

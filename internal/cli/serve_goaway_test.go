@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// A push that GOAWAY proves unprocessed is retried at once on a new connection, as a separate
-// attempt, and not after the retry delay of one hour.
+// If a GOAWAY frame shows that the provider did not process a push, a new attempt starts at once on a new connection,
+// without waiting for the one-hour retry delay.
 func TestServe_RetriesAfterGoAway(t *testing.T) {
 	t.Parallel()
 	dir, sim := newSimulatedProject(t)

@@ -13,8 +13,8 @@ import (
 
 const (
 	watchInterval = time.Second
-	// watchRetry is the delay before the watch retries valid files that could not be applied,
-	// for example because the ledger was unavailable.
+	// watchRetry is how long the file watcher waits before it retries a valid configuration that could not be
+	// applied, for example because the ledger was unavailable.
 	watchRetry = 30 * time.Second
 )
 

@@ -31,8 +31,8 @@ func removeSuppression(t *testing.T, base, id string) {
 	}
 }
 
-// An invalid address is rejected both by suppress and by search. A valid one is found under the
-// spelling in which it was given.
+// Creating or searching for a suppression fails if the address is invalid. A valid address can be found by the
+// spelling with which it was suppressed.
 func TestServe_SuppressedAddresses(t *testing.T) {
 	t.Parallel()
 	dir, _ := newSimulatedProject(t)

@@ -20,8 +20,8 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// messagePrinter prints the messages that the simulated providers receive. It never blocks them:
-// messages that do not fit in the queue are only counted.
+// messagePrinter prints the messages that the simulated providers receive. It never blocks the providers: messages
+// that do not fit in its queue are counted instead of printed.
 type messagePrinter struct {
 	out    io.Writer
 	show   bool

@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// channelWriter sends everything that is written to it on a channel.
 type channelWriter struct{ lines chan string }
 
 func (c channelWriter) Write(b []byte) (int, error) {

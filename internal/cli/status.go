@@ -57,8 +57,8 @@ func isID(s string) bool {
 	return notification == nil || delivery == nil
 }
 
-// fetchNotification returns the JSON of the notification with the ID in got or, if got is empty, with the
-// idempotency key.
+// fetchNotification returns a notification's JSON. It looks up the ID in got[0] or, if got is empty, the idempotency
+// key.
 func (c *client) fetchNotification(ctx context.Context, got []string, key string) (json.RawMessage, error) {
 	if len(got) == 1 {
 		if !isID(got[0]) {
@@ -86,7 +86,6 @@ func (c *client) fetchNotification(ctx context.Context, got []string, key string
 	return list.Notifications[0], nil
 }
 
-// printTimeline prints a notification with its deliveries and attempts.
 func printTimeline(w io.Writer, n *notifier.Notification) {
 	fmt.Fprintf(w, "%s  %s  to %s  key %s\n", n.ID, phrase.Printable(n.Type), formatRecipient(n.Recipient), phrase.Printable(n.Key))
 	fmt.Fprintf(w, "%s  %s  accepted %s  expires %s", n.State, n.Order, formatTime(&n.AcceptedAt), formatTime(&n.ExpiresAt))
@@ -156,7 +155,6 @@ func printReceipt(w io.Writer, r *notifier.ReceiptView) {
 	fmt.Fprintln(w)
 }
 
-// printAction prints an operator's action on a delivery.
 func printAction(w io.Writer, a *notifier.ActView) {
 	fmt.Fprintf(w, "  by %s  %s  %s", phrase.Printable(a.By), formatTime(&a.At), phrase.Printable(string(a.Act)))
 	if a.Why != "" {

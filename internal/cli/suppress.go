@@ -16,7 +16,6 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// suppressionCommands returns the commands that manage suppressions.
 func suppressionCommands() []command {
 	reads := []envVar{envServer, envKey, envProxy, envCerts}
 	words := map[string][]string{"channel": channelNames(), "cause": causeNames()}
@@ -123,7 +122,6 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	return cl.callSuppression(ctx, p, *asJSON, http.MethodPost, "/v1/suppressions", text)
 }
 
-// unsuppress removes a suppression.
 func (c command) unsuppress(ctx context.Context, p *process, args []string) error {
 	f := c.flags()
 	server := serverFlag(f)
@@ -247,7 +245,6 @@ func (c *client) listSuppressions(ctx context.Context, query url.Values) iter.Se
 	}
 }
 
-// printSuppression prints a suppression as one line of text.
 func printSuppression(w io.Writer, one *suppressionView) {
 	fmt.Fprint(w, phrase.Printable(one.ID))
 	for _, s := range []struct{ name, value string }{

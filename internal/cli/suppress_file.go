@@ -24,7 +24,6 @@ import (
 // importBatch is the number of addresses per request.
 const importBatch = 500
 
-// importOptions holds the options of "suppress -file".
 type importOptions struct {
 	name, column string
 	// body contains the request fields that all addresses share.
@@ -96,7 +95,6 @@ func (r *importReport) print(w io.Writer, dryRun bool) {
 	fmt.Fprintln(w)
 }
 
-// incompleteError returns an error if the import is incomplete.
 func (r *importReport) incompleteError(file *importOptions, failed error) error {
 	switch {
 	case failed != nil:

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
-// direction is the side of the present on which a relative time such as "2h" lies.
+// direction specifies whether a relative time such as "2h" is in the past or the future.
 type direction time.Duration
 
 const (

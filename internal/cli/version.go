@@ -39,7 +39,6 @@ func (c command) version(_ context.Context, p *process, args []string) error {
 	return nil
 }
 
-// buildInfo returns the build information of the running binary.
 func (p *process) buildInfo() build {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -76,7 +75,6 @@ func parseBuildInfo(info *debug.BuildInfo, version, commit string) build {
 	return b
 }
 
-// printJSON writes v as indented JSON.
 func printJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

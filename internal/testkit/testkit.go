@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Client does not reuse connections, because tests kill and restart their servers.
+// Client is an HTTP client that does not reuse connections, because tests kill and restart their servers.
 var Client = &http.Client{
 	Transport: &http.Transport{DisableKeepAlives: true},
 	Timeout:   10 * time.Second,
@@ -93,7 +93,7 @@ func Suppressions(t *testing.T, base, query string) []Suppression {
 	return page.Suppressions
 }
 
-// Timeout only detects hangs. No test asserts on it.
+// Timeout is how long a test waits for a condition. It only detects hangs and is not a latency requirement.
 const Timeout = 3 * time.Minute
 
 // Eventually polls cond until it is true, and fails the test after Timeout.

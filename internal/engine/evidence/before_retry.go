@@ -38,9 +38,8 @@ func (s *Lookups) BeforeRetry(ctx context.Context, l *notifier.Leased, timeout t
 // retryMissTTL is how long a "not found" response is remembered.
 const retryMissTTL = time.Hour
 
-// retryMisses remembers the deliveries that a provider lookup has failed to find once, so that
-// their retry is not postponed for another lookup again. Losing an entry only causes one extra
-// lookup. The zero value is ready to use.
+// retryMisses remembers the deliveries that a provider lookup has already failed to find, so that their retry is
+// postponed only once. Losing an entry only causes one extra lookup. The zero value is ready to use.
 type retryMisses struct {
 	mu         sync.Mutex
 	byDelivery map[notifier.DeliveryID]miss

@@ -84,7 +84,8 @@ func (s *Receipts) Receive(ctx context.Context, accountName, url string, header 
 	}
 	untagged := slices.DeleteFunc(slices.Clone(receipts), hasDeliveryID)
 	tagged := slices.DeleteFunc(receipts, func(r notifier.Receipt) bool { return !hasDeliveryID(r) })
-	// Store the tagged receipts first, because they may supply the provider IDs of the others.
+	// Store the receipts that have a delivery ID first. They may supply the provider IDs by which the others are
+	// matched.
 	if err := s.saveBatch(ctx, tagged); err != nil {
 		return store.WriteError(err)
 	}
@@ -133,7 +134,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 		defer cancel()
 		kept := *r
 		if kept.Address != "" {
-			kept.Address = addressDigest(kept.Address) // erasure does not cover unmatched receipts
+			kept.Address = addressDigest(kept.Address) // store a hash, because erasing a recipient skips unmatched receipts
 		}
 		return s.ledger.KeepReceipt(writeCtx, kept)
 	case err != nil:
@@ -153,7 +154,7 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 		if state.Receipts[i].ProviderStatus == r.ProviderStatus {
 			s.stats.RecordDuplicateWithAge(stats.HopReceipt, d.Type, s.ledger.Clock.Now().Sub(state.Receipts[i].At))
 		}
-		// The first callback may have crashed between storing the receipt and this step.
+		// The process may have crashed after storing the earlier receipt but before advancing the route.
 		return s.advanceRoute(ctx, state, r)
 	}
 	// Suppress the address before storing the receipt. If the suppression fails, the provider
@@ -166,7 +167,8 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	defer cancel()
 	owner := notifier.Owner(r.ProviderID)
 	if r.Reason == notifier.ReasonInvalidAddress {
-		// The ledger keeps one record per owner and kind. A soft bounce must not displace a hard one.
+		// The ledger keeps one record per owner and evidence kind. Use a separate owner for hard bounces, so that a
+		// soft bounce cannot displace one.
 		owner += "/invalid"
 	}
 	if err := s.ledger.Witness(writeCtx, owner, []notifier.Evidence{r.Evidence()}); err != nil {
@@ -181,8 +183,8 @@ func (s *Receipts) saveReceipt(ctx context.Context, r *notifier.Receipt) error {
 	return s.advanceRoute(ctx, state, r)
 }
 
-// advanceRoute acts on a stored receipt: it ends a delivery that waits for a retry and the hops
-// that are no longer needed, or starts a fallback. An error makes the provider retry the callback.
+// advanceRoute applies the routing rules after a receipt is stored. That can end a delivery that awaits a retry, end
+// fallbacks that are no longer needed, or start a fallback. An error makes the provider retry the callback.
 func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.DeliveryState, r *notifier.Receipt) error {
 	changesRoute := previous.Hop > 0 && (r.State == notifier.StateRejected || !previous.Arrived())
 	if s.Advance == nil || !changesRoute && previous.State != notifier.StatePending || s.Advance(ctx, r.Delivery.Notification) {
@@ -191,9 +193,9 @@ func (s *Receipts) advanceRoute(ctx context.Context, previous *notifier.Delivery
 	return fmt.Errorf("advance the route of %v after its receipt", r.Delivery)
 }
 
-// matchesAddress reports whether r may be about a delivery's address. A copy of an email carries the
-// same delivery ID, for example to an archive or to a list's members. Addresses that are
-// missing from r or were erased cannot be compared.
+// matchesAddress reports whether r may be about the given delivery address. The delivery ID is not enough, because
+// forwarded copies of an email, such as those to a mailing list's members, carry the same ID. It returns true if
+// either address is missing or erased.
 func matchesAddress(r *notifier.Receipt, address string) bool {
 	return r.Address == "" || address == "" || notifier.Folded(r.Address) == notifier.Folded(address) || r.Address == addressDigest(address)
 }

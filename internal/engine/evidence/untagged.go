@@ -13,16 +13,17 @@ import (
 	"github.com/notifier/notifier/internal/engine/store"
 )
 
-// A receipt without a delivery ID is matched by the provider's message ID. The ledger has no
-// index of those, because every send would pay for it, so the match searches by address.
+// A receipt without a delivery ID (an untagged receipt) is matched by the provider's message ID. The ledger does not
+// index those IDs, because that would slow down every send, so candidates are found by address.
 const (
 	// untaggedWindow and untaggedCandidates limit the search to an address's latest notifications.
 	untaggedWindow     = 7 * 24 * time.Hour
 	untaggedCandidates = 50
-	// untaggedBudget limits the searches of one callback. A batch can hold thousands of events
-	// from other applications, and the provider would resend all of it after a timeout.
+	// untaggedBudget limits the time that one callback spends searching. A callback can hold thousands of events from
+	// other applications, and the provider would resend all of them after a timeout.
 	untaggedBudget = 3 * time.Second
-	// minReplyID is the length from which a message ID cannot occur in a reply by chance.
+	// minReplyID is the minimum length of a message ID that is searched for in an SMTP reply. A shorter ID could
+	// match by chance.
 	minReplyID = 16
 )
 
@@ -97,9 +98,9 @@ func hasProviderID(d *notifier.DeliveryState, id string) bool {
 		})
 }
 
-// logUnmatched logs a skipped receipt. An account's first is a warning, because a provider that
-// drops the delivery ID would otherwise lose every bounce unnoticed. The rest are not, because
-// other applications may send through the same provider account.
+// logUnmatched logs a skipped receipt. The first one per account is a warning, because a provider that drops delivery
+// IDs would otherwise lose every bounce unnoticed. Later ones are logged at debug level, because other applications
+// may send through the same provider account.
 func (s *Receipts) logUnmatched(ctx context.Context, r *notifier.Receipt) {
 	level := slog.LevelWarn
 	if _, warned := s.warnedUnmatched.LoadOrStore(account.Key{Channel: r.Channel, Name: r.Account}, true); warned {

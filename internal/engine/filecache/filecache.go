@@ -17,12 +17,12 @@ import (
 
 const (
 	capacity = 64 << 20
-	// maxWait limits the wait for cache capacity. It is short because a waiting attempt occupies a
-	// slot that other emails could use.
+	// maxWait is how long Open waits for cache capacity. It is short because a waiting attempt counts toward the
+	// concurrency limit and so delays other emails.
 	maxWait = time.Second
 )
 
-// ErrFull means that other attempts are using the capacity.
+// ErrFull is returned by Open when the attachments of other attempts fill the cache.
 var ErrFull = errors.New("too many attachments are being sent")
 
 // Cache loads attachments from the ledger and keeps them while they are in use.
@@ -63,7 +63,7 @@ func (c *Cache) Open(ctx context.Context, id notifier.ID) (files []notifier.Atta
 		e.err = c.loadFiles(ctx, id, e)
 		close(e.loaded)
 	}
-	<-e.loaded // the first caller's context limits the wait
+	<-e.loaded // the wait is limited by the context of the caller that loads the files
 	if e.err != nil {
 		c.Release(id)
 	}

@@ -91,8 +91,8 @@ func MarkCancelled(leased []notifier.Leased, reasonOf func(tenant, id string) (n
 	return nil
 }
 
-// StateSearch returns a search whose ledger.Looker reads the state of every delivery. Any
-// filter on state has that effect, because Looker.Read does not apply the filter itself.
+// StateSearch returns a search that makes ledger.Looker.Read load the state of every delivery. Any filter on state
+// has that effect, because Read does not apply the filter itself.
 func StateSearch(tenant string) *notifier.Search {
 	return &notifier.Search{Tenant: tenant, Filter: notifier.Filter{Unhandled: true}}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/notifier/notifier/channels/apns"
 )
 
-// baseline is a stateless proxy that forwards each request to APNs and responds when APNs has. It
-// detects no duplicates and loses its requests in a crash. It is the reference for all ratios, so
-// it must not use the server's optimizations.
+// baseline is a stateless proxy that forwards each request to APNs and waits for the result before responding. It
+// detects no duplicates and loses its requests in a crash. All reported ratios are relative to it, so it must not use
+// the server's optimizations.
 type baseline struct {
 	client *apns2.Client
 	topic  string

@@ -13,8 +13,8 @@ import (
 // batchSize is the number of notifications in each batch request.
 const batchSize = 100
 
-// Batches is the throughput and cost of sending in batches. Its ratios refer to the
-// baseline's single sends in the same rounds.
+// Batches is the throughput and cost of sending in batches. Its ratios are relative to the baseline, which sends one
+// notification per request, in the same rounds.
 type Batches struct {
 	Size int `json:"size"`
 	// InFlight is the number of concurrent batch requests.

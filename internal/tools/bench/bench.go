@@ -59,13 +59,13 @@ type Run struct {
 	http     *http.Client // for metrics and profiles
 	baseline *target      // nil with Settings.Server
 	orders   []*target
-	// batched has one target per order. It is empty for an existing server, which may not support
-	// batches.
+	// batched holds the targets that receive batch requests, one per order. It is empty for an existing server, which
+	// may not support batches.
 	batched []*target
 	log     *effectLog // nil if there is no provider log
 	// stores is nil unless the started server uses Postgres and Redis.
 	stores *storeMeter
-	// reading is the CPU time spent on reading CPU times.
+	// reading is the CPU time that the benchmark itself has spent measuring CPU usage.
 	reading time.Duration
 	report  Report
 }
@@ -122,7 +122,7 @@ func (b *Run) Close() {
 	}
 }
 
-// targets returns everything that is compared, starting with the baseline.
+// targets returns the benchmark targets to compare, starting with the baseline.
 func (b *Run) targets() []*target {
 	if b.baseline == nil {
 		return b.orders

@@ -63,7 +63,7 @@ func (b *Run) profileComponents(ctx context.Context) error {
 			}
 		}
 		if s.batched {
-			continue // its profile is only saved
+			continue // save this target's profile without analyzing it
 		}
 		p, err := profile.ParseData(text)
 		if err != nil {
@@ -106,7 +106,6 @@ func splitCPUTime(target string, p *profile.Profile, each float64) Parts {
 	return r
 }
 
-// componentOf returns the component that a sample belongs to.
 func componentOf(s *profile.Sample) string {
 	server := false
 	for _, at := range s.Location { // innermost first

@@ -15,8 +15,8 @@ func (s cpuUsage) minus(b cpuUsage) cpuUsage {
 	return cpuUsage{s.client - b.client, s.server - b.server, s.provider - b.provider, s.postgres - b.postgres, s.redis - b.redis}
 }
 
-// readCPUUsage returns the CPU time used so far by the processes that serve s. The client's share
-// excludes the cost of these readings.
+// readCPUUsage returns the CPU time used so far by the processes that serve s. The load generator's time excludes the
+// cost of the measurement itself.
 func (b *Run) readCPUUsage(ctx context.Context, s *target) (t cpuUsage, err error) {
 	own := cpuTime(os.Getpid())
 	t.client = own - b.reading
@@ -31,8 +31,8 @@ func (b *Run) readCPUUsage(ctx context.Context, s *target) (t cpuUsage, err erro
 	return t, err
 }
 
-// cpuPerMessage returns the CPU time per message over all of a target's turns. It uses means in
-// whole microseconds, because medians of the processes would not add up to their total.
+// cpuPerMessage returns the CPU time per message over all of a target's rounds. It uses means in whole microseconds,
+// because per-process medians would not add up to the total.
 func cpuPerMessage(target string, all []turn) Processor {
 	each := func(of func(cpuUsage) time.Duration) float64 {
 		var total time.Duration

@@ -93,8 +93,8 @@ func startEnvironment(ctx context.Context, s *Settings) (w *environment, err err
 			return w, err
 		}
 	}
-	// An accepted request frees its client before it is sent, so max_in_flight must be several
-	// times the number of clients, or it would be the bottleneck.
+	// A client posts its next request once the previous one is accepted, which is before that one is sent. So
+	// max_in_flight must be several times the number of clients, or it would be the bottleneck.
 	content := fmt.Sprintf(configText, stores, files.APNsKeyFile, files.APNsKeyID, files.APNsTeamID, files.APNsTopic, w.simulator.URL, files.CAFile, 8*s.InFlight)
 	todo := []initial.File{
 		{Name: "templates/bench/push.yaml", Content: []byte(templateText)},
@@ -145,7 +145,7 @@ func startProvider(ctx context.Context, dir string) (*child.Process, error) {
 
 func (w *environment) logPath() string { return filepath.Join(w.dir, simulate.LogName) }
 
-// close stops the senders and then the simulator, and removes the directory.
+// close stops the server, the baseline and then the simulator, and removes the directory.
 func (w *environment) close() {
 	for _, c := range []*child.Process{w.server, w.baseline, w.simulator} {
 		if c != nil {

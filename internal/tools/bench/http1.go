@@ -45,7 +45,6 @@ func (c *conn) extendDeadline(now time.Time) error {
 	return c.SetDeadline(c.expires)
 }
 
-// readResponse reads one complete response.
 func (c *conn) readResponse() (keep bool, err error) {
 	if _, err := c.in.Peek(1); err != nil {
 		return false, err

@@ -19,7 +19,7 @@ import (
 // target is a server and notification type under load.
 type target struct {
 	name, base, typ string
-	// bare marks the baseline, which responds after the provider rather than after a commit.
+	// bare is true for the baseline proxy, which responds after the provider does, not after a ledger commit.
 	bare bool
 	// batched targets receive batchSize notifications per request.
 	batched bool
@@ -39,7 +39,7 @@ type probe struct {
 // loader generates the same requests for every target.
 type loader struct {
 	conns *connPool
-	// lines holds the headers of every request.
+	// lines holds the HTTP header lines that are sent with every request.
 	lines string
 	nonce [8]byte
 

@@ -97,7 +97,6 @@ func (b *Run) measureSteadyRate(ctx context.Context) error {
 	return nil
 }
 
-// counters holds the relevant metrics of a server.
 type counters struct{ sent, commits, roundTrips float64 }
 
 // readCounters fetches a target's metrics. The baseline has none.

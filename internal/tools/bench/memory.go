@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// measureMemory measures the server's memory at the steady rate while many deliveries are
-// scheduled. It restarts the server first, to discard the claims of the earlier measurements.
+// measureMemory measures the server's memory at the steady rate while many deliveries are scheduled. It restarts the
+// server first, to discard the in-memory claims left by earlier measurements.
 func (b *Run) measureMemory(ctx context.Context) error {
 	if err := b.restartServer(ctx); err != nil {
 		return err
@@ -23,7 +23,7 @@ func (b *Run) measureMemory(ctx context.Context) error {
 	start := time.Now()
 	_, err := b.load.runClosedLoop(ctx, b.InFlight, func() bool { return b.load.scheduled.Load() < int64(b.Pending) },
 		func(ctx context.Context) error {
-			// These never reach the provider, so their numbers are outside the range of probes.
+			// Scheduled notifications never reach the provider, so give them numbers that no probe uses.
 			n := 1<<40 + int(b.load.scheduled.Add(1))
 			_, err := b.load.post(ctx, s, b.load.token(n), strconv.Itoa(n), later)
 			return err
@@ -47,7 +47,6 @@ func (b *Run) measureMemory(ctx context.Context) error {
 	return err
 }
 
-// restartServer restarts the server on the same ledger.
 func (b *Run) restartServer(ctx context.Context) error {
 	b.env.server.Stop()
 	if err := b.env.startServer(ctx); err != nil {

@@ -18,7 +18,6 @@ const maxIdle = 3 * time.Second
 
 var errStopped = errors.New("load generator stopped")
 
-// connPool holds the load generator's keep-alive connections.
 type connPool struct {
 	mu      sync.Mutex
 	servers map[string]*server // by base URL
@@ -121,7 +120,6 @@ func (cs *connPool) release(c *conn, now time.Time) {
 	c.to.idle = append(c.to.idle, c)
 }
 
-// discard closes an acquired connection.
 func (cs *connPool) discard(c *conn) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

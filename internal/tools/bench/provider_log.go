@@ -18,14 +18,13 @@ type effectLog struct {
 	offset int64
 }
 
-// effect holds the relevant fields of a log entry.
+// effect holds the fields of a provider log entry that the benchmark uses.
 type effect struct {
 	Time       time.Time `json:"time"`
 	Address    string    `json:"address"`
 	TookEffect bool      `json:"took_effect"`
 }
 
-// seekToEnd skips the existing entries.
 func (l *effectLog) seekToEnd() error {
 	size, err := l.size()
 	l.offset = size
@@ -72,9 +71,9 @@ const (
 	loggedTimeout = 250 * time.Millisecond
 )
 
-// awaitLogged waits until the log has the given number of lines beyond offset size, and one more
-// tick so that the server can record the outcomes. It gives up if the log stops growing. Polling
-// the log costs far less CPU than polling the server's metrics.
+// awaitLogged waits until the given number of lines follow the byte offset size, or the log stops growing. It then
+// waits one more polling interval, so that the server can record the outcomes. Polling the log costs far less CPU
+// than polling the server's metrics.
 func (l *effectLog) awaitLogged(ctx context.Context, size int64, lines int) error {
 	f, err := os.Open(l.path)
 	if err != nil {
@@ -113,7 +112,7 @@ func awaitTick(ctx context.Context, tick *time.Ticker) error {
 	}
 }
 
-// readLog records the provider's new log entries in their probes.
+// readLog reads new provider log entries and records each in the probe of its notification.
 func (b *Run) readLog() error {
 	if b.log == nil {
 		return nil

@@ -27,7 +27,7 @@ type Report struct {
 	Go       string `json:"go"`
 	CPUs     int    `json:"cpus"`
 	InFlight int    `json:"in_flight"`
-	// Shared is true if the stores were Postgres and Redis.
+	// Shared is true if the server used Postgres and Redis.
 	Shared     bool         `json:"shared,omitempty"`
 	Throughput []Throughput `json:"throughput"`
 	Processor  []Processor  `json:"processor,omitempty"`
@@ -56,8 +56,8 @@ type Throughput struct {
 // Stores is the cost of one delivery in Postgres and Redis.
 type Stores struct {
 	Side string `json:"side"`
-	// Postgres is the CPU time of all its processes in microseconds, or zero if it is remote. WAL
-	// is in bytes.
+	// Postgres is the CPU time of all Postgres processes in microseconds, or zero if Postgres is remote. WAL is in
+	// bytes.
 	Postgres   float64 `json:"postgres_us"`
 	WAL        float64 `json:"wal_bytes"`
 	RoundTrips float64 `json:"redis_round_trips"`

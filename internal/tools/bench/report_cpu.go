@@ -14,7 +14,7 @@ type Processor struct {
 	Postgres float64 `json:"postgres_us,omitempty"`
 	Redis    float64 `json:"redis_us,omitempty"`
 	Together float64 `json:"together_us"`
-	// Ratio is the baseline's Together divided by this target's. On a saturated machine it is also
+	// Ratio is the baseline's total CPU time (Together) divided by this target's. On a saturated machine it is also
 	// the ratio of the throughputs.
 	Ratio float64 `json:"ratio,omitempty"`
 }

@@ -67,7 +67,6 @@ func (m *storeMeter) read(ctx context.Context) (c storeCost, err error) {
 	return c, nil
 }
 
-// redisTime returns the CPU time that Redis reports.
 func (m *storeMeter) redisTime(ctx context.Context) (total time.Duration, err error) {
 	info, err := m.redis.Info(ctx, "cpu").Result()
 	if err != nil {

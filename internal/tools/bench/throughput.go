@@ -83,7 +83,7 @@ func (b *Run) runTurn(ctx context.Context, s *target, lasts time.Duration) (t tu
 	if err != nil {
 		return t, err
 	}
-	// Read CPU times closest to the load, because the other readings cost the servers CPU.
+	// Read CPU times last, just before the load starts, because reading the other counters uses server CPU.
 	spent, err := b.readCPUUsage(ctx, s)
 	if err != nil {
 		return t, err
@@ -106,8 +106,8 @@ func (b *Run) runTurn(ctx context.Context, s *target, lasts time.Duration) (t tu
 	return t, err
 }
 
-// saturate keeps requests in flight until a deadline, waits for them to be sent and returns their
-// number. before is the target's sent counter at the start.
+// saturate submits notifications as fast as possible until a deadline, waits until the target has sent them, and
+// returns their number. before is the value of the target's sent counter at the start.
 func (b *Run) saturate(ctx context.Context, s *target, before float64, until time.Time) (sent int, err error) {
 	var size int64
 	if b.log != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/internal/tools/stage"
 )
 
-// orders lists the delivery orders in the sequence of the page's columns.
+// orders lists claim_first and send_first in the sequence of the page's columns.
 var orders = [2]notifier.Order{notifier.OrderClaimFirst, notifier.OrderSendFirst}
 
 const (
@@ -78,7 +78,6 @@ func (env *environment) startProxy(ctx context.Context) (err error) {
 	return err
 }
 
-// running reports whether every started process is still running.
 func (env *environment) running() bool {
 	for _, p := range []*child.Process{env.Simulator, env.Server, env.proxy} {
 		if p == nil {

@@ -80,9 +80,8 @@ func (l *Lab) closeEnvironment() error {
 	return env.close()
 }
 
-// run runs a scenario and stores its result under path. Once it has started, cancelling ctx
-// does not stop it. A failed run discards the environment, which may still have a fault or a
-// pause.
+// run runs a scenario and stores its result under path. Cancelling ctx does not stop a scenario that has started.
+// After a failure, run discards the environment, which may still have an injected fault or a pause.
 func (l *Lab) run(ctx context.Context, path string, s *scenario) (err error) {
 	select {
 	case l.runLock <- struct{}{}:
@@ -118,7 +117,6 @@ func (l *Lab) run(ctx context.Context, path string, s *scenario) (err error) {
 	return nil
 }
 
-// runAll runs every scenario.
 func (l *Lab) runAll(ctx context.Context) error {
 	for i := range l.hops {
 		h := &l.hops[i]

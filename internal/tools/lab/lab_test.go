@@ -43,7 +43,7 @@ func TestLab_EveryFailure(t *testing.T) {
 		t.Skip("-short: the processes that this test needs are not started")
 	}
 	l := openLab(t)
-	// notifications accepted, provider requests, messages seen
+	// The counts are notifications accepted, provider requests, and messages that the recipient sees.
 	want := map[string][2]Counts{
 		"app same-key":       {{1, 1, 1}, {1, 1, 1}}, // a replay creates no notification
 		"app new-key":        {{2, 2, 2}, {2, 2, 2}},

@@ -19,7 +19,6 @@ var files embed.FS
 
 var pages = template.Must(template.ParseFS(files, "pages/lab.html"))
 
-// page is the template data.
 type page struct {
 	Token, Problem string
 	Hops           []hop
@@ -36,7 +35,7 @@ func pathOf(h *hop, s *scenario) string {
 	return "/?" + url.Values{"hop": {h.Name}, "play": {s.Name}}.Encode()
 }
 
-// Path is pathOf for the template, which ranges over values.
+// Path is like pathOf but takes values, because the template's range loops yield values.
 func (p *page) Path(h hop, s scenario) string { return pathOf(&h, &s) }
 
 // Number converts an index to a one-based number.

@@ -20,7 +20,7 @@ type result struct {
 	Columns []*column
 }
 
-// column is the result for one order.
+// column is a scenario's result under one order, shown as a column of the page.
 type column struct {
 	Order    notifier.Order
 	Actual   Counts

@@ -9,15 +9,13 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// Failures are triggered by observed state, never by timers. A pause delays the response, and
-// a process is killed once the ledger or the provider log has the expected entry.
+// Failures are triggered by observed state, never by timers. A scenario pauses the channel to delay a response, and
+// kills a process only once the ledger or the provider log has the expected entry.
 
-// retryWithSameKey times out a request and retries it with the same idempotency key.
 func (r *round) retryWithSameKey(ctx context.Context) error {
 	return r.timeOutAndRetry(ctx, func() { r.addStep("The app times out and retries with the same idempotency key.") })
 }
 
-// retryWithNewKey times out a request and retries it with a new idempotency key.
 func (r *round) retryWithNewKey(ctx context.Context) error {
 	return r.timeOutAndRetry(ctx, func() {
 		for _, m := range r.messages {
@@ -52,7 +50,7 @@ func (r *round) killService(ctx context.Context) error {
 	})
 }
 
-// whilePaused calls run with email paused, which blocks requests that wait for delivery.
+// whilePaused calls run with the email channel paused. Requests that wait for a delivery block during the pause.
 func (r *round) whilePaused(ctx context.Context, run func() error) error {
 	release, err := r.pauseEmail(ctx)
 	if err != nil {
@@ -129,7 +127,7 @@ func (r *round) loseResponse(ctx context.Context) error {
 	return err
 }
 
-// retryAfter502 loses the provider's response to the proxy, which returns 502 to the app.
+// retryAfter502 drops the provider's response, so that the proxy returns 502 and the app retries.
 func (r *round) retryAfter502(ctx context.Context) error {
 	if err := r.injectFault(ctx, simulate.Fault{Kind: simulate.FaultDropReply, Times: 1}); err != nil {
 		return err

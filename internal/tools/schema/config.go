@@ -75,7 +75,6 @@ func configFields() map[string]field {
 	return fields
 }
 
-// accountFields returns the fields that the accounts of all channels have.
 func accountFields() map[string]field {
 	return map[string]field{
 		"endpoint":       {doc: "An alternative provider URL, such as a region, simulator or proxy."},

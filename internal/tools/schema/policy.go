@@ -13,7 +13,6 @@ func policySchema() *jsonschema.Schema {
 	return s
 }
 
-// defaultsSchema describes _defaults.yaml.
 func defaultsSchema() *jsonschema.Schema {
 	fields := policyFields()
 	for _, name := range []string{"order", "description", "channels", "data"} {

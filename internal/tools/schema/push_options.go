@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
-// optionSchema describes a push option. A template can replace any single value.
+// optionSchema describes a push option. Any scalar value may also be a {{…}} template action.
 func optionSchema(o *pushoptions.Option) *jsonschema.Schema {
 	s := &jsonschema.Schema{Description: o.Doc}
 	action := &jsonschema.Schema{Type: "string", Pattern: `\{\{|^$`}

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/internal/provider/pushoptions"
 )
 
-// templateSchema describes a template file. Templates have no Go struct; their loader
-// reads the same table.
+// templateSchema describes a template file. Templates have no Go struct, so the schema comes from the channeltable
+// entry that the template loader also uses.
 func templateSchema(t channeltable.Template) *jsonschema.Schema {
 	docs := map[string]string{
 		"title":    "The notification's title.",

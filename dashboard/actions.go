@@ -34,8 +34,8 @@ var (
 
 var redriveExpiries = []period{{Value: "1h", length: time.Hour}, {Value: "24h", length: 24 * time.Hour}}
 
-// availableActions returns the actions that the server accepts for d, and why it rejects a
-// redrive of a failed delivery. bulk is true if the actions apply to a group.
+// availableActions returns the actions that the server would accept for d. If d failed but cannot be redriven, blocker
+// explains why. bulk is true if the actions apply to a group.
 func availableActions(n *notifier.Notification, d *notifier.DeliveryState, details admin.Details, bulk bool) (actions []action, blocker string) {
 	offer := func(a action, allowed bool) {
 		if allowed {

@@ -23,7 +23,6 @@ type asset struct {
 	tag  string
 }
 
-// readAssets returns the embedded files by their path below assetPath.
 func readAssets() map[string]asset {
 	all := map[string]asset{}
 	err := fs.WalkDir(assetFiles, "assets", func(name string, entry fs.DirEntry, err error) error {

@@ -31,7 +31,7 @@ func (g group) Title() string {
 	return title + " " + plural(g.Count, "has", "have") + " an unknown outcome"
 }
 
-// isUnreached reports whether the group holds only deliveries whose notification reached nobody.
+// isUnreached reports whether the group's state is listed only for notifications that reached nobody.
 func (g group) isUnreached() bool {
 	return g.State == notifier.StateRejected || g.State == notifier.StateExpired || g.State == notifier.StateSuppressed
 }

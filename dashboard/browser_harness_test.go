@@ -22,7 +22,6 @@ func browse(t *testing.T, ctx context.Context, url string) {
 	}
 }
 
-// evaluate returns the value of a JavaScript expression.
 func evaluate[T any](t *testing.T, ctx context.Context, expression string) T {
 	t.Helper()
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression))

@@ -44,7 +44,7 @@ func TestBrowser_OnCall(t *testing.T) {
 	o.submit("#q", "first")
 	o.waitForText("Sent once; accepted by the receiver")
 	o.click(".copy")
-	// The button shows its result only briefly, but the live region keeps it.
+	// The copy button shows "Copied" only briefly, but the ARIA live region keeps the text.
 	uitest.WaitFor(t, o.ctx, `document.getElementById("news").textContent === "Copied"`)
 
 	o.handleFailures()
@@ -71,7 +71,6 @@ func TestBrowser_OnCall(t *testing.T) {
 	o.waitForText("Sign in")
 }
 
-// operator drives a browser.
 type operator struct {
 	t   *testing.T
 	ctx context.Context
@@ -155,7 +154,6 @@ func (o *operator) callAPI(method, path, body string, out any) {
 	(&running{url: o.s.url}).callAPI(o.t, apiKey, method, path, body, out)
 }
 
-// sendAndWait sends notifications and waits for their outcomes.
 func (o *operator) sendAndWait(typ string, keys ...string) {
 	for _, key := range keys {
 		o.s.send(o.t, typ, key, "/"+key)

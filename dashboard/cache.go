@@ -16,9 +16,8 @@ const (
 	// not run continuously.
 	ttlFactor    = 4
 	queryTimeout = 10 * time.Second
-	// During a refresh, the previous result is served up to an age of staleFactor times the
-	// duration of its query, but at least minStale and at most maxStale. A page that refreshes
-	// automatically therefore rarely waits for a query.
+	// During a refresh, the previous result is served until it reaches a maximum age, so that pages rarely wait. That
+	// age is staleFactor times the query's duration, clamped between minStale and maxStale.
 	minStale    = 10 * time.Second
 	staleFactor = 200
 	maxStale    = time.Minute
@@ -105,7 +104,6 @@ func runRecovered[T any](ctx context.Context, query func(context.Context) (T, er
 	return query(ctx)
 }
 
-// invalidate discards the result for a key.
 func (c *cache[T]) invalidate(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

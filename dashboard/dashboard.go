@@ -40,8 +40,8 @@ type Accounts interface {
 	AccountViews() []notifier.AccountView
 }
 
-// Queue counts the unfinished deliveries of all tenants if any is overdue by the given time.
-// If it also has delivery.Engine's Backlog method, the overview shows the queue depth.
+// Queue counts the unfinished deliveries of all tenants, but only if one is overdue by the given duration. If it also
+// has delivery.Engine's Backlog method, the overview shows the queue depth.
 type Queue interface {
 	Late(ctx context.Context, by time.Duration) ([]notifier.Backlog, error)
 }
@@ -63,7 +63,7 @@ type inspector interface {
 
 // Config holds a dashboard's dependencies. If an interface is nil, the pages omit its data.
 type Config struct {
-	// Desk and its Ring are required.
+	// Desk authorizes and performs API calls. Desk and Desk.Ring are required.
 	Desk     *calls.Service
 	Tallier  Tallier
 	Settler  Settler

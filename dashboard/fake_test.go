@@ -282,7 +282,6 @@ func (s fakeFanouts) Progress(ctx context.Context, _ *fanout.Fanout) (*fanout.Pr
 	return &fanout.Progress{Recipients: 1000, Counts: map[notifier.State]int{notifier.StateSent: 600, notifier.StatePending: 400}}, nil
 }
 
-// config returns the configuration of a dashboard over f.
 func (f *fake) config(keys ...calls.Key) dashboard.Config {
 	desk := calls.NewService(calls.Config{Reader: f, Searcher: f, Health: f, Pauser: f, Canceller: f, Resolver: f, Redriver: f,
 		Suppressor: fakeSuppressor{f: f}, Fanouts: fakeFanouts{f: f},

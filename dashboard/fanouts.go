@@ -11,8 +11,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-// countBudget limits how long the list spends counting members, newest fan-out first. The
-// remaining fan-outs are counted on their own pages.
+// countBudget limits the time that the list page spends counting fan-out members, newest fan-out first. The remaining
+// fan-outs are counted on their own pages.
 const countBudget = time.Second
 
 type fanoutsPage struct {

@@ -11,7 +11,6 @@ import (
 const digestEmail = `{"subject": "Your week", "text": "Three articles.", "from": "Shop <news@example.com>",
  "html": "<h1 style='color:#0a0'>Your week</h1><p>Three <a href='https://example.com/1'>articles</a>.</p><img src='https://example.com/pixel.png' alt=''><script>alert(1)</script>"}`
 
-// newIncidentFake returns a fake with many simultaneous problems.
 func newIncidentFake(t testing.TB, now time.Time) *fake {
 	t.Helper()
 	f := newFake(t)

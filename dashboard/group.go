@@ -19,7 +19,7 @@ type groupPage struct {
 	Actions []action
 	// RedriveBlocker explains why a delivery cannot be redriven, if none can.
 	RedriveBlocker string
-	// Each of these is true if it applies to any of the deliveries.
+	// Each flag is true if it holds for at least one delivery in the group.
 	Redrivable, MayHaveArrived, Expired, NeedsForce bool
 }
 
@@ -59,7 +59,7 @@ func (d *Dashboard) showGroup(v *request, g group) (result, error) {
 	return result{page: "group", title: g.Title(), body: body}, nil
 }
 
-// submitGroup applies an action to a group, for as long as one bulk call allows.
+// submitGroup applies an action to a group in one bulk call, which may time out before it is complete.
 func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
 	g, err := parseGroupID(form.Get("form"))
 	if err != nil {
@@ -85,7 +85,7 @@ func (d *Dashboard) submitGroup(v *request, form url.Values) (result, error) {
 		apply = d.desk.ResolveAll
 	}
 	acted, err := apply(v.Context(), v.who, params)
-	// Once the group is empty, its page shows the list.
+	// Redirect to the group's page, which shows the list of groups if this one is now empty.
 	return result{to: link(attentionPath, "group", g.ID()), flash: describeBulkResult(g, a, &acted)}, err
 }
 

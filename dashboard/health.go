@@ -30,8 +30,8 @@ var degradations = map[string]degradation{
 	"invalidation:":   {"automatic suppression stopped after too many invalid addresses", "Check the account's app, key and environment, and the provider's status.", false},
 }
 
-// listDegradations returns this node's problems, except for the accounts and pauses that the caller
-// can see in full.
+// listDegradations returns this node's problems. It omits account and pause problems if the caller may see those in
+// detail.
 func (d *Dashboard) listDegradations(v *request) (problems []degradation) {
 	components, err := d.desk.Ready(v.Context())
 	if err != nil {

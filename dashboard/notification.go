@@ -111,7 +111,7 @@ func newDeliveryCard(n *notifier.Notification, d *notifier.DeliveryState, detail
 		c.Advice = "This delivery was redriven as a new delivery below."
 	case reach.Has(d, notifier.ActNotSent):
 	case c.Step != "" && d.Reason == notifier.ReasonGaveUp:
-		// The general advice would claim that nothing arrived, even if another step did.
+		// Show no advice: the default text says that nothing arrived, but another step may have been sent.
 	case d.State == notifier.StateRejected && len(d.Receipts) > 0:
 		c.Advice = formatAdvice(d.Reason, max(0, d.PossibleEffects-1)) // the bounced copy did not arrive
 	case d.Reason != notifier.ReasonNone:
@@ -150,15 +150,15 @@ func identifiersOf(d *notifier.DeliveryState, details admin.Details) (ids []iden
 	return ids
 }
 
-// isErased reports whether the recipient's data was erased. Every request has a recipient.
+// isErased reports whether the recipient's data was erased, which is the only way for Recipient to be empty.
 func isErased(n *notifier.Notification) bool { return n.Recipient == "" }
 
 func isExpired(n *notifier.Notification, now time.Time) bool {
 	return !n.ExpiresAt.IsZero() && !n.ExpiresAt.After(now)
 }
 
-// maskedJSON returns the API resource, masked like the rest of the page. Showing the API's
-// mask as well would reveal short addresses in full.
+// maskedJSON returns n as the API's JSON, but with the dashboard's address masks. The API masks other characters, and
+// the two masks together would reveal short addresses in full.
 func maskedJSON(n notifier.Notification, cards []deliveryCard) (string, error) {
 	n.Key, n.Recipient, n.Deliveries = maskAddresses(n.Key), maskAddresses(n.Recipient), slices.Clone(n.Deliveries)
 	for i := range n.Deliveries {

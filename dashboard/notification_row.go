@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier/internal/reach"
 )
 
-// notificationRow is a row of the notifications table.
 type notificationRow struct {
 	*notifier.Notification
 	Accepted timestamp

@@ -52,7 +52,7 @@ func TestRedrive_OfferedOnlyIfAllowed(t *testing.T) {
 			s := newSite(cfg)
 			for _, path := range []string{"/notifications/" + n.ID.String(), s.get(t, "/attention").link("Review")} {
 				page := s.get(t, path).Body.String()
-				// Only a redrive by ID can follow a hop that was sent.
+				// Once a later step of the route was sent, a single redrive is allowed but a bulk redrive is not.
 				want := tc.want && !(tc.nextStep == notifier.StateSent && strings.HasPrefix(path, "/attention"))
 				offered := strings.Contains(page, `value="redrive`) || strings.Contains(page, `value="again"`)
 				if explained := strings.Contains(page, "Redrive is unavailable"); offered != want || explained == want {

@@ -39,7 +39,7 @@ func (d *Dashboard) showOverview(v *request) (result, error) {
 	alerts := d.collectAlerts(v, queue)
 	visible := min(len(alerts), maxAlerts)
 	body := &overviewPage{Alerts: alerts[:visible], MoreAlerts: alerts[visible:], Range: selected, Ranges: overviewRanges, Accounts: d.accounts()}
-	if q, err := queue(); err == nil && q != nil && q.Counted { // an error is among the alerts
+	if q, err := queue(); err == nil && q != nil && q.Counted { // collectAlerts reports the error
 		body.Queue = q
 	}
 	body.Stats, err = stats()

@@ -21,7 +21,7 @@ import (
 type page struct {
 	// Name is the template's name.
 	Name, Title string
-	// Root makes a path relative. Templates that only appear at the top level use "." instead.
+	// Root is the relative path to the dashboard's root. Templates used only at the top level write "." instead.
 	Root string
 	// Who is nil until the user has signed in.
 	Who                    *calls.Caller
@@ -72,7 +72,7 @@ type formView struct {
 	url.Values
 }
 
-// Form returns the form whose name consists of the given words.
+// Form returns the form whose name is words joined by spaces.
 func (p *page) Form(words ...string) formView {
 	f := formView{Name: strings.Join(words, " "), Token: p.Token}
 	if p.submitted.Get("form") == f.Name {
@@ -121,7 +121,7 @@ func parsePeriod(field, value string, options []period) (period, error) {
 	return period{}, invalidFieldError(field, "must be one of "+strings.Join(allowed, ", "))
 }
 
-// refreshHeader marks the requests of dashboard.js, which needs no layout.
+// refreshHeader marks the automatic refreshes of dashboard.js, which get the page without its layout.
 const refreshHeader = "Notifier-Part"
 
 func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res result) error {

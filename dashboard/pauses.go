@@ -63,7 +63,6 @@ func (d *Dashboard) eventStatus(v *request) (*events.Status, error) {
 	}
 }
 
-// mayListPauses reports whether the caller may list pauses.
 func (d *Dashboard) mayListPauses(v *request) bool { return d.desk.Pauser != nil && v.mayOperate() }
 
 // pauseScope describes the deliveries that a pause applies to.

@@ -36,7 +36,7 @@ type queueRow struct {
 	Path       string
 }
 
-// loadQueue returns nil unless the caller may read metrics, because the queue spans tenants.
+// loadQueue returns the queue summary. It covers all tenants, so it is nil unless the caller may read metrics.
 func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
 	if d.cfg.Queue == nil || v.who.RequireScope(calls.ScopeMetrics) != nil {
 		return nil, nil

@@ -19,10 +19,9 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Each function in this file makes a delivery reach one reason, and returns once the API reports
-// it.
+// Each function in this file produces a delivery with one reason, and returns once the API reports that reason.
 
-// waitForReason waits until the delivery or one of its attempts has the row's reason.
+// waitForReason waits until the delivery or one of its attempts has r.reason.
 func (n *tracked) waitForReason(t *testing.T, r *reasonRow) {
 	t.Helper()
 	n.waitUntil(t, "the reason is "+string(r.reason), func(d *notifier.DeliveryState) bool {
@@ -36,7 +35,6 @@ func sendOne(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{}).waitForReason(t, r)
 }
 
-// sendSecondNotification sends a second notification after the first has ended.
 func sendSecondNotification(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{key: string(r.reason) + "/first"}).waitUntil(t, "the first has ended", hasEnded)
 	sendOne(t, s, r)
@@ -50,7 +48,6 @@ func sendSMS(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{number: "+4930123456"}).waitForReason(t, r)
 }
 
-// sendToUntrustedServer sends to a receiver with an untrusted certificate.
 func sendToUntrustedServer(t *testing.T, s *reasonEnv, r *reasonRow) {
 	stranger := s.newStalledReceiver(t)
 	stranger.open()
@@ -180,7 +177,6 @@ func sendWithoutRedis(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, node, r, message{}).waitForReason(t, r)
 }
 
-// sendAgainstHeldClaim makes an attempt find the claim of a crashed node.
 func sendAgainstHeldClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
 	redis := servertest.NewRedis(t)
 	node, p := s.startNode(t, redis)
@@ -201,7 +197,6 @@ func sendAgainstHeldClaim(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n.waitForReason(t, r)
 }
 
-// eraseScheduled erases a scheduled notification.
 func eraseScheduled(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n := s.send(t, s.running, r, message{more: `, "send_at": "` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`})
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/erasures", `{"recipient": "forgotten"}`, &struct{}{})

@@ -27,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-// appKey lacks the operate scope, so its cancellations have the reason caller.
+// appKey is an API key without the operate scope, so its cancellations have ReasonCaller.
 const appKey = "key-of-an-application"
 
 // reasonEnv is a service that can produce every reason.
@@ -85,7 +85,7 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	return s
 }
 
-// policyFile returns the policy of the row's type. Its delays outlast the test.
+// policyFile returns the policy for the test case's message type. Its delays outlast the test.
 func (r *reasonRow) policyFile() string {
 	text := "order: " + string(cmp.Or(r.order, notifier.OrderClaimFirst)) + "\n" + r.policy + "\n"
 	for _, line := range []string{"channels: [{channel: webhook, template: note, account: " + cmp.Or(r.account, "out") + "}]", "retry: {initial: 1h}", "expires_after: 24h"} {
@@ -96,7 +96,6 @@ func (r *reasonRow) policyFile() string {
 	return text
 }
 
-// signIn returns a client with a session.
 func (s *running) signIn(t *testing.T) *site {
 	t.Helper()
 	to, err := url.Parse(s.url)
@@ -143,7 +142,7 @@ func (s *running) callAPI(t *testing.T, key, method, path, body string, out any,
 	return res.StatusCode
 }
 
-// message describes a notification. Empty fields default to values from the row.
+// message describes a notification to send. Empty fields get their defaults from the reasonRow.
 type message struct {
 	key, recipient, url string
 	// number is a phone number to use instead of the url.
@@ -156,7 +155,6 @@ type message struct {
 	copies int
 }
 
-// request returns the JSON body for a message.
 func (s *reasonEnv) request(r *reasonRow, o message) string {
 	at := cmp.Or(o.url, s.providers.HTTPURL()) + "/" + string(r.reason)
 	to := fmt.Sprintf(`"webhook": [{"url": %q}`, at)
@@ -172,7 +170,6 @@ func (s *reasonEnv) request(r *reasonRow, o message) string {
 	return fmt.Sprintf(`{"type": %q, "recipient": %q, "to": {%s]}%s}`, r.reason, cmp.Or(o.recipient, string(r.reason)), to, o.more)
 }
 
-// send submits a notification of the row's type.
 func (s *reasonEnv) send(t *testing.T, by *running, r *reasonRow, o message) *tracked {
 	t.Helper()
 	var n notifier.Notification
@@ -184,7 +181,6 @@ func (s *reasonEnv) send(t *testing.T, by *running, r *reasonRow, o message) *tr
 	return one
 }
 
-// latestNotification returns the row's latest notification.
 func (s *reasonEnv) latestNotification(r *reasonRow) *tracked {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,10 +198,9 @@ func (n *tracked) waitUntil(t *testing.T, what string, ok func(*notifier.Deliver
 	}, func() string { return fmt.Sprintf("%s: %+v", what, now) })
 }
 
-// waitTimeout only detects hangs.
+// waitTimeout is generous, because its only purpose is to detect a hung test.
 const waitTimeout = time.Minute
 
-// eventually polls until ok returns true.
 func eventually(t *testing.T, ok func() bool, describe func() string) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// explanation describes a reason in two lowercase clauses.
+// explanation holds a reason's meaning and the operator's next step, each as a lowercase clause.
 type explanation struct{ meaning, nextStep string }
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // reasons explains every reason. docs/on-call.md has the details.
 var reasons = map[notifier.Reason]explanation{
-	// Pending.
+	// Reasons of pending deliveries.
 	notifier.ReasonDue:            {"waiting for a free slot", "if this persists, check that a node is running and that the account's limits are high enough"},
 	notifier.ReasonScheduled:      {"scheduled for later", automatic},
 	notifier.ReasonBackoff:        {"backing off after a failed attempt", "see the last attempt for the error"},
@@ -52,7 +52,7 @@ var reasons = map[notifier.Reason]explanation{
 	notifier.ReasonCaller:           {"cancelled by the application", noAction},
 	notifier.ReasonOperator:         {"cancelled by an operator", noAction},
 	notifier.ReasonForgotten:        {"the recipient's data was erased", noAction},
-	// Attempts only.
+	// Reasons that only attempts have.
 	notifier.ReasonUnreachable:   {"the connection could not be established", "if this persists, check your network and DNS"},
 	notifier.ReasonGate:          {"stopped just before the request was written", automatic},
 	notifier.ReasonLeaseLapsed:   {"a notifier node crashed or stalled while it held the lease", "check the node's log, memory and host"},

@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/storage/fanout"
 )
 
-// pageSize is the number of rows on a page.
 const pageSize = 50
 
 var searchRanges = []period{
@@ -24,7 +23,7 @@ type searchPage struct {
 	Query  url.Values
 	Types  []string
 	Ranges []period
-	// Chips are the active filters that only links can set.
+	// Chips are the active filters that have no field in the search form and are set by links.
 	Chips []filterChip
 	// Scope describes the searched time range.
 	Scope string
@@ -49,7 +48,7 @@ func newPager(path string, q url.Values, next string) (p pager) {
 	return p
 }
 
-// withParam returns the first page of the query q with one parameter replaced.
+// withParam returns a link to the first page of results for q, with one parameter replaced.
 func withParam(path string, q url.Values, name, value string) string {
 	params := []string{name, value}
 	for other := range q {
@@ -174,11 +173,11 @@ func (d *Dashboard) searchNotifications(v *request, f notifier.Filter, cursor st
 	return mergePages(found, more), err
 }
 
-// mergePages combines two searches up to the newer of their cursors. Older matches are left
-// for the next page.
+// mergePages merges two pages of search results, newest first. It stops at the newer of their cursors, and leaves older
+// matches for the next page.
 func mergePages(a, b calls.SearchResult) calls.SearchResult {
 	newestFirst := func(a, b notifier.ID) int { return slices.Compare(b[:], a[:]) }
-	end, _ := notifier.ParseID(a.Next) // zero, the oldest ID, on the last page
+	end, _ := notifier.ParseID(a.Next) // the last page has no cursor, which gives the zero (oldest) ID
 	if other, _ := notifier.ParseID(b.Next); newestFirst(other, end) < 0 {
 		end, a.Next = other, b.Next
 	}

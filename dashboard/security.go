@@ -26,7 +26,6 @@ func FromHere(r *http.Request) bool {
 	return err == nil && u.Host == r.Host
 }
 
-// csrfToken returns a session's CSRF token.
 func (d *Dashboard) csrfToken(session string) string { return d.signer.sign("form", session) }
 
 // readForm parses a form and verifies its origin and token.

@@ -83,7 +83,6 @@ func loadProject(t *testing.T, dir, name string, files fstest.MapFS) *config.Pro
 	return p
 }
 
-// runService starts a service and returns its URL.
 func runService(t *testing.T, p *config.Project) string {
 	t.Helper()
 	return startService(t, p, service.Options{}).url
@@ -97,7 +96,6 @@ type running struct {
 	service   *service.Service
 }
 
-// startService starts a service and waits until it is ready.
 func startService(t *testing.T, p *config.Project, o service.Options) *running {
 	t.Helper()
 	o.Log = slog.New(slog.DiscardHandler)

@@ -15,7 +15,7 @@ type signer []byte
 func newSigner(secret []byte) signer {
 	key, err := hkdf.Key(sha256.New, secret, nil, "notifier dashboard", sha256.Size)
 	if err != nil {
-		panic(err) // only a key of more than 255 hashes fails
+		panic(err) // HKDF fails only for output longer than 255 hashes
 	}
 	return key
 }

@@ -87,7 +87,6 @@ func resolveLink(t testing.TB, from *http.Request, link string) string {
 	return strings.TrimPrefix(to.String(), proxyPrefix)
 }
 
-// countRows returns the number of body rows in all tables.
 func (a response) countRows() (n int) {
 	for _, body := range a.findElements("tbody") {
 		n += len(findDescendants(body, "tr"))
@@ -136,7 +135,6 @@ func (s *site) submitForm(t testing.TB, path, name string, fields url.Values) re
 	return response{}
 }
 
-// findDescendants returns the descendants with a tag name.
 func findDescendants(under *html.Node, kind string) (found []*html.Node) {
 	for n := range under.Descendants() {
 		if n.Type == html.ElementNode && n.Data == kind {

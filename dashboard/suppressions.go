@@ -37,7 +37,6 @@ func (d *Dashboard) showSuppressions(v *request) (result, error) {
 	return out, nil
 }
 
-// addOrRemoveSuppression adds or removes a suppression.
 func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result, error) {
 	if d.desk.Suppressor == nil {
 		return result{}, unsupportedError("suppressions")

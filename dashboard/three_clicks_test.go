@@ -13,18 +13,18 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// maxClicks limits the distance from the overview to a delivery's explanation.
+// maxClicks is the most clicks allowed from the overview to a delivery's explanation.
 const maxClicks = 3
 
-// reasonRow describes how to cause a reason on a real service, and the expected advice.
+// reasonRow is a test case: how to produce a reason on a real service, and the advice that the page must show.
 type reasonRow struct {
 	reason notifier.Reason
 	advice string
 	cause  func(*testing.T, *reasonEnv, *reasonRow)
 	// fault is injected at the provider.
 	fault simulate.Fault
-	// order, account and policy configure the row's type, and default to claim_first and the
-	// account named "out". The type and the recipient are named after the reason.
+	// order, account and policy configure the case's message type, which is named after the reason, as is the
+	// recipient. order defaults to claim_first, and account to "out".
 	order   notifier.Order
 	account string
 	policy  string
@@ -39,7 +39,7 @@ const (
 )
 
 var reasonRows = []reasonRow{
-	// Pending.
+	// Reasons of pending deliveries.
 	{reason: notifier.ReasonDue, account: "slow", cause: sendSecondNotification,
 		advice: noEffect + "if this persists, check that a node is running and that the account's limits are high enough."},
 	{reason: notifier.ReasonScheduled, cause: scheduleForTomorrow, advice: noEffect + automatic},
@@ -89,7 +89,7 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonNotAllowed, cause: sendToUnlistedHost, advice: noEffect + noAction},
 	{reason: notifier.ReasonForgotten, cause: eraseScheduled, advice: noEffect + noAction},
 
-	// Attempts only.
+	// Reasons that only attempts have.
 	{reason: notifier.ReasonUnreachable, cause: sendToUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
 	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: noEffect + automatic},
 	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: waitForEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
@@ -118,7 +118,7 @@ func TestThreeClicks(t *testing.T) {
 	}
 }
 
-// checkFindable navigates to the row's notification, with and without the reason filter.
+// checkFindable checks that a search finds the case's notification and that its page shows the expected advice.
 func (s *reasonEnv) checkFindable(t *testing.T, row *reasonRow) {
 	t.Helper()
 	sent := s.latestNotification(row)
@@ -158,7 +158,6 @@ func (n *tracked) open(t *testing.T, query map[string]string) response {
 	}
 }
 
-// findLink returns the target of the first matching link, or "".
 func findLink(a response, match func(*html.Node) bool) string {
 	if links := a.findElements("a"); slices.ContainsFunc(links, match) {
 		return attr(links[slices.IndexFunc(links, match)], "href")
@@ -186,7 +185,6 @@ func searchURL(t *testing.T, a response, fields map[string]string) string {
 	return ""
 }
 
-// selectOptions returns the options of a select element.
 func selectOptions(a response, field string) (texts []string) {
 	for _, list := range a.findElements("select") {
 		if attr(list, "name") == field {

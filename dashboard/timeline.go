@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier/internal/reach"
 )
 
-// event is an entry in a delivery's timeline.
 type event struct {
 	At                          time.Time
 	Tone, Title, Detail, Advice string
@@ -22,7 +21,7 @@ var actionTitles = map[notifier.ActKind]string{
 	notifier.ActCancel: "Cancelled", notifier.ActSent: "Resolved as sent", notifier.ActNotSent: "Resolved as not sent", notifier.ActRedrive: "Redriven",
 }
 
-// internalReasons are caused by notifier, so their attempts are not attributed to the provider.
+// internalReasons are the attempt failures that notifier itself causes, rather than the provider.
 var internalReasons = []notifier.Reason{notifier.ReasonWorkerLost, notifier.ReasonLeaseLapsed, notifier.ReasonGate, notifier.ReasonDrain,
 	notifier.ReasonClaimHeld, notifier.ReasonLedgerRewound, notifier.ReasonForbiddenAddress, notifier.ReasonRedisDown, notifier.ReasonPaused}
 
@@ -51,7 +50,7 @@ func buildTimeline(n *notifier.Notification, d *notifier.DeliveryState) []event 
 	for _, a := range d.Acts {
 		all = append(all, event{At: a.At, Tone: "wait", Title: actionTitles[a.Act] + " by " + a.By, Detail: maskAddresses(a.Why)})
 	}
-	// Many receipts have whole seconds, and would otherwise sort before their attempt.
+	// Sort by whole seconds. Many receipts have no finer timestamp, and would otherwise precede their attempt.
 	slices.SortStableFunc(all[1:], func(a, b event) int { return cmp.Compare(a.At.Unix(), b.At.Unix()) })
 	return all
 }
@@ -102,7 +101,7 @@ func attemptEvent(provider string, a *notifier.AttemptView) event {
 	if slices.Contains(notifier.AttemptReasons[:], a.Reason) {
 		e.Advice = formatAdvice(a.Reason, effects)
 	} else if a.Reason != notifier.ReasonNone {
-		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the delivery has the advice
+		e.Advice = fmt.Sprintf("%s: %s.", a.Reason, reasons[a.Reason].meaning) // the next step is shown with the delivery
 	}
 	e.Detail = attemptDetail(a)
 	return e

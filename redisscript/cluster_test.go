@@ -52,7 +52,6 @@ func TestCluster_LostReply(t *testing.T) {
 	}
 }
 
-// nodeOf returns the address of the node that serves key.
 func nodeOf(t *testing.T, r *Runner, key string) string {
 	t.Helper()
 	node, err := r.cluster.MasterForKey(t.Context(), key)
@@ -112,7 +111,7 @@ func TestCluster_SlotMovesSlowly(t *testing.T) {
 		mustRun(t, r, both[0], "before")
 		mustDo(t, to, "cluster", "setslot", slot, "importing", clusterNodeID(t, from))
 		mustDo(t, from, "cluster", "setslot", slot, "migrating", clusterNodeID(t, to))
-		// Only one of the two keys is still on the old node, so neither node can run the script.
+		// Only one of the two keys has moved to the new node, so neither node can run the script.
 		if _, err := r.Run(t.Context(), count, both, "x"); !errors.Is(err, ErrUnreachable) {
 			t.Fatalf("keys in two places: got %v, want %v", err, ErrUnreachable)
 		}
@@ -150,8 +149,7 @@ func mustDo(t *testing.T, on *servertest.Redis, words ...any) {
 	}
 }
 
-// A dead node sends no redirects, yet calls reach its slots' new owner long before go-redis would reload
-// them.
+// A dead node sends no redirects, but the runner still finds the slots' new owner before go-redis's periodic reload.
 func TestCluster_SlotsOfADeadNode(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.NewRedisCluster(t, "--cluster-require-full-coverage", "no")

@@ -9,8 +9,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// Calls with short deadlines together detect an unresponsive server, so that later calls fail fast. They also
-// detect its recovery.
+// Several calls with short deadlines are enough to detect an unresponsive server, and later its recovery.
 func TestRun_ShortDeadlinesDetectOutage(t *testing.T) {
 	t.Parallel()
 	for name, fall := range map[string]struct{ away, back func(*servertest.Redis) error }{

@@ -22,7 +22,6 @@ type testDialer struct {
 	dials int
 }
 
-// dialFunc connects to an address or to a substitute.
 type dialFunc func(addr string) (net.Conn, error)
 
 // dialDirect connects to the requested address, and dialInstead to a fixed one.
@@ -46,7 +45,7 @@ func dialSilent(string) (net.Conn, error) {
 	return near, nil
 }
 
-// redirectTo closes all connections and makes new ones with to.
+// redirectTo closes all connections and sets the dial function for new ones.
 func (w *testDialer) redirectTo(to dialFunc) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -71,7 +70,6 @@ func (w *testDialer) dial(_ context.Context, _, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// dialCount returns the number of dials since the last redirect.
 func (w *testDialer) dialCount() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

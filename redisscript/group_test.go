@@ -23,7 +23,6 @@ for i, key in ipairs(KEYS) do
 end
 return answers`)
 
-// echoCalls returns one call of echo per word, each with its own key.
 func echoCalls(ctx context.Context, name string, words ...string) []*call {
 	batch := make([]*call, len(words))
 	for i, w := range words {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxPipelines is the number of concurrent pipelines per server. A second one keeps work moving during a
-	// slow reply. More would make each smaller, and a pipeline costs more than a call.
+	// maxPipelines is the number of concurrent pipelines per server. A second one keeps calls moving during a slow
+	// reply. More would mean smaller batches, and so more overhead per call.
 	maxPipelines = 2
 	// callsPerPipeline limits the calls that must be retried when a connection is lost.
 	callsPerPipeline = 512
@@ -22,9 +22,9 @@ const (
 	// server. It serves some keys, so it would seem to recover at every probe.
 	misdirectedProbeEvery = 10 * time.Second
 
-	// refusedAtLeast is how long a rejection is reported even if the script has succeeded since, because a
-	// script can run different commands on each call. refusedAtMost is how long it is reported if the script
-	// is not run again.
+	// refusedAtLeast is the minimum time for which a rejection is reported. A later success does not clear it sooner,
+	// because a script can run different commands on each call. refusedAtMost is the maximum, for a script that is not
+	// run again.
 	refusedAtLeast = 5 * time.Second
 	refusedAtMost  = 10 * time.Minute
 )
@@ -66,7 +66,7 @@ func (c *call) setResult(a result) {
 	close(c.done)
 }
 
-// retryMode holds the adjustments that earlier attempts of a call showed to be necessary.
+// retryMode describes how to send a call again, based on why its earlier attempts failed.
 type retryMode struct {
 	withSource bool // the server has not cached the script
 	alone      bool // the script failed for the call's group
@@ -105,9 +105,9 @@ func (l *lane) markUnavailable(out error, probeAfter time.Duration) {
 	l.outage, l.probeAt = out, time.Now().Add(probeAfter)
 }
 
-// recordTimeout records that the deadline of a call started at made has passed. Once the server has not
-// replied for Run's whole timeout, it is marked as unavailable. Otherwise calls with shorter deadlines would
-// never detect an outage, and each would wait.
+// recordTimeout records that a call timed out. made is the call's start time, and tries is Run's timeout. A server that
+// has not replied for that long is marked as unavailable. Otherwise calls with shorter deadlines would never detect an
+// outage, and each would wait.
 func (l *lane) recordTimeout(made time.Time, tries time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +119,6 @@ func (l *lane) recordTimeout(made time.Time, tries time.Duration, err error) {
 	}
 }
 
-// recordSuccess records that the server ran a script.
 func (l *lane) recordSuccess(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -46,8 +46,7 @@ type Runner struct {
 	trips   atomic.Int64
 	timeout time.Duration // how long Run retries
 
-	// defaultLane serves a single server, or a cluster until its slots are known. They are known once any
-	// server has replied.
+	// defaultLane is the lane of a single server. A cluster uses it until the first reply, when the slot map is known.
 	defaultLane *lane
 	slotsKnown  atomic.Bool
 	mu          sync.Mutex
@@ -198,8 +197,8 @@ func (r *Runner) reloadSlots(ctx context.Context) {
 	}
 }
 
-// contextError returns the error for a call whose context ended after it failed with cause. An expired
-// deadline also counts as evidence that Redis is unavailable.
+// contextError returns the error for a call whose context is done. cause is the call's last failure. An expired
+// deadline also counts toward marking Redis as unavailable.
 func (r *Runner) contextError(ctx context.Context, l *lane, made time.Time, cause error) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		if !isSlotMigration(cause) {

@@ -173,7 +173,6 @@ func TestRun_DeadUntilItIsBack(t *testing.T) {
 	}
 }
 
-// awaitRecovery waits until the runner reaches its server again.
 func awaitRecovery(t *testing.T, r *Runner, key string) {
 	t.Helper()
 	retry := time.NewTicker(20 * time.Millisecond)

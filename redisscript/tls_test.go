@@ -21,7 +21,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// authority is a certificate authority for tests.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey

@@ -51,7 +51,7 @@ func (s *Sentinel) ReleaseReplica() error {
 	return s.replica.Resume()
 }
 
-// KillPrimary kills the primary and then resumes a held replica, which lacks the writes it missed.
+// KillPrimary kills the primary. If HoldReplica paused the replica, it resumes without the writes it missed.
 func (s *Sentinel) KillPrimary() error {
 	if err := s.primary.Kill(); err != nil {
 		return err

@@ -53,7 +53,7 @@ func NewNATS(tb testing.TB, args ...string) *NATS {
 	return n
 }
 
-// checkReady reads the log, which works with any TLS and authentication settings.
+// checkReady looks for the ready message in the server's log, which works with any TLS and authentication settings.
 func (n *NATS) checkReady(context.Context, int) error {
 	if !strings.Contains(n.proc.outputTail(), "Server is ready") {
 		return errors.New("the server is not ready")

@@ -91,7 +91,7 @@ func (b *PgBouncer) URL(server string) string {
 	return strings.Replace(server, b.target, b.port.addr(), 1)
 }
 
-// findPgBouncer also looks in /usr/sbin, which is not on a regular user's PATH in Debian.
+// findPgBouncer returns the path of pgbouncer. It also tries /usr/sbin, which a regular user's PATH lacks on Debian.
 func findPgBouncer() (string, error) {
 	for _, name := range []string{"pgbouncer", "/usr/sbin/pgbouncer"} {
 		if found, err := exec.LookPath(name); err == nil {

@@ -164,7 +164,7 @@ func (p *Postgres) CopyDatabase(url string) (string, error) {
 	return url, err
 }
 
-// createDatabase uses the wal_log strategy, which needs no checkpoints.
+// createDatabase creates a copy of the template database. The wal_log strategy avoids a checkpoint.
 func (p *Postgres) createDatabase(template string) (url, name string, err error) {
 	name = "test_" + strconv.FormatInt(p.databases.Add(1), 10)
 	if err := p.execSQL("CREATE DATABASE " + name + " TEMPLATE " + template + " STRATEGY wal_log"); err != nil {

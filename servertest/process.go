@@ -94,7 +94,6 @@ func (p *process) awaitReady() error {
 	return fmt.Errorf("start %s: %w\n%s", p.name, err, said)
 }
 
-// outputTail returns the end of the process's output.
 func (p *process) outputTail() string {
 	text, _ := os.ReadFile(p.outputPath())
 	const most = 2000
@@ -204,9 +203,9 @@ func (p *process) pid() int {
 // permanentError makes poll stop retrying.
 type permanentError struct{ error }
 
-// poll calls check until it returns nil or a permanentError, or until ctx is done. The interval is
-// at least minInterval and grows to an eighth of the elapsed time, so that polling does not slow a
-// starting server further. Postgres forks for every connection.
+// poll calls ask until it returns nil or a permanentError, or until ctx is done. It waits between calls for least or an
+// eighth of the elapsed time, whichever is longer, because frequent polling slows a starting server. Postgres, for
+// example, forks for every connection.
 func poll(ctx context.Context, least time.Duration, ask func(context.Context) error) error {
 	for start := time.Now(); ; {
 		err := ask(ctx)

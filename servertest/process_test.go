@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// doomed names a variable that makes the test binary start servers ("redis" or "all"), print their
+// doomed is an environment variable, set to "redis" or "all". It makes the test binary start those servers, print their
 // process IDs and wait to be killed.
 const doomed = "SERVERTEST_DOOMED"
 

@@ -69,7 +69,7 @@ func StartProxy(target string) (*Proxy, error) {
 	return p, nil
 }
 
-// listen requires p.mu, unless the proxy is not shared yet.
+// listen opens the proxy's listener. The caller must hold p.mu once other goroutines can use the proxy.
 func (p *Proxy) listen() error {
 	listener, err := net.Listen("tcp4", p.port.addr())
 	if err != nil {
@@ -166,7 +166,7 @@ func Contains(text string) func(request []byte) bool {
 	return func(request []byte) bool { return bytes.Contains(bytes.ToLower(request), lower) }
 }
 
-// matchDrop counts a request against the drop rules, and returns the rule that is due, or nil.
+// matchDrop counts a request against the drop rules, and returns the rule that it triggers, or nil.
 func (p *Proxy) matchDrop(request []byte) *dropRule {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// newProxiedClient returns a Redis client that connects through p and never retries.
 func newProxiedClient(t *testing.T, p *servertest.Proxy) *redis.Client {
 	t.Helper()
 	c := redis.NewClient(&redis.Options{Addr: p.Addr(), MaxRetries: -1, DialerRetries: 1, DisableIdentity: true})
@@ -60,7 +59,7 @@ func TestProxy_LosesTheNthReply(t *testing.T) {
 	}
 }
 
-// In a pipeline the replies before the lost one arrive, and none after it.
+// If a reply in a pipeline is dropped, the client receives the earlier replies but not the later ones.
 func TestProxy_LosesFromTheNthReplyOfAPipeline(t *testing.T) {
 	t.Parallel()
 	p := servertest.NewProxy(t, servertest.SharedRedis(t).Addr())

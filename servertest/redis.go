@@ -53,7 +53,6 @@ func StartRedis(args ...string) (*Redis, error) {
 	return r, nil
 }
 
-// startRedisOn starts a server on a port, and cleans up if that fails.
 func startRedisOn(name string, p *port, args ...string) (*Redis, error) {
 	r, err := prepareRedis(name, p, args...)
 	if err != nil {

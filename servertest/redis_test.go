@@ -17,7 +17,6 @@ func setKey(t *testing.T, r *servertest.Redis, key, value string) {
 	}
 }
 
-// getKey returns the value of a key, or "" if it is missing.
 func getKey(t *testing.T, r *servertest.Redis, key string) string {
 	t.Helper()
 	value, err := r.Client().Get(t.Context(), key).Result()

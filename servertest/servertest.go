@@ -37,7 +37,7 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
-// StopShared stops the shared servers and removes the process's folder.
+// StopShared stops the shared servers and removes the process's temporary directory.
 func StopShared() {
 	shared.mu.Lock()
 	defer shared.mu.Unlock()

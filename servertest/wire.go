@@ -64,7 +64,7 @@ func (respWire) readRequest(r *bufio.Reader) (message, error) {
 	return message{raw: raw, view: raw, replies: 1}, err
 }
 
-// readReply does not count RESP3 pushes as replies, because no request expects them.
+// readReply reads one RESP value. RESP3 pushes do not count as replies, because no request expects them.
 func (respWire) readReply(r *bufio.Reader) (message, error) {
 	raw, err := readRESPValue(r, nil)
 	if err != nil {
@@ -79,7 +79,6 @@ func (respWire) readReply(r *bufio.Reader) (message, error) {
 // maxMessageBytes keeps malformed input from exhausting memory.
 const maxMessageBytes = 512 << 20
 
-// readRESPValue reads one value and appends it to into.
 func readRESPValue(r *bufio.Reader, into []byte) ([]byte, error) {
 	line, err := r.ReadBytes('\n')
 	if err != nil {

@@ -23,7 +23,6 @@ const (
 	workspaceLock    = "lock"
 )
 
-// newServerDir creates an empty directory for one server.
 func newServerDir(name string) (string, error) {
 	workspace.mu.Lock()
 	defer workspace.mu.Unlock()

@@ -24,8 +24,8 @@ type Subject struct {
 	Claims
 	// Pass advances the store's clock by at least the given duration.
 	Pass func(time.Duration)
-	// Slack is how far Pass may fall short on an external clock. The suite measures
-	// any additional elapsed time itself.
+	// Slack is the amount by which Pass may advance an external clock less than requested. The suite measures any
+	// additional elapsed time itself.
 	Slack time.Duration
 }
 
@@ -104,7 +104,6 @@ func (s *script) mustAcquire(c claims.Claim, ttl time.Duration) claims.Answer {
 	return a
 }
 
-// wantGranted checks that Acquire grants the claim.
 func (s *script) wantGranted(c claims.Claim, ttl time.Duration) {
 	s.Helper()
 	a := s.mustAcquire(c, ttl)
@@ -113,7 +112,7 @@ func (s *script) wantGranted(c claims.Claim, ttl time.Duration) {
 	}
 }
 
-// wantBlocked checks that Acquire returns the given status and reports by as the holder.
+// wantBlocked checks that acquiring c returns the given status, with by as the holder and left as its remaining TTL.
 func (s *script) wantBlocked(c claims.Claim, want claims.Status, by claims.Claim, left time.Duration) {
 	s.Helper()
 	a := s.mustAcquire(c, 1000*second)
@@ -123,7 +122,7 @@ func (s *script) wantBlocked(c claims.Claim, want claims.Status, by claims.Claim
 	s.wantNear("left", a.Left, left, -s.Beside(), 0)
 }
 
-// wantTombstone checks that Acquire finds the tombstone written by by.
+// wantTombstone checks that acquiring c finds a tombstone that matches the other arguments. by is its writer.
 func (s *script) wantTombstone(c, by claims.Claim, outcome string, age, left time.Duration) {
 	s.Helper()
 	a := s.mustAcquire(c, 1000*second)

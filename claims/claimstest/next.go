@@ -77,7 +77,7 @@ func nextOneHolderPerFence(s *script) {
 	})
 }
 
-// The counter simulates a ledger, which issues each fence once.
+// The atomic counter stands in for the ledger, which issues each fence only once.
 func acquireOneHolderPerFence(s *script) {
 	var fence atomic.Int64
 	s.checkExclusive(func(owner string) (claims.Answer, error) {
@@ -122,7 +122,6 @@ func (s *script) checkExclusive(take func(owner string) (claims.Answer, error)) 
 	}
 }
 
-// holders tracks the current and past holders of a claim.
 type holders struct {
 	mu     sync.Mutex
 	now    int

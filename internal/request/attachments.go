@@ -88,7 +88,7 @@ func contentTypeProblem(contentType string) string {
 	case err != nil || !ok:
 		return "must be a media type, such as application/pdf"
 	case top == "multipart" || top == "message":
-		// Their content would be parsed as further MIME parts.
+		// Email clients would parse the content of such a file as further MIME parts.
 		return "must not be a multipart or message type; use application/octet-stream"
 	}
 	return ""

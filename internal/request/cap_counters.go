@@ -10,9 +10,8 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// CapCounters resolves q to frequency cap counters. It returns each counter's
-// description, without a count, and its cap at the same index. The cap of a counter
-// with Missing variables must not be read.
+// CapCounters returns the frequency cap counters that q selects, as parallel slices of descriptions (without counts)
+// and caps. Do not read the count of a cap whose description lists Missing variables.
 func (r *Rules) CapCounters(q notifier.CapQuery) ([]notifier.CapUsage, []notifier.Cap, error) {
 	types := slices.DeleteFunc(r.Policies.Types(), func(typ string) bool { return !MatchType(q.Types, typ) })
 	if q.Type != "" && !slices.Contains(types, q.Type) {
@@ -72,7 +71,6 @@ func checkCapVariables(usage []notifier.CapUsage, data map[string]string) error 
 	return nil
 }
 
-// appendNew appends v unless list already contains it.
 func appendNew[T comparable](list []T, v T) []T {
 	if slices.Contains(list, v) {
 		return list

@@ -46,8 +46,7 @@ func objectProblem(object map[string]any, depth int) (at, problem string) {
 	return at, problem
 }
 
-// valueProblem is objectProblem for any value. Strings may hold anything but NUL,
-// which not every ledger can store.
+// valueProblem is like objectProblem, for any value. It rejects NUL in strings, which some ledgers cannot store.
 func valueProblem(v any, depth int) (at, problem string) {
 	switch v := v.(type) {
 	case string:

@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// identityFields are the fields that a replay must repeat: a different value means a different
-// request. For the other fields, such as addresses and times, the first request's value applies.
+// identityFields must be equal in a replay and the original request, or else the two are different requests. For the
+// other fields, such as addresses and times, the original value applies.
 var identityFields = [...]string{"type", "recipient", "data", "entity", "version"}
 
 // digester hashes the fields of a request. Empty fields are omitted.
@@ -76,8 +76,8 @@ func (d *digester) addField(name string, appendValue func([]byte) ([]byte, error
 	d.identity = b
 }
 
-// computeFingerprint returns the hash of a request's identity fields, and a hash of each field, so
-// that an error can name those that differ. Ledgers store both, so they must never change.
+// computeFingerprint returns the hash of a request's identity fields, and a hash of each field so that an error can
+// name those that differ. Ledgers store these hashes, so the algorithm must never change.
 func computeFingerprint(req *notifier.Request) ([32]byte, map[string]string, error) {
 	d := digester{identity: make([]byte, 0, 512), digests: make(map[string]string, 8)}
 	d.addText("type", req.Type)
@@ -110,9 +110,8 @@ func ReplayIntent(req *notifier.Request) (notifier.Intent, error) {
 	return in, err
 }
 
-// Compare compares the field hashes (Intent.Parts) of a request with those of the first request
-// with its idempotency key. differs lists the identity fields that differ, and ignored the other
-// fields that do.
+// Compare compares the field hashes (Intent.Parts) of a request with those of the first request that used its
+// idempotency key. It returns the fields that differ: identity fields in differs, and the others in ignored.
 func Compare(now, first map[string]string) (differs, ignored []string) {
 	names := map[string]bool{}
 	for _, m := range []map[string]string{now, first} {
@@ -135,9 +134,9 @@ func Compare(now, first map[string]string) (differs, ignored []string) {
 	return differs, ignored
 }
 
-// setFingerprint sets the intent's fingerprints. A null template variable counts as omitted,
-// because JSON libraries differ in which of the two they write. Earlier releases distinguished
-// them, so their fingerprint is also computed.
+// setFingerprint sets the intent's fingerprints. A null template variable counts as omitted, because some JSON
+// libraries write null where others omit the field. Earlier releases distinguished the two, so the fingerprint that
+// they would have stored is also computed.
 func setFingerprint(in *notifier.Intent, req *notifier.Request) (err error) {
 	lean := *req
 	if data, had := withoutNulls(req.Data); had {

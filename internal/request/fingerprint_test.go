@@ -155,7 +155,7 @@ func TestFingerprint_FieldsDoNotRunIntoEachOther(t *testing.T) {
 
 func TestFingerprint_LargeIntegersDiffer(t *testing.T) {
 	t.Parallel()
-	// As float64 the two are equal.
+	// These two integers would be equal if they were converted to float64.
 	fa, _ := mustFingerprint(t, notifier.Request{Type: "t", Data: map[string]any{"n": json.Number("9007199254740993")}})
 	fb, _ := mustFingerprint(t, notifier.Request{Type: "t", Data: map[string]any{"n": json.Number("9007199254740992")}})
 	if fa == fb {

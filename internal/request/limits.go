@@ -101,8 +101,7 @@ func TimeProblem(t time.Time) string {
 	return ""
 }
 
-// localeProblem accepts every platform's spelling of a locale, but nothing that could be a file
-// path.
+// localeProblem describes why s is not a locale, or returns "". It accepts any platform's spelling, but no file path.
 func localeProblem(s string) string {
 	if problem := TextProblem(s, maxLocale); problem != "" {
 		return problem
@@ -115,7 +114,6 @@ func localeProblem(s string) string {
 	return ""
 }
 
-// checkTimeZone validates the optional time_zone field.
 func checkTimeZone(name string) error {
 	if name == "" {
 		return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// nestValue wraps v in depth objects.
 func nestValue(depth int, v any) any {
 	for range depth {
 		v = map[string]any{"a": v}

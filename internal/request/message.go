@@ -24,7 +24,7 @@ type Message struct {
 	Content notifier.Content
 	// CollapseID is empty if the policy sets none. The effect key is used instead.
 	CollapseID string
-	// Extended is true if the content needs a finished upgrade; see Intent.ExtendedContent.
+	// Extended is true if nodes of an earlier release might not send the content in full; see Intent.ExtendedContent.
 	Extended bool
 }
 
@@ -51,8 +51,8 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 	return m, err
 }
 
-// renderTemplate renders a template. If only an unknown time zone prevents that, the error names the
-// request's field instead of the template.
+// renderTemplate renders t. If it fails only because the time zone is unknown, the error names the request's time_zone
+// field instead of the template.
 func renderTemplate(t *templates.Template, req *notifier.Request, data map[string]any) (map[string]any, error) {
 	fields, err := t.RenderFor(req.Locale, req.TimeZone, data)
 	if err == nil {
@@ -65,7 +65,7 @@ func renderTemplate(t *templates.Template, req *notifier.Request, data map[strin
 	return nil, err
 }
 
-// withCells returns data with req.Cells marked as table cells. It does not modify data.
+// withCells returns data with the variables named in req.Cells marked as table cells. It does not modify data.
 func withCells(req *notifier.Request, data map[string]any) map[string]any {
 	if len(req.Cells) == 0 {
 		return data

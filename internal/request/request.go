@@ -51,7 +51,7 @@ func (r *Rules) Intent(req *notifier.Request, now, nodeNow time.Time) (in notifi
 	if err := cmp.Or(checkEntity(req), CheckAttachments(p, req.Attachments)); err != nil {
 		return in, nil, err
 	}
-	// Devices report zones such as Etc/Unknown, which must not block a type that needs none.
+	// Devices report zones such as Etc/Unknown. That is an error only if the type needs a time zone.
 	unknownZone := checkTimeZone(req.TimeZone)
 	if unknownZone != nil && p.QuietHours != nil {
 		return in, nil, unknownZone

@@ -17,8 +17,7 @@ func roleProblem(role notifier.Role) string {
 	return "must be to, cc or bcc"
 }
 
-// addressLists is an email's content with the To and Cc lists added. Its zero value applies
-// to no address.
+// addressLists is an email's content with the To and Cc lists added. The zero value means that there are no lists.
 type addressLists struct {
 	content notifier.Content
 	// shared is false if bcc is the only role in use. The other recipients then do not see
@@ -31,8 +30,8 @@ func (l addressLists) shownTo(a *addressEntry) bool {
 	return l.content != nil && (l.shared || a.Role == notifier.RoleBcc)
 }
 
-// listAddresses returns the lists for the addresses of p.Channels[channel], if any has a role.
-// Invalid addresses are left out.
+// listAddresses builds the To and Cc lists for p.Channels[channel], omitting invalid addresses. It returns the zero
+// value if no address has a role.
 func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []addressEntry, content notifier.Content) (l addressLists, err error) {
 	if p.Channels[channel].Channel != notifier.ChannelEmail || !slices.ContainsFunc(addresses, func(a addressEntry) bool { return a.Role != "" }) {
 		return l, nil

@@ -29,8 +29,8 @@ func lastHop(all []notifier.Delivery) int {
 	return all[len(all)-1].Terms.Hop
 }
 
-// endRoute removes the deadline from the last hop that has an address, which may not be
-// the policy's last channel. A single hop needs no route at all.
+// endRoute clears GiveUpAfter on the last hop that has an address, which may not be the policy's last channel. If that
+// is the only hop, it removes the route.
 func endRoute(all []notifier.Delivery) {
 	last := lastHop(all)
 	if last == 0 {

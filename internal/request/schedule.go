@@ -8,12 +8,11 @@ import (
 	"github.com/notifier/notifier/policy"
 )
 
-// setSchedule validates the request's times against the policy and sets in.SendAt and
-// in.ExpiresAt. A request can bring the policy's expiry forward but cannot extend it; shortened
-// is true if it tried to.
+// setSchedule validates the request's times against the policy and sets in.SendAt and in.ExpiresAt. If the request's
+// expiry is later than the policy allows, the policy's applies and shortened is true.
 func setSchedule(in *notifier.Intent, p *policy.Policy, req *notifier.Request, now time.Time) (shortened bool, err error) {
 	if ahead := p.DedupeWindow / 2; req.SendAt.After(now.Add(ahead)) {
-		// The relay recognizes this message when it comes from a release without not_before.
+		// Keep this wording: the relay matches it in responses from releases that lack not_before.
 		return false, &notifier.Error{Code: notifier.CodeInvalid, Field: "send_at",
 			Message: fmt.Sprintf("send_at must be at most %s in the future (half of the type's dedupe_window)", ahead),
 			Details: map[string]any{"not_before": formatTime(req.SendAt.Add(-ahead).Add(time.Second - 1))}} // rounded up

@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier/internal/text/nearest"
 )
 
-// maxListedTypes is how many types an error names.
 const maxListedTypes = 10
 
 // UnknownType is the cause of a CodeUnknownType error. It carries the available
@@ -46,7 +45,7 @@ func (u *UnknownType) apiError() error {
 	return &notifier.Error{Code: notifier.CodeUnknownType, Field: "type", Message: u.Problem + "; " + describeTypes(u.Typed, u.Types), Err: u}
 }
 
-// describeTypes lists the available types, or those closest to typed if there are many.
+// describeTypes lists the available types or, if there are many, those most similar to the requested name.
 func describeTypes(typed string, types []string) string {
 	switch {
 	case len(types) == 0:

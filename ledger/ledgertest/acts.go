@@ -10,8 +10,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// acts is what ledgers do for people. Released ledgers need not have it, so that it
-// is no part of Ledger; these do.
+// acts holds the operator actions. They are not part of Ledger, because existing implementations may lack them.
 type acts interface {
 	ledger.Canceller
 	ledger.Resolver
@@ -37,7 +36,7 @@ func (w *world) redrive(id notifier.DeliveryID) (notifier.Redriven, error) {
 	return w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: id, By: "ann", Why: "mended"})
 }
 
-// mustRedrive has a delivery sent again, which must be possible.
+// mustRedrive redrives a delivery and returns the new delivery's ID. It fails the test if none is created.
 func (w *world) mustRedrive(id notifier.DeliveryID) notifier.DeliveryID {
 	w.Helper()
 	got, err := w.redrive(id)
@@ -47,7 +46,7 @@ func (w *world) mustRedrive(id notifier.DeliveryID) notifier.DeliveryID {
 	return got.ID
 }
 
-// wantConflict checks that an act was refused because of how the delivery stands.
+// wantConflict checks that err is a state conflict whose message contains words.
 func (w *world) wantConflict(what string, err error, words string) {
 	w.Helper()
 	var e *notifier.Error
@@ -56,7 +55,7 @@ func (w *world) wantConflict(what string, err error, words string) {
 	}
 }
 
-// acceptExhausted accepts one delivery that ends dead: its leases lapse, and no permit was asked for.
+// acceptExhausted accepts one delivery and lets its leases expire, without a permit, until it is dead.
 func (w *world) acceptExhausted(key string, o notifier.Order) notifier.Leased {
 	w.Helper()
 	in := w.newIntent(key, o, 1)
@@ -74,7 +73,7 @@ func (w *world) acceptExhausted(key string, o notifier.Order) notifier.Leased {
 	return l
 }
 
-// twiceAtOnce runs an act twice at the same time.
+// twiceAtOnce calls act in two goroutines and returns both results.
 func twiceAtOnce[T any](act func() (T, error)) (got [2]T, errs [2]error) {
 	var both sync.WaitGroup
 	for i := range got {

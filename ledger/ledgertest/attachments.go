@@ -10,7 +10,6 @@ type attachmentLoader interface {
 	Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error)
 }
 
-// withFiles returns an intent with one delivery and two attachments.
 func (w *world) withFiles(key, content string) notifier.Intent {
 	in := w.newIntent(key, notifier.OrderSendFirst, 1)
 	in.Deliveries[0].Terms.Attachments = true

@@ -13,7 +13,7 @@ type admitter interface {
 	Admit(context.Context, *notifier.Delivery) (notifier.Reason, error)
 }
 
-// requireCapability returns a capability that only the built-in ledgers need to have.
+// requireCapability returns the ledger as the optional interface T, or skips the test if T is not implemented.
 func requireCapability[T any](w *world) T {
 	w.Helper()
 	capability, ok := w.l.(T)
@@ -23,7 +23,6 @@ func requireCapability[T any](w *world) T {
 	return capability
 }
 
-// versionedIntent returns an intent for a version of the suite's entity.
 func (w *world) versionedIntent(key string, version int64) notifier.Intent {
 	requireCapability[admitter](w)
 	in := w.newIntent(key, sendFirst, 1)
@@ -40,7 +39,7 @@ func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	}
 }
 
-// wantNewest leases n deliveries and checks that all except key's are stale.
+// wantNewest leases n deliveries and checks that all are stale except the one with the given idempotency key.
 func (w *world) wantNewest(n int, key string) {
 	w.Helper()
 	leased := w.lease(100, me)

@@ -35,7 +35,6 @@ func (w *feedWorld) mustSucceed(err error) {
 	}
 }
 
-// sendNotifications sends n notifications of a tenant.
 func (w *feedWorld) sendNotifications(tenant string, n int) {
 	w.Helper()
 	for range n {
@@ -47,7 +46,7 @@ func (w *feedWorld) sendNotifications(tenant string, n int) {
 	}
 }
 
-// publishAll empties the inbox in small batches.
+// publishAll publishes all pending events to the feed, in small batches.
 func (w *feedWorld) publishAll() {
 	w.Helper()
 	for {
@@ -169,7 +168,7 @@ var eventRows = []row{
 		for _, cursor := range []string{feed.Latest, last.NextCursor} {
 			wantEqual(w.world, "end of the feed", w.readEvents(cursor, 1), notifier.EventPage{NextCursor: last.NextCursor})
 		}
-		// A restored ledger has other events under these numbers, or none.
+		// A cursor with the wrong tag, such as one from before a restore, is rejected as expired.
 		for sequence := range int64(5) {
 			w.wantCursorError(feed.Position{Sequence: sequence, Tag: 1}.String(), notifier.CodeCursorExpired)
 		}

@@ -18,7 +18,7 @@ type fanoutLedger interface {
 	FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (fanout.Page, error)
 }
 
-// createFanout returns the record that the ledger should have if the key is new.
+// createFanout creates a fan-out and returns the record that the ledger should hold if the key is new.
 func (w *world) createFanout(key, typ string) fanout.Fanout {
 	w.Helper()
 	f := fanout.Fanout{ID: fanout.ID(tenant, key), Tenant: tenant, Key: key, Type: typ, Fingerprint: []byte(typ)}

@@ -47,7 +47,6 @@ func (c *Clock) Add(d time.Duration) {
 	c.now = c.now.Add(d)
 }
 
-// row is one test case.
 type row struct {
 	name string
 	test func(*world)

@@ -18,7 +18,6 @@ func (w *world) wantToSettle(want ...notifier.ToSettle) {
 	wantEqual(w, "to settle", got, want)
 }
 
-// acceptAndComplete accepts a delivery and completes it with the given state and reason.
 func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reason) notifier.Leased {
 	w.Helper()
 	in := w.newIntent(key, sendFirst, 1)

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// manyDeliveries is more deliveries than one sweep releases.
+// manyDeliveries exceeds the number of paused deliveries that one sweep releases.
 const manyDeliveries = 6000
 
 func (w *world) pause(p notifier.Pause) notifier.Pause {
@@ -67,7 +67,6 @@ func (w *world) wantDue(id notifier.DeliveryID) {
 	w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 }
 
-// longLivedIntent returns an intent that does not expire during an hour's pause.
 func (w *world) longLivedIntent(key, typ string) notifier.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Type, in.ExpiresAt = typ, w.clock.Now().Add(10*expiry)
@@ -302,7 +301,6 @@ var pauseRows = []row{
 	}},
 }
 
-// accountLane returns the default lane with a different account.
 func (w *world) accountLane(account string) notifier.Lane {
 	return notifier.Lane{Channel: lane.Channel, Account: account, Priority: lane.Priority}
 }

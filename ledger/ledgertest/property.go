@@ -176,7 +176,6 @@ func (c *chaos) stepWorker(h *workerLease) {
 	}
 }
 
-// reportOutcome records the outcome of a provider call.
 func (c *chaos) reportOutcome(h *workerLease) {
 	if !h.called {
 		return

@@ -8,7 +8,6 @@ import (
 
 const keptFor = 72 * time.Hour
 
-// newReceipt returns a provider's receipt for a message of a delivery.
 func newReceipt(id notifier.DeliveryID, message string, s notifier.State, r notifier.Reason) notifier.Receipt {
 	return notifier.Receipt{Channel: lane.Channel, Account: lane.Account, Delivery: id, State: s, Reason: r,
 		ProviderStatus: "said " + string(s), ProviderID: message}

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// wantUnits checks which cap units were taken since a time.
+// wantUnits checks the IDs of the sends that count against frequency caps since the given time.
 func (w *world) wantUnits(since time.Time, want ...string) {
 	w.Helper()
 	var got []string
@@ -27,7 +27,7 @@ func cappedCompletion(h notifier.Hold) notifier.Completion {
 var redriveRows = []row{
 	{"dead is sent again, as a new delivery that says the same", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
-		w.accept(w.newIntent("next-"+string(o), o, 2)) // its rows follow at once
+		w.accept(w.newIntent("next-"+string(o), o, 2)) // stored directly after the first notification's deliveries
 		at := w.clock.Now()
 		id := w.mustRedrive(old.ID)
 		if want := (notifier.DeliveryID{Notification: old.ID.Notification, Ordinal: 1}); id != want {

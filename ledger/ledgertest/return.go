@@ -215,7 +215,7 @@ var returnRows = []row{
 		w.advanceClock(time.Second)
 		w.returnLease(me, lostResponse(w.leaseHold(me)))
 		w.advanceClock(time.Second)
-		got := w.returnLease(me, lostResponse(w.leaseHold(me))) // the third try, and the second unknown
+		got := w.returnLease(me, lostResponse(w.leaseHold(me))) // the third attempt, and the second unknown outcome
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},

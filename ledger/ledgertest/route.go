@@ -66,7 +66,7 @@ func (w *world) wantRoute(id notifier.ID, want ...string) {
 	wantEqual(w, "deliveries", got, want)
 }
 
-// inFlight leases the due delivery and, under claim_first, gets its permit.
+// inFlight leases the only due delivery and, under claim_first, obtains its permit.
 func (w *world) inFlight() notifier.Hold {
 	w.Helper()
 	l := w.leaseOnlyDue(me)
@@ -87,7 +87,7 @@ const (
 	hopGaveUp  = "suppressed/gave_up"
 )
 
-// routeOutcomeRows checks whether each outcome of the first hop starts the second.
+// routeOutcomeRows returns a test case for each outcome of a route's first hop, to check whether the second starts.
 func routeOutcomeRows() (rows []row) {
 	for _, c := range []struct {
 		state                   notifier.State

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// storeBounce stores a failure receipt and reopens the route twice at once, as duplicate callbacks do.
+// storeBounce stores a failure receipt, then reopens the route in two concurrent calls, as duplicate callbacks would.
 func (w *world) storeBounce(id notifier.DeliveryID) {
 	w.Helper()
 	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))

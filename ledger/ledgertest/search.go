@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// searchPage returns one page of search results.
 func (w *world) searchPage(s notifier.Search) notifier.Page {
 	w.Helper()
 	if s.Tenant == "" {
@@ -26,7 +25,6 @@ func (w *world) searchPage(s notifier.Search) notifier.Page {
 	return got
 }
 
-// searchAllPages returns all pages of search results.
 func (w *world) searchAllPages(s notifier.Search) []notifier.ID {
 	w.Helper()
 	var all []notifier.ID
@@ -61,8 +59,7 @@ func (w *world) acceptMany(n int) []notifier.ID {
 	return ids
 }
 
-// indexedAfter is long enough for a sweep to add notifications to the directory, after which searches
-// take another path.
+// indexedAfter is the age at which a sweep has added a notification to the search index, so searches use the index.
 const indexedAfter = 2 * time.Hour
 
 var searchRows = []row{

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// spentUnit returns the cap unit that the nth possibly delivered attempt spends.
+// spentUnit returns the frequency cap usage expected for the nth attempt that may have been delivered.
 func spentUnit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
 	return notifier.Spent{
 		Cap: l.Terms.Caps[0], Unit: notifier.CapUnit(l.ID.Notification, l.Lane.Channel, n), Holder: l.ID, SpentAt: at,
@@ -63,7 +63,7 @@ var spentRows = []row{
 	}},
 	{"claim_first only with a permit", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.wantSpent(w.clock.Now()) // if it were counted now, it would later pass a full cap
+		w.wantSpent(w.clock.Now()) // counting it before the permit would let it bypass a full cap later
 		w.permit(me, l.Hold())
 		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},

@@ -7,7 +7,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// suppress stores a suppression. The tenant and cause have defaults.
+// suppress stores a suppression, by default for the suite's tenant and with CauseOperator.
 func (w *world) suppress(s notifier.Suppression) notifier.Suppression {
 	w.Helper()
 	if s.Tenant == "" {
@@ -47,15 +47,14 @@ func (w *world) wantSuppressions(f notifier.SuppressionFilter, want ...notifier.
 	wantEqual(w, "suppressions", got, want)
 }
 
-// intentTo returns an intent for one address.
 func (w *world) intentTo(key, address string) notifier.Intent {
 	in := w.newIntent(key, sendFirst, 1)
 	in.Deliveries[0].Address = notifier.Address{Value: address}
 	return in
 }
 
-// wantSuppressedBy checks that the suppression with ID want, or none if it is empty, applies to an intent,
-// whether Accept or Lease leases it.
+// wantSuppressedBy checks that in's delivery is blocked by the suppression with ID want, or by none if want is empty.
+// It tests both ways to lease a delivery: Accept and Lease.
 func (w *world) wantSuppressedBy(in notifier.Intent, want string) {
 	w.Helper()
 	first := in
@@ -85,7 +84,6 @@ func (w *world) invalidAddressCompletion(h notifier.Hold, address string, since 
 			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + invalidText, By: notifier.ByProvider, Since: since}}
 }
 
-// leasedTo accepts and leases a delivery to an address.
 func (w *world) leasedTo(key, address string) notifier.Leased {
 	w.Helper()
 	in := w.intentTo(key, address)

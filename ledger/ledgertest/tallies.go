@@ -7,12 +7,11 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// newTally returns a tally of n deliveries at the given time.
 func newTally(at time.Time, s notifier.State, r notifier.Reason, n int64) notifier.Tally {
 	return notifier.Tally{From: at, Type: "order_shipped", Channel: lane.Channel, State: s, Reason: r, Count: n}
 }
 
-// addTallies adds a process's batch of counts for the default tenant.
+// addTallies stores a process's numbered batch of counts for the default tenant.
 func (w *world) addTallies(by notifier.Owner, number int64, add ...notifier.Tally) {
 	w.Helper()
 	of := make([]ledger.TenantTally, len(add))

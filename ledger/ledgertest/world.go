@@ -46,7 +46,6 @@ func newWorld(t *testing.T, open Open) *world {
 	return &world{T: t, ctx: t.Context(), l: open(t, c.Now), clock: c}
 }
 
-// advanceClock advances the ledger's clock.
 func (w *world) advanceClock(d time.Duration) { w.clock.Add(d) }
 
 // newIntent returns a complete intent with n deliveries in one lane.
@@ -100,7 +99,6 @@ func (w *world) lease(limit int, owner notifier.Owner) []notifier.Leased {
 	return got
 }
 
-// leaseOnlyDue leases the only delivery that is due.
 func (w *world) leaseOnlyDue(owner notifier.Owner) notifier.Leased {
 	w.Helper()
 	got := w.lease(10, owner)
@@ -152,7 +150,6 @@ func (w *world) renew(owner notifier.Owner, h notifier.Hold) bool {
 	return got[0]
 }
 
-// sentCompletion returns the completion of a successful provider call.
 func (w *world) sentCompletion(h notifier.Hold) notifier.Completion {
 	return notifier.Completion{Hold: h, State: notifier.StateSent, Called: true, Attempt: notifier.Attempt{
 		StartedAt: w.clock.Now(), Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-1",
@@ -233,7 +230,6 @@ func (w *world) readNotification(id notifier.ID) *notifier.Notification {
 	return n
 }
 
-// deliveryState reads one delivery.
 func (w *world) deliveryState(id notifier.DeliveryID) notifier.DeliveryState {
 	w.Helper()
 	return w.readNotification(id.Notification).Deliveries[id.Ordinal]

@@ -30,8 +30,8 @@ type bulkAction struct {
 	passes []notifier.Filter
 	// pageSize is the maximum number of notifications selected from one snapshot.
 	pageSize int
-	// consumes is true if changed deliveries no longer match the filter. A call can then stop in
-	// the middle of a page, and the next call selects the remainder.
+	// consumes is true if the action makes deliveries stop matching the filter. A call can then stop in the middle of a
+	// page, because the next call selects only the remainder.
 	consumes bool
 	apply    applyFunc
 }

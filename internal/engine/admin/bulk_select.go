@@ -50,11 +50,11 @@ func idsOf(targets []target) []notifier.DeliveryID {
 	return ids
 }
 
-// loadTarget selects a single delivery. The action itself checks the tenant.
+// loadTarget loads a single delivery as a target. It does not check the tenant, because the ledger's action does.
 func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]target, error) {
 	d, state, err := s.ledger.LoadDelivery(ctx, id)
 	if store.ErrorCode(err) == notifier.CodeNotFound {
-		return []target{{id: id}}, nil // the action reports it, exactly as for another tenant's delivery
+		return []target{{id: id}}, nil // the action reports "not found", as for another tenant's delivery
 	}
 	if err != nil {
 		return nil, store.ReadError(err)
@@ -62,8 +62,8 @@ func (s *Service) loadTarget(ctx context.Context, id notifier.DeliveryID) ([]tar
 	return []target{newTarget(&notifier.Notification{Type: d.Type, Order: d.Order}, state)}, nil
 }
 
-// selectPage returns the matching deliveries of one page of a search, and the page's cursor.
-// They are ordered oldest first, like sends, so that a cancellation overtakes the dispatcher.
+// selectPage returns the matching deliveries of one page of a search, and the page's cursor. They are ordered oldest
+// first, so that a bulk cancellation starts with the deliveries that would be sent next.
 func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []target, next notifier.ID, err error) {
 	onPage := make(map[notifier.ID]bool)
 	q.Collect = func(n *notifier.Notification, d *notifier.DeliveryState) {
@@ -86,7 +86,7 @@ func (s *Service) selectPage(ctx context.Context, q notifier.Search) (targets []
 	return slices.CompactFunc(targets, func(a, b target) bool { return a.id == b.id }), page.Next, nil
 }
 
-// collectDeliveries calls q.Collect for one notification, on behalf of a ledger that ignores it.
+// collectDeliveries passes a notification's matching deliveries to q.Collect, for ledgers whose search does not.
 func (s *Service) collectDeliveries(ctx context.Context, q *notifier.Search, id notifier.ID) error {
 	n, err := s.loadNotification(ctx, q.Tenant, id)
 	if store.ErrorCode(err) == notifier.CodeNotFound {

@@ -25,7 +25,7 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	if err != nil {
 		return nil, err
 	}
-	// A failure receipt can add a fallback delivery between the read and the cancellation.
+	// Cancel the whole notification, because a failure receipt may have added a fallback delivery since the read.
 	by.Whole = true
 	for cancelled := 0; cancelled < len(n.Deliveries); {
 		var targets []target
@@ -48,7 +48,7 @@ func (s *Service) Cancel(ctx context.Context, tenant string, id notifier.ID, by 
 	return s.loadNotification(ctx, tenant, id)
 }
 
-// cancelTargets cancels deliveries in one commit and returns the counts of recordCancelled.
+// cancelTargets cancels deliveries in one commit. For the returned counts, see recordCancelled.
 func (s *Service) cancelTargets(tenant string, targets []target, by notifier.Cancellation) (cancelled, tooLate int, err error) {
 	ctx, cancel := store.WriteContext()
 	defer cancel()

@@ -87,8 +87,8 @@ func (s *Service) redriveTargets(tenant string, targets []target, r notifier.Red
 	return results, nil
 }
 
-// findBlockingSuppression returns the ID of an active suppression that would end a redrive of t like it
-// ended t, or "".
+// findBlockingSuppression returns the ID of an active suppression that would block a redrive of t, or "".
+// It checks only deliveries that a suppression ended.
 func (s *Service) findBlockingSuppression(ctx context.Context, tenant string, t *target) (string, error) {
 	if t.reason != notifier.ReasonSuppression {
 		return "", nil

@@ -19,12 +19,11 @@ type Ledger struct{ last atomic.Pointer[syncPoint] }
 // syncPoint is one instant in both local time and ledger time.
 type syncPoint struct{ local, ledger time.Time }
 
-// Observe updates the estimate of the ledger's clock from a query that has just returned. queried
-// is the local time at which the query started, and now is the time that the ledger reported.
+// Observe updates the estimate of the ledger's clock from a query that has just returned. queried is the local time at
+// which the query started, and now is the time that the ledger reported.
 //
-// If the estimate already places the reported time within the query's duration, it is kept.
-// Otherwise it is reset to the reported time. It then runs slightly behind the ledger, so this
-// node does not consider a delivery due before the ledger does.
+// The estimate is kept if it maps now to a local time during the query. Otherwise it is reset to now, which leaves it
+// slightly behind the ledger, so this node does not consider a delivery due before the ledger does.
 func (c *Ledger) Observe(queried, now time.Time) {
 	returned := time.Now()
 	if at := c.ToLocal(now); at.Before(queried) || at.After(returned) {

@@ -6,9 +6,8 @@ import "math"
 // admin and gRPC listeners, and one for the ledger and the providers.
 const descriptorShares = 4
 
-// ForListener is like New, but also keeps the connections within one listener's share of
-// the file descriptor limit, so that clients cannot prevent the process from sending.
-// If the share is used up by busy connections, Add closes the new one.
+// ForListener is like New, but also limits the connections to one listener's share of the file descriptors, so that
+// clients cannot exhaust those needed for sending. If busy connections use up the share, Add closes the new connection.
 func ForListener() *Peers {
 	ps := New()
 	ps.ceiling = int(min(descriptorLimit()/descriptorShares, math.MaxInt32))

@@ -19,7 +19,7 @@ const (
 	// MaxPerAddress applies to an IPv4 address or an IPv6 /64. It is large enough for a reverse
 	// proxy that carries all traffic.
 	MaxPerAddress = 2048
-	// MaxArriving limits concurrent body uploads, and so their memory.
+	// MaxArriving limits the number of request bodies being read at once, and therefore their memory use.
 	MaxArriving = 1024
 )
 
@@ -141,8 +141,8 @@ func (ps *Peers) evict(p *Peer) {
 	ps.untrack(p)
 }
 
-// chooseVictim returns the oldest connection in the given stages, from the address that has the
-// most of them.
+// chooseVictim returns the connection to evict. Among the connections in the given stages, it picks the oldest from the
+// address that has the most.
 func (ps *Peers) chooseVictim(in ...Stage) *Peer {
 	most, at := 0, netip.Prefix{}
 	for from, of := range ps.addresses {

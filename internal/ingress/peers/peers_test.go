@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// At the total limit, the address with the most connections loses its oldest.
+// At the total limit, the oldest connection of the address with the most connections is evicted.
 func TestAdd_EvictsFromTheFullestAddress(t *testing.T) {
 	t.Parallel()
 	ps := New()

@@ -37,7 +37,7 @@ type Proxy struct {
 	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// New parses a proxy URL. t verifies an https proxy and may be nil. The error omits the URL,
+// New returns the proxy at rawURL. t is the TLS configuration for an https proxy, and may be nil. Errors omit the URL,
 // which may contain a password.
 func New(rawURL string, t *tls.Config) (*Proxy, error) {
 	invalid := errors.New("invalid proxy URL: must be http://host:port or https://host:port, optionally with user:password@ before the host")
@@ -140,7 +140,7 @@ func (p *Proxy) connect(conn net.Conn, addr string) error {
 	case resp.StatusCode/100 != 2:
 		return fmt.Errorf("%d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	case r.Buffered() > 0:
-		// In HTTP and TLS, the client writes first.
+		// The target cannot have sent these bytes, because in HTTP and TLS the client writes first.
 		return errors.New("unexpected data after the response; check that the server is a proxy")
 	}
 	return nil

@@ -84,7 +84,7 @@ func privateKind(der []byte) string {
 	}
 }
 
-// isPKCS12 looks for version 3 at the start of the file (RFC 7292 section 4).
+// isPKCS12 reports whether src starts like a PKCS #12 file, with version 3 (RFC 7292 section 4).
 func isPKCS12(src []byte) bool {
 	return len(src) > 8 && src[0] == 0x30 && bytes.Contains(src[1:8], []byte{2, 1, 3})
 }

@@ -106,7 +106,7 @@ func (l *localeData) formatField(field string, t time.Time) string {
 // latinPeriod matches AM, p.m. and their other spellings.
 var latinPeriod = regexp.MustCompile(`(?i)^[ap]\.?\pZ?m\.?$`)
 
-// dayPeriod returns the locale's word for am or pm. Latin ones are always "am" and "pm".
+// dayPeriod returns the locale's word for am or pm. Variants such as "AM" and "p.m." become "am" and "pm".
 func (l *localeData) dayPeriod(t time.Time) string {
 	if latinPeriod.MatchString(l.Periods[0]) && latinPeriod.MatchString(l.Periods[1]) {
 		return t.Format("pm")
@@ -121,7 +121,7 @@ func (l *localeData) zoneName(t time.Time) string {
 		return offset
 	}
 	names := l.Zones[loadCLDR().Metazones[t.Location().String()]]
-	// IsDST would not do: the time zone database treats Irish winter time as daylight saving.
+	// Compare offsets instead of using IsDST, because tzdata treats Irish winter time as daylight saving time.
 	if _, offset := t.Zone(); offset > min(offsetIn(time.January), offsetIn(time.July)) {
 		return names[1]
 	}

@@ -41,7 +41,7 @@ func (f *Formatter) Money(amount, code string, minor bool) (string, error) {
 	}
 	locale := closestLocale(f.recipient)
 	format := locale.Currencies[code]
-	// The root locale has international symbols, such as US$.
+	// Replace an ambiguous symbol with the root locale's international one, such as US$.
 	if f.looksLocal(code, format.Symbol) {
 		format.Symbol = loadCLDR().locales[rootLocale]().Currencies[code].Symbol
 	}

@@ -113,8 +113,8 @@ func (l *localeData) formatDecimal(d *apd.Decimal, pattern string, format curren
 	return symbols.Replace(prefix) + number + symbols.Replace(suffix)
 }
 
-// splitGroups splits an integer like the groups of a pattern, such as "#", "##" and "##0". The
-// first of those is unlimited, so the size of the second one repeats.
+// splitGroups splits an integer into digit groups. groups is the pattern split at its commas, such as "#", "##" and
+// "##0". The last element gives the size of the rightmost group, and groups[1] the size of the others.
 func (l *localeData) splitGroups(whole string, groups []string) []string {
 	size := len(groups[len(groups)-1])
 	if len(groups) == 1 || len(whole) < size+l.MinGrouping {

@@ -11,12 +11,12 @@ import (
 	"github.com/notifier/notifier/internal/text/cell"
 )
 
-// tableCell is untyped text from a table. It prints as written, and is interpreted only where
-// a template needs a boolean, number, date or list.
+// tableCell is untyped text from a table cell. It prints as written, and is parsed only where a template needs a
+// boolean, number, date or list.
 type tableCell struct{ text, locale string }
 
-// cellItems represents a cell that is false or a list, because text/template takes the truth
-// and the items of a value from its length. The tableCell is stored just past that length.
+// cellItems represents a table cell that is empty, false or a list. It is a slice because text/template ranges
+// over slices and treats an empty one as false. The original tableCell is hidden in the spare capacity.
 type cellItems []any
 
 // Cell returns template data for the text of a table cell, such as f, 2.500 or {a,b}. locale
@@ -85,9 +85,9 @@ func cellAsDate(v any) (any, error) {
 	return v, nil
 }
 
-// comparableValues returns the operands of a comparison in their basic form. A cell takes the
-// type of the other operand. Against text, it is a number or date only for ordering, so that
-// eq .zip "01067" compares the spelling.
+// comparableValues converts the operands of a comparison to basic types. A table cell takes the type of the other
+// operand. Compared with a string, a cell is parsed as a number or date only if ordering is true, so that eq .zip
+// "01067" compares the text.
 func comparableValues(a, b any, ordering bool) (_, _ any, err error) {
 	c, isCell := asCell(a)
 	other, bothCells := asCell(b)

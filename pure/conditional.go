@@ -32,7 +32,7 @@ var (
 	looseClose = regexp.MustCompile(`^[^\[]*\[endif\][\s-]*>$`)
 	// inertOpen matches Word's <!--[if !supportLists]-->, an ordinary comment.
 	inertOpen = regexp.MustCompile(`^<!--\[if\b[^\]]*\]-->`)
-	// misplaced matches the markers that are not passed through in CSS or JavaScript.
+	// misplaced matches conditional comment markers inside a style or script element.
 	misplaced = regexp.MustCompile(`(?i)<!--\[if [^\]]*\]>|<!\[endif\]-->`)
 )
 
@@ -43,8 +43,8 @@ type span struct{ from, to int }
 type conditional struct {
 	contentStart   int
 	inert, negated bool
-	// comment directly follows the opening marker. If the closing marker shows that
-	// the block is revealed, this comment reveals it and must be kept.
+	// comment is the HTML comment directly after the opening marker. It must be kept if the block turns out to be
+	// meant for clients other than Outlook, because it makes the block visible to them.
 	comment *span
 }
 

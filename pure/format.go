@@ -38,9 +38,9 @@ const formatterKey = "(formatter)"
 type format struct {
 	usage            string
 	minArgs, maxArgs int
-	// samples are valid arguments. They replace variables when a call is checked.
+	// samples are valid arguments that stand in for variables when a call is validated at parse time.
 	samples []string
-	// readCell converts the first argument if it is a cell.
+	// readCell converts the first argument if it is a table cell.
 	readCell func(any) (any, error)
 	apply    func(f *localize.Formatter, args []string) (string, error)
 }
@@ -136,7 +136,7 @@ func (w *walker) bindFormat(c *parse.CommandNode, piped bool) {
 	if piped {
 		args = append(args, argOr(f.samples, len(args), ""))
 	}
-	// ".weight | number 2" would format the 2.
+	// Reject a piped value with further arguments: it comes last, so ".weight | number 2" would format the 2.
 	if len(args) < f.minArgs || len(args) > f.maxArgs || piped && len(args) > 1 && id.Ident != "truncate" {
 		w.rejectNode(c, "%s: wrong number or order of arguments; example: {{%s}}", id.Ident, f.usage)
 	} else if _, err := f.apply(localize.New("", "", ""), args); err != nil {

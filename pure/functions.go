@@ -89,8 +89,8 @@ func allFunctions() texttemplate.FuncMap {
 	return f
 }
 
-// stringFunc adapts f for templates and limits the size of its result. Otherwise a loop over {{$x
-// = urlquery $x}} could exhaust memory without printing anything.
+// stringFunc adapts f for templates and limits the size of its result. Otherwise a loop that
+// repeats {{$x = urlquery $x}} could exhaust memory without printing anything.
 func stringFunc(f func(string) string) func(any) (string, error) {
 	return func(v any) (string, error) {
 		s, err := plainText(v)

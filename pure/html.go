@@ -17,7 +17,7 @@ type printAction struct {
 	source string
 }
 
-// failOnUnsafeValues makes each action fail if html/template replaces its value. Otherwise only
+// failOnUnsafeValues makes rendering fail if html/template replaces a value with unsafePlaceholder. Otherwise only
 // the recipient would notice the broken link.
 func failOnUnsafeValues(prints []printAction) {
 	for _, n := range prints {
@@ -53,7 +53,7 @@ func (w *walker) saveText() map[*parse.TextNode][]byte {
 	return saved
 }
 
-// restoreText restores saved text, except for a final "<" that html/template escaped.
+// restoreText undoes html/template's changes to the saved text, but keeps a trailing "<" escaped.
 func restoreText(saved map[*parse.TextNode][]byte) {
 	for n, text := range saved {
 		if !tagStart.Match(n.Text) && !bytes.HasSuffix(text, []byte("<!--")) {

@@ -29,8 +29,7 @@ func markValue(s string) string {
 	return valueStart + s + valueEnd
 }
 
-// markValues makes every action mark its output, if the template may produce JSON. It
-// reports whether it did.
+// markValues makes each action mark its output if the template may produce JSON. It returns false otherwise.
 func (w *walker) markValues() bool {
 	var opens, quotes bool
 	scan := func(text string) {
@@ -58,8 +57,9 @@ func (w *walker) markValues() bool {
 	return true
 }
 
-// checkFormats makes each printf call that builds JSON check its own result, unless markValues
-// has marked its arguments. Markers would not survive the functions that the result passes through.
+// checkFormats replaces each printf whose format builds JSON with checkedPrintf, unless markValues has replaced
+// it. The check cannot wait for the final output, because later functions in the pipeline would destroy the
+// markers.
 func (w *walker) checkFormats() {
 	for _, c := range w.commands {
 		function, _ := c.Args[0].(*parse.IdentifierNode)
@@ -88,7 +88,7 @@ func checkedPrintf(format string, args ...any) (string, error) {
 // constantCall returns the function whose result the action prints, if any. For printf and
 // join, text is the format or separator if that is a constant.
 func (p printAction) constantCall() (function *parse.IdentifierNode, text string) {
-	args := p.Pipe.Cmds[len(p.Pipe.Cmds)-2].Args // the last command is the walker's
+	args := p.Pipe.Cmds[len(p.Pipe.Cmds)-2].Args // skip the check that the walker appended
 	function, _ = args[0].(*parse.IdentifierNode)
 	if function != nil && len(args) > 1 && slices.Contains([]string{"join", "printf"}, function.Ident) {
 		if constant, ok := args[1].(*parse.StringNode); ok {
@@ -125,14 +125,14 @@ func checkJSON(marked string) (string, error) {
 	if !unsafeInString && !unsafeOutside || !opensJSON.MatchString(frame.String()) {
 		return s, nil
 	}
-	// If the frame is not JSON, the author expects a value outside a string to be a fragment.
+	// If frame is not valid JSON, a value outside a string is meant to supply JSON syntax and is allowed.
 	if json.Valid([]byte(frame.String())) || unsafeInString && (opensObject.MatchString(s) || json.Valid([]byte(s))) {
 		return "", &Error{Line: 1, Message: `an unescaped value corrupted the JSON in this string; print each value with json and without quotes, as in {"name": {{json .name}}}`}
 	}
 	return s, nil
 }
 
-// jsonScanner tracks the position within JSON that the author's text has reached.
+// jsonScanner scans a template's literal text to track whether the next value is inside a JSON string.
 type jsonScanner struct {
 	inString, escaped bool
 	// nested is true in a string that has an escaped quote and a bracket, and so may

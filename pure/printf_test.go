@@ -9,7 +9,6 @@ import (
 	"github.com/notifier/notifier/pure"
 )
 
-// renderValue renders a template with .v set to the given JSON value.
 func renderValue(t *testing.T, form pure.Form, template, value string) (string, error) {
 	t.Helper()
 	d := json.NewDecoder(strings.NewReader(value))

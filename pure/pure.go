@@ -152,7 +152,7 @@ func (w *walker) escapeHTML(tree *parse.Tree) (func(io.Writer, any) error, error
 	if err != nil {
 		return nil, parseError(err)
 	}
-	// Escaping happens before execution, which the empty budget stops at the first write.
+	// html/template escapes on the first Execute. The writer has no budget, so execution stops at the first write.
 	var wrong *htmltemplate.Error
 	if err := page.Execute(&limitedWriter{}, map[string]any{}); errors.As(err, &wrong) {
 		if wrong.ErrorCode == htmltemplate.ErrEndContext {
@@ -235,7 +235,7 @@ type piece struct {
 	urlPart urlPart
 }
 
-// plainPieces returns nil for a template that does more than print variables.
+// plainPieces splits a template into text and variables. It returns nil if the template does anything else.
 func plainPieces(l *parse.ListNode) []piece {
 	var all []piece
 	for _, n := range l.Nodes {
@@ -258,9 +258,8 @@ func plainPieces(l *parse.ListNode) []piece {
 	return all
 }
 
-// renderPlain is a fast path for the common template that only inserts strings, and takes a tenth
-// of the time of execute. It returns false in any other case, including every error, which execute
-// then reports.
+// renderPlain is a fast path, ten times faster than execute, for templates that only insert strings. It returns
+// false for any other template or any error, and the caller then falls back to execute.
 func (t *Template) renderPlain(budget *Budget, data map[string]any) (string, bool) {
 	if t.plain == nil {
 		return "", false
@@ -333,7 +332,7 @@ func parseError(err error) *Error {
 	line, _ := strconv.Atoi(m[1])
 	message := m[2]
 	if at := startedAt.FindStringSubmatch(message); at != nil {
-		// The start of an unclosed action is more useful than the end of the file.
+		// Report the line where an unclosed action starts, rather than the last line of the file.
 		line, _ = strconv.Atoi(at[1])
 		message = strings.Replace(message, at[0], "", 1)
 	}

@@ -28,8 +28,7 @@ const (
 // those that are common in messages.
 var beginsURL = regexp.MustCompile(`(?i)[a-z][a-z0-9+.-]*://|\b(?:mailto|sms|tel):`)
 
-// valueMark represents an action's output in scanned text. If ?name= follows, the output is taken
-// to be a URL.
+// valueMark stands for an action's output in scanned text. Output followed by ?name= is treated as a URL.
 const valueMark = "\x00"
 
 var valueWithQuery = regexp.MustCompile(valueMark + `[^?#]*\?[A-Za-z0-9_.~-]+=`)
@@ -169,7 +168,7 @@ func percentEncode(s, stays string) string {
 	return b.String()
 }
 
-// hasEscapePrefix reports whether s starts with the escape of a character that requires one.
+// hasEscapePrefix reports whether s starts with the percent-encoding of a character that needs encoding.
 func hasEscapePrefix(s string) bool {
 	c, err := url.PathUnescape(s[:min(3, len(s))])
 	return err == nil && len(c) == 1 && url.QueryEscape(c) != c

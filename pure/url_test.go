@@ -31,7 +31,7 @@ func TestRender_ValuesInURLs(t *testing.T) {
 		{pure.Text, "mailto:help@shop.example?subject={{.v}} tel:{{.n}}", "mailto:help@shop.example?subject=" + part + " tel:7"},
 		{pure.Text, "https://shop.example/{{.v | urlquery}}", "https://shop.example/" + strings.ReplaceAll(part, "%20", "+")},
 		{pure.Text, "https://shop.example/{{rawurl .v}}", "https://shop.example/" + raw},
-		// Values that worked before automatic encoding was added.
+		// Templates that predate automatic encoding rely on these values being accepted.
 		{pure.Text, "https://shop.example/{{.path}} https://shop.example/?{{.path}}", "https://shop.example/a/b?c=d&e https://shop.example/?a/b%3Fc=d&e"},
 		{pure.Text, "https://shop.example/{{.done}}?q={{.done}}", "https://shop.example/M%C3%BCller%20100%25?q=M%C3%BCller%20100%25"},
 		{pure.Text, "Prices: {{.v}}/{{.v}}?", "Prices: " + raw + "/" + raw + "?"},

@@ -110,7 +110,6 @@ func (w *walker) addPrintCheck(n *parse.ActionNode, source string) {
 	w.prints = append(w.prints, printAction{n, source})
 }
 
-// newCommand returns a node that calls function with the argument s.
 func newCommand(function, s string, at parse.Pos) *parse.CommandNode {
 	return &parse.CommandNode{NodeType: parse.NodeCommand, Pos: at, Args: []parse.Node{
 		parse.NewIdentifier(function).SetPos(at),

@@ -124,9 +124,8 @@ func (a *response) String() string {
 	return strconv.Itoa(a.status) + " " + a.reason
 }
 
-// mayTakeEffect returns false if the response guarantees that nothing was delivered
-// and the request is safe to retry. That covers rate limits, some other transient
-// errors, and account errors such as a wrong signing key or app ID.
+// mayTakeEffect returns false if the response guarantees that nothing was delivered and a retry is safe: rate
+// limits, some other transient errors, and account errors such as a wrong signing key.
 func (a *response) mayTakeEffect() bool {
 	switch a.status {
 	case 401, 402, 403, 406, 407, 425, 429:
@@ -175,8 +174,7 @@ func (s *apnsServer) validatePush(p *push, who *provider, now time.Time) *respon
 	case p.size > limit:
 		return apnsError(413, "PayloadTooLarge")
 	case !json.Valid(p.body) || p.body[0] != '{':
-		// Apple does not document which error it returns for invalid JSON, so PayloadEmpty is
-		// a guess.
+		// Apple does not document its error for invalid JSON, so PayloadEmpty is a guess.
 		return apnsError(400, "PayloadEmpty")
 	}
 	return nil
@@ -224,8 +222,8 @@ func (s *apnsServer) allowsTopic(topic, pushType string) bool {
 	return topic == s.files.APNsTopic+topicSuffixes[pushType]
 }
 
-// rememberRejection records a rejected authentication token or app ID (apns-topic). As with the real
-// APNs, later requests on this connection that use the same value are also rejected.
+// rememberRejection records a rejected authentication token or app ID (apns-topic). Like the real APNs, the
+// simulator then rejects that value for the rest of the connection.
 func (s *apnsServer) rememberRejection(p *push, who *provider, a *response) {
 	about := ""
 	switch {
@@ -242,8 +240,7 @@ func (s *apnsServer) rememberRejection(p *push, who *provider, a *response) {
 	}
 }
 
-// earlierRejection returns the earlier error response if p's authentication token or app ID
-// was already rejected on this connection. Otherwise it returns nil.
+// earlierRejection returns the error that p's token or app ID already received on this connection, or nil.
 func (w *provider) earlierRejection(p *push) *response {
 	for _, about := range []string{"authorization", "apns-topic"} {
 		if a, ok := w.refused[p.headers[about]]; ok {

@@ -97,7 +97,6 @@ func TestAPNs_RefusesWithAppleReasons(t *testing.T) {
 	})
 }
 
-// payloadOfSize returns a JSON object of n bytes.
 func payloadOfSize(n int) string {
 	const frame = `{"aps":""}`
 	return frame[:8] + strings.Repeat("x", n-len(frame)) + frame[8:]
@@ -148,8 +147,7 @@ func TestAPNs_TakesTheLimits(t *testing.T) {
 	}
 }
 
-// Many large bodies on one connection would hang unless the server replenishes its flow-control
-// windows.
+// Many large bodies on one connection would hang unless the server replenished its flow-control windows.
 func TestAPNs_ReplenishesWindows(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
@@ -213,11 +211,11 @@ func TestAPNs_Faults(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		fault Fault
-		// The client receives this status, or an error with this text.
+		// The client must receive this status and body, or an error that contains err.
 		status int
 		body   string
 		err    string
-		// The expected log entry. There is none if answer is empty.
+		// answer is the expected Entry.Answer, or empty if the request must not be logged.
 		answer    string
 		took, may bool
 	}{
@@ -277,7 +275,7 @@ func TestAPNs_DeadTokenSaysSince(t *testing.T) {
 	}
 }
 
-// A hung push is logged while its sender waits, and its stream is released when the sender cancels.
+// Under FaultHang, a push is logged while the client still waits. Canceling the request frees its stream.
 func TestAPNs_HangLogsAndWaits(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
@@ -304,7 +302,7 @@ func TestAPNs_HangLogsAndWaits(t *testing.T) {
 	}
 }
 
-// Pushes from before the GOAWAY get responses. The excluded one is not processed.
+// Pushes sent before a GOAWAY get responses. A push above the GOAWAY's last stream ID is not processed.
 func TestAPNs_GoAwaySparesNeighbours(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
@@ -326,7 +324,7 @@ func TestAPNs_GoAwaySparesNeighbours(t *testing.T) {
 	}
 }
 
-// A push that the GOAWAY excluded is not processed when the rest of its body arrives.
+// A push above a GOAWAY's last stream ID is not processed, even when the rest of its body arrives.
 func TestAPNs_GoAwayExcludesPartialRequest(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)

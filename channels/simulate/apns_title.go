@@ -23,7 +23,6 @@ type alert struct {
 	Title string `json:"title"`
 }
 
-// UnmarshalJSONFrom reads an alert, which may be a bare string.
 func (a *alert) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() == '"' {
 		return json.UnmarshalDecode(d, &a.Title)

@@ -19,7 +19,7 @@ const (
 	tokenMaxSkew     = 5 * time.Minute
 )
 
-// provider holds a connection's authentication state.
+// provider holds the state of the APNs provider (authentication) token on one connection.
 type provider struct {
 	token string
 	since time.Time

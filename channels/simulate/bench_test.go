@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// BenchmarkAPNs keeps 100 pushes in flight on one connection. The result includes the client's CPU
-// time.
+// BenchmarkAPNs keeps 100 pushes in flight on one connection. The result includes the client's CPU time.
 func BenchmarkAPNs(b *testing.B) {
 	s, err := Start(Config{Dir: b.TempDir()})
 	if err != nil {

@@ -102,9 +102,8 @@ type Fault struct {
 	// Probability is the chance that a matching request is affected. Zero means 1.
 	Probability float64
 	Kind        FaultKind
-	// Delay is how long to wait before sending the response or status callbacks. For a
-	// fault that drops or corrupts the response to an SMS, it is instead how long the SMS
-	// takes to appear in the simulated Twilio message list.
+	// Delay is how long the simulator waits before sending the response or status callbacks. If the fault drops or
+	// corrupts an SMS response, Delay instead hides the SMS from Twilio's message list for that long.
 	Delay  time.Duration
 	Status int
 	Reason string
@@ -112,7 +111,6 @@ type Fault struct {
 	RetryAfter string
 	// HTML replaces the provider's JSON response with an HTML page.
 	HTML bool
-	// Code is the name of an HTTP/2 error code, or a GoAway constant.
 	Code string
 	// Stage is the SMTP stage at which FaultReply applies.
 	Stage string
@@ -193,8 +191,7 @@ func errCode(name string) (http2.ErrCode, bool) {
 	return 0, false
 }
 
-// smtpStage returns the step of the SMTP session at which f is injected. HTTP requests
-// have no such steps, so for them it always returns the last one, StageDot.
+// smtpStage returns the SMTP stage at which f is injected. For HTTP channels it always returns StageDot.
 func (f *Fault) smtpStage(channel string) string {
 	if channel != channelEmail {
 		return StageDot
@@ -215,8 +212,7 @@ func (f *Fault) smtpStage(channel string) string {
 	return StageDot
 }
 
-// takesEffect reports whether the message is delivered despite the fault. It returns
-// byDefault unless the fault overrides it.
+// takesEffect reports whether the message is delivered: f.Effect if that is set, and otherwise byDefault.
 func (f *Fault) takesEffect(byDefault bool) bool {
 	if f.Effect != nil {
 		return *f.Effect
@@ -230,7 +226,6 @@ type requestAttrs struct {
 	path                                   string // URL path; also matched against Fault.Address
 }
 
-// faults holds the active faults.
 type faults struct {
 	mu   sync.Mutex
 	list []Fault

@@ -18,8 +18,7 @@ import (
 	"time"
 )
 
-// maxFCMBody limits the request body. maxFCMPayload limits the message inside
-// it.
+// maxFCMBody limits the request body. maxFCMPayload limits the message inside it.
 const maxFCMBody = 64 << 10
 
 // fcmServer simulates FCM's HTTP v1 API and its OAuth token endpoint.
@@ -105,7 +104,6 @@ func (s *fcmServer) mayTakeEffect(a *response) bool {
 
 var sendPath = regexp.MustCompile(`^/v1/projects/([^/]+)/messages:send$`)
 
-// handleRequest handles an access token request or a send request.
 func (s *fcmServer) handleRequest(p *push, _ *provider, now time.Time) (*Entry, *response) {
 	if p.path == tokenPath {
 		p.unlogged = true

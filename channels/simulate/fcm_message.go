@@ -29,7 +29,6 @@ const (
 // that is the same in every attempt at a delivery. It is not part of FCM's API.
 const effectField = "notifier_id"
 
-// fcmMessage is a parsed send request.
 type fcmMessage struct {
 	validateOnly bool
 	message      map[string]any

@@ -40,7 +40,6 @@ func fcmSchema(path string) ([]string, bool) {
 	return nil, false
 }
 
-// isStringMap reports whether the field at path is a map of strings.
 func isStringMap(path string) bool {
 	switch path {
 	case "message.data", "message.android.data", "message.webpush.data", "message.webpush.headers", "message.apns.headers":
@@ -98,9 +97,7 @@ func isText(name string) bool {
 
 func isString(v any) bool { _, ok := v.(string); return ok }
 
-// checkStrings returns an error response if object has a value that is not a string.
-// The error identifies the first such value by the position of its key in sorted
-// order.
+// checkStrings returns an error response for the first non-string value, identified by its key's sorted index.
 func checkStrings(path string, object map[string]any) *response {
 	for i, name := range slices.Sorted(maps.Keys(object)) {
 		if !isString(object[name]) {
@@ -111,7 +108,6 @@ func checkStrings(path string, object map[string]any) *response {
 	return nil
 }
 
-// snakeCase converts camelCase to snake_case.
 func snakeCase(name string) string {
 	var b strings.Builder
 	for _, r := range name {

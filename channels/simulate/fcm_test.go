@@ -57,8 +57,8 @@ func newFCMClient(t *testing.T, s *Server, h2 bool) *fcmClient {
 	return c
 }
 
-// signAssertion returns a valid assertion with the given claims overridden. A nil value omits a
-// claim.
+// signAssertion returns a signed JWT for requesting an access token. claims override the defaults, and a nil value
+// omits a claim.
 func (c *fcmClient) signAssertion(claims map[string]any) string {
 	c.t.Helper()
 	now := time.Now()
@@ -158,7 +158,7 @@ func TestFCM_Token(t *testing.T) {
 	if all := s.Effects(); len(all) != 0 {
 		t.Errorf("requests for tokens are in the log: %+v", all)
 	}
-	// Only a fault that names the token endpoint affects it.
+	// The token endpoint ignores faults that do not name its channel.
 	s.SetFaults([]Fault{{Kind: FaultStatus, Status: 503}})
 	if got := c.requestToken(good); got.Status != 200 {
 		t.Errorf("got %+v, want a token", got)
@@ -302,7 +302,7 @@ func TestFCM_Faults(t *testing.T) {
 			fault     Fault
 			status    int
 			body      string // substring of the response body
-			answer    string // in the log; empty if there is no entry
+			answer    string // expected Entry.Answer; empty if nothing is logged
 			took, may bool
 		}{
 			{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 200, `"name"`, "200", true, true},
@@ -350,7 +350,7 @@ func TestFCM_Faults(t *testing.T) {
 	}
 }
 
-// Init adds missing files to an earlier version's directory and keeps the others.
+// Init adds the FCM service account to a directory created by an older version, without changing existing files.
 func TestInit_AddsTheServiceAccount(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

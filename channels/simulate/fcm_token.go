@@ -25,8 +25,7 @@ const (
 	accessLife    = time.Hour
 )
 
-// grantToken exchanges a signed assertion for an access token (RFC 7523 section
-// 2.1).
+// grantToken exchanges a signed JWT for an access token (RFC 7523 section 2.1).
 func (s *fcmServer) grantToken(p *push, now time.Time) *response {
 	form, err := url.ParseQuery(string(p.body))
 	switch {

@@ -112,8 +112,7 @@ func (f Files) generateMissing(dir string, cfg Config) (Files, error) {
 	return f.save(dir)
 }
 
-// save writes f, whose paths are relative to dir, and returns it with the paths
-// resolved.
+// save writes f to the settings file in dir. f's paths are relative to dir, and the result's are joined with dir.
 func (f Files) save(dir string) (Files, error) {
 	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {

@@ -32,11 +32,9 @@ type service interface {
 	// faultResponse returns the response that simulates fault f. ok is the response that the
 	// request would get without the fault.
 	faultResponse(f *Fault, ok *response) *response
-	// mayTakeEffect returns false if the response guarantees that the request was not
-	// processed.
+	// mayTakeEffect returns false if the response guarantees that the request was not processed.
 	mayTakeEffect(a *response) bool
-	// rememberRejection records a rejection, for providers that repeat it for later requests on the same
-	// connection.
+	// rememberRejection lets a provider repeat a rejection for later requests on the same connection.
 	rememberRejection(p *push, who *provider, a *response)
 	// maxBody returns the maximum request body size in bytes.
 	maxBody() int
@@ -134,7 +132,6 @@ func (c *h2Conn) wakeWriter() {
 	}
 }
 
-// readLoop handles frames until the connection ends.
 func (c *h2Conn) readLoop() {
 	preface := make([]byte, len(http2.ClientPreface))
 	if _, err := io.ReadFull(c.nc, preface); err != nil || string(preface) != http2.ClientPreface {
@@ -194,7 +191,6 @@ func (c *h2Conn) handleFrame(f http2.Frame) error {
 	return nil // ignore GOAWAY, PRIORITY and unknown frames
 }
 
-// discardRequest discards an incomplete request.
 func (c *h2Conn) discardRequest(id uint32) {
 	if _, ok := c.streams[id]; ok {
 		delete(c.streams, id)
@@ -236,8 +232,7 @@ func (c *h2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	return nil
 }
 
-// selectFault selects the fault to inject into request p, if any. The selection happens once,
-// as soon as enough of the request has arrived to compare it with the fault filters.
+// selectFault selects the fault for p, if any, as soon as enough of p has arrived to match. It does so only once.
 func (p *push) selectFault(fs *faults, svc service) {
 	if p.met {
 		return
@@ -279,10 +274,8 @@ type push struct {
 	unlogged bool
 }
 
-// handleData handles an HTTP/2 DATA frame, buffering the request body up to its size limit.
-// When the client has used half of a flow-control window, it sends a WINDOW_UPDATE
-// so that it can continue. Frames on closed streams still count toward the
-// connection's window.
+// handleData buffers a DATA frame, up to the body size limit, and replenishes any flow-control window that is half
+// used. Frames on closed streams still count toward the connection's window.
 func (c *h2Conn) handleData(f *http2.DataFrame) error {
 	c.consumed += f.Length
 	if c.consumed >= initialWindow/2 {
@@ -309,7 +302,6 @@ func (c *h2Conn) handleData(f *http2.DataFrame) error {
 	return nil
 }
 
-// finishRequest processes a fully received request.
 func (c *h2Conn) finishRequest(p *push) error {
 	delete(c.streams, p.id)
 	if p.id > c.refuseAbove {

@@ -19,9 +19,8 @@ func (c *h2Conn) processRequest(p *push) {
 	c.logThenQueue(e, p, a, c.responseOp(p.id, a))
 }
 
-// logThenQueue appends e to the provider log. Once the entry is written, it queues the given
-// operation, which normally sends the response. If logging fails, it drops the
-// connection instead.
+// logThenQueue appends e to the provider log and, once it is written, queues the write that responds to p. If
+// logging fails, it drops the connection instead.
 func (c *h2Conn) logThenQueue(e *Entry, p *push, a *response, then op) {
 	if p.unlogged {
 		c.queueWrite(then)
@@ -42,7 +41,6 @@ func (c *h2Conn) logThenQueue(e *Entry, p *push, a *response, then op) {
 	})
 }
 
-// injectFault simulates the failure that was selected for request p.
 func (c *h2Conn) injectFault(p *push, e *Entry, a *response) {
 	f := p.fault
 	e.TookEffect = f.takesEffect(e.TookEffect)

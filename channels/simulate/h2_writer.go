@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// lingerTime is how long a connection is kept for the peer to read a GOAWAY.
+// lingerTime is how long a closing connection stays open so that the client can read the GOAWAY.
 const lingerTime = time.Second
 
 // h2Writer is the writing half of a connection; it belongs to one goroutine.
@@ -95,7 +95,6 @@ func (w *h2Writer) growWindow(n int64) error {
 	return nil
 }
 
-// responseOp returns an op that writes response a to stream id.
 func (c *h2Conn) responseOp(id uint32, a *response) op {
 	return func(w *h2Writer) error {
 		body := a.body()
@@ -168,9 +167,8 @@ func (w *h2Writer) writeHeaders(id uint32, a *response, length int, end bool) er
 }
 
 func (w *h2Writer) encodeField(name, value string) {
-	// Marking apns-id as sensitive keeps it out of the header compression table, where its
-	// unique values would evict reusable entries. The error is ignored because writing to
-	// a buffer cannot fail.
+	// Marking apns-id as sensitive keeps its unique values from evicting reusable entries in the header
+	// compression table. Writing to a buffer cannot fail.
 	_ = w.enc.WriteField(hpack.HeaderField{Name: name, Value: value, Sensitive: name == "apns-id"})
 }
 

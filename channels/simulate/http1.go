@@ -93,7 +93,6 @@ func (h http1) logRequest(p *push, e *Entry, a *response) {
 	}
 }
 
-// injectFault simulates the failure that was selected for request p.
 func (h http1) injectFault(w http.ResponseWriter, r *http.Request, p *push, e *Entry, a *response) {
 	f := p.fault
 	e.TookEffect = f.takesEffect(e.TookEffect)

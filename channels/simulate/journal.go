@@ -111,9 +111,8 @@ func cutTornLine(f *os.File) error {
 	return f.Truncate(0)
 }
 
-// append queues e to be written to the log. The after callback is called once with the
-// result of the write. It normally runs on the goroutine that writes the log, so it
-// must not block.
+// append queues e for the log and calls after once with the result of the write. after normally runs on the log's
+// goroutine, so it must not block.
 func (j *journal) append(e *Entry, after func(error)) {
 	if j.keys.isDuplicate(e) {
 		duplicate := *e
@@ -144,8 +143,7 @@ func (j *journal) append(e *Entry, after func(error)) {
 	}
 }
 
-// attachText copies the message text into e, but only if a Config.Arrived callback is
-// registered to read it.
+// attachText copies the message text into e, but only if Config.Arrived is set.
 func (j *journal) attachText(e *Entry, text []byte) {
 	if j.arrived != nil {
 		e.Text = string(text)

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// appendLine appends e as JSON, followed by a newline. It matches json.Marshal
-// but uses less CPU, which matters when benchmarks share a machine with the
-// simulator.
+// appendLine appends e as a line of JSON. It matches json.Marshal but uses less CPU, which matters when benchmarks
+// share a machine with the simulator.
 func (e *Entry) appendLine(b []byte) []byte {
 	b = append(b, `{"time":"`...)
 	b = append(e.Time.AppendFormat(b, time.RFC3339Nano), '"')

@@ -14,7 +14,6 @@ import (
 
 func readCloser(s string) io.ReadCloser { return io.NopCloser(strings.NewReader(s)) }
 
-// eventually polls until ok returns true.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -62,7 +61,6 @@ func startWithBlockedLog(t *testing.T, err error) (*Server, *heldLog) {
 	return s, h
 }
 
-// providerSenders returns a function per provider that sends one request.
 func providerSenders(t *testing.T, s *Server) map[string]func() error {
 	c := newAPNsClient(t, s)
 	m := dialAndLogIn(t, s)
@@ -93,7 +91,7 @@ func TestLog_EntryPrecedesResponse(t *testing.T) {
 			answered := make(chan error, 1)
 			go func() { answered <- send() }()
 			<-h.writing
-			// Allow a few round trips, in which a premature response would arrive.
+			// Wait for a few round trips, so that a response sent before the log write would have time to arrive.
 			for range 20 {
 				if _, err := http.Get(s.HTTPURL() + "/_simulate/faults"); err != nil {
 					t.Fatal(err)

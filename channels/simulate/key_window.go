@@ -11,16 +11,14 @@ type keyMemory struct {
 	window time.Duration
 
 	mu sync.Mutex
-	// effects maps each idempotency key to the time when a message with that key was last
-	// delivered.
+	// effects maps each idempotency key to the time of its last delivery.
 	effects map[scopedKey]time.Time
 }
 
 type scopedKey struct{ channel, account, address, key string }
 
-// isDuplicate reports whether a message with e's idempotency key was delivered less
-// than m.window ago. If not, it records e's delivery time. A duplicate does not extend
-// how long the key is remembered.
+// isDuplicate reports whether a message with e's idempotency key was delivered within m.window. If not, it records
+// e's delivery time. A duplicate does not extend the window.
 func (m *keyMemory) isDuplicate(e *Entry) bool {
 	if m.window <= 0 || !e.TookEffect || e.EffectKey == "" || e.Channel != channelEmail && e.Channel != channelWebhook {
 		return false

@@ -21,8 +21,7 @@ type Request struct {
 // connection's goroutine before the response is sent. Pass nil to unregister it.
 func (s *Server) Watch(f func(*Request)) { s.watch.Store(&f) }
 
-// notifyWatcher builds a Request and passes it to the Watch callback, if there is
-// one.
+// notifyWatcher builds a Request and passes it to the Watch callback, if there is one.
 func (s *Server) notifyWatcher(make func() *Request) {
 	if f := s.watch.Load(); f != nil && *f != nil {
 		(*f)(make())
@@ -35,9 +34,8 @@ func (s *Server) reportHTTPRequest(channel string, r *http.Request, body []byte)
 	})
 }
 
-// reportPushRequest makes the content of an APNs or FCM request available to the callbacks
-// that observe the simulator (Server.Watch and Config.Arrived). It skips access token
-// requests.
+// reportPushRequest exposes the content of an APNs or FCM request to Server.Watch and Config.Arrived. It skips
+// access token requests.
 func (s *Server) reportPushRequest(e *Entry, p *push) {
 	if p.unlogged {
 		return

@@ -115,7 +115,6 @@ func Start(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// startFCM creates the FCM simulator from the service account file.
 func (s *Server) startFCM(cert tls.Certificate) error {
 	account, err := readAccount(s.files.FCMCredentialsFile, s.fcmL.Addr().String())
 	if err != nil {
@@ -165,8 +164,7 @@ func (s *Server) serve() {
 	s.wg.Go(func() { _ = s.web.Serve(s.httpL) })
 }
 
-// accept hands each connection to serve and closes it afterwards, or when the
-// server closes.
+// accept runs serve for each new connection. It closes the connection when serve returns or the Server closes.
 func (s *Server) accept(l net.Listener, serve func(net.Conn)) {
 	for {
 		nc, err := l.Accept()

@@ -25,7 +25,6 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// startSimulator starts a simulator in a temporary directory.
 func startSimulator(t *testing.T) *Server {
 	t.Helper()
 	s, err := Start(Config{Dir: t.TempDir()})
@@ -91,7 +90,6 @@ func (c *apnsClient) signToken(kid, iss string, iat time.Time) string {
 	return signed + "." + enc.EncodeToString(sig)
 }
 
-// newRequest returns a valid push, modified by edit.
 func (c *apnsClient) newRequest(ctx context.Context, edit func(*http.Request)) *http.Request {
 	c.t.Helper()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.s.APNsURL()+"/3/device/"+deviceToken,
@@ -141,7 +139,6 @@ func errorReason(t *testing.T, body string) string {
 	return v.Reason
 }
 
-// postWebhook posts a signed webhook.
 func postWebhook(t *testing.T, s *Server, path string, edit func(*http.Request)) testResponse {
 	t.Helper()
 	body := []byte(`{"event":"paid"}`)

@@ -7,7 +7,6 @@ import (
 	"strings"
 )
 
-// Supported SMTP authentication mechanisms.
 const (
 	authPlain   = "PLAIN"
 	authLogin   = "LOGIN"

@@ -63,7 +63,6 @@ type mail struct {
 	oneClick    bool
 }
 
-// unsubscribeURL returns the one-click unsubscribe URL, or "" if there is none.
 func (m *mail) unsubscribeURL() string {
 	for _, each := range strings.Split(m.unsubscribe, ",") {
 		each = strings.TrimSpace(each)
@@ -188,9 +187,7 @@ func (c *smtpConn) finishMail(m *mail, rcpts []string) error {
 	return c.injectFinalDotFault(f, ok)
 }
 
-// effectAtFinalDot returns the values to log for a complete email affected by fault f:
-// whether it was delivered, whether the reply leaves delivery possible, and the reply
-// itself.
+// effectAtFinalDot returns Entry.TookEffect, MayTakeEffect and Answer for a complete email under fault f.
 func (f *Fault) effectAtFinalDot() (took, may bool, answer string) {
 	switch f.Kind {
 	case FaultStatus, FaultReply:

@@ -17,7 +17,6 @@ import (
 const testMail = "From: shop@example.com\r\nTo: ann@example.com\r\nSubject: =?utf-8?q?Caf=C3=A9?=\r\n now\r\nMessage-ID: <key1@example.com>\r\n" +
 	"X-Delivery: dlv_1\r\nX-Attempt: 3\r\n\r\nHello\r\n.dot\r\n"
 
-// dialAndLogIn returns a net/smtp client that has completed EHLO and AUTH.
 func dialAndLogIn(t *testing.T, s *Server) *smtp.Client {
 	t.Helper()
 	c, err := dialMail(s)
@@ -93,10 +92,10 @@ func TestSMTP_Faults(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		fault Fault
-		// The step that fails, and its reply code or -1 for a lost connection.
+		// step is the SMTP step that must fail. The expected reply code is -1 for a lost connection.
 		step      string
 		code      int
-		answer    string // in the log; empty if there is no entry
+		answer    string // expected Entry.Answer; empty if nothing is logged
 		took, may bool
 	}{
 		{"connect", reply(StageConnect, 554), "connect", 554, "", false, false},
@@ -140,7 +139,6 @@ func TestSMTP_Faults(t *testing.T) {
 	}
 }
 
-// dialAndSend sends an email on a new connection.
 func dialAndSend(s *Server) (step string, err error) {
 	nc, err := net.Dial("tcp", s.SMTPAddr())
 	if err != nil {

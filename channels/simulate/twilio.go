@@ -69,9 +69,8 @@ func (t *twilioServer) isAuthenticated(r *http.Request) bool {
 	return subtle.ConstantTimeCompare([]byte(user), []byte(f.TwilioAccountSID))&subtle.ConstantTimeCompare([]byte(password), []byte(f.TwilioAuthToken)) == 1
 }
 
-// handleSend handles a request to send an SMS. It reads the body before selecting a fault,
-// because faults can filter by the phone number in the body. That also applies to
-// FaultDropBefore, which then drops the request without logging it.
+// handleSend handles a request to send an SMS. Faults can match the phone number in the body, so even
+// FaultDropBefore reads the body first, and then drops the request without logging it.
 func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxForm))
 	if tooBig := new(http.MaxBytesError); errors.As(err, &tooBig) {
@@ -109,7 +108,6 @@ func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// parseMessage builds a message and its log entry from form.
 func (t *twilioServer) parseMessage(r *http.Request, form url.Values) (*text, *Entry) {
 	now := time.Now()
 	m := &text{sid: "SM" + hex.EncodeToString(randomBytes(16)), to: form.Get("To"), from: form.Get("From"), service: form.Get("MessagingServiceSid"),
@@ -169,7 +167,6 @@ func (t *twilioServer) logAndRespond(w http.ResponseWriter, r *http.Request, e *
 	_, _ = w.Write(made) // the client may have disconnected
 }
 
-// writeError writes an error or redirect response.
 func (t *twilioServer) writeError(w http.ResponseWriter, r *http.Request, a *response) {
 	if a.retryAfter != "" {
 		w.Header().Set("Retry-After", a.retryAfter)

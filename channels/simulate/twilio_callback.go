@@ -85,8 +85,7 @@ func (t *twilioServer) runCallbacks() {
 	}
 }
 
-// statusSequence returns the statuses that the SMS passes through, in order, such as queued,
-// sent and delivered.
+// statusSequence returns the statuses that the SMS passes through, such as queued, sent and delivered.
 func (m *text) statusSequence() []string {
 	switch end, _, _ := strings.Cut(m.ending, " "); end {
 	case "none":

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// callTwilio sends a request, modified by edit, to the simulated Twilio.
 func callTwilio(t *testing.T, s *Server, method, path string, form url.Values, edit func(*http.Request)) testResponse {
 	t.Helper()
 	f := s.Files()
@@ -79,7 +78,7 @@ func TestTwilio_AcceptsAMessage(t *testing.T) {
 	if diff := cmp.Diff(want, e); diff != "" {
 		t.Errorf("log (-want +got):\n%s", diff)
 	}
-	// Only the validity period may differ between attempts.
+	// ValidityPeriod changes between attempts, so it must not affect the body hash.
 	form.Set("ValidityPeriod", "59")
 	postText(t, s, form)
 	form.Set("Body", "Hello")
@@ -140,7 +139,7 @@ func TestTwilio_Faults(t *testing.T) {
 		fault     Fault
 		status    int
 		body, err string
-		answer    string // in the log; empty if there is no entry
+		answer    string // expected Entry.Answer; empty if nothing is logged
 		took, may bool
 	}{
 		{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 201, `"status":"`, "", "201", true, true},
@@ -188,7 +187,6 @@ func TestTwilio_Faults(t *testing.T) {
 	}
 }
 
-// listBodies returns the bodies of the listed messages, in order.
 func listBodies(t *testing.T, s *Server, query string) []string {
 	t.Helper()
 	got := callTwilio(t, s, http.MethodGet, "/Messages.json"+query, nil, nil)
@@ -217,7 +215,7 @@ func TestTwilio_List(t *testing.T) {
 		postText(t, s, textForm("Body", fmt.Sprint(i), "To", fmt.Sprintf("+1555555010%d", i%2)))
 	}
 	postText(t, s, textForm("Body", "x", "From", "Shop"))
-	// A message without a date matches no date filter.
+	// An SMS that has not been sent yet matches no DateSent filter, so wait until all have been sent.
 	for end := time.Now().Add(time.Minute); len(listBodies(t, s, "?DateSent%3E=2000-01-01")) < 6; {
 		if time.Now().After(end) {
 			t.Fatal("the messages are not sent")

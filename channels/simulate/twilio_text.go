@@ -16,7 +16,6 @@ import (
 // Phone numbers with special behavior, based on Twilio's test credentials.
 // https://www.twilio.com/docs/iam/test-credentials#test-sms-messages
 const (
-	// twilioFrom is the sender of the simulated account.
 	twilioFrom = "+15005550006"
 	// twilioUnknownHandset is a test number that only the simulator defines. An SMS to it
 	// is accepted and later fails with Twilio's error 30005 (unknown handset).
@@ -188,7 +187,6 @@ func twilioTime(t time.Time) *string {
 	return &s
 }
 
-// encodeMessage encodes m as a Twilio Message resource.
 func (t *twilioServer) encodeMessage(m *text) []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -37,9 +37,8 @@ func newWebServer(s *Server) *http.Server {
 	mux.Handle(twilioPath, newTwilioServer(s))
 	mux.HandleFunc("/", s.handleWebhook)
 	route := func(w http.ResponseWriter, r *http.Request) {
-		// Recognize webhooks by their header before routing by path. A webhook can have any
-		// path, including one that the mux would redirect or pass to another simulated
-		// provider.
+		// Recognize webhooks by their header first, because a webhook can have any path, including one that the
+		// mux would redirect or pass to another simulated provider.
 		if r.Method == http.MethodPost && r.Header.Get("Webhook-Id") != "" {
 			s.handleWebhook(w, r)
 			return
@@ -109,7 +108,6 @@ func writeJSON(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }
 
-// handleWebhook is the simulated webhook receiver.
 func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	h := r.Header
 	url := "http://" + r.Host + r.URL.RequestURI()
@@ -262,8 +260,7 @@ func hijack(w http.ResponseWriter) net.Conn {
 	return nc
 }
 
-// describeCorruption returns the log's description of a response that fault f corrupts, such as
-// "200 truncated" or "malformed".
+// describeCorruption returns the Entry.Answer for a corrupted response, such as "200 truncated" or "malformed".
 func (f *Fault) describeCorruption(status int) string {
 	if f.Kind == FaultTruncate {
 		return fmt.Sprint(status, " truncated")

@@ -15,7 +15,7 @@ func TestWebhook_Faults(t *testing.T) {
 		status    int
 		body      string
 		err       string
-		answer    string // in the log; empty if there is no entry
+		answer    string // expected Entry.Answer; empty if nothing is logged
 		took, may bool
 	}{
 		{"delay", Fault{Kind: FaultDelay, Delay: time.Millisecond}, 200, `{"ok":true,"reason":""}`, "", "200", true, true},

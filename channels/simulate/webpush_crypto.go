@@ -146,7 +146,7 @@ func decrypt(body []byte, key *ecdh.PrivateKey, auth []byte) ([]byte, error) {
 	return text[:len(text)-1], nil
 }
 
-// contentKeys derives cipher and nonce (RFC 8291 section 3.4).
+// contentKeys derives the cipher and nonce for decrypting a message (RFC 8291 section 3.4).
 func contentKeys(salt, auth []byte, key *ecdh.PrivateKey, sender *ecdh.PublicKey) (cipher.AEAD, []byte, error) {
 	shared, err := key.ECDH(sender)
 	if err != nil {

@@ -51,9 +51,8 @@ func newPushService(seed string) *pushService {
 	return &pushService{seed: []byte(seed), dead: map[string]bool{}}
 }
 
-// The token at the end of a subscription URL has four parts: one byte that selects the
-// URL's host, a hash of the browser name, a hash of the sender's public key, and a
-// MAC. The host is either a fictitious name (pushAtHost) or the simulator's own
+// The token at the end of a subscription URL consists of a host byte, a hash of the browser name, a hash of the
+// sender's public key, and a MAC. The host byte selects a fictitious name (pushAtHost) or the simulator's own
 // address (pushDirect).
 const (
 	pushAtHost   = 0
@@ -75,8 +74,7 @@ type browser struct {
 	auth     []byte
 }
 
-// subscriptionToken returns the last path segment of a subscription URL. The same arguments always
-// produce the same token.
+// subscriptionToken returns the last path segment of a subscription URL. It is deterministic.
 func (p *pushService) subscriptionToken(form byte, name string, owner []byte) string {
 	body := []byte{form}
 	sum := sha256.Sum256([]byte(name))
@@ -122,14 +120,12 @@ func (p *pushService) browserForToken(token, host string) (*browser, bool) {
 	return b, true
 }
 
-// deriveKeys derives the browser's keys from the seed and the token body.
 func (p *pushService) deriveKeys(b *browser, body []byte) (err error) {
 	if b.auth, err = hkdf.Key(sha256.New, p.seed, body, "auth", 16); err != nil {
 		return err
 	}
 	for i := 0; ; i++ {
-		// In rare cases the derived number is too large to be a P-256 private key, so the loop
-		// derives another.
+		// Rarely, the derived number is too large for a P-256 private key, and the loop derives another.
 		scalar, err := hkdf.Key(sha256.New, p.seed, body, fmt.Sprint("p256dh", i), 32)
 		if err != nil {
 			return err

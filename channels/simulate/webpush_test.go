@@ -67,7 +67,6 @@ func TestDecrypt_Example(t *testing.T) {
 	}
 }
 
-// signer makes VAPID headers.
 type signer struct {
 	t   *testing.T
 	key *ecdsa.PrivateKey
@@ -116,7 +115,6 @@ func vapidClaims(edit map[string]any) map[string]any {
 	return c
 }
 
-// postEmptyPush sends a message without a body, which needs no encryption.
 func postEmptyPush(t *testing.T, s *Server, endpoint string, header map[string]string, body []byte) (status int, answer map[string]any) {
 	t.Helper()
 	path := endpoint[strings.Index(endpoint, pushPath):]
@@ -235,7 +233,7 @@ func TestWebPush_SubscriptionsSurviveARestart(t *testing.T) {
 	}
 }
 
-// Init adds the Web Push files to an earlier version's directory and keeps the others.
+// Init adds the Web Push keys to a directory created by an older version, without changing existing files.
 func TestInit_OlderFolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -78,7 +78,7 @@ type Account struct {
 	rateLimit *rateLimiter
 	// poolToRefill is the pool of rate limit tokens that AskForStarts must refill, or nil.
 	poolToRefill *tokenPool
-	// credits applies only if takesTurns is true.
+	// credits tracks the slots owed to lower-priority lanes. It is used only if takesTurns returns true.
 	credits laneCredits
 	// used counts the slots in use by each lane.
 	used map[notifier.Priority]int

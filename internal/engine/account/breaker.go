@@ -36,7 +36,7 @@ func (a *Account) Breaker() BreakerState {
 	return BreakerClosed
 }
 
-// probeRetryDelay is the delay before replacing a probe that did not test the provider.
+// probeRetryDelay is the delay before the next probe if the last one did not show whether the provider works.
 const probeRetryDelay = 200 * time.Millisecond
 
 // breaker is an account's circuit breaker. Each node has its own and shares no state.
@@ -64,7 +64,6 @@ type breaker struct {
 
 func (b *breaker) currentState() BreakerState { return BreakerState(b.state.Load()) }
 
-// openReason returns the reason that the breaker is open, or ReasonNone if it is closed.
 func (b *breaker) openReason() notifier.Reason {
 	if b.currentState() == BreakerClosed {
 		return notifier.ReasonNone
@@ -74,15 +73,14 @@ func (b *breaker) openReason() notifier.Reason {
 	return b.why
 }
 
-// lastOpenedAt returns when the breaker last opened.
 func (b *breaker) lastOpenedAt() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.openedAt
 }
 
-// checkAdmission reports whether the breaker allows all deliveries or only a probe. If it allows
-// neither, sleep is the time to wait. A caller that starts a probe must call beginProbe.
+// checkAdmission reports whether the breaker allows all deliveries or only a trial delivery (a probe). If it
+// allows neither, the dispatcher should wait for sleep. A caller that starts a probe must call beginProbe.
 func (b *breaker) checkAdmission(now time.Time) (all, probe bool, sleep time.Duration) {
 	switch b.currentState() {
 	case BreakerClosed:
@@ -102,7 +100,7 @@ func (b *breaker) checkAdmission(now time.Time) (all, probe bool, sleep time.Dur
 // beginProbe moves an open breaker to half-open.
 func (b *breaker) beginProbe() { b.state.CompareAndSwap(int32(BreakerOpen), int32(BreakerHalfOpen)) }
 
-// abandonProbe reopens a half-open breaker whose probe did not test the provider.
+// abandonProbe reopens a half-open breaker whose probe did not show whether the provider works.
 func (b *breaker) abandonProbe(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

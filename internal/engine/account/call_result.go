@@ -54,10 +54,10 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 		res.Again = false
 	}
 	others := int(a.calls.Add(-1))
-	// A host that refuses one delivery repeatedly probably limits its URL, not the concurrency.
+	// If a server refuses the same delivery repeatedly, it is probably limiting that URL rather than concurrent calls.
 	congested := res.Congested && res.Outcome == notifier.OutcomeNotSent && (a.origins == nil || a.refusals.isFirst(c.Delivery, now))
 	if congested && a.lowerLimit(c.Visit, others, now) && res.RetryAfter == 0 && !c.Probe {
-		// The lower limit is the remedy, so neither the delivery nor the account has to wait.
+		// Lowering the concurrency limit is enough, so retry immediately and do not throttle the account.
 		res.Again, res.AccountWide = true, false
 	}
 	switch {

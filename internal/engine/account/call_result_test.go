@@ -47,7 +47,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// A successful delivery causes no allocations in the account.
+// Recording a successful delivery does not allocate memory.
 func TestAccount_ClosedCostsNoAllocation(t *testing.T) {
 	a := New(Limits{MaxInFlight: 8, BreakAfter: 5, ProbeEvery: time.Second, RetryBudget: 0.1})
 	now, lane := time.Now(), notifier.PriorityNormal

@@ -6,9 +6,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// laneCredits holds the number of slots that each lane is owed for yielding to higher priorities.
-// It prevents starvation where reserving slots cannot: under a rate limit or a very low
-// concurrency limit.
+// laneCredits holds the number of slots that each lane has earned by waiting for higher priorities. It prevents
+// starvation under a rate limit or a very low concurrency limit, where reserved slots cannot.
 type laneCredits map[notifier.Priority]float64
 
 // callsPerCredit is the number of higher-priority calls that earn a waiting lane one slot.

@@ -3,14 +3,14 @@ package account
 import "time"
 
 const (
-	// raiseInterval is how long a lowered limit must hold without a refusal before it is raised.
+	// raiseInterval is the minimum time between a change of the adaptive limit and its next increase.
 	raiseInterval = time.Second
-	// limitLifetime is how long a lowered limit that is not reached remains in force.
+	// limitLifetime is how long a lowered limit lasts if it is neither raised nor lowered again.
 	limitLifetime = time.Minute
 )
 
-// adaptiveLimit is a concurrency limit that is learned from a provider's refusals. The zero
-// value imposes no limit. It is guarded by Account.mu.
+// adaptiveLimit is a concurrency limit that drops when a provider refuses calls as too many, and then recovers.
+// The zero value imposes no limit. It is guarded by Account.mu.
 type adaptiveLimit struct {
 	// limit is zero unless a refusal has lowered it. step is the size of the next increase.
 	limit, step int
@@ -27,7 +27,7 @@ func (l *adaptiveLimit) apply(configured int) int {
 	return configured
 }
 
-// lower handles a call that was refused while others were in flight.
+// lower reduces the limit to others, the number of other calls in flight when the provider refused a call.
 func (l *adaptiveLimit) lower(others, configured int, now time.Time) {
 	if others > 0 {
 		l.limit, l.step, l.changedAt = l.apply(min(others, configured)), 1, now
@@ -41,8 +41,8 @@ func (l *adaptiveLimit) expire(now time.Time) {
 	}
 }
 
-// raise handles the end of an attempt, at which used slots were taken, including its own. The
-// limit grows only while it is reached, because unused capacity proves nothing.
+// raise increases a lowered limit when an attempt ends. used counts the slots in use, including that attempt's.
+// The limit grows only while all slots are in use, because idle slots do not show that the provider accepts more.
 func (l *adaptiveLimit) raise(used, configured int, now time.Time) {
 	if !l.isLowered() || used < l.limit || now.Sub(l.changedAt) < raiseInterval {
 		return
@@ -64,9 +64,9 @@ func (a *Account) Limit() (current, configured int) {
 	return a.learned.apply(a.slots), a.slots
 }
 
-// lowerLimit handles a call that was refused for exceeding the provider's concurrency. It lowers
-// the limit of the call's origin, if it has one, or else of the account. others counts the
-// account's other calls in flight. It reports whether any competed with this call.
+// lowerLimit lowers the concurrency limit of the call's origin, or else of the account, after the provider refused
+// a call as one too many. others counts the account's other calls in flight. It reports whether any other call was
+// using that limit.
 func (a *Account) lowerLimit(v *Visit, others int, now time.Time) (competed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -22,7 +22,7 @@ type Next struct {
 	Sleep time.Duration
 }
 
-// untilWoken is an indefinite sleep, which only a signal on Woken needs to end.
+// untilWoken is a sleep duration so long that only a signal on Woken ends it.
 const untilWoken = time.Duration(math.MaxInt64)
 
 // Next returns the dispatcher's next action.
@@ -121,8 +121,7 @@ func (a *Account) gatherDelay(lane notifier.Priority, n int, now time.Time) time
 	return a.lastFullLease[lane].Add(maxGatherDelay).Sub(now)
 }
 
-// planTokenRefill handles a lane with no usable rate limit token. It marks the pool to refill, if
-// any, and returns how long to sleep.
+// planTokenRefill sets poolToRefill for a lane with no usable rate limit token, and returns how long to sleep.
 func (a *Account) planTokenRefill(lane notifier.Priority, now time.Time) time.Duration {
 	if a.poolToRefill == nil {
 		a.poolToRefill = a.rateLimit.findEmptyPool(lane, now)

@@ -13,14 +13,14 @@ const (
 	// maxProbeInterval limits the backoff between probes of an origin. Origins need a backoff
 	// because, unlike providers, they may never recover.
 	maxProbeInterval = 5 * time.Minute
-	// sendFirstProbeWait is how long a due probe is reserved for a send_first delivery.
+	// sendFirstProbeWait is how long an origin's next probe waits for a send_first delivery before using another.
 	sendFirstProbeWait = 5 * time.Second
 	// fastLatency is the highest average latency at which one origin may use all slots.
 	fastLatency = time.Second
 	// firstResponseWait is how long deliveries hold their slots while waiting for an origin's first
 	// response.
 	firstResponseWait = 250 * time.Millisecond
-	// maxAdmissionWait limits the total wait, including the time before the first call starts.
+	// maxAdmissionWait limits how long an attempt waits in Await, even if the origin's first call has not started.
 	maxAdmissionWait = time.Second
 	// latencyWindow is the number of calls in the moving average of latency.
 	latencyWindow = 256
@@ -33,8 +33,8 @@ const (
 	// maxDeferralSpread limits the period over which due times are staggered. Once it is full, further
 	// deliveries get a random time in its second half.
 	maxDeferralSpread = 5 * time.Minute
-	// minSlotDeferral is the shortest deferral for lack of a slot. The longest grows from
-	// initialSlotDeferralLimit to maxSlotDeferral while the origin stays congested.
+	// minSlotDeferral is the shortest deferral of a delivery whose origin is at its concurrency limit. The longest
+	// grows from initialSlotDeferralLimit to maxSlotDeferral while the origin stays congested.
 	minSlotDeferral          = 50 * time.Millisecond
 	initialSlotDeferralLimit = time.Second
 	maxSlotDeferral          = time.Minute
@@ -43,8 +43,8 @@ const (
 // origin holds the circuit breaker and concurrency state of one webhook or Web Push server.
 type origin struct {
 	name string
-	// visits counts the attempts for this origin, and calls counts those admitted, most recently at
-	// calledAt. The other attempts wait for the stateChanged channel to close.
+	// visits counts this origin's current attempts, and calls counts those that may call it. calledAt is when one
+	// was last admitted. The other attempts wait until stateChanged is closed.
 	visits, calls int
 	calledAt      time.Time
 	stateChanged  chan struct{}
@@ -79,7 +79,7 @@ type origin struct {
 	congestedAt, backlogUntil time.Time
 	expiry                    *time.Timer
 
-	// learned lowers the concurrency limit to what the server accepts.
+	// learned lowers the concurrency limit to the number of calls that the origin accepts.
 	learned adaptiveLimit
 	// meanLatency is the average latency of healthy calls, and latencySamples is the sample size.
 	meanLatency    time.Duration
@@ -152,8 +152,8 @@ func (o *origin) breakerDeferral(v *Visit, now time.Time) time.Duration {
 	return o.scheduleDeferral(now, from, deferralSpacing, maxDeferralSpread)
 }
 
-// scheduleDeferral schedules a deferred delivery and returns its delay. The arguments after now are the
-// earliest due time, the spacing between deliveries and the maximum length of the schedule.
+// scheduleDeferral returns the delay for a deferred delivery. Due times begin at from, are spaced by apart, and
+// end at from+most.
 func (o *origin) scheduleDeferral(now, from time.Time, apart, most time.Duration) time.Duration {
 	at := o.lastDeferredDue.Add(apart)
 	if at.Before(from) {
@@ -197,7 +197,7 @@ func (o *origin) recordHealthyCall(v *Visit) (closed bool) {
 	return closed
 }
 
-// abandonProbe allows a new probe after the current probe failed to test the origin.
+// abandonProbe allows a new probe if the current one did not show whether the origin works.
 func (o *origin) abandonProbe(now time.Time) {
 	o.probing, o.probeAt = false, now.Add(min(probeRetryDelay, o.probeInterval))
 }
@@ -217,7 +217,6 @@ func (o *origin) recordAttemptEnd(v *Visit, now time.Time) {
 	o.wakeWaiters()
 }
 
-// estimateLatency estimates the origin's current latency.
 func (o *origin) estimateLatency(now time.Time) time.Duration {
 	return max(o.meanLatency, o.stallDuration(now))
 }
@@ -227,9 +226,9 @@ func (o *origin) isKnownHealthy(now time.Time) bool {
 	return o.latencySamples > 0 && o.failureStreak.Load() == 0 && o.stallDuration(now) <= max(fastLatency, 2*o.meanLatency)
 }
 
-// concurrencyLimit returns the origin's concurrency limit: all slots if it is fast, or a quarter if it
-// is slow. Until it is known to be healthy, it gets no more calls than would open its
-// breaker, because each failed claim_first call may lose a message.
+// concurrencyLimit returns how many of the account's slots the origin may use: all if it is fast, or a quarter if
+// it is slow. Until the origin is known to be healthy, the limit is at most the breaker's failure threshold,
+// because each failed claim_first call may lose a message.
 func (o *origin) concurrencyLimit(s *origins, now time.Time) int {
 	switch proved := o.isKnownHealthy(now); {
 	case !proved && s.failureThreshold > 0:

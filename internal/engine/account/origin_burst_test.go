@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// dispatcher drives an account as the engine does: a delivery takes a slot, and a
-// deferred one gives it back and returns when it is due.
+// dispatcher drives an account as the engine does. A deferred delivery frees its slot and is retried when due.
 type dispatcher struct {
 	account   *Account
 	slots     chan struct{}
@@ -50,8 +49,7 @@ func (d *dispatcher) sendBurst(origin string, n int, latency func(call int64) ti
 	return time.Since(began)
 }
 
-// A few slow responses delay a burst in proportion to their own duration, however large
-// the burst is.
+// A few slow responses delay a burst of deliveries in proportion to their latency, not to the size of the burst.
 func TestOrigins_BurstRecoversFromSlowResponses(t *testing.T) {
 	t.Parallel()
 	const slots, n, ms = 100, 3000, time.Millisecond

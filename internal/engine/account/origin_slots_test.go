@@ -8,7 +8,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// startAttempts starts n concurrent attempts to one origin.
 func (a *Account) startAttempts(n int) (all []*Visit) {
 	for range n {
 		v := &Visit{Origin: "x", Repeats: true}
@@ -30,8 +29,8 @@ func admittedVisits(all []*Visit) (in []*Visit) {
 	return in
 }
 
-// A fast origin may use all slots, and a slow one a quarter. Until its first response, an origin
-// gets no more calls than would open its breaker, and further attempts wait only briefly.
+// A fast origin may use all slots, and a slow one a quarter. Until its first response, an origin is limited to the
+// breaker's failure threshold, and further attempts wait only briefly.
 func TestOrigins_Slots(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ slots, first, slow int }{{1, 1, 1}, {2, 1, 1}, {8, 2, 2}, {20, 5, 5}, {100, 5, 25}} {
@@ -140,8 +139,7 @@ func TestOrigins_ShutMeanwhile(t *testing.T) {
 	})
 }
 
-// An origin that is down from the start gets only as many calls as open its breaker, however many
-// deliveries are due.
+// An origin that is down from the start gets only enough calls to open its breaker, however many deliveries are due.
 func TestOrigins_NoMoreCallsThanOpenIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // loses its failure history.
 const maxOrigins = 1024
 
-// activeOriginWindow is how long after a call findTotalOutage treats its origin as active.
+// activeOriginWindow is how long an origin counts as active after a call.
 const activeOriginWindow = time.Minute
 
 // Visit tracks one attempt against the limits of its origin. The engine passes it to Enter
@@ -31,7 +31,7 @@ type Visit struct {
 
 	// o is nil if the origin is not tracked or the delivery was deferred immediately.
 	o *origin
-	// admitted is true once the attempt may call. waits is true while Await has yet to decide.
+	// admitted is true once the attempt may call the origin. waits is true until Await admits or defers it.
 	admitted, waits bool
 	// why and after are the reason and delay of a deferral.
 	why   notifier.Reason
@@ -40,8 +40,7 @@ type Visit struct {
 	probe bool
 	// failing is true if PutOffShut found that the origin's latest call had failed.
 	failing bool
-	// conclusive is true if the call showed whether the origin works, and healthy is true if it
-	// does.
+	// conclusive is true if the call showed whether the origin works. healthy is true if the origin works.
 	conclusive, healthy bool
 	took                time.Duration
 }
@@ -120,8 +119,8 @@ func (s *origins) registerAttempt(v *Visit, now time.Time) {
 	}
 }
 
-// admitOrDefer admits or defers v. If patient is true, it may instead return true to wait for the
-// origin's calls in flight, because a healthy server usually responds quickly.
+// admitOrDefer lets attempt v call its origin, or defers its delivery. If patient is true, it may instead return
+// true, meaning that v should wait for the calls in flight, because a healthy origin usually responds quickly.
 func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool) (waits bool) {
 	o.learned.expire(now)
 	most := o.learned.apply(o.concurrencyLimit(s, now))
@@ -144,7 +143,7 @@ func (s *origins) admitOrDefer(o *origin, v *Visit, now time.Time, patient bool)
 	return false
 }
 
-// Await blocks until v is admitted or deferred. The duration argument limits the wait.
+// Await blocks until attempt v may call its origin or is deferred. has is the longest that it may wait.
 func (a *Account) Await(v *Visit, has time.Duration) {
 	for began := time.Now(); v.waits; {
 		a.mu.Lock()
@@ -166,8 +165,8 @@ func (a *Account) Await(v *Visit, has time.Duration) {
 	}
 }
 
-// PutOffShut defers the deliveries that their origin's breaker blocks. It does not admit the
-// others, which remain candidates for the account's probe.
+// PutOffShut defers each delivery whose origin's circuit breaker blocks it. The others are not admitted yet, and
+// remain candidates for the account's probe.
 func (a *Account) PutOffShut(all ...*Visit) {
 	if a.origins == nil {
 		return
@@ -258,9 +257,9 @@ func (a *Account) evictIfIdle(o *origin, now time.Time) {
 	}
 }
 
-// recordOriginResult updates the origin from a call's result and returns the judgement for the
-// account's breaker, which ignores repeated failures of one origin. It takes no lock while
-// calls succeed; Leave does the remaining bookkeeping.
+// recordOriginResult updates the origin from a call's result and returns how the account's breaker should count
+// the call. That breaker ignores repeated failures of one origin. No lock is taken while calls succeed; Leave does
+// the remaining bookkeeping.
 func (a *Account) recordOriginResult(c *Call, says callHealth, res *channels.Result, now time.Time, told *Verdict) callHealth {
 	v := c.Visit
 	if v.o != nil {
@@ -352,9 +351,9 @@ func (a *Account) totalOriginOutage(now time.Time) (why notifier.Reason, since t
 	return notifier.ReasonNone, time.Time{}
 }
 
-// findTotalOutage returns the origin whose breaker opened last if every recently called origin has
-// an open breaker, and nil otherwise. Without recent calls, it checks the origin that last
-// responded, so that one dead server does not look like an outage when traffic is low.
+// findTotalOutage returns nil unless every recently called origin has an open breaker. It then returns the origin
+// whose breaker opened last. Without recent calls, it checks the origin that last responded, so that one dead
+// server does not look like an outage when traffic is low.
 func (s *origins) findTotalOutage(now time.Time) (last *origin) {
 	called := false
 	for _, o := range s.known {

@@ -41,10 +41,9 @@ func (a *Account) nextProbe() Next {
 	return next
 }
 
-// TakeCandidates reserves slots for a lane's probe candidates, ignoring per-lane
-// reservations. The most argument limits their number, and above is the number of higher
-// lanes that each need an equal share. It reserves at least one slot even if none is free,
-// which is safe because only one candidate makes a call.
+// TakeCandidates reserves up to most slots for leasing a lane's probe candidates, ignoring per-lane reservations.
+// above is the number of higher-priority lanes, which each need an equal share of the free slots. It reserves at
+// least one slot even if none is free, which is safe because only one candidate makes a call.
 func (a *Account) TakeCandidates(lane notifier.Priority, most, above int) Slots {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -9,7 +9,6 @@ import (
 	"github.com/notifier/notifier/rates"
 )
 
-// newTrippedAccount returns an account whose circuit breaker has just opened.
 func newTrippedAccount(probeEvery time.Duration, l Limits) *Account {
 	l.BreakAfter, l.ProbeEvery = 1, probeEvery
 	a := New(l)
@@ -41,7 +40,7 @@ func TestProbe_UsesOneStart(t *testing.T) {
 	})
 }
 
-// A probe that made no call wakes the dispatcher and is soon replaced.
+// If a probe makes no call, the dispatcher is woken and soon starts another.
 func TestProbe_Abandoned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

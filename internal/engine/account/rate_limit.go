@@ -87,8 +87,7 @@ func (s *tokenPool) consumeTokens(n int) {
 	}
 }
 
-// untilTokens returns the time until a batch of tokens is usable or, if the pool is empty, until
-// more can be requested.
+// untilTokens returns the time until a batch of tokens is usable or, for an empty pool, until it can be refilled.
 func (s *tokenPool) untilTokens(now time.Time) time.Duration {
 	if s.n == 0 {
 		return s.nextRequestAt.Sub(now)

@@ -21,7 +21,6 @@ type rateLimitedCluster struct {
 	all   []time.Time
 }
 
-// flakyRates is a rate limiter that fails while unavailable is set.
 type flakyRates struct {
 	Rates
 	unavailable bool

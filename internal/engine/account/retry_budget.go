@@ -45,7 +45,6 @@ type budget struct {
 	lastDeferredDue time.Time
 }
 
-// countFirstAttempt counts a first attempt.
 func (b *budget) countFirstAttempt(now time.Time) {
 	if b.retryRatio == 0 {
 		return
@@ -89,8 +88,7 @@ func (b *budget) spendRetry(now time.Time) (putOff time.Duration, ok bool) {
 	return 0, true
 }
 
-// refundRetry refunds a retry that the provider did not process and that is repeated
-// immediately.
+// refundRetry returns a retry to the budget when the provider did not process it and it is resent immediately.
 func (b *budget) refundRetry(now time.Time) {
 	if b.retryRatio == 0 {
 		return

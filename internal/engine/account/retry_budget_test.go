@@ -35,7 +35,7 @@ func TestBudget(t *testing.T) {
 		for range 1000 {
 			b.countFirstAttempt(time.Now())
 		}
-		// The budget is a tenth of 1,000 first attempts, less the 15 retries of the last minute.
+		// The budget allows 100 retries for 1,000 first attempts, and 15 of them were spent in the last minute.
 		if n, _ := take(); n != 100-budgetBurst-5 {
 			t.Errorf("after a thousand first attempts: got %d, want %d", n, 100-budgetBurst-5)
 		}

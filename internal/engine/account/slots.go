@@ -29,13 +29,13 @@ func (a *Account) unusedSlots() int {
 	return free
 }
 
-// reservesSlots reports whether lanes have reserved slots. Under a lowered limit they do not,
-// so that all of the provider's capacity is used. High priority then gets the next free slot.
+// reservesSlots reports whether each lane has reserved slots. None are reserved while the concurrency limit is
+// lowered, so that all of the provider's capacity is used. High priority then gets the next free slot.
 func (a *Account) reservesSlots() bool {
 	return a.slots >= minSlotsForReservations && !a.learned.isLowered()
 }
 
-// takesTurns reports whether reserved slots are not enough to keep every lane from starving.
+// takesTurns reports whether lanes must take turns (see laneCredits) because reserved slots cannot prevent starvation.
 func (a *Account) takesTurns() bool { return a.rateLimit != nil || !a.reservesSlots() }
 
 // availableSlots returns the number of slots that a lane may take now. A quarter of all slots is

@@ -60,7 +60,6 @@ func (b *brake) countInvalidAddress(now time.Time) (allowed, tripped bool) {
 	return !b.suspended, b.suspended && !was
 }
 
-// isSuspended reports whether suppression is still suspended.
 func (b *brake) isSuspended(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

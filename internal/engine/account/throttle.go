@@ -19,7 +19,6 @@ type throttle struct {
 	last atomic.Pointer[suspension]
 }
 
-// suspension is a period in which calls are suspended.
 type suspension struct{ since, until time.Time }
 
 // suspendCalls starts or extends the suspension and reports whether it now ends later.
@@ -42,8 +41,7 @@ func (t *throttle) suspendCalls(lasts time.Duration, now time.Time) bool {
 	}
 }
 
-// timeRemaining returns the time remaining in the suspension. It is zero or negative if there is
-// none.
+// timeRemaining returns how much longer calls are suspended. It is zero or negative if they are not.
 func (t *throttle) timeRemaining(now time.Time) time.Duration {
 	if last := t.last.Load(); last != nil {
 		return last.until.Sub(now)

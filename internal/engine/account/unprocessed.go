@@ -66,7 +66,6 @@ func (r *refusals) isFirst(id notifier.DeliveryID, now time.Time) bool {
 	return true
 }
 
-// resetStreak resets the count of consecutive refusals.
 func (r *refusals) resetStreak() {
 	if r.streak.Load() != 0 {
 		r.streak.Store(0)

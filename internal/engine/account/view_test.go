@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// Since remains the start of an outage after a failed probe or an extended throttle.
+// AccountView.Since keeps the start time of an outage, even after a probe fails or throttling is extended.
 func TestAccount_View(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

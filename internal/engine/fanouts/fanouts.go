@@ -1,5 +1,6 @@
-// Package fanouts creates, cancels and counts fan-outs. Their members are accepted like
-// any other notification; see internal/storage/fanout.
+// Package fanouts creates and cancels fan-outs and reports their progress. A fan-out sends one notification (a
+// member) to each of many recipients. Members are accepted like any other notification; see
+// internal/storage/fanout.
 package fanouts
 
 import (
@@ -52,10 +53,9 @@ func (s *Service) Validate(member *notifier.Request) error {
 	return err
 }
 
-// Open returns the fan-out with shared's idempotency key, or an error if it does not accept
-// members with shared's type and data. If there is none, Open creates it provided that
-// hasValidMember returns true. Otherwise it returns nil, which leaves the key free for a
-// corrected request.
+// Open returns the fan-out with shared's idempotency key, or an error if that fan-out does not accept members with
+// shared's type and data. A missing fan-out is created only if hasValidMember returns true. Otherwise Open returns
+// nil, which leaves the key free for a corrected request.
 func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMember func() bool) (*fanout.Fanout, error) {
 	in, err := request.ReplayIntent(shared)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 	return f, nil
 }
 
-// createFanout returns the stored fan-out, which differs from f if a concurrent call came first.
+// createFanout stores f and returns the stored fan-out, which differs from f if a concurrent call came first.
 func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, hasValidMember func() bool) (*fanout.Fanout, error) {
 	policies := s.rules().Policies
 	p := policies.Policy(f.Type)

@@ -13,10 +13,10 @@ import (
 const (
 	// countPage is the number of members read in one transaction.
 	countPage = 2000
-	// A count is cached for cacheFactor times its duration. Small fan-outs thus stay
-	// current, and polling a large one uses at most a fifth of a connection.
+	// A count of members is cached for cacheFactor times as long as it took. Small fan-outs thus stay current, and
+	// polling a large one keeps a ledger connection busy at most a fifth of the time.
 	cacheFactor = 4
-	// countWait is how long a request waits for a count, which then continues without it.
+	// countWait is how long Progress waits for members to be counted. Counting then continues in the background.
 	countWait = 10 * time.Second
 )
 
@@ -24,7 +24,7 @@ const (
 type countCache struct {
 	mu   sync.Mutex
 	byID map[string]*count
-	// reading limits all counts together to one ledger connection.
+	// reading is held during ledger reads, so that all counts together use one connection.
 	reading sync.Mutex
 }
 

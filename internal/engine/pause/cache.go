@@ -23,9 +23,8 @@ const (
 	// long, because ending a pause reschedules its deliveries anyway. Each check costs two ledger
 	// writes.
 	maxDelay = time.Hour
-	// resumeAgainDelay is how long after a pause ends this node reschedules the paused deliveries
-	// a second time. The node may have postponed more deliveries before its cache showed that the
-	// pause had ended.
+	// resumeAgainDelay is the delay before this node reschedules an ended pause's deliveries a second time. The
+	// node may have postponed more of them before its cache showed that the pause had ended.
 	resumeAgainDelay = 2 * time.Second
 )
 

@@ -12,12 +12,12 @@ import (
 const (
 	// maxDeferredReads limits the queue to about 10 MB. Further reads are dropped.
 	maxDeferredReads = 50_000
-	// deferredReadTTL is how long a read is retried if it fails or its delivery has not ended.
+	// deferredReadTTL is how long a read is retried while the ledger fails or the delivery is unfinished.
 	deferredReadTTL = 2 * time.Minute
 )
 
-// deferredReads queues the counts that depend on a notification's whole timeline. They are read
-// one at a time in the background. A delivery that succeeds on its first attempt needs none.
+// deferredReads queues dashboard counts that require reading a notification from the ledger. The reads run one at
+// a time in the background. A delivery that succeeds on its first attempt needs no read.
 type deferredReads struct {
 	mu    sync.Mutex
 	queue []deferredRead
@@ -45,14 +45,13 @@ func (q *deferredReads) takeAll() (reads []deferredRead) {
 	return reads
 }
 
-// readLater arranges for count to be called with a delivery once it has ended.
+// readLater queues a ledger read that calls count with the notification and delivery once the delivery has ended.
 func (r *Recorder) readLater(tenant string, id notifier.DeliveryID, count func(*notifier.Notification, *notifier.DeliveryState)) {
 	if r.ledger.Tallier != nil {
 		r.deferred.push(deferredRead{tenant, id, count, time.Now().Add(deferredReadTTL)})
 	}
 }
 
-// runDeferredReads processes the queue periodically until ctx is done.
 func (r *Recorder) runDeferredReads(ctx context.Context) {
 	tick := time.NewTicker(minFlushInterval)
 	defer tick.Stop()

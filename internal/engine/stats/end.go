@@ -21,20 +21,19 @@ type End struct {
 	ProviderStatus, ProviderID string
 	Address                    notifier.Address
 
-	// EarlierEffects is the number of earlier attempts that may have reached the recipient.
-	// LastEffect is true if the final attempt may have.
+	// EarlierEffects is the number of earlier attempts that may have reached the recipient. LastEffect is true if
+	// the final attempt may have reached the recipient.
 	EarlierEffects int
 	LastEffect     bool
 
-	// Previous is the delivery's state before later evidence, such as a receipt, changed it. It
-	// is nil when a delivery first ends, which is the only time that its possible sends are
-	// counted.
+	// Previous is the delivery's state before later evidence, such as a receipt, changed it. It is nil when a
+	// delivery first ends. Only then are its effects counted.
 	Previous *notifier.DeliveryState
 	// TalliesOnly updates the dashboard's per-minute counts but skips the log line and the metric
 	// of finished deliveries.
 	TalliesOnly bool
 
-	// followsAnother is true for a redrive or a later step of a route.
+	// followsAnother is true if the delivery is a redrive or uses a fallback channel.
 	followsAnother bool
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier/ledger/sqlite"
 )
 
-// A later receipt moves a delivery between tallies but does not count its effects again.
+// A late receipt changes the state in the dashboard's counts, but does not add to the metric of possible sends.
 func TestRecordEnd(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -40,7 +40,7 @@ func TestLookalikes(t *testing.T) {
 	})
 }
 
-// Memory is limited to two generations, which always include the latest requests.
+// Only two maps of requests are kept, and they always include the latest requests.
 func TestLookalikes_Bounded(t *testing.T) {
 	t.Parallel()
 	const capacity = 10

@@ -6,7 +6,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The responses are modelled on those of real providers.
+// The test inputs are modelled on the responses of real providers.
 func TestRedact(t *testing.T) {
 	t.Parallel()
 	const hook = "https://hooks.example.com/services/T0001/B0002/s3cr3t?sig=abc"

@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/tally"
 )
 
-// supplement identifies the supplementary counts (see package tally) of one delivery.
+// supplement updates the dashboard's extra per-minute counts, such as possibly lost deliveries. See package tally.
 type supplement struct {
 	tallies     *tallies
 	tenant, typ string
@@ -30,8 +30,7 @@ func (s supplement) moveCount(from, to notifier.State) {
 	s.addCount(to, 1)
 }
 
-// atEndOf returns s for the minute in which d ended, so that a correction changes the same
-// interval as the original count.
+// atEndOf returns a copy of s for the minute in which d ended, so that a correction applies to the original count.
 func (s supplement) atEndOf(d *notifier.DeliveryState) supplement {
 	if !d.EndedAt.IsZero() {
 		s.at = d.EndedAt
@@ -51,8 +50,8 @@ func (r *Recorder) RecordRedrive(tenant, typ string, channel notifier.Channel) {
 	r.supplementFor(tenant, typ, channel).addCount(notifier.StatePending, 1)
 }
 
-// RecordNotSent counts the resolution of a delivery as not sent. e has the delivery's state,
-// which the resolution does not change.
+// RecordNotSent updates the dashboard's counts after an operator resolves a delivery as not sent. e holds the
+// delivery's state, which the resolution does not change.
 func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(&notifier.DeliveryState{EndedAt: endedAt})
 	if e.State == notifier.StateUnknown {
@@ -90,7 +89,7 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 	})
 }
 
-// supplementEnd counts a delivery that has just ended as possibly lost or duplicated, if it is.
+// supplementEnd updates the counts of possibly lost and possibly duplicated deliveries when a delivery first ends.
 func (r *Recorder) supplementEnd(e *End) {
 	switch {
 	case e.State == notifier.StateSent && e.EarlierEffects > 0 && e.LastEffect:
@@ -104,7 +103,7 @@ func (r *Recorder) supplementEnd(e *End) {
 	}
 }
 
-// supplementChange corrects the counts after evidence has changed a delivery's state.
+// supplementChange corrects the dashboard's counts after evidence, such as a receipt, changes a final state.
 func (r *Recorder) supplementChange(e *End) {
 	previous := e.Previous
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(previous)
@@ -131,7 +130,8 @@ func (r *Recorder) supplementChange(e *End) {
 	}
 }
 
-// countIfDuplicate adds delta to the possible duplicates if the delivery is one.
+// countIfDuplicate adds delta to the count of possible duplicates if the recipient may have received two copies.
+// It reads the ledger in the background to find out.
 func (r *Recorder) countIfDuplicate(e *End, delta int64) {
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel)
 	r.readLater(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {

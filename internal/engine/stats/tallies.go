@@ -40,7 +40,7 @@ type tallies struct {
 
 	mu     sync.Mutex
 	counts map[tallyKey]int64
-	// dropped is the number of events discarded because counts was full.
+	// dropped is the number of increments discarded because the counts map was full.
 	dropped int64
 
 	// batch is the write in progress. After an error it is retried unchanged with the same
@@ -71,9 +71,8 @@ func newTallies(l *store.Ledger, owner notifier.Owner, log *slog.Logger) *tallie
 // add increments a counter for the current minute.
 func (t *tallies) add(k tallyKey) { t.addAt(k, t.clock.Now(), 1) }
 
-// retractUnknown corrects the per-minute counts once the real outcome of an unknown delivery is
-// known. It subtracts the delivery from the "unknown" count of the minute in which it ended. A
-// delivered message is also added to that minute's "sent" count, which includes all delivered
+// retractUnknown subtracts a delivery from the "unknown" count of the minute in which it ended, once its real
+// outcome is known. A delivered message is also added to that minute's "sent" count, which includes all delivered
 // messages.
 func (t *tallies) retractUnknown(e *End) {
 	prev := e.Previous
@@ -102,7 +101,6 @@ func (t *tallies) addAt(k tallyKey, at time.Time, n int64) {
 	}
 }
 
-// run flushes periodically and on request, until ctx is done.
 func (t *tallies) run(ctx context.Context) {
 	if t.ledger == nil {
 		return

@@ -14,7 +14,6 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// fakeTallier rejects writes until available is set.
 type fakeTallier struct {
 	ledger.Ledger
 	available bool

@@ -51,7 +51,7 @@ func (l sequentialActor) CancelMany(ctx context.Context, tenant string, ids []no
 	out := make([]action.Cancelled, len(results))
 	for i, r := range results {
 		out[i] = action.Cancelled{Cancelled: r, Ended: r.State == notifier.StateCancelled}
-		if _, state, err := l.Delivery(ctx, r.ID); err == nil { // only a metric depends on it
+		if _, state, err := l.Delivery(ctx, r.ID); err == nil { // an error only makes a metric inaccurate
 			out[i].Maybe = state.PossibleEffects
 		}
 	}
@@ -76,7 +76,7 @@ func (l sequentialActor) RedriveMany(ctx context.Context, tenant string, ids []n
 	return applyEach(ids, func(id notifier.DeliveryID) (out action.Result) {
 		r.ID = id
 		out.Redriven, out.Err = l.Redriver.Redrive(ctx, tenant, r)
-		if d, _, err := l.Delivery(ctx, id); err == nil { // otherwise the next poll finds the redrive
+		if d, _, err := l.Delivery(ctx, id); err == nil { // on error, the next poll finds the new delivery
 			out.Lane = d.Lane
 		}
 		return out

@@ -14,7 +14,7 @@ type Eraser interface {
 	Erase(ctx context.Context, ids []notifier.ID) (unfinished []notifier.ID, err error)
 }
 
-// Scrubber is an Eraser whose files keep copies of erased data until Scrub is called.
+// Scrubber is an Eraser whose database files keep copies of erased data until Scrub is called.
 type Scrubber interface {
 	Scrub(ctx context.Context) error
 }

@@ -19,6 +19,6 @@ type Fanouts interface {
 	Fanout(ctx context.Context, tenant, id string) (*fanout.Fanout, error)
 	// RecentFanouts returns up to limit fan-outs of a tenant, newest first.
 	RecentFanouts(ctx context.Context, tenant string, limit int) ([]fanout.Fanout, error)
-	// FanoutMembers returns the states of up to limit members whose keys follow after.
+	// FanoutMembers returns the states of up to limit members whose idempotency keys sort after the given one.
 	FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (fanout.Page, error)
 }

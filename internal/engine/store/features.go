@@ -16,7 +16,7 @@ type Upgrader interface {
 
 // BatchReader reads many notifications at once, which saves a remote ledger's round trips.
 type BatchReader interface {
-	// Notifications omits the IDs that the tenant does not have. The IDs must be distinct.
+	// Notifications returns the tenant's notifications by ID, omitting any not found. The IDs must be distinct.
 	Notifications(ctx context.Context, tenant string, ids []notifier.ID) (map[notifier.ID]*notifier.Notification, error)
 }
 
@@ -29,7 +29,7 @@ type Admitter interface {
 	Admit(ctx context.Context, d *notifier.Delivery) (notifier.Reason, error)
 }
 
-// Router moves notifications with "route: first" from one hop to the next.
+// Router moves notifications with "route: first" on to their next fallback channel.
 type Router interface {
 	// AdvanceRoute moves a notification on to its next channel if its route requires that, and
 	// ends the deliveries that have become unnecessary. It is idempotent and may be called at

@@ -37,9 +37,8 @@ type Health struct {
 	log             *slog.Logger
 	interval, grace time.Duration
 
-	// lastWrite and lastProbe are the times of the last successful write and the last test write,
-	// in nanoseconds since the epoch field. That field is set to an hour before startup, so zero
-	// means "long ago".
+	// lastWrite and lastProbe are the times of the last successful write and the last test write, in nanoseconds
+	// since epoch. epoch is an hour before startup, so zero means "long ago".
 	epoch                time.Time
 	lastWrite, lastProbe atomic.Int64
 	// failing is set when a probe fails with an error other than a timeout.

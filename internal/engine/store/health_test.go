@@ -12,7 +12,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fakeProber is a ledger whose probes can be made to fail or hang.
 type fakeProber struct {
 	mu     sync.Mutex
 	err    error
@@ -39,7 +38,6 @@ func (l *fakeProber) Probe(ctx context.Context) error {
 	return err
 }
 
-// withHealth runs test against a running Health, on a fake clock.
 func withHealth(t *testing.T, embedded bool, test func(*testing.T, *Health, *fakeProber)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -57,7 +55,6 @@ func withHealth(t *testing.T, embedded bool, test func(*testing.T, *Health, *fak
 	})
 }
 
-// waitForWritable checks that Writable returns want within the given time.
 func waitForWritable(t *testing.T, h *Health, want bool, within time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -69,7 +66,6 @@ func waitForWritable(t *testing.T, h *Health, want bool, within time.Duration) {
 	}
 }
 
-// checkWritableStays checks that Writable keeps returning want for the given time.
 func checkWritableStays(t *testing.T, h *Health, want bool, lasts time.Duration) {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < lasts; <-time.After(10 * time.Millisecond) {

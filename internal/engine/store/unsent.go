@@ -17,7 +17,7 @@ type AttemptReader interface {
 	ReturnedUnsent(ctx context.Context, owner notifier.Owner, h notifier.Hold) (bool, error)
 }
 
-// ReturnedUnsent implements [AttemptReader]. It returns false if the ledger does not.
+// ReturnedUnsent calls the ledger's [AttemptReader]. It returns false if the ledger does not implement that interface.
 func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h notifier.Hold) (bool, error) {
 	if reader, ok := l.Ledger.(AttemptReader); ok {
 		return reader.ReturnedUnsent(ctx, owner, h)

@@ -35,8 +35,7 @@ const maxTime = 64
 // as decoding.
 var decoderPool = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 
-// Decoder reads one JSON document. Each method reads the next value, or builds an error for the
-// last one.
+// Decoder reads one JSON document. Each method reads the next value, or builds an error about the value just read.
 type Decoder struct {
 	dec *jsontext.Decoder
 	// in is a bytes.Buffer because jsontext reads that type without copying.
@@ -75,7 +74,6 @@ func ObjectAt(field, text string) (map[string]any, error) {
 	return object, d.expectEOF()
 }
 
-// documentName is the name of the document in error messages.
 func (d *Decoder) documentName() string {
 	if d.field == "" {
 		return "the body"
@@ -83,7 +81,7 @@ func (d *Decoder) documentName() string {
 	return d.field
 }
 
-// rootField is the error field for problems with the whole document.
+// rootField returns the notifier.Error.Field for problems with the whole document.
 func (d *Decoder) rootField() string {
 	if d.field == "" {
 		return Body
@@ -104,7 +102,6 @@ func (d *Decoder) Document(f func(name string) error) error {
 	return d.expectEOF()
 }
 
-// expectEOF returns an error if there is more input.
 func (d *Decoder) expectEOF() error {
 	if _, err := d.dec.ReadToken(); errors.Is(err, io.EOF) {
 		return nil
@@ -166,7 +163,7 @@ func (d *Decoder) Errorf(code notifier.Code, format string, args ...any) error {
 	return &notifier.Error{Code: code, Field: d.currentPath(), Message: fmt.Sprintf(format, args...)}
 }
 
-// Body is the error field for problems with a whole request body.
+// Body is the value of notifier.Error.Field for problems with a whole request body.
 const Body = "body"
 
 // currentPath returns the decoder's position, such as to.apns[0].token.

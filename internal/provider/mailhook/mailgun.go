@@ -58,8 +58,7 @@ func (m *mailgun) verify(_ http.Header, body []byte) error {
 	if seconds, err := s.Timestamp.Int64(); err != nil || time.Since(time.Unix(seconds, 0)).Abs() > mailgunMaxAge {
 		return unauthenticatedError("signature.timestamp", "must be within nine hours of the current time")
 	}
-	// Compare parsed events, in case a retry is serialized differently. The caller reports
-	// parse errors.
+	// Compare parsed events, in case a retry is serialized differently. The caller reports parse errors.
 	events, _ := mailevent.Parse(mailevent.Mailgun, body)
 	if !m.bindToken(sha256.Sum256(signed), sha256.Sum256(fmt.Appendf(nil, "%q", events))) {
 		return unauthenticatedError("signature.token", "was already used for a different event")
@@ -67,7 +66,7 @@ func (m *mailgun) verify(_ http.Header, body []byte) error {
 	return nil
 }
 
-// bindToken associates a token with an event. It returns false if the token has another event.
+// bindToken associates a signature's token with an event. It returns false if another event already used the token.
 func (m *mailgun) bindToken(token, event digest) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

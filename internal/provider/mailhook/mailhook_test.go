@@ -64,7 +64,7 @@ func (f *fixture) storeSentAttempt(attempt notifier.Attempt) notifier.DeliveryID
 	return l.ID
 }
 
-// takeResult describes the delivery and all suppressions, which it then removes.
+// takeResult returns a summary of the delivery's state and of all suppressions, and removes the suppressions.
 func (f *fixture) takeResult(id notifier.DeliveryID) string {
 	var causes []notifier.SuppressionCause
 	for _, s := range must(f.Ledger.Suppressions(f.t.Context(), notifier.SuppressionFilter{Tenant: enginetest.Tenant, Limit: 10})) {

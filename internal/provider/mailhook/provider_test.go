@@ -107,7 +107,7 @@ func newProvider(t *testing.T, name mailevent.Provider) *mockProvider {
 	t.Helper()
 	p := &mockProvider{}
 	newSecret := func() string { return "whsec_" + base64.StdEncoding.EncodeToString([]byte(rand.Text())) }
-	// The first secret is unused, as during rotation.
+	// Requests are signed with the second secret, as they are during a key rotation.
 	cfg := Config{Provider: name, Secrets: []string{newSecret(), newSecret()}}
 	var transport http.RoundTripper
 	switch secret := cfg.Secrets[1]; name {
@@ -155,7 +155,7 @@ func newProvider(t *testing.T, name mailevent.Provider) *mockProvider {
 
 const snsURL = "https://sns.eu-west-1.amazonaws.com/"
 
-// mockSNS is an SNS endpoint on loopback. Its transport connects to it for every URL.
+// mockSNS is a fake Amazon SNS endpoint on loopback. Its transport sends every request there, whatever the URL.
 type mockSNS struct {
 	*httptest.Server
 	topic     string

@@ -51,7 +51,7 @@ type sns struct {
 	topics []topic
 	// transport is used without an http.Client, so redirects are never followed.
 	transport http.RoundTripper
-	// certificates maps URLs to *x509.Certificate. It grows only when Amazon publishes one.
+	// certificates caches *x509.Certificate values by URL. It grows only when Amazon publishes a new certificate.
 	certificates sync.Map
 	// download is a semaphore that allows one certificate download at a time.
 	download chan struct{}

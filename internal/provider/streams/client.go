@@ -1,10 +1,8 @@
-// Package streams is an HTTP/2 client for small requests, which can prove that a request was not
-// processed.
+// Package streams is an HTTP/2 client for small requests, which can prove that a request was not processed.
 //
-// A peer gets another connection whenever its streams run out. Each connection has one reading and
-// one writing goroutine, and requests that arrive during a write are combined into the next one.
-// A request's Leave callback runs once it has a
-// connection and a stream, immediately before its bytes are written.
+// The client opens another connection to a server (a peer) when all streams are in use. Each connection has one
+// reading and one writing goroutine, and requests that arrive during a write are combined into the next one. A
+// request's Leave callback runs once it has a stream, immediately before its bytes are written.
 //
 // The client never retries a request. See [Client.Do] for the meaning of errors.
 package streams
@@ -24,12 +22,10 @@ import (
 const (
 	// connectTimeout covers the TLS handshake and the peer's settings.
 	connectTimeout = 10 * time.Second
-	// maxUnusedConns limits how many connections a request waits for if they close without
-	// accepting any request. The next connection may reach a healthy server, but a peer that closes
-	// all of them must not cause a reconnect loop.
+	// maxUnusedConns is how many connections may close without accepting any request before a waiting request
+	// fails. The next connection may reach a healthy server, but retrying forever would cause a reconnect loop.
 	maxUnusedConns = 3
-	// maxConns limits the connections to one peer. redialDelay is how long no further connection
-	// is added after one has failed.
+	// maxConns limits the connections to one peer. After a failed dial, no extra connection is added for redialDelay.
 	maxConns    = 32
 	redialDelay = 10 * time.Second
 )
@@ -174,7 +170,7 @@ type peer struct {
 	failedAt time.Time
 	// dialling is the connection attempt in progress, if any.
 	dialling *dialCall
-	// retired limits a connection that is being dialed to the requests already waiting for it.
+	// retired is set by Renew. A dial in progress then serves only the waiting requests.
 	retired bool
 }
 
@@ -210,8 +206,8 @@ func (p *peer) awaitConn(ctx context.Context, c *Client) (*conn, error) {
 	}
 }
 
-// pickConn returns the oldest connection with a free stream, so that surplus ones become idle and
-// close, or else the least busy one. It drops retired connections. The caller holds mu.
+// pickConn returns the oldest connection with a free stream, or else the least busy one. Preferring the oldest
+// lets surplus connections become idle and close. It drops retired connections. The caller holds mu.
 func (p *peer) pickConn() (best *conn, room int) {
 	p.conns = slices.DeleteFunc(p.conns, func(c *conn) bool {
 		if room > 0 {

@@ -42,15 +42,15 @@ var errLost = errors.New("connection lost: ping timed out")
 type conn struct {
 	wire   net.Conn
 	framer *http2.Framer // used only by readLoop
-	// ready is closed when the peer acknowledges the first ping, and gone when the connection ends.
+	// ready is closed when the peer acknowledges the first ping. gone is closed when the connection ends.
 	ready, gone chan struct{}
 	greeted     sync.Once
 
 	mu sync.Mutex
 	// wakeWriter is signalled whenever the writer may have work.
 	wakeWriter *sync.Cond
-	// queue holds the requests that have not started, and open those awaiting a response. starting
-	// counts the requests between the two, whose Leave is running.
+	// queue holds the requests that have not started, and open holds those awaiting a response. starting counts
+	// the requests in between, whose Leave callback is running.
 	queue    []*stream
 	open     map[uint32]*stream
 	starting int
@@ -95,7 +95,7 @@ type settings struct {
 type stream struct {
 	request *Request
 	id      uint32
-	// rest is the unwritten part of the body, and window the stream's flow-control window.
+	// rest is the unwritten part of the body. window is the stream's flow-control window.
 	rest   []byte
 	window int64
 
@@ -166,8 +166,8 @@ func (c *conn) countFailure(s *stream) {
 	}
 }
 
-// freeStreams returns how many more requests could start at once, which is negative if some are
-// waiting. usable is false if the connection takes no requests.
+// freeStreams returns the number of free streams minus the queued requests, which may be negative. usable is false
+// if the connection accepts no new requests.
 func (c *conn) freeStreams() (n int, usable bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,15 +10,13 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// appendFrame appends a frame header (RFC 9113 section 4.1).
-
 func appendFrame(b []byte, length int, t http2.FrameType, flags http2.Flags, id uint32) []byte {
 	b = append(b, byte(length>>16), byte(length>>8), byte(length), byte(t), byte(flags))
 	return binary.BigEndian.AppendUint32(b, id)
 }
 
-// responseWindow is the flow-control window of a stream, which exceeds any body that is read.
-// connWindow is the connection's window, which is replenished when half of it is used.
+// responseWindow is the flow-control window of a stream, and is larger than MaxBody. connWindow is the
+// connection's window, which is replenished when half of it is used.
 const (
 	responseWindow = 2 * MaxBody
 	connWindow     = 4 << 20
@@ -54,8 +52,7 @@ func appendPing(b []byte, flags http2.Flags, data [8]byte) []byte {
 	return append(appendFrame(b, len(data), http2.FramePing, flags, 0), data[:]...)
 }
 
-// appendHeaders appends a header block, split into frames of at most most bytes (RFC 9113 section
-// 6.10).
+// appendHeaders appends a header block, split into frames no larger than most (RFC 9113 section 6.10).
 func appendHeaders(b, block []byte, id uint32, flags http2.Flags, most int) []byte {
 	for t := http2.FrameHeaders; ; t, flags = http2.FrameContinuation, 0 {
 		n := min(len(block), most)

@@ -32,7 +32,6 @@ func newFramer(r io.Reader) *http2.Framer {
 	return f
 }
 
-// readLoop handles frames until the connection ends.
 func (c *conn) readLoop() {
 	for {
 		f, err := c.framer.ReadFrame()
@@ -193,7 +192,6 @@ func (c *conn) handleHeaders(f *http2.MetaHeadersFrame, s *stream) {
 	})
 }
 
-// canonicalHeader converts HTTP/2 fields to an http.Header.
 func canonicalHeader(fields []hpack.HeaderField) http.Header {
 	h, values := make(http.Header, len(fields)), make([]string, len(fields))
 	for i, f := range fields {

@@ -21,7 +21,6 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// testPeer is the server side of a connection.
 type testPeer struct {
 	*http2.Framer
 	t *testing.T
@@ -69,7 +68,6 @@ func (p *testPeer) nextFrame() http2.Frame {
 	}
 }
 
-// writeStatus responds to a stream without a body.
 func (p *testPeer) writeStatus(id uint32, status string, fields ...string) {
 	p.writeHeaders(id, true, append([]string{":status", status}, fields...)...)
 }
@@ -87,7 +85,6 @@ func newRequest(body string) *Request {
 	return &Request{Authority: "example.com", Path: "/x", Fields: []Field{{"a", "1"}, {"long", strings.Repeat("y", 300)}}, Body: []byte(body), Leave: func() error { return nil }}
 }
 
-// Each kind of response or reset produces the right result.
 func TestConn_Responses(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -259,7 +256,8 @@ func TestConn_CancelledStream(t *testing.T) {
 	all.Wait()
 }
 
-// No peer can have forwarded a complete request before its body was written.
+// A request that is refused before its whole body is written counts as unprocessed, because no proxy can have
+// forwarded it.
 func TestConn_RefusedBeforeBodyIsWritten(t *testing.T) {
 	t.Parallel()
 	c := connectPeer(t, func(p *testPeer) {
@@ -398,7 +396,8 @@ func TestConn_HealthCheck(t *testing.T) {
 	})
 }
 
-// With a random peer, every response belongs to its request, and every UnprocessedError is true.
+// Against a server that behaves randomly, each response matches its request, and no request that fails with
+// UnprocessedError was processed.
 func TestConn_AnyPeer(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {

@@ -13,14 +13,13 @@ import (
 const (
 	// writeTimeout limits one write to the connection.
 	writeTimeout = 15 * time.Second
-	// maxBatchBytes is the approximate size of one write, and equals a TLS record. It is small
-	// because authorized requests must not wait long.
+	// maxBatchBytes is the approximate size of one write: one TLS record. It is small so that a request is written
+	// soon after its Leave callback has authorized it.
 	maxBatchBytes = 16 << 10
 	// headerEstimate is the approximate size of a request's headers.
 	headerEstimate = 512
 )
 
-// writeLoop writes batches of frames until the connection ends.
 func (c *conn) writeLoop() {
 	var out []byte
 	var batch []*stream
@@ -35,7 +34,7 @@ func (c *conn) writeLoop() {
 		if len(out) == 0 {
 			continue
 		}
-		// If this fails, so does the write.
+		// Ignore the error: if the deadline cannot be set, the write fails too.
 		_ = c.wire.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if _, err := c.wire.Write(out); err != nil {
 			c.close(err)
@@ -73,7 +72,7 @@ func (c *conn) dequeueBatch(batch []*stream, space int) []*stream {
 			continue
 		}
 		size := len(s.rest)
-		// Start a request only if its whole body fits the window. One that never fits goes alone.
+		// Wait until the whole body fits the flow-control window, unless no other request is in flight.
 		if int64(size) > credit && len(c.open)+len(batch) > 0 {
 			break
 		}
@@ -161,7 +160,7 @@ func (c *conn) appendBody(out []byte, s *stream) []byte {
 // resets counts the streams that the client has reset but that may still count toward the peer's
 // limit. The peer has seen a reset once it acknowledges the ping that follows it.
 type resets struct {
-	// pinged counts the resets before the outstanding ping, and since those after it.
+	// pinged counts the resets sent before the unacknowledged ping. since counts those sent after that ping.
 	pinged, since int
 }
 

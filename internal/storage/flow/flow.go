@@ -19,8 +19,8 @@ import (
 const (
 	// MaxSublanes limits the sub-lanes of a lane. Further flows share them.
 	MaxSublanes = 32
-	// CacheTime is how long a node may use an assignment without renewing it. IdleTime is how
-	// long after the last renewal an empty sub-lane can go to another flow.
+	// CacheTime is how long a node may use a flow's sub-lane assignment without renewing it. IdleTime is how long
+	// after the last renewal an empty sub-lane can be assigned to another flow.
 	CacheTime = 5 * time.Second
 	IdleTime  = 3 * CacheTime
 	// minTurn is the fewest deliveries requested from a sub-lane, which limits the number of queries.
@@ -33,7 +33,7 @@ type Key struct {
 	Tenant, Fanout string
 }
 
-// KeyOf returns the flow of a delivery of in.
+// KeyOf returns the flow to which delivery d of the given notification belongs.
 func KeyOf(in *notifier.Intent, d *notifier.Delivery) Key {
 	k := Key{Lane: d.Lane, Tenant: in.Tenant}
 	if d.Terms.Fanout {
@@ -63,7 +63,7 @@ func Base(l notifier.Lane) notifier.Lane {
 	return l
 }
 
-// KeepEarliest sets the due time of a stored lane's base lane, unless that is already earlier.
+// KeepEarliest records at as the due time of l's base lane, unless due already has an earlier time.
 func KeepEarliest(due map[notifier.Lane]time.Time, l notifier.Lane, at time.Time) {
 	if known, ok := due[Base(l)]; !ok || at.Before(known) {
 		due[Base(l)] = at
@@ -73,14 +73,14 @@ func KeepEarliest(due map[notifier.Lane]time.Time, l notifier.Lane, at time.Time
 // Turns is the order in which the sub-lanes with due deliveries are served, by their IDs.
 type Turns []int64
 
-// With returns the turns for the given sub-lanes. New ones go first, and the others keep their order.
+// With returns the order in which to serve the due sub-lanes: new ones first, then the others in their order in t.
 func (t Turns) With(due []int64) Turns {
 	added := slices.DeleteFunc(slices.Clone(due), func(id int64) bool { return slices.Contains(t, id) })
 	return append(added, slices.DeleteFunc(slices.Clone(t), func(id int64) bool { return !slices.Contains(due, id) })...)
 }
 
-// Lease takes up to limit deliveries from the sub-lanes in equal shares. It returns the turns for
-// the next call, without the sub-lanes that ran out. Deliveries are returned even with an error.
+// Lease leases up to limit deliveries from the sub-lanes in equal shares. It also returns the order for the next
+// call, without the sub-lanes that ran out. After an error, it still returns the deliveries leased so far.
 func (t Turns) Lease(limit int, lease func(id int64, n int) ([]notifier.Leased, error)) (all []notifier.Leased, _ Turns, _ error) {
 	share := max(limit/max(len(t), 1), minTurn)
 	for len(t) > 0 && len(all) < limit {

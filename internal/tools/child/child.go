@@ -20,10 +20,10 @@ import (
 // Process is a running child process. On Linux it dies with its parent, even if the parent is
 // killed.
 type Process struct {
-	// Name is the command that it runs, such as "serve".
+	// Name identifies the process, such as "serve".
 	Name string
 	Pid  int
-	// URL is the process's base URL. The caller sets it, using Printed.
+	// URL is the process's base URL. The caller sets it after reading it from the output with Printed.
 	URL string
 
 	// lines holds the output up to and including the ready line.

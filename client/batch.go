@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The server's limits. The sizes include attachments.
+// These are the server's limits on requests. The sizes include attachments.
 const (
 	maxBatchItems = 1000
 	maxBatchBytes = 4 << 20
@@ -60,8 +60,8 @@ func (c *Client) SendBatch(ctx context.Context, messages []Message) ([]Result, e
 // unchanged, including fields that Message does not have.
 func (c *Client) SendBatchJSON(ctx context.Context, messages []json.RawMessage) ([]Result, error) {
 	return c.sendBatch(ctx, batchEndpoint(), len(messages), func(i int) ([]byte, string, error) {
-		// A syntax error would fail the whole request, and so would a message that exceeds
-		// the parser's depth limit inside the envelope. The server reports other errors.
+		// Check the syntax and nesting depth here, because one malformed or too deeply nested message would fail the
+		// whole batch. The server reports all other errors per message.
 		var m struct{ Home string }
 		err := errors.Join(
 			json.Unmarshal(messages[i], &m),
@@ -109,8 +109,8 @@ func (c *Client) sendBatch(ctx context.Context, to *endpoint, n int, encode func
 	return results, summarizeFailures(results)
 }
 
-// sendRound tries each item once and returns the items to retry. It calls regions
-// concurrently, so that one that stops responding cannot use up the deadline of the others.
+// sendRound tries each item once and returns the items to retry. It calls regions concurrently, so that an unresponsive
+// region cannot use up the deadline of the others.
 func (c *Client) sendRound(ctx context.Context, to *endpoint, items []*batchItem) (retry []*batchItem) {
 	byServer := map[Region][]*batchItem{}
 	for _, item := range items {
@@ -126,7 +126,8 @@ func (c *Client) sendRound(ctx context.Context, to *endpoint, items []*batchItem
 	return retry
 }
 
-// sendChunks tries items in order, following a 421, and returns the items to retry.
+// sendChunks posts items in as many requests as needed, and returns the items to retry later. An item that gets a 421
+// (wrong region) is resent to its home region in the same call.
 func (c *Client) sendChunks(ctx context.Context, to *endpoint, items []*batchItem) (retry []*batchItem) {
 	for len(items) > 0 && ctx.Err() == nil {
 		var chunk []*batchItem
@@ -150,7 +151,7 @@ func (c *Client) sendChunks(ctx context.Context, to *endpoint, items []*batchIte
 	return append(retry, items...)
 }
 
-// nextChunk selects, in order, the items for one request to the first item's server.
+// nextChunk splits off the items for the next request. They keep their order and all go to the first item's server.
 func nextChunk(items []*batchItem) (chunk, rest []*batchItem) {
 	size := len(batchPrefix) + len(batchSuffix)
 	for i, item := range items {

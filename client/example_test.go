@@ -13,7 +13,6 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-// exampleServer replaces a notifier server in the examples.
 func exampleServer(response string) *httptest.Server {
 	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -66,7 +66,6 @@ func (c *Client) Do(ctx context.Context, req Request) (*Response, error) {
 
 func (r *Request) readOnly() bool { return r.Method == "" || r.Method == http.MethodGet }
 
-// doJSON calls Do and decodes the response as a T.
 func doJSON[T any](ctx context.Context, c *Client, req Request) (*T, error) {
 	resp, err := c.Do(ctx, req)
 	if err != nil {
@@ -87,7 +86,7 @@ func doJSON[T any](ctx context.Context, c *Client, req Request) (*T, error) {
 func (c *Client) requestOnce(ctx context.Context, server Region, r Request) (*Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout+r.Wait)
 	defer cancel()
-	// A custom transport may call neither hook. Its errors then count as ambiguous.
+	// A custom transport may call neither trace hook. After its errors, the request counts as possibly sent.
 	var dialed, connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { dialed.Store(true) },
@@ -104,7 +103,7 @@ func (c *Client) requestOnce(ctx context.Context, server Region, r Request) (*Re
 		req.Header.Set("Content-Type", "application/json")
 	}
 	if req.Header.Get("Idempotency-Key") != "" {
-		// With this header and GetBody, net/http would hide an ambiguous attempt by retrying it.
+		// With this header and GetBody, net/http retries by itself, which would hide that an attempt may have arrived.
 		req.GetBody = nil
 	}
 	if server.APIKey != "" {

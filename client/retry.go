@@ -21,7 +21,6 @@ type operation struct {
 	lastErr              error
 }
 
-// nextStep is the action to take after a failed attempt.
 type nextStep int
 
 const (
@@ -35,7 +34,7 @@ func (op *operation) recordFailure(err error, regions map[string]Region) nextSte
 	op.lastErr = err
 	var ambiguous, transient, overloaded bool
 	if e, ok := errors.AsType[*Error](err); ok {
-		// Follow only one 421, in case two regions name each other.
+		// Follow only one 421 (wrong region), in case two regions redirect to each other.
 		if home, ok := regions[e.Home]; ok && e.Status == http.StatusMisdirectedRequest && !op.redirected {
 			op.server, op.redirected = home, true
 			return retryAtHome
@@ -76,7 +75,6 @@ const (
 	maxDelay   = 5 * time.Second
 )
 
-// backoff is the state of exponential backoff within one call.
 type backoff struct {
 	began time.Time
 	delay time.Duration
@@ -84,7 +82,7 @@ type backoff struct {
 
 func newBackoff() backoff { return backoff{began: time.Now(), delay: firstDelay} }
 
-// waitToRetry sleeps before a retry and reports whether to make it.
+// waitToRetry sleeps for the backoff delay and reports whether the caller should retry.
 func (c *Client) waitToRetry(ctx context.Context, b *backoff, err error) bool {
 	if ctx.Err() != nil || c.retry != nil && !c.retry(err, time.Since(b.began)) {
 		return false

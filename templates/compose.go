@@ -21,13 +21,11 @@ const (
 	maxIncludes = 1000
 )
 
-// position is a line in a file.
 type position struct {
 	file string
 	line int
 }
 
-// sourceError is an error at a position.
 type sourceError struct {
 	position
 	message string
@@ -70,12 +68,12 @@ type composer struct {
 	// sources lists everything that was expanded, and stack the files being expanded.
 	sources []source
 	stack   []string
-	// placed is true once a {{content}} has been expanded.
+	// placed is true once a layout's {{content}} directive has been expanded.
 	placed bool
 }
 
-// expand appends s with its directives replaced. content replaces {{content}}, and is
-// nil outside a layout.
+// expand appends s to the output, replacing its {{include}} and {{content}} directives. content is the text for
+// {{content}}, and is nil unless a layout is being expanded.
 func (c *composer) expand(s source, content *source) *sourceError {
 	c.sources, c.stack = append(c.sources, s), append(c.stack, s.file)
 	defer func() { c.stack = c.stack[:len(c.stack)-1] }()
@@ -120,7 +118,7 @@ func (c *composer) insertSource(name string, at position, content *source) (err 
 	return c.expand(s, content)
 }
 
-// write appends text, which starts at the given line of s, and returns its last line.
+// write appends text, which starts at the given line of s, and returns the number of the line on which it ends.
 func (c *composer) write(s source, text string, line int) int {
 	c.text.WriteString(text)
 	last := line + strings.Count(text, "\n")
@@ -132,8 +130,8 @@ func (c *composer) write(s source, text string, line int) int {
 
 const separator = "/*\n*/"
 
-// writeSeparator appends a template comment that contains a line break, so that every line
-// of the expanded text has a single origin.
+// writeSeparator appends a template comment that contains a line break, so that no line of the expanded text mixes two
+// source files.
 func (c *composer) writeSeparator(trimLeft, trimRight bool) {
 	left, right := "{{", "}}"
 	if trimLeft || strings.HasSuffix(c.text.String(), "{") { // "{{{" is a syntax error
@@ -152,7 +150,7 @@ func (c *composer) checkSyntax() *sourceError {
 		return nil
 	}
 	for _, s := range c.sources {
-		// A source can use variables that another one declares.
+		// Declare every variable first, because a file can use variables that another file declares.
 		var declarations strings.Builder
 		for _, name := range variableName.FindAllString(s.text, -1) {
 			declarations.WriteString("{{" + name + " := 0}}")
@@ -177,8 +175,8 @@ func (c *composer) checkSyntax() *sourceError {
 	return nil
 }
 
-// locateError returns the origin of an error in the expanded text. Malformed HTML is
-// reported without a line, so locate looks for a source that is malformed by itself.
+// locateError returns the origin of an error in the expanded text. Malformed HTML is reported without a line, so
+// locateError looks for a source that is malformed by itself.
 func (c *composer) locateError(err *pure.Error, form pure.Form) position {
 	if err.Line == 1 && len(c.sources) > 1 {
 		for _, s := range slices.Backward(c.sources) {
@@ -190,8 +188,8 @@ func (c *composer) locateError(err *pure.Error, form pure.Form) position {
 	return c.lines.at(err.Line)
 }
 
-// compose expands the value of a field. It applies the field's settings: for html,
-// these are html_file, which replaces s, and html_layout.
+// compose expands the layout and partials of a field whose text is s. For the field html, for example, the setting
+// html_file replaces s and html_layout wraps it.
 func (p *parser) compose(field string, s source) (*composer, *sourceError) {
 	c := &composer{open: p.open}
 	var err *sourceError

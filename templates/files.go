@@ -38,8 +38,8 @@ func (l *loader) searchPath(t *Template) []string {
 	return dirs
 }
 
-// readInclude reads the file that t names at the given position. Files that no template names
-// are never read.
+// readInclude reads a layout, partial or HTML file that t refers to at the given position. Files that no template
+// refers to are never read.
 func (l *loader) readInclude(t *Template, name string, at position) (source, *sourceError) {
 	if !includeName.MatchString(name) {
 		return source{}, at.errorf("invalid file name %q: use the name of an .html, .txt or .css file, without a folder", name)
@@ -70,8 +70,7 @@ func (l *loader) readInclude(t *Template, name string, at position) (source, *so
 	return source{}, at.errorf("file %q not found in %s", name, strings.Join(dirs, ", "))
 }
 
-// warnUnusedTranslations reports each file in a type's locale folder that translates an
-// included file but that no template of that locale uses.
+// warnUnusedTranslations warns about each translation of an included file that no template of its locale uses.
 func (l *loader) warnUnusedTranslations() {
 	if slices.ContainsFunc(l.problems, func(p strictyaml.Problem) bool { return !p.Warning }) {
 		return // a template with errors may not have opened all its files

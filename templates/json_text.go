@@ -8,14 +8,14 @@ import (
 
 var action = regexp.MustCompile(`(?s)\{\{-?.*?-?\}\}`)
 
-// isJSONText reports whether template s is a JSON document written inside a string. It
-// misses some documents with branches. pure.JSONText protects the values in all of them.
+// isJSONText reports whether template s is a JSON document written inside a string. It can miss a document that has
+// {{if}} branches, but pure.JSONText still protects the values in those.
 func isJSONText(s string) bool {
 	s = strings.TrimSpace(s)
 	if !strings.HasPrefix(s, "[") && (!strings.HasPrefix(s, "{") || strings.HasPrefix(s, "{{")) || !strings.Contains(s, `"`) {
 		return false
 	}
-	// Digits can replace a printing action both inside and outside a string.
+	// Replace each printing action with a number, which is valid JSON both inside and outside a string.
 	return json.Valid([]byte(action.ReplaceAllString(control.ReplaceAllString(s, ""), "1234")))
 }
 

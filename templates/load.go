@@ -53,8 +53,8 @@ type loader struct {
 	problems []strictyaml.Problem
 	// root is the templates folder.
 	root string
-	// included holds the path of each file that a template names, both where it was found
-	// and directly in the type's folder.
+	// included holds the path of each file that a template refers to. It also holds the path that the file would have
+	// directly in the type's folder, which warnUnusedTranslations needs.
 	included map[string]bool
 	// translations lists the files in locale folders that are not templates.
 	translations []string

@@ -46,7 +46,7 @@ func maskTemplates(v any) any {
 	return v
 }
 
-// optionHolds returns how to parse the string at path, which must be a valid option.
+// optionHolds returns the value type of the push option at path, which must exist.
 func optionHolds(path []any) channeltable.Holds {
 	switch pushoptions.All.At(path).Type {
 	case pushoptions.String:

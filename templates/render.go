@@ -59,13 +59,11 @@ func (t *Template) renderError(field string, err error) error {
 	return &notifier.Error{Code: notifier.CodeTemplateFailed, Field: t.Place() + ": " + field, Message: err.Error()}
 }
 
-// isBlank reports whether v is nil or a string that contains only white space.
 func isBlank(v any) bool {
 	s, isString := v.(string)
 	return v == nil || isString && strings.TrimSpace(s) == ""
 }
 
-// renderer renders one field.
 type renderer struct {
 	template         *Template
 	locale, timeZone string

@@ -8,7 +8,7 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// A setting with one of these suffixes applies to the field whose name precedes it.
+// A template setting is named after the field that it applies to, plus one of these suffixes, as in html_file.
 const (
 	fileSuffix   = "_file"
 	layoutSuffix = "_layout"

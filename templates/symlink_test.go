@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// The layout is that of a Kubernetes ConfigMap volume, plus cyclic and broken links.
+// The directory tree is that of a Kubernetes ConfigMap volume, plus cyclic and broken links.
 func TestLoad_Symlinks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -161,12 +161,13 @@ type field struct {
 // (nil, bool, int64 or float64).
 type node any
 
-// leaf is a YAML string compiled as a template.
+// leaf is a string from a template file, parsed as a Go template.
 type leaf struct {
 	template *pure.Template
-	// typed is true if the template renders JSON that must be decoded. See parseAs.
+	// typed is true if the string is a single action, such as {{.total}}, whose value keeps its type. The template then
+	// outputs JSON, which renderLeaf decodes.
 	typed bool
-	// isJSON is true if the string must render as a valid JSON document.
+	// isJSON is true if the string is a JSON document written as text, which must stay valid after rendering.
 	isJSON bool
 	lines  lineMap
 }

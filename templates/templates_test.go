@@ -24,7 +24,6 @@ func loadGood(t *testing.T) *templates.Set {
 	return set
 }
 
-// loadOne loads a single template for the message type "t".
 func loadOne(t *testing.T, ch notifier.Channel, src string) *templates.Template {
 	t.Helper()
 	set, problems := templates.Load(fstest.MapFS{"t/" + string(ch) + ".yaml": {Data: []byte(src)}}, ".")

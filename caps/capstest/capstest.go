@@ -24,8 +24,8 @@ type Subject struct {
 	Caps
 	// Pass advances the store's clock by at least the given duration.
 	Pass func(time.Duration)
-	// Slack is how far Pass may fall short on an external clock. The suite measures
-	// any additional elapsed time itself.
+	// Slack is how much less than requested Pass may advance a real server's clock. The suite measures any extra
+	// elapsed time itself.
 	Slack time.Duration
 }
 
@@ -82,7 +82,6 @@ var rules = [...]struct {
 	{"RejectsCancelledContext", rejectsCancelledContext},
 }
 
-// script provides the operations and assertions of one conformance test.
 type script struct {
 	*testing.T
 	Caps
@@ -116,7 +115,7 @@ func (s *script) wantGranted(unit, holder string, on ...caps.Cap) {
 	}
 }
 
-// wantDenied checks that the cap named by denies a new unit, with the given delay.
+// wantDenied checks that a new send is denied by the cap whose name is by, with a retry delay of after.
 func (s *script) wantDenied(by string, after time.Duration, on ...caps.Cap) {
 	s.Helper()
 	d := s.mustSpend("denied", "h", on...)
@@ -132,7 +131,7 @@ func (s *script) mustRefund(unit, holder string, on ...caps.Cap) {
 	}
 }
 
-// mustFill restores a unit that was spent ago.
+// mustFill uses Fill to record a past send, whose age is ago.
 func (s *script) mustFill(c caps.Cap, unit, holder string, ago time.Duration) {
 	s.Helper()
 	if err := s.Caps.Fill(s.Context(), c, unit, holder, time.Now().Add(-ago)); err != nil {
@@ -140,7 +139,7 @@ func (s *script) mustFill(c caps.Cap, unit, holder string, ago time.Duration) {
 	}
 }
 
-// wantRoom checks that exactly n more units can be spent, and spends them.
+// wantRoom checks that the cap allows exactly n more sends, and uses them up.
 func (s *script) wantRoom(n int, on caps.Cap) {
 	s.Helper()
 	for i := range n {

@@ -8,8 +8,8 @@ import (
 	"github.com/notifier/notifier/caps"
 )
 
-// model is a naive reference implementation. It holds the time of every unrefunded spend, by counter, unit
-// and holder.
+// model is a naive reference implementation of a cap store. It holds the time of every unrefunded spend, by counter,
+// unit (one counted send) and holder (a delivery that shares the unit).
 type model map[share]moment
 
 type share struct{ scope, unit, holder string }
@@ -29,8 +29,8 @@ func (m model) lastSpends(scope string) map[string]moment {
 	return units
 }
 
-// predictSpend reports whether a spend must be granted (yes) or denied (no). Neither is true if another unit
-// leaves the window at about that time.
+// predictSpend reports whether a spend must be granted (yes) or denied (no). Both are false if the result depends on
+// exact timing, because another unit leaves the window at about that time.
 func (m model) predictSpend(unit string, now moment, on []caps.Cap) (yes, no bool) {
 	yes = true
 	for _, c := range on {
@@ -60,7 +60,7 @@ func randomAgreesWithTheModel(s *script) {
 	clock := func() time.Duration { return 0 }
 	real := s.Beside() > 0
 	if real {
-		// A real clock cannot hit boundaries, and makes pauses slow.
+		// With a real clock, pauses are slow and cannot hit window boundaries exactly, so run fewer.
 		steps, pauses = 400, 6
 		began := time.Now()
 		clock = func() time.Duration { return time.Since(began) }

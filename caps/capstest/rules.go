@@ -70,7 +70,7 @@ func spendRetryUpdatesTime(s *script) {
 	s.wantRoom(1, c)
 }
 
-// A push to three phones is one unit, which counts from its latest spend.
+// A push to three phones counts as one send, whose time is that of the latest of the three.
 func spendHoldersShareAUnit(s *script) {
 	c := newCap(2, 3*second)
 	s.wantGranted("u1", "phone 1", c)
@@ -99,7 +99,7 @@ func spendIndependentCounters(s *script) {
 	}
 }
 
-// The delay lasts until enough units have expired, not just the next one.
+// After the limit is lowered, the retry delay lasts until enough units have expired, not just the oldest.
 func spendLoweredLimit(s *script) {
 	for _, unit := range []string{"u1", "u2", "u3"} {
 		s.wantGranted(unit, "h", newCap(3, 9*second))
@@ -121,8 +121,8 @@ func spendTwoWindowsOfOneScope(s *script) {
 	s.wantGranted("u3", "h", short, long)
 	s.Pass(2 * second)
 	s.wantDenied("usual", 3*second, short, long)
-	// u2 has left the short window but not the long one. The short cap treats it as new, and is full once u3
-	// is spent again.
+	// Move u2 out of the short window but not the long one. The short cap then treats u2 as a new unit, and denies it
+	// once u3 has been spent again.
 	s.Pass(second)
 	s.wantGranted("u3", "h", short)
 	if d := s.mustSpend("u2", "h", short); d.Granted {
@@ -190,7 +190,7 @@ func refundLastHolderFrees(s *script) {
 	s.wantRoom(1, c)
 }
 
-// A refund also restores the unit's earlier time.
+// Refunding a unit's latest spend resets the unit's time to that of its previous spend.
 func refundUndoesASpend(s *script) {
 	c := newCap(1, 4*second)
 	s.wantGranted("u1", "phone 1", c)
@@ -270,7 +270,7 @@ func fillNeverMovesBack(s *script) {
 	s.mustFill(c, "u1", "h", 3*second)
 	s.mustFill(c, "u1", "phone 2", 3*second)
 	s.wantDenied("usual", 4*second, c)
-	// A restored unit can be refunded.
+	// A unit that was recorded by Fill can be refunded.
 	s.mustRefund("u1", "h", c)
 	s.wantDenied("usual", second, c)
 	s.mustRefund("u1", "phone 2", c)

@@ -27,7 +27,7 @@ func TestCollapseID(t *testing.T) {
 	if got := collapseID(&notifier.Delivery{CollapseID: own, EffectKey: own}); got != own {
 		t.Errorf("got %q, want the effect key as it is", got)
 	}
-	// The last ID equals another ID's hash, and must still not collide with it.
+	// The last input is the hash of another input. The two must still get different headers.
 	seen := map[string]string{}
 	for _, in := range []string{long, long + "y", " order-42", "order-42 ", "commande-é", "a\r\nb", "a\x00", "\x7f", "語", "\xff", " ",
 		collapseID(&notifier.Delivery{CollapseID: "語"})} {
@@ -61,7 +61,7 @@ func FuzzCollapseID(f *testing.F) {
 	})
 }
 
-// Runs the fuzz test's checks on random input in every test run.
+// This test runs the checks of FuzzCollapseID on random input, even without -fuzz.
 func TestCollapseID_AnyText(t *testing.T) {
 	t.Parallel()
 	for range 2000 {

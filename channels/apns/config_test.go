@@ -16,7 +16,6 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// keyFile writes an authentication key and returns its path.
 func keyFile(t *testing.T, curve elliptic.Curve) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
@@ -69,7 +68,7 @@ func TestConfig_Validate(t *testing.T) {
 	}
 }
 
-// Covers files that are mistaken for the key, and the key as Windows saves it.
+// Files that are commonly mistaken for the key are rejected, and a key saved on Windows is accepted.
 func TestConfig_KeyAsSaved(t *testing.T) {
 	t.Parallel()
 	good, err := os.ReadFile(keyFile(t, elliptic.P256()))

@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// APNs keeps rejecting a team or topic on the connection where it first did, so later deliveries
-// need a new connection. Device errors and throttling do not.
+// After APNs rejects a team or topic, it keeps rejecting it on that connection, so later deliveries need a new one.
+// Device errors and throttling keep the connection.
 func TestSender_RetiresConnection(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

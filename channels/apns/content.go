@@ -56,8 +56,7 @@ func (Kind) Prepare(fields map[string]any) (notifier.Content, error) {
 	return content{PushType: pushType(m), Payload: body}.encodeJSON(), nil
 }
 
-// These fragments surround the push type and the payload in the JSON that is stored
-// for a push.
+// These fragments surround the push type and the payload in the JSON that is stored for a push.
 const (
 	beforeType    = `{"push_type":"`
 	beforePayload = `","payload":`

@@ -14,7 +14,7 @@ func Answers() []channelstest.Case {
 			channels.Result{Outcome: row.outcome, Reason: row.reason, AccountWide: row.name == tooManyTokens})
 		c.Want.ProviderStatus = c.Name
 		if row.name == expiredToken {
-			// The token is new, so replacing it would not help.
+			// The authentication token was just signed, so renewing it would not help.
 			c.Want.Reason = notifier.ReasonBadCredentials
 		}
 		cases = append(cases, c)

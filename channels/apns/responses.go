@@ -66,8 +66,7 @@ var responseRules = [...]responseRule{
 
 	// The token that authenticates us to APNs is over an hour old. Send renews it once.
 	{403, expiredToken, notSent, notifier.ReasonNone},
-	// APNs rejected the account's credentials. Deliveries wait until an operator fixes
-	// them.
+	// APNs rejected the account's credentials. Deliveries wait until an operator fixes them.
 	{403, "InvalidProviderToken", notSent, notifier.ReasonBadCredentials},
 	{403, "MissingProviderToken", notSent, notifier.ReasonBadCredentials},
 	{403, "BadCertificate", notSent, notifier.ReasonBadCredentials},
@@ -75,8 +74,7 @@ var responseRules = [...]responseRule{
 	{403, "Forbidden", notSent, notifier.ReasonBadCredentials},
 	{403, "UnrelatedKeyIdInToken", notSent, notifier.ReasonBadCredentials},
 	{403, "BadEnvironmentKeyIdInToken", notSent, notifier.ReasonBadCredentials},
-	// Firebase has been seen to relay Apple's BadEnvironmentKeyIdInToken error with this
-	// spelling.
+	// Firebase has been seen to relay Apple's BadEnvironmentKeyIdInToken error with this spelling.
 	{403, "BadEnvironmentKeyInToken", notSent, notifier.ReasonBadCredentials},
 	{403, "", notSent, notifier.ReasonBadCredentials},
 
@@ -148,7 +146,6 @@ func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, e
 	return res, a.Status == http.StatusForbidden && body.Reason == expiredToken
 }
 
-// errorBody is the body of an APNs error response.
 type errorBody struct {
 	Reason    string `json:"reason"`
 	Timestamp int64  `json:"timestamp"` // Unix milliseconds; only with status 410

@@ -104,8 +104,7 @@ func (s *Sender) newNotification(d *notifier.Delivery, pushType string) *apns2.N
 		// The system passes these pushes to the app and displays nothing.
 		n.PushType, n.Priority = s.topicPushType, apns2.PriorityHigh
 	case pushType == pushBackground:
-		// Apple requires low priority for background pushes. They display nothing, so they
-		// need no collapse ID.
+		// Apple requires low priority for background pushes. They display nothing, so they need no collapse ID.
 		n.PushType, n.Priority = apns2.PushTypeBackground, apns2.PriorityLow
 	default:
 		n.PushType, n.Priority, n.CollapseID = apns2.PushTypeAlert, apns2.PriorityHigh, collapseID(d)
@@ -127,7 +126,6 @@ func (s *Sender) newAttempt(c *channels.Call, payload []byte, bearer string) *at
 // once.
 func expirationHeader(t time.Time) time.Time { return time.Unix(max(1, t.Unix()), 0) }
 
-// maxCollapseBytes is the longest apns-collapse-id.
 const maxCollapseBytes = 64
 
 // collapseID returns the apns-collapse-id header for d. An ID that is a valid header
@@ -143,8 +141,7 @@ func collapseID(d *notifier.Delivery) string {
 		return id
 	}
 	outside := func(r rune) bool { return r < 0x20 || r > 0x7e }
-	// HTTP strips leading and trailing spaces from header values, so an ID with such
-	// spaces must be hashed.
+	// HTTP strips leading and trailing spaces from header values, so an ID with such spaces must be hashed.
 	if len(id) < maxCollapseBytes && strings.IndexFunc(id, outside) < 0 && strings.TrimSpace(id) == id && id != "" {
 		return id
 	}

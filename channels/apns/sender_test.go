@@ -167,8 +167,7 @@ func TestSender_BrokenContent(t *testing.T) {
 	}
 }
 
-// The first call that learns of an expired token replaces it. The other calls retry with the new
-// one.
+// The first attempt that APNs rejects for an expired token renews it. The others retry with the new token.
 func TestSender_ExpiredToken(t *testing.T) {
 	t.Parallel()
 	valid := func(r *http.Request) bool {
@@ -186,7 +185,7 @@ func TestSender_ExpiredToken(t *testing.T) {
 	})
 	s := a.newSender(t)
 	old := signToken(t, s.key, time.Now().Add(-2*time.Hour))
-	// After a suspension, the process believes that the token is half an hour old.
+	// Simulate a suspended process: the token has expired, but appears to be only half an hour old.
 	s.key.Bearer, s.key.IssuedAt = old, time.Now().Add(-30*time.Minute).Unix()
 	d := newDelivery(t, map[string]any{"title": "T"})
 	const calls = 8
@@ -217,8 +216,8 @@ func TestSender_ExpiredToken(t *testing.T) {
 	}
 }
 
-// A token from before the clock was set back is replaced, both before sending and after a
-// rejection.
+// A token whose issue time is in the future, because the clock was set back, is replaced both before sending and after
+// a rejection.
 func TestSender_TokenFromTheFuture(t *testing.T) {
 	t.Parallel()
 	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})

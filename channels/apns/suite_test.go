@@ -54,7 +54,7 @@ func TestChannel(t *testing.T) {
 	t.Parallel()
 	cases := append(channelstest.HTTPCases(), channelstest.HTTP2Cases()...)
 	cases = append(cases,
-		// The token is new, so replacing it would not help.
+		// The authentication token was just signed, so renewing it would not help.
 		channelstest.Case{Name: "expired_new_token", Fault: statusFault(403, "ExpiredProviderToken"), Received: 1,
 			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 ExpiredProviderToken")},
 		channelstest.Case{Name: "bad_key", Fault: statusFault(403, "InvalidProviderToken"), Received: 1,

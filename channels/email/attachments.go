@@ -26,8 +26,8 @@ type entity struct {
 	writeBody func(io.Writer) error
 }
 
-// addAttachments completes a message whose other headers are in w. The structure is
-// mixed(related(text, inline files), other files), without containers of a single part.
+// addAttachments adds the MIME body with attachments to a message whose other headers are in w. The structure is
+// mixed(related(text, inline files), other files). A multipart with only one part is replaced by that part.
 func (m *message) addAttachments(w *writer, c *content, call *channels.Call, token unsubscribeToken) error {
 	if call.Attachments == nil || len(*call.Attachments) == 0 {
 		return errors.New("the attachments are no longer stored")
@@ -53,12 +53,11 @@ func (m *message) addAttachments(w *writer, c *content, call *channels.Call, tok
 	if err := textproto.WriteHeader(w, root.header); err != nil {
 		return err
 	}
-	// A dry run measures the body for the SIZE parameter, and fails before any connection.
+	// Encode the body once without keeping it, to measure it for SMTP's SIZE parameter and to fail before connecting.
 	m.writeRest = root.writeBody
 	return m.writeRest(&m.restSize)
 }
 
-// byteCounter counts and discards the bytes written to it.
 type byteCounter int64
 
 func (n *byteCounter) Write(b []byte) (int, error) {
@@ -84,8 +83,8 @@ func textEntity(c *content, effectKey string, token unsubscribeToken) (entity, e
 	}}, err
 }
 
-// fileEntity avoids go-message's Writer, which rejects text files in other charsets than UTF-8
-// and does not encode file names by RFC 2231.
+// fileEntity returns the MIME part for an attachment. It avoids go-message's Writer, which rejects text files that are
+// not UTF-8 and does not encode file names as RFC 2231 specifies.
 func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 	media, params, err := mime.ParseMediaType(f.ContentType)
 	if err != nil {
@@ -102,7 +101,7 @@ func fileEntity(f notifier.Attachment, disposition string) (entity, error) {
 		disposition += "; filename=" + name
 	} else {
 		disposition = mime.FormatMediaType(disposition, map[string]string{"filename": f.Filename})
-		// Some versions of Outlook and Exchange ignore RFC 2231 and read only this form.
+		// Some versions of Outlook and Exchange ignore RFC 2231 and read only RFC 2047 encoded words.
 		name = `"` + strings.ReplaceAll(mime.BEncoding.Encode("utf-8", f.Filename), " ", crlf+" ") + `"`
 	}
 	h.AddRaw([]byte("Content-Disposition: " + disposition + crlf))

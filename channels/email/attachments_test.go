@@ -143,7 +143,7 @@ func TestTemplateHeaders(t *testing.T) {
 	}
 }
 
-// Wherever a string is used, it is either rejected or recovered without adding a header or part.
+// Any string used in an email either is rejected or survives a round trip, and never injects a header or MIME part.
 func FuzzEmailStructure(f *testing.F) {
 	for _, s := range []string{"a", "領収書 🎉.pdf", "فاتورة", "קבלה", "रसीद", "Счёт", "\u560d\u560aBcc: x", `a"; filename="b`, "a  b", "a, <x@example.com>",
 		"=?utf-8?q?a=0D=0ABcc:_x?=", "%0D%0A", "\xff", "multipart/mixed; boundary=x", "message/rfc822", "text/plain; a*=utf-8''%0D%0ABcc%3Ax",

@@ -51,7 +51,6 @@ type Config struct {
 	ReceiptTopics []string `yaml:"receipt_topics"`
 }
 
-// The values of Config.TLS.
 const (
 	tlsStart    = "starttls"
 	tlsImplicit = "implicit"

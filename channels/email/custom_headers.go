@@ -9,8 +9,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// The placeholders for the delivery ID and the idempotency key in the id_header and key_header
-// settings.
+// These placeholders stand for the delivery ID in id_header and for the idempotency key in key_header.
 const (
 	idPlaceholder  = "{id}"
 	keyPlaceholder = "{key}"
@@ -19,8 +18,7 @@ const (
 // customHeader is a configured header that is added to every email of an account.
 type customHeader struct {
 	name string
-	// text is the header value. It contains {id} or {key}, which is replaced for each
-	// email.
+	// text is the header value. Its {id} or {key} is replaced for each email.
 	text string
 }
 
@@ -48,7 +46,6 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 	return h, nil
 }
 
-// parseCustomHeaders parses id_header and key_header.
 func (c Config) parseCustomHeaders() (id, key customHeader, wrong []*channels.FieldError) {
 	id, badID := parseHeader("id_header", cmp.Or(c.IDHeader, c.webhookConfig().IDHeader()), idPlaceholder)
 	key, badKey := parseHeader("key_header", c.KeyHeader, keyPlaceholder)

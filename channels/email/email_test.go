@@ -13,7 +13,6 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// simulatedAccount returns the configuration of an account at the simulator.
 func simulatedAccount(s *simulate.Server) email.Config {
 	f := s.Files()
 	u := url.URL{Scheme: "smtp", User: url.UserPassword(f.SMTPUser, f.SMTPPassword), Host: s.SMTPAddr()}
@@ -82,8 +81,7 @@ func suiteCases() []channelstest.Case {
 		{Name: "quota_at_dot", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 550, Reason: "5.4.5 Daily user sending limit exceeded"}, Want: busy, Received: 1},
 		// A 250 in place of 354 does not accept the email, which has not been sent.
 		{Name: "data_250", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageData, Status: 250}, Want: unsent},
-		// On a pooled connection, 421 means that the server is closing it, so the sender
-		// reconnects.
+		// On a pooled connection, 421 means that the server is closing it, so the sender reconnects.
 		{Name: "mail_421", Fault: simulate.Fault{Kind: simulate.FaultReply, Stage: simulate.StageMail, Status: 421}, Want: throttled, Fresh: true},
 	}
 	for _, stage := range []string{simulate.StageMail, simulate.StageRcpt, simulate.StageData, simulate.StageDot} {

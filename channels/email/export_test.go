@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/channels/simulate"
 )
 
-// Plain starts a server that allows logins without TLS and relays them to the simulator, which does
-// not. It returns the server's address.
+// Plain starts a proxy that accepts logins without TLS and forwards them to the simulator, which requires TLS. It
+// returns the proxy's address.
 func Plain(t *testing.T, sim *simulate.Server) string {
 	t.Helper()
 	accounts := channels.AccountConfig{CAFile: sim.CAFile()}

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-// The headers with which each provider identifies and deduplicates an email.
+// The id_header and key_header settings produce the headers that each provider needs.
 func TestWrite_OwnHeaders(t *testing.T) {
 	t.Parallel()
 	id, key := testDelivery.ID.String(), testDelivery.EffectKey
@@ -63,8 +63,8 @@ func TestWrite_ListID(t *testing.T) {
 	}
 }
 
-// A line with an encoded word has at most 76 characters (RFC 2047 section 2), the first
-// one with the field's name in it, and the text is the same once decoded.
+// A header line with an RFC 2047 encoded word has at most 76 characters, including the field name (section 2), and
+// decodes to the original text.
 func TestWrite_LinesOfEncodedWords(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"Müller, Söhne & \"Co\" <x>", strings.Repeat("ü", 60), strings.Repeat("📦", 30), strings.Repeat("long text é ", 12),

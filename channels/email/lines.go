@@ -12,8 +12,7 @@ const (
 	// maxReply limits the size of the reply to one command. It allows more than 100 lines
 	// of the maximum length (RFC 5321 section 4.5.3.1.5).
 	maxReply = 64 << 10
-	// lineBuffer exceeds go-smtp's line limit, so that go-smtp sees and rejects overlong
-	// lines.
+	// lineBuffer exceeds go-smtp's line limit, so that go-smtp sees and rejects overlong lines.
 	lineBuffer = 4 << 10
 )
 
@@ -54,13 +53,11 @@ type lines struct {
 	size int
 	// pending is the command that awaits a reply, if any.
 	pending string
-	// begun is the status code of the multiline SMTP reply that is being read. It is empty
-	// between replies.
+	// begun is the status code of the multiline SMTP reply that is being read. It is empty between replies.
 	begun string
 }
 
-// newLines wraps conn. If greeting is not empty, it is read in place of the server's
-// greeting.
+// newLines wraps conn. If greeting is not empty, it is read in place of the server's greeting.
 func newLines(conn net.Conn, greeting string) *lines {
 	l := &lines{Conn: conn, in: bufio.NewReaderSize(conn, lineBuffer), rest: []byte(greeting)}
 	if greeting == "" {
@@ -81,8 +78,7 @@ func (l *lines) Write(b []byte) (int, error) {
 
 func (l *lines) Read(b []byte) (int, error) {
 	if len(l.rest) == 0 {
-		// If the read fails in the middle of a line, return the partial line now. The next
-		// call to Read returns the error.
+		// If the read fails mid-line, return the partial line now. The next Read returns the error.
 		line, err := l.in.ReadSlice('\n')
 		if len(line) == 0 {
 			if l.pending != finalDot || l.begun == "" {

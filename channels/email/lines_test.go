@@ -10,7 +10,6 @@ import (
 	"testing"
 )
 
-// readerConn is a connection whose input comes from a reader.
 type readerConn struct {
 	net.Conn
 	io.Reader
@@ -36,7 +35,7 @@ func TestLines(t *testing.T) {
 		{"550 5.1.1\r\n", 550, "5.1.1 "},
 		{"550-5.1.1\r\n550 5.1.1 No\r\n", 550, "5.1.1 \n5.1.1 No"},
 		{"334\r\n", 334, ""},
-		// Truncated after the code, which is sufficient.
+		// A reply that is cut off after its code is still valid.
 		{"250", 250, ""},
 		{"25", 0, ""},
 		{"25\r\n", 0, ""},
@@ -57,7 +56,6 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// repeatReader repeats a string forever.
 type repeatReader string
 
 func (d repeatReader) Read(b []byte) (int, error) { return copy(b, d), nil }

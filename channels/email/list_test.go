@@ -15,7 +15,6 @@ var shop = &Sender{from: &mail.Address{Name: "Shop", Address: "no-reply@shop.exa
 
 const link = "https://notify.example.com/unsubscribe/AbC-_9"
 
-// buildAndParse builds an email and parses it as a mail client would.
 func buildAndParse(t *testing.T, c content, call channels.Call) (*mail.Message, []byte) {
 	t.Helper()
 	m, err := shop.buildMessage(&c, &call)
@@ -51,8 +50,7 @@ func TestWrite_Unsubscribe(t *testing.T) {
 	}
 }
 
-// Emails with the same collapse ID reference the same fictitious message, which differs per
-// mailbox.
+// Emails with the same collapse ID form a thread by referencing one fictitious parent message per recipient.
 func TestWrite_Thread(t *testing.T) {
 	t.Parallel()
 	thread := func(key, collapse, address string) string {

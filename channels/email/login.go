@@ -11,7 +11,6 @@ import (
 	"github.com/emersion/go-smtp"
 )
 
-// The SASL mechanisms implemented in this file.
 const (
 	mechLogin   = "LOGIN"
 	mechXOAuth2 = "XOAUTH2"
@@ -57,8 +56,7 @@ func (c *session) authenticate(ctx context.Context, srv server) error {
 	return fmt.Errorf("%w: the SMTP server offers %q, but the account requires %s", errNoAuth, offered, strings.Join(names, " or "))
 }
 
-// minSecretLen is the length of the shortest secret that is redacted. Shorter ones would
-// match ordinary text.
+// minSecretLen is the length of the shortest secret that is redacted. Shorter ones would match ordinary text.
 const minSecretLen = 4
 
 // redactSecrets masks secrets in a reply, because some servers echo a rejected AUTH line.

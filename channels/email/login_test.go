@@ -102,8 +102,8 @@ func TestSend_LogsInAsTheServerOffers(t *testing.T) {
 	}
 }
 
-// If no mechanism fits or the server echoes the credentials, the status gives a remedy and contains
-// no secret.
+// If the server offers no usable mechanism or echoes the credentials, ProviderStatus suggests a fix and contains no
+// secret.
 func TestSend_LoginRefused(t *testing.T) {
 	t.Parallel()
 	const password = "hunter2hunter2"

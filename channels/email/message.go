@@ -25,14 +25,12 @@ const (
 	// wordFrame is the combined length of the prefix and suffix around each chunk of
 	// base64 text in an email header (RFC 2047).
 	wordFrame = len("=?utf-8?B?") + len("?=")
-	// maxLink limits the unsubscribe URL so that its header fits in a 998-byte line (RFC
-	// 5322 section 2.1.1).
+	// maxLink limits the unsubscribe URL so that its header fits in a 998-byte line (RFC 5322 section 2.1.1).
 	maxLink = 950
 	// maxListID is the longest List-Id (RFC 2919 section 3).
 	maxListID = 255
 )
 
-// message is an encoded email and its envelope.
 type message struct {
 	from, to string // envelope addresses
 	bytes    []byte // CRLF line endings, not yet dot-stuffed
@@ -120,8 +118,7 @@ func dateHeader(d *notifier.Delivery) time.Time {
 	return d.SendAt
 }
 
-// messageID returns the same ID for every attempt, so that mailbox providers can hide
-// duplicates.
+// messageID returns the same ID for every attempt, so that mailbox providers can hide duplicates.
 func messageID(effectKey, from string) string {
 	_, domain, _ := strings.Cut(from, "@")
 	return "<" + headerSafeKey(effectKey) + "@" + domain + ">"
@@ -276,8 +273,7 @@ func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken)
 	case plain == "":
 		return w.writePart("html", html)
 	}
-	// Quoted-printable output never contains "=_", so the content cannot contain the
-	// boundary.
+	// Quoted-printable output never contains "=_", so the content cannot contain the boundary.
 	boundary := "=_" + notifier.Child("boundary", effectKey)[:32]
 	w.writeHeader("Content-Type", fmt.Sprintf("multipart/alternative; boundary=%q", boundary))
 	w.WriteString(crlf)
@@ -291,7 +287,6 @@ func (w *writer) writeBody(c *content, effectKey string, token unsubscribeToken)
 	return nil
 }
 
-// writePart writes one MIME part in quoted-printable encoding.
 func (w *writer) writePart(kind, text string) error {
 	w.writeHeader("Content-Type", "text/"+kind+"; charset=utf-8")
 	w.writeHeader("Content-Transfer-Encoding", "quoted-printable")

@@ -122,7 +122,6 @@ func TestWrite_BoundaryInjection(t *testing.T) {
 	}
 }
 
-// decodeBodies returns the decoded parts of an email.
 func decodeBodies(t *testing.T, b []byte) []string {
 	t.Helper()
 	m, err := mail.ReadMessage(bytes.NewReader(b))

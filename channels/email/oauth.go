@@ -38,13 +38,11 @@ type OAuthConfig struct {
 }
 
 const (
-	// tokenTimeout is the timeout of one token request.
 	tokenTimeout = 15 * time.Second
 	// tokenMargin is how long before expiry a token is replaced.
 	tokenMargin = time.Minute
 )
 
-// checkOAuth validates the OAuth settings, if there are any.
 func (c Config) checkOAuth(user, password string) (wrong []*channels.FieldError) {
 	o := c.OAuth
 	if o == (OAuthConfig{}) {
@@ -104,8 +102,7 @@ func newTokens(cfg Config) (*tokens, error) {
 	t.fetch = func(ctx context.Context) (*oauth2.Token, error) {
 		ctx = context.WithValue(ctx, oauth2.HTTPClient, client)
 		if o.RefreshToken != "" {
-			// A refresh request sends no scope. The token keeps the scope that the user
-			// granted.
+			// A refresh request sends no scope. The token keeps the scope that the user granted.
 			c := oauth2.Config{ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: scopes,
 				Endpoint: oauth2.Endpoint{TokenURL: o.TokenURL, AuthStyle: oauth2.AuthStyleInParams}}
 			return c.TokenSource(ctx, &oauth2.Token{RefreshToken: o.RefreshToken}).Token()

@@ -13,7 +13,6 @@ func (c Config) webhookConfig() mailhook.Config {
 	return mailhook.Config{Provider: mailevent.Provider(c.ReceiptProvider), Secrets: c.ReceiptSecrets, Topics: c.ReceiptTopics}
 }
 
-// checkReceipts returns an error for each invalid receipt setting.
 func (c Config) checkReceipts() (errs []*channels.FieldError) {
 	webhook := c.webhookConfig()
 	if c.ReceiptProvider == "" {

@@ -15,7 +15,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// The two secrets of an account during a rotation, and an unrelated one.
+// These are an account's two receipt secrets during a rotation, and an unrelated secret.
 var (
 	oldSecret, newSecret = testSecret("o"), testSecret("n")
 	foreignSecret        = testSecret("x")

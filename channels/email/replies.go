@@ -24,7 +24,7 @@ const (
 	stageMail
 	stageRcpt // RCPT and DATA
 	stageContent
-	stageDot // the final dot may have been sent
+	stageDot // the "." line that ends the email may have been sent
 )
 
 // replyRule maps a reply code to an outcome within a range of stages.
@@ -198,7 +198,6 @@ func redactMailbox(text, mailbox string) string {
 	return regexp.MustCompile(pattern).ReplaceAllLiteralString(text, notifier.Redact(mailbox))
 }
 
-// formatReply formats a reply on one line.
 func formatReply(e *smtp.SMTPError) string {
 	message := strings.ReplaceAll(e.Message, "\n", " ")
 	if c := e.EnhancedCode; c[0] > 0 {

@@ -90,7 +90,7 @@ func TestClassifyError_AccountErrors(t *testing.T) {
 		"550 5.1.8 <a@shop.example>: Sender address rejected: Domain not found":                         credentials,
 		"554 5.7.1 <unknown[192.0.2.1]>: Client host rejected: Access denied":                           credentials,
 		"554 5.7.1 <ann@example.com>: Recipient address rejected: You have exceeded your Outmail quota": throttled,
-		// Exim, and what hosts add to it
+		// Exim and hosting providers that customize it
 		"554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org": credentials,
 		"550 5.7.1 Your IP 192.0.2.1 is listed on a blocklist":                                  credentials,
 		"550 relay not permitted":                                 credentials,
@@ -233,7 +233,7 @@ func TestClassifyError_CodeAndText(t *testing.T) {
 	}
 }
 
-// A reply that a proxy can give after forwarding the message does not prove it unsent.
+// An error reply after the final dot does not prove the email unsent if a proxy may already have forwarded it.
 func TestClassifyError_AfterFinalDot(t *testing.T) {
 	t.Parallel()
 	const unknown, notSent = notifier.OutcomeUnknown, notifier.OutcomeNotSent

@@ -26,8 +26,7 @@ const (
 	// openTimeout is the minimum time allowed for connecting, logging in and transmitting
 	// an email. However, those steps never get more than half of the attempt's timeout.
 	openTimeout = 2 * time.Minute
-	// idleTime is how long an idle connection is kept. It is below typical server
-	// timeouts.
+	// idleTime is how long an idle connection is kept. It is below typical server timeouts.
 	idleTime = 20 * time.Second
 )
 
@@ -37,8 +36,7 @@ type Sender struct {
 	server server
 	tls    *tls.Config
 	from   *mail.Address
-	// id and key are optional email headers that carry the delivery ID and the idempotency
-	// key.
+	// id and key are optional email headers that carry the delivery ID and the idempotency key.
 	id, key   customHeader
 	keyWindow time.Duration
 	keyScope  string
@@ -70,8 +68,7 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	if s.keyWindow = cfg.KeyWindow; s.keyWindow > 0 {
-		// Leave the password out of this hash of the account settings, because the hash is
-		// stored in the ledger.
+		// Leave the password out of this hash of the account settings, because the hash is stored in the ledger.
 		s.keyScope = notifier.Child(s.server.addr, s.server.user, s.from.String(), s.id.name, s.id.text, s.key.name, s.key.text)
 	}
 	host, _ := os.Hostname() // on error, helloName uses the sender's domain
@@ -125,8 +122,9 @@ func (s *Sender) Send(ctx context.Context, call *channels.Call) channels.Result 
 	res, ok := c.transmitMessage(ctx, open, call.Guard, m)
 	res.AddressOnly = s.templateSenderRejected(&res, m.from, stageDot)
 	if s.webhook != nil && !s.webhook.UsesReplyID() {
-		// An ID that no event uses would count as a second copy of the email and keep the
-		// delivery sent after a bounce. ProviderStatus still has the reply.
+		// This provider's events use a different message ID than its SMTP reply. Storing the reply's ID would make them
+		// appear to be about another copy of the email, so the delivery would stay sent after a bounce. ProviderStatus
+		// still has the reply.
 		res.ProviderID = ""
 	}
 	if ok {
@@ -159,7 +157,6 @@ func (s *Sender) prepareMessage(call *channels.Call) (*message, *channels.Result
 	return m, nil
 }
 
-// encodeContent validates the stored content and encodes it.
 func (s *Sender) encodeContent(call *channels.Call) (*message, error) {
 	var c content
 	if err := json.Unmarshal(call.Delivery.Content, &c); err != nil {
@@ -210,8 +207,7 @@ func (s *Sender) beginTransaction(ctx context.Context, m *message) (*session, st
 	return c, at, nil
 }
 
-// takeSession removes the most recently used connection from the pool. It returns nil if none is
-// available.
+// takeSession removes and returns the pool's most recently used connection, or nil if none is available.
 func (s *Sender) takeSession() *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -262,7 +258,6 @@ var queued = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)\bqueued as (\S+)`), // Postfix, SendGrid
 	regexp.MustCompile(`\bid=(\S+)`),            // Exim
 	regexp.MustCompile(`<([^<>\s]+@[^<>\s]+)>`), // Microsoft 365, Exchange
-	// This pattern matches the replies of Amazon SES and Gmail. Gmail puts a timestamp
-	// before the message ID.
+	// This pattern matches the replies of Amazon SES and Gmail. Gmail puts a timestamp before the message ID.
 	regexp.MustCompile(`(?i)^(?:2\.[0-9]\.[0-9] )?ok:? +(?:[0-9]{10} +)?([0-9a-z][0-9a-z._-]{15,})`),
 }

@@ -54,8 +54,7 @@ func sendAttempt(t *testing.T, s *email.Sender, d *notifier.Delivery, timeout ti
 	return s.Send(ctx, &channels.Call{Delivery: d, Fence: 1, Guard: &channels.Guard{Look: look}})
 }
 
-// If the server closes during an email that exceeds the socket buffers, the final dot was provably
-// not sent.
+// If the server disconnects during an email that exceeds the socket buffers, the email's end was provably not sent.
 func TestSend_BreaksInTheContent(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -89,8 +88,7 @@ func TestSend_GuardBlocksLargeEmail(t *testing.T) {
 	}
 }
 
-// An attempt that is cancelled while awaiting the reply to the dot ends at once with an unknown
-// outcome.
+// An attempt that is cancelled while awaiting the reply to the complete email ends at once as unknown.
 func TestSend_CancelledAfterTheDot(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -178,8 +176,7 @@ func (p *proxy) connectionCount() int {
 	return p.count
 }
 
-// Emails share a connection. One that the server has closed is replaced without causing a
-// duplicate.
+// Emails reuse one connection. If the server closes it, the sender reconnects without sending a duplicate.
 func TestSend_KeepsConnections(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -323,8 +320,8 @@ func TestSend_StartTLSIsRequired(t *testing.T) {
 	}
 }
 
-// Servers echo the recipient, in any case. The status must redact it, because it is shown to users
-// who may not see addresses.
+// Servers echo the recipient's address in upper or lower case. ProviderStatus must redact it, because it is shown to
+// users who are not allowed to see addresses.
 func TestSend_StatusWithoutTheMailbox(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -344,7 +341,7 @@ func TestSend_StatusWithoutTheMailbox(t *testing.T) {
 	}
 }
 
-// Rejecting one template's sender does not block the account's other emails.
+// If the server rejects a template's From address, the account's other emails are still sent.
 func TestSend_SenderRefused(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
@@ -417,7 +414,7 @@ func TestSend_QuotedLocalPart(t *testing.T) {
 	}
 }
 
-// Large messages take a separate path to the connection, which must also escape leading dots.
+// Large messages bypass go-smtp's writer, and must still have their leading dots escaped.
 func TestSend_LeadingDotsInALargeMessage(t *testing.T) {
 	t.Parallel()
 	received := make(chan string, 2)

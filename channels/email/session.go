@@ -26,15 +26,14 @@ type session struct {
 	client *smtp.Client
 	data   *smtp.DataCommand
 	expire *time.Timer
-	// used is set once a message has been accepted. stale is set if the server then closed
+	// used is set once the server has accepted a message on this connection. stale is set if the server later closed
 	// the connection while it was idle.
 	used, stale bool
 }
 
-// wire wraps a connection to detect an incomplete write, which proves that the server
-// did not receive the end of an email. Both flags are cleared just before the end is
-// written. reading is set by the next read, and torn is set if a write is incomplete
-// before that read.
+// wire wraps a connection to detect an incomplete write, which proves that the server did not receive the end of an
+// email. The fields reading and torn are cleared just before the end is written. The next read sets reading, and an
+// incomplete write before that read sets torn.
 type wire struct {
 	net.Conn
 	reading, torn bool
@@ -117,8 +116,7 @@ func startTLS(nc net.Conn, hello string) error {
 	if _, err := io.WriteString(conn, "STARTTLS"+crlf); err != nil {
 		return err
 	}
-	// Any plaintext buffered after this reply is discarded, as RFC 3207 section 4.2
-	// requires.
+	// Any plaintext buffered after this reply is discarded, as RFC 3207 section 4.2 requires.
 	_, _, err := textproto.NewReader(bufio.NewReader(conn)).ReadResponse(220)
 	var reply *textproto.Error
 	if errors.As(err, &reply) {
@@ -200,8 +198,8 @@ func (c *session) sendFinalDot(ctx context.Context, to string) (channels.Result,
 // message text if an email is being transmitted.
 func (c *session) close() { _ = c.wire.Close() }
 
-// writeContent writes the message after DATA, without the final dot. The whole lines of a large
-// message bypass go-smtp, which copies byte by byte and makes a system call for every 4 KB.
+// writeContent writes the message after DATA, without the final dot. Most of a large message is written directly to the
+// connection, because go-smtp copies byte by byte and makes a system call for every 4 KB.
 func (c *session) writeContent(m *message) error {
 	const smallMessage = 4096
 	rest := *m

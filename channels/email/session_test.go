@@ -20,8 +20,8 @@ func TestHelloName(t *testing.T) {
 	}
 }
 
-// If the final dot cannot be written, the email is not sent, although the guard authorized it.
-// Closing the connection aborts the partial content.
+// If the final dot cannot be written, the email counts as not sent, even though the pre-send check passed. Closing the
+// connection makes the server discard the partial email.
 func TestDeliver_DotWriteFails(t *testing.T) {
 	t.Parallel()
 	sim, err := simulate.Start(simulate.Config{Dir: t.TempDir()})

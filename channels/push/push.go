@@ -72,7 +72,6 @@ func (m *Message) readOptions(group string, value any) error {
 	return nil
 }
 
-// stringField returns a pointer to the named string field, or nil if there is none.
 func (m *Message) stringField(name string) *string {
 	switch name {
 	case "title":

@@ -41,8 +41,8 @@ func (p *Pool) runWorker(f func()) {
 	}
 }
 
-// parkWorker records that a function has returned, and reports whether its goroutine should wait
-// for another.
+// parkWorker records that a function passed to Go has returned, and reports whether its goroutine should wait for more
+// work.
 func (p *Pool) parkWorker(next chan func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -45,7 +45,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	return out, nil
 }
 
-// acceptIntent creates queue rows only for a new or expired idempotency key, because an existing key's
+// acceptIntent stores one intent. If its idempotency key is still in use, nothing is queued, because the original
 // deliveries may have been sent.
 func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.Stored, error) {
 	const win = `INSERT INTO idem (tenant, key, n, keep_until) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING`
@@ -97,8 +97,8 @@ func orZero(s *notifier.Stored) notifier.Stored {
 	return *s
 }
 
-// recordReplay returns the notification that has the intent's idempotency key. It returns nil if the key is
-// unused, or has expired and has no unfinished deliveries.
+// recordReplay counts a replay and returns the notification that has the intent's idempotency key. It returns nil if
+// the key is unused, or has expired and has no unfinished deliveries.
 func (w *writer) recordReplay(in *notifier.Intent) (*notifier.Stored, error) {
 	const (
 		find = `SELECT i.keep_until, n.n, n.nid, n.fingerprint, n.parts, n.accepted_at

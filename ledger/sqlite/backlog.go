@@ -13,13 +13,12 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// waitReason is a queue row's reason at a given time. A delivery that was only waiting for a time
-// counts as due once that has passed.
+// waitReason is SQL for the reason why a queued delivery is waiting at the time ?. A delivery that was waiting only for
+// a point in time has the reason "due" once that time has passed.
 const waitReason = `CASE WHEN timed AND due <= ? THEN 'due' ELSE reason END`
 
-// Lanes returns each lane that has unfinished deliveries, with its earliest due time.
-// If all are leased, that is one second after the first lease expires, and never in
-// the past.
+// Lanes returns each lane that has unfinished deliveries, with its earliest due time. If all of a lane's deliveries are
+// leased, the time is one second after the first lease expires, and never in the past.
 func (l *Ledger) Lanes(ctx context.Context) (map[notifier.Lane]time.Time, error) {
 	const (
 		waiting = `SELECT * FROM (SELECT l.channel, l.account, l.priority, (SELECT q.due FROM queue q
@@ -103,8 +102,8 @@ func (b *backlog) scanLane(scan func(...any) error) error {
 	return err
 }
 
-// scanOverdue moves deliveries whose wait has passed to the reason "due". counts is slightly older than
-// the query, so it may be lower.
+// scanOverdue reads a count of deliveries whose wait has ended, and moves it to the reason "due" in counts. It moves no
+// more than counts holds, because counts is slightly older than the query.
 func (b *backlog) scanOverdue(scan func(...any) error, counts map[queueGroup]int64) error {
 	k, n := queueGroup{state: notifier.StatePending}, int64(0)
 	if err := scan(&k.lane, &k.reason, &n); err != nil {

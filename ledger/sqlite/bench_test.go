@@ -41,8 +41,8 @@ type bench struct {
 	commits int64
 }
 
-// BenchmarkAcceptLeased measures the path with a free worker: one commit to accept and lease 50
-// deliveries, and one to complete them.
+// BenchmarkAcceptLeased measures deliveries that are leased at acceptance, as when a worker is free: one commit to
+// accept and lease 50 deliveries, and one to complete them.
 func BenchmarkAcceptLeased(b *testing.B) {
 	benchmarkLifecycle(b, notifier.FirstLease{Owner: "w", Count: 1})
 }

@@ -10,7 +10,6 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// bindArgs binds all arguments of a statement.
 func (c *conn) bindArgs(s *stmt, args []any) error {
 	if err := c.growArgBuffer(args); err != nil {
 		return err
@@ -76,7 +75,6 @@ func (c *conn) growArgBuffer(args []any) error {
 	return nil
 }
 
-// readRow copies the statement's current row into r.
 func (c *conn) readRow(s *stmt, r row) {
 	for i := range r {
 		n := int32(i)
@@ -95,7 +93,6 @@ func (c *conn) readRow(s *stmt, r row) {
 	}
 }
 
-// errMemory reports that an allocation on SQLite's heap failed.
 var errMemory = errors.New("out of memory")
 
 func (c *conn) malloc(n int) (uintptr, error) {

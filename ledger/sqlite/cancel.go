@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Cancel ends pending deliveries and claim-first deliveries that have no permit yet
-// (T9). It flags in-flight deliveries so that they are not retried. Results are in
-// input order and omit IDs that do not belong to the tenant.
+// Cancel ends pending deliveries and claim-first deliveries that have no permit yet (transition T9 in package ledger).
+// It flags in-flight deliveries so that they are not retried. Results are in input order and omit IDs that do not
+// belong to the tenant.
 func (l *Ledger) Cancel(ctx context.Context, tenant string, ids []notifier.DeliveryID, reason notifier.Reason) ([]notifier.Cancelled, error) {
 	return l.CancelFor(ctx, tenant, ids, notifier.Cancellation{Reason: reason})
 }
@@ -89,7 +89,6 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 	return late, w.recordCancellation(id, by)
 }
 
-// recordCancellation records who cancelled a delivery and why, if there is anything to record.
 func (w *writer) recordCancellation(id notifier.DeliveryID, by *notifier.Cancellation) error {
 	if by.By == "" && by.Why == "" && !by.Whole {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// invariant is a query that counts the violations of one invariant, with their description.
+// invariant pairs the description of a violation (wrong) with a query that counts its occurrences (count).
 type invariant struct{ wrong, count string }
 
 func listInvariants() []invariant {
@@ -29,7 +29,7 @@ func listInvariants() []invariant {
 		{"redrives did not create exactly one delivery", `SELECT abs((SELECT count(*) FROM evidence WHERE kind = 'redrive') - (SELECT count(*) FROM delivery WHERE d < 0))`},
 		{"claim_first deliveries called the provider without the required permit", `SELECT count(*) FROM outcome WHERE ord = 'claim_first'
 			AND (called OR state = 'unknown' AND closed <> 'complete') AND state IN ('sent', 'rejected', 'unknown') AND permit_fence IS NOT fence
-			AND attempt_reason <> 'ledger_rewound'`}, // the permit was among the lost commits
+			AND attempt_reason <> 'ledger_rewound'`}, // the permit may have been lost in a restore
 		{"claim_first deliveries have more than one attempt that may have arrived, which violates at-most-once delivery", `SELECT count(*) FROM outcome
 			WHERE ord = 'claim_first' AND maybe + (called AND outcome IN ('sent', 'unknown')) > 1`},
 		{"queued deliveries have a missing or unexpected send permit, or one issued for a different attempt",

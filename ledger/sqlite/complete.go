@@ -8,11 +8,10 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Complete removes deliveries from the queue and records their final outcomes (T6). A
+// Complete removes deliveries from the queue and records their final outcomes (transition T6 in package ledger). A
 // retry returns VerdictAlready.
 //
-// A claim-first call made without a permit is still recorded, with no permit_fence,
-// and Check reports it.
+// A claim-first call made without a permit is still recorded, with no permit_fence, and Check reports it.
 func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []notifier.Completion) ([]notifier.Settled, error) {
 	if err := ledger.CheckCompletions(done); err != nil {
 		return nil, err
@@ -36,7 +35,7 @@ func (l *Ledger) Complete(ctx context.Context, owner notifier.Owner, done []noti
 }
 
 func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) (notifier.Settled, error) {
-	// The statement avoids SQL functions. They can fail, so SQLite would journal every page that it changes.
+	// The statement avoids SQL functions: because they can fail, SQLite would journal every page that it changes.
 	const finish = `INSERT OR ROLLBACK INTO outcome (nid, ch, d, ord, state, reason, fence, permit_fence, owner, closed, tries, maybe,
 			finished_at, called, outcome, attempt_reason, provider_status, provider_id, started_at, unit, spent_at)
 		SELECT nid, ch, d, ord, ?, ?, fence, permit_fence, owner, 'complete', tries, maybe,
@@ -68,7 +67,6 @@ func (w *writer) completeDelivery(owner notifier.Owner, c *notifier.Completion) 
 	return notifier.Settled{Verdict: notifier.VerdictDone, State: c.State, Reason: c.Reason}, nil
 }
 
-// deleteQueueRow deletes a finished delivery's queue row.
 func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) error {
 	const out = `DELETE FROM queue WHERE nid = ? AND ch = ?`
 	n, err := w.exec(out, id.Notification[:], int64(id.Ordinal))
@@ -93,8 +91,8 @@ func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
 	return r.int(0), nil
 }
 
-// findEarlierOutcome returns VerdictAlready if an outcome with this owner, fence and kind of write exists,
-// and otherwise VerdictFenced.
+// findEarlierOutcome distinguishes a retried write from one whose lease was lost. It returns VerdictAlready if the
+// stored outcome has the same owner, fence and closed column, and otherwise VerdictFenced.
 func (w *writer) findEarlierOutcome(owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = ? AND ch = ? AND fence = ? AND owner = ? AND closed = ?`
 	r, err := w.queryRow(find, h.ID.Notification[:], int64(h.ID.Ordinal), h.Fence, string(owner), closed)

@@ -29,8 +29,8 @@ func newCodec() codec {
 	return codec{encoder, decoder}
 }
 
-// compress returns the stored form of each delivery's content. An SMS is never compressed,
-// because timelines read it.
+// compress returns the stored form of each delivery's content. An SMS is never compressed, because the query for a
+// notification's history reads its content.
 func (c codec) compress(deliveries []notifier.Delivery) [][]byte {
 	stored := make([][]byte, len(deliveries))
 	for i := range deliveries {

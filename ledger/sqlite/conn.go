@@ -10,9 +10,9 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// conn is a connection with cached prepared statements. It is not safe for concurrent use. It calls
-// SQLite directly, because the writer runs about six short statements per delivery, and the driver's
-// overhead (parameter names, a buffer per string, locking) would add a third.
+// conn is a connection with cached prepared statements. It is not safe for concurrent use. It bypasses the SQL driver,
+// whose overhead (parameter names, a buffer per string, locking) would add a third to the cost of the roughly six short
+// statements per delivery.
 type conn struct {
 	tls   *libc.TLS
 	db    uintptr
@@ -25,7 +25,6 @@ type conn struct {
 	changed bool
 }
 
-// stmt is a prepared statement and its number of result columns.
 type stmt struct {
 	p       uintptr
 	columns int
@@ -174,8 +173,8 @@ func (c *conn) exec(query string, args ...any) (int64, error) {
 	return n, nil
 }
 
-// forEachRow runs a query and calls each for every row. The row is reused, but its strings and blobs may be
-// retained. each must not run statements.
+// forEachRow runs a query and passes every row to the callback, which must not run statements. The row is reused, but
+// its strings and blobs may be retained.
 func (c *conn) forEachRow(query string, each func(row) error, args ...any) error {
 	s, err := c.prepare(query)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// connectMemory opens an in-memory database that is closed when the test ends.
 func connectMemory(t *testing.T) *conn {
 	t.Helper()
 	c, err := openConn(":memory:", "")

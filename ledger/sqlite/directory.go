@@ -10,18 +10,18 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// directoryBuffer buffers the newest entries of the directory, the search index of recipients and addresses.
-// The writer adds them during Accept, because reading them back later would cost half as much as
-// accepting. Entries of rolled-back transactions are harmless.
+// directoryBuffer buffers the newest segment (ledger.Stretch) of the directory, the search index of recipients and
+// addresses. Accept fills it, because reading notifications back to index them would add 50% to the cost of accepting
+// them. Entries from rolled-back transactions are harmless.
 type directoryBuffer struct {
 	open ledger.Stretch
-	// notifications counts the notifications in the open stretch.
+	// notifications counts the notifications in the open segment.
 	notifications int
-	// closed is the stretch that is being written, or nil.
+	// closed is the segment that is being written to the database, or nil.
 	closed *ledger.Stretch
 }
 
-// startNotification counts a notification, and opens a new stretch if it is the first.
+// startNotification counts a notification. If the open segment is empty, the segment starts at id's time.
 func (l *directoryBuffer) startNotification(id notifier.ID) {
 	if l.notifications == 0 {
 		l.open = ledger.Stretch{From: id.Time().UnixMilli()}
@@ -29,7 +29,7 @@ func (l *directoryBuffer) startNotification(id notifier.ID) {
 	l.notifications++
 }
 
-// flushDirectory writes the open stretch to the directory if it is full.
+// flushDirectory writes the buffered segment of the search index to the database once it is full.
 func (l *Ledger) flushDirectory(ctx context.Context) error {
 	written := false
 	err := l.writeAndWait(ctx, func(w *writer) (err error) {
@@ -37,7 +37,7 @@ func (l *Ledger) flushDirectory(ctx context.Context) error {
 		return err
 	})
 	if err == nil && written {
-		// Discard the stretch only after its commit.
+		// Keep the segment in memory until its write has committed.
 		err = l.writeAndWait(ctx, func(w *writer) error {
 			w.directory.closed = nil
 			return nil
@@ -68,7 +68,7 @@ func (w *writer) writeStretch() (written bool, err error) {
 	return true, nil
 }
 
-// directoryRangeSQL selects the range of milliseconds that the directory covers.
+// directoryRangeSQL selects the time range, in Unix milliseconds, that the search index covers.
 const directoryRangeSQL = `SELECT (SELECT since FROM directory WHERE page = 0 ORDER BY since LIMIT 1), (SELECT until FROM directory WHERE page = 0 ORDER BY since DESC LIMIT 1)`
 
 // numberSQL selects the row number of the first notification at or after an ID, or a default. Row
@@ -76,8 +76,8 @@ const directoryRangeSQL = `SELECT (SELECT since FROM directory WHERE page = 0 OR
 const numberSQL = `SELECT min(coalesce((SELECT ` + parentSQL + ` FROM queue WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?),
 	coalesce((SELECT ` + parentSQL + ` FROM outcome WHERE nid >= ? ORDER BY nid, ch LIMIT 1), ?))`
 
-// loadDirectoryBuffer rebuilds the open stretch from the notifications after the directory's end.
-// Notifications from before the directory existed are not added; searches scan them.
+// loadDirectoryBuffer rebuilds the buffered segment of the search index from the notifications that follow the last
+// stored segment. Notifications that predate the index are not added; searches scan them.
 func (w *writer) loadDirectoryBuffer() error {
 	const (
 		begin = `INSERT INTO directory (page, since, until, entries) SELECT 0, ?, ?, x'' WHERE NOT EXISTS (SELECT 1 FROM directory WHERE page = 0)`

@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// storeVersion makes a notification its entity's newest, if its version is higher, or is equal
-// and corrects a notification that had no effect.
+// storeVersion records notification id as the latest update of its entity if it has a higher version. An equal version
+// replaces the current notification only if that one had no effect.
 func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
 	const (
 		upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
@@ -30,11 +30,11 @@ func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
 	return err
 }
 
-// Admit decides whether a leased delivery with Terms.Versioned may be attempted. It
-// returns ReasonNone, ReasonStale or ReasonEntityBusy.
+// Admit decides whether a leased delivery with Terms.Versioned may be attempted. It returns ReasonNone, ReasonStale or
+// ReasonEntityBusy.
 //
-// A permit can outlast its lease by many minutes, but blocks the next version only until the
-// lease would have ended, because the worker starts no request after that.
+// An in-flight delivery blocks the entity's next version only until its lease would have ended, because the worker
+// starts no request after that. This holds even if its permit lasts many minutes longer.
 func (l *Ledger) Admit(ctx context.Context, d *notifier.Delivery) (reason notifier.Reason, err error) {
 	const (
 		busy = `SELECT EXISTS (SELECT 1 FROM queue q CROSS JOIN lane l ON l.id = q.lane

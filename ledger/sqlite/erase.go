@@ -13,7 +13,8 @@ import (
 const (
 	itsNumber     = `(SELECT ` + parentSQL + ` FROM outcome WHERE nid = ?1 LIMIT 1)`
 	itsDeliveries = `(SELECT d FROM outcome WHERE nid = ?1)`
-	// Receipts are matched by provider_id, so it stays unless it is a URL, which may contain the address.
+	// noProviderText clears the provider's response. It keeps provider_id, by which receipts are matched, unless the ID
+	// is a URL, which may contain the address.
 	noProviderText = `provider_status = '', provider_id = iif(instr(provider_id, '://'), '', provider_id)`
 )
 

@@ -99,7 +99,7 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	const day = 24 * time.Hour
 	path, now := filepath.Join(t.TempDir(), "notifier.db"), time.Now()
 	var l *Ledger
-	// after restarts the ledger later, expires records and checks which remain.
+	// after reopens the ledger with its clock advanced by d, expires records and checks which remain.
 	after := func(d time.Duration, want ...notifier.ID) {
 		t.Helper()
 		if l != nil {

@@ -34,8 +34,7 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 	return nil
 }
 
-// PublishEvents turns up to limit inbox rows into events, and returns the number of rows
-// consumed.
+// PublishEvents turns up to limit captured delivery changes into events, and returns the number consumed.
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (int, error) {
 	const (
 		insert = `INSERT INTO event (tenant, seq, tag, at, published_at, nid, ch, type, channel, account, state, reason, complaint)
@@ -70,8 +69,8 @@ func (l *Ledger) PublishEvents(ctx context.Context, limit int) (int, error) {
 	return int(consumed), nil
 }
 
-// readChanges reads those deliveries of the first limit inbox rows that are finished and belong
-// to an active feed.
+// readChanges returns the finished deliveries among the oldest limit rows of the table event_inbox. It skips tenants
+// that have no active feed.
 func (w *writer) readChanges(limit int) (changes []feed.Change, err error) {
 	const (
 		inbox    = ` FROM (SELECT nid, ch, max(at) AS at FROM (SELECT * FROM event_inbox ORDER BY id LIMIT ?) GROUP BY nid, ch) s`

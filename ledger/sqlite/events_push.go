@@ -50,7 +50,8 @@ func (l *Ledger) AckPush(ctx context.Context, p *feed.Push) error {
 	return l.updatePush(ctx, p, 0, `lease_token = NULL, failures = 0, last_error = '', pushed = max(pushed, push_end),`)
 }
 
-// updatePush applies assignments and delays the next lease, if p still holds the lease.
+// updatePush applies SQL assignments to the tenant's feed and postpones its next webhook by delay, provided that p
+// still holds the lease.
 func (l *Ledger) updatePush(ctx context.Context, p *feed.Push, delay time.Duration, assignments string, args ...any) error {
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		_, err := w.exec(`UPDATE event_feed SET `+assignments+` lease_until = ? WHERE tenant = ? AND lease_token = ?`,

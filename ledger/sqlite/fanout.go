@@ -83,7 +83,7 @@ func (l *Ledger) readFanouts(ctx context.Context, where string, args ...any) (fo
 	return found, nil
 }
 
-// FanoutMembers returns the states of up to limit members whose keys follow after.
+// FanoutMembers returns the states of up to limit members of a fan-out, starting after the given key.
 func (l *Ledger) FanoutMembers(ctx context.Context, tenant, id, after string, limit int) (page fanout.Page, err error) {
 	const find = `SELECT i.key, n.nid, n.n FROM idem i CROSS JOIN notification n ON n.n = i.n
 		WHERE i.tenant = ? AND i.key > ? AND i.key < ? ORDER BY i.key LIMIT ?`

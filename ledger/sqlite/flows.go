@@ -8,13 +8,13 @@ import (
 	"github.com/notifier/notifier/internal/storage/flow"
 )
 
-// flows assigns sub-lanes (see package flow). The assignments are not stored: after a restart, a
-// flow continues in a new sub-lane while its old one drains.
+// flows gives each fan-out or tenant its own queue within a lane, called a sub-lane (see package flow). The assignments
+// are not stored: after a restart, each gets a new sub-lane while its old one drains.
 type flows struct {
 	sublanes map[flow.Key]notifier.Lane
 	owners   map[notifier.Lane]*flowOwner
 	turns    map[notifier.Lane]flow.Turns
-	// fullUntil is when a lane without a free sub-lane is searched again.
+	// fullUntil holds, for each lane that had no free sub-lane, the time at which to look for one again.
 	fullUntil map[notifier.Lane]time.Time
 }
 
@@ -27,7 +27,7 @@ func newFlows() flows {
 	return flows{map[flow.Key]notifier.Lane{}, map[notifier.Lane]*flowOwner{}, map[notifier.Lane]flow.Turns{}, map[notifier.Lane]time.Time{}}
 }
 
-// assignSublane returns the flow's sub-lane, and takes an idle one if it has none.
+// assignSublane returns the sub-lane of the fan-out or tenant k. If k has none, it assigns an idle one.
 func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
 	const waiting = `SELECT 1 FROM queue INDEXED BY queue_due WHERE state = 'pending' AND lane = ? LIMIT 1`
 	f := &w.flows
@@ -68,7 +68,7 @@ func (w *writer) leaseFairly(lane notifier.Lane, limit int, owner notifier.Owner
 	const find = `SELECT l.id FROM lane l WHERE l.channel = ? AND l.account = ? AND l.priority >= ? AND l.priority < ? || '0' AND EXISTS (
 		SELECT 1 FROM queue q INDEXED BY queue_due WHERE q.state = 'pending' AND q.lane = l.id AND q.due <= ?)`
 	var due []int64
-	priority := string(lane.Priority) // '0' follows '/'
+	priority := string(lane.Priority) // '0' follows '/' in ASCII, so it bounds a prefix range
 	err = w.forEachRow(find, func(r row) error { due = append(due, r.int(0)); return nil }, string(lane.Channel), lane.Account, priority, priority, toMicros(w.now))
 	if err != nil {
 		return nil, fmt.Errorf("find due queues: %w", err)

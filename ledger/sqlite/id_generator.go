@@ -13,7 +13,6 @@ type idGenerator struct {
 	seq uint16
 }
 
-// maxSeq is the largest sequence number that fits in an ID.
 const maxSeq = 0x0fff
 
 func (m *idGenerator) nextID(now time.Time) notifier.ID {
@@ -31,7 +30,8 @@ func (m *idGenerator) nextID(now time.Time) notifier.ID {
 	return notifier.NewID(time.UnixMilli(m.ms), m.seq, r)
 }
 
-// nextMillisecond advances to the next millisecond and returns it. All earlier IDs precede it, and no later one does.
+// nextMillisecond advances the generator to the next millisecond and returns it. IDs generated so far have earlier
+// timestamps, and future IDs do not.
 func (m *idGenerator) nextMillisecond() int64 {
 	m.ms, m.seq = m.ms+1, 0
 	return m.ms

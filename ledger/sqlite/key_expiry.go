@@ -5,11 +5,11 @@ import "fmt"
 // trimSlice is how many idempotency keys one sweep examines.
 const trimSlice = 100
 
-// keyCursor is the position of a cyclic scan for expired idempotency keys, which advances one slice per
-// sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
+// keyCursor is the position of the scan for expired idempotency keys, which wraps around and advances trimSlice keys
+// per sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
 type keyCursor struct{ tenant, key string }
 
-// trimKeys deletes the expired keys in the next slice that have no unfinished deliveries.
+// trimKeys examines the next trimSlice idempotency keys, and deletes the expired ones with no unfinished deliveries.
 func (w *writer) trimKeys() error {
 	const (
 		slice = `SELECT i.tenant, i.key, i.keep_until <= ? AND NOT EXISTS (

@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments
-// their fences (T1). Tenants and fan-outs take turns, each with its earliest deliveries. It
-// leaves expired deliveries to Expire.
+// Lease leases up to limit due deliveries of a lane, each for its Terms.Lease, and increments their fences (transition
+// T1 in package ledger). Tenants and fan-outs take turns, each with its earliest deliveries. Expired deliveries are
+// left for Expire.
 func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	if limit <= 0 {
 		return nil, nil
@@ -31,7 +31,7 @@ func (l *Ledger) Lease(ctx context.Context, lane notifier.Lane, limit int, owner
 	return out, nil
 }
 
-// leaseDue leases from the stored lane with the given ID, which is lane or one of its sub-lanes.
+// leaseDue leases up to limit due deliveries from the lane table's row id, which is lane or one of its sub-lanes.
 func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifier.Owner) ([]notifier.Leased, error) {
 	const (
 		due = `SELECT q.nid, q.ch, q.fence, q.tries, q.maybe, q.fails, q.expires_at,
@@ -134,10 +134,9 @@ func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error)
 	return n == 1, err
 }
 
-// Permit authorizes claim-first provider calls (T4). If the caller crashes after the
-// commit, the sweep ends the delivery as unknown and it is never retried. Repeating
-// the request while the permit is valid grants it again, so the caller must ensure
-// that it calls the provider only once.
+// Permit authorizes claim-first provider calls (transition T4 in package ledger). If the caller crashes after the
+// commit, the sweep ends the delivery as unknown and it is never retried. Repeating the request while the permit is
+// valid grants it again, so the caller must ensure that it calls the provider only once.
 func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []notifier.Permit) ([]bool, error) {
 	if len(permits) == 0 {
 		return nil, nil

@@ -14,13 +14,12 @@ import (
 // ErrLocked is returned when another process has the ledger open.
 var ErrLocked = errors.New("ledger is in use")
 
-// locks excludes other processes with two locks. The one on an adjacent .lock file still applies if
-// the ledger file is replaced. The one on the ledger file itself also covers hard links.
+// locks keeps other processes out of the ledger. beside is an adjacent .lock file, whose lock still applies if the
+// ledger file is replaced. itself is the ledger file, whose lock also covers hard links.
 type locks struct{ beside, itself *os.File }
 
-// lockable reports whether the ledger file can be locked without blocking SQLite's own locks. On macOS
-// and the BSDs, the two kinds interact (see flock(2)), so only the adjacent file is locked and hard
-// links go undetected.
+// lockable reports whether the ledger file can be locked without blocking SQLite's own locks. On macOS and the BSDs,
+// flock(2) conflicts with those, so only the .lock file is locked and hard links go undetected.
 const lockable = runtime.GOOS == "linux" || runtime.GOOS == "windows"
 
 // lockLedger takes both locks, and creates the ledger file if needed. They are held until unlock or
@@ -93,14 +92,13 @@ func (k locks) unlock() error {
 	return errors.Join(errs...)
 }
 
-// Offsets for systems that lock byte ranges. They lie beyond the content of the .lock file and of any
-// ledger, which therefore stay readable.
+// These are the byte offsets to lock on systems that lock byte ranges. They lie beyond the end of the .lock file and of
+// any ledger, so that both stay readable.
 const (
 	lockedByte = 1 << 20
 	lockedPast = 1 << 62
 )
 
-// lockSidecar locks the .lock file of the ledger at path.
 func lockSidecar(path string) (*os.File, error) {
 	f, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

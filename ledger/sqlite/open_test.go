@@ -214,7 +214,7 @@ func runOperatorActions(t *testing.T, l *Ledger) notifier.Redriven {
 	return made
 }
 
-// A ledger from before operator actions keeps its data when migrated, and then supports them.
+// A ledger whose schema predates resolve and redrive keeps its data when migrated, and then supports both.
 func TestOpen_MigratesOperatorActions(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")

@@ -61,8 +61,8 @@ func (w *writer) scanPause(r row) notifier.Pause {
 func (l *Ledger) Resume(ctx context.Context, id, by, why string) (p notifier.Pause, ended bool, err error) {
 	const (
 		find = `SELECT ` + pauseColumns + ` FROM pause p WHERE p.id = ?`
-		// Only the call that ends the pause records who did so. A repeated call makes the sweep look for
-		// paused deliveries again.
+		// Only the call that ends the pause records who did so. Calling Resume again restarts the search for deliveries
+		// to release.
 		end   = `UPDATE pause AS p SET resumed_at = ?, resumed_by = ?, resume_why = ? WHERE p.id = ? AND ` + pauseActiveSQL
 		again = `UPDATE pause SET resumed_at = CASE resumed_at WHEN 0 THEN ? ELSE resumed_at END, released = 0 WHERE id = ?`
 	)
@@ -98,7 +98,6 @@ func (l *Ledger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	return l.listPauses(ctx, list, toMicros(l.now()))
 }
 
-// maxEndedPauses limits the result of PausesEnded.
 const maxEndedPauses = 200
 
 // PausesEnded returns a limited number of pauses that ended since the given time,

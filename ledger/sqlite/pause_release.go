@@ -14,8 +14,8 @@ const (
 	// releaseSlice is how many paused deliveries one sweep releases. It keeps the commit short, and is
 	// about as many as can be sent before the next sweep.
 	releaseSlice = 5000
-	// releaseWindow is how many paused deliveries one query examines, and releaseTime how long a sweep
-	// continues. Another pause may hold millions.
+	// releaseWindow is how many paused deliveries one query examines, and releaseTime is how long one sweep keeps
+	// querying. Both are needed because a pause that is still active may hold millions of deliveries.
 	releaseWindow = 20_000
 	releaseTime   = 500 * time.Millisecond
 )
@@ -27,8 +27,8 @@ type releaseScan struct {
 	ended []string
 	nid   []byte // the last key scanned
 	ch    int64
-	// resumes counts calls to Resume, and began is its value when the scan began. A later call needs
-	// another scan, because a delivery may have been paused behind this one's position.
+	// resumes counts calls to Resume, and began is its value when the scan began. If they differ, another scan is
+	// needed, because a delivery may have been paused in the range that was already scanned.
 	resumes atomic.Int64
 	began   int64
 }
@@ -39,8 +39,8 @@ type releasable struct {
 	ch, lane int64
 }
 
-// releasePaused makes some of the paused deliveries due that no active pause matches. If no pause has ended
-// since the last complete scan, it reads only the pause table.
+// releasePaused releases a batch of the paused deliveries that no active pause matches any longer. If no pause has
+// ended since the last complete scan, it reads only the pause table.
 func (l *Ledger) releasePaused(ctx context.Context) error {
 	const over = `SELECT p.id FROM pause p WHERE p.released = 0 AND NOT (` + pauseActiveSQL + `)`
 	p := &l.releaseScan
@@ -136,8 +136,8 @@ func (w *writer) makeDue(free []releasable) error {
 	return nil
 }
 
-// markReleased records that the scan is complete for its pauses. If Resume was called meanwhile, it does
-// nothing, so that the next sweep scans again.
+// markReleased marks the pauses in p.ended as fully released. If Resume was called during the scan, it does nothing, so
+// that the next sweep scans again.
 func (w *writer) markReleased(p *releaseScan) error {
 	if p.resumes.Load() != p.began {
 		return nil

@@ -8,8 +8,8 @@ import (
 // probeBytes is the size of a probe's write, about that of a notification with a few deliveries.
 const probeBytes = 16 << 10
 
-// Probe checks that the file is writable by committing a notification-sized row to a
-// dedicated table. Commits does not count it.
+// Probe checks that the file is writable by committing a notification-sized row to a dedicated table. The commit is not
+// included in [Ledger.Commits].
 func (l *Ledger) Probe(ctx context.Context) error {
 	// SQLite does not compress, so zeros take as many pages as real data.
 	const (

@@ -13,10 +13,9 @@ const (
 	stateSending = "sending"
 )
 
-// isOpen matches leased and permitted rows. It is the predicate of the index queue_open.
+// isOpen matches queue rows that have a lease or a permit. It is the predicate of the index queue_open.
 const isOpen = `fence > 0 AND ended = ''`
 
-// apiState converts queue.state to the state that the API shows.
 func apiState(state string) notifier.State {
 	if state == statePending {
 		return notifier.StatePending

@@ -49,7 +49,6 @@ func (c *queueCounter) start(db *sql.DB) error {
 	return nil
 }
 
-// stopCounting cancels the initial count and waits for it to return.
 func (c *queueCounter) stopCounting() {
 	c.stop()
 	<-c.counted

@@ -59,8 +59,8 @@ func (w *writer) endDelivery(h *queueRow, closed string, state notifier.State, r
 	return w.deleteQueueRow(h.id, queueGroup{h.lane, apiState(h.state), h.reason})
 }
 
-// recordAttempt records an attempt that did not finish the delivery. The counters of h already include the
-// attempt, so h.Maybe is the number of its cap unit.
+// recordAttempt records an attempt that did not finish the delivery. maybe is true if the message may have arrived.
+// h.Maybe, which must already count this attempt, identifies the attempt's unit in frequency caps.
 func (w *writer) recordAttempt(h *queueRow, ended string, a notifier.Attempt, maybe bool) error {
 	const insert = `INSERT INTO attempt (nid, ch, fence, owner, ended, outcome, reason, maybe, provider_status, provider_id,
 		started_at, finished_at, d, unit, spent_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`
@@ -79,7 +79,7 @@ func (w *writer) recordAttempt(h *queueRow, ended string, a notifier.Attempt, ma
 	return nil
 }
 
-// requeueDelivery makes a delivery pending again. It keeps the fence and owner, so that a retried Return is recognized.
+// requeueDelivery makes a delivery pending. It keeps the fence and owner, so that a retried Return is recognized.
 func (w *writer) requeueDelivery(h *queueRow, ended string, reason notifier.Reason, due int64) error {
 	const back = `UPDATE queue SET state = 'pending', reason = ?, timed = ?, permit_fence = NULL, ended = ?, due = ?, tries = ?, maybe = ?, fails = ?
 		WHERE nid = ? AND ch = ?`

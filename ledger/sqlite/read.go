@@ -25,7 +25,6 @@ func (l *Ledger) ByKey(ctx context.Context, tenant, key string) (*notifier.Notif
 	return l.readNotification(ctx, "n.n = (SELECT n FROM idem WHERE tenant = ? AND key = ?)", tenant, key)
 }
 
-// readNotification reads a notification in one snapshot.
 func (l *Ledger) readNotification(ctx context.Context, where string, args ...any) (n *notifier.Notification, err error) {
 	const find = `SELECT n.n, n.nid, n.deliveries, n.tenant, n.key, n.type, n.recipient, n.ord, n.policy_version,
 		n.accepted_at, n.send_at, n.expires_at, n.repeats, (SELECT a.list FROM attachment a WHERE a.nid = n.nid) FROM notification n WHERE `

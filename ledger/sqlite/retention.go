@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// retentionBatch is how many new, and how many deferred, notifications a retention job visits
-// per commit. It is small because other writes wait for that commit.
+// retentionBatch is how many notifications a retention job visits per commit. It applies separately to first visits and
+// to revisits. It is small because other writes wait for that commit.
 const retentionBatch = 100
 
 // retentionBytes is how many bytes of attachments a job overwrites before it defers the rest
@@ -21,8 +21,8 @@ const retentionBytes = 4 << 20
 type retentionJob struct {
 	name string
 	keep time.Duration
-	// idleSince is an SQL expression for when the period of the notification ?1 starts, given
-	// the time ?2 and the period ?3. It is ?2 if the notification is unfinished.
+	// idleSince is an SQL expression for the start of a notification's retention period, or the current time if it is
+	// unfinished. Its parameters are the notification ID (?1), the current time (?2) and the period (?3).
 	idleSince string
 	remove    func(*writer, notifier.ID) error
 }
@@ -63,7 +63,7 @@ func (l *Ledger) ExpireRecords(ctx context.Context, keep time.Duration) (more bo
 	return more, nil
 }
 
-// runRetention visits one batch of notifications, and defers those that are not idle yet.
+// runRetention applies job to one batch of notifications, and defers those whose retention period has not ended.
 func (w *writer) runRetention(job *retentionJob) (more bool, err error) {
 	const postpone = `INSERT INTO retention_deferred (job, since, nid) VALUES (?, ?, ?)`
 	cutoff := w.now.Add(-job.keep)

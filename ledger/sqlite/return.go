@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Return requeues leased deliveries (T7) and, with Unsent, permitted ones (T7'). It
-// ends those that were cancelled or have no attempts left. Returning a permit without
-// Unsent yields VerdictFenced and leaves the delivery to the sweep.
+// Return requeues leased deliveries and, if Unsent is set, those with a permit (transitions T7 and T7' in package
+// ledger). It ends those that were cancelled or have no attempts left. Returning a permit without Unsent yields
+// VerdictFenced and leaves the delivery to the sweep.
 func (l *Ledger) Return(ctx context.Context, owner notifier.Owner, back []notifier.Return) ([]notifier.Settled, error) {
 	if len(back) == 0 {
 		return nil, nil

@@ -26,7 +26,7 @@ func (l *Ledger) DueRoutes(ctx context.Context, limit int) (ids []notifier.ID, e
 	return ids, nil
 }
 
-// Advance is AdvanceRoute with only the option Paused.
+// Advance calls AdvanceRoute with no options other than Paused.
 func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Paused) (route.Result, error) {
 	return l.AdvanceRoute(ctx, id, route.Options{Paused: paused})
 }
@@ -69,7 +69,7 @@ func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause,
 	return probe.Cause, err
 }
 
-// loaded is a notification with the rows that its plan can change, indexed by ordinal.
+// loaded is a notification with the database rows of its deliveries, indexed by delivery ordinal.
 type loaded struct {
 	route.Notification
 	// rows holds each delivery's row number, and queued its queue row if it is unfinished.
@@ -77,8 +77,8 @@ type loaded struct {
 	queued []*queueRow
 }
 
-// loadNotification reads a notification for the rules of package route. It has no deliveries
-// if it does not exist.
+// loadNotification reads a notification as input for package route. If the notification does not exist, the result has
+// no deliveries.
 func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	const (
 		position = `SELECT hop, deadline, due FROM route WHERE nid = ?`
@@ -220,7 +220,7 @@ func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {
 	return err
 }
 
-// wakeRoute makes the delivery's route due, if it has one.
+// wakeRoute schedules the delivery's fallback route, if it has one, to be advanced now.
 func (w *writer) wakeRoute(h *queueRow) error {
 	const wake = `UPDATE route SET due = min(due, ?) WHERE nid = ?`
 	t, err := w.termsFor(h.terms, "")

@@ -6,11 +6,12 @@ import "github.com/notifier/notifier"
 // number. See 0007_acts.sql.
 const redrivenStep = 1 << 40
 
-// These expressions compute notification.n for a row q of queue, or a row o of outcome.
+// These SQL expressions compute the row number (notification.n) of the notification that owns queue row q or outcome
+// row o.
 const (
 	queueParentSQL   = `((q.d - q.ch) & 1099511627775)`
 	outcomeParentSQL = `((o.d - o.ch) & 1099511627775)`
-	// parentSQL does the same in a statement that reads only one of the two tables.
+	// parentSQL computes notification.n in a statement that reads only queue or only outcome.
 	parentSQL = `((d - ch) & 1099511627775)`
 )
 
@@ -20,7 +21,8 @@ func parentNumber(d, ch int64) int64 { return (d - ch) & (redrivenStep - 1) }
 // redrivenRow returns delivery.d for a redrive with ordinal ch in notification n.
 func redrivenRow(n, ch int64) int64 { return n + ch - ch*redrivenStep }
 
-// originalDeliveryID returns the original delivery's ID from redrive_of + 1, which is 0 if id is not a redrive.
+// originalDeliveryID returns the ID of the delivery that id redrives. next is the column redrive_of plus one, or 0 if
+// id is not a redrive, in which case the result is the zero ID.
 func originalDeliveryID(id notifier.DeliveryID, next int64) notifier.DeliveryID {
 	if next == 0 {
 		return notifier.DeliveryID{}

@@ -35,7 +35,6 @@ func (l *Ledger) Search(ctx context.Context, s notifier.Search) (page notifier.P
 	return page, nil
 }
 
-// searchReader reads the ledger for one search.
 type searchReader struct {
 	tx   *sql.Tx
 	s    *notifier.Search
@@ -45,7 +44,6 @@ type searchReader struct {
 	rows map[notifier.ID]int64
 }
 
-// candidate is a notification that may match.
 type candidate struct {
 	id   notifier.ID
 	n    int64
@@ -56,7 +54,7 @@ type candidate struct {
 // planner may scan the table instead.
 const (
 	olderAll = `SELECT nid, n, tenant = ? AND ? IN ('', recipient) AND ? IN ('', type) FROM notification WHERE n >= ? AND n < ? ORDER BY n DESC LIMIT ?`
-	// olderAddress returns each address, for comparison with notifier.Folded.
+	// olderAddress also selects each address, so that the caller can compare its notifier.Folded form.
 	olderAddress = `SELECT n.nid, n.n, d.address ->> '$.value' FROM notification n CROSS JOIN delivery d ON d.d >= n.n AND d.d < n.n + n.deliveries
 		WHERE n.n >= ? AND n.n < ? ORDER BY n.n DESC LIMIT ?`
 	olderWaiting = `SELECT nid, ` + parentSQL + `, state = 'pending' OR ? FROM queue WHERE nid >= ? AND nid < ? ORDER BY nid DESC LIMIT ?`
@@ -82,7 +80,7 @@ func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out l
 	slices.SortFunc(all, func(a, b candidate) int { return slices.Compare(b.id[:], a.id[:]) })
 	if out.Rows = len(all); len(all) >= n {
 		all = all[:n]
-		all[n-1].fits = true // it may have further rows beyond the limit
+		all[n-1].fits = true // keep the last candidate: the limit may have cut off its matching rows
 		out.Next = all[n-1].id
 	}
 	for _, c := range all {
@@ -151,13 +149,13 @@ func (k *searchReader) firstRowNumber(ctx context.Context, id notifier.ID) (n in
 	return n, err
 }
 
-// Listed returns the range of milliseconds that the directory covers.
+// Listed returns the time range, in Unix milliseconds, that the search index covers.
 func (k *searchReader) Listed(ctx context.Context) (from, to int64, err error) {
 	err = k.tx.QueryRowContext(ctx, directoryRangeSQL).Scan(&from, &to)
 	return from, to, err
 }
 
-// Pages reads up to n directory pages with the given number, newest first.
+// Pages reads the page with the given number from up to n segments of the search index, newest first.
 func (k *searchReader) Pages(ctx context.Context, number int, in ledger.Range, n int) (pages []ledger.Page, err error) {
 	const (
 		named = `SELECT since, entries FROM directory WHERE page = ? AND since <= ? AND until > ? ORDER BY since DESC LIMIT ?`

@@ -64,7 +64,7 @@ func indexFilledRows(w *writer) error {
 			w.directory.open.Add(some[i].id, "shop", some[i].recipient, some[i].recipient+"@example.com")
 		}
 		if len(some) < ledger.DirectoryStretch {
-			break // the last stretch stays open
+			break // the last index segment stays in memory
 		}
 		w.ids.ms = some[len(some)-1].id.Time().UnixMilli()
 		if _, err := w.writeStretch(); err != nil {
@@ -104,9 +104,8 @@ func TestMeasure_Search(t *testing.T) {
 	ledgertest.MeasureSearches(t, newSearchLedger(t, rows/10), newSearchLedger(t, rows))
 }
 
-// The search directory adds at most 10% to the CPU time of an accept. The other search indexes are
-// written only when a delivery ends. The test isolates the cost by indexing the same notifications
-// again.
+// The search index of recipients and addresses adds at most 10% to the CPU time of Accept. The test isolates that cost
+// by indexing the same notifications again. Other search indexes are written only when a delivery ends.
 func TestMeasure_SearchAcceptance(t *testing.T) {
 	const rounds, size = 20, 5000
 	s := openSkewed(t, 0)

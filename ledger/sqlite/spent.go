@@ -10,9 +10,9 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Spent calls yield for each cap unit spent since the given time by an attempt that
-// may have arrived or is in flight. The spend time is the attempt's start, or else the
-// lease's. It stops at the first error from yield and returns it.
+// Spent calls yield for each send that counts against a frequency cap since the given time: an attempt that may have
+// arrived or is in flight. A send's time is the start of the attempt or, if unknown, of the lease. Spent stops at the
+// first error from yield and returns it.
 func (l *Ledger) Spent(ctx context.Context, since time.Time, yield func(notifier.Spent) error) error {
 	const spent = `WITH fallback AS MATERIALIZED (SELECT id, json ->> '$.hop' AS hop FROM terms WHERE json ->> '$.fallback')
 		SELECT s.nid, s.ch, s.unit, s.at, l.channel, d.caps, d.redrive_of + 1, coalesce(f.hop, 0) FROM (

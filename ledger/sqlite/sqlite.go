@@ -129,7 +129,6 @@ func realPath(path string) (string, error) {
 	return real, err
 }
 
-// openConnections migrates the schema and opens the connections.
 func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer, error) {
 	if err := syncDir(filepath.Dir(path)); err != nil {
 		return nil, err

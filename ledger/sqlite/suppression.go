@@ -87,8 +87,8 @@ func scanSuppression(r row) notifier.Suppression {
 	}
 }
 
-// markSuppressed sets d.Suppressed and d.Cause if a suppression matches. names identify the
-// delivery's recipient and address; if no suppression names them, it runs no query.
+// markSuppressed sets d.Suppressed and d.Cause if a suppression matches d. names holds the hashes of d's recipient and
+// address. The query is skipped if the in-memory filter rules them out.
 func (w *writer) markSuppressed(d *notifier.Leased, names ...ledger.Entry) error {
 	const find = `SELECT ` + suppressionColumns + ` FROM suppression s WHERE s.subject = ? AND s.ended_at = 0`
 	if d.Terms.Fanout { // see Suppression.Matches

@@ -19,8 +19,8 @@ type suppressionFilter struct {
 	loaded chan struct{}
 }
 
-// startLoading loads the existing suppressions in the background, once after is closed. The writer adds new
-// ones. If loading fails, every delivery is looked up.
+// startLoading loads the existing suppressions in the background, once the channel after is closed. The writer adds new
+// ones. If loading fails, every delivery is looked up in the database.
 func (s *suppressionFilter) startLoading(db *sql.DB, after <-chan struct{}) {
 	const all = `SELECT tenant, recipient, address FROM suppression NOT INDEXED WHERE ended_at = 0`
 	ctx, stop := context.WithCancel(context.Background())
@@ -38,7 +38,6 @@ func (s *suppressionFilter) startLoading(db *sql.DB, after <-chan struct{}) {
 	}()
 }
 
-// stopLoading cancels the loading and waits for it to return.
 func (s *suppressionFilter) stopLoading() {
 	s.stop()
 	<-s.loaded
@@ -53,7 +52,7 @@ func (s *suppressionFilter) add(tenant, recipient, address string) {
 	s.bits[name.Number()/32].Or(1 << (name.Number() % 32))
 }
 
-// excludesAll reports whether none of the names can have a suppression.
+// excludesAll reports whether the filter proves that none of the given recipients or addresses is suppressed.
 func (s *suppressionFilter) excludesAll(names ...ledger.Entry) bool {
 	if !s.whole.Load() {
 		return false

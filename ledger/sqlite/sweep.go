@@ -9,9 +9,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// Sweep recovers up to limit expired leases (T8) and permits (T8'); see
-// [ledger.Course.Lapse]. It first releases the deliveries of ended pauses and updates
-// the search directory.
+// Sweep recovers up to limit expired leases and permits (transitions T8 and T8' in package ledger); see
+// [ledger.Course.Lapse]. It first releases the deliveries of ended pauses and updates the search index.
 func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swept, error) {
 	const lapsed = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_open CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
@@ -31,7 +30,7 @@ func (l *Ledger) Sweep(ctx context.Context, limit int, all bool) ([]notifier.Swe
 	})
 }
 
-// Expire ends up to limit waiting deliveries whose expiry has passed (T10).
+// Expire ends up to limit waiting deliveries whose expiry has passed (transition T10 in package ledger).
 func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error) {
 	const expired = `SELECT ` + queueRowColumns + `, n.tenant, n.type, d.effect_key, d.redrive_of + 1
 		FROM queue q INDEXED BY queue_expires CROSS JOIN delivery d ON d.d = q.d CROSS JOIN notification n ON n.n = ` + queueParentSQL + `
@@ -44,7 +43,7 @@ func (l *Ledger) Expire(ctx context.Context, limit int) ([]notifier.Swept, error
 // sweepFunc decides a swept row's new state and writes it.
 type sweepFunc func(w *writer, h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error)
 
-// sweepRows applies one to each row of a query, in one transaction.
+// sweepRows runs query and calls the sweepFunc on each queue row that it returns, in one transaction.
 func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
 	one sweepFunc, query func(*writer) (string, []any)) ([]notifier.Swept, error) {
 	if limit <= 0 {

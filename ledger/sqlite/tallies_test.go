@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// A ledger from before tallies starts counting after migration, and still lists its earlier dead
-// deliveries. Both survive a restart.
+// A ledger whose schema predates the per-minute counts (tallies) starts counting after migration, and still lists its
+// earlier dead deliveries. The counts and the list survive a restart.
 func TestOpen_MigratesTallies(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "notifier.db")

@@ -31,7 +31,7 @@ func (t *timeline) read(ctx context.Context, first, deliveries int64) error {
 	return nil
 }
 
-// isCopySQL is Terms.Copy of the delivery d in the lane l.
+// isCopySQL is an SQL expression for Terms.Copy, given a row d of delivery and its row l of lane.
 const isCopySQL = `(l.channel = 'email' AND (SELECT t.json ->> '$.copy' FROM terms t WHERE t.id = d.terms) IS 1)`
 
 func (t *timeline) readDeliveries(ctx context.Context, first, deliveries int64) error {
@@ -114,7 +114,6 @@ func (t *timeline) readOutcomes(ctx context.Context) error {
 	})
 }
 
-// readQueued reads the unfinished deliveries.
 func (t *timeline) readQueued(ctx context.Context) error {
 	const open = `SELECT ch, fence, owner, state, ` + waitReason + `, due, leased_at FROM queue WHERE nid = ?`
 	return queryEachRow(ctx, t.tx, open, func(scan func(...any) error) error {

@@ -20,7 +20,7 @@ func fromMicros(us int64) time.Time {
 	return time.UnixMicro(us).UTC()
 }
 
-// orNever is like micros, but converts a zero expiry to never.
+// orNever is like toMicros, but converts the zero time to the constant never.
 func orNever(t time.Time) int64 {
 	if t.IsZero() {
 		return never

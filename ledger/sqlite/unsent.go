@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// ReturnedUnsent reports whether owner itself recorded the attempt h as not sent when it
-// requeued the delivery. An attempt that the sweep ended does not count.
+// ReturnedUnsent reports whether owner requeued the delivery and recorded the attempt under lease h as not sent. An
+// attempt that the sweep ended does not count.
 func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h notifier.Hold) (unsent bool, err error) {
 	const find = `SELECT EXISTS (SELECT 1 FROM attempt WHERE nid = ? AND ch = ? AND fence = ? AND owner = ?
 		AND ended = 'returned' AND outcome = 'not_sent')`

@@ -28,8 +28,7 @@ type writer struct {
 	// now is the time of the current operation.
 	now time.Time
 	ids idGenerator
-	// next is the next free notification.n and delivery.d. A transaction that
-	// is rolled back leaves a gap.
+	// next is the next unused row number for the tables notification and delivery. A rollback leaves a gap.
 	next    int64
 	lookups idCache
 	flows   flows
@@ -70,7 +69,7 @@ func (l *Ledger) writeAndWait(ctx context.Context, run func(w *writer) error) er
 	return l.submitTo(ctx, l.ops, run)
 }
 
-// submitTo is like write, but uses the given queue.
+// submitTo is like writeAndWait, but uses the given queue.
 func (l *Ledger) submitTo(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -87,7 +86,6 @@ func (l *Ledger) submitTo(ctx context.Context, to chan<- *op, run func(w *writer
 	}
 }
 
-// runWriter is the writer goroutine.
 func (l *Ledger) runWriter(w *writer) {
 	defer close(l.ended)
 	group := make([]*op, 0, maxGroup)
@@ -109,9 +107,9 @@ func (l *Ledger) runWriter(w *writer) {
 	}
 }
 
-// gatherGroup yields to other goroutines for as long as that adds operations to the group, because a commit
-// costs as much as a dozen deliveries. Permits are committed at once: only a few may be granted ahead
-// of their provider calls, which then overlap with the group's commit.
+// gatherGroup collects operations for one commit. It yields the processor for as long as more arrive, because a commit
+// costs as much as a dozen deliveries. Permits are committed at once instead: only a few may be granted ahead of their
+// provider calls, and those calls can then run during the group's commit.
 func (l *Ledger) gatherGroup(w *writer, group []*op) []*op {
 	for before := 0; before < len(group) && len(group) < maxGroup; {
 		before = len(group)
@@ -178,7 +176,7 @@ func (l *Ledger) runTransaction(w *writer, group []*op) error {
 		w.rollback()
 		return fmt.Errorf("commit: %w", err)
 	}
-	if changed { // other transactions do not sync
+	if changed { // a transaction that changed nothing causes no fsync
 		l.commits.Add(1)
 		l.queued.add(w.moved)
 	}

@@ -34,7 +34,6 @@ func newIntent(key string) notifier.Intent {
 	}
 }
 
-// blockWriter blocks the writer until release is called.
 func blockWriter(t *testing.T, l *Ledger) (release func()) {
 	t.Helper()
 	started, free := make(chan struct{}), make(chan struct{})
@@ -102,7 +101,7 @@ func TestWriter_ReadingCommitsNothing(t *testing.T) {
 	if _, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me"); err != nil {
 		t.Fatal(err)
 	}
-	first := l.Commits() // the lane is new
+	first := l.Commits() // the Lease above committed, because it created the lane
 	for range 3 {
 		if _, err := l.Lease(t.Context(), newIntent("").Deliveries[0].Lane, 10, "me"); err != nil {
 			t.Fatal(err)

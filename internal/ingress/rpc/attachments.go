@@ -8,7 +8,7 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// readAttachments returns a request's files, and limits the size of the rest of the request.
+// readAttachments returns a request's attachments. It fails if the rest of the request exceeds its size limit.
 func readAttachments(in *notifierv1.SendRequest) (files []notifier.Attachment, err error) {
 	size := proto.Size(in)
 	for _, f := range in.Attachments {

@@ -12,7 +12,6 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// batchService implements notifier.v1.BatchService.
 type batchService struct {
 	notifierv1.UnsafeBatchServiceServer
 	svc *calls.Service

@@ -62,8 +62,8 @@ func readAddresses(in *notifierv1.Addresses) (map[notifier.Channel][]notifier.Ad
 	return to, wrong
 }
 
-// readAddress converts the address at the given path. value names the field that holds the address
-// itself. The other fields have the same name and meaning on every channel that has them.
+// readAddress converts one address message. at is its path in the request, for errors, and value names the field that
+// holds the address itself, such as "token". The other fields mean the same on every channel.
 func readAddress(at, value string, m protoreflect.Message) (notifier.Address, error) {
 	a := notifier.Address{Value: m.Get(m.Descriptor().Fields().ByName(protoreflect.Name(value))).String()}
 	if of, ok := m.Interface().(interface{ GetAccount() string }); ok {

@@ -8,7 +8,6 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// dryRunService implements notifier.v1.DryRunService.
 type dryRunService struct {
 	notifierv1.UnsafeDryRunServiceServer
 	svc *calls.Service

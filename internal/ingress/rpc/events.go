@@ -7,7 +7,6 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// eventService implements notifier.v1.EventService.
 type eventService struct {
 	notifierv1.UnsafeEventServiceServer
 	svc *calls.Service

@@ -12,7 +12,6 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// fanoutService implements notifier.v1.FanoutService.
 type fanoutService struct {
 	notifierv1.UnsafeFanoutServiceServer
 	svc *calls.Service

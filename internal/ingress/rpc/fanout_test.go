@@ -101,7 +101,7 @@ func TestFanouts(t *testing.T) {
 	}
 }
 
-// A call may pass the fan-out's checks just before it is cancelled or closes.
+// A SendFanout call can pass validation just before the fan-out is cancelled or stops accepting recipients.
 func TestFanouts_LateMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := newEngine(t), t.Context()

@@ -173,7 +173,7 @@ const everyAddress = `{"apns": [{"token": "740f4707bebcf74f9b7c25d48e3358945f6aa
 
 var someDelivery = notifier.DeliveryID{Ordinal: 1}.String()
 
-// fullSteps set every request field.
+// fullSteps lists calls that together set every request field.
 var fullSteps = []step{
 	{http: postNotification, rpc: "Send", body: `{"key": "k", "type": "t", "recipient": "r", "to": ` + everyAddress + `, "data": {"a": [1, {"b": 1.50}]}, "locale": "fr-CA",
 		"entity": "order-42", "version": 7, "home": "eu", "time_zone": "Asia/Tokyo",

@@ -39,7 +39,7 @@ type harness struct {
 	http http.Handler
 	conn *grpc.ClientConn
 	reg  *prometheus.Registry
-	// ids holds the last ID in a response, by prefix.
+	// ids maps each ID prefix, such as "ntf", to the last such ID in a response.
 	ids map[string]string
 	// exact turns off the masking of IDs, times and worker names.
 	exact bool
@@ -218,7 +218,6 @@ func (w *harness) callHTTP(t *testing.T, s step) response {
 	return w.parseResponse(t, grpcCodes[got.Code].String(), got.Body.Bytes(), more)
 }
 
-// serviceName returns the full name of the service that has the step's RPC.
 func (s step) serviceName() string {
 	if s.rpc == "ListEvents" {
 		return "notifier.v1.EventService"
@@ -335,7 +334,7 @@ func (w *harness) parseStatus(t *testing.T, err error) response {
 			a.fields["retry_after"] = strconv.Itoa(int(d.RetryDelay.AsDuration() / time.Second))
 		}
 	}
-	// The only intended difference in wording.
+	// This is the only intended difference in wording between the two APIs.
 	w.flattenFields(a.fields, "detail", strings.Replace(text, "request message exceeds", "request body exceeds", 1))
 	if strings.Contains(s.String(), "secret") {
 		t.Errorf("the cause is shown: %s", s)

@@ -18,15 +18,15 @@ import (
 // healthInterval is how often the status is refreshed for Watch streams.
 const healthInterval = time.Second
 
-// health implements grpc.health.v1 with the result of /readyz. It knows the registered services and
-// the empty name, which means the whole server.
+// health implements grpc.health.v1 with the result of /readyz. It accepts the name of any registered service, and the
+// empty name, which means the whole server.
 type health struct {
 	*grpchealth.Server // implements Watch
 	svc                *calls.Service
 	names              []string
 }
 
-// newHealth reports on the services that are already registered with server.
+// newHealth returns a health service for the services that are already registered with server.
 func newHealth(svc *calls.Service, server *grpc.Server) *health {
 	h := &health{grpchealth.NewServer(), svc, slices.AppendSeq([]string{""}, maps.Keys(server.GetServiceInfo()))}
 	h.setStatus(grpc_health_v1.HealthCheckResponse_NOT_SERVING)

@@ -17,19 +17,19 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// messageStream is the part of grpc-go's transport stream that reads messages. grpc-go does
-// not promise these methods; the batch tests fail if an upgrade changes them.
+// messageStream is the part of grpc-go's transport stream that reads messages. These methods are not part of grpc-go's
+// stable API; the batch tests fail if an upgrade changes them.
 type messageStream interface {
 	ReadMessageHeader(header []byte) error
 	Read(n int) (mem.BufferSlice, error)
 	RecvCompress() string
 }
 
-// readLarge reads a request message that may exceed the server-wide size limit. The message
-// counts against the node's budget until the call ends.
+// readLarge reads a request message that may exceed the server-wide size limit. The message counts against the node's
+// memory budget for request bodies until the call ends.
 //
-// grpc-go has no limit per method. Raising the server-wide one would let every stream buffer
-// megabytes, including health checks, which need no API key.
+// grpc-go has no limit per method. Raising the server-wide one would let every stream buffer megabytes, including
+// health checks, which need no API key.
 func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(messageStream)
 	if !ok {
@@ -54,7 +54,7 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	if !compressed {
 		return data.Materialize(), nil
 	}
-	// Most compressed messages are small, and must not use up the budget.
+	// Most compressed messages are small. Try the ordinary size limit first, so that they reserve no memory budget.
 	message, err := decompress(data, stream.RecvCompress(), maxMessage+1)
 	if len(message) > maxMessage {
 		if err := s.reserveBody(ctx, limit-int(size)); err != nil {
@@ -68,7 +68,7 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	return message, nil
 }
 
-// reserveBody counts size bytes against the node's budget until the call ends.
+// reserveBody counts size bytes against the node's memory budget for request bodies until the call ends.
 func (s *Server) reserveBody(ctx context.Context, size int) error {
 	release, err := s.svc.Limits.Bodies.Reserve(size)
 	if err == nil {
@@ -92,8 +92,8 @@ func decompress(data mem.BufferSlice, algorithm string, limit int) ([]byte, erro
 	return io.ReadAll(io.LimitReader(r, int64(limit)))
 }
 
-// maxNested limits the nested messages in a large request to the number that fits in an
-// ordinary one. An empty message takes two bytes to send but hundreds to decode.
+// maxNested limits the nested messages in an oversized request to the number that fits in maxMessage bytes. An empty
+// message takes two bytes on the wire but hundreds in memory.
 const maxNested = maxMessage / 2
 
 // countNested counts the messages nested in an encoded message of a non-recursive type. It

@@ -29,8 +29,7 @@ func (s *Server) messageLimit(ctx context.Context, method string) int {
 	}
 }
 
-// admitStream runs before resources are allocated for a new stream and sheds most excess
-// load.
+// admitStream rejects most excess load before grpc-go allocates resources for a new stream.
 func (s *Server) admitStream(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if err := s.svc.Ring.CheckHost(readAuthority(metadata.MD(info.Header))); err != nil {
 		return ctx, newStatus(calls.PublicError(err)).Err()
@@ -64,7 +63,7 @@ func (s *Server) serveLongLived(srv any, stream grpc.ServerStream, _ *grpc.Strea
 	evicted, leave := s.longLived.addStream(stream.Context())
 	defer leave()
 	ended := make(chan error, 1)
-	go func() { ended <- serve(srv, stream) }() // returns at the latest when the stream ends
+	go func() { ended <- serve(srv, stream) }() // serve returns once the stream ends, so this does not leak
 	select {
 	case err := <-ended:
 		return err
@@ -85,7 +84,7 @@ func newStreamLimit(n int) streamLimit {
 	return streamLimit{all}
 }
 
-// addStream registers a stream until leave is called. cut is closed on eviction.
+// addStream registers a stream until leave is called. evicted is closed if a newer stream displaces it.
 func (s streamLimit) addStream(ctx context.Context) (evicted <-chan struct{}, leave func()) {
 	stream := &streamConn{from: &net.UnixAddr{}, evicted: make(chan struct{})}
 	if p, ok := peer.FromContext(ctx); ok {

@@ -52,7 +52,6 @@ func (f *blockingBackend) Ready(context.Context) ([]string, error) {
 	return nil, err
 }
 
-// testServer is a Server with a blockingBackend.
 type testServer struct {
 	*Server
 	*blockingBackend
@@ -152,7 +151,6 @@ func TestSend_KeyInTheMetadata(t *testing.T) {
 	}
 }
 
-// bytesCodec sends raw bytes.
 type bytesCodec struct{}
 
 func (bytesCodec) Name() string                    { return "proto" }

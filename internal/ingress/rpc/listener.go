@@ -10,7 +10,6 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// listener applies the connection limits.
 type listener struct {
 	net.Listener
 	connections *peers.Peers
@@ -24,7 +23,7 @@ func (l listener) Accept() (net.Conn, error) {
 	return &conn{Conn: c, peers: l.connections, peer: l.connections.Add(c)}, nil
 }
 
-// conn counts the calls in progress on a connection. A connection without any can be evicted.
+// conn is a connection that counts its calls in progress. It can be evicted only while it has none.
 type conn struct {
 	net.Conn
 	peers *peers.Peers

@@ -19,7 +19,7 @@ import (
 type methodHandler struct {
 	server *Server
 	method grpc.MethodDesc
-	// needsKey is true if the method requires an API key with scope.
+	// needsKey is true if the method requires an API key that has the scope in the scope field.
 	needsKey bool
 	scope    calls.Scope
 }

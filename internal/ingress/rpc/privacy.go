@@ -7,7 +7,6 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// privacyService implements notifier.v1.PrivacyService.
 type privacyService struct {
 	notifierv1.UnsafePrivacyServiceServer
 	svc *calls.Service

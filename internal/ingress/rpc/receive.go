@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/encoding"
 	_ "google.golang.org/grpc/encoding/gzip"  // callers may compress
-	_ "google.golang.org/grpc/encoding/proto" // registers the codec that codec delegates to
+	_ "google.golang.org/grpc/encoding/proto" // registers the protobuf codec, which our codec type wraps
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -45,7 +45,7 @@ func (s *Server) receiveMessage(ctx context.Context, read func(any) error, in pr
 	late := time.NewTimer(arrivalTimeout)
 	defer late.Stop()
 	r, arrived := &rawMessage{}, make(chan error, 1)
-	go func() { // returns at the latest when the stream ends
+	go func() { // exits once the stream ends, so it does not leak
 		var err error
 		if limit > maxMessage {
 			r.bytes, err = s.readLarge(ctx, limit)

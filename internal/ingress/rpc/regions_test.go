@@ -22,8 +22,8 @@ func (s scriptedEngine) HasTenant(ctx context.Context, tenant string) (bool, err
 	return delivery.HasTenant(ctx, s.Engine, tenant)
 }
 
-// The server is in eu and the tenant's home is us. Actions fail with wrong_region until eu holds
-// one of the tenant's notifications, or they name eu as their home.
+// The server is in region eu, and the tenant's home region is us. Actions fail with wrong_region unless eu holds one of
+// the tenant's notifications or the request names eu as its home.
 func TestRegions_CallsOutsideTheHome(t *testing.T) {
 	t.Parallel()
 	const wrongRegion, notFound = notifier.CodeWrongRegion, notifier.CodeNotFound

@@ -26,16 +26,14 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// Server and call limits.
 const (
 	handshakeTimeout = 5 * time.Second
 	// arrivalTimeout limits the time to receive a request message.
 	arrivalTimeout = 15 * time.Second
 	idleTimeout    = 60 * time.Second
-	// maxAge is the age at which a connection is gracefully replaced. That frees the responses that
-	// a client never read.
+	// maxAge is the age at which a connection is gracefully closed, which frees responses that its client never read.
 	maxAge = 5 * time.Minute
-	// ageGrace exceeds the longest wait for an outcome.
+	// ageGrace is how long calls may continue after maxAge. It exceeds the longest wait for an outcome.
 	ageGrace       = calls.MaxWait + 10*time.Second
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
@@ -46,7 +44,7 @@ const (
 	maxReceived = maxMessage + 64<<10
 	// window is the flow control window, which limits the unread bytes buffered per stream.
 	window = 64 << 10
-	// maxInFlight limits the calls between a complete message and the response.
+	// maxInFlight limits the calls whose request has been received but not yet answered.
 	maxInFlight = 1024
 	// maxArriving limits concurrent uploads, and maxLongLived limits long-lived streams such as
 	// health watches.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A message that is too late or too early is rejected with the time that a relay needs, unless
-// its idempotency key is already stored.
+// A message that is too late or too early is rejected, and the error includes the time that a relay needs to handle it.
+// A replay of a stored idempotency key is not rejected.
 func TestSend_TooLateOrTooEarly(t *testing.T) {
 	t.Parallel()
 	const late, early = `, "created_at": "2001-01-01T00:00:00Z"`, `, "send_at": "2199-01-04T12:00:00.25Z"`

@@ -80,7 +80,7 @@ func readKeyedRequest(ctx context.Context, in *notifierv1.SendRequest) (req noti
 	return req, err
 }
 
-// readRequest converts and validates a request, except for its idempotency key's presence.
+// readRequest converts and validates a request. It does not require an idempotency key.
 func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if in.Key != "" {
 		if err := notifier.CheckKey(in.Key); err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// errorDomain is the Domain of ErrorInfo details.
 const errorDomain = "notifier"
 
 // grpcCode maps an error code to a gRPC code. Unavailable is reserved for errors that a generic

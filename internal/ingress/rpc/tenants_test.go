@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// lookupByKey returns an empty list over HTTP where the equivalent RPC returns NotFound.
+// lookupByKey is the HTTP call that returns an empty list where the equivalent RPC returns NotFound.
 const lookupByKey = "GET /v1/notifications?key={key}"
 
 // crossTenantSteps are the calls that select stored objects by ID, key or filter.

@@ -13,7 +13,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// Row is one channel.
+// Row describes one channel: its timeout, address fields and template fields.
 type Row struct {
 	// SendTimeout is the default timeout of a provider call. A call that times out has an unknown
 	// outcome.
@@ -31,7 +31,7 @@ type Row struct {
 // Rows holds one row per channel. It must not be modified.
 var Rows = map[notifier.Channel]Row{
 	notifier.ChannelAPNs: {
-		SendTimeout: 20 * time.Second, // includes the wait for a stream
+		SendTimeout: 20 * time.Second, // includes the wait for a free HTTP/2 stream
 		Address:     Address{Value: "token", MaxBytes: 512, Also: []AddressField{FieldRegisteredAt, FieldAccount}},
 		Push:        true,
 		Template:    PushTemplate,
@@ -52,7 +52,7 @@ var Rows = map[notifier.Channel]Row{
 		Template: PushTemplate,
 	},
 	notifier.ChannelEmail: {
-		// Allows ten minutes for the reply to the final dot (RFC 5321 section 4.5.3.2.6). A shorter
+		// This allows ten minutes for the server to confirm the complete email (RFC 5321 section 4.5.3.2.6). A shorter
 		// timeout causes duplicates (RFC 1047).
 		SendTimeout:  12 * time.Minute,
 		ShowsRepeats: true,
@@ -64,16 +64,15 @@ var Rows = map[notifier.Channel]Row{
 		},
 	},
 	notifier.ChannelSMS: {
-		// The API queues requests when it is busy. A shorter timeout causes unknown outcomes, each
-		// of which may become a duplicate.
+		// The SMS provider queues requests when it is busy. A shorter timeout causes unknown outcomes, each of which
+		// may become a duplicate.
 		SendTimeout:  30 * time.Second,
 		ShowsRepeats: true,
 		Address:      Address{Value: "number", MaxBytes: 64, Also: []AddressField{FieldRegisteredAt, FieldAccount}},
 		Template:     Template{Fields: []TemplateField{{"text", HoldsText}, LocaleField}, Needs: [][]string{{"text"}}},
 	},
 	notifier.ChannelWebhook: {
-		// The upper end of the range that Standard Webhooks recommends, to allow for slow
-		// receivers.
+		// This is the longest timeout that Standard Webhooks recommends, to allow for slow receivers.
 		SendTimeout: 30 * time.Second,
 		Address:     Address{Value: "url", MaxBytes: 2048, Also: []AddressField{FieldSecret}},
 		Template:    Template{Fields: []TemplateField{{"body", HoldsAnything}, LocaleField}, Needs: [][]string{{"body"}}},

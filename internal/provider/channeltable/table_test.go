@@ -36,7 +36,6 @@ func TestRows_Complete(t *testing.T) {
 	}
 }
 
-// checkTemplate checks that a template has fields, including all those that it requires.
 func checkTemplate(t *testing.T, ch notifier.Channel, of channeltable.Template) {
 	t.Helper()
 	if len(of.Needs) == 0 {

@@ -61,7 +61,7 @@ const (
 // LocaleField is the setting for the language in which a template is written.
 var LocaleField = TemplateField{"locale", HoldsSetting}
 
-// OneLine reports whether it is text without line breaks.
+// OneLine reports whether values of this type are text without line breaks.
 func (h Holds) OneLine() bool { return h == HoldsLine || h == HoldsMailbox || h == HoldsURL }
 
 // PushTemplate describes push.yaml and the templates of the push channels.

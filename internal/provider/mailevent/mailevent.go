@@ -192,7 +192,6 @@ func unixTime(seconds float64) time.Time {
 	return time.UnixMicro(int64(math.Round(seconds * 1e6)))
 }
 
-// headers holds the headers of the original email.
 type headers []struct{ Name, Value string }
 
 func (h headers) deliveryID() string {

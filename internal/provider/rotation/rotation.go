@@ -107,7 +107,8 @@ func (f *forwarder) CheckAddress(a notifier.Address) error {
 }
 
 func (f *forwarder) KeyWindow() (window time.Duration, scope string) {
-	// The pre-send check calls this and must not do I/O, so avoid release, which may close.
+	// CheckAddress runs in the pre-send check, which must not do I/O. Use the lock instead of acquire and release,
+	// because release may close the channel.
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if keyed, ok := f.current.Channel.(channels.Keyed); ok {

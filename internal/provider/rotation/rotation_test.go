@@ -55,7 +55,7 @@ func TestWrap_Capabilities(t *testing.T) {
 			t.Errorf("%T: got lookups and receipts %v, want %v", ch, got, want)
 		}
 		for i := range reflect.TypeOf(ch).NumMethod() {
-			// Only "notifier check -live" calls Check, on a channel of its own.
+			// Check need not be forwarded: only "notifier check -live" calls it, on an unwrapped channel.
 			if name := reflect.TypeOf(ch).Method(i).Name; name != "Check" && !reflect.ValueOf(Wrap(ch)).MethodByName(name).IsValid() {
 				t.Errorf("%T.%s is not forwarded", ch, name)
 			}

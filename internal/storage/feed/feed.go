@@ -1,8 +1,8 @@
-// Package feed holds the types and rules of the event feed that both ledgers share.
+// Package feed holds the types and rules of the event feed that the SQLite and Postgres ledgers share.
 //
-// Triggers add a row to an inbox in the transaction that stores an outcome or evidence. One
-// publisher at a time turns inbox rows into numbered events. Only committed changes get a
-// number, so a slow transaction cannot appear behind a reader's cursor.
+// When a transaction stores an outcome or evidence, a database trigger records the delivery in a staging table. One
+// publisher at a time turns those rows into numbered events. Only committed changes get a number, so an event from a
+// slow transaction cannot appear behind a reader's cursor.
 package feed
 
 import (
@@ -24,17 +24,17 @@ type Result struct {
 	Complaint bool
 }
 
-// Change is a finished delivery that was in the inbox.
+// Change is a finished delivery whose result may have changed since its last event.
 type Change struct {
 	Delivery              notifier.DeliveryID
 	Tenant, Type, Account string
 	Channel               notifier.Channel
 	At                    time.Time
-	// Result starts as the stored outcome. Number applies Evidence to it.
+	// Result is initially the stored outcome. The function Number updates it from Evidence.
 	Result
 	ProviderID string
 	Evidence   []ledger.Word
-	// Previous is from the delivery's last event, or zero if none is retained.
+	// Previous is the result in the delivery's last event, or zero if no event is retained.
 	Previous Result
 	// Head is the tenant's last sequence number before this batch.
 	Head int64
@@ -64,8 +64,7 @@ type Push struct {
 	Tenant string
 	// Token identifies the lease.
 	Token int64
-	// The webhook contains the Count events that follow After. Both stay the same until it is
-	// acknowledged.
+	// The webhook contains the Count events that follow After. Both fields are fixed until it is acknowledged.
 	After Position
 	Count int
 	// Failures counts the failed attempts at this webhook.
@@ -76,7 +75,7 @@ type Push struct {
 type Status struct {
 	// Capturing is false if the triggers are not installed.
 	Capturing bool
-	// Unpublished is true if the inbox has rows, and PublishLag is the age of the first.
+	// Unpublished is true if changes are waiting to become events, and PublishLag is the age of the oldest.
 	Unpublished bool
 	PublishLag  time.Duration
 	Tenants     map[string]PushStatus

@@ -13,8 +13,7 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-// newHTTPClient returns a client that does not reuse connections, which would break when
-// their process is killed.
+// newHTTPClient returns a client that does not reuse connections, which break when the server is killed.
 func newHTTPClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: waitTimeout}
 }

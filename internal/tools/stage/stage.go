@@ -48,7 +48,7 @@ func (s *Stage) Open(ctx context.Context, name string) (err error) {
 	return nil
 }
 
-// Configure writes files and the configuration of "init -simulated", with the simulator's
+// Configure writes the given files and the configuration that "notifier init -simulated" creates, with the simulator's
 // actual ports and with extraYAML appended.
 func (s *Stage) Configure(listen, extraYAML string, files ...initial.File) error {
 	content, err := initial.SimulatedConfiguration(s.Dir, initial.Addresses{
@@ -99,7 +99,7 @@ func (s *Stage) Close() error {
 	return nil
 }
 
-// Log reads the provider log.
+// Log returns the simulator's log of provider requests.
 func (s *Stage) Log() ([]simulate.Entry, error) {
 	return simulate.ReadLog(filepath.Join(s.Dir, simulate.LogName))
 }

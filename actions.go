@@ -10,8 +10,8 @@ type Cancellation struct {
 	// Reason is ReasonCaller, ReasonOperator or ReasonForgotten.
 	Reason  Reason
 	By, Why string
-	// Whole is true if the notification as a whole is cancelled. The cancellation is then
-	// recorded on finished deliveries too, so that no fallback or bulk redrive follows them.
+	// Whole is true if the entire notification is cancelled. The cancellation is then recorded on finished
+	// deliveries too, so that they trigger no fallback channel and bulk redrives skip them.
 	Whole bool
 }
 
@@ -81,7 +81,6 @@ func (k EvidenceKind) Act(o Outcome) (act ActKind, ok bool) {
 	return "", false
 }
 
-// hasAction reports whether an operator applied act to the delivery.
 func (d *DeliveryState) hasAction(act ActKind) bool {
 	for _, a := range d.Acts {
 		if a.Act == act {

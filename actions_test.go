@@ -30,7 +30,7 @@ func TestDeliveryState_Redrivable(t *testing.T) {
 	}
 }
 
-// The original keeps its claim key and cap units, and each redrive gets new ones.
+// A redrive has its own claim key and counts separately against frequency caps. The original is unchanged.
 func TestRedrive_HasSeparateClaimAndCapUnits(t *testing.T) {
 	t.Parallel()
 	first := Delivery{ID: DeliveryID{Notification: ID{1}}, Lane: Lane{Channel: ChannelSMS}, EffectKey: Child("x")}

@@ -55,7 +55,7 @@ func (d *DeliveryState) classify(order Order) Classification {
 		return Classification{Class: ClassReached, Stop: true}
 	}
 	atMostOnce := order == OrderClaimFirst
-	// A redrive replaces the delivery, so only its possible effects still count.
+	// Once a delivery is redriven, it no longer counts as declined, but its attempts may still have arrived.
 	c := Classification{Class: ClassFailed, Stop: !d.hasAction(ActRedrive) && d.wasDeclined(atMostOnce)}
 	c.Inconclusive = d.State == StateUnknown || d.PossibleEffects > 0 && (atMostOnce || len(d.Receipts) == 0) ||
 		atMostOnce && d.Reason == ReasonRefused
@@ -79,10 +79,10 @@ func (d *DeliveryState) wasDeclined(atMostOnce bool) bool {
 	case ReasonCaller, ReasonOperator, ReasonForgotten, ReasonStale:
 		return true
 	case ReasonCapped:
-		// With a possible effect, the message was within the cap and its retries used it up.
+		// If an attempt may have arrived, the cap allowed the message and denied only a retry: it was not declined.
 		return d.PossibleEffects == 0
 	case ReasonSuppression:
-		// A complaint about a digest must not block the fallback of a login code.
+		// A spam complaint stops only at-most-once routes, so that one about a digest cannot block a login code.
 		return d.Cause == CauseUnsubscribe || d.Cause == CauseComplaint && atMostOnce
 	}
 	return false

@@ -30,7 +30,7 @@ func wantDecisions(t *testing.T, name string, claimFirst, sendFirst decision, de
 	}
 }
 
-// A new end reason or suppression cause fails this test until it has a decision for routes.
+// This test fails until every new end reason or suppression cause is given an expected classification here.
 func TestClassify_EveryReasonAndCause(t *testing.T) {
 	type row struct {
 		state                 notifier.State

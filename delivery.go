@@ -111,7 +111,7 @@ type Terms struct {
 	// the key. Both are set only if the policy has "unknown: resend_keyed".
 	KeyWindow time.Duration `json:"key_window,omitzero"`
 	KeyScope  string        `json:"key_scope,omitzero"`
-	// Fanout is true if the notification is a member of a fan-out.
+	// Fanout is true if a fan-out created the notification.
 	Fanout bool `json:"fanout,omitzero"`
 	// Copy is true if the address has the role cc or bcc.
 	Copy bool `json:"copy,omitzero"`

@@ -150,9 +150,8 @@ func Child(parts ...string) string {
 	return string(hex.AppendEncode(b[:0], sum[:]))
 }
 
-// EffectKey returns the key that identifies one message to one address. It is the same
-// for every attempt, even if the ledger loses the row. Claim keys and the IDs sent to
-// providers derive from it.
+// EffectKey returns the key that identifies one message to one address. It is the same for every attempt, even if the
+// ledger loses the delivery. Claim keys and the IDs sent to providers derive from it.
 func EffectKey(tenant, key string, channel Channel, address string) string {
 	return Child(tenant, key, string(channel), address)
 }

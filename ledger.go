@@ -119,8 +119,7 @@ type Leased struct {
 	// leased, if any, and Cause is its cause. If several match, an opt-out takes precedence.
 	Suppressed string
 	Cause      SuppressionCause
-	// Cancelled is the reason for which the delivery's fan-out was cancelled, if it was.
-	// The delivery must then not be sent.
+	// Cancelled is set to the reason if the delivery's fan-out was cancelled. The delivery must then not be sent.
 	Cancelled Reason
 }
 

@@ -36,9 +36,8 @@ type Request struct {
 	// FanoutClosesAt is set by the server on the members of a fan-out. The idempotency key
 	// is retained at least until then, and the request is rejected afterwards.
 	FanoutClosesAt time.Time
-	// Cells names the strings in Data that come from a table, such as a CSV file. Templates
-	// interpret them as booleans, numbers, dates or lists where they need one. CellLocale is
-	// the locale in which the table was written, if it is known.
+	// Cells names the variables in Data whose values are untyped text from a table, such as a CSV file. Templates
+	// convert them to booleans, numbers, dates or lists as needed. CellLocale is the table's locale, if known.
 	Cells      []string
 	CellLocale string
 	// Home is the region that must store the request. The APIs check it; the engine does not.
@@ -195,7 +194,7 @@ type Event struct {
 	// Complaint is true if the recipient reported the message as spam.
 	Complaint bool `json:"complaint,omitzero"`
 
-	// Recipient and Address are empty if the notification was erased. Past retention, Key is
+	// Recipient and Address are empty if the notification was erased. After the retention period, Key is
 	// empty too. Address is not masked, and is set only if Reason is ReasonInvalidAddress.
 	Key       string `json:"key,omitzero"`
 	Recipient string `json:"recipient,omitzero"`

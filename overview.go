@@ -62,8 +62,8 @@ type AccountView struct {
 	Since time.Time
 	// Until is when requests to the provider resume, or zero if that time is unknown.
 	Until time.Time
-	// Limit is the current concurrency limit. It is below the configured MaxInFlight while the
-	// provider refuses more.
+	// Limit is the current concurrency limit. It is below the configured MaxInFlight while the provider
+	// rejects additional concurrent requests.
 	Limit, MaxInFlight int
 }
 

@@ -53,7 +53,7 @@ func TestQuietHours_MatchesSearchAroundTransitions(t *testing.T) {
 	}
 }
 
-// compareWithSearch walks backward minute by minute, tracking the next allowed instant.
+// compareWithSearch checks NextAllowed around a UTC offset change against a minute-by-minute search.
 func compareWithSearch(t *testing.T, q notifier.QuietHours, transition time.Time) {
 	t.Helper()
 	var want time.Time

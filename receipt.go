@@ -135,8 +135,8 @@ func Settle(state State, reason Reason, message string, receipts []ReceiptView) 
 	return best.State, best.Reason
 }
 
-// latestTime returns the time by which v is ordered. Providers may truncate the time of a
-// bounce to seconds, but not that of the delivery before it.
+// latestTime returns the time by which v is ordered among receipts. It compensates for providers that
+// truncate a bounce's time to seconds, which could put the bounce before the delivery that it follows.
 func (v *ReceiptView) latestTime() time.Time {
 	if v.State == StateRejected && v.At.Nanosecond() == 0 {
 		return v.At.Add(time.Second - 1)

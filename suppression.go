@@ -116,8 +116,8 @@ func (d *Delivery) EverySubject() []string {
 	return subjects
 }
 
-// formerRecipient returns the recipient ID under which older releases may have stored opt-outs.
-// They normalized an address that served as the ID in a fan-out file.
+// formerRecipient returns the recipient ID under which older releases may have stored opt-outs. If a
+// fan-out file used an address as the recipient ID, those releases normalized it with Folded.
 func (d *Delivery) formerRecipient() string {
 	if !d.Terms.Fanout {
 		return d.Recipient

@@ -49,7 +49,6 @@ func parseAction(body []byte, allowed ...string) (o calls.ActionParams, home str
 	return o, home, err
 }
 
-// parseFilter decodes and validates a delivery filter.
 func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 	err := d.Members(func(name string) error {
 		switch name {
@@ -98,8 +97,7 @@ func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
 	}
 }
 
-// readAction authorizes an action and decodes its body. served is false if the server does not
-// support the action.
+// readAction authorizes an action and decodes its body. If served is false, it returns 404 instead.
 func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
 	if !served {
 		return nil, calls.ActionParams{}, notServed("this server does not support this action")

@@ -8,8 +8,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/channeltable"
 )
 
-// decodeAddressField reads one field of an address. The channel table lists the allowed
-// fields.
+// decodeAddressField decodes the named field of an address into a, if channel ch allows that field.
 func decodeAddressField(d *strictjson.Decoder, ch notifier.Channel, a *notifier.Address, name string) error {
 	form := channeltable.Rows[ch].Address
 	if name == form.Value {
@@ -36,7 +35,7 @@ func decodeAddressField(d *strictjson.Decoder, ch notifier.Channel, a *notifier.
 	return d.Errorf(notifier.CodeUnknownField, "unknown field for %s addresses; allowed: %s", ch, form.Names())
 }
 
-// decodePushKeys decodes the keys of a Web Push subscription. The channel validates them.
+// decodePushKeys decodes the keys of a Web Push subscription. Package webpush validates them later.
 func decodePushKeys(d *strictjson.Decoder, into *notifier.PushKeys) error {
 	if d.Null() {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// checkSize limits the part of a notification that is not attachments. It runs before
-// decoding, because decoded data takes many times its encoded size.
+// checkSize limits the size of a request body, excluding its attachments. It runs before decoding,
+// because decoded data takes many times its encoded size.
 func checkSize(body []byte) error {
 	size := len(body)
 	if size <= calls.MaxBody {

@@ -72,7 +72,7 @@ func TestAuth_Scopes(t *testing.T) {
 	}
 }
 
-// Idempotency keys are scoped by tenant.
+// Two tenants can use the same idempotency key independently.
 func TestAuth_Tenants(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI(withKeys)

@@ -19,8 +19,7 @@ func batchItem(key, more string) string { return fmt.Sprintf(`{"key":%q,%s%s`, k
 
 func batchOf(items ...string) string { return `{"notifications":[` + strings.Join(items, ",") + `]}` }
 
-// postChunked posts a batch of unknown length. Unlike do, it allows items that violate
-// openapi.json.
+// postChunked posts a batch without Content-Length. Unlike doRequest, it skips validation against openapi.json.
 func (s *testAPI) postChunked(body string) *httptest.ResponseRecorder {
 	r, w := httptest.NewRequest("POST", "http://localhost/v1/batches", io.MultiReader(strings.NewReader(body))), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
@@ -28,7 +27,6 @@ func (s *testAPI) postChunked(body string) *httptest.ResponseRecorder {
 	return w
 }
 
-// wantResults compares the status, code and field of each result.
 func wantResults(t *testing.T, w *httptest.ResponseRecorder, want ...string) {
 	t.Helper()
 	var response struct {

@@ -14,7 +14,7 @@ import (
 	"github.com/notifier/notifier/internal/ingress/strictjson"
 )
 
-// readBody returns the body of an ordinary JSON request.
+// readBody reads a JSON request body under the default size limit.
 func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
 	if err := checkJSON(r.Header); err != nil {
 		return nil, err
@@ -22,8 +22,8 @@ func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
 	return h.readUpTo(w, r, maxBodyBytes)
 }
 
-// readUpTo returns a body of at most limit bytes. The request takes its slot only after
-// the body has arrived, so slow uploads do not block other requests.
+// readUpTo reads a body of at most limit bytes, and then takes one of the maxInFlight request slots.
+// Taking the slot last keeps slow uploads from blocking other requests.
 func (h *handler) readUpTo(w *recorder, r *http.Request, limit int) ([]byte, error) {
 	if r.ContentLength > int64(limit) {
 		return nil, bodyTooLarge(limit)
@@ -46,8 +46,8 @@ func (h *handler) readUpTo(w *recorder, r *http.Request, limit int) ([]byte, err
 	return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: strictjson.Body, Message: "the request body is incomplete", Err: err}
 }
 
-// readWithinBudget reads a body. Once the body outgrows an ordinary request, it counts
-// against the node's budget until the response has been written.
+// readWithinBudget reads a body. If it exceeds calls.MaxBody, its size is reserved from the node's
+// memory budget for large bodies until the response has been written.
 func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]byte, error) {
 	src := http.MaxBytesReader(w, r.Body, int64(limit))
 	head, err := io.ReadAll(io.LimitReader(src, calls.MaxBody+1))
@@ -62,7 +62,7 @@ func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]b
 		budget = h.svc.Limits.PublicBodies
 	}
 	if w.releaseBody, err = budget.Reserve(size); err != nil {
-		// Many clients read the response only after a complete upload.
+		// Drain the body, because many clients read the response only after a complete upload.
 		_, _ = io.Copy(io.Discard, src)
 		return nil, err
 	}

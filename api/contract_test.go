@@ -101,8 +101,8 @@ func adaptSchemas(node any) {
 	}
 }
 
-// TestMain fails the run if the handler and openapi.json disagreed. The violations are collected
-// because doRequest has no *testing.T.
+// TestMain fails the run if any request or response violated openapi.json. Violations are reported
+// here because doRequest has no *testing.T.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if c := loadContract(); len(c.violations) > 0 {
@@ -113,7 +113,6 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// checkExchange validates one request and its response.
 func (c *contract) checkExchange(r *http.Request, body string, w *httptest.ResponseRecorder) {
 	if random := flag.Lookup("test.fuzz"); random != nil && random.Value.String() != "" {
 		return // fuzzing finds limits that a schema cannot express, such as lengths in bytes
@@ -182,12 +181,11 @@ func (c *contract) findOperation(path, method string) *openapi3.Operation {
 	return &whole
 }
 
-// unknownOperation describes the responses to unknown paths and methods.
+// unknownOperation returns a stand-in OpenAPI operation for validating responses to unknown paths and methods.
 func (c *contract) unknownOperation() *openapi3.Operation {
 	return &openapi3.Operation{Responses: openapi3.NewResponses(openapi3.WithName("default", c.Components.Responses["Other"].Value))}
 }
 
-// validateValue validates a value against an OpenAPI 3.1 schema.
 func (c *contract) validateValue(schema *openapi3.SchemaRef, value any) error {
 	err := schema.Value.VisitJSON(value, openapi3.EnableJSONSchema2020(), openapi3.WithJSONSchema2020Cache(&c.compiled))
 	if err == nil {
@@ -230,7 +228,6 @@ func (c *contract) validateRequest(op *openapi3.Operation, r *http.Request, body
 	return c.validateBody(op.RequestBody.Value.Content, r.Header.Values("Content-Type"), []byte(body))
 }
 
-// parseParameter converts a query parameter to its schema's type.
 func parseParameter(p *openapi3.Parameter, text string) any {
 	if n, err := strconv.Atoi(text); err == nil && p.Schema.Value.Type.Is("integer") {
 		return n
@@ -265,7 +262,7 @@ func (c *contract) validateBody(of openapi3.Content, types []string, body []byte
 	return c.validateValue(described.Schema, value)
 }
 
-// commonHeaders need not be documented: all responses have them, or only browsers use them.
+// commonHeaders may be missing from openapi.json, because all responses have them or only browsers use them.
 var commonHeaders = []string{"Content-Type", "Content-Length", "Cache-Control", "X-Content-Type-Options", "Vary",
 	"Content-Security-Policy", "Referrer-Policy", "X-Robots-Tag"}
 

@@ -253,7 +253,7 @@ func FuzzPostNotification(f *testing.F) {
 	})
 }
 
-// An error that is not ours never reaches the caller.
+// The details of an internal error are never shown to the API client.
 func TestAsError_HidesForeignErrors(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{errors.New("disk /var/lib is full"), nil,

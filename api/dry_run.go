@@ -14,7 +14,7 @@ func isDryRun(r *http.Request) (bool, error) {
 	}
 	q := r.URL.Query()
 	if q.Has("dry_run") && q.Get("dry_run") == "" {
-		// Reading a bare ?dry_run as false would send the message.
+		// Reject a bare ?dry_run, because treating it as false would send the message.
 		return false, invalidParameter("dry_run", "must be true or false")
 	}
 	return boolParameter(q, "dry_run")

@@ -26,7 +26,7 @@ func TestDryRun_Response(t *testing.T) {
 	}
 }
 
-// A program that embeds the handler with its own backend must not send a dry run.
+// If the backend does not support dry runs, the request is rejected rather than really sent.
 func TestDryRun_UnsupportedBackend(t *testing.T) {
 	t.Parallel()
 	r, w := httptest.NewRequest("POST", "http://localhost/v1/notifications?dry_run=true", strings.NewReader(shipped)), httptest.NewRecorder()

@@ -65,7 +65,6 @@ func appendQuoted(b []byte, s string) []byte {
 	return b
 }
 
-// appendList appends a JSON array.
 func appendList[T any](b []byte, all []T, one func([]byte, *T) []byte) []byte {
 	b = append(b, '[')
 	for i := range all {

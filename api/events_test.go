@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// echoFeed returns its arguments as the next cursor.
+// echoFeed is a fake event feed that returns its arguments in the next cursor, so that tests can check them.
 type echoFeed struct{ Reader }
 
 func (echoFeed) Events(_ context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/notifier/notifier/api"
 )
 
-// one stores a single notification.
+// one is a minimal backend that stores a single notification.
 type one struct{ n notifier.Notification }
 
 func (o *one) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {

@@ -171,7 +171,6 @@ func (s *testAPI) doRequest(method, path, body string, headers ...string) *httpt
 	return w
 }
 
-// problem is a decoded problem document.
 type problem struct {
 	Title, Code, Detail, Field, ID string
 	Status                         int
@@ -200,7 +199,6 @@ func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, code no
 	return p
 }
 
-// wantNotification checks a response's status and decodes its notification.
 func wantNotification(t *testing.T, w *httptest.ResponseRecorder, status int) notifier.Notification {
 	t.Helper()
 	var n notifier.Notification

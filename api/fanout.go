@@ -101,7 +101,7 @@ func (h *handler) dryRunFanout(w *recorder, r *http.Request, who *calls.Caller, 
 	return nil
 }
 
-// readFanout checks the syntax of the whole body and decodes the shared fields.
+// readFanout checks the syntax of the whole body and decodes the fields that all recipients share.
 func readFanout(r *http.Request, body []byte) (call *calls.FanoutCall, dryRun bool, err error) {
 	key, inHeader, err := calls.HeaderKey(r.Header.Values(calls.KeyHeader))
 	if err != nil {
@@ -150,7 +150,7 @@ func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 	return []byte("{" + strings.Join(fields, ",") + "}"), recipients, err
 }
 
-// fanoutPart is the shared part of a fan-out call, or one of its recipients.
+// fanoutPart is a decoded piece of a fan-out request: the fields that all recipients share, or one recipient.
 type fanoutPart struct {
 	sendBody
 	dedupeID string

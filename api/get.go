@@ -92,7 +92,6 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 	return nil
 }
 
-// serveHealthz serves the liveness check.
 func (h *handler) serveHealthz(w *recorder, _ *http.Request) error {
 	return writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
 }
@@ -114,7 +113,7 @@ func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, &readiness{Status: "ready", Degraded: degraded, Faults: h.svc.Faults()})
 }
 
-// serveMetrics serves /metrics. The metrics span tenants.
+// serveMetrics serves /metrics, which covers all tenants.
 func (h *handler) serveMetrics(w *recorder, r *http.Request) error {
 	if h.cfg.Metrics == nil {
 		return notServed("metrics are not served on this listener")

@@ -17,7 +17,7 @@ import (
 type handler struct {
 	cfg Config
 	log *slog.Logger
-	// svc implements the calls. The handler only decodes requests and encodes responses.
+	// svc has the request logic shared with gRPC. The handler only decodes requests and encodes responses.
 	svc   *calls.Service
 	slots chan struct{}
 }
@@ -237,7 +237,6 @@ func (h *handler) serveNotifications(w *recorder, r *http.Request) error {
 	return h.listNotifications(w, r)
 }
 
-// authorize authenticates the caller and requires a scope.
 func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error) {
 	who, err := h.cfg.Ring.Authenticate(r.Header.Values("Authorization"), r.Host)
 	if err != nil {
@@ -273,7 +272,7 @@ type recorder struct {
 	status int
 	// slots is the semaphore in which the request holds a slot, or nil.
 	slots chan struct{}
-	// releaseBody returns a large body's share of the node's budget. It may be nil.
+	// releaseBody frees the memory reserved for a large request body. It may be nil.
 	releaseBody func()
 }
 

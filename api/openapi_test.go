@@ -36,7 +36,7 @@ func fetchOpenAPI(t *testing.T) *openapi3.T {
 	return doc
 }
 
-// The document is valid OpenAPI, and its examples match their schemas.
+// openapi.json is valid OpenAPI, and its examples match their schemas.
 func TestOpenAPI_Valid(t *testing.T) {
 	t.Parallel()
 	if err := fetchOpenAPI(t).Validate(t.Context(), openapi3.EnableExamplesValidation(), openapi3.EnableSchemaPatternValidation()); err != nil {
@@ -72,7 +72,7 @@ func routedPaths(t *testing.T) (paths []string) {
 	return paths
 }
 
-// The document and the handler have the same paths and methods.
+// openapi.json and the handler have the same paths and methods.
 func TestOpenAPI_EveryRoute(t *testing.T) {
 	t.Parallel()
 	paths := fetchOpenAPI(t).Paths.Map()
@@ -116,7 +116,7 @@ func TestOpenAPI_EveryCode(t *testing.T) {
 	}
 }
 
-// The description states the limits that schemas cannot express.
+// The description in openapi.json states the limits that schemas cannot express.
 func TestOpenAPI_Limits(t *testing.T) {
 	t.Parallel()
 	text := fetchOpenAPI(t).Info.Description
@@ -133,7 +133,7 @@ func TestOpenAPI_Limits(t *testing.T) {
 
 func formatThousands(n int) string { return fmt.Sprintf("%d,%03d", n/1000, n%1000) }
 
-// The document's enums match the code.
+// The enums in openapi.json match the Go constants.
 func TestOpenAPI_Enums(t *testing.T) {
 	t.Parallel()
 	schemas := fetchOpenAPI(t).Components.Schemas
@@ -147,7 +147,7 @@ func TestOpenAPI_Enums(t *testing.T) {
 	}
 }
 
-// Each operation requires exactly the scope that the document names.
+// Each operation requires exactly the scope that openapi.json names.
 func TestOpenAPI_Scopes(t *testing.T) {
 	t.Parallel()
 	d := &fakeActions{}

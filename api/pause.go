@@ -62,7 +62,6 @@ func (h *handler) createPause(w *recorder, r *http.Request, who *calls.Caller) e
 	return writeJSON(w, http.StatusOK, &created)
 }
 
-// parsePause reads the body of POST /v1/pauses.
 func parsePause(body []byte) (notifier.Pause, error) {
 	var p notifier.Pause
 	d := strictjson.NewDecoder(body)

@@ -15,7 +15,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fakePauser stores pauses in memory.
 type fakePauser struct {
 	list    []notifier.Pause
 	err     error

@@ -38,7 +38,6 @@ func startServer(t *testing.T, change func(*peers.Peers), config ...func(*Config
 	return s, l.Addr().String()
 }
 
-// dialAndWrite opens a connection and writes raw bytes to it.
 func dialAndWrite(t *testing.T, addr, text string) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)

@@ -43,7 +43,6 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	return h.writeAccepted(w, r, who, acc)
 }
 
-// writeAccepted responds with the stored notification.
 func (h *handler) writeAccepted(w *recorder, r *http.Request, who *calls.Caller, acc notifier.Accepted) error {
 	n, err := h.svc.Accepted(r.Context(), who, acc, h.applyWait(w, r, who, acc.ID))
 	if err != nil {
@@ -67,8 +66,8 @@ func (h *handler) applyWait(w http.ResponseWriter, r *http.Request, who *calls.C
 		return false
 	}
 	held := h.svc.Hold(r.Context(), who, id, d, func() {
-		// The server's write timeout does not allow for a wait. The call fails only in tests that
-		// have no connection.
+		// Extend the server's write timeout to cover the wait. SetWriteDeadline fails only in tests that have
+		// no connection.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(d + waitGrace))
 	})
 	if held {

@@ -139,7 +139,7 @@ func TestProblem_RetryAfter(t *testing.T) {
 	}
 }
 
-// A detail that cannot be encoded does not prevent the problem document.
+// The problem document is still sent if one of the error's details cannot be encoded as JSON.
 func TestProblem_DetailWithoutJSON(t *testing.T) {
 	t.Parallel()
 	s := newTestAPI()

@@ -29,8 +29,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return conn{c}, nil
 }
 
-// conn replaces the error responses that net/http generates itself. Each is a single write, and its
-// headers differ from those of any handler's response.
+// conn replaces the error responses that net/http generates itself. Such a response is recognizable
+// because it is a single write, with headers that no handler's response has.
 type conn struct{ net.Conn }
 
 // CloseWrite lets net/http half-close the connection, so that the client can read the response.

@@ -59,7 +59,6 @@ func firstMalformedParameter(query string) string {
 	return "query"
 }
 
-// rejectRepeated returns an error if one of the named parameters appears more than once.
 func rejectRepeated(q url.Values, names []string) error {
 	for _, name := range names {
 		if len(q[name]) > 1 {

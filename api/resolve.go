@@ -37,7 +37,7 @@ func (h *handler) resolveDelivery(w *recorder, r *http.Request) error {
 	return writeActionResult(w, got.Already, &resolveResponse{got.Delivery, got.Redrivable, got.Redriven, o.DryRun})
 }
 
-// writeActionResult responds with an action's result. already marks it as a replay.
+// writeActionResult responds with out. already is true if an earlier request had applied the same action.
 func writeActionResult(w *recorder, already bool, out any) error {
 	if already {
 		w.Header().Set("Idempotent-Replayed", "true")

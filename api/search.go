@@ -10,10 +10,8 @@ import (
 	"github.com/notifier/notifier/internal/text/timestamp"
 )
 
-// searchParameters are the query parameters of a search.
 var searchParameters = [...]string{"type", "channel", "account", "state", "reason", "recipient", "address", "fanout", "since", "until", "cursor", "limit"}
 
-// searchResponse is the response to a search.
 type searchResponse struct {
 	notificationPage
 	// Since is the start of the searched time range.

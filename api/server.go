@@ -22,10 +22,9 @@ const (
 	maxHeaderBytes = 16 << 10
 	maxStreams     = 100
 	maxBodyBytes   = calls.MaxBody
-	// maxInFlight limits the requests between a complete body and the response. Further requests
-	// get 503.
+	// maxInFlight limits the requests that have been read in full and await a response. Further requests get 503.
 	maxInFlight = 1024
-	// waitGrace is the time allowed after a wait for reading the notification and responding.
+	// waitGrace is the time allowed for reading the notification and responding after "Prefer: wait" ends.
 	waitGrace = 10 * time.Second
 )
 
@@ -71,8 +70,8 @@ func trackConnections(s *http.Server, ps *peers.Peers) {
 		case http.StateClosed, http.StateHijacked:
 			ps.Remove(c)
 		case http.StateIdle:
-			// Only now has the response been flushed. When the handler returned, it was still
-			// buffered.
+			// Mark the connection evictable only now, because the response was still buffered when the handler
+			// returned.
 			ps.Peer(c).SetStage(peers.Waiting)
 		case http.StateNew, http.StateActive:
 		}

@@ -99,7 +99,6 @@ func (h *handler) createSuppression(w *recorder, r *http.Request, who *calls.Cal
 	return writeJSON(w, http.StatusOK, redactSuppression(&created))
 }
 
-// parseSuppression reads the body of POST /v1/suppressions.
 func parseSuppression(body []byte) (s notifier.Suppression, home string, err error) {
 	d := strictjson.NewDecoder(body)
 	err = d.Document(func(name string) error {
@@ -114,8 +113,8 @@ func parseSuppression(body []byte) (s notifier.Suppression, home string, err err
 	return s, home, err
 }
 
-// decodeSuppressionField decodes the fields that a suppression and an import share. subjects
-// lists the request's other fields.
+// decodeSuppressionField decodes the fields that a suppression and an import share. subjects names the
+// request's other fields, for the unknown-field error message.
 func decodeSuppressionField(d *strictjson.Decoder, s *notifier.Suppression, home *string, name, subjects string) error {
 	switch name {
 	case "channel":

@@ -33,8 +33,7 @@ func newTypeRestrictedAPI() (*testAPI, *fakeSuppressor) {
 	}), fake
 }
 
-// An API key with a type restriction lists the suppressions that apply to its types, even if many
-// others lie between them.
+// An API key restricted to some types lists all their suppressions, even among many for other types.
 func TestSuppressions_ListOfSomeTypes(t *testing.T) {
 	t.Parallel()
 	s, fake := newTypeRestrictedAPI()
@@ -69,7 +68,7 @@ func TestSuppressions_ListOfSomeTypes(t *testing.T) {
 	wantProblem(t, s.doRequest("GET", "/v1/suppressions?type=login_code", "", bearerHeader("some")...), 403, notifier.CodeForbidden, "type")
 }
 
-// Removing an already removed suppression does not reveal it to an API key for other types.
+// An API key restricted to other types cannot discover a removed suppression by removing it again.
 func TestSuppressions_RemovedOfAnotherType(t *testing.T) {
 	t.Parallel()
 	s, fake := newTypeRestrictedAPI()

@@ -17,7 +17,6 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// fakeSuppressor stores suppressions in memory.
 type fakeSuppressor struct {
 	list       []notifier.Suppression
 	err        error

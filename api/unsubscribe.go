@@ -21,7 +21,7 @@ import (
 type Unsubscriber interface {
 	// Unsubscription returns the suppression that a link would create, without storing it.
 	Unsubscription(link string) (notifier.Suppression, error)
-	// Unsubscribe stores the suppression, with how in its evidence. It is idempotent.
+	// Unsubscribe stores the suppression. how is the unsubscribe method, kept as evidence. It is idempotent.
 	Unsubscribe(ctx context.Context, link, how string) (notifier.Suppression, error)
 }
 

@@ -79,7 +79,7 @@ func FuzzTag(f *testing.F) {
 	})
 }
 
-// Runs the fuzz test's checks on random input in every test run.
+// TestTag_AnyText applies FuzzTag's checks to random input in ordinary test runs.
 func TestTag_AnyText(t *testing.T) {
 	t.Parallel()
 	tags, topics := map[string]string{}, map[string]string{}
@@ -193,7 +193,7 @@ func TestAttemptMessage_Target(t *testing.T) {
 	}
 }
 
-// The Web Push tag, which acceptance does not count, must not push a message over the limit.
+// The size check at acceptance omits the Web Push tag, so adding the tag must not exceed FCM's limit.
 func TestAttemptMessage_NearTheLimit(t *testing.T) {
 	t.Parallel()
 	for size, tagged := range map[int]bool{100: true, 3800: false} {

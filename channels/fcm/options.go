@@ -16,8 +16,8 @@ func (p *payload) encode() ([]byte, error) {
 	}
 	droid, ios := p.options[pushoptions.Android], p.options[pushoptions.APNs]
 	if droid["title_loc_key"] != nil || droid["body_loc_key"] != nil || ios["alert"] != nil {
-		// FCM copies the shared text to every platform, where it can hide a localization
-		// key. Give each platform its own copy, which Merge can remove.
+		// FCM copies the shared title and body to every platform, where they can override a localization key.
+		// Give each platform its own copy instead, so that Merge can remove it for one platform.
 		shared := out.Object("notification")
 		for _, name := range []string{"title", "body"} {
 			if text, ok := shared[name]; ok {

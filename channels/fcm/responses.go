@@ -64,7 +64,7 @@ var responseRules = [...]responseRule{
 	// The project's APNs key or Web Push certificate is invalid. Deliveries to those
 	// platforms wait until it is fixed; Android is unaffected.
 	{401, thirdParty, notSent, notifier.ReasonBadCredentials, 0},
-	// The access token is no longer valid. Sender.call replaces it once.
+	// The access token is no longer valid. Sender.callSDK discards it, so that a retry uses a new one.
 	{401, "", notSent, notifier.ReasonBadCredentials, 0},
 
 	// The device token belongs to another Firebase project. The address is not added to
@@ -107,7 +107,6 @@ func findRule(status int, code string) responseRule {
 	return rule
 }
 
-// reply holds the relevant fields of a response body.
 type reply struct {
 	Name  string `json:"name"`
 	Error struct {

@@ -136,7 +136,7 @@ func TestClassify_QuotaScope(t *testing.T) {
 	}
 }
 
-// Project and proxy errors never fail a message.
+// Errors caused by the Firebase project's setup or by a proxy never fail a delivery permanently.
 func TestClassify_AccountErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -58,8 +58,8 @@ func TestSender_OwnIDsOnlyToAnEndpoint(t *testing.T) {
 	}
 }
 
-// The SDK retries each of these failures up to four times. This test catches a version that
-// bypasses the transport's protection.
+// The SDK would retry each of these failures up to four times. This test detects an SDK upgrade whose
+// retries the custom transport no longer prevents.
 func TestSender_SDKSendsOnce(t *testing.T) {
 	t.Parallel()
 	status := func(code int, header ...string) http.HandlerFunc {

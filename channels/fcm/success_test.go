@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// respondWith returns a handler that sends a status and a body without its last cut bytes.
+// respondWith returns a handler that sends status and body, dropping cut bytes from the end of the body.
 func respondWith(status int, body string, cut int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", fmt.Sprint(len(body)))

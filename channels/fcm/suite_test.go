@@ -56,7 +56,7 @@ func httpCases() []channelstest.Case {
 		case "429_without":
 			cases[i].Want.RetryAfter = time.Minute
 		}
-		// Nothing identifies the quota as one device's.
+		// The response does not name a per-device quota, so throttling applies to the whole account.
 		cases[i].Want.AccountWide = cases[i].Want.Reason == notifier.ReasonThrottled
 	}
 	return cases

@@ -112,9 +112,8 @@ func (t *tokens) currentToken(ctx context.Context) (string, error) {
 	}
 }
 
-// fetchToken fetches an access token, caches it and wakes the attempts waiting on f. Tokens
-// normally last an hour. If the reported lifetime is missing or under a minute, fly
-// assumes two minutes.
+// fetchToken fetches an access token, caches it and wakes the attempts waiting on f. Tokens normally
+// last an hour. If the reported lifetime is missing or under a minute, it assumes two minutes.
 func (t *tokens) fetchToken(f *flight) {
 	got, err := t.fetch()
 	if err == nil && got.AccessToken == "" {
@@ -151,7 +150,6 @@ func (t *tokens) recordRejected(used string) bool {
 	return !b.replacement
 }
 
-// recordAccepted records that FCM accepted a token.
 func (t *tokens) recordAccepted(used string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

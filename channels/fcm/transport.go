@@ -9,14 +9,11 @@ import (
 	"strings"
 )
 
-// These made-up HTTP statuses are passed to the Firebase SDK in place of failures that
-// it would retry automatically.
+// The Firebase SDK receives these made-up HTTP statuses in place of failures that it would retry.
 const (
-	// statusLost is reported to the Firebase SDK instead of a network error, which it
-	// would retry.
+	// statusLost replaces a network error.
 	statusLost = 599
-	// statusUnavailable is reported to the Firebase SDK instead of a 503, which it would
-	// retry.
+	// statusUnavailable replaces a 503.
 	statusUnavailable = 598
 )
 

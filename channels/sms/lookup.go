@@ -164,7 +164,7 @@ func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	return nil
 }
 
-// statusError is an error response or transport failure from get.
+// statusError is an error response or transport failure from fetchJSON.
 type statusError struct{ channels.Result }
 
 func (e *statusError) Error() string { return string(e.Reason) + ": " + e.ProviderStatus }

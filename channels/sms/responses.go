@@ -74,9 +74,9 @@ var responseRules = [...]responseRule{
 	{400, 21408, rejected, notifier.ReasonRefused},
 	// This number cannot be reached from this sender.
 	{400, 21612, rejected, notifier.ReasonRefused},
-	// The From number is invalid, cannot send SMS, belongs to another account or is still
-	// being transferred from another carrier. Deliveries wait until it is fixed.
-	// Config.abroad detects when only one recipient may be affected.
+	// The From number is invalid, cannot send SMS, belongs to another account or is still being
+	// transferred from another carrier. Deliveries wait until it is fixed. Config.mayBeForeignRecipient
+	// detects when only one recipient may be affected.
 	{400, 21212, notSent, notifier.ReasonBadCredentials},
 	{400, 21601, notSent, notifier.ReasonBadCredentials},
 	{400, 21603, notSent, notifier.ReasonBadCredentials},
@@ -135,8 +135,7 @@ func findRule(status, code int) (notifier.Outcome, notifier.Reason) {
 	return channels.ClassifyStatus(status)
 }
 
-// classifyResponse classifies a response. If the body cannot be parsed, only the status is
-// used.
+// classifyResponse converts a response to a Result. If the body cannot be parsed, only the status is used.
 func (c Config) classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 	var body struct {
 		Code int    `json:"code"`

@@ -79,8 +79,8 @@ func TestClassify_StatusFirst(t *testing.T) {
 	}
 }
 
-// Sender and account errors can be fixed, so they never fail a message. For a short code they may
-// affect only one number, because Twilio returns the same codes for foreign recipients.
+// Sender and account errors can be fixed, so they never fail a delivery. If the sender is a short code, they may
+// affect only one recipient, because Twilio returns the same errors for recipients in another country.
 func TestClassify_AccountErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -18,7 +18,6 @@ import (
 	"github.com/notifier/notifier/channels/sms"
 )
 
-// startProvider starts a simulator for one test.
 func startProvider(t *testing.T) *simulate.Server {
 	t.Helper()
 	s, err := simulate.Start(simulate.Config{Dir: t.TempDir()})
@@ -140,7 +139,7 @@ func TestSender_CorruptContent(t *testing.T) {
 	}
 }
 
-// Covers the magic numbers of Twilio's test credentials, and invalid accounts.
+// Covers the phone numbers for which Twilio's test credentials return fixed errors, and invalid accounts.
 func TestSender_Numbers(t *testing.T) {
 	t.Parallel()
 	const dead, rejected, notSent = notifier.OutcomeInvalidAddress, notifier.OutcomeRejected, notifier.OutcomeNotSent

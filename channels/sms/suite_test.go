@@ -21,7 +21,6 @@ var (
 	_ channels.LiveChecker = (*sms.Sender)(nil)
 )
 
-// simulatedAccount returns the configuration of an account at the simulator.
 func simulatedAccount(s *simulate.Server) sms.Config {
 	f := s.Files()
 	return sms.Config{

@@ -30,7 +30,7 @@ func DescribeHop(n *notifier.Notification, d *notifier.DeliveryState) string {
 	return fmt.Sprintf("%s: ended %s, so the route moved on", step, phrase.WithReason(string(d.State), d.Reason))
 }
 
-// explainGaveUp returns the cause of the reason gave_up for delivery d of n.
+// explainGaveUp describes why delivery d of n ended with the reason gave_up.
 func (r progress) explainGaveUp(n *notifier.Notification, d *notifier.DeliveryState) string {
 	switch {
 	case d.Hop < r.started:

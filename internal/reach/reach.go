@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// ByRoute is the author of the redrives with which a route continues after a failure receipt.
+// ByRoute is the By value of an automatic redrive, which continues a route after a failure receipt.
 const ByRoute = "(route)"
 
 // State returns a notification's state: pending if any delivery is unfinished, and otherwise
@@ -105,8 +105,8 @@ func Action(d *notifier.DeliveryState, kind notifier.ActKind) notifier.ActView {
 // Has reports whether an action of the given kind was applied to d.
 func Has(d *notifier.DeliveryState, kind notifier.ActKind) bool { return Action(d, kind).Act == kind }
 
-// MarkSuppressed records s in l if it matches and takes precedence. Opt-outs come first,
-// because they can also stop a route.
+// MarkSuppressed records s in l if s matches the delivery and outranks any suppression already
+// recorded. Unsubscribes and complaints rank highest, because they can also stop a route.
 func MarkSuppressed(l *notifier.Leased, s *notifier.Suppression) {
 	optOuts := []notifier.SuppressionCause{notifier.CauseComplaint, notifier.CauseUnsubscribe}
 	if s.Matches(&l.Delivery) && (l.Suppressed == "" || slices.Index(optOuts, s.Cause) > slices.Index(optOuts, l.Cause)) {

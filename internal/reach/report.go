@@ -2,8 +2,8 @@ package reach
 
 import "github.com/notifier/notifier"
 
-// Reports count rejections and bounces as not sent under both orders. Only the decision to
-// send again needs the proof that claim_first requires.
+// reportOrder makes reports count rejections and bounces as not sent, whatever the type's order. The
+// stricter proof that claim_first requires matters only when deciding whether to send again.
 const reportOrder = notifier.OrderSendFirst
 
 // MayHaveArrived reports whether d arrived or may have, even if an operator resolved it as
@@ -18,8 +18,8 @@ func PossiblyLost(d *notifier.DeliveryState) bool {
 	return notifier.Classify(reportOrder, *d).Class == notifier.ClassPossiblyReached
 }
 
-// Repeats reports whether match is true for the index of a delivery that delivery i repeats:
-// the original of a redrive, or an earlier delivery of another hop.
+// Repeats reports whether match(j) is true for any earlier delivery j that delivery i could duplicate:
+// one that i redrives, or one from another hop of the route.
 func Repeats(all []notifier.DeliveryState, i int, match func(j int) bool) bool {
 	d := &all[i]
 	original := d.RedriveOf

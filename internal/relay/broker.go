@@ -37,8 +37,8 @@ const (
 	deadLetterTimeout = 5 * time.Second
 	// deadLetterRetry is the delay for a record that could not be dead-lettered.
 	deadLetterRetry = 10 * time.Second
-	// A broker source that receives nothing verifies its consumer or topic every
-	// verifyInterval, because a deleted one looks like an empty one.
+	// An idle source checks every verifyInterval that its NATS consumer or Kafka topic still exists,
+	// because a deleted one looks like an empty one.
 	verifyInterval = 3 * time.Second
 	verifyTimeout  = 5 * time.Second
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/text/textfile"
 )
 
-// maxEnvelopes allows a CloudEvent around Debezium's schema and its additional fields.
+// maxEnvelopes is the deepest nesting: a CloudEvent, Debezium's schema wrapper and Debezium's additional fields.
 const maxEnvelopes = 3
 
 // unwrapMessage parses a record's body and removes any Debezium or CloudEvents envelopes.

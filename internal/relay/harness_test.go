@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The tests mostly wait for retries.
+	// Raise the parallelism, because the tests spend most of their time waiting for retries.
 	if err := flag.Set("test.parallel", "16"); err != nil {
 		panic(err)
 	}
@@ -45,12 +45,12 @@ type stubServer struct {
 }
 
 const (
-	// wholeRequest is the key whose problem becomes a 401 response.
+	// wholeRequest is a special key for setError: its error fails the whole request with 401.
 	wholeRequest = "*"
-	// oldRelease is the key whose problem makes the server reject created_at.
+	// oldRelease is a special key for setError: it makes the server reject created_at, as old releases do.
 	oldRelease = "old release"
-	// blockedPrefix starts a key that a firewall blocks. The rest of the key is the status
-	// of the response. Without a status, the connection is dropped.
+	// blockedPrefix marks an idempotency key whose request a simulated firewall blocks. The rest of the
+	// key is the status of the response. Without a status, the connection is dropped.
 	blockedPrefix = "blocked-"
 )
 
@@ -149,7 +149,7 @@ func (s *stubServer) wantNoAttempt(key string) {
 // newRelay returns a relay to the stub server. The caller closes its source.
 func (s *stubServer) newRelay(url string) *Relay {
 	s.t.Helper()
-	// A broker's callbacks may log after the test has ended.
+	// Discard the log, because a broker's callbacks may log after the test has ended.
 	source, err := Open(s.t.Context(), url, discardLogger())
 	check(s.t, err)
 	c, err := client.New(client.Config{URL: s.url, Retry: func(error, time.Duration) bool { return false }})

@@ -19,15 +19,14 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// recordKind is a kind of record, and the state that it must reach whatever its neighbors are.
+// recordKind is a kind of test record, and the state that it must reach regardless of the rest of its batch.
 type recordKind struct {
 	publish func()
 	// want is empty for a record that the source skips.
 	want state
 }
 
-// Property: a record's first verdict depends only on its own kind, and no record causes a
-// source error.
+// A bad record never changes the outcome of other records, and never causes a source error.
 func TestSources_BadRecordNeverAffectsOthers(t *testing.T) {
 	t.Parallel()
 	relaytest.Each(t, func(t *testing.T, producer relaytest.Source) {
@@ -94,7 +93,7 @@ func TestSources_BadRecordNeverAffectsOthers(t *testing.T) {
 	})
 }
 
-// badRecordKinds returns the kinds that every source can carry.
+// badRecordKinds returns the kinds of bad record that apply to every source.
 func badRecordKinds(s *stubServer, producer relaytest.Source) map[string]recordKind {
 	s.setError("rejected", `{"status":400,"code":"invalid","detail":"\u0000 \ud83d\ude00"}`)
 	s.setError("unknown", "unknown_type")
@@ -124,12 +123,12 @@ func badRecordKinds(s *stubServer, producer relaytest.Source) map[string]recordK
 	}
 }
 
-// undecodableKinds returns the kinds that are specific to the producer's source.
+// undecodableKinds returns the kinds of bad record that are specific to the producer's source.
 func undecodableKinds(t *testing.T, producer relaytest.Source) map[string]recordKind {
 	ctx := t.Context()
 	switch p := producer.(type) {
 	case *relaytest.Postgres:
-		// An application's own migration may lack the constraints, in a database of any encoding.
+		// Drop the constraints: an application's own outbox table may lack them, and may use any encoding.
 		_, err := p.Pool.Exec(ctx, `
 			ALTER TABLE notifier_outbox DROP CONSTRAINT notifier_outbox_created_at_check, ALTER created_at DROP NOT NULL, ALTER message DROP NOT NULL;
 			UPDATE pg_database SET encoding = pg_char_to_encoding('WIN1252') WHERE datname = current_database()`)

@@ -27,8 +27,8 @@ type kafkaSource struct {
 	log                     *slog.Logger
 	topic, group, deadTopic string
 
-	// topicID is the ID that the topic had at verifiedAt. Old brokers have no IDs, so
-	// topicMissing also records whether the topic was absent since.
+	// topicID is the topic's ID as of verifiedAt. A change means that the topic was recreated. Old brokers
+	// have no IDs, so topicMissing records whether a later check found the topic absent.
 	topicID      [16]byte
 	topicMissing bool
 	verifiedAt   time.Time
@@ -55,7 +55,7 @@ type kafkaRecord struct {
 	headers   []kgo.RecordHeader
 	size      int
 	due       time.Time
-	// deadReason is set once the record only waits to be dead-lettered.
+	// deadReason is set if the record was rejected and its dead letter has yet to be written.
 	deadReason string
 	// done is set when the record is accepted or its dead letter is written.
 	done atomic.Bool
@@ -142,8 +142,8 @@ func (s *kafkaSource) advancePartition(id int32, first, next int64) {
 	s.partitions[id].next = next
 }
 
-// skipOversizedBatch replaces a producer's batch, which would stop its partition for good,
-// with one dead letter.
+// skipOversizedBatch skips a Kafka batch that is too large to decompress, and queues one dead letter
+// for it. The batch would otherwise block its partition forever.
 func (s *kafkaSource) skipOversizedBatch(b *kgo.ErrDecompressTooLarge) {
 	r := newKafkaRecord(&kgo.Record{Topic: b.Topic, Partition: b.Partition, Offset: b.Offset})
 	r.readErr = fmt.Errorf("the batch with offsets %d to %d decompresses to more than %d bytes", b.Offset, b.NextOffset-1, maxDecompressedBytes)

@@ -33,7 +33,7 @@ func (s *kafkaSource) writeDeadLetters() error {
 		ctx, cancel := context.WithTimeout(context.Background(), deadLetterTimeout)
 		defer cancel()
 		var first error
-		// In a shared request, one oversized letter would fail the others.
+		// Write each dead letter separately, because an oversized one would fail a shared request.
 		for _, r := range due {
 			if err := s.writeDeadLetter(ctx, client, r); err != nil {
 				first = cmp.Or(first, deadLetterError(&r.record, s.deadTopic, err))
@@ -46,7 +46,7 @@ func (s *kafkaSource) writeDeadLetters() error {
 		}
 		result <- first
 	}()
-	// Normally, the letters are written in time to be committed with their batch.
+	// Wait briefly, so that the dead letters' offsets can usually be committed with the current batch.
 	return s.awaitDeadLetters(idleWait)
 }
 

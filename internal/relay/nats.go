@@ -76,7 +76,7 @@ func natsRecord(m *nats.Msg) record {
 	r := record{origin: fmt.Sprintf("%s/%d", meta.Stream, meta.Sequence.Stream), body: m.Data, created: meta.Timestamp}
 	for name := range m.Header {
 		if strings.EqualFold(name, keyHeader) {
-			// max makes the choice repeatable if the header has several spellings.
+			// If the header appears in several spellings, max picks the same value regardless of map order.
 			r.headerKey = max(r.headerKey, m.Header.Get(name))
 		}
 	}
@@ -87,7 +87,7 @@ const (
 	// readyWait is how long a pull waits for messages that should be ready. A pull without
 	// an expiry would stall while the consumer is at its MaxAckPending.
 	readyWait = 10 * time.Millisecond
-	// replyTimeout ends a pull from a missing consumer, which some servers ignore.
+	// replyTimeout ends a pull that gets no reply, as happens on some NATS servers if the consumer is missing.
 	replyTimeout = 3 * time.Second
 )
 
@@ -100,7 +100,7 @@ func (s *natsSource) fetchBatch() (messages []*nats.Msg, err error) {
 			limit = min(limit, n)
 		}
 	}
-	// Even messages of the maximum size must not fill much more than one batch.
+	// Limit each pull so that it stays near batchBytes even if every message has the maximum size.
 	perPull := max(1, batchBytes/int(s.js.Conn().MaxPayload()))
 	want, wait, size := 1, idleWait, 0
 	for want > 0 && size < batchBytes {
@@ -152,8 +152,8 @@ func (s *natsSource) pullMessages(n int, wait time.Duration) (messages []*nats.M
 	return messages, nil
 }
 
-// verifyConsumer reloads the consumer's settings if they are stale, and recreates the
-// consumer if it was deleted. Its records are then read again, which is a replay.
+// verifyConsumer reloads the consumer's settings if they are stale, and recreates the consumer if it
+// was deleted. A new consumer reads old records again, which their idempotency keys make harmless.
 func (s *natsSource) verifyConsumer(ctx context.Context) error {
 	if time.Since(s.verifiedAt) < verifyInterval {
 		return nil

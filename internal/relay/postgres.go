@@ -54,7 +54,7 @@ func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) 
 			return err
 		}
 		verdicts := forward(records)
-		// Crash here: the rows stay pending, and the next attempt is a replay.
+		// Crash here: the rows stay pending and are sent again. Their idempotency keys prevent duplicates.
 		return markRows(ctx, tx, ids[:len(records)], verdicts)
 	})
 	if err != nil {
@@ -85,8 +85,8 @@ func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, full bool, err error)
 	return ids, len(ids) == batchSize || total >= batchBytes, err
 }
 
-// An oversized message is read only far enough to reject it. The timestamp is clamped and
-// read as microseconds, so that NULL, infinity and distant years are only invalid values.
+// readSQL truncates an oversized message to just enough to reject it. It clamps the timestamp and reads it as
+// microseconds, so that NULL, infinity or a distant year invalidates one record instead of failing the query.
 const readSQL = `
 SELECT left(o.message::text, $2), (least(greatest(extract(epoch FROM o.created_at), 0), 1e11) * 1e6)::bigint
 FROM unnest($1::bigint[]) WITH ORDINALITY AS wanted (id, n) JOIN notifier_outbox o USING (id)
@@ -157,7 +157,7 @@ func markRows(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) e
 	return err
 }
 
-// The limit on due_at includes rows that await a retry, and excludes held rows.
+// lagSQL counts pending rows, including those awaiting a retry but not those held for a distant send_at.
 const lagSQL = `SELECT count(*) FROM notifier_outbox WHERE state = 'pending' AND due_at <= now() + make_interval(secs => $1)`
 
 func (s *postgresSource) countLag(ctx context.Context) (n int64, err error) {

@@ -40,7 +40,7 @@ func openPostgres(ctx context.Context, u *serverurl.URL) (Source, error) {
 	u.Scheme = "postgres"
 	cfg, err := pgxpool.ParseConfig(u.String())
 	if err != nil {
-		// The outer error quotes the URL.
+		// Unwrap the error, because the outer one quotes the URL, which may contain a password.
 		return nil, invalidURL("%v", cmp.Or(errors.Unwrap(err), errors.New("invalid Postgres connection parameters")))
 	}
 	// Unnamed statements work through PgBouncer's transaction pooling.

@@ -19,8 +19,8 @@ const (
 	typesInterval = 30 * time.Second
 	// promoteInterval is how often a backlog is searched for new rows of high-priority types.
 	promoteInterval = 200 * time.Millisecond
-	// promoteOverlap is how far each search reaches back before the previous one. A row whose
-	// transaction took longer to commit keeps its place in the backlog.
+	// promoteOverlap is how much each search overlaps the previous one, to catch rows that committed late.
+	// A row whose transaction took longer than this is not promoted.
 	promoteOverlap = 2 * time.Second
 	promoteTimeout = 20 * time.Second
 )
@@ -90,8 +90,8 @@ WITH promoted AS (UPDATE notifier_outbox SET due_at = 'epoch' WHERE id IN (
     FOR UPDATE SKIP LOCKED))
 SELECT now()`
 
-// promoteRows makes matching rows that became due since the previous search the earliest ones. It
-// returns the time up to which it searched.
+// promoteRows moves the rows that match pattern and became due after since to the front of the
+// backlog. It returns the since for the next call.
 func (s *postgresSource) promoteRows(ctx context.Context, pattern string, since time.Time) (until time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)
 	defer cancel()

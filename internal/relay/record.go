@@ -43,8 +43,8 @@ type message struct {
 	result         client.Result
 }
 
-// toMessage decodes the record and gives it a fixed expiry. Once the server has forgotten
-// the idempotency key, it rejects a replay as expired instead of sending it again.
+// toMessage decodes the record and gives it a fixed expiry. If the record is forwarded again after the notifier server
+// has deleted its idempotency key, it is then rejected as expired instead of being sent twice.
 func (r *record) toMessage(now time.Time, maxAge time.Duration) (*message, error) {
 	switch {
 	case r.readErr != nil:

@@ -114,7 +114,7 @@ func TestNATS_RecreatesConsumerWithItsSettings(t *testing.T) {
 	check(t, err)
 	source, _ := s.startRelay(n.URL() + "?consumer=small")
 	check(t, n.JS.DeleteConsumer(t.Context(), relaytest.Name, "small"))
-	// A relay that waits out each pull at the MaxAckPending limit needs minutes for these.
+	// These messages would take minutes if each pull waited for its timeout at the MaxAckPending limit.
 	for i := range 300 {
 		n.Publish(bodyWithKey(fmt.Sprint(i)))
 	}

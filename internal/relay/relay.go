@@ -41,7 +41,7 @@ type Relay struct {
 	metrics *metrics
 	// sourceFailing is true if the last attempt to read or acknowledge a batch failed.
 	sourceFailing atomic.Bool
-	// oldServerLogged limits the warning about a server without created_at to one.
+	// oldServerLogged ensures that the warning about a server that rejects created_at is logged only once.
 	oldServerLogged sync.Once
 }
 
@@ -62,7 +62,7 @@ func (r *Relay) Run(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		var pause time.Duration
-		// A shutdown interrupts the request, but not the acknowledgements.
+		// A shutdown cancels the request to the notifier server, but lets the source acknowledge the batch.
 		batchCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), batchTimeout)
 		err := r.source.processBatch(batchCtx, func(records []record) (verdicts []verdict) {
 			verdicts, pause = r.forwardRecords(ctx, records)

@@ -121,7 +121,6 @@ func newNATSIdentity(t *testing.T, kind nkeys.PrefixByte) natsIdentity {
 	return natsIdentity{pair, public, seed}
 }
 
-// issueJWT returns a JWT for subject.
 func (i natsIdentity) issueJWT(subject natsIdentity, claims string) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	token := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." +

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// firstSendTimeout leaves a part of sendTimeout for sending the messages individually.
+	// firstSendTimeout limits the batch request, leaving part of sendTimeout to retry its messages one by one.
 	firstSendTimeout = 20 * time.Second
 	// maxIndividualSends limits the concurrent single-message requests to one region.
 	maxIndividualSends = 8
@@ -23,7 +23,6 @@ const (
 // errBlocked marks a message whose request fails although the server is reachable.
 var errBlocked = errors.New("blocked: the server is reachable, but requests with this record fail; check proxies and firewalls")
 
-// sendMessages forwards messages and sets their results.
 func (r *Relay) sendMessages(ctx context.Context, messages []*message) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -49,8 +48,8 @@ func (r *Relay) sendMessages(ctx context.Context, messages []*message) {
 	regions.Wait()
 }
 
-// requestFailed reports whether err is the failure of a whole request, which any message
-// in it may have caused. It excludes requests to slow down.
+// requestFailed reports whether err is the failure of a whole request, which any message in it may
+// have caused. Rate limiting (429 or Retry-After) does not count.
 func requestFailed(err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.WholeBatch && e.RetryAfter == 0 && e.Status != http.StatusTooManyRequests
@@ -58,9 +57,8 @@ func requestFailed(err error) bool {
 	return err != nil
 }
 
-// isReachable distinguishes an outage from a blocked message. The status cannot, because
-// firewalls block with anything from a 200 to a dropped connection. It sends an empty
-// message, which the server rejects without storing anything.
+// isReachable probes the server with an empty message, which it rejects without storing anything. This tells an outage
+// from a firewall that blocks one message with anything from a 200 to a dropped connection.
 func (r *Relay) isReachable(ctx context.Context, home string) bool {
 	results, _ := r.client.In(home).SendBatchJSON(ctx, []json.RawMessage{[]byte("{}")})
 	return results[0].Err == nil || asRejection(results[0].Err) != nil

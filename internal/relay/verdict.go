@@ -30,7 +30,7 @@ type verdict struct {
 	reason string
 	// delay is the time until a pending record's next attempt.
 	delay time.Duration
-	// held is true for a pending record that only waits for its send_at to come closer.
+	// held is true for a pending record whose send_at is still too far ahead for the server to accept.
 	held bool
 }
 
@@ -60,8 +60,8 @@ func isTooEarly(err error) bool {
 	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")
 }
 
-// verdictForEarlyRecord returns the verdict for a record whose send_at is too far ahead. Halving the
-// remaining time reaches any type's scheduling limit in a few attempts, and before send_at.
+// verdictForEarlyRecord returns the verdict for a record whose send_at is too far ahead. A holdable record is retried
+// after half the remaining time, so it is accepted within a few attempts and before send_at.
 func verdictForEarlyRecord(err error, untilSend time.Duration, holdable bool) verdict {
 	if holdable {
 		return verdict{state: pending, held: true, reason: reasonText("held: " + err.Error()), delay: max(untilSend/2, time.Second)}

@@ -86,8 +86,8 @@ func TestPages_CallersByGRPC(t *testing.T) {
 	}
 }
 
-// grpcurl works with server reflection alone. It runs the page's command on another port, and then
-// sends, gets and cancels a notification.
+// grpcurl needs only server reflection, not the .proto files. The test runs the command from
+// docs/grpc.md on another port, and then sends, gets and cancels a notification.
 func TestGRPC_ByReflectionAlone(t *testing.T) {
 	t.Parallel()
 	dir, program := t.TempDir(), installedPath(t, "grpcurl")

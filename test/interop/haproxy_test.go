@@ -37,8 +37,8 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 
 	var deliveries []notifier.DeliveryState
 	for round := range rounds {
-		// This also makes the following pushes reuse a backend connection, which
-		// is when HAProxy tells its client to retry.
+		// Send one successful push first, so that the following pushes reuse its backend connection. HAProxy
+		// tells its client to retry only on a reused connection.
 		provider.SetFaults(nil)
 		if d := s.sendHello(fmt.Sprint("healthy-", round), device(0)); d.State != notifier.StateSent {
 			t.Fatalf("round %d, healthy backend: got %+v, want sent", round, d)
@@ -51,7 +51,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 		testkit.Eventually(t, "the provider has received every push", func() bool { return len(provider.Effects()) >= want })
 		backend.Cut()
 		for i := range perRound {
-			// Replaying the idempotency key waits for the outcome.
+			// Repeat the request with the same idempotency key to wait for the outcome.
 			var n notifier.Notification
 			requestJSON(t, http.MethodPost, s.url+"/v1/notifications", "application/json", helloRequest(fmt.Sprintf("cut-%d-%d", round, i), device(i)), &n)
 			deliveries = append(deliveries, n.Deliveries...)
@@ -78,7 +78,7 @@ func TestHAProxy_BackendCutCausesNoDuplicate(t *testing.T) {
 	}
 }
 
-// enqueue submits hello without waiting for the outcome.
+// enqueue submits a "hello" notification without waiting for the outcome.
 func (s *service) enqueue(key, to string) {
 	s.t.Helper()
 	resp, err := http.Post(s.url+"/v1/notifications", "application/json", strings.NewReader(helloRequest(key, to)))

@@ -126,8 +126,8 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 	}
 }
 
-// runMigrationJob creates the stores, adds their URLs to secrets and runs the job twice,
-// as an installation and an upgrade do. If role is set, the nodes' URL uses it.
+// runMigrationJob creates Postgres and Redis stores, adds their URLs to secrets and runs the chart's migration job
+// twice, as an installation and an upgrade do. If role is set, the nodes connect as that Postgres role.
 func runMigrationJob(t *testing.T, release objects, secrets map[string]map[string]string, wantSteps int, role string) {
 	t.Helper()
 	owner := servertest.SharedPostgres(t).Database(t)

@@ -155,7 +155,6 @@ func (s *service) sendHello(key, to string) notifier.DeliveryState {
 	return n.Deliveries[0]
 }
 
-// helloRequest returns the request body for one notification.
 func helloRequest(key, to string) string {
 	return fmt.Sprintf(`{"key": %q, "type": "hello", "recipient": "u_42", "data": {"name": %q}, "to": %s}`, key, name, to)
 }

@@ -34,8 +34,8 @@ var intlDifferences = []struct{ calls, reason string }{
 	{`^fr-CH (number|money)|^(ko|ko-KP|ku-Latn-IQ|ps-PK) time|^sr-Cyrl-ME time full`, "Node's ICU has other data than the CLDR packages"},
 }
 
-// intlPattern returns a pattern for our output, given Intl's. It allows the differences that
-// apply to all locales.
+// intlPattern converts the output of JavaScript's Intl to a pattern that our output must match. It
+// allows the known differences that apply to all locales.
 func intlPattern(call intlCall, parts []intlPart) *regexp.Regexp {
 	var pattern strings.Builder
 	for i, part := range parts {

@@ -17,7 +17,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// web-push-testing decrypts our push and verifies its signature against the subscription's VAPID key.
+// The web-push-testing server decrypts our push and verifies its signature against the subscription's VAPID key.
 func TestWebPush_Testing(t *testing.T) {
 	t.Parallel()
 	_, port, err := net.SplitHostPort(testkit.FreeAddress(t))
@@ -45,7 +45,7 @@ func TestWebPush_Testing(t *testing.T) {
 		}
 		requestJSON(t, http.MethodPost, base+"/subscribe", "application/json",
 			`{"applicationServerKey": "`+base64.RawURLEncoding.EncodeToString(key.PublicKey().Bytes())+`"}`, &made)
-		// Its endpoints use plain HTTP, unlike those of a real browser.
+		// The test server's endpoints use plain HTTP, unlike those of a real browser.
 		endpoint := strings.Replace(made.Data.Endpoint, "http:", "https:", 1)
 		return made.Data.ClientHash, fmt.Sprintf(`{"webpush": [{"endpoint": %q, "keys": {"p256dh": %q, "auth": %q}}]}`, endpoint, made.Data.Keys.P256dh, made.Data.Keys.Auth)
 	}

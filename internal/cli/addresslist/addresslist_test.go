@@ -144,7 +144,7 @@ func TestRead_AnyText(t *testing.T) {
 		}
 		last, lines := 0, strings.Split(b.String(), "\n")
 		for _, one := range list.Addresses {
-			// A cell of several lines counts as the line that its row begins on.
+			// An address in a multi-line cell is reported at the first line of its row.
 			if one.Line < last || one.Line > len(lines) || !strings.Contains(strings.Join(lines[one.Line-1:], "\n"), one.Value) {
 				t.Fatalf("%q: got %+v after line %d", b.String(), one, last)
 			}

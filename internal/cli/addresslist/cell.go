@@ -37,7 +37,7 @@ func (r *Reader) addCell(list *List, line int, cell string) (errs []error) {
 // splitCell returns the entries of a cell that lists several addresses, or else the cell.
 func (r *Reader) splitCell(cell string) []string {
 	if strings.ContainsAny(cell, ",;\n") && !r.isAddress(cell) {
-		// A single valid entry is no list: "ann,lee@example.com" is a typo.
+		// Split only if that yields several addresses: "ann,lee@example.com" is a typo, not a list.
 		if entries := Split(cell); r.countAddresses(entries) > 1 {
 			return entries
 		}

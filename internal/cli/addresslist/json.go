@@ -33,7 +33,7 @@ type jsonValue struct {
 	// field is the value's path without array indexes, such as "items.address".
 	field string
 	text  string
-	// pointer locates the value in a minified file. It is valid only during the visit.
+	// pointer returns the value's JSON Pointer, which locates it in a one-line file. Call it only during visit.
 	pointer func() jsontext.Pointer
 }
 
@@ -95,7 +95,7 @@ func (r *Reader) selectFields(text []byte) (map[string]bool, error) {
 	return fields, nil
 }
 
-// rankField rates v's field as the source of addresses. Zero rules it out.
+// rankField scores how likely v's field is to hold the suppressed addresses. Zero rules it out.
 func (r *Reader) rankField(v jsonValue) int {
 	switch {
 	case r.Column != "":

@@ -29,7 +29,7 @@ type Columns struct {
 	ignored []string
 }
 
-// Assign parses a value of -column.
+// Assign parses a field=header value of the -column flag and assigns that column to the field.
 func (m *Columns) Assign(s string) error {
 	field, header, _ := strings.Cut(s, "=")
 	if header = snakeCase(header); snakeCase(field) == "" || header == "" {
@@ -43,7 +43,7 @@ func (m *Columns) Assign(s string) error {
 	return nil
 }
 
-// Ignore parses a value of -ignore.
+// Ignore parses the comma-separated headers of the -ignore flag and skips those columns.
 func (m *Columns) Ignore(s string) error {
 	for header := range strings.SplitSeq(s, ",") {
 		m.ignored = append(m.ignored, snakeCase(header))
@@ -51,12 +51,11 @@ func (m *Columns) Ignore(s string) error {
 	return nil
 }
 
-// dedupeField is filled along with "recipient" if the ID is an address. All spellings of an
-// address are one recipient.
+// dedupeField is set in addition to "recipient" if the recipient ID is an address, so that different
+// spellings of that address count as one recipient.
 const dedupeField = "dedupe_id"
 
-// fieldsOf returns the fields that a column fills. A field that -column assigns is no longer
-// filled by the column that is named after it.
+// fieldsOf returns the fields that a column fills. An assignment by -column overrides a match by header name.
 func (m *Columns) fieldsOf(header string) []string {
 	name, field := snakeCase(header), defaultField(header)
 	fields := slices.Clone(m.assigned[name])

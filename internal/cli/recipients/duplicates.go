@@ -22,8 +22,8 @@ func NewDuplicates() *Duplicates {
 	return &Duplicates{seed: maphash.MakeSeed(), first: map[uint64]firstRow{}}
 }
 
-// Check reports whether an earlier row has the same recipient. Because only that row is sent, it
-// is an error if this one has other addresses or variables.
+// Check reports whether an earlier row has the same recipient. Only the earlier row is sent, so Check
+// also returns an error if the two rows have different addresses or variables.
 func (d *Duplicates) Check(row *Row) (duplicate bool, err error) {
 	id, this := d.hashRow(row)
 	switch first, ok := d.first[id]; {
@@ -37,7 +37,7 @@ func (d *Duplicates) Check(row *Row) (duplicate bool, err error) {
 	return true, nil
 }
 
-// Add records the row that is sent to its recipient.
+// Add records row as the first one for its recipient.
 func (d *Duplicates) Add(row *Row) {
 	id, this := d.hashRow(row)
 	d.first[id] = this

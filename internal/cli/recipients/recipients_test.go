@@ -92,7 +92,7 @@ func TestFile(t *testing.T) {
 	}
 }
 
-// A line that a read error cuts short could be another person's address.
+// A line truncated by a read error is dropped, because the remainder could be another person's address.
 func TestFile_DropsIncompleteLine(t *testing.T) {
 	t.Parallel()
 	text := "recipient,email" + strings.Repeat("\n", 999) + "u1,a@example.co"

@@ -71,8 +71,8 @@ func newEntry(pattern string, normalize func(string) string, channels ...notifie
 	return Entry{channels, func(address string) bool { return re.MatchString(normalize(address)) }}
 }
 
-// parseURL matches the origin and the path separately, so that a * in the host never matches
-// part of the path.
+// parseURL parses a URL pattern. The entry matches origin and path separately, so that a * in the host
+// never matches part of the path.
 func parseURL(pattern string) (Entry, error) {
 	invalid := errors.New("must be an http or https URL without credentials, a query or a fragment, such as https://*.example.com/hooks/*")
 	parts := urlPattern.FindStringSubmatch(spelling.Trim(pattern))

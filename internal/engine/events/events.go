@@ -51,7 +51,7 @@ type Service struct {
 // Open registers the feeds. Call it before the engine starts, so that no outcome is missed.
 func Open(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{ledger: cfg.Ledger, tenants: slices.Sorted(maps.Keys(cfg.Tenants)), pushers: map[string]*pusher{}, log: cfg.Log,
-		// After a long shutdown, webhooks must resume before their events can be trimmed.
+		// Delay the first trim, so that after a long downtime webhooks can resume before old events are deleted.
 		nextMaintenance: time.Now().Add(maintenanceInterval)}
 	if len(s.tenants) == 0 {
 		return s, nil

@@ -21,7 +21,7 @@ import (
 const (
 	eventsPerWebhook = 100
 	pushTimeout      = 30 * time.Second
-	// pushLease is how long a dead node delays a tenant's webhooks. A live node renews it.
+	// pushLease is the lease on sending a tenant's webhooks, and so the delay if the node that holds it crashes.
 	pushLease = 5 * time.Second
 
 	firstRetry    = 500 * time.Millisecond
@@ -147,7 +147,6 @@ func retryDelay(earlierFailures int, retryAfter time.Duration) time.Duration {
 	return max(min(firstRetry<<min(earlierFailures, 10), maxRetry), min(retryAfter, maxRetryAfter))
 }
 
-// postEvents reads and sends the leased events.
 func (p *pusher) postEvents(ctx context.Context, push *feed.Push) (channels.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 	var renewing sync.WaitGroup

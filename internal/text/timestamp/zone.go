@@ -51,7 +51,7 @@ func NamedZone(name string) (*time.Location, bool) {
 	return zone, true
 }
 
-// zoneOffset excludes three digits, because -300 is probably a number of minutes.
+// zoneOffset matches a UTC offset. It rejects three digits, because -300 is probably a number of minutes.
 var zoneOffset = regexp.MustCompile(`^(?i:UTC|GMT)?([+−-])(?:(\d\d?)(?::([0-5]\d))?|(\d\d)([0-5]\d))$`)
 
 // maxOffset is the largest UTC offset in use, in minutes.

@@ -24,7 +24,7 @@ func (g group) Title() string {
 	}
 	switch {
 	case g.isUnreached():
-		return title + " reached nobody"
+		return title + " failed with no confirmed arrival"
 	case g.State == notifier.StateDead:
 		return title + " ran out of attempts"
 	}

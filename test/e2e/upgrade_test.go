@@ -198,6 +198,10 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 			t.Fatalf("%s before finishing: got %v, want a 503 that names the command", m.Key, err)
 		}
 	}
+	// Later messages wait in sub-lanes, which the old node does not even try to lease.
+	early := u.message("send_first", 6, 0)
+	early.SendAt = time.Now().Add(30 * time.Minute)
+	earlyID := current.mustSend(early, false)
 	signal(syscall.SIGSTOP)
 	u.run(u.current, 1, "still connected", "migrate", "-finish")
 	u.run(u.current, 0, "upgrade finished", "migrate", "-finish", "-force")
@@ -210,6 +214,7 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 		m.SendAt = time.Now().Add(30 * time.Minute)
 		ids = append(ids, current.mustSend(m, false))
 	}
+	ids = append(ids, earlyID)
 
 	// Stop the new node and make the deliveries due, so that only the old node could send them.
 	current.stop()
@@ -240,8 +245,8 @@ func TestUpgrade_FrozenNode(t *testing.T) {
 			t.Errorf("%s: got %s after %+v, want sent at the first attempt", n.Key, n.State, attempts)
 		}
 	}
-	if len(sent) != 3 {
-		t.Errorf("got %d provider requests, want the first hop, the keyed message and the newest version", len(sent))
+	if len(sent) != 4 {
+		t.Errorf("got %d provider requests, want the first hop, the keyed message, the newest version and the early message", len(sent))
 	}
 	u.checkLedger()
 }

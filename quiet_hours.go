@@ -32,7 +32,7 @@ func (q QuietHours) NextAllowed(t time.Time) time.Time {
 	}
 	for {
 		local := t.In(zone)
-		wait := q.remaining(local)
+		wait := q.timeUntilEnd(local)
 		if wait <= 0 {
 			return t
 		}
@@ -45,9 +45,9 @@ func (q QuietHours) NextAllowed(t time.Time) time.Time {
 	}
 }
 
-// remaining returns the wall clock time from local to the end of the period. It is not
+// timeUntilEnd returns the wall clock time from local to the end of the period. It is not
 // positive outside the period.
-func (q QuietHours) remaining(local time.Time) time.Duration {
+func (q QuietHours) timeUntilEnd(local time.Time) time.Duration {
 	const day = 24 * 60
 	hour, minute, second := local.Clock()
 	length, elapsed := (q.To-q.From+day)%day, (hour*60+minute-q.From+day)%day

@@ -47,14 +47,14 @@ func TestQuietHours_MatchesSearchAroundTransitions(t *testing.T) {
 				continue
 			}
 			for _, period := range [][2]int{{22 * 60, 7 * 60}, {23 * 60, 150}, {90, 135}, {150, 0}} {
-				compareWithSearch(t, notifier.QuietHours{From: period[0], To: period[1], Zone: name}, transition.Truncate(time.Minute))
+				checkAgainstBruteForce(t, notifier.QuietHours{From: period[0], To: period[1], Zone: name}, transition.Truncate(time.Minute))
 			}
 		}
 	}
 }
 
-// compareWithSearch checks NextAllowed around a UTC offset change against a minute-by-minute search.
-func compareWithSearch(t *testing.T, q notifier.QuietHours, transition time.Time) {
+// checkAgainstBruteForce checks NextAllowed around a UTC offset change against a minute-by-minute search.
+func checkAgainstBruteForce(t *testing.T, q notifier.QuietHours, transition time.Time) {
 	t.Helper()
 	var want time.Time
 	for offset := 26 * 60; offset >= -10*60; offset-- {

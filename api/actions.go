@@ -89,18 +89,18 @@ func parseFilter(d *strictjson.Decoder, f *notifier.Filter) error {
 func (h *handler) serveBulkAction(w *recorder, r *http.Request) error {
 	switch r.URL.Path {
 	case "/v1/cancellations":
-		return h.cancelAll(w, r)
+		return h.serveCancellations(w, r)
 	case "/v1/resolutions":
-		return h.resolveAll(w, r)
+		return h.serveBulkResolve(w, r)
 	default:
-		return h.redriveAll(w, r)
+		return h.serveBulkRedrive(w, r)
 	}
 }
 
 // readAction authorizes an action and decodes its body. If served is false, it returns 404 instead.
 func (h *handler) readAction(w *recorder, r *http.Request, served bool, scope Scope, allowed ...string) (*calls.Caller, calls.ActionParams, error) {
 	if !served {
-		return nil, calls.ActionParams{}, notServed("this server does not support this action")
+		return nil, calls.ActionParams{}, notServedError("this server does not support this action")
 	}
 	who, err := h.authorize(r, scope)
 	if err != nil {

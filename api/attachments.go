@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier/internal/request"
 )
 
-// checkSize limits the size of a request body, excluding its attachments. It runs before decoding,
+// checkSizeWithoutAttachments limits the size of a request body, excluding its attachments. It runs before decoding,
 // because decoded data takes many times its encoded size.
-func checkSize(body []byte) error {
+func checkSizeWithoutAttachments(body []byte) error {
 	size := len(body)
 	if size <= calls.MaxBody {
 		return nil

@@ -18,10 +18,10 @@ func (h *handler) postBatch(w *recorder, r *http.Request) error {
 	if err := checkQuery(r, nil, []string{"dry_run"}); err != nil {
 		return err
 	}
-	if err := checkJSON(r.Header); err != nil {
+	if err := checkJSONContentType(r.Header); err != nil {
 		return err
 	}
-	body, err := h.readUpTo(w, r, calls.MaxBatchBytes)
+	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxBatchBytes)
 	if err != nil {
 		return err
 	}

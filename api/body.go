@@ -16,15 +16,15 @@ import (
 
 // readBody reads a JSON request body under the default size limit.
 func (h *handler) readBody(w *recorder, r *http.Request) ([]byte, error) {
-	if err := checkJSON(r.Header); err != nil {
+	if err := checkJSONContentType(r.Header); err != nil {
 		return nil, err
 	}
-	return h.readUpTo(w, r, maxBodyBytes)
+	return h.readBodyAndAcquireSlot(w, r, maxBodyBytes)
 }
 
-// readUpTo reads a body of at most limit bytes, and then takes one of the maxInFlight request slots.
+// readBodyAndAcquireSlot reads a body of at most limit bytes, and then takes one of the maxInFlight request slots.
 // Taking the slot last keeps slow uploads from blocking other requests.
-func (h *handler) readUpTo(w *recorder, r *http.Request, limit int) ([]byte, error) {
+func (h *handler) readBodyAndAcquireSlot(w *recorder, r *http.Request, limit int) ([]byte, error) {
 	if r.ContentLength > int64(limit) {
 		return nil, bodyTooLarge(limit)
 	}
@@ -73,11 +73,11 @@ func (h *handler) readWithinBudget(w *recorder, r *http.Request, limit int) ([]b
 
 func bodyTooLarge(limit int) error { return calls.TooLarge("request body", limit) }
 
-// checkJSON requires a JSON content type, including variants such as
+// checkJSONContentType requires a JSON content type, including variants such as
 // application/vnd.api+json. This prevents CSRF: a browser cannot send such a type
 // across origins without a preflight request, which is never granted. A missing type
 // and curl's default form type need no preflight, so both are rejected.
-func checkJSON(hd http.Header) error {
+func checkJSONContentType(hd http.Header) error {
 	wrong := func(field, message string) error {
 		return &notifier.Error{Code: notifier.CodeUnsupportedMediaType, Field: field, Message: message}
 	}

@@ -10,7 +10,7 @@ import (
 // cancelByID serves DELETE /v1/notifications/{id}.
 func (h *handler) cancelByID(w *recorder, r *http.Request) error {
 	if h.cfg.Canceller == nil {
-		return notServed("this server does not support cancellation")
+		return notServedError("this server does not support cancellation")
 	}
 	who, err := h.authorize(r, ScopeSend)
 	if err != nil {
@@ -42,8 +42,8 @@ func (h *handler) cancelOne(w *recorder, r *http.Request, who *calls.Caller, id 
 	return writeJSON(w, http.StatusOK, calls.NewCancelResult(n, o.DryRun))
 }
 
-// cancelAll serves POST /v1/cancellations, by key or by filter.
-func (h *handler) cancelAll(w *recorder, r *http.Request) error {
+// serveCancellations serves POST /v1/cancellations, by key or by filter.
+func (h *handler) serveCancellations(w *recorder, r *http.Request) error {
 	who, o, err := h.readAction(w, r, h.cfg.Canceller != nil, ScopeSend, "filter", "key", "why", "cursor", "dry_run", "home")
 	if err != nil {
 		return err

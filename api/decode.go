@@ -23,7 +23,7 @@ type sendBody struct {
 // before invalid values.
 func parseRequest(body []byte) (sendBody, error) {
 	var p sendBody
-	if err := checkSize(body); err != nil {
+	if err := checkSizeWithoutAttachments(body); err != nil {
 		return p, err
 	}
 	d := strictjson.NewDecoder(body)

@@ -20,9 +20,9 @@ func isDryRun(r *http.Request) (bool, error) {
 	return boolParameter(q, "dry_run")
 }
 
-// dryRun responds with a notification object and two additional fields, so that generated
+// serveDryRun responds with a notification object and two additional fields, so that generated
 // clients have one response type for the route.
-func (h *handler) dryRun(w *recorder, r *http.Request, who *calls.Caller, req notifier.Request) error {
+func (h *handler) serveDryRun(w *recorder, r *http.Request, who *calls.Caller, req notifier.Request) error {
 	n, contents, err := h.svc.DryRun(r.Context(), who, req)
 	if err != nil {
 		return err

@@ -41,8 +41,8 @@ func (h *handler) serveFanouts(w *recorder, r *http.Request) error {
 	}{recent})
 }
 
-// serveFanout serves GET /v1/fanouts/{id}.
-func (h *handler) serveFanout(w *recorder, r *http.Request) error {
+// serveGetFanout serves GET /v1/fanouts/{id}.
+func (h *handler) serveGetFanout(w *recorder, r *http.Request) error {
 	who, err := h.authorizeRead(r, nil, nil)
 	if err != nil {
 		return err
@@ -62,10 +62,10 @@ func (h *handler) postFanout(w *recorder, r *http.Request) error {
 	if err := checkQuery(r, nil, nil); err != nil {
 		return err
 	}
-	if err := checkJSON(r.Header); err != nil {
+	if err := checkJSONContentType(r.Header); err != nil {
 		return err
 	}
-	body, err := h.readUpTo(w, r, calls.MaxFanoutBytes)
+	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxFanoutBytes)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func splitFanout(body []byte) (shared []byte, recipients [][]byte, err error) {
 	err = d.Document(func(name string) (err error) {
 		switch {
 		case !slices.Contains(fanoutFields[:], name):
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(fanoutFields[:]))
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", formatAllowedNames(fanoutFields[:]))
 		case seen[name]:
 			return d.Invalid("duplicate field %q", name)
 		}
@@ -166,7 +166,7 @@ func parseFanoutPart(what string, text []byte, allowed []string) (p fanoutPart, 
 	err = d.Document(func(name string) error {
 		switch {
 		case !slices.Contains(allowed, name):
-			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", allowedList(allowed))
+			return d.Errorf(notifier.CodeUnknownField, "unknown field; allowed: %s", formatAllowedNames(allowed))
 		case name == "dry_run":
 			return d.Bool(&p.dryRun)
 		case name == "dedupe_id":

@@ -116,7 +116,7 @@ func (h *handler) serveReadyz(w *recorder, r *http.Request) error {
 // serveMetrics serves /metrics, which covers all tenants.
 func (h *handler) serveMetrics(w *recorder, r *http.Request) error {
 	if h.cfg.Metrics == nil {
-		return notServed("metrics are not served on this listener")
+		return notServedError("metrics are not served on this listener")
 	}
 	if _, err := h.authorize(r, ScopeMetrics); err != nil {
 		return err

@@ -127,7 +127,7 @@ func matchRoute(path string) endpoint {
 		}
 	}
 	if id, ok := strings.CutPrefix(path, fanoutPath); ok && id != "" && !strings.Contains(id, "/") {
-		return endpoint{fanoutPath + "{id}", read, (*handler).serveFanout, true}
+		return endpoint{fanoutPath + "{id}", read, (*handler).serveGetFanout, true}
 	}
 	if id, ok := strings.CutPrefix(path, pausePath); ok && id != "" && !strings.Contains(id, "/") {
 		return endpoint{pausePath + "{id}", remove, (*handler).endPause, true}
@@ -198,7 +198,7 @@ func (h *handler) serveEndpoint(w *recorder, r *http.Request, t endpoint) error 
 		}
 	}
 	if t.serve == nil && h.cfg.AdminOnly {
-		return notServed("path not found on the admin listener; the API is served on listen.http")
+		return notServedError("path not found on the admin listener; the API is served on listen.http")
 	}
 	if t.serve == nil {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
@@ -245,8 +245,8 @@ func (h *handler) authorize(r *http.Request, scope Scope) (*calls.Caller, error)
 	return who, who.RequireScope(scope)
 }
 
-// notServed returns the 404 error for a feature that this server lacks.
-func notServed(message string) error {
+// notServedError returns the 404 error for a feature that this server lacks.
+func notServedError(message string) error {
 	return &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: message}
 }
 

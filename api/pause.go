@@ -40,7 +40,7 @@ func (h *handler) servePauses(w *recorder, r *http.Request) error {
 // authorizePauses requires the operate scope and a server that supports pauses.
 func (h *handler) authorizePauses(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Pauser == nil {
-		return nil, notServed("this server does not support pauses")
+		return nil, notServedError("this server does not support pauses")
 	}
 	return h.authorize(r, ScopeOperate)
 }

@@ -61,7 +61,7 @@ func newPauseAPI(change ...func(*Config)) (*testAPI, *fakePauser) {
 	return newTestAPI(append(change, func(c *Config) { c.Pauser = b })...), b
 }
 
-func wantPause(t *testing.T, status int, body []byte) notifier.Pause {
+func mustDecodePause(t *testing.T, status int, body []byte) notifier.Pause {
 	t.Helper()
 	var p notifier.Pause
 	if err := json.Unmarshal(body, &p); err != nil || status != http.StatusOK {
@@ -78,7 +78,7 @@ func TestPauses_CreateListResume(t *testing.T) {
 	}
 	body := `{"type":"digest","channel":"email","account":"main","tenant":"default","until":"2030-01-02T03:04:05Z","why":"too many"}`
 	w := s.doRequest("POST", "/v1/pauses", body)
-	p := wantPause(t, w.Code, w.Body.Bytes())
+	p := mustDecodePause(t, w.Code, w.Body.Bytes())
 	want := notifier.Pause{ID: p.ID, Type: "digest", Channel: "email", Account: "main", Tenant: "default", Cause: notifier.PauseOperator,
 		Why: "too many", By: "loopback", Since: p.Since, Until: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)}
 	if diff := cmp.Diff(want, p); diff != "" {
@@ -96,7 +96,7 @@ func TestPauses_CreateListResume(t *testing.T) {
 	}
 	for range 2 {
 		w = s.doRequest("DELETE", "/v1/pauses/"+p.ID+"?why="+url.QueryEscape("all is well"), "")
-		if diff := cmp.Diff(want, wantPause(t, w.Code, w.Body.Bytes())); diff != "" {
+		if diff := cmp.Diff(want, mustDecodePause(t, w.Code, w.Body.Bytes())); diff != "" {
 			t.Errorf("resumed (-want +got):\n%s", diff)
 		}
 	}
@@ -174,7 +174,7 @@ func TestPauses_Scopes(t *testing.T) {
 	s, fake := newPauseAPI(withKeys, func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("some", "shop", []Scope{ScopeOperate}, "order_*"))
 	})
-	mail := wantPauseBy(t, s, "operate", `{"channel":"email"}`)
+	mail := createPauseWithKey(t, s, "operate", `{"channel":"email"}`)
 	if mail.By != "operate" {
 		t.Errorf("created by %q, want the API key's name", mail.By)
 	}
@@ -196,7 +196,7 @@ func TestPauses_Scopes(t *testing.T) {
 	if fake.by != "" {
 		t.Error("a pause was resumed by a key that may not")
 	}
-	own := wantPauseBy(t, s, "some", `{"type":"order_shipped"}`)
+	own := createPauseWithKey(t, s, "some", `{"type":"order_shipped"}`)
 	if w := s.doRequest("DELETE", pausePath+own.ID, "", bearerHeader("some")...); w.Code != http.StatusOK || fake.by != "some" {
 		t.Errorf("got %d, resumed by %q: %s", w.Code, fake.by, w.Body)
 	}
@@ -209,7 +209,7 @@ func TestPauses_Tenant(t *testing.T) {
 	s, fake := newPauseAPI(withKeys)
 	// The API key belongs to shop, but can pause any tenant.
 	for _, tenant := range []string{"shop", "bank"} {
-		if p := wantPauseBy(t, s, "operate", `{"tenant":"`+tenant+`"}`); p.Tenant != tenant {
+		if p := createPauseWithKey(t, s, "operate", `{"tenant":"`+tenant+`"}`); p.Tenant != tenant {
 			t.Errorf("got a pause of %q, want %q", p.Tenant, tenant)
 		}
 	}
@@ -224,8 +224,8 @@ func TestPauses_Tenant(t *testing.T) {
 	}
 }
 
-func wantPauseBy(t *testing.T, s *testAPI, key, body string) notifier.Pause {
+func createPauseWithKey(t *testing.T, s *testAPI, key, body string) notifier.Pause {
 	t.Helper()
 	w := s.doRequest("POST", "/v1/pauses", body, bearerHeader(key)...)
-	return wantPause(t, w.Code, w.Body.Bytes())
+	return mustDecodePause(t, w.Code, w.Body.Bytes())
 }

@@ -21,10 +21,10 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := checkJSON(r.Header); err != nil {
+	if err := checkJSONContentType(r.Header); err != nil {
 		return err
 	}
-	body, err := h.readUpTo(w, r, h.svc.SendLimit(who))
+	body, err := h.readBodyAndAcquireSlot(w, r, h.svc.SendLimit(who))
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (h *handler) postNotification(w *recorder, r *http.Request) error {
 		return err
 	}
 	if dryRun {
-		return h.dryRun(w, r, who, req)
+		return h.serveDryRun(w, r, who, req)
 	}
 	acc, err := h.svc.Accept(r.Context(), who, req, start)
 	if err != nil {

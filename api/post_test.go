@@ -194,7 +194,7 @@ func TestPost_MediaType(t *testing.T) {
 		{"two encodings", http.Header{"Content-Type": {"application/json"}, "Content-Encoding": {"identity, br"}}, "Content-Encoding"},
 	} {
 		var e *notifier.Error
-		err := checkJSON(tc.hd)
+		err := checkJSONContentType(tc.hd)
 		if errors.As(err, &e); (tc.field == "") != (err == nil) || err != nil && (e.Code != notifier.CodeUnsupportedMediaType || e.Field != tc.field) {
 			t.Errorf("%s: got %v, want an error for %q", tc.name, err, tc.field)
 		}

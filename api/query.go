@@ -30,13 +30,13 @@ func checkQuery(r *http.Request, allowed, unsupported []string) error {
 			return &notifier.Error{Code: notifier.CodeUnsupportedField, Field: name, Message: "this endpoint does not support the parameter; nothing was stored"}
 		default:
 			return &notifier.Error{Code: notifier.CodeUnknownField, Field: request.Truncate(name),
-				Message: "unknown query parameter; allowed: " + allowedList(allowed)}
+				Message: "unknown query parameter; allowed: " + formatAllowedNames(allowed)}
 		}
 	}
 	return nil
 }
 
-func allowedList(names []string) string {
+func formatAllowedNames(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}

@@ -31,13 +31,13 @@ func ReceiptURL(publicURL string, channel notifier.Channel, account string) stri
 // key and may use a public Host header.
 func (h *handler) postReceipt(w *recorder, r *http.Request) error {
 	if h.cfg.Receiver == nil {
-		return notServed("this server does not support receipts")
+		return notServedError("this server does not support receipts")
 	}
 	account, limit := strings.TrimPrefix(r.URL.Path, receiptPath), maxBodyBytes
 	if strings.HasPrefix(account, string(notifier.ChannelEmail)+".") {
 		limit = maxEmailReceiptBytes
 	}
-	body, err := h.readUpTo(w, r, limit)
+	body, err := h.readBodyAndAcquireSlot(w, r, limit)
 	if err != nil {
 		return err
 	}

@@ -22,8 +22,8 @@ func (h *handler) redriveDelivery(w *recorder, r *http.Request) error {
 	}{d, o.DryRun})
 }
 
-// redriveAll serves POST /v1/redrives.
-func (h *handler) redriveAll(w *recorder, r *http.Request) error {
+// serveBulkRedrive serves POST /v1/redrives.
+func (h *handler) serveBulkRedrive(w *recorder, r *http.Request) error {
 	who, o, err := h.readAction(w, r, h.cfg.Redriver != nil, ScopeOperate, "filter", "expires_at", "why", "include_redrives_before", "cursor", "dry_run")
 	if err != nil {
 		return err

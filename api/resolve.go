@@ -45,8 +45,8 @@ func writeActionResult(w *recorder, already bool, out any) error {
 	return writeJSON(w, http.StatusOK, out)
 }
 
-// resolveAll serves POST /v1/resolutions.
-func (h *handler) resolveAll(w *recorder, r *http.Request) error {
+// serveBulkResolve serves POST /v1/resolutions.
+func (h *handler) serveBulkResolve(w *recorder, r *http.Request) error {
 	who, o, err := h.readAction(w, r, h.cfg.Resolver != nil, ScopeOperate, "filter", "sent", "why", "force", "redrive", "expires_at", "include_redrives_before", "cursor", "dry_run")
 	if err != nil {
 		return err

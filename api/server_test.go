@@ -14,8 +14,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/peers"
 )
 
-// rawSend returns a raw HTTP request that sends a notification.
-func rawSend(key, more, body string) string {
+// rawSendRequest returns a raw HTTP request that sends a notification.
+func rawSendRequest(key, more, body string) string {
 	return fmt.Sprintf("POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nIdempotency-Key: %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		key, more, len(body), body)
 }
@@ -27,35 +27,35 @@ func TestServer_RawRequests(t *testing.T) {
 		name, raw string
 		statuses  []int
 	}{
-		{"one", rawSend("a", "", shipped), []int{202}},
-		{"again", rawSend("a", "", shipped) + rawSend("a", "", shipped), []int{202, 200}},
-		{"again, then another", rawSend("a", "", shipped) + rawSend("a", "", shipped) + rawSend("b", "", shipped), []int{202, 200, 202}},
-		{"a key, then none", rawSend("a", "", shipped) + strings.Replace(rawSend("b", "", shipped), "Idempotency-Key: b\r\n", "", 1), []int{202, 400}},
-		{"bad JSON, then good", rawSend("a", "", "{") + rawSend("a", "", shipped), []int{400, 202}},
-		{"with an empty line behind it", rawSend("a", "", shipped) + "\r\n" + rawSend("b", "", shipped), []int{202, 202}},
-		{"bad JSON", rawSend("a", "", "{"), []int{400}},
-		{"no key", rawSend("", "", shipped), []int{400}},
-		{"another host", strings.Replace(rawSend("a", "", shipped), "localhost", "example.com", 1), []int{403}},
-		{"names in other cases", strings.Replace(rawSend("a", "connection: Keep-Alive\r\nX-a_B:  c \r\n", shipped), "Idempotency-Key", "idempotency-key", 1), []int{202}},
-		{"a length with a leading zero", strings.Replace(rawSend("a", "", shipped), "Content-Length: ", "Content-Length: 0", 1), []int{202}},
-		{"a long body", rawSend("a", "", shipped+strings.Repeat(" ", 4<<10)), []int{202}},
+		{"one", rawSendRequest("a", "", shipped), []int{202}},
+		{"again", rawSendRequest("a", "", shipped) + rawSendRequest("a", "", shipped), []int{202, 200}},
+		{"again, then another", rawSendRequest("a", "", shipped) + rawSendRequest("a", "", shipped) + rawSendRequest("b", "", shipped), []int{202, 200, 202}},
+		{"a key, then none", rawSendRequest("a", "", shipped) + strings.Replace(rawSendRequest("b", "", shipped), "Idempotency-Key: b\r\n", "", 1), []int{202, 400}},
+		{"bad JSON, then good", rawSendRequest("a", "", "{") + rawSendRequest("a", "", shipped), []int{400, 202}},
+		{"with an empty line behind it", rawSendRequest("a", "", shipped) + "\r\n" + rawSendRequest("b", "", shipped), []int{202, 202}},
+		{"bad JSON", rawSendRequest("a", "", "{"), []int{400}},
+		{"no key", rawSendRequest("", "", shipped), []int{400}},
+		{"another host", strings.Replace(rawSendRequest("a", "", shipped), "localhost", "example.com", 1), []int{403}},
+		{"names in other cases", strings.Replace(rawSendRequest("a", "connection: Keep-Alive\r\nX-a_B:  c \r\n", shipped), "Idempotency-Key", "idempotency-key", 1), []int{202}},
+		{"a length with a leading zero", strings.Replace(rawSendRequest("a", "", shipped), "Content-Length: ", "Content-Length: 0", 1), []int{202}},
+		{"a long body", rawSendRequest("a", "", shipped+strings.Repeat(" ", 4<<10)), []int{202}},
 		{"in chunks", "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", []int{415}},
-		{"both lengths", rawSend("a", "Transfer-Encoding: chunked\r\n", "0\r\n\r\n"), []int{400}},
-		{"two lengths", rawSend("a", "Content-Length: 3\r\n", shipped), []int{400}},
-		{"a signed length", strings.Replace(rawSend("a", "", shipped), "Content-Length: ", "Content-Length: +", 1), []int{400}},
+		{"both lengths", rawSendRequest("a", "Transfer-Encoding: chunked\r\n", "0\r\n\r\n"), []int{400}},
+		{"two lengths", rawSendRequest("a", "Content-Length: 3\r\n", shipped), []int{400}},
+		{"a signed length", strings.Replace(rawSendRequest("a", "", shipped), "Content-Length: ", "Content-Length: +", 1), []int{400}},
 		{"no length", "POST /v1/notifications HTTP/1.1\r\nHost: localhost\r\n\r\n", []int{415}},
-		{"two keys", rawSend("a", "Idempotency-Key: b\r\n", shipped), []int{400}},
-		{"two hosts", rawSend("a", "Host: b\r\n", shipped), []int{400}},
-		{"no host", strings.Replace(rawSend("a", "", shipped), "Host: localhost\r\n", "", 1), []int{400}},
-		{"a folded header", rawSend("a", "X-A: b\r\n c\r\n", shipped), []int{202}},
-		{"a blank before the colon", rawSend("a", "X-A : b\r\n", shipped), []int{400}},
-		{"a bare line feed", rawSend("a", "X-A: b\n", shipped), []int{202}},
-		{"a bare carriage return", rawSend("a", "X-A: b\rc\r\n", shipped), []int{400}},
-		{"an expectation", rawSend("a", "Expect: 100-continue\r\n", shipped), []int{100, 202}},
-		{"a wait", rawSend("a", "Prefer: wait=0\r\n", shipped), []int{202}},
-		{"the last one", rawSend("a", "Connection: close\r\n", shipped), []int{202}},
-		{"HTTP/1.0", strings.Replace(rawSend("a", "", shipped), "HTTP/1.1", "HTTP/1.0", 1), []int{202}},
-		{"a query", strings.Replace(rawSend("a", "", shipped), "notifications ", "notifications?a=b ", 1), []int{400}},
+		{"two keys", rawSendRequest("a", "Idempotency-Key: b\r\n", shipped), []int{400}},
+		{"two hosts", rawSendRequest("a", "Host: b\r\n", shipped), []int{400}},
+		{"no host", strings.Replace(rawSendRequest("a", "", shipped), "Host: localhost\r\n", "", 1), []int{400}},
+		{"a folded header", rawSendRequest("a", "X-A: b\r\n c\r\n", shipped), []int{202}},
+		{"a blank before the colon", rawSendRequest("a", "X-A : b\r\n", shipped), []int{400}},
+		{"a bare line feed", rawSendRequest("a", "X-A: b\n", shipped), []int{202}},
+		{"a bare carriage return", rawSendRequest("a", "X-A: b\rc\r\n", shipped), []int{400}},
+		{"an expectation", rawSendRequest("a", "Expect: 100-continue\r\n", shipped), []int{100, 202}},
+		{"a wait", rawSendRequest("a", "Prefer: wait=0\r\n", shipped), []int{202}},
+		{"the last one", rawSendRequest("a", "Connection: close\r\n", shipped), []int{202}},
+		{"HTTP/1.0", strings.Replace(rawSendRequest("a", "", shipped), "HTTP/1.1", "HTTP/1.0", 1), []int{202}},
+		{"a query", strings.Replace(rawSendRequest("a", "", shipped), "notifications ", "notifications?a=b ", 1), []int{400}},
 		{"another path", "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n", []int{200}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -79,7 +79,7 @@ func TestServer_RawRequests(t *testing.T) {
 func TestServer_FragmentedRequests(t *testing.T) {
 	t.Parallel()
 	_, addr := startServer(t, func(*peers.Peers) {})
-	text := rawSend("a", "", shipped)
+	text := rawSendRequest("a", "", shipped)
 	for at := 1; at < len(text); at += 97 {
 		c := dialAndWrite(t, addr, text+text[:at])
 		in := bufio.NewReader(c)
@@ -111,9 +111,9 @@ func TestQuickServer_Shutdown(t *testing.T) {
 	}
 	ended := make(chan error, 2)
 	go func() { ended <- server.Serve(Listen(l)) }()
-	busy := dialAndWrite(t, l.Addr().String(), rawSend("a", "", shipped))
+	busy := dialAndWrite(t, l.Addr().String(), rawSendRequest("a", "", shipped))
 	<-s.fakeEngine.began
-	idle := dialAndWrite(t, l.Addr().String(), rawSend("b", "", "{"))
+	idle := dialAndWrite(t, l.Addr().String(), rawSendRequest("b", "", "{"))
 	if _, err := http.ReadResponse(bufio.NewReader(idle), nil); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestQuickServer_Shutdown(t *testing.T) {
 	if _, err := io.Copy(io.Discard, idle); err != nil {
 		t.Errorf("an idle connection ends with %v, want its end", err)
 	}
-	late := dialAndWrite(t, l.Addr().String(), rawSend("c", "", "{"))
+	late := dialAndWrite(t, l.Addr().String(), rawSendRequest("c", "", "{"))
 	if b, err := io.ReadAll(late); err != nil || !strings.Contains(string(b), "\r\nConnection: close\r\n") {
 		t.Errorf("late request: got %q, %v; want a response with Connection: close", b, err)
 	}

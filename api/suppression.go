@@ -66,7 +66,7 @@ func (h *handler) serveSuppressions(w *recorder, r *http.Request) error {
 // authorizeSuppressions requires the operate scope and a server that supports suppressions.
 func (h *handler) authorizeSuppressions(r *http.Request) (*calls.Caller, error) {
 	if h.cfg.Suppressor == nil {
-		return nil, notServed("this server does not support suppressions")
+		return nil, notServedError("this server does not support suppressions")
 	}
 	return h.authorize(r, ScopeOperate)
 }
@@ -137,10 +137,10 @@ func (h *handler) importSuppressions(w *recorder, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(checkQuery(r, nil, nil), checkJSON(r.Header)); err != nil {
+	if err := cmp.Or(checkQuery(r, nil, nil), checkJSONContentType(r.Header)); err != nil {
 		return err
 	}
-	body, err := h.readUpTo(w, r, calls.MaxBatchBytes)
+	body, err := h.readBodyAndAcquireSlot(w, r, calls.MaxBatchBytes)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func withConfinedKey(name string, scopes ...Scope) func(*Config) {
+func withTenantOnlyKey(name string, scopes ...Scope) func(*Config) {
 	return func(c *Config) {
 		key := secretKey(name, "shop", scopes)
 		key.TenantOnly = true
@@ -21,11 +21,11 @@ func withConfinedKey(name string, scopes ...Scope) func(*Config) {
 
 func TestPauses_TenantOnly(t *testing.T) {
 	t.Parallel()
-	s, fake := newPauseAPI(withKeys, withConfinedKey("confined", ScopeOperate))
+	s, fake := newPauseAPI(withKeys, withTenantOnlyKey("confined", ScopeOperate))
 	auth := bearerHeader("confined")
-	foreign := wantPauseBy(t, s, "operate", `{"tenant":"bank"}`)
-	global := wantPauseBy(t, s, "operate", `{"channel":"email"}`)
-	own := wantPauseBy(t, s, "confined", `{"channel":"email"}`)
+	foreign := createPauseWithKey(t, s, "operate", `{"tenant":"bank"}`)
+	global := createPauseWithKey(t, s, "operate", `{"channel":"email"}`)
+	own := createPauseWithKey(t, s, "confined", `{"channel":"email"}`)
 	if own.Tenant != "shop" {
 		t.Errorf("got a pause for the tenant %q, want shop", own.Tenant)
 	}
@@ -56,7 +56,7 @@ func TestPauses_TenantOnly(t *testing.T) {
 
 func TestMetrics_Scopes(t *testing.T) {
 	t.Parallel()
-	s, _ := newPauseAPI(withKeys, withConfinedKey("confined", ScopeOperate), withConfinedKey("both", ScopeOperate, ScopeMetrics), func(c *Config) {
+	s, _ := newPauseAPI(withKeys, withTenantOnlyKey("confined", ScopeOperate), withTenantOnlyKey("both", ScopeOperate, ScopeMetrics), func(c *Config) {
 		c.Keys = append(c.Keys, secretKey("scraper", "shop", []Scope{ScopeMetrics}))
 		c.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("up 1\n")) })
 	})

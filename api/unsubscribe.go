@@ -57,7 +57,7 @@ func (h *handler) serveUnsubscribe(w *recorder, r *http.Request) error {
 		s, err = h.cfg.Links.Unsubscription(link)
 	}
 	if err != nil {
-		return h.unsubscribeFailed(w, r, err)
+		return h.writeUnsubscribeError(w, r, err)
 	}
 	return writePage(w, http.StatusOK, v, maskMailbox(s.Address.Value))
 }
@@ -72,9 +72,9 @@ func maskMailbox(mailbox string) string {
 	return mailbox[:1] + "…" + mailbox[at:]
 }
 
-// unsubscribeFailed reports invalid links and server errors as HTML pages, because recipients
+// writeUnsubscribeError reports invalid links and server errors as HTML pages, because recipients
 // open the link in a browser. It returns other errors to the caller.
-func (h *handler) unsubscribeFailed(w *recorder, r *http.Request, err error) error {
+func (h *handler) writeUnsubscribeError(w *recorder, r *http.Request, err error) error {
 	e := calls.PublicError(err)
 	status, _ := StatusOf(e.Code)
 	if status < http.StatusInternalServerError {
@@ -93,7 +93,7 @@ func (h *handler) unsubscribeFailed(w *recorder, r *http.Request, err error) err
 // content, so that a nonstandard POST from a mailbox provider still unsubscribes the
 // recipient.
 func (h *handler) readUnsubscribeMethod(w *recorder, r *http.Request) (how string, err error) {
-	body, err := h.readUpTo(w, r, maxForm)
+	body, err := h.readBodyAndAcquireSlot(w, r, maxForm)
 	if err != nil {
 		return "", err
 	}

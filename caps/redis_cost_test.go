@@ -31,27 +31,27 @@ func TestRedis_BytesPerScopeAndUnit(t *testing.T) {
 		}
 		return all
 	}
-	before := memoryOf(t, client)
+	before := redisDataMemory(t, client)
 	fill := func(from, to int) float64 {
 		all := records(from, to)
-		before := memoryOf(t, client)
+		before := redisDataMemory(t, client)
 		if err := r.FillAll(t.Context(), all); err != nil {
 			t.Fatal(err)
 		}
-		return float64(memoryOf(t, client)-before) / n
+		return float64(redisDataMemory(t, client)-before) / n
 	}
 	scope := fill(0, 1)
 	unit := fill(1, units) / (units - 1)
-	t.Logf("%.0f bytes per scope with its first unit, %.0f per further unit; %d MB in all", scope, unit, (memoryOf(t, client)-before)>>20)
+	t.Logf("%.0f bytes per scope with its first unit, %.0f per further unit; %d MB in all", scope, unit, (redisDataMemory(t, client)-before)>>20)
 	if scope > mostScope || unit > mostUnit || scope < 100 || unit < 20 {
 		t.Errorf("got %.0f bytes per scope and %.0f per unit, want at most %d and %d", scope, unit, mostScope, mostUnit)
 	}
 }
 
-// memoryOf returns the memory used by a server's data, including its hash tables.
-func memoryOf(t *testing.T, client redis.UniversalClient) int64 {
+// redisDataMemory returns the memory used by a server's data, including its hash tables.
+func redisDataMemory(t *testing.T, client redis.UniversalClient) int64 {
 	t.Helper()
-	is := infoOf(t, client, "memory")
+	is := readInfoSection(t, client, "memory")
 	all, others := is["used_memory"], is["mem_clients_normal"]+is["mem_aof_buffer"]
 	if all == 0 || others == 0 {
 		t.Fatal("the server does not say what it uses")
@@ -61,12 +61,12 @@ func memoryOf(t *testing.T, client redis.UniversalClient) int64 {
 
 func cpuTime(b *testing.B, client redis.UniversalClient) time.Duration {
 	b.Helper()
-	is := infoOf(b, client, "cpu")
+	is := readInfoSection(b, client, "cpu")
 	return time.Duration(1e9 * (is["used_cpu_user"] + is["used_cpu_sys"]))
 }
 
-// infoOf returns the numeric fields of an INFO section.
-func infoOf(tb testing.TB, client redis.UniversalClient, part string) map[string]float64 {
+// readInfoSection returns the numeric fields of an INFO section.
+func readInfoSection(tb testing.TB, client redis.UniversalClient, part string) map[string]float64 {
 	tb.Helper()
 	text, err := client.Info(tb.Context(), part).Result()
 	if err != nil {
@@ -82,7 +82,7 @@ func infoOf(tb testing.TB, client redis.UniversalClient, part string) map[string
 	return is
 }
 
-func benchRunner(b *testing.B) (redis.UniversalClient, *redisscript.Runner, *Redis) {
+func newBenchStore(b *testing.B) (redis.UniversalClient, *redisscript.Runner, *Redis) {
 	b.Helper()
 	client, err := redisscript.Open(servertest.NewRedis(b).URL())
 	if err != nil {
@@ -95,7 +95,7 @@ func benchRunner(b *testing.B) (redis.UniversalClient, *redisscript.Runner, *Red
 
 // Each call checks two caps, for one of 10,000 recipients. The concurrency is that of one provider account.
 func BenchmarkRedis_Spend(b *testing.B) {
-	client, run, r := benchRunner(b)
+	client, run, r := newBenchStore(b)
 	busy := cpuTime(b, client)
 	var next atomic.Int64
 	b.SetParallelism(50)
@@ -120,7 +120,7 @@ func BenchmarkRedis_Spend(b *testing.B) {
 
 // This simulates a rebuild from the ledger, with four sends per recipient in time order.
 func BenchmarkRedis_FillAll(b *testing.B) {
-	_, _, r := benchRunner(b)
+	_, _, r := newBenchStore(b)
 	const batch = 10_000
 	records := make([]Spent, 0, batch)
 	start := time.Now().Add(-30 * time.Minute)

@@ -93,7 +93,7 @@ func testRedisAgreesWithTheModel(t *testing.T, url string, older int) {
 		r := NewRedis(redisscript.NewRunner(client).Patient(time.Minute), prefix)
 		spend := r.spend
 		if i < older {
-			spend = r.olderSpend
+			spend = r.spendLikeOlderRelease
 		}
 		all.Go(func() {
 			random := rand.New(rand.NewPCG(7, uint64(i)))

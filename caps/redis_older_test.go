@@ -13,8 +13,8 @@ var olderSpendSource string
 
 var olderSpendScript = redisscript.New(olderSpendSource)
 
-// olderSpend spends like release aa7d601, whose nodes can share a Redis with newer ones during an upgrade.
-func (r *Redis) olderSpend(ctx context.Context, unit, holder string, on []Cap) (Decision, int64, error) {
+// spendLikeOlderRelease spends like release aa7d601, whose nodes can share a Redis with newer ones during an upgrade.
+func (r *Redis) spendLikeOlderRelease(ctx context.Context, unit, holder string, on []Cap) (Decision, int64, error) {
 	u, share := encodeMembers(unit, holder)
 	args := []any{u, share}
 	for _, c := range on {

@@ -60,7 +60,7 @@ func newServer(handler http.HandlerFunc) *server {
 
 func (s *server) newClient(t *testing.T, p Protocol) *http.Client {
 	t.Helper()
-	c, err := NewClient(AccountConfig{CAFile: caFile(t, s.Server), AllowPrivate: true}, p)
+	c, err := NewClient(AccountConfig{CAFile: writeCAFile(t, s.Server), AllowPrivate: true}, p)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func (s *server) newClient(t *testing.T, p Protocol) *http.Client {
 	return c
 }
 
-func caFile(t *testing.T, s *httptest.Server) string {
+func writeCAFile(t *testing.T, s *httptest.Server) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "ca.pem")
 	b := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})

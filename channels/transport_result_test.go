@@ -151,7 +151,7 @@ func TestTransportResult_CertificateRequired(t *testing.T) {
 	s.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert, MinVersion: tls.VersionTLS13}
 	s.StartTLS()
 	t.Cleanup(s.Close)
-	c, err := NewClient(AccountConfig{CAFile: caFile(t, s), AllowPrivate: true}, HTTP1)
+	c, err := NewClient(AccountConfig{CAFile: writeCAFile(t, s), AllowPrivate: true}, HTTP1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestTransportResult_CertificateRequired(t *testing.T) {
 		t.Errorf("got %+v for %v, want not_sent, or reply_lost where the write failed first", got, err)
 	}
 
-	cfg, err := AccountConfig{CAFile: caFile(t, s)}.TLS()
+	cfg, err := AccountConfig{CAFile: writeCAFile(t, s)}.TLS()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/internal/provider/tunnel/tunneltest"
 )
 
-func postOnce(t *testing.T, client *http.Client, url string) (*Guard, error) {
+func postWithNewGuard(t *testing.T, client *http.Client, url string) (*Guard, error) {
 	t.Helper()
 	defer client.CloseIdleConnections()
 	g := new(Guard)
@@ -56,7 +56,7 @@ func TestProxy_Tunnel(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				g, err := postOnce(t, client, provider.URL)
+				g, err := postWithNewGuard(t, client, provider.URL)
 				if got := received.Swap(0); got != want || (err == nil) != (want == 1) {
 					t.Fatalf("HTTP/%d through %s: got %d requests and %v, want %d", protocol, proxy.URL, got, err, want)
 				}
@@ -77,12 +77,12 @@ func TestProxy_PrivateTarget(t *testing.T) {
 	byName, _ := NewClient(AccountConfig{Proxy: proxy.URL}, HTTP1)
 	byIP, _ := NewURLClient(AccountConfig{Proxy: proxy.URL})
 	for _, client := range []*http.Client{byName, byIP} {
-		if _, err := postOnce(t, client, target.URL); !errors.Is(err, ErrForbiddenAddress) || len(handler.Targets()) > 0 {
+		if _, err := postWithNewGuard(t, client, target.URL); !errors.Is(err, ErrForbiddenAddress) || len(handler.Targets()) > 0 {
 			t.Errorf("got %v after CONNECT to %v, want ErrForbiddenAddress and no CONNECT", err, handler.Targets())
 		}
 	}
 	// A proxy on a private address is allowed, and it resolves the provider's host name itself.
-	if _, err := postOnce(t, byName, "https://provider.invalid"); strings.Join(handler.Targets(), " ") != "provider.invalid:443" {
+	if _, err := postWithNewGuard(t, byName, "https://provider.invalid"); strings.Join(handler.Targets(), " ") != "provider.invalid:443" {
 		t.Errorf("got %v after CONNECT to %v, want one CONNECT by name", err, handler.Targets())
 	}
 }

@@ -57,7 +57,7 @@ var (
 // claim, that is reported in Answer.Status, not as an error. After an error, the claim
 // may or may not have been acquired.
 func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer, error) {
-	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	keys := []string{r.redisKey(c.Key)}
@@ -79,7 +79,7 @@ func (r *Redis) Acquire(ctx context.Context, c Claim, ttl time.Duration) (Answer
 // higher than the last fence, unless the clock was set back to before that fence was
 // issued.
 func (r *Redis) AcquireNext(ctx context.Context, key, owner string, ttl time.Duration) (Answer, error) {
-	if err := checkCall(ctx, Claim{Key: key, Fence: 1, Owner: owner}.validateWithTTL(ttl)); err != nil {
+	if err := validationOrContextError(ctx, Claim{Key: key, Fence: 1, Owner: owner}.validateWithTTL(ttl)); err != nil {
 		return Answer{}, fmt.Errorf("acquire: %w", err)
 	}
 	k := r.redisKey(key)
@@ -90,7 +90,7 @@ func (r *Redis) AcquireNext(ctx context.Context, key, owner string, ttl time.Dur
 // Renew extends the claim to at least ttl from now and reports whether the caller still
 // holds it. A claim that has expired or was replaced by a tombstone is not renewed.
 func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, error) {
-	if err := checkCall(ctx, c.validateWithTTL(ttl)); err != nil {
+	if err := validationOrContextError(ctx, c.validateWithTTL(ttl)); err != nil {
 		return false, fmt.Errorf("renew: %w", err)
 	}
 	reply, err := r.run.Run(ctx, renewScript, []string{r.redisKey(c.Key)}, encodeClaim(c), ceilMillis(ttl))
@@ -102,7 +102,7 @@ func (r *Redis) Renew(ctx context.Context, c Claim, ttl time.Duration) (bool, er
 
 // Release deletes the claim if the caller holds it. It never deletes a tombstone.
 func (r *Redis) Release(ctx context.Context, c Claim) error {
-	if err := checkCall(ctx, c.validate()); err != nil {
+	if err := validationOrContextError(ctx, c.validate()); err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
 	if _, err := r.run.Run(ctx, releaseScript, []string{r.redisKey(c.Key)}, encodeClaim(c)); err != nil {
@@ -113,7 +113,7 @@ func (r *Redis) Release(ctx context.Context, c Claim) error {
 
 // Settle writes a tombstone with the given outcome and TTL; see [Memory.Settle].
 func (r *Redis) Settle(ctx context.Context, c Claim, outcome string, ttl time.Duration) error {
-	if err := checkCall(ctx, c.validateSettle(outcome, ttl)); err != nil {
+	if err := validationOrContextError(ctx, c.validateSettle(outcome, ttl)); err != nil {
 		return fmt.Errorf("settle: %w", err)
 	}
 	before, after := encodeTombstone(c, outcome)

@@ -200,7 +200,7 @@ func (c *Client) postBatch(ctx context.Context, to *endpoint, items []*batchItem
 // postLargeItem makes one attempt to send a message that does not fit in a batch. It sets
 // WholeBatch for the errors that would have failed a batch request.
 func (c *Client) postLargeItem(ctx context.Context, item *batchItem) (result Result) {
-	resp, err := c.requestOnce(ctx, item.server, sendRequest(item.body))
+	resp, err := c.requestOnce(ctx, item.server, newSendRequest(item.body))
 	if err == nil {
 		result.Accepted, err = parseAccepted(resp)
 	}

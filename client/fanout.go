@@ -72,7 +72,7 @@ func (c *Client) SendFanoutJSON(ctx context.Context, f Fanout, recipients []json
 }
 
 func sendFanout[R Recipient | json.RawMessage](ctx context.Context, c *Client, f *Fanout, recipients []R) (string, []Result, error) {
-	prefix, err := f.encodePrefix()
+	prefix, err := f.encodeBodyPrefix()
 	if err != nil {
 		return "", slices.Repeat([]Result{{Err: err}}, len(recipients)), err
 	}
@@ -92,8 +92,8 @@ func sendFanout[R Recipient | json.RawMessage](ctx context.Context, c *Client, f
 	return response.ID, results, err
 }
 
-// encodePrefix returns a request body up to its first recipient.
-func (f *Fanout) encodePrefix() (string, error) {
+// encodeBodyPrefix returns a request body up to its first recipient.
+func (f *Fanout) encodeBodyPrefix() (string, error) {
 	if err := checkKey(f.Key); err != nil {
 		return "", err
 	}

@@ -27,7 +27,7 @@ func (c *Client) Send(ctx context.Context, m Message) (Accepted, error) {
 	if err != nil {
 		return Accepted{}, err
 	}
-	resp, err := c.In(m.Home).Do(ctx, sendRequest(body))
+	resp, err := c.In(m.Home).Do(ctx, newSendRequest(body))
 	if err != nil {
 		return Accepted{}, err
 	}
@@ -38,7 +38,7 @@ func (c *Client) Send(ctx context.Context, m Message) (Accepted, error) {
 	return a, nil
 }
 
-func sendRequest(body []byte) Request {
+func newSendRequest(body []byte) Request {
 	return Request{Method: http.MethodPost, Path: "/v1/notifications", Body: body, Idempotent: true}
 }
 

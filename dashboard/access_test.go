@@ -31,7 +31,7 @@ func onBothLedgers(t *testing.T, test func(*testing.T, *config.Project)) {
 			dir := t.TempDir()
 			_, text := startSimulator(t, dir)
 			p := loadProject(t, dir, config.FileName, fstest.MapFS{
-				config.FileName:              {Data: []byte(text + "\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
+				config.FileName:              {Data: []byte(text + "\napi_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate"))},
 				"policies/login.yaml":        {Data: loginPolicy(", code: true")},
 				"templates/login/email.yaml": {Data: []byte("subject: Login\ntext: '{{.pin}}'\nhtml: '<p>{{.pin}}</p>'\n")},
 			})

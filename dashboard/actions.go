@@ -127,7 +127,7 @@ func (d *Dashboard) cancelNotification(v *request, why string) (result, error) {
 	}
 	out := result{to: notificationPath + n.ID.String(), flash: "Too late to cancel: all deliveries are in flight or finished."}
 	if c := calls.NewCancelResult(n, false); c.Cancelled > 0 {
-		out.flash = fmt.Sprintf("Cancelled %d of %s.", c.Cancelled, countOf(int64(len(c.Deliveries)), ""))
+		out.flash = fmt.Sprintf("Cancelled %d of %s.", c.Cancelled, formatDeliveryCount(int64(len(c.Deliveries)), ""))
 	}
 	return out, nil
 }

@@ -73,7 +73,7 @@ func (d *Dashboard) pauseAlerts(v *request) (all []alert) {
 	}
 	for _, p := range pauses {
 		if p.Cause == notifier.PauseOperator {
-			all = append(all, alert{advisory, fmt.Sprintf("Paused by %s %s ago: %s", p.By, roundDuration(v.now.Sub(p.Since)), pauseScope(p)), "Resume", pausesPath})
+			all = append(all, alert{advisory, fmt.Sprintf("Paused by %s %s ago: %s", p.By, formatRoundedDuration(v.now.Sub(p.Since)), pauseScope(p)), "Resume", pausesPath})
 		}
 	}
 	return all
@@ -86,7 +86,7 @@ func (d *Dashboard) accountAlerts(now time.Time) (all []alert) {
 		}
 		text := fmt.Sprintf("%s.%s stopped sending", a.Channel, a.Name)
 		if !a.Since.IsZero() {
-			text += " " + roundDuration(now.Sub(a.Since)) + " ago"
+			text += " " + formatRoundedDuration(now.Sub(a.Since)) + " ago"
 		}
 		all = append(all, healthAlert(a.Why != notifier.ReasonThrottled, text+": "+reasons[a.Why].meaning))
 	}
@@ -110,7 +110,7 @@ func unresolvedAlerts(groups []notifier.ToSettle, now time.Time) (all []alert) {
 		return cmp.Or(cmp.Compare(b.State, a.State), cmp.Compare(b.Count, a.Count))
 	})
 	for _, t := range totals {
-		age := roundDuration(now.Sub(t.Oldest))
+		age := formatRoundedDuration(now.Sub(t.Oldest))
 		if t.More {
 			age = "over " + age
 		}

@@ -18,7 +18,7 @@ type group struct{ notifier.ToSettle }
 
 // Title describes the group in a sentence.
 func (g group) Title() string {
-	title := countOf(g.Count, g.Type)
+	title := formatDeliveryCount(g.Count, g.Type)
 	if g.More {
 		title = "At least " + title
 	}

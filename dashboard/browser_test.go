@@ -47,14 +47,14 @@ func TestBrowser_OnCall(t *testing.T) {
 	// The copy button shows "Copied" only briefly, but the ARIA live region keeps the text.
 	uitest.WaitFor(t, o.ctx, `document.getElementById("news").textContent === "Copied"`)
 
-	o.handleFailures()
+	o.resolveAndRedriveFailures()
 	o.pauseAndCancel()
-	o.suppress()
+	o.addAndRemoveSuppression()
 
-	o.visit("/policies", "note at most once")
+	o.followSidebarLink("/policies", "note at most once")
 	o.click("tbody a")
 	o.waitForText("retry.max_attempts 1")
-	o.visit("/", "webhook.out working")
+	o.followSidebarLink("/", "webhook.out working")
 	o.click(`.segments a[href$="7d"]`)
 	o.waitForText("per 2 h")
 	o.waitForText("Median") // the legend of a chart
@@ -77,24 +77,24 @@ type operator struct {
 	s   *server
 }
 
-func (o *operator) handleFailures() {
+func (o *operator) resolveAndRedriveFailures() {
 	o.s.providers.SetFaults([]simulate.Fault{{Channel: "webhook", Kind: simulate.FaultDropReply}})
 	o.sendAndWait("note", "unknown", "unknown-group")
 	o.sendAndWait("alert", "dead", "dead-group")
 	o.s.providers.SetFaults(nil)
 
-	o.open("unknown", "Outcome unknown: the connection closed")
+	o.openNotification("unknown", "Outcome unknown: the connection closed")
 	o.click(".resolve summary", "[value=sent]", "[name=force]")
 	o.submit(".resolve [name=why]", "in their log")
 	o.waitForText("Resolved as sent by on-call in their log")
 
-	o.open("dead", "will not be retried: the retry limit is reached")
+	o.openNotification("dead", "will not be retried: the retry limit is reached")
 	o.click(".redrive summary", ".redrive button")
 	o.waitForText("Delivery redriven.")
 	o.waitUntilFinished("dead")
-	o.open("dead", "Sent, and may have arrived up to 2 times")
+	o.openNotification("dead", "Sent, and may have arrived up to 2 times")
 
-	o.visit("/attention", "note unknown 1")
+	o.followSidebarLink("/attention", "note unknown 1")
 	o.click("tbody a")
 	o.waitForText("1 note delivery has an unknown outcome")
 	o.click("[value=again]", "[name=force]")
@@ -109,19 +109,19 @@ func (o *operator) handleFailures() {
 }
 
 func (o *operator) pauseAndCancel() {
-	o.visit("/pauses", "Feed lag")
+	o.followSidebarLink("/pauses", "Feed lag")
 	uitest.Select(o.t, o.ctx, "[name=type]", "note")
 	o.submit("#pause [name=why]", "wrong text")
 	o.waitForText("Paused: type note")
 	o.s.send(o.t, "note", "held", "/held")
 	o.s.send(o.t, "note", "unwanted", "/unwanted")
-	o.open("unwanted", "Pending: sending is paused")
+	o.openNotification("unwanted", "Pending: sending is paused")
 	o.click(".cancel summary", ".cancel button")
 	o.waitForText("Cancelled 1 of 1 delivery.")
 
 	o.callAPI(http.MethodPost, "/v1/fanouts", `{"key": "launch", "type": "note", "data": {"text": "hello"},
 		"recipients": [{"recipient": "u_2", "to": {"webhook": [{"url": "`+o.s.providers.HTTPURL()+`/launch"}]}}]}`, &struct{}{})
-	o.visit("/fanouts", "launch in progress")
+	o.followSidebarLink("/fanouts", "launch in progress")
 	o.click("tbody a")
 	o.waitForText("0 of 1 recipients finished")
 	o.click(".cancel summary", ".cancel button")
@@ -129,15 +129,15 @@ func (o *operator) pauseAndCancel() {
 	o.click("#progress h2 a")
 	o.waitForText("cancelled operator note u_2")
 
-	o.visit("/pauses", "wrong text")
+	o.followSidebarLink("/pauses", "wrong text")
 	o.click(".action summary", ".action button")
 	o.waitForText("No active pauses.")
 	o.waitUntilFinished("held")
-	o.open("held", "Sent once")
+	o.openNotification("held", "Sent once")
 }
 
-func (o *operator) suppress() {
-	o.visit("/suppressions", "No suppressions found.")
+func (o *operator) addAndRemoveSuppression() {
+	o.followSidebarLink("/suppressions", "No suppressions found.")
 	o.click("#add summary")
 	o.submit("#add [name=address]", "ann@example.com")
 	o.waitForText("a***@example.com operator")
@@ -169,15 +169,15 @@ func (o *operator) waitUntilFinished(key string) {
 	}, func() string { return key + " has finished" })
 }
 
-// open opens a notification by its key and waits for a text.
-func (o *operator) open(key, text string) {
+// openNotification opens a notification by its key and waits for a text.
+func (o *operator) openNotification(key, text string) {
 	o.t.Helper()
 	browse(o.t, o.ctx, o.s.url+"/notifications?q="+key)
 	o.waitForText(text)
 }
 
-// visit follows a link of the sidebar and waits for a text.
-func (o *operator) visit(path, text string) {
+// followSidebarLink follows a link of the sidebar and waits for a text.
+func (o *operator) followSidebarLink(path, text string) {
 	o.t.Helper()
 	o.click(`header nav a[href$=".` + path + `"]`)
 	o.waitForText(text)
@@ -199,8 +199,8 @@ func (o *operator) waitForText(text string) {
 	uitest.WaitForText(o.t, o.ctx, text)
 }
 
-// checkDensity checks that a laptop's window shows at least 18 notifications.
-func checkDensity(t *testing.T, ctx context.Context) {
+// checkVisibleRowCount checks that a laptop's window shows at least 18 notifications.
+func checkVisibleRowCount(t *testing.T, ctx context.Context) {
 	f := newIncidentFake(t, time.Now())
 	f.notifications = slices.Repeat(f.notifications, 5)
 	s := httptest.NewServer(dashboard.New(f.config()))
@@ -222,10 +222,10 @@ func TestBrowser_Accessible(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx := browser.Open(t)
-	checkDensity(t, ctx)
+	checkVisibleRowCount(t, ctx)
 	few := f.notifications
 	f.notifications = []*notifier.Notification{few[0], few[1], few[5]}
-	for _, path := range append(pathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing") {
+	for _, path := range append(pagePathsOf(f), newSite(f.config()).get(t, "/attention").link("Review"), "/nothing") {
 		browser.Do(t, ctx, chromedp.EmulateViewport(390, 844), chromedp.Navigate(s.URL+path))
 		evaluate[any](t, ctx, `document.querySelectorAll("details").forEach((d) => d.open = true)`)
 		evaluate[any](t, ctx, string(axe)+"; null")

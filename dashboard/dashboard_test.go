@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/ingress/calls"
 )
 
-// pathsOf returns the pages for which f has data.
-func pathsOf(f *fake) []string {
+// pagePathsOf returns the pages for which f has data.
+func pagePathsOf(f *fake) []string {
 	paths := []string{"/", "/notifications", "/notifications?q=u_42", "/attention", "/attention?type=weekly_digest", "/pauses", "/policies?type=price_drop",
 		"/suppressions", "/fanouts", "/fanouts?id=" + f.fanouts[0].ID}
 	for _, n := range f.notifications {
@@ -48,7 +48,7 @@ func TestPages(t *testing.T) {
 			cfg := f.config()
 			tc.change(&cfg)
 			s := newSite(cfg)
-			for _, path := range pathsOf(f) {
+			for _, path := range pagePathsOf(f) {
 				w := s.get(t, path)
 				reads := strings.HasPrefix(path, "/notifications")
 				if want := tc.broken != nil && reads; (w.Code != http.StatusOK) != want {

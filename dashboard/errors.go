@@ -49,7 +49,7 @@ func errorText(e *notifier.Error) string {
 	}
 }
 
-func statusOf(e *notifier.Error) int {
+func httpStatusOf(e *notifier.Error) int {
 	status, _ := calls.StatusOf(e.Code)
 	return status
 }

@@ -89,9 +89,9 @@ func newFanoutRow(f *fanout.Fanout, now time.Time) fanoutRow {
 func (d *Dashboard) cancelFanout(v *request, form url.Values) (result, error) {
 	id := v.URL.Query().Get("id")
 	acted, err := d.desk.CancelAll(v.Context(), v.who, &calls.ActionParams{Filter: &notifier.Filter{Fanout: id}, Why: form.Get("why")})
-	flash := fmt.Sprintf("Cancelled the fan-out and %s.", countOf(int64(acted.Done), "pending"))
+	flash := fmt.Sprintf("Cancelled the fan-out and %s.", formatDeliveryCount(int64(acted.Done), "pending"))
 	if acted.Refused > 0 {
-		flash += fmt.Sprintf(" It was too late for %s.", countOf(int64(acted.Refused), ""))
+		flash += fmt.Sprintf(" It was too late for %s.", formatDeliveryCount(int64(acted.Refused), ""))
 	}
 	if acted.Next != "" {
 		flash += " The rest will be cancelled instead of being sent."

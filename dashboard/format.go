@@ -42,10 +42,10 @@ func (s timestamp) Minute() string {
 }
 
 // Age returns the time elapsed since s.
-func (s timestamp) Age() string { return roundDuration(s.now.Sub(s.at)) }
+func (s timestamp) Age() string { return formatRoundedDuration(s.now.Sub(s.at)) }
 
-// roundDuration formats a duration in its largest unit.
-func roundDuration(d time.Duration) string {
+// formatRoundedDuration formats a duration in its largest unit.
+func formatRoundedDuration(d time.Duration) string {
 	switch {
 	case d < time.Second:
 		return "1 s"
@@ -90,8 +90,8 @@ func formatCount(n int64) string {
 	return digits
 }
 
-// countOf formats a count of deliveries, such as "3 receipt deliveries". kind may be empty.
-func countOf(n int64, kind string) string {
+// formatDeliveryCount formats a count of deliveries, such as "3 receipt deliveries". kind may be empty.
+func formatDeliveryCount(n int64, kind string) string {
 	return strings.TrimSpace(formatCount(n)+" "+kind) + " " + plural(n, "delivery", "deliveries")
 }
 

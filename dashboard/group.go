@@ -94,7 +94,7 @@ func describeBulkResult(g group, a action, acted *notifier.Acted) string {
 	if a == resolveAndRedrive {
 		done = acted.Redriven
 	}
-	text := countOf(int64(done), g.Type) + " " + a.done + "."
+	text := formatDeliveryCount(int64(done), g.Type) + " " + a.done + "."
 	if len(acted.Refusals) > 0 {
 		text += fmt.Sprintf(" %s rejected: %s.", formatCount(int64(acted.Refused)), acted.Refusals[0].Detail)
 	}

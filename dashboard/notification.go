@@ -58,7 +58,7 @@ func (d *Dashboard) showNotification(v *request) (result, error) {
 		return d.emailPreview(v, id, ordinal)
 	}
 	if _, err := notifier.ParseDeliveryID(v.rest); err == nil {
-		return result{to: pathOfID(v.rest)}, nil
+		return result{to: pagePathForID(v.rest)}, nil
 	}
 	n, err := d.desk.Notification(v.Context(), v.who, v.rest)
 	if err != nil {

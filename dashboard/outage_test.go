@@ -25,7 +25,7 @@ func TestPages_LedgerHangs(t *testing.T) {
 		f.addNotification(notifier.Notification{Type: "weekly_digest", Recipient: "u_1", AcceptedAt: time.Now()}, many...)
 		f.slow = 10 * time.Second // as long as the engine waits
 		s := newSite(f.config())
-		for _, path := range pathsOf(f) {
+		for _, path := range pagePathsOf(f) {
 			began := time.Now()
 			s.get(t, path).wantText(t, http.StatusOK)
 			if took := time.Since(began); took >= scriptTimeout {

@@ -146,7 +146,7 @@ func (p *page) write(w http.ResponseWriter, r *http.Request, status int, res res
 var templateFuncs = template.FuncMap{
 	"count":       formatCount,
 	"duration":    formatDuration,
-	"round":       roundDuration,
+	"round":       formatRoundedDuration,
 	"plural":      plural,
 	"tone":        stateClass,
 	"guarantee":   guaranteeOf,

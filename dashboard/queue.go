@@ -63,7 +63,7 @@ func (d *Dashboard) loadQueue(v *request) (*queueView, error) {
 		}
 		waited := v.now.Sub(b.OldestDue)
 		if q.OldestDue = max(q.OldestDue, waited); b.Reason == notifier.ReasonDue && waited >= overdueAfter {
-			text := fmt.Sprintf("%s %s overdue (oldest %s)", countOf(row.Deliveries, string(b.Channel)), plural(row.Deliveries, "is", "are"), roundDuration(waited))
+			text := fmt.Sprintf("%s %s overdue (oldest %s)", formatDeliveryCount(row.Deliveries, string(b.Channel)), plural(row.Deliveries, "is", "are"), formatRoundedDuration(waited))
 			q.alerts = append(q.alerts, alert{blocking, text, "View", row.Path})
 		}
 	}

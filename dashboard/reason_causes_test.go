@@ -31,13 +31,13 @@ func (n *tracked) waitForReason(t *testing.T, r *reasonRow) {
 
 func hasEnded(d *notifier.DeliveryState) bool { return d.State.Finished() }
 
-func sendOne(t *testing.T, s *reasonEnv, r *reasonRow) {
+func sendAndWaitForReason(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{}).waitForReason(t, r)
 }
 
 func sendSecondNotification(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.send(t, s.running, r, message{key: string(r.reason) + "/first"}).waitUntil(t, "the first has ended", hasEnded)
-	sendOne(t, s, r)
+	sendAndWaitForReason(t, s, r)
 }
 
 func scheduleForTomorrow(t *testing.T, s *reasonEnv, r *reasonRow) {
@@ -61,12 +61,12 @@ func (s *reasonEnv) pause(t *testing.T, r *reasonRow) {
 
 func sendWhilePaused(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.pause(t, r)
-	sendOne(t, s, r)
+	sendAndWaitForReason(t, s, r)
 }
 
 func sendAfterSuppression(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.callAPI(t, apiKey, http.MethodPost, "/v1/suppressions", `{"recipient": "`+string(r.reason)+`"}`, &notifier.Suppression{})
-	sendOne(t, s, r)
+	sendAndWaitForReason(t, s, r)
 }
 
 // cancelWithKey cancels a scheduled notification with an API key.
@@ -89,8 +89,8 @@ func pauseDuringHandshake(t *testing.T, s *reasonEnv, r *reasonRow) {
 	n.waitForReason(t, r)
 }
 
-// waitForEarlierProcess waits for a reason that runEarlierProcesses caused.
-func waitForEarlierProcess(t *testing.T, s *reasonEnv, r *reasonRow) {
+// waitForReasonFromEarlierProcess waits for a reason that runEarlierProcesses caused.
+func waitForReasonFromEarlierProcess(t *testing.T, s *reasonEnv, r *reasonRow) {
 	s.latestNotification(r).waitForReason(t, r)
 }
 
@@ -113,7 +113,7 @@ func (s *reasonEnv) runEarlierProcesses(t *testing.T, p *config.Project) {
 		s.send(t, first, rowOf(r), message{url: receiver.URL}).waitUntil(t, "it is leased", func(d *notifier.DeliveryState) bool { return d.State == notifier.StateSending })
 	}
 	first.stop()
-	again := s.request(drained, message{url: receiver.URL})
+	again := s.requestBody(drained, message{url: receiver.URL})
 	eventually(t, func() bool {
 		return first.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", again, nil, "Idempotency-Key", string(drained.reason)) == http.StatusServiceUnavailable
 	}, func() string { return "the engine drains" })

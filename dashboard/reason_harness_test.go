@@ -60,7 +60,7 @@ func newReasonEnv(t *testing.T) *reasonEnv {
 	} {
 		s.config += fmt.Sprintf("    %s: {secrets: {default: [%q]}, %s}\n", name, s.providers.Files().WebhookSecret, more)
 	}
-	s.config += "api_keys:\n" + keyLine("on-call", apiKey, "send, read, operate") + keyLine("shop", appKey, "send, read")
+	s.config += "api_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate") + apiKeyConfigLine("shop", appKey, "send, read")
 	s.config += "only: [sms, 'http://127.0.0.1:*', 'https://127.0.0.1:*']\n"
 	files := fstest.MapFS{config.FileName: {Data: []byte(s.config)},
 		"templates/note/webhook.yaml": {Data: []byte("body: {text: hello}\n")}, "templates/note/sms.yaml": {Data: []byte("text: hello\n")}}
@@ -155,7 +155,7 @@ type message struct {
 	copies int
 }
 
-func (s *reasonEnv) request(r *reasonRow, o message) string {
+func (s *reasonEnv) requestBody(r *reasonRow, o message) string {
 	at := cmp.Or(o.url, s.providers.HTTPURL()) + "/" + string(r.reason)
 	to := fmt.Sprintf(`"webhook": [{"url": %q}`, at)
 	for i := 1; i < o.copies; i++ {
@@ -173,7 +173,7 @@ func (s *reasonEnv) request(r *reasonRow, o message) string {
 func (s *reasonEnv) send(t *testing.T, by *running, r *reasonRow, o message) *tracked {
 	t.Helper()
 	var n notifier.Notification
-	by.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", s.request(r, o), &n, "Idempotency-Key", cmp.Or(o.key, string(r.reason)))
+	by.callAPI(t, apiKey, http.MethodPost, "/v1/notifications", s.requestBody(r, o), &n, "Idempotency-Key", cmp.Or(o.key, string(r.reason)))
 	one := &tracked{by, n.ID.String(), n.AcceptedAt.UTC().Format(time.DateOnly)}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -40,16 +40,16 @@ type pager struct{ Newest, Older string }
 
 func newPager(path string, q url.Values, next string) (p pager) {
 	if q.Get("cursor") != "" {
-		p.Newest = withParam(path, q, "cursor", "")
+		p.Newest = linkWithParam(path, q, "cursor", "")
 	}
 	if next != "" {
-		p.Older = withParam(path, q, "cursor", next)
+		p.Older = linkWithParam(path, q, "cursor", next)
 	}
 	return p
 }
 
-// withParam returns a link to the first page of results for q, with one parameter replaced.
-func withParam(path string, q url.Values, name, value string) string {
+// linkWithParam returns a link to the first page of results for q, with one parameter replaced.
+func linkWithParam(path string, q url.Values, name, value string) string {
 	params := []string{name, value}
 	for other := range q {
 		if other != name && other != "cursor" && other != "note" {
@@ -71,7 +71,7 @@ func (v *request) trimmedQuery() url.Values {
 // showSearch lists matching notifications. An ID or a unique idempotency key opens its page.
 func (d *Dashboard) showSearch(v *request) (result, error) {
 	q := v.trimmedQuery()
-	if to := pathOfID(q.Get("q")); to != "" {
+	if to := pagePathForID(q.Get("q")); to != "" {
 		return result{to: to}, nil
 	}
 	q.Set("within", cmp.Or(q.Get("within"), "7d"))
@@ -79,7 +79,7 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 	out := result{page: "search", title: "Notifications", body: body}
 	for _, name := range []string{"fanout", "account", "ended"} {
 		if q.Get(name) != "" {
-			body.Chips = append(body.Chips, filterChip{name, q.Get(name), withParam(searchPath, q, name, "")})
+			body.Chips = append(body.Chips, filterChip{name, q.Get(name), linkWithParam(searchPath, q, name, "")})
 		}
 	}
 	filter, scope, err := parseFilter(q, v.now)
@@ -104,8 +104,8 @@ func (d *Dashboard) showSearch(v *request) (result, error) {
 	return out, nil
 }
 
-// pathOfID returns the page of a notification, delivery or fan-out ID, or "" for other text.
-func pathOfID(text string) string {
+// pagePathForID returns the page of a notification, delivery or fan-out ID, or "" for other text.
+func pagePathForID(text string) string {
 	if id, err := notifier.ParseID(text); err == nil {
 		return notificationPath + id.String()
 	}

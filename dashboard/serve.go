@@ -93,7 +93,7 @@ func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		d.serveAsset(w, r, name)
 		return
 	}
-	p := &page{Root: rootOf(r), path: r.URL.Path, now: d.now()}
+	p := &page{Root: relativeRoot(r), path: r.URL.Path, now: d.now()}
 	if err := d.serve(w, r, p); err != nil {
 		d.writeError(w, r, p, err)
 	}
@@ -168,28 +168,28 @@ func (d *Dashboard) handleForm(w http.ResponseWriter, v *request, e *endpoint, p
 	}
 	public := d.reportError(v.Request, err)
 	p.Problem, p.submitted = errorText(public), form
-	if showErr := d.renderPage(w, v, e, p, statusOf(public)); showErr != nil {
+	if showErr := d.renderPage(w, v, e, p, httpStatusOf(public)); showErr != nil {
 		return errors.Join(err, showErr)
 	}
 	return nil
 }
 
-// rootOf returns the dashboard's root relative to the requested page, without a trailing slash.
-func rootOf(r *http.Request) string {
+// relativeRoot returns the dashboard's root relative to the requested page, without a trailing slash.
+func relativeRoot(r *http.Request) string {
 	return "." + strings.Repeat("/..", max(0, strings.Count(r.URL.EscapedPath(), "/")-1))
 }
 
 // redirect sends a relative Location. http.Redirect would make it absolute, which drops the
 // path prefix of a reverse proxy.
 func redirect(w http.ResponseWriter, r *http.Request, path string) {
-	w.Header().Set("Location", rootOf(r)+path)
+	w.Header().Set("Location", relativeRoot(r)+path)
 	w.WriteHeader(http.StatusSeeOther)
 }
 
 func (d *Dashboard) writeError(w http.ResponseWriter, r *http.Request, p *page, err error) {
 	e := d.reportError(r, err)
 	p.Problem = errorText(e)
-	if err := p.write(w, r, statusOf(e), result{page: "error", title: http.StatusText(statusOf(e))}); err != nil {
+	if err := p.write(w, r, httpStatusOf(e), result{page: "error", title: http.StatusText(httpStatusOf(e))}); err != nil {
 		d.log.LogAttrs(r.Context(), slog.LevelError, "failed to render dashboard page", slog.Any("error", err))
 		http.Error(w, "failed to render the page", http.StatusInternalServerError)
 	}

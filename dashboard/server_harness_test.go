@@ -37,7 +37,7 @@ func startServer(t *testing.T) *server {
 	body := "body: {text: \"{{.text}}\"}\n"
 	common := "channels: [{channel: webhook}]\ndata: {text: {required: true}}\nexpires_after: 1h\n"
 	return &server{runService(t, loadProject(t, dir, config.FileName, fstest.MapFS{
-		config.FileName:               {Data: []byte(text + "\ntenants: {default: {events: {}}}\napi_keys:\n" + keyLine("on-call", apiKey, "send, read, operate"))},
+		config.FileName:               {Data: []byte(text + "\ntenants: {default: {events: {}}}\napi_keys:\n" + apiKeyConfigLine("on-call", apiKey, "send, read, operate"))},
 		"policies/note.yaml":          {Data: []byte("order: claim_first\n" + common)},
 		"policies/alert.yaml":         {Data: []byte("order: send_first\nretry: {max_attempts: 1, max_unknown: 2}\n" + common)},
 		"templates/note/webhook.yaml": {Data: []byte(body)}, "templates/alert/webhook.yaml": {Data: []byte(body)},
@@ -61,8 +61,8 @@ func startSimulator(t *testing.T, dir string) (*simulate.Server, string) {
 	return providers, strings.NewReplacer(initial.HTTPAddress+`", grpc`, `127.0.0.1:0", grpc`, initial.GRPCAddress, "127.0.0.1:0").Replace(string(file))
 }
 
-// keyLine returns an entry of api_keys.
-func keyLine(name, secret, scopes string) string {
+// apiKeyConfigLine returns an entry of api_keys.
+func apiKeyConfigLine(name, secret, scopes string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return "  - {name: " + name + ", tenant: default, scopes: [" + scopes + "], sha256: " + hex.EncodeToString(sum[:]) + "}\n"
 }

@@ -24,7 +24,7 @@ func (d *Dashboard) promptSignIn(w http.ResponseWriter, r *http.Request, p *page
 	// alert in a chat. A refresh from our own page includes it.
 	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 		next = signInPath + "?next=" + url.QueryEscape(next)
-		w.Header().Set("Refresh", "0;url="+rootOf(r)+next)
+		w.Header().Set("Refresh", "0;url="+relativeRoot(r)+next)
 		return p.write(w, r, http.StatusOK, result{page: "redirect", title: "Redirecting", body: signInForm{next}})
 	}
 	return p.write(w, r, http.StatusUnauthorized, result{page: "signin", title: "Sign in", body: signInForm{next}})
@@ -40,7 +40,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		}
 	}
 	next := form.Get("next")
-	if !d.isLocal(next) {
+	if !d.isDashboardPath(next) {
 		next = "/"
 	}
 	if p.Who != nil {
@@ -62,7 +62,7 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request, p *page, sess
 		if key == "" {
 			p.Problem = "Enter an API key."
 		}
-		return p.write(w, r, statusOf(e), prompt)
+		return p.write(w, r, httpStatusOf(e), prompt)
 	}
 	http.SetCookie(w, d.sessionCookie(r, d.newSession(r.Context(), key, p.now)))
 	redirect(w, r, next)
@@ -85,8 +85,8 @@ func (d *Dashboard) signOut(w http.ResponseWriter, r *http.Request, p *page, ses
 	return nil
 }
 
-// isLocal reports whether address is a dashboard path, which prevents open redirects.
-func (d *Dashboard) isLocal(address string) bool {
+// isDashboardPath reports whether address is a dashboard path, which prevents open redirects.
+func (d *Dashboard) isDashboardPath(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "" && u.Host == "" && u.User == nil && strings.HasPrefix(address, "/") &&
 		!strings.HasPrefix(address, "//") && !strings.Contains(address, `\`) && !strings.Contains(u.Path, "..") && d.Serves(u.Path)

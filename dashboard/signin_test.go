@@ -29,7 +29,7 @@ func TestSignIn(t *testing.T) {
 	t.Parallel()
 	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config(testAPIKeys()...))
-	for _, path := range pathsOf(f) {
+	for _, path := range pagePathsOf(f) {
 		s.get(t, path).wantText(t, http.StatusUnauthorized, "Sign in")
 	}
 	s.submitForm(t, "/attention", "", url.Values{"key": {"wrong"}}).wantText(t, http.StatusUnauthorized, "Invalid API key.")
@@ -126,7 +126,7 @@ func TestScopes(t *testing.T) {
 		return s
 	}
 	looks, acts, digests := enter("looks"), enter("acts"), enter("digests")
-	for _, path := range pathsOf(f) {
+	for _, path := range pagePathsOf(f) {
 		if w := looks.get(t, path); w.Code != http.StatusOK || len(w.findElements("form")) > 2 { // search and sign-out
 			t.Errorf("%s: got %d and %d forms for a read-only key", path, w.Code, len(w.findElements("form")))
 		}
@@ -196,7 +196,7 @@ func TestHeaders(t *testing.T) {
 	t.Parallel()
 	f := newIncidentFake(t, time.Now())
 	s := newSite(f.config())
-	for _, path := range append(pathsOf(f), "/nothing", "/assets/style.css", "/assets/nothing") {
+	for _, path := range append(pagePathsOf(f), "/nothing", "/assets/style.css", "/assets/nothing") {
 		h := s.get(t, path).Header()
 		want := "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
 		if got := h.Get("Content-Security-Policy"); strings.TrimSuffix(got, "; frame-src 'self'") != want {

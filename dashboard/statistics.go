@@ -58,9 +58,9 @@ func (f *figures) add(t *notifier.Tally) {
 	}
 }
 
-// correctable returns the figures that later evidence can reduce. They can be negative if a
+// correctableCounts returns the figures that later evidence can reduce. They can be negative if a
 // crash lost the original count.
-func (f *figures) correctable() [5]*int64 {
+func (f *figures) correctableCounts() [5]*int64 {
 	return [...]*int64{&f.Sent, &f.Unknown, &f.Failed, &f.PossiblyDuplicated, &f.PossiblyLost}
 }
 
@@ -135,13 +135,13 @@ func sumTallies(tallies []notifier.Tally, who *calls.Caller, since time.Time, st
 	}
 	for i := range s.Intervals {
 		s.Intervals[i].From = since.Add(time.Duration(i) * step)
-		for _, figure := range s.Intervals[i].correctable() {
+		for _, figure := range s.Intervals[i].correctableCounts() {
 			*figure = max(*figure, 0)
 		}
 	}
 	for _, t := range s.Types {
-		for i, figure := range t.correctable() {
-			*s.Total.correctable()[i] -= min(*figure, 0)
+		for i, figure := range t.correctableCounts() {
+			*s.Total.correctableCounts()[i] -= min(*figure, 0)
 			*figure = max(*figure, 0)
 		}
 	}

@@ -43,7 +43,7 @@ func (d *Dashboard) addOrRemoveSuppression(v *request, form url.Values) (result,
 	}
 	if id, ok := strings.CutPrefix(form.Get("form"), "remove "); ok {
 		_, err := d.desk.Unsuppress(v.Context(), v.who, id, form.Get("why"))
-		return result{to: withParam(suppressionsPath, v.URL.Query(), "cursor", ""), flash: "Suppression removed."}, err
+		return result{to: linkWithParam(suppressionsPath, v.URL.Query(), "cursor", ""), flash: "Suppression removed."}, err
 	}
 	_, err := d.desk.Suppress(v.Context(), v.who, notifier.Suppression{
 		Address: notifier.Address{Value: strings.TrimSpace(form.Get("address"))}, Recipient: strings.TrimSpace(form.Get("recipient")),

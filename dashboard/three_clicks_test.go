@@ -43,9 +43,9 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonDue, account: "slow", cause: sendSecondNotification,
 		advice: noEffect + "if this persists, check that a node is running and that the account's limits are high enough."},
 	{reason: notifier.ReasonScheduled, cause: scheduleForTomorrow, advice: noEffect + automatic},
-	{reason: notifier.ReasonBackoff, cause: sendOne, order: notifier.OrderSendFirst, fault: simulate.Fault{Kind: simulate.FaultDropReply},
+	{reason: notifier.ReasonBackoff, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "see the last attempt for the error."},
-	{reason: notifier.ReasonThrottled, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
+	{reason: notifier.ReasonThrottled, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "3600"},
 		advice: noEffect + "if this happens often, lower the account's max_per_second."},
 	{reason: notifier.ReasonBreaker, account: "broken", fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusInternalServerError}, cause: sendSecondNotification,
 		advice: noEffect + "check the last error, your network and the provider's status page."},
@@ -55,31 +55,31 @@ var reasonRows = []reasonRow{
 	{reason: notifier.ReasonCap, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: defer}]", cause: sendSecondNotification, advice: noEffect + automatic},
 	{reason: notifier.ReasonPaused, cause: sendWhilePaused, advice: noEffect + "review or resume the pause on the Pauses page."},
 	{reason: notifier.ReasonRedisDown, cause: sendWithoutRedis, advice: noEffect + "restore Redis."},
-	{reason: notifier.ReasonQuietHours, policy: quietHoursNow(), cause: sendOne, advice: noEffect + automatic},
+	{reason: notifier.ReasonQuietHours, policy: quietHoursNow(), cause: sendAndWaitForReason, advice: noEffect + automatic},
 	{reason: notifier.ReasonEntityBusy, account: "pair", cause: sendWhileOlderVersionInFlight, advice: noEffect + automatic},
 	{reason: notifier.ReasonNextChannel, cause: sendBehindPausedStep, advice: noEffect + automatic,
 		policy: "channels: [{channel: webhook, template: note, account: out, give_up_after: 1h}, {channel: sms, template: note}]\nroute: first"},
 
 	// Unknown outcomes.
-	{reason: notifier.ReasonReplyLost, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonTimeOut, cause: sendOne, policy: "channels: [{channel: webhook, template: note, account: out, send_timeout: 1s}]", fault: simulate.Fault{Kind: simulate.FaultHang}, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonProviderError, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusBadGateway}, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonWorkerLost, account: "late", cause: waitForEarlierProcess, advice: oneEffect + checkLog},
-	{reason: notifier.ReasonUnknownsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_unknown: 1}", fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonReplyLost, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonTimeOut, cause: sendAndWaitForReason, policy: "channels: [{channel: webhook, template: note, account: out, send_timeout: 1s}]", fault: simulate.Fault{Kind: simulate.FaultHang}, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonProviderError, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusBadGateway}, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonWorkerLost, account: "late", cause: waitForReasonFromEarlierProcess, advice: oneEffect + checkLog},
+	{reason: notifier.ReasonUnknownsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_unknown: 1}", fault: simulate.Fault{Kind: simulate.FaultDropReply}, advice: oneEffect + checkLog},
 
 	// Other outcomes.
-	{reason: notifier.ReasonRefused, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusForbidden},
+	{reason: notifier.ReasonRefused, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusForbidden},
 		advice: noEffect + "read the provider's response, and check the account and template if many are rejected."},
-	{reason: notifier.ReasonInvalidAddress, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "remove the address from your application."},
-	{reason: notifier.ReasonForbiddenAddress, cause: sendOne, account: "strict", advice: noEffect + "if this is intended, set allow_private on the account."},
-	{reason: notifier.ReasonBadContent, cause: sendOne, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
+	{reason: notifier.ReasonInvalidAddress, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultDeadToken}, advice: noEffect + "remove the address from your application."},
+	{reason: notifier.ReasonForbiddenAddress, cause: sendAndWaitForReason, account: "strict", advice: noEffect + "if this is intended, set allow_private on the account."},
+	{reason: notifier.ReasonBadContent, cause: sendAndWaitForReason, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge},
 		advice: noEffect + "fix the template and send a new notification."},
 	{reason: notifier.ReasonCapped, policy: "caps: [{name: hourly, per: [recipient], limit: 1, window: 1h, then: suppress}]", cause: sendSecondNotification,
 		advice: noEffect + noAction},
 	{reason: notifier.ReasonSuppression, cause: sendAfterSuppression, advice: noEffect + "check the Suppressions page; after removing the suppression, you can redrive."},
 	{reason: notifier.ReasonTooLate, policy: "expires_after: 1s", cause: sendWhilePaused,
 		advice: noEffect + "check for pauses, outages and low account limits."},
-	{reason: notifier.ReasonAttemptsUsed, cause: sendOne, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
+	{reason: notifier.ReasonAttemptsUsed, cause: sendAndWaitForReason, order: notifier.OrderSendFirst, policy: "retry: {initial: 1h, max_attempts: 1, max_unknown: 2}", fault: simulate.Fault{Kind: simulate.FaultDropReply},
 		advice: oneEffect + "fix the cause of the failed attempts, then redrive."},
 	{reason: notifier.ReasonCaller, cause: cancelWithKey(appKey), advice: noEffect + noAction},
 	{reason: notifier.ReasonOperator, cause: cancelWithKey(apiKey), advice: noEffect + noAction},
@@ -92,11 +92,11 @@ var reasonRows = []reasonRow{
 	// Reasons that only attempts have.
 	{reason: notifier.ReasonUnreachable, cause: sendToUntrustedServer, account: "direct", advice: noEffect + "if this persists, check your network and DNS."},
 	{reason: notifier.ReasonGate, account: "late", cause: pauseDuringHandshake, advice: noEffect + automatic},
-	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: waitForEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
-	{reason: notifier.ReasonDrain, account: "late", cause: waitForEarlierProcess, advice: noEffect + automatic},
+	{reason: notifier.ReasonLeaseLapsed, account: "late", cause: waitForReasonFromEarlierProcess, advice: noEffect + "check the node's log, memory and host."},
+	{reason: notifier.ReasonDrain, account: "late", cause: waitForReasonFromEarlierProcess, advice: noEffect + automatic},
 	{reason: notifier.ReasonClaimHeld, fault: simulate.Fault{Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, RetryAfter: "1"}, cause: sendAgainstHeldClaim,
 		advice: noEffect + automatic},
-	{reason: notifier.ReasonLedgerRewound, cause: waitForEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},
+	{reason: notifier.ReasonLedgerRewound, cause: waitForReasonFromEarlierProcess, advice: oneEffect + "check the provider's log for messages sent since the backup."},
 }
 
 // Given a recipient and a day, the explanation of any reason is three clicks away.
@@ -126,17 +126,17 @@ func (s *reasonEnv) checkFindable(t *testing.T, row *reasonRow) {
 	if row.reason == notifier.ReasonForgotten { // the recipient is erased
 		query["q"], query["reason"] = "", string(row.reason)
 	}
-	if got := findAdvice(sent.open(t, query), row.reason); got != want {
+	if got := findAdvice(sent.openViaSearch(t, query), row.reason); got != want {
 		t.Errorf("got the sentence %q\nwant %q", got, want)
 	}
 	if !slices.Contains(notifier.AttemptReasons[:], row.reason) {
 		query["reason"] = string(row.reason)
-		sent.open(t, query)
+		sent.openViaSearch(t, query)
 	}
 }
 
-// open navigates from the overview to the notification through the search form.
-func (n *tracked) open(t *testing.T, query map[string]string) response {
+// openViaSearch navigates from the overview to the notification through the search form.
+func (n *tracked) openViaSearch(t *testing.T, query map[string]string) response {
 	t.Helper()
 	p := n.by.signIn(t)
 	at, clicks := p.get(t, "/"), 0

@@ -47,7 +47,7 @@ func TestAccept_RepeatsMakeNothing(t *testing.T) {
 		}
 		wg.Wait()
 		w.waitEnded(first.ID)
-		if got := w.provider.requests(); got != 2 {
+		if got := w.provider.requestCount(); got != 2 {
 			t.Errorf("got %d requests for two keys, want 2", got)
 		}
 		n, err := w.ledger.Notification(t.Context(), "default", first.ID)
@@ -165,8 +165,8 @@ func TestAccept_OneMailboxInTwoSpellings(t *testing.T) {
 		if err := w.engine.Wait(t.Context(), "default", got.ID); err != nil {
 			t.Fatal(err)
 		}
-		if len(got.Fresh.Deliveries) != 2 || w.provider.requests() != 2 {
-			t.Errorf("got %d deliveries and %d requests, want 2 and 2", len(got.Fresh.Deliveries), w.provider.requests())
+		if len(got.Fresh.Deliveries) != 2 || w.provider.requestCount() != 2 {
+			t.Errorf("got %d deliveries and %d requests, want 2 and 2", len(got.Fresh.Deliveries), w.provider.requestCount())
 		}
 	})
 }

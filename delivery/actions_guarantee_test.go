@@ -71,7 +71,7 @@ func TestCancelAll_DeliveryChangesStateAfterTheSearch(t *testing.T) {
 				got, err := w.engine.CancelAll(t.Context(), newSelection(notifier.Filter{State: tc.state}), notifier.Cancellation{Reason: notifier.ReasonOperator})
 				w.wantActed(got, err, tc.want)
 				time.Sleep(3 * time.Minute)
-				if n := w.provider.requests(); n != 1 {
+				if n := w.provider.requestCount(); n != 1 {
 					t.Errorf("the provider received %d requests, want 1", n)
 				}
 			})
@@ -139,8 +139,8 @@ func TestRedriveAll_SkipsItsOwnOutput(t *testing.T) {
 			t.Helper()
 			got, err := w.engine.RedriveAll(t.Context(), s, notifier.Redrive{})
 			w.wantActed(got, err, want)
-			if w.waitDeliveries(id); w.provider.requests() != requests {
-				t.Errorf("the provider received %d requests, want %d", w.provider.requests(), requests)
+			if w.waitDeliveries(id); w.provider.requestCount() != requests {
+				t.Errorf("the provider received %d requests, want %d", w.provider.requestCount(), requests)
 			}
 		}
 		redrive(notifier.Acted{Done: 1}, 2)
@@ -177,8 +177,8 @@ func TestRedriveAll_SelectsRejectedOnlyByName(t *testing.T) {
 		}
 		got, err = w.engine.ResolveAll(t.Context(), s, notifier.Resolution{}, &notifier.Redrive{})
 		w.wantActed(got, err, notifier.Acted{Done: 1, Redriven: 1})
-		if d := w.waitDeliveries(id)[1]; d.State != notifier.StateSent || w.provider.requests() != 2 {
-			t.Errorf("the redrive ended %s after %d requests, want sent after 2", d.State, w.provider.requests())
+		if d := w.waitDeliveries(id)[1]; d.State != notifier.StateSent || w.provider.requestCount() != 2 {
+			t.Errorf("the redrive ended %s after %d requests, want sent after 2", d.State, w.provider.requestCount())
 		}
 	})
 }

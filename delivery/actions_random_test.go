@@ -78,7 +78,7 @@ func (p *lossyProvider) Send(_ context.Context, c *channels.Call) channels.Resul
 	return lostReply
 }
 
-func (p *lossyProvider) snapshot() map[notifier.DeliveryID]int {
+func (p *lossyProvider) messageCounts() map[notifier.DeliveryID]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.effects)
@@ -99,14 +99,14 @@ type randomOperator struct {
 
 func (o *randomOperator) runRound(recipient string) {
 	o.recipient, o.ids = recipient, nil
-	o.send()
-	o.drain()
-	steps := []func(uint64){o.postRandomReceipts, o.cancel, o.resolve, o.resolve, o.redriveSome, o.actWhilePaused}
+	o.acceptNotifications()
+	o.waitAllFinished()
+	steps := []func(uint64){o.postRandomReceipts, o.cancel, o.resolveAndRedrive, o.resolveAndRedrive, o.redriveSome, o.actWhilePaused}
 	for _, i := range o.rand.Perm(len(steps)) {
 		steps[i](o.rand.Uint64())
 	}
-	o.drain()
-	effects, redriven := o.log.snapshot(), map[notifier.DeliveryID]bool{}
+	o.waitAllFinished()
+	effects, redriven := o.log.messageCounts(), map[notifier.DeliveryID]bool{}
 	for _, id := range o.ids {
 		n := o.notification(id)
 		for _, d := range n.Deliveries {
@@ -151,13 +151,13 @@ func (o *randomOperator) pickDelivery(choice uint64) notifier.DeliveryID {
 	return all[choice>>8%uint64(len(all))].ID
 }
 
-func (o *randomOperator) drain() {
+func (o *randomOperator) waitAllFinished() {
 	for _, id := range o.ids {
 		o.waitDeliveries(id)
 	}
 }
 
-func (o *randomOperator) send() {
+func (o *randomOperator) acceptNotifications() {
 	for _, typ := range []string{"alert", "nudge", "nudge"} {
 		req := newRequest(typ, o.recipient+numberedKey(len(o.ids)))
 		req.Recipient = o.recipient
@@ -170,14 +170,14 @@ func (o *randomOperator) send() {
 
 // actWhilePaused creates redrives during a pause. Before resuming, it posts receipts and sometimes cancels.
 func (o *randomOperator) actWhilePaused(choice uint64) {
-	o.send()
-	o.drain()
+	o.acceptNotifications()
+	o.waitAllFinished()
 	p, err := o.engine.Pause(o.t.Context(), notifier.Pause{Channel: notifier.ChannelAPNs, Cause: notifier.PauseOperator, By: "operator"})
 	o.requireNoErrorButConflict(err)
-	o.runBulkAction(o.selection(choice), func(s notifier.Selection) (notifier.Acted, error) {
+	o.runBulkAction(o.randomSelection(choice), func(s notifier.Selection) (notifier.Acted, error) {
 		return o.engine.ResolveAll(o.t.Context(), s, notifier.Resolution{Force: true}, &notifier.Redrive{})
 	})
-	o.send()
+	o.acceptNotifications()
 	o.postRandomReceipts(o.rand.Uint64())
 	if o.rand.IntN(3) == 0 {
 		o.cancel(o.rand.Uint64())
@@ -189,7 +189,7 @@ func (o *randomOperator) actWhilePaused(choice uint64) {
 // postRandomReceipts posts receipts for about half of the messages in the provider's log. Once a receipt has been
 // acknowledged, a pending redrive of that message must never be sent.
 func (o *randomOperator) postRandomReceipts(choice uint64) {
-	effects := o.log.snapshot()
+	effects := o.log.messageCounts()
 	for i, original := range o.deliveries() {
 		if effects[original.ID] == 0 || choice>>(i%64)&1 == 0 {
 			continue
@@ -228,7 +228,7 @@ func (o *randomOperator) runBulkAction(s notifier.Selection, call func(notifier.
 
 // cancel cancels by id or by filter, twice, while new deliveries are in flight.
 func (o *randomOperator) cancel(choice uint64) {
-	o.send()
+	o.acceptNotifications()
 	by := notifier.Cancellation{Reason: notifier.ReasonOperator, By: "operator"}
 	for range 2 {
 		var matched []notifier.DeliveryState
@@ -258,7 +258,7 @@ func (o *randomOperator) cancel(choice uint64) {
 	}
 }
 
-func (o *randomOperator) selection(choice uint64) notifier.Selection {
+func (o *randomOperator) randomSelection(choice uint64) notifier.Selection {
 	s := newSelection(notifier.Filter{Recipient: o.recipient})
 	if choice&2 == 0 {
 		s.IncludeRedrivesBefore = time.Now()
@@ -269,9 +269,9 @@ func (o *randomOperator) selection(choice uint64) notifier.Selection {
 	return s
 }
 
-func (o *randomOperator) resolve(choice uint64) {
-	s, r := o.selection(choice), notifier.Resolution{ID: o.pickDelivery(choice), Force: true, Sent: choice&0x70 == 0}
-	o.runAndRetry(func() {
+func (o *randomOperator) resolveAndRedrive(choice uint64) {
+	s, r := o.randomSelection(choice), notifier.Resolution{ID: o.pickDelivery(choice), Force: true, Sent: choice&0x70 == 0}
+	o.runActionTwice(func() {
 		if choice&1 == 0 {
 			o.runBulkAction(s, func(s notifier.Selection) (notifier.Acted, error) {
 				return o.engine.ResolveAll(o.t.Context(), s, r, &notifier.Redrive{})
@@ -286,8 +286,8 @@ func (o *randomOperator) resolve(choice uint64) {
 }
 
 func (o *randomOperator) redriveSome(choice uint64) {
-	s, id := o.selection(choice), o.pickDelivery(choice)
-	o.runAndRetry(func() {
+	s, id := o.randomSelection(choice), o.pickDelivery(choice)
+	o.runActionTwice(func() {
 		if choice&1 == 0 {
 			o.runBulkAction(s, func(s notifier.Selection) (notifier.Acted, error) {
 				return o.engine.RedriveAll(o.t.Context(), s, notifier.Redrive{})
@@ -299,15 +299,15 @@ func (o *randomOperator) redriveSome(choice uint64) {
 	})
 }
 
-// runAndRetry runs an action, waits for all deliveries to finish, and runs the action again. Neither run may resolve or
+// runActionTwice runs an action, waits for all deliveries to finish, and runs the action again. Neither run may resolve or
 // redrive a delivery that the action itself created.
-func (o *randomOperator) runAndRetry(action func()) {
+func (o *randomOperator) runActionTwice(action func()) {
 	existed := map[notifier.DeliveryID]bool{}
 	for _, d := range o.deliveries() {
 		existed[d.ID] = true
 	}
 	action()
-	o.drain()
+	o.waitAllFinished()
 	action()
 	for _, d := range o.deliveries() {
 		if existed[d.ID] {

@@ -65,7 +65,7 @@ func TestRedrive_ClaimFirstRequiresResolution(t *testing.T) {
 		_, _, err := w.engine.Resolve(t.Context(), "default", said)
 		wantConflict(t, err, "less than an hour", notifier.StateUnknown)
 		<-time.After(time.Hour)
-		if got := w.provider.requests(); got != 1 {
+		if got := w.provider.requestCount(); got != 1 {
 			t.Fatalf("got %d requests before the resolution, want 1", got)
 		}
 		for _, again := range []bool{false, true} {

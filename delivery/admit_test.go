@@ -42,7 +42,7 @@ func TestEntityVersions(t *testing.T) {
 			s.wantCalls("v2:shop", 0)
 		})
 		runScenario(t, order+"/waits for the call in flight", policy, func(s *scenario) {
-			s.respond(respondRetryAfter(3 * time.Second).after(5 * time.Second))
+			s.scriptResponses(respondRetryAfter(3 * time.Second).after(5 * time.Second))
 			older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 			s.wantStates(newer, "pending entity_busy")
 			s.wantEnd(newer, "sent")
@@ -50,7 +50,7 @@ func TestEntityVersions(t *testing.T) {
 			s.wantCalls("v1:shop v2:shop", 5*time.Second)
 		})
 		runScenario(t, order+"/a superseded redrive is stale", policy, func(s *scenario) {
-			s.respond(respondBadContent)
+			s.scriptResponses(respondBadContent)
 			older := s.send(versionedRequest("v1", 1))
 			s.wantEnd(s.send(versionedRequest("v2", 2)), "sent")
 			if err := s.redriveFirst(older); err != nil {
@@ -73,21 +73,21 @@ func TestEntityVersions_PermitOutlastsLease(t *testing.T) {
 	t.Parallel()
 	const policy = "order: claim_first\nlease: 4s\nchannels: [{channel: apns, send_timeout: 10m}]\nexpires_after: 1h"
 	runScenario(t, "a request that hangs", policy, func(s *scenario) {
-		s.respond(respondOK.after(time.Minute))
+		s.scriptResponses(respondOK.after(time.Minute))
 		older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 		s.wantEnd(newer, "sent")
 		s.wantEnd(older, "sent")
 		s.wantCalls("v1:shop v2:shop", 4*time.Second)
 	})
 	runScenario(t, "a stalled request never follows its successor", policy, func(s *scenario) {
-		s.respond(respondOK.connectingFor(time.Minute))
+		s.scriptResponses(respondOK.connectingFor(time.Minute))
 		older, newer := s.send(versionedRequest("v1", 1)), s.send(versionedRequest("v2", 2))
 		s.wantEnd(newer, "sent")
 		s.wantEnd(older, "suppressed stale")
 		s.wantCalls("v2:shop", 4*time.Second)
 	})
 	runScenario(t, "a stalled request without a successor is retried", policy, func(s *scenario) {
-		s.respond(respondOK.connectingFor(time.Minute))
+		s.scriptResponses(respondOK.connectingFor(time.Minute))
 		s.wantEnd(s.send(versionedRequest("v1", 1)), "sent")
 		s.wantCalls("v1:shop", time.Minute)
 	})

@@ -14,7 +14,7 @@ func TestAllowlist_StopsAnAttemptThatHasStarted(t *testing.T) {
 	for _, order := range []string{"claim_first", "send_first"} {
 		var removed atomic.Bool
 		runScenario(t, order, "order: "+order+"\nexpires_after: 1h\nchannels: [{channel: email, account: main}]", func(s *scenario) {
-			s.respond(respondOK.connectingFor(time.Second))
+			s.scriptResponses(respondOK.connectingFor(time.Second))
 			id := s.send(noteRequest("k"))
 			s.wantStates(id, "sending")
 			removed.Store(true)

@@ -131,17 +131,17 @@ func raceCancellations(t *testing.T, l checkedLedger, sole bool) {
 	}
 	stop()
 	for i := range told {
-		checkEnd(t, e, p, &told[i])
+		checkCancelMatchesOutcome(t, e, p, &told[i])
 	}
 	for _, wrong := range l.Check(context.Background()) {
 		t.Errorf("check: %s", wrong)
 	}
-	t.Logf("told %v; the provider saw %d", count, p.requests())
+	t.Logf("told %v; the provider saw %d", count, p.requestCount())
 }
 
-// checkEnd compares the state that Cancel returned with the final state and the provider's
+// checkCancelMatchesOutcome compares the state that Cancel returned with the final state and the provider's
 // log.
-func checkEnd(t *testing.T, e *delivery.Engine, p *provider, told *notifier.DeliveryState) {
+func checkCancelMatchesOutcome(t *testing.T, e *delivery.Engine, p *provider, told *notifier.DeliveryState) {
 	t.Helper()
 	n, err := e.Notification(context.Background(), "default", told.ID.Notification)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 func (w *work) claimFirst(ctx context.Context) {
 	// Crash here: nothing was sent. The lease expires and the sweep requeues the delivery.
 	if err := w.precheck(); err != nil {
-		w.abort(err)
+		w.endOrRequeue(err)
 		return
 	}
 	if !w.loadAttachments(ctx) || !w.admitVersion(ctx) {

@@ -28,7 +28,7 @@ func TestClaim_RetryReleasesUnsentHolder(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"claim_first", "send_first"} {
 		runScenario(t, order, "channels: [{channel: apns}]\nexpires_after: 10m\norder: "+order, func(s *scenario) {
-			s.respond(respondRetryAfter(30 * time.Second))
+			s.scriptResponses(respondRetryAfter(30 * time.Second))
 			id := s.send(newRequest("note", "k"))
 			s.wantEnd(id, "sent")
 			if attempts := s.readStored(id).Attempts; len(attempts) != 2 {
@@ -60,7 +60,7 @@ func TestRouteTombstone(t *testing.T) {
 	run := func(name string, before []response, end string, retry func(*scenario)) {
 		var cfg *delivery.Config
 		runScenario(t, name, policy, func(s *scenario) {
-			s.respond(before...)
+			s.scriptResponses(before...)
 			s.wantEnd(s.send(noteRequest("k")), end)
 			s.restoreEmptyLedger(policy, cfg)
 			s.withLock(func() { s.calls, s.start = nil, time.Now() })

@@ -102,7 +102,7 @@ func TestStoreUnavailable_ProceedOrWait(t *testing.T) {
 				id := w.accept(newRequest(c.typ, "a")).ID
 				if !c.proceeds {
 					waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonRedisDown })
-					if n := w.provider.requests(); n != 0 {
+					if n := w.provider.requestCount(); n != 0 {
 						t.Fatalf("got %d requests while the store is away, want 0", n)
 					}
 					s.away.Store(false)
@@ -255,7 +255,7 @@ func TestShared_TwoEnginesSendEachDeliveryOnce(t *testing.T) {
 				t.Errorf("notification %d: got %s %s, want sent", i, d.State, d.Reason)
 			}
 		}
-		if got := first.provider.requests(); got != n {
+		if got := first.provider.requestCount(); got != n {
 			t.Errorf("got %d requests, want %d", got, n)
 		}
 	})

@@ -61,8 +61,8 @@ var clockRows = []struct {
 	{"a throttled account reports when it resumes", func(t *testing.T, w *world, _ *sharedStore) {
 		w.provider.answer = alwaysRespond(channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, RetryAfter: 15 * time.Second, AccountWide: true})
 		id := w.accept(newRequest("brief", "k")).ID
-		waitUntil(t, "it waits for its account", func() bool { return w.readAPI(id).Reason == notifier.ReasonThrottled })
-		wantAbout(t, "it waits for", w.readAPI(id).NextAttemptAt.Sub(w.engine.LedgerTime()), 15*time.Second)
+		waitUntil(t, "it waits for its account", func() bool { return w.readFirstDeliveryView(id).Reason == notifier.ReasonThrottled })
+		wantAbout(t, "it waits for", w.readFirstDeliveryView(id).NextAttemptAt.Sub(w.engine.LedgerTime()), 15*time.Second)
 		wantAbout(t, "the account waits for", w.engine.AccountViews()[0].Until.Sub(w.engine.LedgerTime()), 15*time.Second)
 	}},
 	{"rebuilt caps keep their window", func(t *testing.T, w *world, s *sharedStore) {

@@ -127,7 +127,7 @@ func New(cfg Config) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules := takeRules(&cfg)
+	rules := extractRequestRules(&cfg)
 	e := &Engine{cfg: cfg, owner: notifier.Owner(rand.Text()[:ownerLength]), log: cfg.Log, accounts: accounts}
 	e.callCtx, e.cancelCalls = context.WithCancel(context.Background())
 	if err := e.initServices(); err != nil {

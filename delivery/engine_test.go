@@ -62,7 +62,7 @@ func (p *provider) Send(ctx context.Context, c *channels.Call) channels.Result {
 
 func (p *provider) Close() error { return nil }
 
-func (p *provider) requests() int {
+func (p *provider) requestCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.log)
@@ -288,7 +288,7 @@ type endSummary struct {
 }
 
 func (w *world) summarizeEnd(d notifier.DeliveryState) endSummary {
-	return endSummary{d.State, d.Reason, d.PossibleEffects, w.provider.requests()}
+	return endSummary{d.State, d.Reason, d.PossibleEffects, w.provider.requestCount()}
 }
 
 func numberedKey(i int) string { return "k-" + strconv.Itoa(i) }

@@ -28,7 +28,7 @@ func TestFeatures_Random(t *testing.T) {
 		m.restart()
 		defer func() { m.stop() }()
 		for i := range 110 {
-			m.submit(m.drawCase(i))
+			m.submit(m.randomCase(i))
 		}
 		// The faults last longer than two hop deadlines, so that every route tries all its channels.
 		for step := range 40 {
@@ -42,7 +42,7 @@ func TestFeatures_Random(t *testing.T) {
 			time.Sleep(mixDeadline / 8)
 		}
 		m.withLock(func() { m.recovered = time.Now() })
-		m.drain()
+		m.postReceiptsUntilEnded()
 		for _, p := range m.plots {
 			m.checkDelivered(p)
 		}
@@ -159,7 +159,7 @@ func (m *featureMix) restart() {
 	})
 }
 
-func (m *featureMix) drawCase(i int) *mixCase {
+func (m *featureMix) randomCase(i int) *mixCase {
 	p := &mixCase{key: numberedKey(i), typ: "send_first", hops: [3]int{1, 2, 3}, bcc: m.rand.IntN(4) == 0, fixes: m.rand.IntN(8) == 0}
 	if m.rand.IntN(3) == 0 {
 		p.typ = "claim_first"
@@ -299,9 +299,9 @@ func (m *featureMix) postReceipts() (outstanding bool) {
 	return outstanding
 }
 
-// drain posts receipts until every notification has ended. No wait lasts longer than a hop's deadline, so the test
+// postReceiptsUntilEnded posts receipts until every notification has ended. No wait lasts longer than a hop's deadline, so the test
 // fails if a notification is still pending after two lease periods.
-func (m *featureMix) drain() {
+func (m *featureMix) postReceiptsUntilEnded() {
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		m.postReceipts()
 		i := slices.IndexFunc(m.plots, func(p *mixCase) bool { return m.notification(p.id).State == notifier.StatePending })
@@ -352,7 +352,7 @@ func (m *featureMix) redriveFailures() {
 				}
 			}
 		}
-		m.drain()
+		m.postReceiptsUntilEnded()
 	}
 }
 

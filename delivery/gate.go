@@ -55,8 +55,8 @@ func (w *work) precheck() error {
 	return nil
 }
 
-// abort ends or requeues a delivery whose attempt failed precheck with the given error.
-func (w *work) abort(cause error) {
+// endOrRequeue ends or requeues a delivery whose attempt failed precheck with the given error.
+func (w *work) endOrRequeue(cause error) {
 	r := notifier.Return{Reason: notifier.ReasonDue}
 	switch {
 	case errors.Is(cause, errExpired):

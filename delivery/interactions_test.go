@@ -40,7 +40,7 @@ func (s *countedCaps) Spend(ctx context.Context, unit, holder string, of []caps.
 	return d, err
 }
 
-func (s *countedCaps) count(holder string) int {
+func (s *countedCaps) spendCount(holder string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.spends[holder]
@@ -72,7 +72,7 @@ func TestCaps_AFencedOffAttemptKeepsItsSuccessorsUnit(t *testing.T) {
 		})
 		first := w.accept(newRequest("nudge", "a"))
 		holder := w.readStored(first.ID).ID.String()
-		waitUntil(t, "the second fence has spent the unit", func() bool { return counted.count(holder) == 2 })
+		waitUntil(t, "the second fence has spent the unit", func() bool { return counted.spendCount(holder) == 2 })
 		close(stalled.hold)
 		if d := w.waitEnded(first.ID); d.State != notifier.StateSent {
 			t.Fatalf("got %s %s, want sent", d.State, d.Reason)

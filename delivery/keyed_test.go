@@ -28,7 +28,7 @@ func TestKeyedResend(t *testing.T) {
 		"capped":                     {policy + onePerHour, []response{respondLost}, unknown, once},
 	} {
 		runScenario(t, name, tc.policy, func(s *scenario) {
-			s.respond(tc.responses...)
+			s.scriptResponses(tc.responses...)
 			s.wantEnd(s.send(noteRequest("k")), tc.end)
 			s.wantCalls(tc.calls, 0)
 		})
@@ -38,7 +38,7 @@ func TestKeyedResend(t *testing.T) {
 		"window removed":  func(s *scenario) { s.window = 0 },
 	} {
 		runScenario(t, name, policy, func(s *scenario) {
-			s.respond(respondLost)
+			s.scriptResponses(respondLost)
 			id := s.send(noteRequest("k"))
 			s.withLock(func() { change(s) })
 			s.wantEnd(id, unknown)
@@ -47,16 +47,16 @@ func TestKeyedResend(t *testing.T) {
 	}
 	runScenario(t, "no window", policy, func(s *scenario) {
 		s.withLock(func() { s.window = 0 })
-		s.respond(respondLost)
+		s.scriptResponses(respondLost)
 		s.wantStates(s.send(noteRequest("k")), unknown)
 	})
 	runScenario(t, "unsent attempts are retried after the window", policy, func(s *scenario) {
-		s.respond(respondRetryAfter(15 * time.Second))
+		s.scriptResponses(respondRetryAfter(15 * time.Second))
 		s.wantEnd(s.send(noteRequest("k")), "sent")
 	})
 	runScenario(t, "the window starts after quiet hours", policy+quietSecondMinute, func(s *scenario) {
 		time.Sleep(time.Minute)
-		s.respond(respondLost)
+		s.scriptResponses(respondLost)
 		s.wantEnd(s.send(noteRequest("k")), "sent")
 		s.wantCalls(twice, 2*time.Minute)
 	})

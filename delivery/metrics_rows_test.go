@@ -131,16 +131,16 @@ var metricRows = []struct {
 		req.SendAt = time.Now().Add(time.Hour)
 		open().accept(req)
 	}},
-	{"notifier_oldest_due_seconds", "apns", waitForSlot},
-	{"notifier_queue_delay_seconds", "normal", waitForSlot},
+	{"notifier_oldest_due_seconds", "apns", leaveWaitingForSlot},
+	{"notifier_queue_delay_seconds", "normal", leaveWaitingForSlot},
 	{"notifier_unknown_deliveries", "nudge", loseFirstResponse("nudge")},
 	{"notifier_unknown_oldest_seconds", "nudge", loseFirstResponse("nudge")},
 	{"notifier_pauses", "operator", pauseNudges},
 	{"notifier_degraded", "paused", pauseNudges},
 }
 
-// waitForSlot leaves a delivery due while another one occupies the only slot.
-func waitForSlot(_ *testing.T, open engineStarter) {
+// leaveWaitingForSlot leaves a delivery due while another one occupies the only slot.
+func leaveWaitingForSlot(_ *testing.T, open engineStarter) {
 	w := open(withSlots(1))
 	w.provider.answer = func(ctx context.Context, _ int, _ *channels.Call) channels.Result {
 		<-ctx.Done()

@@ -234,7 +234,7 @@ func TestCaps(t *testing.T) {
 					t.Errorf("notification %d: got %s %s, want %s", i, d.State, d.Reason, s)
 				}
 			}
-			if got := w.provider.requests(); got != 2 {
+			if got := w.provider.requestCount(); got != 2 {
 				t.Errorf("got %d requests, want 2", got)
 			}
 		})
@@ -321,7 +321,7 @@ func TestDrain(t *testing.T) {
 		}
 		close(release)
 		<-stopped
-		if got := w.provider.requests(); got != 2 {
+		if got := w.provider.requestCount(); got != 2 {
 			t.Errorf("got %d requests, want only the 2 that were in flight", got)
 		}
 		w = openWorld(t, w.path)

@@ -75,11 +75,11 @@ func TestBreaker_Outage(t *testing.T) {
 				if !slices.Contains(w.listDegraded(), "account:apns.shop") {
 					t.Error("the account is not reported as degraded")
 				}
-				began, before := time.Now(), w.provider.requests()
-				waitUntil(t, "five probes", func() bool { return w.provider.requests() >= before+slots+5 })
+				began, before := time.Now(), w.provider.requestCount()
+				waitUntil(t, "five probes", func() bool { return w.provider.requestCount() >= before+slots+5 })
 				probes := int(time.Since(began)/probe) + 1
 				waitUntil(t, "a delivery is shown as waiting for the breaker", func() bool {
-					d := w.readAPI(nudges[each-1])
+					d := w.readFirstDeliveryView(nudges[each-1])
 					return d.State == notifier.StatePending && d.Reason == tc.why && d.NextAttemptAt == nil
 				})
 				over.Store(true)
@@ -108,10 +108,10 @@ func TestBreaker_Outage(t *testing.T) {
 					t.Error("the breaker is still open after the backlog was sent")
 				}
 				// Allow one lease per request. Each probe may also lease one candidate delivery per slot.
-				if most := w.provider.requests() + (probes+6)*slots; fences > most {
+				if most := w.provider.requestCount() + (probes+6)*slots; fences > most {
 					t.Errorf("%d leases, want at most %d: waiting deliveries must not be leased", fences, most)
 				}
-				t.Logf("%d requests, %d unknown, %d leases for %d deliveries", w.provider.requests(), unknown, fences, 2*each)
+				t.Logf("%d requests, %d unknown, %d leases for %d deliveries", w.provider.requestCount(), unknown, fences, 2*each)
 			})
 		})
 	}
@@ -133,7 +133,7 @@ func TestBreaker_ProbesWithSendFirst(t *testing.T) {
 			waiting = append(waiting, w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
 		alert := w.accept(newRequest("alert", "alert"))
-		waitUntil(t, "two probes", func() bool { return w.provider.requests() >= 3 })
+		waitUntil(t, "two probes", func() bool { return w.provider.requestCount() >= 3 })
 		over.Store(true)
 		if d := w.waitEnded(alert.ID); d.State != notifier.StateSent || len(d.Attempts) < 2 {
 			t.Errorf("the send-first delivery ended %s after %d attempts, want sent after the probes", d.State, len(d.Attempts))
@@ -164,7 +164,7 @@ func TestBreaker_ProbesWithTheLeastUrgent(t *testing.T) {
 			w.accept(newRequest("news", numberedKey(i))) // enough that one is always due
 		}
 		alert := w.accept(newRequest("alert", "alert"))
-		waitUntil(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
+		waitUntil(t, "ten probes", func() bool { return w.provider.requestCount() >= 11 })
 		over.Store(true)
 		if d := w.waitEnded(alert.ID); d.State != notifier.StateSent || len(d.Attempts) != 1 {
 			t.Errorf("the urgent one ended %s after %d attempts, want sent by its first", d.State, len(d.Attempts))
@@ -196,7 +196,7 @@ func TestBreaker_ProbesWithSendFirstOfAnyLane(t *testing.T) {
 			for i := range 3 * slots {
 				digests = append(digests, w.accept(newRequest("digest", "d"+numberedKey(i))).ID)
 			}
-			waitUntil(t, "ten probes", func() bool { return w.provider.requests() >= 11 })
+			waitUntil(t, "ten probes", func() bool { return w.provider.requestCount() >= 11 })
 			over.Store(true)
 			for _, id := range digests {
 				if d := w.waitEnded(id); d.State != notifier.StateSent {
@@ -222,10 +222,10 @@ func TestBreaker_SpreadsProbes(t *testing.T) {
 		for i := range waiting - 1 {
 			ids = append(ids, w.accept(newRequest("alert", numberedKey(i))).ID)
 		}
-		waitUntil(t, "all probes were sent", func() bool { return w.provider.requests() >= 1+probes })
+		waitUntil(t, "all probes were sent", func() bool { return w.provider.requestCount() >= 1+probes })
 		var tries []int
 		for _, id := range ids {
-			tries = append(tries, len(w.readAPI(id).Attempts))
+			tries = append(tries, len(w.readFirstDeliveryView(id).Attempts))
 		}
 		over.Store(true)
 		if least, most := slices.Min(tries), slices.Max(tries); most > least+2 {
@@ -251,7 +251,7 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 			return channels.Result{Outcome: notifier.OutcomeSent}
 		}
 		first := w.accept(newRequest("nudge", "first"))
-		waitUntil(t, "the first delivery is throttled", func() bool { return w.readAPI(first.ID).Reason == notifier.ReasonThrottled })
+		waitUntil(t, "the first delivery is throttled", func() bool { return w.readFirstDeliveryView(first.ID).Reason == notifier.ReasonThrottled })
 		if !slices.Contains(w.listDegraded(), "account:apns.shop") {
 			t.Errorf("degraded parts are %q, want the account included", w.listDegraded())
 		}
@@ -259,7 +259,7 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 		for i := range 20 {
 			ids = append(ids, w.accept(newRequest("nudge", numberedKey(i))).ID)
 		}
-		if d := w.readAPI(ids[19]); d.State == notifier.StatePending && (d.Reason != notifier.ReasonThrottled || d.NextAttemptAt == nil) {
+		if d := w.readFirstDeliveryView(ids[19]); d.State == notifier.StatePending && (d.Reason != notifier.ReasonThrottled || d.NextAttemptAt == nil) {
 			t.Errorf("a delivery that waits is shown as %s, next attempt %v; want throttled and a time", d.Reason, d.NextAttemptAt)
 		}
 		for _, id := range append(ids, first.ID) {
@@ -270,7 +270,7 @@ func TestThrottle_OfTheWholeAccount(t *testing.T) {
 		if got := time.Duration(mu[1].Load() - mu[0].Load()); got < quiet {
 			t.Errorf("the next call came after %v, want %v or more", got, quiet)
 		}
-		if got := w.provider.requests(); got != 22 {
+		if got := w.provider.requestCount(); got != 22 {
 			t.Errorf("got %d requests, want 22: one per delivery and one retry", got)
 		}
 	})
@@ -296,7 +296,7 @@ func TestRetryBudget_HoldsBackAndUsesNoAttempt(t *testing.T) {
 				t.Errorf("%s ended %s after %d attempts, want sent after two", d.ID, d.State, len(d.Attempts))
 			}
 		}
-		if got := w.provider.requests(); got != 2*n {
+		if got := w.provider.requestCount(); got != 2*n {
 			t.Errorf("got %d requests, want %d", got, 2*n)
 		}
 		if took := time.Since(began); took < 2*time.Second {

@@ -84,13 +84,13 @@ func TestPause_DuringAttempt(t *testing.T) {
 					p := w.pause(notifier.Pause{Type: typ})
 					close(h.let)
 					w.waitPaused(id)
-					if got := w.provider.requests(); got != 0 {
+					if got := w.provider.requestCount(); got != 0 {
 						t.Errorf("got %d requests after the pause, want none", got)
 					}
 					if n := permits.Load(); n > 0 && !atGate {
 						t.Errorf("%d permits were requested after the pause, want none", n)
 					}
-					if d := w.readAPI(id); d.PossibleEffects != 0 || len(d.Attempts) > 0 && !atGate {
+					if d := w.readFirstDeliveryView(id); d.PossibleEffects != 0 || len(d.Attempts) > 0 && !atGate {
 						t.Errorf("got %d possible effects and the attempts %+v, want none", d.PossibleEffects, d.Attempts)
 					}
 					w.resume(p.ID)
@@ -131,7 +131,7 @@ func TestPause_ComesWhileTheNodeDrains(t *testing.T) {
 		<-time.After(2 * time.Second)
 		close(h.let)
 		<-ended
-		if n := w.provider.requests(); n != 0 {
+		if n := w.provider.requestCount(); n != 0 {
 			t.Errorf("got %d requests two seconds after the pause, want none", n)
 		}
 	})

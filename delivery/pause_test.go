@@ -32,8 +32,8 @@ func (w *world) resume(id string) {
 	}
 }
 
-// readAPI returns a notification's first delivery as the API shows it.
-func (w *world) readAPI(id notifier.ID) notifier.DeliveryState {
+// readFirstDeliveryView returns a notification's first delivery as the API shows it.
+func (w *world) readFirstDeliveryView(id notifier.ID) notifier.DeliveryState {
 	w.t.Helper()
 	n, err := w.engine.Notification(w.t.Context(), "default", id)
 	if err != nil {
@@ -98,11 +98,11 @@ func TestPause_ByType(t *testing.T) {
 				}
 				for _, id := range ids {
 					w.waitPaused(id)
-					if d := w.readAPI(id); d.State != notifier.StatePending || d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil || len(d.Attempts) != 0 {
+					if d := w.readFirstDeliveryView(id); d.State != notifier.StatePending || d.Reason != notifier.ReasonPaused || d.NextAttemptAt != nil || len(d.Attempts) != 0 {
 						t.Fatalf("got %+v, want pending paused without attempts or a time", d)
 					}
 				}
-				if got := w.provider.requests(); got != 1 {
+				if got := w.provider.requestCount(); got != 1 {
 					t.Errorf("got %d requests, want 1, for the other type", got)
 				}
 				w.resume(p.ID)
@@ -111,7 +111,7 @@ func TestPause_ByType(t *testing.T) {
 						t.Errorf("got %s with %d possible effects, want sent with 1", d.State, d.PossibleEffects)
 					}
 				}
-				if got := w.provider.requests(); got != len(ids)+1 {
+				if got := w.provider.requestCount(); got != len(ids)+1 {
 					t.Errorf("got %d requests, want %d", got, len(ids)+1)
 				}
 			})
@@ -183,8 +183,8 @@ func TestPause_OfAnotherNode(t *testing.T) {
 			}
 			id := w.accept(newRequest("nudge", placed.ID)).ID
 			// The delivery may be leased briefly before it is requeued.
-			waitUntil(t, "it is pending and paused", func() bool { return w.readAPI(id).Reason == notifier.ReasonPaused })
-			if n := w.provider.requests(); n != i {
+			waitUntil(t, "it is pending and paused", func() bool { return w.readFirstDeliveryView(id).Reason == notifier.ReasonPaused })
+			if n := w.provider.requestCount(); n != i {
 				t.Errorf("got %d requests, want only the earlier %d", n, i)
 			}
 			if _, _, err := w.ledger.Resume(t.Context(), placed.ID, "ann", ""); err != nil {
@@ -205,7 +205,7 @@ func TestPause_EndsByItself(t *testing.T) {
 		w.pause(notifier.Pause{Type: "alert", Until: end})
 		id := w.accept(newRequest("alert", "k")).ID
 		w.waitPaused(id)
-		if at := w.readAPI(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > time.Millisecond {
+		if at := w.readFirstDeliveryView(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > time.Millisecond {
 			t.Errorf("the next attempt is at %v, want the end of the pause, %v", at, end)
 		}
 		if at := w.readStored(id).NextAttemptAt; at == nil || at.Sub(end).Abs() > 2*time.Second {
@@ -238,7 +238,7 @@ func TestPause_DeliveriesStillExpire(t *testing.T) {
 		if d := w.waitEnded(w.accept(newRequest("nudge", "next")).ID); d.State != notifier.StateSent {
 			t.Errorf("got %s, want sent", d.State)
 		}
-		if got := w.provider.requests(); got != 1 {
+		if got := w.provider.requestCount(); got != 1 {
 			t.Errorf("got %d requests, want 1", got)
 		}
 	})
@@ -255,7 +255,7 @@ func TestPause_SurvivesRestart(t *testing.T) {
 		w = openWorld(t, w.path)
 		fresh := w.accept(newRequest("nudge", "fresh")).ID
 		w.waitPaused(fresh)
-		if got := w.provider.requests(); got != 0 {
+		if got := w.provider.requestCount(); got != 0 {
 			t.Errorf("got %d requests after the restart, want none", got)
 		}
 		w.resume(p.ID)

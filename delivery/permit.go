@@ -35,7 +35,7 @@ func (w *work) acquirePermit(ctx context.Context) bool {
 		return w.extendClaimForPermit(ctx)
 	case w.permitSkipped != nil:
 		w.releaseCapsAndClaim(ctx)
-		w.abort(w.permitSkipped)
+		w.endOrRequeue(w.permitSkipped)
 		return false
 	case err != nil:
 		w.e.log.Warn("failed to acquire permit", "delivery", w.lease.ID.String(), "err", err)

@@ -67,7 +67,7 @@ func TestRestart_InFlightIsRetriedImmediately(t *testing.T) {
 					d.ID, d.State, d.Reason, d.PossibleEffects, d.Attempts)
 			}
 		}
-		if got := w.provider.requests(); got != 4*each {
+		if got := w.provider.requestCount(); got != 4*each {
 			t.Errorf("got %d requests, want one for each attempt: %d", got, 4*each)
 		}
 		if slices.Contains(w.listDegraded(), "account:apns.shop") {
@@ -90,9 +90,9 @@ func TestRestart_RefusedTwiceBacksOff(t *testing.T) {
 				id := w.accept(newRequest(typ, numberedKey(i))).ID
 				waitUntil(t, "it waits", func() bool { return w.readStored(id).Reason == notifier.ReasonBackoff })
 				d := w.readStored(id)
-				if d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 20*time.Minute || len(d.Attempts) != 2 || w.provider.requests() != 2*(i+1) {
+				if d.NextAttemptAt == nil || time.Until(*d.NextAttemptAt) < 20*time.Minute || len(d.Attempts) != 2 || w.provider.requestCount() != 2*(i+1) {
 					t.Errorf("%s %d: next attempt at %v after %d requests in total; want two requests each and then the policy's backoff",
-						typ, i, d.NextAttemptAt, w.provider.requests())
+						typ, i, d.NextAttemptAt, w.provider.requestCount())
 				}
 				// Each delivery's second request counts as one provider failure towards the circuit breaker.
 				if open := slices.Contains(w.listDegraded(), "account:apns.shop"); open != (i == 1) {
@@ -140,7 +140,7 @@ func TestRestart_AServerThatRefusesEverythingOpensTheBreaker(t *testing.T) {
 		}
 		w.resume(p.ID)
 		waitUntil(t, "the breaker is open", func() bool { return slices.Contains(w.listDegraded(), "account:apns.shop") })
-		if got, most := w.provider.requests(), 2*slots+after; got > most {
+		if got, most := w.provider.requestCount(), 2*slots+after; got > most {
 			t.Errorf("got %d requests before the breaker opened, want at most %d", got, most)
 		}
 	})

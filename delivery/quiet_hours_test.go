@@ -25,7 +25,7 @@ func TestQuietHours(t *testing.T) {
 			s.wantCalls("k:shop", 10*time.Second)
 		}, func(t *testing.T, c *delivery.Config) { withClockOffset(t, to-10*time.Second)(c, nil) })
 		runScenario(t, order+"/retry", policy, func(s *scenario) {
-			s.respond(respondRetryAfter(from))
+			s.scriptResponses(respondRetryAfter(from))
 			id := s.send(noteRequest("k"))
 			time.Sleep(from + 30*time.Second)
 			s.wantStates(id, "pending quiet_hours")
@@ -34,12 +34,12 @@ func TestQuietHours(t *testing.T) {
 		})
 		runScenario(t, order+"/starting while connecting", policy, func(s *scenario) {
 			time.Sleep(from - time.Second)
-			s.respond(respondOK.connectingFor(2 * time.Second))
+			s.scriptResponses(respondOK.connectingFor(2 * time.Second))
 			s.wantEnd(s.send(noteRequest("k")), "sent")
 			s.wantCalls("k:shop", to)
 		})
 		runScenario(t, order+"/redrive and expiry", policy, func(s *scenario) {
-			s.respond(respondBadContent)
+			s.scriptResponses(respondBadContent)
 			id := s.send(noteRequest("k"))
 			time.Sleep(from)
 			if err := s.redriveFirst(id); err != nil {

@@ -149,7 +149,7 @@ func TestReceivers_OneIsDead(t *testing.T) {
 				if sumGauge(t, reg, "notifier_breaker_state") != 0 || len(w.listDegraded()) > 0 {
 					t.Errorf("the account is reported as blocked: %v", w.listDegraded())
 				}
-				requests := w.provider.requests()
+				requests := w.provider.requestCount()
 				w.setResponse("dead", nil)
 				w.setLatency("dead", 0)
 				unknown, fences := 0, 0
@@ -274,9 +274,9 @@ func TestReceivers_NoneCanBeReached(t *testing.T) {
 		}
 		waitUntil(t, "the account's breaker is open", func() bool { return sumGauge(t, reg, "notifier_breaker_state") == 2 })
 		time.Sleep(time.Second)
-		before := w.provider.requests()
+		before := w.provider.requestCount()
 		time.Sleep(time.Minute)
-		if calls := w.provider.requests() - before; calls < 5 || calls > 7 {
+		if calls := w.provider.requestCount() - before; calls < 5 || calls > 7 {
 			t.Errorf("%d calls in a minute, want a probe every ten seconds", calls)
 		}
 		each(func(host string) { w.setResponse(host, nil) })

@@ -70,7 +70,7 @@ func (m *markedLedger) Pauses(ctx context.Context) ([]notifier.Pause, error) {
 	return list, err
 }
 
-func (m *markedLedger) rewind() {
+func (m *markedLedger) loseCommits() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.rewound = true
@@ -125,7 +125,7 @@ func TestRewound_AtTheStartBeforeAnyLease(t *testing.T) {
 		ledger.mu.Unlock()
 		w.waitPaused(due) // leased and then requeued
 		w.resume(persons.ID)
-		if n := w.provider.requests(); n != 0 {
+		if n := w.provider.requestCount(); n != 0 {
 			t.Errorf("got %d requests, want none before it is resumed", n)
 		}
 		wantRewound(t, w, s)
@@ -141,7 +141,7 @@ func TestRewound_WhileRunning(t *testing.T) {
 		s, ledger := newSharedStore(), &markedLedger{}
 		w := newWorld(t, s.installInto, ledger.installInto)
 		w.awaitDegraded(s.reg)
-		ledger.rewind()
+		ledger.loseCommits()
 		wantRewound(t, w, s)
 	})
 }

@@ -39,7 +39,7 @@ func TestRoute(t *testing.T) {
 		"account has its own cap unit": {sendFirst + twoAccounts + onePerHour, respondOK.after(slow), "sent, suppressed capped", "k:main", 0},
 	} {
 		runScenario(t, name, tc.policy, func(s *scenario) {
-			s.respond(tc.first)
+			s.scriptResponses(tc.first)
 			got := s.accept(noteRequest("k"))
 			if states := describeStates(got.Fresh); states != "pending due, pending next_channel" || got.Fresh.Deliveries[1].Hop != 2 {
 				s.t.Errorf("accepted as %+v", got.Fresh.Deliveries)
@@ -56,7 +56,7 @@ func TestRoute(t *testing.T) {
 			pause := s.pause(p)
 			id := s.send(noteRequest("k"))
 			time.Sleep(3 * deadline)
-			s.respond(respondOK.after(3 * time.Second))
+			s.scriptResponses(respondOK.after(3 * time.Second))
 			s.resume(pause.ID)
 			s.wantEnd(id, "sent, "+gaveUp)
 			s.wantCalls(push, 3*deadline)
@@ -64,7 +64,7 @@ func TestRoute(t *testing.T) {
 	}
 	runScenario(t, "quiet hours postpone the deadline", sendFirst+pushThenEmail+quietSecondMinute, func(s *scenario) {
 		time.Sleep(time.Minute)
-		s.respond(down)
+		s.scriptResponses(down)
 		s.wantEnd(s.send(noteRequest("k")), gaveUp+", sent")
 		s.wantCalls(both, 2*time.Minute+deadline)
 	})
@@ -74,7 +74,7 @@ func TestRoute(t *testing.T) {
 		req.To[notifier.ChannelFCM] = []notifier.Address{{Value: "phone"}}
 		s.wantEnd(s.send(req), "sent, sent, "+gaveUp)
 		req.Key, req.To[notifier.ChannelAPNs] = "fcm", nil
-		s.respond(down)
+		s.scriptResponses(down)
 		s.wantEnd(s.send(req), gaveUp+", sent")
 		s.wantCalls("both:shop both:shop fcm:shop fcm:main", deadline)
 	}, func(_ *testing.T, c *delivery.Config) {
@@ -86,13 +86,13 @@ func TestRoute(t *testing.T) {
 		s.wantCalls(push, 0)
 	})
 	runScenario(t, "keyed resend capped", sendFirst+twoAccounts+onePerHour+"unknown: resend_keyed\nretry: {initial: 100ms}", func(s *scenario) {
-		s.respond(respondLost)
+		s.scriptResponses(respondLost)
 		s.send(noteRequest("k"))
 		time.Sleep(slow)
 		s.wantCalls("k:main", 0)
 	})
 	runScenario(t, "claim_first redrive after the fallback", claimFirst+pushThenEmail, func(s *scenario) {
-		s.respond(respondBadContent)
+		s.scriptResponses(respondBadContent)
 		id := s.send(noteRequest("k"))
 		s.wantEnd(id, "rejected bad_content, sent")
 		if s.redriveFirst(id) == nil {
@@ -100,7 +100,7 @@ func TestRoute(t *testing.T) {
 		}
 	})
 	runScenario(t, "claim_first redrive and a late receipt for another hop", claimFirst+pushThenEmail, func(s *scenario) {
-		s.respond(respondBadContent, respondLost)
+		s.scriptResponses(respondBadContent, respondLost)
 		id := s.send(noteRequest("k"))
 		s.wantEnd(id, "rejected bad_content, unknown reply_lost")
 		pause := s.pause(notifier.Pause{Type: "note", Why: "a test"})
@@ -117,7 +117,7 @@ func TestRoute(t *testing.T) {
 	runScenario(t, "many deadlines at once", sendFirst+pushThenEmail, func(s *scenario) {
 		ids := make([]notifier.ID, 300) // more than one batch of due routes
 		for i := range ids {
-			s.respond(down)
+			s.scriptResponses(down)
 			ids[i] = s.send(noteRequest(numberedKey(i)))
 		}
 		time.Sleep(deadline + 1500*time.Millisecond)

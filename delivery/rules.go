@@ -13,9 +13,9 @@ import (
 	"github.com/notifier/notifier/templates"
 )
 
-// takeRules moves the settings for validating and rendering requests out of cfg. Clearing
+// extractRequestRules moves the settings for validating and rendering requests out of cfg. Clearing
 // them in cfg ensures that no code reads outdated values after a reload.
-func takeRules(cfg *Config) *request.Rules {
+func extractRequestRules(cfg *Config) *request.Rules {
 	accounts := make(map[notifier.Channel]map[string]channels.Channel, len(cfg.Accounts))
 	for ch, byName := range cfg.Accounts {
 		accounts[ch] = make(map[string]channels.Channel, len(byName))

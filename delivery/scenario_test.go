@@ -107,8 +107,8 @@ func (s *scenario) KeyWindow() (window time.Duration, scope string) {
 	return window, scope
 }
 
-// respond sets the results of the next provider calls.
-func (s *scenario) respond(r ...response) { s.withLock(func() { s.responses = r }) }
+// scriptResponses sets the results of the next provider calls.
+func (s *scenario) scriptResponses(r ...response) { s.withLock(func() { s.responses = r }) }
 
 // noteRequest returns a request with a push and an email address.
 func noteRequest(key string) notifier.Request {

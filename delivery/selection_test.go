@@ -152,8 +152,8 @@ func TestResolveAll_AndRedrive(t *testing.T) {
 			t.Errorf("within the hour: got %+v, %v; want three refused, for one reason", got, err)
 		}
 		redrive, err := w.engine.RedriveAll(t.Context(), sel, notifier.Redrive{By: "ann"})
-		if err != nil || redrive.Refused != 3 || w.provider.requests() != 3 {
-			t.Errorf("without a resolution: got %+v, %v, and %d requests; want three refused", redrive, err, w.provider.requests())
+		if err != nil || redrive.Refused != 3 || w.provider.requestCount() != 3 {
+			t.Errorf("without a resolution: got %+v, %v, and %d requests; want three refused", redrive, err, w.provider.requestCount())
 		}
 		<-time.After(time.Hour)
 		sel.DryRun = true

@@ -11,7 +11,7 @@ import (
 func (w *work) sendFirst(ctx context.Context) {
 	// Crash here: nothing was sent. The lease expires and the sweep requeues the delivery.
 	if err := w.precheck(); err != nil {
-		w.abort(err)
+		w.endOrRequeue(err)
 		return
 	}
 	if !w.loadAttachments(ctx) || !w.admitVersion(ctx) {
@@ -34,7 +34,7 @@ func (w *work) sendFirst(ctx context.Context) {
 	// requeues the delivery.
 	if err := w.precheck(); err != nil {
 		w.releaseCapsAndClaim(ctx)
-		w.abort(err)
+		w.endOrRequeue(err)
 		return
 	}
 	res, attempt := w.callProvider()

@@ -131,7 +131,7 @@ func TestSendFirst_TheStoreFallsSilent(t *testing.T) {
 							t.Errorf("%s %s after %d attempts with %d possible effects; want sent by the first attempt that was not rejected", d.State, d.Reason, len(d.Attempts), d.PossibleEffects)
 						}
 					}
-					if n := w.provider.requests(); !s.fell.Load() || n != messages*calls {
+					if n := w.provider.requestCount(); !s.fell.Load() || n != messages*calls {
 						t.Errorf("%d requests, want %d", n, messages*calls)
 					}
 				})

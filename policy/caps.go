@@ -45,7 +45,7 @@ func (p *Policy) CapsFor(tenant, recipient string, ch notifier.Channel, data map
 		}
 		parts := append(make([]string, 0, 8), tenant, recipient, c.Name)
 		for _, name := range c.Per[1:] {
-			parts = append(parts, scopeValue(data[name]))
+			parts = append(parts, formatCapKeyValue(data[name]))
 		}
 		if len(c.On) == 0 {
 			parts = append(parts, string(ch))
@@ -55,9 +55,9 @@ func (p *Policy) CapsFor(tenant, recipient string, ch notifier.Channel, data map
 	return caps
 }
 
-// scopeValue formats a variable's value for a counter key. The string "42" and the
+// formatCapKeyValue formats a variable's value for a counter key. The string "42" and the
 // number 42 give the same result, so a client that mixes them cannot bypass a cap.
-func scopeValue(v any) string {
+func formatCapKeyValue(v any) string {
 	if s, ok := v.(string); ok {
 		return s
 	}

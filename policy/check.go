@@ -64,7 +64,7 @@ func (p *Policy) validate(f *file, unread []strictyaml.Problem) []strictyaml.Pro
 	c.checkRetry()
 	c.checkCaps(f)
 	c.checkRoute()
-	c.checkUnknown()
+	c.checkUnknownOutcomePolicy()
 	c.checkQuietHours()
 	c.checkSequence()
 	c.checkUnsubscribe()
@@ -157,7 +157,7 @@ func (c *checker) checkCollapse(i int, ch *Channel, text strictyaml.Text) {
 		case !declared && c.ToldMissing(u.Name):
 		case !declared:
 			c.undeclared[u.Name] = true
-			c.addError(path, "%q is not declared under data; declared: %s", u.Name, joinOrNone(c.dataNames()))
+			c.addError(path, "%q is not declared under data; declared: %s", u.Name, joinOrNone(c.variableNames()))
 		case d.Secret:
 			c.addError(path, "%q is secret and cannot be used in a collapse id, which is stored and displayed", u.Name)
 		}
@@ -165,7 +165,7 @@ func (c *checker) checkCollapse(i int, ch *Channel, text strictyaml.Text) {
 }
 
 func (c *checker) checkVariables() {
-	for _, name := range c.dataNames() {
+	for _, name := range c.variableNames() {
 		switch {
 		case name == perRecipient:
 			c.addError(at("data", name), "this name is reserved for frequency caps; rename the variable")
@@ -227,11 +227,11 @@ func (c *checker) checkRetry() {
 	}
 }
 
-func (c *checker) checkUnknown() {
+func (c *checker) checkUnknownOutcomePolicy() {
 	switch c.Unknown {
 	case notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownResendKeyed, notifier.UnknownLookup, "":
 	default:
-		c.addError(at("unknown"), "invalid value %q; allowed: %s", c.Unknown, strings.Join(c.unknownRules(), ", "))
+		c.addError(at("unknown"), "invalid value %q; allowed: %s", c.Unknown, strings.Join(c.allowedUnknownPolicies(), ", "))
 	}
 }
 
@@ -257,7 +257,7 @@ func (c *checker) checkUnsubscribe() {
 	}
 }
 
-func (c *checker) unknownRules() []string {
+func (c *checker) allowedUnknownPolicies() []string {
 	if c.Order == notifier.OrderSendFirst {
 		return []string{"resend", "resend_keyed", "lookup", "stop"}
 	}

@@ -57,7 +57,7 @@ func (c *checker) checkCapScope(i int, written fileCap) {
 		case !declared && c.ToldMissing(name):
 		case !declared:
 			c.undeclared[name] = true
-			c.addError(path, "%q is not declared under data; allowed: %s", name, joinOrNone(append([]string{perRecipient}, c.dataNames()...)))
+			c.addError(path, "%q is not declared under data; allowed: %s", name, joinOrNone(append([]string{perRecipient}, c.variableNames()...)))
 		case d.Secret:
 			c.addError(path, "%q is secret and cannot be used in a cap, because counter keys are stored", name)
 		case !d.Required:
@@ -80,9 +80,9 @@ func (c *checker) checkCapChannels(i int, limit Cap) {
 	}
 }
 
-// checkShared reports caps that have the same name in several policies but different
+// checkSharedCaps reports caps that have the same name in several policies but different
 // settings. Caps with the same name share a counter.
-func (s *Set) checkShared() []strictyaml.Problem {
+func (s *Set) checkSharedCaps() []strictyaml.Problem {
 	type first struct {
 		policy *Policy
 		cap    Cap

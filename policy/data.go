@@ -24,7 +24,7 @@ func (p *Policy) CheckData(data map[string]any) error {
 	undeclared := func(name string) bool { _, declared := p.Data[name]; return !declared }
 	if name, ok := firstMatchingKey(data, undeclared); ok {
 		return &notifier.Error{Code: notifier.CodeUnknownField, Field: "data." + name,
-			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, joinOrNone(p.dataNames()))}
+			Message: fmt.Sprintf("message type %s does not declare this variable; allowed: %s", p.Type, joinOrNone(p.variableNames()))}
 	}
 	missing := func(name string) bool { return p.Data[name].Required && data[name] == nil }
 	empty := func(name string) bool { return p.Data[name].Filled && isEmpty(data[name]) }
@@ -69,7 +69,7 @@ func isEmpty(value any) bool {
 // appear in logs, listings or the dashboard.
 func (p *Policy) SecretData() []string {
 	var names []string
-	for _, name := range p.dataNames() {
+	for _, name := range p.variableNames() {
 		if p.Data[name].Secret {
 			names = append(names, name)
 		}
@@ -77,7 +77,7 @@ func (p *Policy) SecretData() []string {
 	return names
 }
 
-func (p *Policy) dataNames() []string { return slices.Sorted(maps.Keys(p.Data)) }
+func (p *Policy) variableNames() []string { return slices.Sorted(maps.Keys(p.Data)) }
 
 func joinOrNone(names []string) string {
 	if len(names) == 0 {
@@ -125,7 +125,7 @@ func (c *Channel) CollapseID(data map[string]any) (string, error) {
 // checkTrustedHTML allows one unescaped variable per type, so that it is easy to audit.
 func (c *checker) checkTrustedHTML() {
 	trusted := ""
-	for _, name := range c.dataNames() {
+	for _, name := range c.variableNames() {
 		switch {
 		case !c.Data[name].TrustedHTML:
 		case trusted == "":

@@ -84,8 +84,8 @@ func defaultFile() file {
 	}
 }
 
-// resolve fills in p from the decoded file and applies the remaining defaults.
-func (p *Policy) resolve(f *file) {
+// fillFromFile fills in p from the decoded file and applies the remaining defaults.
+func (p *Policy) fillFromFile(f *file) {
 	p.Order, p.Description, p.Route, p.RedisDown = f.Order, f.Description, f.Route, f.RedisDown
 	p.Lease, p.DedupeWindow, p.ExpiresAfter, p.Tombstone = f.Lease, f.DedupeWindow, f.ExpiresAfter, f.Tombstone
 	p.Unknown, p.Sequence, p.Priority, p.Unsubscribe = f.Unknown, f.Sequence, f.Priority, f.Unsubscribe
@@ -115,12 +115,12 @@ func (p *Policy) resolve(f *file) {
 		p.Caps = append(p.Caps, newCap(c))
 	}
 	p.resolveQuietHours(f.QuietHours)
-	p.resolveByOrder()
+	p.applyOrderDefaults()
 }
 
-// resolveByOrder applies the defaults that depend on Order. The claim_first defaults
+// applyOrderDefaults applies the defaults that depend on Order. The claim_first defaults
 // avoid duplicates, and the send_first defaults avoid lost messages.
-func (p *Policy) resolveByOrder() {
+func (p *Policy) applyOrderDefaults() {
 	unknown, down, expiry := notifier.UnknownRule(""), notifier.RedisDownRule(""), time.Duration(0)
 	switch p.Order {
 	case notifier.OrderClaimFirst:

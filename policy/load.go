@@ -53,7 +53,7 @@ func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 	l := &loader{fsys: fsys, dir: dir}
 	defaults := l.loadDefaults(entries)
 	for _, e := range entries {
-		if typ, ok := l.typeOf(e); ok {
+		if typ, ok := l.messageTypeOfEntry(e); ok {
 			if p := l.loadPolicy(typ, defaults); p != nil {
 				set.byType[typ] = p
 				l.partial = l.partial || len(p.Channels) == 0
@@ -63,7 +63,7 @@ func Load(fsys fs.FS, dir string) (*Set, []strictyaml.Problem) {
 		}
 	}
 	set.partial = l.partial
-	l.problems = append(l.problems, set.checkShared()...)
+	l.problems = append(l.problems, set.checkSharedCaps()...)
 	return set, strictyaml.Sort(l.problems)
 }
 
@@ -79,9 +79,9 @@ func (l *loader) addError(file, format string, args ...any) {
 	l.problems = append(l.problems, strictyaml.Problem{File: file, Line: 1, Message: fmt.Sprintf(format, args...)})
 }
 
-// typeOf returns the message type that a directory entry defines, or false if it is
+// messageTypeOfEntry returns the message type that a directory entry defines, or false if it is
 // not a policy file. It records a problem for subfolders and misnamed files.
-func (l *loader) typeOf(e fs.DirEntry) (string, bool) {
+func (l *loader) messageTypeOfEntry(e fs.DirEntry) (string, bool) {
 	file := path.Join(l.dir, e.Name())
 	typ, isYAML := strings.CutSuffix(e.Name(), ".yaml")
 	switch {
@@ -153,8 +153,8 @@ func (l *loader) loadPolicy(typ string, defaults source) *Policy {
 	if p.own.Empty() && len(problems) > 0 {
 		return nil // invalid YAML has no fields to validate
 	}
-	p.resolve(&f)
-	p.Version = p.version()
+	p.fillFromFile(&f)
+	p.Version = p.hashSettings()
 	for _, problem := range p.validate(&f, problems) {
 		if !isRedundant(problem, problems) {
 			l.problems = append(l.problems, problem)

@@ -135,7 +135,7 @@ type QuietHours struct {
 // Problem returns an error located at the field at path. It points to the defaults
 // file if the field is set only there, and to the policy file otherwise.
 func (p *Policy) Problem(path []any, format string, args ...any) strictyaml.Problem {
-	if p.fromDefaults(path) {
+	if p.isSetOnlyInDefaults(path) {
 		problem := p.defaults.Problem(path, format, args...)
 		problem.Message += " (default inherited by " + p.Type + ")"
 		return problem
@@ -159,7 +159,7 @@ func (p *Policy) Unread(path ...any) bool { return p.own.Unread(path...) }
 // their own "undeclared variable" errors.
 func (p *Policy) ToldMissing(name string) bool { return p.own.Unread("data") || p.undeclared[name] }
 
-func (p *Policy) fromDefaults(path []any) bool {
+func (p *Policy) isSetOnlyInDefaults(path []any) bool {
 	if len(path) > 2 && path[0] == "caps" {
 		path = path[:2] // a policy's caps replace the default list as a whole
 	}
@@ -168,7 +168,7 @@ func (p *Policy) fromDefaults(path []any) bool {
 
 // isSet reports whether the field is set in the policy file or the defaults file.
 func (p *Policy) isSet(path ...any) bool {
-	return p.own.Has(path...) || p.defaults.Has(path...) && p.fromDefaults(path)
+	return p.own.Has(path...) || p.defaults.Has(path...) && p.isSetOnlyInDefaults(path)
 }
 
 // Source returns where the field at path is set, as "file:line", or "default" if it

@@ -71,7 +71,7 @@ func (c *checker) checkQuietHours() {
 		c.addError(at("quiet_hours", "to"), "must differ from quiet_hours.from (%s)", q.From)
 	}
 	switch _, err := timestamp.Zone(q.Zone); {
-	case err == nil || c.quietFieldUnread("zone"):
+	case err == nil || c.hasQuietHoursDecodeError("zone"):
 	case q.Zone == "":
 		c.addError(at("quiet_hours"), "zone is required for requests without a time_zone; use an IANA name such as Europe/Paris or UTC")
 	default:
@@ -82,7 +82,7 @@ func (c *checker) checkQuietHours() {
 	}
 	length := time.Duration((c.quiet.To-c.quiet.From+minutesPerDay)%minutesPerDay) * time.Minute
 	switch {
-	case slices.ContainsFunc(c.dataNames(), func(name string) bool { return c.Data[name].Code }):
+	case slices.ContainsFunc(c.variableNames(), func(name string) bool { return c.Data[name].Code }):
 		c.addError(at("quiet_hours"), "not allowed with a one-time code, which would expire while it waits; set quiet_hours: {} in this type's policy")
 	case c.ExpiresAfter > 0 && c.ExpiresAfter <= length:
 		c.addWarning(at("quiet_hours"), "the period lasts %s but expires_after is %s, so notifications can expire while they wait; increase expires_after", length, c.ExpiresAfter)
@@ -93,7 +93,7 @@ func (c *checker) checkQuietHours() {
 func (c *checker) checkTimeOfDay(field, value string) bool {
 	_, ok := parseTimeOfDay(value)
 	switch {
-	case ok || c.quietFieldUnread(field):
+	case ok || c.hasQuietHoursDecodeError(field):
 	case value == "":
 		c.addError(at("quiet_hours"), "%s is required; use a 24-hour time such as 22:00", field)
 	default:
@@ -102,7 +102,7 @@ func (c *checker) checkTimeOfDay(field, value string) bool {
 	return ok
 }
 
-// quietFieldUnread reports whether a field of quiet_hours already has a decoding error.
-func (c *checker) quietFieldUnread(field string) bool {
+// hasQuietHoursDecodeError reports whether a field of quiet_hours already has a decoding error.
+func (c *checker) hasQuietHoursDecodeError(field string) bool {
 	return c.own.Unread("quiet_hours", field) || c.defaults.Unread("quiet_hours", field)
 }

@@ -32,9 +32,9 @@ type canonicalChannel struct {
 	SameHop                              bool `json:",omitzero"`
 }
 
-// version hashes the policy's effective settings, so writing out a default value gives
+// hashSettings hashes the policy's effective settings, so writing out a default value gives
 // the same hash as omitting it.
-func (p *Policy) version() string {
+func (p *Policy) hashSettings() string {
 	c := canonical{
 		Type: p.Type, Order: string(p.Order), Route: string(p.Route), Unknown: string(p.Unknown),
 		RedisDown: string(p.RedisDown), Priority: string(p.Priority), Data: p.Data,

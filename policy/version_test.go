@@ -15,9 +15,9 @@ func TestVersion_HasEveryField(t *testing.T) {
 		return &Policy{Type: "t", Order: notifier.OrderClaimFirst, Lease: time.Minute, Data: map[string]Datum{"a": {}},
 			Channels: []Channel{{Channel: notifier.ChannelEmail, SendTimeout: time.Minute}}, Caps: []Cap{{Name: "c"}}}
 	}
-	base := fresh().version()
+	base := fresh().hashSettings()
 	tried := 0
-	changeEach(reflect.TypeFor[Policy](), func(field string, change func(reflect.Value)) {
+	forEachFieldMutator(reflect.TypeFor[Policy](), func(field string, change func(reflect.Value)) {
 		switch field {
 		case "File", "Version", "Description":
 			return
@@ -25,7 +25,7 @@ func TestVersion_HasEveryField(t *testing.T) {
 		tried++
 		p := fresh()
 		change(reflect.ValueOf(p).Elem())
-		if p.version() == base {
+		if p.hashSettings() == base {
 			t.Errorf("%s changes what the policy does and not its version: add it to version.go", field)
 		}
 	})
@@ -34,29 +34,29 @@ func TestVersion_HasEveryField(t *testing.T) {
 	}
 }
 
-// changeEach calls do for each exported field of typ, recursively, with a function that changes
+// forEachFieldMutator calls do for each exported field of typ, recursively, with a function that changes
 // the field.
-func changeEach(typ reflect.Type, do func(field string, change func(reflect.Value))) {
+func forEachFieldMutator(typ reflect.Type, do func(field string, change func(reflect.Value))) {
 	for _, f := range reflect.VisibleFields(typ) {
 		if !f.IsExported() {
 			continue
 		}
 		switch {
 		case f.Type.Kind() == reflect.Struct:
-			changeEach(f.Type, func(name string, change func(reflect.Value)) {
+			forEachFieldMutator(f.Type, func(name string, change func(reflect.Value)) {
 				do(f.Name+"."+name, func(v reflect.Value) { change(v.FieldByIndex(f.Index)) })
 			})
 		case f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct:
-			changeEach(f.Type.Elem(), func(name string, change func(reflect.Value)) {
+			forEachFieldMutator(f.Type.Elem(), func(name string, change func(reflect.Value)) {
 				do(f.Name+"."+name, func(v reflect.Value) { change(v.FieldByIndex(f.Index).Index(0)) })
 			})
 		default:
-			do(f.Name, func(v reflect.Value) { changeOne(v.FieldByIndex(f.Index)) })
+			do(f.Name, func(v reflect.Value) { mutateValue(v.FieldByIndex(f.Index)) })
 		}
 	}
 }
 
-func changeOne(v reflect.Value) {
+func mutateValue(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
 		v.SetString(v.String() + "x")

@@ -107,7 +107,7 @@ func (f format) call(formatter *localize.Formatter, values ...any) (string, erro
 	if err != nil {
 		return "", err
 	}
-	return checkLength(s)
+	return checkOutputLimit(s)
 }
 
 // bindFormat checks the constant arguments of a call to a formatting function, and

@@ -72,7 +72,7 @@ func Functions() []string {
 	return names
 }
 
-func isAllowed(name string) bool { return slices.Contains(Functions(), name) }
+func isAllowedFunction(name string) bool { return slices.Contains(Functions(), name) }
 
 func allFunctions() texttemplate.FuncMap {
 	f := customFunctions()
@@ -97,11 +97,11 @@ func stringFunc(f func(string) string) func(any) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return checkLength(f(s))
+		return checkOutputLimit(f(s))
 	}
 }
 
-func checkLength(s string) (string, error) {
+func checkOutputLimit(s string) (string, error) {
 	if len(s) > MaxOutput {
 		return "", errTooLong
 	}
@@ -156,7 +156,7 @@ func toJSON(v any) (string, error) {
 	if err := e.Encode(normalizeNumbers(basicValue(v))); err != nil {
 		return "", errors.New("the value cannot be encoded as JSON")
 	}
-	return checkLength(strings.TrimSuffix(b.String(), "\n"))
+	return checkOutputLimit(strings.TrimSuffix(b.String(), "\n"))
 }
 
 // printValue converts the result of an action for output. source is the action's text, for errors.

@@ -57,10 +57,10 @@ func (w *walker) markValues() bool {
 	return true
 }
 
-// checkFormats replaces each printf whose format builds JSON with checkedPrintf, unless markValues has replaced
+// addJSONChecksToPrintf replaces each printf whose format builds JSON with checkedPrintf, unless markValues has replaced
 // it. The check cannot wait for the final output, because later functions in the pipeline would destroy the
 // markers.
-func (w *walker) checkFormats() {
+func (w *walker) addJSONChecksToPrintf() {
 	for _, c := range w.commands {
 		function, _ := c.Args[0].(*parse.IdentifierNode)
 		if function == nil || function.Ident != "printf" || len(c.Args) < 2 {

@@ -85,7 +85,7 @@ func sprintf(wrap func(string) string, format string, args []any) (string, error
 	if !indexed && next < len(args) {
 		return "", errArgCount
 	}
-	return checkLength(out.String() + format)
+	return checkOutputLimit(out.String() + format)
 }
 
 // convertForVerb returns v, whose plain form is text, as a type that fmt accepts

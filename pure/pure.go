@@ -110,7 +110,7 @@ func Parse(text string, form Form) (*Template, error) {
 	}
 	var plain []piece
 	if form == Text || form == URL {
-		plain = plainPieces(parsed.Root) // before the walker adds its checks
+		plain = splitPlainTemplate(parsed.Root) // before the walker adds its checks
 	}
 	w := &walker{text: text, form: form}
 	w.walkList(parsed.Root, true)
@@ -133,7 +133,7 @@ func Parse(text string, form Form) (*Template, error) {
 		t.marked, t.plain, t.single = true, nil, false
 	}
 	if maybeJSON {
-		w.checkFormats()
+		w.addJSONChecksToPrintf()
 	}
 	if form == HTML {
 		w.keepConditionals()
@@ -235,8 +235,8 @@ type piece struct {
 	urlPart urlPart
 }
 
-// plainPieces splits a template into text and variables. It returns nil if the template does anything else.
-func plainPieces(l *parse.ListNode) []piece {
+// splitPlainTemplate splits a template into text and variables. It returns nil if the template does anything else.
+func splitPlainTemplate(l *parse.ListNode) []piece {
 	var all []piece
 	for _, n := range l.Nodes {
 		switch n := n.(type) {

@@ -126,14 +126,14 @@ func (w *walker) encodeIfInURL(n *parse.ActionNode, next string) {
 // hasExplicitEncoding reports whether a pipeline ends with urlquery or rawurl.
 func hasExplicitEncoding(p *parse.PipeNode) bool {
 	last := p.Cmds[len(p.Cmds)-1]
-	if len(p.Cmds) > 1 && isPrint(last) { // skip the command that the walker appended
+	if len(p.Cmds) > 1 && isPrintCheck(last) { // skip the command that the walker appended
 		last = p.Cmds[len(p.Cmds)-2]
 	}
 	f, ok := last.Args[0].(*parse.IdentifierNode)
 	return ok && slices.Contains([]string{queryFunc, rawFunc}, f.Ident)
 }
 
-func isPrint(c *parse.CommandNode) bool {
+func isPrintCheck(c *parse.CommandNode) bool {
 	f, ok := c.Args[0].(*parse.IdentifierNode)
 	return ok && f.Ident == printFunc
 }

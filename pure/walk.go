@@ -150,7 +150,7 @@ func (w *walker) walkArg(n parse.Node, root bool) {
 			w.rejectNode(n, "cannot use {{.}} outside range or with; reference a variable, such as .order_id")
 		}
 	case *parse.IdentifierNode:
-		if !isAllowed(n.Ident) {
+		if !isAllowedFunction(n.Ident) {
 			w.rejectNode(n, "%s", unknownFunctionMessage(n.Ident))
 		}
 	case *parse.ChainNode:

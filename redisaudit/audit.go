@@ -102,7 +102,7 @@ func (a *Audit) auditServer(ctx context.Context, c *redis.Client) ([]string, err
 	text, err := c.Info(ctx).Result()
 	if err == nil {
 		info := parseInfo(text)
-		if faults := a.checkKind(info); len(faults) > 0 {
+		if faults := a.checkModeRoleAndVersion(info); len(faults) > 0 {
 			return faults, nil
 		}
 		return a.checkSettings(info), nil
@@ -115,7 +115,7 @@ func (a *Audit) auditServer(ctx context.Context, c *redis.Client) ([]string, err
 	if err != nil && !redisscript.Refuses(err) {
 		return nil, err
 	}
-	faults := a.checkKind(parseHello(greeting))
+	faults := a.checkModeRoleAndVersion(parseHello(greeting))
 	if !a.isAccepted(SettingInfo) {
 		faults = append(faults, "cannot check the settings because INFO is denied: grant it to the Redis user, as deploy/redis.conf does"+acceptHint(SettingInfo))
 	}

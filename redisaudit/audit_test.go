@@ -32,7 +32,7 @@ func newAudit(t *testing.T, url string) *Audit {
 	return New(openClient(t, url), ledger)
 }
 
-func mustDo(t *testing.T, c redis.UniversalClient, words ...any) {
+func mustRunCommand(t *testing.T, c redis.UniversalClient, words ...any) {
 	t.Helper()
 	if err := c.Do(t.Context(), words...).Err(); err != nil {
 		t.Fatal(err)
@@ -61,12 +61,12 @@ func TestAudit_Settings(t *testing.T) {
 	server := servertest.NewRedis(t)
 	a := newAudit(t, server.URL())
 	wantFaults(t, a)
-	mustDo(t, server.Client(), "config", "set", "maxmemory-policy", "allkeys-lru")
+	mustRunCommand(t, server.Client(), "config", "set", "maxmemory-policy", "allkeys-lru")
 	wantFaults(t, a, "allkeys-lru")
-	mustDo(t, server.Client(), "config", "set", "appendonly", "no")
+	mustRunCommand(t, server.Client(), "config", "set", "appendonly", "no")
 	wantFaults(t, a, "allkeys-lru", "appendonly")
-	mustDo(t, server.Client(), "config", "set", "maxmemory-policy", "noeviction")
-	mustDo(t, server.Client(), "config", "set", "appendonly", "yes")
+	mustRunCommand(t, server.Client(), "config", "set", "maxmemory-policy", "noeviction")
+	mustRunCommand(t, server.Client(), "config", "set", "appendonly", "yes")
 	wantFaults(t, a)
 }
 
@@ -75,10 +75,10 @@ func TestAudit_RoleAndRights(t *testing.T) {
 	t.Parallel()
 	primary, replica := servertest.NewRedis(t), servertest.NewRedis(t)
 	host, port, _ := strings.Cut(primary.Addr(), ":")
-	mustDo(t, replica.Client(), "replicaof", host, port)
+	mustRunCommand(t, replica.Client(), "replicaof", host, port)
 	wantFaults(t, newAudit(t, replica.URL()), "replica")
 
-	mustDo(t, primary.Client(), "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-info", "-config")
+	mustRunCommand(t, primary.Client(), "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-info", "-config")
 	wantFaults(t, newAudit(t, "redis://node:secret@"+primary.Addr()), "cannot check the settings")
 }
 
@@ -88,7 +88,7 @@ func TestCluster_EveryPrimary(t *testing.T) {
 	t.Run("has its markers", func(t *testing.T) { testFlushOfEachPrimary(t, cluster) })
 	a := newAudit(t, cluster.URL())
 	wantFaults(t, a)
-	mustDo(t, cluster.Nodes()[2].Client(), "config", "set", "maxmemory-policy", "volatile-ttl")
+	mustRunCommand(t, cluster.Nodes()[2].Client(), "config", "set", "maxmemory-policy", "volatile-ttl")
 	wantFaults(t, a, "volatile-ttl")
 }
 

@@ -43,7 +43,7 @@ func TestKinds_FromInfo(t *testing.T) {
 			a := &Audit{client: &redis.Client{}}
 			a.Accept(c.accept...)
 			is := parseInfo(c.info)
-			got := a.checkKind(is)
+			got := a.checkModeRoleAndVersion(is)
 			if len(got) == 0 {
 				got = a.checkSettings(is)
 			}
@@ -85,7 +85,7 @@ func TestKinds_InfoIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := servertest.NewRedis(t, c.args...)
-			mustDo(t, server.Client(), append([]any{"acl", "setuser", "node", "on", ">secret", "~*"}, c.user...)...)
+			mustRunCommand(t, server.Client(), append([]any{"acl", "setuser", "node", "on", ">secret", "~*"}, c.user...)...)
 			url := "redis://node:secret@" + server.Addr()
 			if c.says != "" {
 				proxy := servertest.NewProxy(t, server.Addr())

@@ -36,8 +36,8 @@ func acceptHint(setting string) string {
 // minVersion is the first major version with PEXPIREAT GT, which the frequency caps need.
 const minVersion = 7
 
-// checkKind reports a server whose mode, role or version is unsuitable.
-func (a *Audit) checkKind(info map[string]string) (faults []string) {
+// checkModeRoleAndVersion reports a server whose mode, role or version is unsuitable.
+func (a *Audit) checkModeRoleAndVersion(info map[string]string) (faults []string) {
 	_, cluster := a.client.(*redis.ClusterClient)
 	switch {
 	case info["redis_mode"] == "sentinel":

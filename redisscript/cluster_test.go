@@ -78,7 +78,7 @@ func TestCluster_SlotMoves(t *testing.T) {
 	}
 	slot := slotOf(t, from, "moving")
 	fromID, toID := clusterNodeID(t, from), clusterNodeID(t, to)
-	do := func(on *servertest.Redis, words ...any) { mustDo(t, on, words...) }
+	do := func(on *servertest.Redis, words ...any) { mustRunCommand(t, on, words...) }
 	do(from, "del", "moving")
 	do(to, "cluster", "setslot", slot, "importing", fromID)
 	do(from, "cluster", "setslot", slot, "migrating", toID)
@@ -96,7 +96,7 @@ func TestCluster_SlotMoves(t *testing.T) {
 func TestCluster_SlotMovesSlowly(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.SharedRedisCluster(t)
-	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, _ *testDialer) {
+	runWithTestDialer(t, cluster.URL(), func(t *testing.T, r *Runner, _ *testDialer) {
 		both := []string{"{slot}1", "{slot}2"}
 		from, to := cluster.Nodes()[0], cluster.Nodes()[1]
 		for _, n := range cluster.Nodes() {
@@ -109,8 +109,8 @@ func TestCluster_SlotMovesSlowly(t *testing.T) {
 		}
 		slot := slotOf(t, from, both[0])
 		mustRun(t, r, both[0], "before")
-		mustDo(t, to, "cluster", "setslot", slot, "importing", clusterNodeID(t, from))
-		mustDo(t, from, "cluster", "setslot", slot, "migrating", clusterNodeID(t, to))
+		mustRunCommand(t, to, "cluster", "setslot", slot, "importing", clusterNodeID(t, from))
+		mustRunCommand(t, from, "cluster", "setslot", slot, "migrating", clusterNodeID(t, to))
 		// Only one of the two keys has moved to the new node, so neither node can run the script.
 		if _, err := r.Run(t.Context(), count, both, "x"); !errors.Is(err, ErrUnreachable) {
 			t.Fatalf("keys in two places: got %v, want %v", err, ErrUnreachable)
@@ -142,7 +142,7 @@ func clusterNodeID(t *testing.T, of *servertest.Redis) string {
 	return id
 }
 
-func mustDo(t *testing.T, on *servertest.Redis, words ...any) {
+func mustRunCommand(t *testing.T, on *servertest.Redis, words ...any) {
 	t.Helper()
 	if err := on.Client().Do(t.Context(), words...).Err(); err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func TestCluster_SlotsOfADeadNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range alive {
-		mustDo(t, n, "cluster", "setslot", slot, "node", heir)
+		mustRunCommand(t, n, "cluster", "setslot", slot, "node", heir)
 	}
 	mustRun(t, r, "key", "after")
 }
@@ -179,7 +179,7 @@ func TestCluster_OneNodeDead(t *testing.T) {
 	t.Parallel()
 	cluster := servertest.SharedRedisCluster(t)
 	dead := cluster.Nodes()[0].Addr()
-	inBubble(t, cluster.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+	runWithTestDialer(t, cluster.URL(), func(t *testing.T, r *Runner, w *testDialer) {
 		mustRun(t, r, "one/warm", "w")
 		var gone, alive []string
 		for i := 0; len(gone) < 10 || len(alive) < 10; i++ {
@@ -226,7 +226,7 @@ func TestCluster_OneNodeDead(t *testing.T) {
 // A cluster that is down at startup is used once it is up.
 func TestCluster_DeadAtFirst(t *testing.T) {
 	t.Parallel()
-	inBubble(t, servertest.SharedRedisCluster(t).URL(), func(t *testing.T, r *Runner, w *testDialer) {
+	runWithTestDialer(t, servertest.SharedRedisCluster(t).URL(), func(t *testing.T, r *Runner, w *testDialer) {
 		w.redirectTo(dialRefused)
 		for range 2 {
 			start := time.Now()

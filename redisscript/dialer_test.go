@@ -76,8 +76,8 @@ func (w *testDialer) dialCount() int {
 	return w.dials
 }
 
-// inBubble runs test in a synctest bubble, with a runner that connects through a testDialer.
-func inBubble(t *testing.T, url string, test func(t *testing.T, r *Runner, w *testDialer)) {
+// runWithTestDialer runs test in a synctest bubble, with a runner that connects through a testDialer.
+func runWithTestDialer(t *testing.T, url string, test func(t *testing.T, r *Runner, w *testDialer)) {
 	t.Helper()
 	o, err := parseOptions(url)
 	if err != nil {

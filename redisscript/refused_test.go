@@ -15,7 +15,7 @@ import (
 func TestRun_Refused(t *testing.T) {
 	t.Parallel()
 	server := servertest.NewRedis(t)
-	mustDo(t, server, "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-incr", "-get")
+	mustRunCommand(t, server, "acl", "setuser", "node", "on", ">secret", "~*", "+@all", "-incr", "-get")
 	r := newRunner(t, strings.Replace(server.URL(), "redis://", "redis://node:secret@", 1))
 	incr := Named("count.lua", `redis.call('INCR', KEYS[1]) return ARGV[1]`)
 	for name, c := range map[string]struct {
@@ -41,7 +41,7 @@ func TestRun_Refused(t *testing.T) {
 	if len(all) != 3 || !strings.Contains(all[0], "count.lua") || !strings.Contains(all[1], "get") || !strings.Contains(all[2], "nosuch") {
 		t.Errorf("refused are %q, want each of the three once, by name", all)
 	}
-	mustDo(t, server, "acl", "setuser", "node", "+incr")
+	mustRunCommand(t, server, "acl", "setuser", "node", "+incr")
 	if got, err := r.Run(t.Context(), incr, []string{"a"}, "x"); err != nil || got != "x" {
 		t.Errorf("with the right: got %v, %v, want x", got, err)
 	}

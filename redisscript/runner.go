@@ -91,7 +91,7 @@ func (r *Runner) Run(ctx context.Context, s *Script, keys []string, args ...any)
 	until := made.Add(r.timeout)
 	var mode retryMode
 	for wait := shortestWait; ; wait = min(2*wait, longestWait) {
-		value, err := r.tryOnce(ctx, l, &call{until: until, script: s, keys: keys, args: args, mode: mode})
+		value, err := r.enqueueAndWait(ctx, l, &call{until: until, script: s, keys: keys, args: args, mode: mode})
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return nil, r.contextError(ctx, l, made, err)
@@ -130,8 +130,8 @@ func (r *Runner) Run(ctx context.Context, s *Script, keys []string, args ...any)
 	}
 }
 
-// tryOnce queues one attempt for a pipeline and waits for its result.
-func (r *Runner) tryOnce(ctx context.Context, l *lane, c *call) (any, error) {
+// enqueueAndWait queues one attempt for a pipeline and waits for its result.
+func (r *Runner) enqueueAndWait(ctx context.Context, l *lane, c *call) (any, error) {
 	c.ctx, c.done = ctx, make(chan struct{})
 	if l.enqueueCall(c) {
 		go r.runPipelines(l)

@@ -134,7 +134,7 @@ func TestRun_DeadUntilItIsBack(t *testing.T) {
 		"silent": {dialSilent, first},
 		"killed": {dialRefused, second}, // restarts with an empty script cache
 	} {
-		inBubble(t, first.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+		runWithTestDialer(t, first.URL(), func(t *testing.T, r *Runner, w *testDialer) {
 			away := func() time.Duration {
 				start := time.Now()
 				if _, err := r.Run(t.Context(), count, []string{t.Name()}, "x"); !errors.Is(err, ErrUnreachable) {
@@ -192,7 +192,7 @@ func awaitRecovery(t *testing.T, r *Runner, key string) {
 func TestRun_OverARestart(t *testing.T) {
 	t.Parallel()
 	before, after := servertest.SharedRedis(t), servertest.NewRedis(t)
-	inBubble(t, before.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+	runWithTestDialer(t, before.URL(), func(t *testing.T, r *Runner, w *testDialer) {
 		mustRun(t, r, "a", "before")
 		w.redirectTo(dialRefused)
 		done := make(chan error, 1)
@@ -275,7 +275,7 @@ func TestRun_ManyCallsShareRoundTrips(t *testing.T) {
 	t.Parallel()
 	server := servertest.SharedRedis(t)
 	key := rand.Text()
-	inBubble(t, server.URL(), func(t *testing.T, r *Runner, w *testDialer) {
+	runWithTestDialer(t, server.URL(), func(t *testing.T, r *Runner, w *testDialer) {
 		mustRun(t, r, key, "warm")
 		held := make(chan struct{})
 		w.redirectTo(func(addr string) (net.Conn, error) { <-held; return dialDirect(addr) })

@@ -66,7 +66,7 @@ func TestServers_EndWithTheirProcess(t *testing.T) {
 	}
 	var left []string
 	for kinds, servers := range map[string]int{"all": 3, "redis": 2} {
-		pids, kill := startDoomed(t, temporary, kinds)
+		pids, kill := startServersInSubprocess(t, temporary, kinds)
 		if len(pids) != servers {
 			t.Errorf("%s: processes %v, want %d", kinds, pids, servers)
 		}
@@ -82,7 +82,7 @@ func TestServers_EndWithTheirProcess(t *testing.T) {
 	}
 }
 
-func startDoomed(t *testing.T, temporary, kinds string) (pids []string, kill func()) {
+func startServersInSubprocess(t *testing.T, temporary, kinds string) (pids []string, kill func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), doomed+"="+kinds, "TMPDIR="+temporary)

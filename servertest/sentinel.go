@@ -85,7 +85,7 @@ func (s *Sentinel) start(ports []*port) error {
 		ids[i] = randomID()
 	}
 	for i := range ids {
-		w, err := startWatcher(s.watcherConfig(ids, ports[2:], i), ports[2+i])
+		w, err := startSentinelProcess(s.sentinelConfig(ids, ports[2:], i), ports[2+i])
 		if err != nil {
 			return err
 		}
@@ -116,9 +116,9 @@ func checkReplicationInfo(ctx context.Context, r *Redis, want string) error {
 	return err
 }
 
-// watcherConfig lists the replica and the other sentinels, which saves several seconds of
+// sentinelConfig lists the replica and the other sentinels, which saves several seconds of
 // discovery. A down-after time below one second would mistake a busy machine for a dead server.
-func (s *Sentinel) watcherConfig(ids []string, ports []*port, myself int) string {
+func (s *Sentinel) sentinelConfig(ids []string, ports []*port, myself int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bind 127.0.0.1\nport %d\nsentinel myid %s\n", ports[myself].number, ids[myself])
 	fmt.Fprintf(&b, "sentinel monitor %s 127.0.0.1 %d %d\n", sentinelName, s.primary.port.number, quorum)
@@ -133,7 +133,7 @@ func (s *Sentinel) watcherConfig(ids []string, ports []*port, myself int) string
 	return b.String()
 }
 
-func startWatcher(config string, p *port) (*watcher, error) {
+func startSentinelProcess(config string, p *port) (*watcher, error) {
 	binary, err := findRedis()
 	if err != nil {
 		return nil, err

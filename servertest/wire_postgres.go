@@ -56,7 +56,7 @@ func (w *postgresWire) readStartup(r *bufio.Reader) (message, error) {
 	if err != nil {
 		return message{}, err
 	}
-	raw, err := readSized(r, nil)
+	raw, err := readLengthPrefixed(r, nil)
 	if err != nil {
 		return message{}, err
 	}
@@ -87,11 +87,11 @@ func readPostgresMessage(r *bufio.Reader) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readSized(r, []byte{kind})
+	return readLengthPrefixed(r, []byte{kind})
 }
 
-// readSized reads a message body whose length prefix includes itself.
-func readSized(r *bufio.Reader, into []byte) ([]byte, error) {
+// readLengthPrefixed reads a message body whose length prefix includes itself.
+func readLengthPrefixed(r *bufio.Reader, into []byte) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
 		return nil, err

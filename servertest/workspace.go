@@ -45,7 +45,7 @@ func newServerDir(name string) (string, error) {
 // new one before it is locked. That returns an error, and the caller retries.
 func makeWorkspace() (string, *os.File, error) {
 	base := chooseTempDir()
-	sweepWorkspaces(base)
+	removeAbandonedWorkspaces(base)
 	dir, err := os.MkdirTemp(base, workspacePattern)
 	if err != nil {
 		return "", nil, err
@@ -65,7 +65,7 @@ func makeWorkspace() (string, *os.File, error) {
 	return dir, lock, nil
 }
 
-func sweepWorkspaces(base string) {
+func removeAbandonedWorkspaces(base string) {
 	left, _ := filepath.Glob(filepath.Join(base, workspacePattern))
 	for _, dir := range left {
 		name := filepath.Join(dir, workspaceLock)

@@ -46,7 +46,7 @@ func describeInvisible(s string) string {
 	return ""
 }
 
-func firstAndLast(s string) string {
+func firstAndLastChars(s string) string {
 	r := []rune(s)
 	if len(r) == 0 {
 		return ""

@@ -171,7 +171,7 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, path []any) {
 	case reflect.String:
 		if d.expectString(n, path) {
 			v.SetString(n.Value)
-			if found := describeInvisible(firstAndLast(n.Value)); found != "" {
+			if found := describeInvisible(firstAndLastChars(n.Value)); found != "" {
 				d.addWarning(n, path, "%q begins or ends with %s; remove it", abbreviate(n.Value), found)
 			}
 		}

@@ -188,9 +188,9 @@ func (c *composer) locateError(err *pure.Error, form pure.Form) position {
 	return c.lines.at(err.Line)
 }
 
-// compose expands the layout and partials of a field whose text is s. For the field html, for example, the setting
+// expandField expands the layout and partials of a field whose text is s. For the field html, for example, the setting
 // html_file replaces s and html_layout wraps it.
-func (p *parser) compose(field string, s source) (*composer, *sourceError) {
+func (p *parser) expandField(field string, s source) (*composer, *sourceError) {
 	c := &composer{open: p.open}
 	var err *sourceError
 	if name, ok := p.settings[field+fileSuffix]; ok {

@@ -22,9 +22,9 @@ func isJSONText(s string) bool {
 // control matches actions that print nothing, such as {{if}} and {{end}}.
 var control = regexp.MustCompile(`(?s)\{\{-?\s*(if|else|end|range|with|/\*).*?-?\}\}`)
 
-// findUnescaped finds the first action in s that prints a value without the json function,
+// findUnescapedAction finds the first action in s that prints a value without the json function,
 // and returns the text before it. ok is false if there is none.
-func findUnescaped(s string) (before string, ok bool) {
+func findUnescapedAction(s string) (before string, ok bool) {
 	for _, at := range action.FindAllStringIndex(s, -1) {
 		if a := s[at[0]:at[1]]; !control.MatchString(a) && !escapes.MatchString(a) {
 			return s[:at[0]], true

@@ -87,7 +87,7 @@ func (l *loader) isDir(name string) bool {
 func (l *loader) hasTemplate(dir string) bool {
 	entries, err := fs.ReadDir(l.fsys, dir)
 	return err == nil && slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		_, known := shapeOf(Kind(strings.TrimSuffix(e.Name(), path.Ext(e.Name()))))
+		_, known := schemaForKind(Kind(strings.TrimSuffix(e.Name(), path.Ext(e.Name()))))
 		return known && isYAML(e.Name())
 	})
 }
@@ -116,7 +116,7 @@ func (l *loader) loadFolder(dir, name, locale string, filesOnly bool) {
 			}
 			continue
 		}
-		s, known := shapeOf(Kind(kind))
+		s, known := schemaForKind(Kind(kind))
 		if !known {
 			l.addError(file, "unknown channel %q; allowed: push, %s", kind, channeltable.Names())
 			l.set.unread[name] = true
@@ -175,7 +175,7 @@ func (l *loader) loadFile(t *Template) *Template {
 		l.addError(t.File, "cannot be read: %v", err)
 		return nil
 	}
-	into := newFile(t.shape)
+	into := newDecodeTarget(t.shape)
 	doc, problems := strictyaml.Decode(t.File, src, into)
 	if doc.Empty() && len(problems) > 0 {
 		l.problems = append(l.problems, problems...)

@@ -46,8 +46,8 @@ func maskTemplates(v any) any {
 	return v
 }
 
-// optionHolds returns the value type of the push option at path, which must exist.
-func optionHolds(path []any) channeltable.Holds {
+// optionValueType returns the value type of the push option at path, which must exist.
+func optionValueType(path []any) channeltable.Holds {
 	switch pushoptions.All.At(path).Type {
 	case pushoptions.String:
 		return channeltable.HoldsLine

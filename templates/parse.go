@@ -109,14 +109,14 @@ func (p *parser) parseNode(rule channeltable.TemplateField, v any, path []any) n
 func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, path []any) *leaf {
 	isOption := rule.Holds == channeltable.HoldsOptions
 	if isOption {
-		rule.Holds = optionHolds(path)
+		rule.Holds = optionValueType(path)
 	}
-	form, typed := formOf(rule)
+	form, typed := escapingForField(rule)
 	if rule.Holds.OneLine() {
 		// Drop the trailing newline that a YAML block scalar adds.
 		v.Value = strings.TrimRight(v.Value, "\n")
 	}
-	c, failure := p.compose(rule.Name, source{v.Value, p.doc.File(), v.LineAt})
+	c, failure := p.expandField(rule.Name, source{v.Value, p.doc.File(), v.LineAt})
 	if failure != nil {
 		p.addErrorAt(failure.position, path, "%s", failure.message)
 		return nil
@@ -125,7 +125,7 @@ func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, p
 		form = pure.VerbatimHTML
 	}
 	text := c.text.String()
-	t, err := parseAs(text, form, typed)
+	t, err := parseTemplate(text, form, typed)
 	if err != nil {
 		at := c.lines.at(1)
 		if e, ok := err.(*pure.Error); ok {
@@ -162,7 +162,7 @@ func (p *parser) parseLeaf(rule channeltable.TemplateField, v strictyaml.Text, p
 // warnJSONText warns that v contains a JSON document written as a string.
 func (p *parser) warnJSONText(v strictyaml.Text, path []any) {
 	at, message := v.LineAt(1), "JSON inside a string is sent as a string; write the structure as YAML"
-	if before, found := findUnescaped(v.Value); found {
+	if before, found := findUnescapedAction(v.Value); found {
 		at = v.LineAt(1 + strings.Count(before, "\n"))
 		message += `, or escape each value with {{json .x}} so that quotes cannot corrupt the JSON`
 	}
@@ -170,9 +170,9 @@ func (p *parser) warnJSONText(v strictyaml.Text, path []any) {
 		Message: strictyaml.Path(path...) + ": " + message})
 }
 
-// parseAs parses s as a template. If typed is set and s is exactly one action, such as
+// parseTemplate parses s as a template. If typed is set and s is exactly one action, such as
 // {{.total}}, the template renders its value as JSON, so that a number stays a number.
-func parseAs(s string, form pure.Form, typed bool) (*pure.Template, error) {
+func parseTemplate(s string, form pure.Form, typed bool) (*pure.Template, error) {
 	t, err := pure.Parse(s, form)
 	if err == nil && typed && t.Single() {
 		return pure.Parse(s, pure.JSON)

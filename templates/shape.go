@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/strictyaml"
 )
 
-// shapeOf returns the schema for template files of kind k. ok is false if the kind is
+// schemaForKind returns the schema for template files of kind k. ok is false if the kind is
 // unknown.
-func shapeOf(k Kind) (s channeltable.Template, ok bool) {
+func schemaForKind(k Kind) (s channeltable.Template, ok bool) {
 	if k == KindPush {
 		return channeltable.PushTemplate, true
 	}
@@ -21,10 +21,10 @@ func shapeOf(k Kind) (s channeltable.Template, ok bool) {
 	return row.Template, ok
 }
 
-// formOf returns how values are escaped in a template field: as HTML, as a URL or as
+// escapingForField returns how values are escaped in a template field: as HTML, as a URL or as
 // plain text. typed is true if the field can hold non-string values, so that a template
 // such as {{.total}} yields a number.
-func formOf(f channeltable.TemplateField) (form pure.Form, typed bool) {
+func escapingForField(f channeltable.TemplateField) (form pure.Form, typed bool) {
 	switch f.Holds {
 	case channeltable.HoldsPage:
 		return pure.HTML, false
@@ -41,14 +41,14 @@ func formOf(f channeltable.TemplateField) (form pure.Form, typed bool) {
 	}
 }
 
-// newFile returns a pointer to a new struct for decoding a file with schema s. Fields
+// newDecodeTarget returns a pointer to a new struct for decoding a file with schema s. Fields
 // that can hold non-string values are *strictyaml.Tree, and the others are
 // *strictyaml.Text.
-func newFile(s channeltable.Template) any {
+func newDecodeTarget(s channeltable.Template) any {
 	fields := make([]reflect.StructField, len(s.Fields))
 	for i, f := range s.Fields {
 		holds := reflect.TypeFor[*strictyaml.Text]()
-		if _, typed := formOf(f); typed {
+		if _, typed := escapingForField(f); typed {
 			holds = reflect.TypeFor[*strictyaml.Tree]()
 		}
 		fields[i] = reflect.StructField{Name: fmt.Sprint("Field", i), Type: holds, Tag: reflect.StructTag(fmt.Sprintf("yaml:%q", f.Name))}

@@ -24,7 +24,7 @@ func loadGood(t *testing.T) *templates.Set {
 	return set
 }
 
-func loadOne(t *testing.T, ch notifier.Channel, src string) *templates.Template {
+func loadSingleTemplate(t *testing.T, ch notifier.Channel, src string) *templates.Template {
 	t.Helper()
 	set, problems := templates.Load(fstest.MapFS{"t/" + string(ch) + ".yaml": {Data: []byte(src)}}, ".")
 	if len(problems) > 0 {
@@ -164,7 +164,7 @@ func TestRender_Errors(t *testing.T) {
 			if tt.value != nil {
 				data["x"] = tt.value
 			}
-			tmpl := loadOne(t, tt.channel, tt.src)
+			tmpl := loadSingleTemplate(t, tt.channel, tt.src)
 			fields, err := tmpl.Render(data)
 			var got *notifier.Error
 			if !errors.As(err, &got) || fields != nil {
@@ -195,7 +195,7 @@ func TestRender_SilentPush(t *testing.T) {
 		{"title that came out empty, with data", "title: \"{{.x}}\"\ndata: {event: remove}\n", "", nil},
 	} {
 		for _, ch := range []notifier.Channel{notifier.ChannelAPNs, notifier.ChannelFCM, notifier.ChannelWebPush} {
-			got, err := loadOne(t, ch, tt.src).Render(map[string]any{"x": tt.x})
+			got, err := loadSingleTemplate(t, ch, tt.src).Render(map[string]any{"x": tt.x})
 			if diff := cmp.Diff(tt.want, got); diff != "" || (err == nil) != (tt.want != nil) {
 				t.Errorf("%s, %s: %v (-want +got):\n%s", tt.name, ch, err, diff)
 			}
@@ -208,7 +208,7 @@ func TestRender_NoDataInErrors(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
 	for _, src := range []string{"{{.x.y}}", "{{index .x 1}}", "{{join `,` .x}}", "{{lt .x 1}}", "{{slice .x 99}}", "{{printf `%d` .x}}", "{{range .x}}{{end}}", "{{upper .list}}", "{{len 3}}{{.x}}"} {
-		_, err := loadOne(t, notifier.ChannelSMS, "text: 'a {{.x}} "+src+"'\n").Render(map[string]any{"x": secret, "list": []any{secret}})
+		_, err := loadSingleTemplate(t, notifier.ChannelSMS, "text: 'a {{.x}} "+src+"'\n").Render(map[string]any{"x": secret, "list": []any{secret}})
 		if err == nil {
 			t.Errorf("%s: no error", src)
 		} else if strings.Contains(err.Error(), secret) {

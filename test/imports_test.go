@@ -484,7 +484,7 @@ func TestImports(t *testing.T) {
 			return err
 		}
 		if entry.IsDir() {
-			return enter(name, entry)
+			return skipIgnoredDir(name, entry)
 		}
 		if path.Ext(name) != ".go" {
 			return nil
@@ -497,7 +497,7 @@ func TestImports(t *testing.T) {
 		}
 		for _, imported := range importsOf(t, name) {
 			arrows++
-			if !rules.allow(dir, imported, strings.HasSuffix(name, "_test.go")) {
+			if !rules.allowsImport(dir, imported, strings.HasSuffix(name, "_test.go")) {
 				t.Errorf("%s: %s may not import %s", name, dir, imported)
 			}
 		}
@@ -511,8 +511,8 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// enter returns fs.SkipDir for test data, hidden directories and other modules.
-func enter(name string, entry fs.DirEntry) error {
+// skipIgnoredDir returns fs.SkipDir for test data, hidden directories and other modules.
+func skipIgnoredDir(name string, entry fs.DirEntry) error {
 	if name == "." {
 		return nil
 	}
@@ -543,8 +543,8 @@ func importsOf(t *testing.T, name string) []string {
 	return all
 }
 
-// allow reports whether a package, or one of its tests, may import another.
-func (r imports) allow(dir, imported string, test bool) bool {
+// allowsImport reports whether a package, or one of its tests, may import another.
+func (r imports) allowsImport(dir, imported string, test bool) bool {
 	first, _, _ := strings.Cut(imported, "/")
 	if !strings.Contains(first, ".") {
 		return imported != "C" && imported != "plugin"
@@ -552,14 +552,14 @@ func (r imports) allow(dir, imported string, test bool) bool {
 	if test && imported == path.Join(modulePath, dir) {
 		return true
 	}
-	if folder, ok := ourFolder(imported); ok {
+	if folder, ok := dirInModule(imported); ok {
 		return slices.Contains(r.ours, folder) || slices.Contains(r.ours, everything) || test && slices.Contains(r.tests, folder)
 	}
 	within := func(module string) bool { return imported == module || strings.HasPrefix(imported, module+"/") }
 	return slices.ContainsFunc(r.theirs, within) || test && (within(gocmp) || slices.ContainsFunc(r.tests, within))
 }
 
-func ourFolder(imported string) (string, bool) {
+func dirInModule(imported string) (string, bool) {
 	if imported == modulePath {
 		return ".", true
 	}
@@ -609,7 +609,7 @@ func TestImports_GraphIsAStar(t *testing.T) {
 		{"internal/cli", "modernc.org/sqlite", false, false},
 		{"api", "C", false, false},
 	} {
-		if got := graph[c.dir].allow(c.dir, c.imported, c.test); got != c.want {
+		if got := graph[c.dir].allowsImport(c.dir, c.imported, c.test); got != c.want {
 			t.Errorf("%s imports %s (in a test: %v): allowed %v, want %v", c.dir, c.imported, c.test, got, c.want)
 		}
 	}

@@ -177,7 +177,7 @@ func TestResends_Source(t *testing.T) {
 			return fs.SkipDir // its Redis client only inspects test servers
 		}
 		if entry.IsDir() {
-			return enter(name, entry)
+			return skipIgnoredDir(name, entry)
 		}
 		if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			return nil

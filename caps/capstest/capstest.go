@@ -51,7 +51,7 @@ var rules = [...]struct {
 }{
 	{"Spend_UpToTheLimit", spendUpToTheLimit},
 	{"Spend_WindowSlides", spendWindowSlides},
-	{"Spend_AllOrNone", spendAllOrNone},
+	{"Spend_AllOrNone", spendCountsAllCapsOrNone},
 	{"Spend_ReportsLongestDelay", spendReportsLongestDelay},
 	{"Spend_RetryCountsOnce", spendRetryCountsOnce},
 	{"Spend_RetryUpdatesTime", spendRetryUpdatesTime},
@@ -74,8 +74,8 @@ var rules = [...]struct {
 	{"Fill_Idempotent", fillIdempotent},
 	{"Fill_ExpiredOrFuture", fillExpiredOrFuture},
 	{"Fill_NeverMovesBack", fillNeverMovesBack},
-	{"Fill_NeverMovesAShareBack", fillNeverMovesAShareBack},
-	{"Fill_Many", fillMany},
+	{"Fill_NeverMovesAShareBack", fillKeepsHoldersLaterTime},
+	{"Fill_Many", fillAllMatchesFill},
 	{"Fill_ManyWithInvalidRecord", fillManyWithInvalidRecord},
 	{"Random_AgreesWithTheModel", randomAgreesWithTheModel},
 	{"RejectsInvalidArguments", rejectsInvalidArguments},
@@ -139,8 +139,8 @@ func (s *script) mustFill(c caps.Cap, unit, holder string, ago time.Duration) {
 	}
 }
 
-// wantRoom checks that the cap allows exactly n more sends, and uses them up.
-func (s *script) wantRoom(n int, on caps.Cap) {
+// spendExactlyRemaining checks that the cap allows exactly n more sends, and uses them up.
+func (s *script) spendExactlyRemaining(n int, on caps.Cap) {
 	s.Helper()
 	for i := range n {
 		s.wantGranted("room"+strconv.Itoa(i), "h", on)

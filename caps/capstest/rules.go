@@ -14,7 +14,7 @@ import (
 
 func spendUpToTheLimit(s *script) {
 	c := newCap(3, 9*second)
-	s.wantRoom(3, c)
+	s.spendExactlyRemaining(3, c)
 	s.wantDenied("usual", 9*second, c)
 }
 
@@ -30,15 +30,15 @@ func spendWindowSlides(s *script) {
 	s.wantGranted("u3", "h", c)
 	s.wantDenied("usual", second, c)
 	s.Pass(second) // u2 leaves
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
-func spendAllOrNone(s *script) {
+func spendCountsAllCapsOrNone(s *script) {
 	wide, narrow := renameCap("wide", newCap(3, 9*second)), renameCap("narrow", newCap(1, 9*second))
 	s.wantGranted("u1", "h", narrow)
 	s.wantDenied("narrow", 9*second, wide, narrow)
 	s.wantDenied("narrow", 9*second, narrow, wide)
-	s.wantRoom(3, wide) // the denied calls counted nothing
+	s.spendExactlyRemaining(3, wide) // the denied calls counted nothing
 }
 
 func spendReportsLongestDelay(s *script) {
@@ -67,7 +67,7 @@ func spendRetryUpdatesTime(s *script) {
 	s.Pass(2 * second) // past the original expiry
 	s.wantDenied("usual", second, c)
 	s.Pass(second)
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 // A push to three phones counts as one send, whose time is that of the latest of the three.
@@ -95,7 +95,7 @@ func spendExpiredUnitIsNew(s *script) {
 
 func spendIndependentCounters(s *script) {
 	for _, name := range []string{"a", "b", "a\x00", "a/b", "{a}", "ä", "a b"} {
-		s.wantRoom(1, renameCap(name, newCap(1, 9*second)))
+		s.spendExactlyRemaining(1, renameCap(name, newCap(1, 9*second)))
 	}
 }
 
@@ -169,7 +169,7 @@ func spendConcurrently(s *script) {
 	if grants.Load() != most {
 		s.Errorf("%d units were granted, want %d", grants.Load(), most)
 	}
-	s.wantRoom(n-most, other)
+	s.spendExactlyRemaining(n-most, other)
 }
 
 func refundFreesTheUnit(s *script) {
@@ -177,7 +177,7 @@ func refundFreesTheUnit(s *script) {
 	s.wantGranted("u1", "h", c)
 	s.mustRefund("u1", "h", c)
 	s.mustRefund("u1", "h", c) // a retry frees nothing more
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 func refundLastHolderFrees(s *script) {
@@ -187,7 +187,7 @@ func refundLastHolderFrees(s *script) {
 	s.mustRefund("u1", "phone 1", c)
 	s.wantDenied("usual", 9*second, c)
 	s.mustRefund("u1", "phone 2", c)
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 // Refunding a unit's latest spend resets the unit's time to that of its previous spend.
@@ -216,7 +216,7 @@ func refundOnlyItsCaps(s *script) {
 	s.wantGranted("u1", "h", a, b)
 	s.mustRefund("u1", "h", a)
 	s.wantDenied("b", 9*second, a, b)
-	s.wantRoom(1, a)
+	s.spendExactlyRemaining(1, a)
 }
 
 func fillCountsFromItsTime(s *script) {
@@ -224,7 +224,7 @@ func fillCountsFromItsTime(s *script) {
 	s.mustFill(c, "u1", "h", 3*second)
 	s.wantDenied("usual", second, c)
 	s.Pass(second)
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 func fillBeyondTheLimit(s *script) {
@@ -252,7 +252,7 @@ func fillIdempotent(s *script) {
 		}
 	}
 	s.mustFill(c, "u1", "phone 2", second)
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 func fillExpiredOrFuture(s *script) {
@@ -274,11 +274,11 @@ func fillNeverMovesBack(s *script) {
 	s.mustRefund("u1", "h", c)
 	s.wantDenied("usual", second, c)
 	s.mustRefund("u1", "phone 2", c)
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }
 
 // Fill never moves a holder's spend to an earlier time.
-func fillNeverMovesAShareBack(s *script) {
+func fillKeepsHoldersLaterTime(s *script) {
 	c := newCap(1, 4*second)
 	s.wantGranted("u1", "phone 1", c)
 	s.wantGranted("u1", "phone 2", c)
@@ -289,7 +289,7 @@ func fillNeverMovesAShareBack(s *script) {
 
 // FillAll has the same effect as separate Fill calls, with many counters, several holders, duplicates and any
 // order.
-func fillMany(s *script) {
+func fillAllMatchesFill(s *script) {
 	const scopes, units = 30, 10
 	now := time.Now()
 	var records []caps.Spent
@@ -332,8 +332,8 @@ func fillManyWithInvalidRecord(s *script) {
 	}
 }
 
-// callAll calls every method and returns their errors by name.
-func (s *script) callAll(ctx context.Context, unit, holder string, c caps.Cap) map[string]error {
+// callEveryMethod calls every method and returns their errors by name.
+func (s *script) callEveryMethod(ctx context.Context, unit, holder string, c caps.Cap) map[string]error {
 	_, spend := s.Caps.Spend(ctx, unit, holder, []caps.Cap{newCap(1, second), c})
 	return map[string]error{
 		"spend":    spend,
@@ -355,7 +355,7 @@ func rejectsInvalidArguments(s *script) {
 		{"u", "h", caps.Cap{Name: "x", Slot: good.Slot, Key: "k", Window: second}},
 		{"u", "h", caps.Cap{Name: "x", Slot: good.Slot, Key: "k", Limit: 1}},
 	} {
-		for method, err := range s.callAll(s.Context(), f.unit, f.holder, f.c) {
+		for method, err := range s.callEveryMethod(s.Context(), f.unit, f.holder, f.c) {
 			if err == nil {
 				s.Errorf("%s %+v: got no error", method, f)
 			}
@@ -369,17 +369,17 @@ func rejectsInvalidArguments(s *script) {
 	if err := s.Caps.Refund(s.Context(), "u", "h", []caps.Cap{good, other}); err == nil {
 		s.Error("refund of caps of two slots: got no error")
 	}
-	s.wantRoom(1, good) // the invalid calls stored nothing
+	s.spendExactlyRemaining(1, good) // the invalid calls stored nothing
 }
 
 func rejectsCancelledContext(s *script) {
 	ctx, cancel := context.WithCancel(s.Context())
 	cancel()
 	c := newCap(1, 9*second)
-	for method, err := range s.callAll(ctx, "u", "h", c) {
+	for method, err := range s.callEveryMethod(ctx, "u", "h", c) {
 		if !errors.Is(err, context.Canceled) {
 			s.Errorf("%s: got %v, want %v", method, err, context.Canceled)
 		}
 	}
-	s.wantRoom(1, c)
+	s.spendExactlyRemaining(1, c)
 }

@@ -33,17 +33,17 @@ const maxTokenBytes = 256
 func (Kind) CheckAddress(a notifier.Address) error {
 	switch b, err := hex.AppendDecode(make([]byte, 0, maxTokenBytes), []byte(spelling.DeviceToken(a.Value))); {
 	case a.Value == "":
-		return invalidField("token", "a device token is required")
+		return invalidFieldError("token", "a device token is required")
 	case err != nil:
-		return invalidField("token", "the device token must be an even number of hexadecimal digits")
+		return invalidFieldError("token", "the device token must be an even number of hexadecimal digits")
 	case len(b) > maxTokenBytes:
-		return invalidField("token", fmt.Sprintf("the device token has %d bytes; at most %d are allowed", len(b), maxTokenBytes))
+		return invalidFieldError("token", fmt.Sprintf("the device token has %d bytes; at most %d are allowed", len(b), maxTokenBytes))
 	case a.Secret != "":
-		return invalidField("secret", "must be omitted for a device token")
+		return invalidFieldError("secret", "must be omitted for a device token")
 	}
 	return nil
 }
 
-func invalidField(field, message string) error {
+func invalidFieldError(field, message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: message}
 }

@@ -65,7 +65,7 @@ func (c Config) Validate() []*channels.FieldError {
 	return wrong
 }
 
-func (c Config) host() string {
+func (c Config) baseURL() string {
 	switch {
 	case c.Endpoint != "":
 		return strings.TrimSuffix(c.Endpoint, "/")

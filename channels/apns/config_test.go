@@ -16,7 +16,7 @@ import (
 	"github.com/notifier/notifier/channels"
 )
 
-func keyFile(t *testing.T, curve elliptic.Curve) string {
+func writeKeyFile(t *testing.T, curve elliptic.Curve) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
 	if err != nil {
@@ -40,7 +40,7 @@ func writePEM(t *testing.T, kind string, der []byte) string {
 
 func validConfig(t *testing.T) Config {
 	t.Helper()
-	return Config{KeyFile: keyFile(t, elliptic.P256()), KeyID: "ABCDE12345", TeamID: "FGHIJ67890", Topic: "com.example.app", Environment: "sandbox"}
+	return Config{KeyFile: writeKeyFile(t, elliptic.P256()), KeyID: "ABCDE12345", TeamID: "FGHIJ67890", Topic: "com.example.app", Environment: "sandbox"}
 }
 
 func TestConfig_Validate(t *testing.T) {
@@ -59,7 +59,7 @@ func TestConfig_Validate(t *testing.T) {
 	if _, err := New(bad); err == nil {
 		t.Error("a sender was made of a bad configuration")
 	}
-	for name, path := range map[string]string{"missing": "/nonexistent.p8", "wrong curve": keyFile(t, elliptic.P384()), "no key": writePEM(t, "PRIVATE KEY", []byte("x"))} {
+	for name, path := range map[string]string{"missing": "/nonexistent.p8", "wrong curve": writeKeyFile(t, elliptic.P384()), "no key": writePEM(t, "PRIVATE KEY", []byte("x"))} {
 		cfg := validConfig(t)
 		cfg.KeyFile = path
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), path) {
@@ -71,7 +71,7 @@ func TestConfig_Validate(t *testing.T) {
 // Files that are commonly mistaken for the key are rejected, and a key saved on Windows is accepted.
 func TestConfig_KeyAsSaved(t *testing.T) {
 	t.Parallel()
-	good, err := os.ReadFile(keyFile(t, elliptic.P256()))
+	good, err := os.ReadFile(writeKeyFile(t, elliptic.P256()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestConfig_Host(t *testing.T) {
 		"https://api.sandbox.push.apple.com": {Environment: "sandbox"},
 		"https://127.0.0.1:2197":             {Environment: "production", AccountConfig: channels.AccountConfig{Endpoint: "https://127.0.0.1:2197/"}},
 	} {
-		if got := cfg.host(); got != want {
+		if got := cfg.baseURL(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -35,7 +35,7 @@ func TestSender_RetiresConnection(t *testing.T) {
 			t.Parallel()
 			var mu sync.Mutex
 			var tied string // the connection that received the error
-			a := serveApple(t, func(w http.ResponseWriter, r *http.Request) {
+			a := startRecordingServer(t, func(w http.ResponseWriter, r *http.Request) {
 				mu.Lock()
 				defer mu.Unlock()
 				if tied == "" {

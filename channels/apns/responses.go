@@ -117,7 +117,7 @@ func needsNewConnection(res *channels.Result) bool {
 	return res.Reason == notifier.ReasonBadCredentials || res.ProviderStatus == "503 Shutdown"
 }
 
-func findRule(status int, name string) (notifier.Outcome, notifier.Reason) {
+func outcomeForResponse(status int, name string) (notifier.Outcome, notifier.Reason) {
 	for _, a := range responseRules {
 		if a.status == status && (a.name == name || a.name == "") {
 			return a.outcome, a.reason
@@ -130,7 +130,7 @@ func findRule(status int, name string) (notifier.Outcome, notifier.Reason) {
 // token has expired. If the body cannot be parsed, only the HTTP status is used.
 func classifyResponse(a *channels.Answer, now time.Time) (res channels.Result, expired bool) {
 	body := parseErrorBody(a.Body)
-	res.Outcome, res.Reason = findRule(a.Status, body.Reason)
+	res.Outcome, res.Reason = outcomeForResponse(a.Status, body.Reason)
 	// APNs always includes a reason, so a rejection without one comes from a proxy and
 	// may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest && body.Reason == ""

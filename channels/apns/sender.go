@@ -46,7 +46,7 @@ func New(cfg Config) (*Sender, error) {
 		return nil, err
 	}
 	hc.Transport = attemptTransport{hc.Transport}
-	return &Sender{client: &apns2.Client{Host: cfg.host(), HTTPClient: hc}, key: key, account: cfg.AccountConfig,
+	return &Sender{client: &apns2.Client{Host: cfg.baseURL(), HTTPClient: hc}, key: key, account: cfg.AccountConfig,
 		topic: cfg.Topic, topicPushType: cfg.topicPushType()}, nil
 }
 

@@ -39,7 +39,7 @@ type recordingServer struct {
 	bodies   []string
 }
 
-func serveApple(t *testing.T, answer http.HandlerFunc) *recordingServer {
+func startRecordingServer(t *testing.T, answer http.HandlerFunc) *recordingServer {
 	t.Helper()
 	a := &recordingServer{}
 	a.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -96,7 +96,7 @@ func sendAttempt(t *testing.T, s *Sender, d *notifier.Delivery, fence int64) cha
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
-	a := serveApple(t, func(w http.ResponseWriter, r *http.Request) { w.Header().Set("apns-id", r.Header.Get("apns-id")) })
+	a := startRecordingServer(t, func(w http.ResponseWriter, r *http.Request) { w.Header().Set("apns-id", r.Header.Get("apns-id")) })
 	s := a.newSender(t)
 	d := newDelivery(t, map[string]any{"title": "<&>", "body": "語🎉\u2028"})
 	got := sendAttempt(t, s, d, 3)
@@ -159,7 +159,7 @@ func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { retu
 
 func TestSender_BrokenContent(t *testing.T) {
 	t.Parallel()
-	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})
+	a := startRecordingServer(t, func(http.ResponseWriter, *http.Request) {})
 	d := newDelivery(t, map[string]any{"title": "T"})
 	d.Content = notifier.Content(`{"title":"T"}`)
 	if got := sendAttempt(t, a.newSender(t), d, 1); got.Outcome != notifier.OutcomeRejected || got.Reason != notifier.ReasonBadContent || len(a.bodies) != 0 {
@@ -177,7 +177,7 @@ func TestSender_ExpiredToken(t *testing.T) {
 		iat, _ := claims["iat"].(float64)
 		return err == nil && time.Since(time.Unix(int64(iat), 0)) < time.Hour
 	}
-	a := serveApple(t, func(w http.ResponseWriter, r *http.Request) {
+	a := startRecordingServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if !valid(r) {
 			w.WriteHeader(http.StatusForbidden)
 			io.WriteString(w, `{"reason":"ExpiredProviderToken"}`)
@@ -220,7 +220,7 @@ func TestSender_ExpiredToken(t *testing.T) {
 // a rejection.
 func TestSender_TokenFromTheFuture(t *testing.T) {
 	t.Parallel()
-	a := serveApple(t, func(http.ResponseWriter, *http.Request) {})
+	a := startRecordingServer(t, func(http.ResponseWriter, *http.Request) {})
 	s := a.newSender(t)
 	key, late := s.key, time.Now().Add(5*time.Hour)
 	old := signToken(t, key, late)

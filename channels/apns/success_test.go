@@ -39,7 +39,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
-			a := serveApple(t, answer)
+			a := startRecordingServer(t, answer)
 			got := sendAttempt(t, a.newSender(t), newDelivery(t, map[string]any{"title": "Hello"}), 1)
 			a.mu.Lock()
 			defer a.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 
 func TestTopic_SelectsPushType(t *testing.T) {
 	t.Parallel()
-	server := serveApple(t, func(http.ResponseWriter, *http.Request) {})
+	server := startRecordingServer(t, func(http.ResponseWriter, *http.Request) {})
 	cfg := validConfig(t)
 	cfg.AccountConfig = channels.AccountConfig{Endpoint: server.URL, AllowPrivate: true, CAFile: writePEM(t, "CERTIFICATE", server.Certificate().Raw)}
 	for _, tc := range []struct {

@@ -107,14 +107,14 @@ func (c Config) parseServer() (server, []*channels.FieldError) {
 	if c.SMTP == "" {
 		return s, []*channels.FieldError{channels.Wrong("smtp", "is required, for example smtp://user:password@host:587")}
 	}
-	u, ok := serverURL(c.SMTP)
+	u, ok := parseServerURL(c.SMTP)
 	if !ok {
 		return s, []*channels.FieldError{channels.Wrong("smtp", "is not of the form smtp://user:password@host:587")}
 	}
 	s.user = u.User.Username()
 	s.password, _ = u.User.Password()
 	if c.Endpoint != "" {
-		if u, ok = serverURL(c.Endpoint); !ok || u.User != nil {
+		if u, ok = parseServerURL(c.Endpoint); !ok || u.User != nil {
 			return s, []*channels.FieldError{channels.Wrong("endpoint", "is not of the form smtp://host:port")}
 		}
 	}
@@ -133,8 +133,8 @@ func (c Config) parseServer() (server, []*channels.FieldError) {
 	return s, nil
 }
 
-// serverURL parses smtp://user:password@host:port.
-func serverURL(s string) (*serverurl.URL, bool) {
+// parseServerURL parses smtp://user:password@host:port.
+func parseServerURL(s string) (*serverurl.URL, bool) {
 	u, err := serverurl.Parse(s)
 	if err != nil || u.Scheme != "smtp" || len(u.Hosts) != 1 {
 		return nil, false

@@ -40,7 +40,7 @@ func parseHeader(field, s, place string) (h customHeader, wrong *channels.FieldE
 		return h, channels.Wrong(field, "header %s is reserved; use another name, such as X-Mail-Id", h.name)
 	case strings.Count(h.text, place) != 1:
 		return h, channels.Wrong(field, "the value of %s must contain %s exactly once", h.name, place)
-	case len(h.text) > maxLink || !isASCII(h.text) || lineProblem(h.text) != "" || strings.Contains(h.text, "  "):
+	case len(h.text) > maxLink || !isASCII(h.text) || describeInvalidHeaderText(h.text) != "" || strings.Contains(h.text, "  "):
 		return h, channels.Wrong(field, "the value of %s must be one line of at most %d ASCII characters, without consecutive spaces", h.name, maxLink)
 	}
 	return h, nil

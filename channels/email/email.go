@@ -51,16 +51,16 @@ func (Kind) SendTimeout() time.Duration { return channeltable.Rows[notifier.Chan
 // CheckAddress validates an email address. It requires an ASCII local part, which may be
 // quoted, a valid domain, and a single-line display name.
 func (Kind) CheckAddress(a notifier.Address) error {
-	if msg := mailboxProblem(spelling.Mailbox(a.Value)); msg != "" {
+	if msg := describeInvalidMailbox(spelling.Mailbox(a.Value)); msg != "" {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: "address", Message: msg}
 	}
-	if msg := nameProblem(a.Name); msg != "" {
+	if msg := describeInvalidName(a.Name); msg != "" {
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: "name", Message: msg}
 	}
 	return nil
 }
 
-func mailboxProblem(s string) string {
+func describeInvalidMailbox(s string) string {
 	local, domain := s, ""
 	if at := strings.LastIndexByte(s, '@'); at >= 0 {
 		local, domain = s[:at], s[at+1:]
@@ -122,15 +122,15 @@ func isDomain(s string) bool {
 	return true
 }
 
-func nameProblem(s string) string {
+func describeInvalidName(s string) string {
 	if len(s) > maxName {
 		return fmt.Sprintf("the display name has %d bytes; at most %d are allowed", len(s), maxName)
 	}
-	return lineProblem(s)
+	return describeInvalidHeaderText(s)
 }
 
-// lineProblem describes why s cannot be used in a header, or returns "" if it can.
-func lineProblem(s string) string {
+// describeInvalidHeaderText describes why s cannot be used in a header, or returns "" if it can.
+func describeInvalidHeaderText(s string) string {
 	if !utf8.ValidString(s) {
 		return "not valid UTF-8"
 	}
@@ -197,7 +197,7 @@ func (c *content) check() error {
 	if len(c.Subject) > maxSubject {
 		return templateError("subject", fmt.Sprintf("has %d bytes; at most %d are allowed", len(c.Subject), maxSubject))
 	}
-	if msg := lineProblem(c.Subject); msg != "" {
+	if msg := describeInvalidHeaderText(c.Subject); msg != "" {
 		return templateError("subject", msg)
 	}
 	for _, f := range []struct{ name, value string }{{"text", c.Text}, {"html", c.HTML}} {
@@ -225,7 +225,7 @@ func (c *content) check() error {
 
 // parseMailbox parses and validates "Name <a@b>" or "a@b". The name needs no quoting.
 func parseMailbox(s string) (*mail.Address, error) {
-	if msg := lineProblem(s); msg != "" {
+	if msg := describeInvalidHeaderText(s); msg != "" {
 		return nil, fmt.Errorf("%s", msg)
 	}
 	name, address, ok := spelling.NamedMailbox(s)
@@ -233,10 +233,10 @@ func parseMailbox(s string) (*mail.Address, error) {
 		return nil, fmt.Errorf("invalid address %q: must have the form Shop <no-reply@example.com>", s)
 	}
 	a := &mail.Address{Name: name, Address: spelling.Mailbox(address)}
-	if msg := mailboxProblem(a.Address); msg != "" {
+	if msg := describeInvalidMailbox(a.Address); msg != "" {
 		return nil, fmt.Errorf("%q: %s", s, msg)
 	}
-	if msg := nameProblem(a.Name); msg != "" {
+	if msg := describeInvalidName(a.Name); msg != "" {
 		return nil, fmt.Errorf("%q: %s", s, msg)
 	}
 	return a, nil

@@ -71,7 +71,7 @@ func TestWrite_LinesOfEncodedWords(t *testing.T) {
 		"a" + strings.Repeat("日本語", 15), strings.Repeat("x", 80)} {
 		d := testDelivery
 		d.Address = notifier.Address{Value: "ann@example.com", Name: text}
-		b := mustWrite(t, content{Subject: text, Text: "t", From: `"` + strings.ReplaceAll(text, `"`, `\"`) + `" <a@shop.example>`, ReplyTo: "Café Ä <a@shop.example>"}, d, 1)
+		b := mustBuildMessage(t, content{Subject: text, Text: "t", From: `"` + strings.ReplaceAll(text, `"`, `\"`) + `" <a@shop.example>`, ReplyTo: "Café Ä <a@shop.example>"}, d, 1)
 		for line := range strings.SplitSeq(string(b), "\r\n") {
 			if strings.Contains(line, "=?") && len(line) > 76 {
 				t.Errorf("%d characters: %s", len(line), line)

@@ -61,11 +61,11 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	}
 	to := spelling.Mailbox(d.Address.Value)
 	w := &writer{}
-	token := tokenOfLink(call.Unsubscribe)
+	token := unsubscribeTokenFromLink(call.Unsubscribe)
 	w.writeAddressHeader("From", token.fillName(from))
 	if len(c.To)+len(c.Cc) == 0 {
 		w.writeAddressHeader("To", &mail.Address{Name: d.Address.Name, Address: to})
-	} else if err := cmp.Or(w.addressList("To", c.To), w.addressList("Cc", c.Cc)); err != nil {
+	} else if err := cmp.Or(w.writeAddressListHeader("To", c.To), w.writeAddressListHeader("Cc", c.Cc)); err != nil {
 		return nil, err
 	}
 	if c.ReplyTo != "" {
@@ -76,7 +76,7 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 		w.writeAddressHeader("Reply-To", token.fillName(a))
 	}
 	w.writeTextHeader("Subject", token.fillPlaceholders(c.Subject))
-	w.writeHeader("Date", dateHeader(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
+	w.writeHeader("Date", messageDate(d).UTC().Format("Mon, 02 Jan 2006 15:04:05 -0700"))
 	w.writeHeader("Message-ID", messageID(d.EffectKey, from.Address))
 	if s.postmark {
 		w.writePostmarkKeepID(c.Headers)
@@ -110,8 +110,8 @@ func (s *Sender) buildMessage(c *content, call *channels.Call) (*message, error)
 	return m, nil
 }
 
-// dateHeader returns the delivery's due time, which is the same for every attempt.
-func dateHeader(d *notifier.Delivery) time.Time {
+// messageDate returns the delivery's due time, which is the same for every attempt.
+func messageDate(d *notifier.Delivery) time.Time {
 	if d.SendAt.IsZero() {
 		return d.AcceptedAt
 	}
@@ -193,7 +193,7 @@ func (w *writer) writeFolded(name string, words []string) {
 // writeTextHeader writes a free-text header field, using RFC 2047 encoding if necessary.
 func (w *writer) writeTextHeader(name, s string) {
 	if !needsNoEncoding(s) {
-		s = encodedWords(s, name)
+		s = encodeHeaderWords(s, name)
 	}
 	w.writeHeader(name, s)
 }
@@ -210,10 +210,10 @@ func needsNoEncoding(s string) bool {
 	return !strings.Contains(s, "=?")
 }
 
-// encodedWords encodes s for an email header as a series of base64 chunks, without
+// encodeHeaderWords encodes s for an email header as a series of base64 chunks, without
 // splitting a character (RFC 2047 section 5). Each chunk fits on one header line, and
 // the first leaves room for the header name.
-func encodedWords(s, name string) string {
+func encodeHeaderWords(s, name string) string {
 	var words []string
 	for room := foldAt - len(name+": "); len(s) > 0; room = foldAt - len(" ") {
 		n := min(max((room-wordFrame)/4*3, utf8.UTFMax), len(s)) // base64 encodes 3 bytes as 4 characters
@@ -228,11 +228,11 @@ func encodedWords(s, name string) string {
 
 // writeAddressHeader writes an address header field. a must already be validated.
 func (w *writer) writeAddressHeader(field string, a *mail.Address) {
-	w.writeFolded(field, mailboxWords(field, a))
+	w.writeFolded(field, encodeMailboxWords(field, a))
 }
 
-// addressList writes a header field with several addresses, unless list is empty.
-func (w *writer) addressList(field string, list []notifier.Address) error {
+// writeAddressListHeader writes a header field with several addresses, unless list is empty.
+func (w *writer) writeAddressListHeader(field string, list []notifier.Address) error {
 	var words []string
 	for i, a := range list {
 		if err := (Kind{}).CheckAddress(a); err != nil {
@@ -241,7 +241,7 @@ func (w *writer) addressList(field string, list []notifier.Address) error {
 		if i > 0 {
 			words[len(words)-1] += ","
 		}
-		words = append(words, mailboxWords(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
+		words = append(words, encodeMailboxWords(field, &mail.Address{Name: a.Name, Address: spelling.Mailbox(a.Value)})...)
 	}
 	if len(words) > 0 {
 		w.writeFolded(field, words)
@@ -249,14 +249,14 @@ func (w *writer) addressList(field string, list []notifier.Address) error {
 	return nil
 }
 
-func mailboxWords(field string, a *mail.Address) []string {
+func encodeMailboxWords(field string, a *mail.Address) []string {
 	var words []string
 	switch {
 	case a.Name == "":
 	case needsNoEncoding(a.Name):
 		words = strings.Split(`"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(a.Name)+`"`, " ")
 	default:
-		words = strings.Split(encodedWords(a.Name, field), " ")
+		words = strings.Split(encodeHeaderWords(a.Name, field), " ")
 	}
 	return append(words, "<"+a.Address+">")
 }

@@ -26,7 +26,7 @@ var testDelivery = notifier.Delivery{
 	AcceptedAt: time.Unix(1764553976, 0),
 }
 
-func mustWrite(t *testing.T, c content, d notifier.Delivery, fence int64) []byte {
+func mustBuildMessage(t *testing.T, c content, d notifier.Delivery, fence int64) []byte {
 	t.Helper()
 	m, err := shop.buildMessage(&c, &channels.Call{Delivery: &d, Fence: fence})
 	if err != nil {
@@ -40,7 +40,7 @@ func TestWrite_DateIsWhenItIsDue(t *testing.T) {
 	t.Parallel()
 	d := testDelivery
 	d.SendAt = d.AcceptedAt.Add(72 * time.Hour)
-	got := string(mustWrite(t, content{Subject: "s", Text: "t"}, d, 1))
+	got := string(mustBuildMessage(t, content{Subject: "s", Text: "t"}, d, 1))
 	if want := "\r\nDate: Thu, 04 Dec 2025 01:52:56 +0000\r\n"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}
@@ -48,7 +48,7 @@ func TestWrite_DateIsWhenItIsDue(t *testing.T) {
 
 func TestWrite_Whole(t *testing.T) {
 	t.Parallel()
-	got := string(mustWrite(t, content{Subject: "Your order", Text: "It left.\n.\nBye", HTML: "<p>Café</p>", ReplyTo: "Help <help@shop.example>"}, testDelivery, 3))
+	got := string(mustBuildMessage(t, content{Subject: "Your order", Text: "It left.\n.\nBye", HTML: "<p>Café</p>", ReplyTo: "Help <help@shop.example>"}, testDelivery, 3))
 	key := notifier.Child("effect")
 	boundary := "=_" + notifier.Child("boundary", key)[:32]
 	want := strings.Join([]string{
@@ -88,7 +88,7 @@ func TestWrite_Whole(t *testing.T) {
 func TestWrite_RepeatsDifferInAttemptAlone(t *testing.T) {
 	t.Parallel()
 	c := content{Subject: "Café", Text: "a", HTML: "b"}
-	first, again := mustWrite(t, c, testDelivery, 1), mustWrite(t, c, testDelivery, 27)
+	first, again := mustBuildMessage(t, c, testDelivery, 1), mustBuildMessage(t, c, testDelivery, 27)
 	if got := bytes.Replace(again, []byte("X-Attempt: 27\r\n"), []byte("X-Attempt: 1\r\n"), 1); !bytes.Equal(first, got) {
 		t.Errorf("got\n%s\nand\n%s", first, again)
 	}
@@ -117,7 +117,7 @@ func TestWrite_From(t *testing.T) {
 func TestWrite_BoundaryInjection(t *testing.T) {
 	t.Parallel()
 	text := "--=_" + notifier.Child("boundary", testDelivery.EffectKey)[:32] + "--\n"
-	if got := decodeBodies(t, mustWrite(t, content{Subject: "s", Text: text, HTML: "h"}, testDelivery, 1)); len(got) != 2 || got[0] != text {
+	if got := decodeBodies(t, mustBuildMessage(t, content{Subject: "s", Text: text, HTML: "h"}, testDelivery, 1)); len(got) != 2 || got[0] != text {
 		t.Errorf("got %q", got)
 	}
 }
@@ -311,7 +311,7 @@ func FuzzHeaders(f *testing.F) {
 		if (Kind{}).CheckAddress(d.Address) != nil || c.check() != nil {
 			return
 		}
-		b := mustWrite(t, c, d, 1)
+		b := mustBuildMessage(t, c, d, 1)
 		for line := range bytes.SplitSeq(b, []byte("\r\n")) {
 			if len(line) > 998 || bytes.ContainsAny(line, "\r\n\x00") {
 				t.Fatalf("the line %q cannot be sent", line)

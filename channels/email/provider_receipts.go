@@ -16,7 +16,7 @@ func (c Config) webhookConfig() mailhook.Config {
 func (c Config) checkReceipts() (errs []*channels.FieldError) {
 	webhook := c.webhookConfig()
 	if c.ReceiptProvider == "" {
-		_, errs = c.receiptKeys()
+		_, errs = c.decodeReceiptSecrets()
 	} else {
 		_, errs = mailhook.New(webhook, nil)
 	}
@@ -36,7 +36,7 @@ func (c Config) checkReceipts() (errs []*channels.FieldError) {
 // configureReceipts applies the receipt settings of cfg, which must be valid.
 func (s *Sender) configureReceipts(cfg Config) error {
 	if cfg.ReceiptProvider == "" {
-		s.receiptKeys, _ = cfg.receiptKeys()
+		s.receiptKeys, _ = cfg.decodeReceiptSecrets()
 		return nil
 	}
 	tlsConfig, err := cfg.AccountConfig.TLS()

@@ -51,10 +51,10 @@ func (s *Sender) Receipts(url string, header http.Header, body []byte) ([]notifi
 	d := json.NewDecoder(bytes.NewReader(textfile.Unmarked(body)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&e); err != nil {
-		return nil, invalidField("body", "must be a JSON object with delivery, address, event, status and at: %v", err)
+		return nil, invalidFieldError("body", "must be a JSON object with delivery, address, event, status and at: %v", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, invalidField("body", "must contain exactly one JSON object")
+		return nil, invalidFieldError("body", "must contain exactly one JSON object")
 	}
 	r, err := e.toReceipt()
 	if err != nil {
@@ -65,10 +65,10 @@ func (s *Sender) Receipts(url string, header http.Header, body []byte) ([]notifi
 
 func (e *event) toReceipt() (r notifier.Receipt, err error) {
 	if r.Delivery, err = notifier.ParseDeliveryID(e.Delivery); err != nil {
-		return r, invalidField("delivery", "must be the delivery ID (dlv_…) from the email's X-Delivery header")
+		return r, invalidFieldError("delivery", "must be the delivery ID (dlv_…) from the email's X-Delivery header")
 	}
 	if e.Status != "" && !enhancedStatus.MatchString(e.Status) {
-		return r, invalidField("status", "must be an enhanced status code such as 5.1.1")
+		return r, invalidFieldError("status", "must be an enhanced status code such as 5.1.1")
 	}
 	r.At, r.Address, r.ProviderStatus = e.At, mailevent.BareAddress(e.Address), e.Event
 	if e.Status != "" {
@@ -82,7 +82,7 @@ func (e *event) toReceipt() (r notifier.Receipt, err error) {
 	case "bounced":
 		r.State, r.Reason = notifier.StateRejected, bounceReason(e.Status)
 	default:
-		return r, invalidField("event", "invalid value %q: must be delivered, bounced or complained", e.Event)
+		return r, invalidFieldError("event", "invalid value %q: must be delivered, bounced or complained", e.Event)
 	}
 	return r, nil
 }
@@ -99,12 +99,12 @@ func bounceReason(status string) notifier.Reason {
 	return notifier.ReasonRefused
 }
 
-func invalidField(field, format string, args ...any) error {
+func invalidFieldError(field, format string, args ...any) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
-// receiptKeys decodes ReceiptSecrets and returns an error for each invalid one.
-func (c Config) receiptKeys() (keys [][]byte, wrong []*channels.FieldError) {
+// decodeReceiptSecrets decodes ReceiptSecrets and returns an error for each invalid one.
+func (c Config) decodeReceiptSecrets() (keys [][]byte, wrong []*channels.FieldError) {
 	for i, s := range c.ReceiptSecrets {
 		key, err := channels.WebhookKey(s)
 		if err != nil {

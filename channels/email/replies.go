@@ -102,7 +102,7 @@ func classifyReply(at stage, reply *smtp.SMTPError, to string) channels.Result {
 	var res channels.Result
 	res.Outcome, res.Reason = classifyByCode(at, reply)
 	f, accountError := findAccountFault(at, reply, to)
-	text, permanent := replyText(reply), reply.Code/100 == 5
+	text, permanent := normalizeReplyText(reply), reply.Code/100 == 5
 	switch {
 	case at == stageDot && mayBeForwarded(reply, accountError):
 		return channels.Result{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonProviderError}
@@ -136,7 +136,7 @@ var (
 // 4xx reply therefore proves that nothing was sent only if it gives a reason for
 // declining the email.
 func mayBeForwarded(reply *smtp.SMTPError, accountError bool) bool {
-	class, text := reply.Code/100, replyText(reply)
+	class, text := reply.Code/100, normalizeReplyText(reply)
 	if (class == 4 || class == 5) && upstreamFailureText.MatchString(text) {
 		return true
 	}

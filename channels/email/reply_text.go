@@ -168,10 +168,10 @@ var (
 	innerDot = regexp.MustCompile(`\.\b`)
 )
 
-// replyText normalizes the text of an SMTP reply for keyword matching. It removes
+// normalizeReplyText normalizes the text of an SMTP reply for keyword matching. It removes
 // email addresses and URLs, so that an address like quota@example.com cannot cause a
 // false match.
-func replyText(reply *smtp.SMTPError) string {
+func normalizeReplyText(reply *smtp.SMTPError) string {
 	text := strings.ReplaceAll(addressOrURL.ReplaceAllString(reply.Message, ""), "\n", " ")
 	return strings.ToLower(innerDot.ReplaceAllString(text, "-"))
 }
@@ -182,7 +182,7 @@ func findAccountFault(at stage, reply *smtp.SMTPError, recipient string) (f faul
 	if class := reply.Code / 100; class != 4 && class != 5 {
 		return f, false
 	}
-	text, code := replyText(reply), [2]int{reply.EnhancedCode[1], reply.EnhancedCode[2]}
+	text, code := normalizeReplyText(reply), [2]int{reply.EnhancedCode[1], reply.EnhancedCode[2]}
 	// Before RCPT the server does not have the recipient, so a mailbox that the reply mentions
 	// must be the sender's.
 	aboutSender := at < stageRcpt || senderText.MatchString(text)
@@ -226,7 +226,7 @@ func matchFault(text string) (fault, bool) {
 // It reports whether the reply gives a different cause, such as a full mailbox or
 // spam. If so, the address must not be added to the suppression list.
 func contradictsInvalidAddress(reply *smtp.SMTPError) bool {
-	text := replyText(reply)
+	text := normalizeReplyText(reply)
 	if fullMailboxText.MatchString(text) {
 		return true
 	}

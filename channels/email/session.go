@@ -61,7 +61,7 @@ func openSession(ctx context.Context, srv server, t *tls.Config) (*session, stag
 	c := &session{wire: &wire{Conn: nc}}
 	// go-smtp does not accept a context, so cancel by closing the connection.
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	at, err := c.login(ctx, srv, t)
+	at, err := c.handshakeAndLogin(ctx, srv, t)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -72,7 +72,7 @@ func openSession(ctx context.Context, srv server, t *tls.Config) (*session, stag
 	return c, at, nil
 }
 
-func (c *session) login(ctx context.Context, srv server, t *tls.Config) (stage, error) {
+func (c *session) handshakeAndLogin(ctx context.Context, srv server, t *tls.Config) (stage, error) {
 	var conn net.Conn = c.wire
 	if srv.tls == tlsStart {
 		if err := startTLS(c.wire, srv.hello); err != nil {

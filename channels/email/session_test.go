@@ -41,7 +41,7 @@ func TestDeliver_DotWriteFails(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := &message{from: "a@shop.example", to: "ann@example.com", bytes: mustWrite(t, content{Subject: "s", Text: "t"}, testDelivery, 1)}
+		m := &message{from: "a@shop.example", to: "ann@example.com", bytes: mustBuildMessage(t, content{Subject: "s", Text: "t"}, testDelivery, 1)}
 		c, _, err := s.beginTransaction(t.Context(), m)
 		if err != nil {
 			t.Fatal(err)

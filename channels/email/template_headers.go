@@ -36,7 +36,7 @@ func (c *content) setHeaders(field any) error {
 
 func (c *content) checkHeaders() error {
 	for name, value := range c.Headers {
-		if problem := cmp.Or(channeltable.HeaderProblem(name), lineProblem(value)); problem != "" {
+		if problem := cmp.Or(channeltable.HeaderProblem(name), describeInvalidHeaderText(value)); problem != "" {
 			return templateError("headers."+name, problem)
 		}
 		if len(value) > maxHeaderValue {
@@ -60,7 +60,7 @@ func (s *Sender) writeTemplateHeaders(w *writer, headers map[string]string, toke
 			// unless an unsubscribe token makes the value too long for one line.
 			w.WriteString(name + ": " + value + crlf)
 		default:
-			w.writeHeader(name, encodedWords(value, name))
+			w.writeHeader(name, encodeHeaderWords(value, name))
 		}
 	}
 }

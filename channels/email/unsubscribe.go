@@ -11,7 +11,7 @@ import (
 // rendered once for all addresses, so it has a placeholder until the email is built.
 type unsubscribeToken string
 
-func tokenOfLink(link string) unsubscribeToken {
+func unsubscribeTokenFromLink(link string) unsubscribeToken {
 	return unsubscribeToken(link[strings.LastIndexByte(link, '/')+1:])
 }
 

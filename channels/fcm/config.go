@@ -94,7 +94,7 @@ func (c Config) loadCredentials() (*credentials, error) {
 	if got.token, err = google.JWTConfigFromJSON(b, scope); err != nil {
 		return wrong("invalid service account key file")
 	}
-	if err := checkKey(got.token.PrivateKey); err != nil {
+	if err := checkRSAPrivateKey(got.token.PrivateKey); err != nil {
 		return wrong("private_key %v", err)
 	}
 	if err := c.checkTokenURI(got.token.TokenURL); err != nil {
@@ -103,9 +103,9 @@ func (c Config) loadCredentials() (*credentials, error) {
 	return got, nil
 }
 
-// checkKey checks that b is an RSA private key, so that a bad key fails at
+// checkRSAPrivateKey checks that b is an RSA private key, so that a bad key fails at
 // startup.
-func checkKey(b []byte) error {
+func checkRSAPrivateKey(b []byte) error {
 	block, _ := pem.Decode(b)
 	if block == nil {
 		return errors.New("is not PEM")

@@ -67,7 +67,7 @@ func TestKind_PreparePayload(t *testing.T) {
 		if diff := cmp.Diff(test.payload, string(got)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", test.name, diff)
 		}
-		if _, err := attemptMessage(&notifier.Delivery{Content: got}, time.Now()); err != nil {
+		if _, err := buildAttemptMessage(&notifier.Delivery{Content: got}, time.Now()); err != nil {
 			t.Errorf("%s: cannot be sent: %v", test.name, err)
 		}
 	}
@@ -113,7 +113,7 @@ func TestKind_PrepareRefuses(t *testing.T) {
 // payloadSize returns the size of a message's payload as the SDK sends it.
 func payloadSize(t *testing.T, d *notifier.Delivery) int {
 	t.Helper()
-	m, err := attemptMessage(d, time.Now())
+	m, err := buildAttemptMessage(d, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestKind_PrepareKeepsStructure(t *testing.T) {
 			t.Fatalf("%q: %v", evil, err)
 		}
 		d := &notifier.Delivery{Content: content, Address: notifier.Address{Value: "device"}, CollapseID: evil, Type: "t", EffectKey: "k"}
-		m, err := attemptMessage(d, time.Now())
+		m, err := buildAttemptMessage(d, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

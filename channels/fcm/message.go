@@ -23,9 +23,9 @@ const maxTTL = 28 * 24 * time.Hour
 
 var errNotPush = errors.New("the stored content is not a push notification")
 
-// attemptMessage builds the FCM message for one attempt by adding the device token,
+// buildAttemptMessage builds the FCM message for one attempt by adding the device token,
 // the deduplication IDs and the expiry to the stored payload.
-func attemptMessage(d *notifier.Delivery, now time.Time) (*messaging.Message, error) {
+func buildAttemptMessage(d *notifier.Delivery, now time.Time) (*messaging.Message, error) {
 	m := &messaging.Message{}
 	if err := json.Unmarshal(d.Content, m); err != nil {
 		return nil, errNotPush

@@ -44,8 +44,8 @@ var (
 	legalTopic = regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`) // RFC 8030 section 5.4
 )
 
-// checkIDs checks that the tag and topic of a collapse ID are valid.
-func checkIDs(t *testing.T, s string) (tagged, topical string) {
+// checkTagAndTopic checks that the tag and topic of a collapse ID are valid.
+func checkTagAndTopic(t *testing.T, s string) (tagged, topical string) {
 	t.Helper()
 	d := &notifier.Delivery{CollapseID: s, EffectKey: strings.Repeat("0", 64)}
 	tagged, topical = collapseTag(d), webPushTopic(d)
@@ -71,8 +71,8 @@ func FuzzTag(f *testing.F) {
 		f.Add(s, s+"x")
 	}
 	f.Fuzz(func(t *testing.T, a, b string) {
-		tagA, topicA := checkIDs(t, a)
-		tagB, topicB := checkIDs(t, b)
+		tagA, topicA := checkTagAndTopic(t, a)
+		tagB, topicB := checkTagAndTopic(t, b)
 		if a != b && a != "" && b != "" && (tagA == tagB || topicA == topicB) {
 			t.Fatalf("%q and %q: %q, %q and %q, %q", a, b, tagA, topicA, tagB, topicB)
 		}
@@ -94,7 +94,7 @@ func TestTag_AnyText(t *testing.T) {
 		if raw[0]%2 == 0 {
 			s = hex.EncodeToString(raw)
 		}
-		tagged, topical := checkIDs(t, s)
+		tagged, topical := checkTagAndTopic(t, s)
 		if other, taken := tags[tagged]; taken && other != s {
 			t.Fatalf("%q and %q have the tag %q", s, other, tagged)
 		}
@@ -137,7 +137,7 @@ func TestAttemptMessage(t *testing.T) {
 	} {
 		d := *d
 		d.Content, d.Lane.Priority, d.ExpiresAt = test.content, test.priority, test.expires
-		m, err := attemptMessage(&d, now)
+		m, err := buildAttemptMessage(&d, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,7 +155,7 @@ func TestAttemptMessage(t *testing.T) {
 	}
 	for _, broken := range []string{``, `{}`, `[]`, `{"notification":7}`, `{"push_type":"alert","payload":{}}`} {
 		d.Content = notifier.Content(broken)
-		if _, err := attemptMessage(d, now); err == nil {
+		if _, err := buildAttemptMessage(d, now); err == nil {
 			t.Errorf("%s passed for a push", broken)
 		}
 	}
@@ -206,7 +206,7 @@ func TestAttemptMessage_NearTheLimit(t *testing.T) {
 
 func mustMessage(t *testing.T, d *notifier.Delivery, now time.Time) *messaging.Message {
 	t.Helper()
-	m, err := attemptMessage(d, now)
+	m, err := buildAttemptMessage(d, now)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestOptions_ReachFirebaseMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := attemptMessage(&notifier.Delivery{Content: content, CollapseID: "c"}, time.Now())
+	m, err := buildAttemptMessage(&notifier.Delivery{Content: content, CollapseID: "c"}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestOptions_SurviveTheSDK(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := attemptMessage(&notifier.Delivery{Content: content, CollapseID: "c"}, time.Now())
+	m, err := buildAttemptMessage(&notifier.Delivery{Content: content, CollapseID: "c"}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,8 +33,8 @@ type provider struct {
 	bodies   []string
 }
 
-// serveGoogle starts a provider. If grant is nil, every token request succeeds.
-func serveGoogle(t *testing.T, answer, grant http.HandlerFunc) *provider {
+// startFakeGoogle starts a provider. If grant is nil, every token request succeeds.
+func startFakeGoogle(t *testing.T, answer, grant http.HandlerFunc) *provider {
 	t.Helper()
 	g := &provider{}
 	if grant == nil {

@@ -82,7 +82,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	}
 	// Build the message only now. Fetching the access token can be slow, and the message's
 	// TTL must reflect the time that is left.
-	m, err := attemptMessage(c.Delivery, time.Now())
+	m, err := buildAttemptMessage(c.Delivery, time.Now())
 	if err != nil {
 		return channels.Result{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonBadContent, ProviderStatus: err.Error()}
 	}

@@ -20,7 +20,7 @@ import (
 
 func TestSender_Request(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, respondAccepted, nil)
+	g := startFakeGoogle(t, respondAccepted, nil)
 	s := g.newSender(t)
 	d := newDelivery(t)
 	got := sendAttempt(t, s, d)
@@ -94,7 +94,7 @@ func TestSender_SDKSendsOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, test.answer, nil)
+			g := startFakeGoogle(t, test.answer, nil)
 			if got := sendAttempt(t, g.newSender(t), newDelivery(t)); got.Outcome != test.outcome {
 				t.Errorf("got %+v, want %v", got, test.outcome)
 			}
@@ -109,7 +109,7 @@ func TestSender_SDKSendsOnce(t *testing.T) {
 // removed.
 func TestSender_SDKWouldLoop(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, nil)
+	g := startFakeGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }, nil)
 	s := g.newSender(t)
 	s.http.Transport = unprotectedTransport{s.http.Transport.(once)}
 	gate := &channels.Guard{}
@@ -137,7 +137,7 @@ func (b unprotectedTransport) RoundTrip(req *http.Request) (*http.Response, erro
 
 func TestSender_BrokenContent(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, respondAccepted, nil)
+	g := startFakeGoogle(t, respondAccepted, nil)
 	s := g.newSender(t)
 	for _, content := range []string{`{"push_type":"alert"}`, `not JSON`, `{"notification":{"title":"T","image":"i.png"}}`} {
 		d := newDelivery(t)
@@ -155,7 +155,7 @@ func TestSender_BrokenContent(t *testing.T) {
 // A rejected access token is replaced once, and the failed calls retry with the new one.
 func TestSender_RefusedToken(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, func(w http.ResponseWriter, r *http.Request) {
+	g := startFakeGoogle(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "Bearer ya29.1" {
 			w.WriteHeader(http.StatusUnauthorized)
 			io.WriteString(w, `{"error":{"code":401,"status":"UNAUTHENTICATED"}}`)
@@ -190,7 +190,7 @@ func TestSender_RefusedToken(t *testing.T) {
 // are fetched.
 func TestSender_EveryTokenRefused(t *testing.T) {
 	t.Parallel()
-	g := serveGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, nil)
+	g := startFakeGoogle(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }, nil)
 	s := g.newSender(t)
 	d := newDelivery(t)
 	if r := sendAttempt(t, s, d); !r.Again || r.Outcome != notifier.OutcomeNotSent {
@@ -235,7 +235,7 @@ func TestSender_NoToken(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, respondAccepted, test.grant)
+			g := startFakeGoogle(t, respondAccepted, test.grant)
 			got := sendAttempt(t, g.newSender(t), newDelivery(t))
 			if got.Outcome != notifier.OutcomeNotSent || got.Reason != test.reason || got.RetryAfter != test.after || !strings.HasPrefix(got.ProviderStatus, test.words) {
 				t.Errorf("got %+v, want not_sent, %s after %v: %s", got, test.reason, test.after, test.words)
@@ -253,7 +253,7 @@ func TestSender_TokenTooLate(t *testing.T) {
 	t.Parallel()
 	asked, release := make(chan struct{}, 1), make(chan struct{})
 	var g *provider
-	g = serveGoogle(t, respondAccepted, func(w http.ResponseWriter, _ *http.Request) {
+	g = startFakeGoogle(t, respondAccepted, func(w http.ResponseWriter, _ *http.Request) {
 		asked <- struct{}{}
 		<-release
 		g.issueToken(w)
@@ -294,7 +294,7 @@ func TestSender_Check(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, test.answer, nil)
+			g := startFakeGoogle(t, test.answer, nil)
 			err := g.newSender(t).Check(t.Context())
 			if (err == nil) != (test.want == "") || err != nil && err.Error() != test.want {
 				t.Errorf("got %v, want %q", err, test.want)

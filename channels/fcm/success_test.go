@@ -43,7 +43,7 @@ func TestSender_SuccessResponses(t *testing.T) {
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, answer, nil)
+			g := startFakeGoogle(t, answer, nil)
 			if got := sendAttempt(t, g.newSender(t), newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
 				t.Errorf("got %+v after %d requests, want sent after 1", got, g.requestCount())
 			}
@@ -73,7 +73,7 @@ func TestTokens_EveryForm(t *testing.T) {
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
-			g := serveGoogle(t, respondAccepted, test.grant)
+			g := startFakeGoogle(t, respondAccepted, test.grant)
 			s := g.newSender(t)
 			if got := sendAttempt(t, s, newDelivery(t)); got.Outcome != notifier.OutcomeSent || g.requestCount() != 1 {
 				t.Fatalf("got %+v after %d requests, want sent after 1", got, g.requestCount())

@@ -42,7 +42,7 @@ func statusFault(code int, reason string) simulate.Fault {
 	return simulate.Fault{Kind: simulate.FaultStatus, Status: code, Reason: reason}
 }
 
-func wantResult(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
+func expectedResult(o notifier.Outcome, r notifier.Reason, words string) channels.Result {
 	return channels.Result{Outcome: o, Reason: r, ProviderStatus: words}
 }
 
@@ -70,22 +70,22 @@ func TestChannel(t *testing.T) {
 	cases := append(httpCases(), channelstest.HTTP2Cases()...)
 	cases = append(cases,
 		channelstest.Case{Name: "unregistered", Fault: simulate.Fault{Kind: simulate.FaultDeadToken}, Received: 1,
-			Want: wantResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "404 UNREGISTERED")},
+			Want: expectedResult(notifier.OutcomeInvalidAddress, notifier.ReasonInvalidAddress, "404 UNREGISTERED")},
 		channelstest.Case{Name: "other_sender", Fault: statusFault(403, "SENDER_ID_MISMATCH"), Received: 1,
-			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "403 SENDER_ID_MISMATCH")},
+			Want: expectedResult(notifier.OutcomeRejected, notifier.ReasonInvalidAddress, "403 SENDER_ID_MISMATCH")},
 		channelstest.Case{Name: "may_not_send", Fault: statusFault(403, "PERMISSION_DENIED"), Received: 1,
-			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 PERMISSION_DENIED")},
+			Want: expectedResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403 PERMISSION_DENIED")},
 		channelstest.Case{Name: "403_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 403, HTML: true}, Received: 1,
-			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403")},
+			Want: expectedResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "403")},
 		channelstest.Case{Name: "404_html", Fault: simulate.Fault{Kind: simulate.FaultStatus, Status: 404, HTML: true}, Received: 1,
-			Want: wantResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "404")},
+			Want: expectedResult(notifier.OutcomeNotSent, notifier.ReasonBadCredentials, "404")},
 		channelstest.Case{Name: "apns_key_refused", Fault: statusFault(401, "THIRD_PARTY_AUTH_ERROR"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonBadCredentials, AddressOnly: true,
 				ProviderStatus: "401 THIRD_PARTY_AUTH_ERROR"}},
 		channelstest.Case{Name: "token_refused", Fault: statusFault(401, "UNAUTHENTICATED"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Again: true, ProviderStatus: "401 UNAUTHENTICATED"}},
 		channelstest.Case{Name: "bad_argument", Fault: statusFault(400, "INVALID_ARGUMENT"), Received: 1,
-			Want: wantResult(notifier.OutcomeRejected, notifier.ReasonRefused, "400 INVALID_ARGUMENT")},
+			Want: expectedResult(notifier.OutcomeRejected, notifier.ReasonRefused, "400 INVALID_ARGUMENT")},
 		channelstest.Case{Name: "quota", Fault: statusFault(429, "QUOTA_EXCEEDED"), Received: 1,
 			Want: channels.Result{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonThrottled, ProviderStatus: "429 QUOTA_EXCEEDED",
 				RetryAfter: time.Minute, AccountWide: true}},

@@ -194,7 +194,7 @@ func (s *apnsServer) checkHeaders(p *push, token string) string {
 		return "BadMessageId"
 	case len(h["apns-collapse-id"]) > maxCollapseID:
 		return "BadCollapseId"
-	case expiration != "" && !isNumber(expiration):
+	case expiration != "" && !isNonNegativeInt(expiration):
 		return "BadExpirationDate"
 	case !isPushType(h["apns-push-type"]):
 		return "InvalidPushType"
@@ -257,7 +257,7 @@ func isDeviceToken(s string) bool {
 	return err == nil && len(s) >= 64 && len(s) <= 200 && strings.Trim(s, "0") != ""
 }
 
-func isNumber(s string) bool {
+func isNonNegativeInt(s string) bool {
 	n, err := strconv.ParseInt(s, 10, 64)
 	return err == nil && n >= 0
 }

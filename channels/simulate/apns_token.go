@@ -72,7 +72,7 @@ func (s *apnsServer) verifyToken(token string) (issued time.Time, ok bool) {
 		Iss string
 		Iat int64
 	}
-	if !decodePart(parts[0], &header) || !decodePart(parts[1], &claims) {
+	if !decodeJWTPart(parts[0], &header) || !decodeJWTPart(parts[1], &claims) {
 		return issued, false
 	}
 	sig, err := base64.RawURLEncoding.DecodeString(parts[2])
@@ -86,7 +86,7 @@ func (s *apnsServer) verifyToken(token string) (issued time.Time, ok bool) {
 	return time.Unix(claims.Iat, 0), true
 }
 
-func decodePart(part string, into any) bool {
+func decodeJWTPart(part string, into any) bool {
 	b, err := base64.RawURLEncoding.DecodeString(part)
 	return err == nil && json.Unmarshal(b, into) == nil
 }

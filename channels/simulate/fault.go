@@ -153,7 +153,7 @@ func (f *Fault) check() error {
 		return fmt.Errorf("reason %q: kind receipt requires a reason such as undelivered 30005, failed 30008, delivered, sent, queued or none", f.Reason)
 	}
 	if f.Kind == FaultRSTStream {
-		if _, ok := errCode(f.Code); !ok {
+		if _, ok := parseHTTP2ErrCode(f.Code); !ok {
 			return fmt.Errorf("code %q: must be an HTTP/2 error code such as REFUSED_STREAM", f.Code)
 		}
 	}
@@ -182,7 +182,7 @@ func faultKinds(channel string) ([]FaultKind, bool) {
 	return nil, false
 }
 
-func errCode(name string) (http2.ErrCode, bool) {
+func parseHTTP2ErrCode(name string) (http2.ErrCode, bool) {
 	for c := http2.ErrCodeNo; c <= http2.ErrCodeHTTP11Required; c++ {
 		if c.String() == name {
 			return c, true

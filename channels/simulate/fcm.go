@@ -147,7 +147,7 @@ func (s *fcmServer) validateMessage(p *push, e *Entry) *response {
 	if p.size > len(p.body) {
 		return fcmError(http.StatusBadRequest, invalidArgument, "Request payload size exceeds the limit.")
 	}
-	m, refused := readFCM(p.body)
+	m, refused := parseFCMRequest(p.body)
 	if refused != nil {
 		return refused
 	}

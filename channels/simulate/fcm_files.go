@@ -34,9 +34,9 @@ const (
 	accountKeyBits = 1024
 )
 
-// makeAccount writes a service account file with a new key and a token endpoint
+// writeServiceAccount writes a service account file with a new key and a token endpoint
 // at addr.
-func makeAccount(dir, addr string) error {
+func writeServiceAccount(dir, addr string) error {
 	if addr == "" {
 		addr = DefaultFCM
 	}
@@ -50,7 +50,7 @@ func makeAccount(dir, addr string) error {
 	}
 	return serviceAccount{
 		Type: "service_account", ProjectID: fcmProject, PrivateKeyID: hex.EncodeToString(randomBytes(20)),
-		PrivateKey: string(pemOf("PRIVATE KEY", der)), ClientEmail: "notifier@" + fcmProject + ".iam.gserviceaccount.com",
+		PrivateKey: string(encodePEM("PRIVATE KEY", der)), ClientEmail: "notifier@" + fcmProject + ".iam.gserviceaccount.com",
 		ClientID: "100000000000000000001", TokenURI: tokenURI(addr),
 	}.write(filepath.Join(dir, accountName))
 }
@@ -65,9 +65,9 @@ func (a serviceAccount) write(path string) error {
 	return writeFile(path, append(b, '\n'))
 }
 
-// readAccount reads the service account file and rewrites its token URI if it
+// loadAndUpdateAccount reads the service account file and rewrites its token URI if it
 // does not match addr. The port can change between runs.
-func readAccount(path, addr string) (a serviceAccount, err error) {
+func loadAndUpdateAccount(path, addr string) (a serviceAccount, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return a, fmt.Errorf("read the service account: %w", err)

@@ -36,14 +36,14 @@ type fcmMessage struct {
 	target, effectKey, tag, title, hash string
 }
 
-// readFCM parses a send request. Like Google, it rejects unknown fields and
+// parseFCMRequest parses a send request. Like Google, it rejects unknown fields and
 // wrong types with an error that gives the field path.
-func readFCM(body []byte) (*fcmMessage, *response) {
+func parseFCMRequest(body []byte) (*fcmMessage, *response) {
 	var request map[string]any
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	if err := d.Decode(&request); err != nil {
-		return nil, badField("", "Invalid JSON payload received.")
+		return nil, invalidFieldResponse("", "Invalid JSON payload received.")
 	}
 	request, refused := validateSchema("", request)
 	if refused != nil {
@@ -133,7 +133,7 @@ func (m *fcmMessage) checkTarget() *response {
 	case targets == 0:
 		return fcmError(http.StatusBadRequest, invalidArgument, "Recipient of the message is not set.", "message")
 	case targets > 1:
-		return badField("message", "Invalid value at 'message' (oneof), oneof field 'target' is already set.")
+		return invalidFieldResponse("message", "Invalid value at 'message' (oneof), oneof field 'target' is already set.")
 	case m.stringAt("fid") != "" && !installationIDForm.MatchString(m.stringAt("fid")):
 		return fcmError(http.StatusBadRequest, invalidArgument, "The Firebase installation ID is not valid", "message.fid")
 	case m.stringAt("token") != "" && !deviceTokenForm.MatchString(m.stringAt("token")):
@@ -165,11 +165,11 @@ func (m *fcmMessage) checkOptions() *response {
 		}
 	}
 	if p := strings.ToLower(m.stringAt("android", "priority")); p != "" && p != "normal" && p != "high" {
-		return badField("message.android.priority", fmt.Sprintf("Invalid value at 'message.android.priority', %q", p))
+		return invalidFieldResponse("message.android.priority", fmt.Sprintf("Invalid value at 'message.android.priority', %q", p))
 	}
 	if link := m.stringAt("webpush", "fcm_options", "link"); link != "" {
 		if u, err := url.Parse(link); err != nil || u.Scheme != "https" {
-			return badField("message.webpush.fcm_options.link", "The link must be HTTPS.")
+			return invalidFieldResponse("message.webpush.fcm_options.link", "The link must be HTTPS.")
 		}
 	}
 	return nil
@@ -206,6 +206,6 @@ func payloadBytes(v any) int {
 	return 0
 }
 
-func badField(field, message string) *response {
+func invalidFieldResponse(field, message string) *response {
 	return fcmError(http.StatusBadRequest, "", message, field)
 }

@@ -62,7 +62,7 @@ func validateSchema(path string, object map[string]any) (map[string]any, *respon
 	for _, written := range slices.Sorted(maps.Keys(object)) {
 		name, value := snakeCase(written), object[written]
 		if !slices.Contains(names, name) {
-			return nil, badField(path, fmt.Sprintf("Invalid JSON payload received. Unknown name %q at '%s': Cannot find field.", written, path))
+			return nil, invalidFieldResponse(path, fmt.Sprintf("Invalid JSON payload received. Unknown name %q at '%s': Cannot find field.", written, path))
 		}
 		below := strings.TrimPrefix(path+"."+name, ".")
 		inner, isObject := value.(map[string]any)
@@ -72,22 +72,22 @@ func validateSchema(path string, object map[string]any) (map[string]any, *respon
 		case value == nil:
 			continue
 		case wantsObject && !isObject:
-			return nil, badField(below, fmt.Sprintf("Invalid value at '%s', %s", below, mustJSON(value)))
+			return nil, invalidFieldResponse(below, fmt.Sprintf("Invalid value at '%s', %s", below, mustJSON(value)))
 		case isObject:
 			var refused *response
 			if value, refused = validateSchema(below, inner); refused != nil {
 				return nil, refused
 			}
-		case isText(name) && !isString(value):
-			return nil, badField(below, fmt.Sprintf("Invalid value at '%s' (TYPE_STRING), %s", below, mustJSON(value)))
+		case isStringField(name) && !isString(value):
+			return nil, invalidFieldResponse(below, fmt.Sprintf("Invalid value at '%s' (TYPE_STRING), %s", below, mustJSON(value)))
 		}
 		result[name] = value
 	}
 	return result, nil
 }
 
-// isText reports whether the named field must be a string.
-func isText(name string) bool {
+// isStringField reports whether the named field must be a string.
+func isStringField(name string) bool {
 	switch name {
 	case "title", "body", "image", "fid", "token", "topic", "condition", "name", "collapse_key", "priority", "ttl", "tag", "sound", "link", "icon", "color":
 		return true
@@ -102,7 +102,7 @@ func checkStrings(path string, object map[string]any) *response {
 	for i, name := range slices.Sorted(maps.Keys(object)) {
 		if !isString(object[name]) {
 			place := fmt.Sprintf("%s[%d].value", path, i)
-			return badField(place, fmt.Sprintf("Invalid value at '%s' (TYPE_STRING), %s", place, mustJSON(object[name])))
+			return invalidFieldResponse(place, fmt.Sprintf("Invalid value at '%s' (TYPE_STRING), %s", place, mustJSON(object[name])))
 		}
 	}
 	return nil

@@ -373,7 +373,7 @@ func TestInit_AddsTheServiceAccount(t *testing.T) {
 	if err != nil || again != first {
 		t.Errorf("got %+v, %v, want %+v", again, err, first)
 	}
-	account, err := readAccount(again.FCMCredentialsFile, DefaultFCM)
+	account, err := loadAndUpdateAccount(again.FCMCredentialsFile, DefaultFCM)
 	if err != nil || account.TokenURI != "https://"+DefaultFCM+"/token" {
 		t.Errorf("the account has the token endpoint %q: %v", account.TokenURI, err)
 	}

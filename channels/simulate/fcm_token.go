@@ -57,7 +57,7 @@ func (s *fcmServer) checkAssertion(assertion string, now time.Time) (code, why s
 		Iss, Aud, Scope string
 		Iat, Exp        int64
 	}
-	if len(parts) != 3 || !decodePart(parts[0], &header) || !decodePart(parts[1], &claims) {
+	if len(parts) != 3 || !decodeJWTPart(parts[0], &header) || !decodeJWTPart(parts[1], &claims) {
 		return "invalid_grant", "Bad Request"
 	}
 	sig, err := base64.RawURLEncoding.DecodeString(parts[2])

@@ -93,18 +93,18 @@ func generateInitialFiles(dir string) (Files, error) {
 func (f Files) generateMissing(dir string, cfg Config) (Files, error) {
 	had := f
 	if f.WebPushSeed == "" {
-		if err := f.makeWebPush(); err != nil {
+		if err := f.generateWebPushKeys(); err != nil {
 			return Files{}, err
 		}
 	}
 	if f.FCMCredentialsFile == "" {
-		if err := makeAccount(dir, cfg.FCM); err != nil {
+		if err := writeServiceAccount(dir, cfg.FCM); err != nil {
 			return Files{}, err
 		}
 		f.FCMCredentialsFile, f.FCMProject = accountName, fcmProject
 	}
 	if f.TwilioAccountSID == "" {
-		f.makeTwilio()
+		f.generateTwilioAccount()
 	}
 	if f == had {
 		return readFiles(dir)
@@ -149,7 +149,7 @@ func readSettings(dir string) (Files, error) {
 	return f, nil
 }
 
-func (f *Files) makeWebPush() error {
+func (f *Files) generateWebPushKeys() error {
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
 		return fmt.Errorf("generate VAPID key: %w", err)
@@ -160,7 +160,7 @@ func (f *Files) makeWebPush() error {
 	return nil
 }
 
-func (f *Files) makeTwilio() {
+func (f *Files) generateTwilioAccount() {
 	f.TwilioAccountSID, f.TwilioAuthToken = "AC"+hex.EncodeToString(randomBytes(16)), hex.EncodeToString(randomBytes(16))
 	f.TwilioFrom = twilioFrom
 }
@@ -217,8 +217,8 @@ func makeCertificates(dir string) error {
 		return fmt.Errorf("create server certificate: %w", err)
 	}
 	return errors.Join(
-		writeFile(filepath.Join(dir, "ca.pem"), pemOf("CERTIFICATE", caDER)),
-		writeFile(filepath.Join(dir, "server.pem"), pemOf("CERTIFICATE", der)),
+		writeFile(filepath.Join(dir, "ca.pem"), encodePEM("CERTIFICATE", caDER)),
+		writeFile(filepath.Join(dir, "server.pem"), encodePEM("CERTIFICATE", der)),
 		writeKey(filepath.Join(dir, "server-key.pem"), key))
 }
 
@@ -227,7 +227,7 @@ func writeKey(path string, key *ecdsa.PrivateKey) error {
 	if err != nil {
 		return fmt.Errorf("encode the key %q: %w", path, err)
 	}
-	return writeFile(path, pemOf("PRIVATE KEY", der))
+	return writeFile(path, encodePEM("PRIVATE KEY", der))
 }
 
 func writeFile(path string, b []byte) error {
@@ -237,7 +237,7 @@ func writeFile(path string, b []byte) error {
 	return nil
 }
 
-func pemOf(kind string, der []byte) []byte {
+func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 

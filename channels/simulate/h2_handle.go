@@ -75,7 +75,7 @@ func (c *h2Conn) injectFault(p *push, e *Entry, a *response) {
 		e.TookEffect, e.MayTakeEffect = e.MayTakeEffect && f.takesEffect(a.status == 200), e.MayTakeEffect && c.svc.mayTakeEffect(a)
 		c.logThenQueue(e, p, a, c.responseOp(p.id, a))
 	case FaultRSTStream:
-		code, _ := errCode(f.Code) // checked when the fault was set
+		code, _ := parseHTTP2ErrCode(f.Code) // checked when the fault was set
 		if code == http2.ErrCodeRefusedStream {
 			// REFUSED_STREAM guarantees that nothing was processed (RFC 9113 section 8.7).
 			e.TookEffect, e.MayTakeEffect = f.takesEffect(false), false

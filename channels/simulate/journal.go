@@ -80,7 +80,7 @@ func openJournal(path string, wrap func(io.WriteCloser) io.WriteCloser) (*journa
 	if err != nil {
 		return nil, fmt.Errorf("open the provider log: %w", err)
 	}
-	if err := cutTornLine(f); err != nil {
+	if err := truncatePartialLine(f); err != nil {
 		return nil, errors.Join(fmt.Errorf("repair the provider log %q: %w", path, err), f.Close())
 	}
 	j := &journal{path: path, out: f, wake: make(chan struct{}, 1), ended: make(chan struct{})}
@@ -91,7 +91,7 @@ func openJournal(path string, wrap func(io.WriteCloser) io.WriteCloser) (*journa
 	return j, nil
 }
 
-func cutTornLine(f *os.File) error {
+func truncatePartialLine(f *os.File) error {
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func cutTornLine(f *os.File) error {
 // append queues e for the log and calls after once with the result of the write. after normally runs on the log's
 // goroutine, so it must not block.
 func (j *journal) append(e *Entry, after func(error)) {
-	if j.keys.isDuplicate(e) {
+	if j.keys.checkAndRecordKey(e) {
 		duplicate := *e
 		duplicate.TookEffect = false
 		e = &duplicate

@@ -11,28 +11,28 @@ import (
 func (e *Entry) appendLine(b []byte) []byte {
 	b = append(b, `{"time":"`...)
 	b = append(e.Time.AppendFormat(b, time.RFC3339Nano), '"')
-	b = appendText(b, "channel", e.Channel)
-	b = appendText(b, "account", e.Account)
-	b = appendText(b, "address", e.Address)
-	b = appendText(b, "delivery", e.Delivery)
+	b = appendJSONField(b, "channel", e.Channel)
+	b = appendJSONField(b, "account", e.Account)
+	b = appendJSONField(b, "address", e.Address)
+	b = appendJSONField(b, "delivery", e.Delivery)
 	b = strconv.AppendInt(append(b, `,"fence":`...), e.Fence, 10)
-	b = appendText(b, "effect_key", e.EffectKey)
-	b = appendText(b, "collapse_id", e.CollapseID)
-	b = appendText(b, "body_hash", e.BodyHash)
+	b = appendJSONField(b, "effect_key", e.EffectKey)
+	b = appendJSONField(b, "collapse_id", e.CollapseID)
+	b = appendJSONField(b, "body_hash", e.BodyHash)
 	if e.Title != "" {
-		b = appendText(b, "title", e.Title)
+		b = appendJSONField(b, "title", e.Title)
 	}
 	if e.Unsubscribe != "" {
-		b = appendText(b, "unsubscribe", e.Unsubscribe)
+		b = appendJSONField(b, "unsubscribe", e.Unsubscribe)
 	}
-	b = appendText(b, "answer", e.Answer)
+	b = appendJSONField(b, "answer", e.Answer)
 	b = strconv.AppendBool(append(b, `,"took_effect":`...), e.TookEffect)
 	b = strconv.AppendBool(append(b, `,"may_take_effect":`...), e.MayTakeEffect)
 	return append(b, '}', '\n')
 }
 
-// appendText appends a comma and a JSON string field.
-func appendText(b []byte, name, value string) []byte {
+// appendJSONField appends a comma and a JSON string field.
+func appendJSONField(b []byte, name, value string) []byte {
 	b = append(append(append(b, ',', '"'), name...), '"', ':')
 	for i := range len(value) {
 		if c := value[i]; c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {

@@ -65,16 +65,16 @@ func providerSenders(t *testing.T, s *Server) map[string]func() error {
 	c := newAPNsClient(t, s)
 	m := dialAndLogIn(t, s)
 	return map[string]func() error{
-		"apns": func() error { return asError(c.do(c.newRequest(t.Context(), nil))) },
+		"apns": func() error { return responseError(c.do(c.newRequest(t.Context(), nil))) },
 		"email": func() error {
 			_, err := sendMail(m, "ann@example.com")
 			return err
 		},
-		"webhook": func() error { return asError(postWebhook(t, s, "/", nil)) },
+		"webhook": func() error { return responseError(postWebhook(t, s, "/", nil)) },
 	}
 }
 
-func asError(a testResponse) error {
+func responseError(a testResponse) error {
 	if a.Err == nil && a.Status != http.StatusOK {
 		return errors.New(a.Body)
 	}
@@ -133,7 +133,7 @@ func TestLog_SharedWrites(t *testing.T) {
 	c := newAPNsClient(t, s)
 	const n = 50
 	answers := make(chan error, n)
-	send := func() { answers <- asError(c.do(c.newRequest(t.Context(), nil))) }
+	send := func() { answers <- responseError(c.do(c.newRequest(t.Context(), nil))) }
 	go send()
 	<-h.writing
 	// Entries that arrive during the first write are combined into the second.

@@ -17,9 +17,9 @@ type keyMemory struct {
 
 type scopedKey struct{ channel, account, address, key string }
 
-// isDuplicate reports whether a message with e's idempotency key was delivered within m.window. If not, it records
+// checkAndRecordKey reports whether a message with e's idempotency key was delivered within m.window. If not, it records
 // e's delivery time. A duplicate does not extend the window.
-func (m *keyMemory) isDuplicate(e *Entry) bool {
+func (m *keyMemory) checkAndRecordKey(e *Entry) bool {
 	if m.window <= 0 || !e.TookEffect || e.EffectKey == "" || e.Channel != channelEmail && e.Channel != channelWebhook {
 		return false
 	}

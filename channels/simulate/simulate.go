@@ -116,7 +116,7 @@ func Start(cfg Config) (*Server, error) {
 }
 
 func (s *Server) startFCM(cert tls.Certificate) error {
-	account, err := readAccount(s.files.FCMCredentialsFile, s.fcmL.Addr().String())
+	account, err := loadAndUpdateAccount(s.files.FCMCredentialsFile, s.fcmL.Addr().String())
 	if err != nil {
 		return err
 	}

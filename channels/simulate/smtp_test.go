@@ -122,7 +122,7 @@ func TestSMTP_Faults(t *testing.T) {
 			tt.fault.Channel, tt.fault.Times = "email", 1
 			s.SetFaults([]Fault{tt.fault})
 			step, err := dialAndSend(s)
-			if step != tt.step || codeOf(err) != tt.code {
+			if step != tt.step || smtpReplyCode(err) != tt.code {
 				t.Errorf("got %q %v, want %q %d", step, err, tt.step, tt.code)
 			}
 			if tt.answer == "" {
@@ -158,7 +158,7 @@ func dialAndSend(s *Server) (step string, err error) {
 	return sendMail(c, "ann@example.com")
 }
 
-func codeOf(err error) int {
+func smtpReplyCode(err error) int {
 	var said *textproto.Error
 	switch {
 	case err == nil:
@@ -204,7 +204,7 @@ func TestSMTP_Strict(t *testing.T) {
 					_, _, err = c.Text.ReadResponse(250)
 				}
 			}
-			if codeOf(err) != tt.code {
+			if smtpReplyCode(err) != tt.code {
 				t.Errorf("got %v, want %d", err, tt.code)
 			}
 		})

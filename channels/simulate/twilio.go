@@ -90,7 +90,7 @@ func (t *twilioServer) handleSend(w http.ResponseWriter, r *http.Request) {
 		hijack(w).Close()
 		return
 	}
-	refused := checkText(m, form, t.s.files.TwilioFrom)
+	refused := validateSMS(m, form, t.s.files.TwilioFrom)
 	switch {
 	case !t.isAuthenticated(r):
 		refused = twilioErrorResponse(20003)

@@ -34,8 +34,8 @@ func callTwilio(t *testing.T, s *Server, method, path string, form url.Values, e
 	return readResponse(c.Do(r))
 }
 
-// textForm returns a valid SMS form with the given changes. An empty value removes a field.
-func textForm(changes ...string) url.Values {
+// smsForm returns a valid SMS form with the given changes. An empty value removes a field.
+func smsForm(changes ...string) url.Values {
 	form := url.Values{"To": {"+15555550100"}, "From": {"+15005550006"}, "Body": {"Hello 🎉"}, "ValidityPeriod": {"60"}}
 	for i := 0; i < len(changes); i += 2 {
 		form.Set(changes[i], changes[i+1])
@@ -46,7 +46,7 @@ func textForm(changes ...string) url.Values {
 	return form
 }
 
-func postText(t *testing.T, s *Server, form url.Values) testResponse {
+func postSMS(t *testing.T, s *Server, form url.Values) testResponse {
 	t.Helper()
 	return callTwilio(t, s, http.MethodPost, "/Messages.json", form, nil)
 }
@@ -54,7 +54,7 @@ func postText(t *testing.T, s *Server, form url.Values) testResponse {
 func TestTwilio_AcceptsAMessage(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
-	form := textForm("StatusCallback", "http://127.0.0.1:1/r?delivery=dlv_1")
+	form := smsForm("StatusCallback", "http://127.0.0.1:1/r?delivery=dlv_1")
 	got := callTwilio(t, s, http.MethodPost, "/Messages.json", form, func(r *http.Request) { r.Header.Set("X-Attempt", "3") })
 	var m struct {
 		SID, To, From, Body, Status, Direction string
@@ -80,9 +80,9 @@ func TestTwilio_AcceptsAMessage(t *testing.T) {
 	}
 	// ValidityPeriod changes between attempts, so it must not affect the body hash.
 	form.Set("ValidityPeriod", "59")
-	postText(t, s, form)
+	postSMS(t, s, form)
 	form.Set("Body", "Hello")
-	postText(t, s, form)
+	postSMS(t, s, form)
 	if all := s.Effects(); all[1].BodyHash != hash || all[2].BodyHash == hash {
 		t.Errorf("hashes: got %s, %s, %s", hash, all[1].BodyHash, all[2].BodyHash)
 	}
@@ -95,26 +95,26 @@ func TestTwilio_Refuses(t *testing.T) {
 		edit         func(*http.Request)
 		status, code int
 	}{
-		"no To":              {textForm("To", ""), nil, 400, 21604},
-		"no sender":          {textForm("From", ""), nil, 400, 21603},
-		"no text":            {textForm("Body", ""), nil, 400, 21602},
-		"1601 characters":    {textForm("Body", strings.Repeat("a", 1601)), nil, 400, 21617},
-		"To is no number":    {textForm("To", "5555550100"), nil, 400, 21211},
-		"From is no number":  {textForm("From", "5005550006"), nil, 400, 21212},
-		"From not ours":      {textForm("From", "+15555550111"), nil, 400, 21659},
-		"short code":         {textForm("From", "12345"), nil, 400, 21659},
-		"another account's":  {textForm("From", "+15005553060"), nil, 400, 21660},
-		"still being ported": {textForm("From", "+15005553061"), nil, 400, 21661},
-		"cannot send texts":  {textForm("From", "+15005550007"), nil, 400, 21606},
-		"no such service":    {textForm("MessagingServiceSid", "MG1"), nil, 400, 21701},
-		"validity 0":         {textForm("ValidityPeriod", "0"), nil, 400, 21624},
-		"validity 10 h, 1 s": {textForm("ValidityPeriod", "36001"), nil, 400, 21624},
-		"callback":           {textForm("StatusCallback", "/here"), nil, 400, 21609},
-		"STOP":               {textForm("To", "+15005550004"), nil, 400, 21610},
-		"queue full":         {textForm("From", "+15005550008"), nil, 400, 21611},
-		"no password":        {textForm(), func(r *http.Request) { r.Header.Del("Authorization") }, 401, 20003},
-		"wrong password":     {textForm(), func(r *http.Request) { r.SetBasicAuth("AC1", "x") }, 401, 20003},
-		"JSON":               {textForm(), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") }, 415, 20415},
+		"no To":              {smsForm("To", ""), nil, 400, 21604},
+		"no sender":          {smsForm("From", ""), nil, 400, 21603},
+		"no text":            {smsForm("Body", ""), nil, 400, 21602},
+		"1601 characters":    {smsForm("Body", strings.Repeat("a", 1601)), nil, 400, 21617},
+		"To is no number":    {smsForm("To", "5555550100"), nil, 400, 21211},
+		"From is no number":  {smsForm("From", "5005550006"), nil, 400, 21212},
+		"From not ours":      {smsForm("From", "+15555550111"), nil, 400, 21659},
+		"short code":         {smsForm("From", "12345"), nil, 400, 21659},
+		"another account's":  {smsForm("From", "+15005553060"), nil, 400, 21660},
+		"still being ported": {smsForm("From", "+15005553061"), nil, 400, 21661},
+		"cannot send texts":  {smsForm("From", "+15005550007"), nil, 400, 21606},
+		"no such service":    {smsForm("MessagingServiceSid", "MG1"), nil, 400, 21701},
+		"validity 0":         {smsForm("ValidityPeriod", "0"), nil, 400, 21624},
+		"validity 10 h, 1 s": {smsForm("ValidityPeriod", "36001"), nil, 400, 21624},
+		"callback":           {smsForm("StatusCallback", "/here"), nil, 400, 21609},
+		"STOP":               {smsForm("To", "+15005550004"), nil, 400, 21610},
+		"queue full":         {smsForm("From", "+15005550008"), nil, 400, 21611},
+		"no password":        {smsForm(), func(r *http.Request) { r.Header.Del("Authorization") }, 401, 20003},
+		"wrong password":     {smsForm(), func(r *http.Request) { r.SetBasicAuth("AC1", "x") }, 401, 20003},
+		"JSON":               {smsForm(), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") }, 415, 20415},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -164,7 +164,7 @@ func TestTwilio_Faults(t *testing.T) {
 			s := startSimulator(t)
 			tt.fault.Channel = "sms"
 			s.SetFaults([]Fault{tt.fault})
-			got := postText(t, s, textForm())
+			got := postSMS(t, s, smsForm())
 			if got.Status != tt.status || !strings.Contains(got.Body, tt.body) || (got.Err == nil) != (tt.err == "") || got.Err != nil && !strings.Contains(got.Err.Error(), tt.err) {
 				t.Errorf("got %+v", got)
 			}
@@ -212,9 +212,9 @@ func TestTwilio_List(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
 	for i := range 5 {
-		postText(t, s, textForm("Body", fmt.Sprint(i), "To", fmt.Sprintf("+1555555010%d", i%2)))
+		postSMS(t, s, smsForm("Body", fmt.Sprint(i), "To", fmt.Sprintf("+1555555010%d", i%2)))
 	}
-	postText(t, s, textForm("Body", "x", "From", "Shop"))
+	postSMS(t, s, smsForm("Body", "x", "From", "Shop"))
 	// An SMS that has not been sent yet matches no DateSent filter, so wait until all have been sent.
 	for end := time.Now().Add(time.Minute); len(listBodies(t, s, "?DateSent%3E=2000-01-01")) < 6; {
 		if time.Now().After(end) {
@@ -257,8 +257,8 @@ func TestTwilio_ListsLate(t *testing.T) {
 	t.Parallel()
 	s := startSimulator(t)
 	s.SetFaults([]Fault{{Channel: "sms", Kind: FaultDropReply, Delay: time.Hour, Times: 1}})
-	postText(t, s, textForm("Body", "late"))
-	postText(t, s, textForm("Body", "at once"))
+	postSMS(t, s, smsForm("Body", "late"))
+	postSMS(t, s, smsForm("Body", "at once"))
 	if got := strings.Join(listBodies(t, s, ""), " "); got != "at once" {
 		t.Errorf("got %q, want the second alone", got)
 	}
@@ -305,7 +305,7 @@ func TestTwilio_CallsBack(t *testing.T) {
 			if tt.reason != "" {
 				s.SetFaults([]Fault{{Channel: "sms", Kind: FaultReceipt, Reason: tt.reason}})
 			}
-			postText(t, s, textForm("To", tt.to, "StatusCallback", receiver.URL+"/r?delivery=dlv_1"))
+			postSMS(t, s, smsForm("To", tt.to, "StatusCallback", receiver.URL+"/r?delivery=dlv_1"))
 			var got []string
 			for range strings.Fields(tt.want) {
 				got = append(got, <-called)

@@ -97,8 +97,8 @@ var (
 	alphaSender = regexp.MustCompile(`^[A-Za-z0-9 +_&-]*[A-Za-z][A-Za-z0-9 +_&-]*$`)
 )
 
-// checkText returns Twilio's error response, or nil if m is valid.
-func checkText(m *text, form url.Values, from string) *response {
+// validateSMS returns Twilio's error response, or nil if m is valid.
+func validateSMS(m *text, form url.Values, from string) *response {
 	code := 0
 	seconds, err := strconv.Atoi(form.Get("ValidityPeriod"))
 	u, badURL := url.Parse(m.callback)

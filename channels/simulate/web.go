@@ -31,7 +31,7 @@ func newWebServer(s *Server) *http.Server {
 	mux.HandleFunc("GET /_simulate/inbox", s.getInbox)
 	mux.HandleFunc("POST /_simulate/webpush/subscribe", s.handleSubscribe)
 	mux.HandleFunc("DELETE /_simulate/webpush/subscriptions/{token}", s.handleUnsubscribe)
-	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.webhookReceived)
+	mux.HandleFunc("GET /_simulate/webhooks/{id}", s.handleWebhookLookup)
 	mux.HandleFunc("/_simulate/", http.NotFound)
 	mux.HandleFunc(pushPath+"{token}", s.handleWebPush)
 	mux.Handle(twilioPath, newTwilioServer(s))
@@ -132,19 +132,19 @@ func (s *Server) handleWebhook(w http.ResponseWriter, r *http.Request) {
 	s.journal.attachText(e, body)
 	if refused := s.checkWebhook(r, body); refused != nil {
 		e.TookEffect = false
-		s.logAndWriteResponse(w, e, refused, writeWebhook)
+		s.logAndWriteResponse(w, e, refused, writeWebhookResponse)
 		return
 	}
 	if f != nil {
-		s.injectHTTPFault(w, r, e, f, &response{status: 200}, writeWebhook)
+		s.injectHTTPFault(w, r, e, f, &response{status: 200}, writeWebhookResponse)
 		return
 	}
-	s.logAndWriteResponse(w, e, &response{status: 200}, writeWebhook)
+	s.logAndWriteResponse(w, e, &response{status: 200}, writeWebhookResponse)
 }
 
-// webhookReceived responds 200 if a webhook with the given ID was delivered,
+// handleWebhookLookup responds 200 if a webhook with the given ID was delivered,
 // and 404 otherwise. The request must be signed like a webhook.
-func (s *Server) webhookReceived(w http.ResponseWriter, r *http.Request) {
+func (s *Server) handleWebhookLookup(w http.ResponseWriter, r *http.Request) {
 	hook, err := standardwebhooks.NewWebhook(s.files.WebhookSecret)
 	if err != nil || hook.Verify(nil, r.Header) != nil {
 		http.Error(w, "invalid signature", http.StatusUnauthorized)
@@ -203,7 +203,7 @@ func (a *response) setHeaders(h http.Header) {
 	}
 }
 
-func writeWebhook(w http.ResponseWriter, a *response) {
+func writeWebhookResponse(w http.ResponseWriter, a *response) {
 	body := fmt.Appendf(nil, `{"ok":%t,"reason":%q}`, a.status == 200, a.reason)
 	w.Header().Set("Content-Type", "application/json")
 	if a.html {

@@ -55,20 +55,20 @@ func (s *Server) handleWebPush(w http.ResponseWriter, r *http.Request) {
 	fence, _ := strconv.ParseInt(h.Get("X-Attempt"), 10, 64) // 0 if the header is missing
 	e := &Entry{Time: time.Now(), Channel: channelWebPush, Address: address, Delivery: h.Get("X-Delivery"), Fence: fence,
 		CollapseID: h.Get("Topic"), MayTakeEffect: true}
-	e.readPush(body)
+	e.setPayloadFields(body)
 	m := &message{Request: r, body: body, tooBig: err != nil}
-	if refused := s.checkPush(b, m, e); refused != nil {
+	if refused := s.validateAndDecryptPush(b, m, e); refused != nil {
 		e.MayTakeEffect = refused.mayTakeEffect()
-		s.logAndWriteResponse(w, e, refused, writePush)
+		s.logAndWriteResponse(w, e, refused, writeWebPushResponse)
 		return
 	}
 	e.TookEffect = true
 	ok := &response{status: http.StatusCreated, location: b.origin + "/m/" + hex.EncodeToString(randomBytes(16))}
 	if f != nil {
-		s.injectHTTPFault(w, r, e, f, ok, writePush)
+		s.injectHTTPFault(w, r, e, f, ok, writeWebPushResponse)
 		return
 	}
-	s.logAndWriteResponse(w, e, ok, writePush)
+	s.logAndWriteResponse(w, e, ok, writeWebPushResponse)
 }
 
 // message is a Web Push request with up to maxPushBody bytes of its body.
@@ -78,9 +78,9 @@ type message struct {
 	tooBig bool
 }
 
-// checkPush validates and decrypts m and fills in e. It returns an error
+// validateAndDecryptPush validates and decrypts m and fills in e. It returns an error
 // response or nil.
-func (s *Server) checkPush(b *browser, m *message, e *Entry) *response {
+func (s *Server) validateAndDecryptPush(b *browser, m *message, e *Entry) *response {
 	switch {
 	case m.Method != http.MethodPost:
 		return apnsError(http.StatusMethodNotAllowed, "Method not allowed")
@@ -103,7 +103,7 @@ func (s *Server) checkPush(b *browser, m *message, e *Entry) *response {
 	if err != nil {
 		return pushErrorResponse(http.StatusBadRequest, errnoBadEncryption, err.Error())
 	}
-	e.readPush(text)
+	e.setPayloadFields(text)
 	s.journal.attachText(e, text)
 	s.reportHTTPRequest(channelWebPush, m.Request, text)
 	return nil
@@ -117,7 +117,7 @@ func checkPushHeaders(m *message) *response {
 		return pushErrorResponse(http.StatusRequestEntityTooLarge, errnoTooLarge, "This message is intended for a constrained device and is limited in size")
 	case ttl == "":
 		return pushErrorResponse(http.StatusBadRequest, errnoNoTTL, "Missing TTL value")
-	case !isNumber(ttl), len(ttl) > len("2592000") || len(ttl) == len("2592000") && ttl > "2592000": // 30 days
+	case !isNonNegativeInt(ttl), len(ttl) > len("2592000") || len(ttl) == len("2592000") && ttl > "2592000": // 30 days
 		return pushErrorResponse(http.StatusBadRequest, errnoBadTTL, "Invalid TTL value")
 	case len(h.Values("Topic")) > 0 && !isTopic(topic):
 		return pushErrorResponse(http.StatusBadRequest, errnoBadTopic, "Invalid Topic value")
@@ -135,9 +135,9 @@ func isTopic(s string) bool {
 	return err == nil && s != "" && len(s) <= 32
 }
 
-// readPush stores the hash of a push payload in e. If the payload is JSON, it also
+// setPayloadFields stores the hash of a push payload in e. If the payload is JSON, it also
 // stores the id and title fields.
-func (e *Entry) readPush(text []byte) {
+func (e *Entry) setPayloadFields(text []byte) {
 	sum := sha256.Sum256(text)
 	e.BodyHash = hex.EncodeToString(sum[:])
 	var said struct{ ID, Title string }
@@ -150,9 +150,9 @@ func pushErrorResponse(status, errno int, message string) *response {
 	return &response{status: status, errno: errno, reason: message}
 }
 
-// writePush writes a response in the format of Mozilla's push service. If a.reason is
+// writeWebPushResponse writes a response in the format of Mozilla's push service. If a.reason is
 // a number, it is sent as the error number (errno).
-func writePush(w http.ResponseWriter, a *response) {
+func writeWebPushResponse(w http.ResponseWriter, a *response) {
 	if a.html {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.WriteHeader(a.status)

@@ -51,7 +51,7 @@ func (b *browser) checkVAPID(authorization string, now time.Time) (subject strin
 	if err != nil {
 		return "", errors.New("invalid VAPID public key")
 	}
-	if b.bound && !bytes.Equal(ownerHash(point), b.owner[:]) {
+	if b.bound && !bytes.Equal(hashSenderKey(point), b.owner[:]) {
 		return "", errors.New("VAPID public key mismatch")
 	}
 	return checkVAPIDToken(token, public, b.origin, now)
@@ -67,7 +67,7 @@ func checkVAPIDToken(token string, key *ecdsa.PublicKey, origin string, now time
 		Aud, Sub string
 		Exp      int64
 	}
-	if !decodePart(parts[0], &header) || !decodePart(parts[1], &claims) || header.Alg != "ES256" {
+	if !decodeJWTPart(parts[0], &header) || !decodeJWTPart(parts[1], &claims) || header.Alg != "ES256" {
 		return "", errors.New("invalid VAPID token")
 	}
 	signature, err := base64.RawURLEncoding.DecodeString(parts[2])
@@ -131,7 +131,7 @@ func decrypt(body []byte, key *ecdh.PrivateKey, auth []byte) ([]byte, error) {
 	if err != nil {
 		return nil, errors.New("the key id is not a point on the curve")
 	}
-	gcm, nonce, err := contentKeys(salt, auth, key, sender)
+	gcm, nonce, err := deriveCipherAndNonce(salt, auth, key, sender)
 	if err != nil {
 		return nil, err
 	}
@@ -146,8 +146,8 @@ func decrypt(body []byte, key *ecdh.PrivateKey, auth []byte) ([]byte, error) {
 	return text[:len(text)-1], nil
 }
 
-// contentKeys derives the cipher and nonce for decrypting a message (RFC 8291 section 3.4).
-func contentKeys(salt, auth []byte, key *ecdh.PrivateKey, sender *ecdh.PublicKey) (cipher.AEAD, []byte, error) {
+// deriveCipherAndNonce derives the cipher and nonce for decrypting a message (RFC 8291 section 3.4).
+func deriveCipherAndNonce(salt, auth []byte, key *ecdh.PrivateKey, sender *ecdh.PublicKey) (cipher.AEAD, []byte, error) {
 	shared, err := key.ECDH(sender)
 	if err != nil {
 		return nil, nil, err

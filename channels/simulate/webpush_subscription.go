@@ -79,13 +79,13 @@ func (p *pushService) subscriptionToken(form byte, name string, owner []byte) st
 	body := []byte{form}
 	sum := sha256.Sum256([]byte(name))
 	body = append(body, sum[:pushNameLen]...)
-	body = append(body, ownerHash(owner)...)
+	body = append(body, hashSenderKey(owner)...)
 	return base64.RawURLEncoding.EncodeToString(append(body, p.mac(body)...))
 }
 
-// ownerHash returns a truncated hash of publicKey, or zeros if the key is
+// hashSenderKey returns a truncated hash of publicKey, or zeros if the key is
 // empty.
-func ownerHash(publicKey []byte) []byte {
+func hashSenderKey(publicKey []byte) []byte {
 	if len(publicKey) == 0 {
 		return make([]byte, pushOwnerLen)
 	}

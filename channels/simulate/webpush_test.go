@@ -115,7 +115,7 @@ func vapidClaims(edit map[string]any) map[string]any {
 	return c
 }
 
-func postEmptyPush(t *testing.T, s *Server, endpoint string, header map[string]string, body []byte) (status int, answer map[string]any) {
+func postWebPush(t *testing.T, s *Server, endpoint string, header map[string]string, body []byte) (status int, answer map[string]any) {
 	t.Helper()
 	path := endpoint[strings.Index(endpoint, pushPath):]
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.HTTPURL()+path, bytes.NewReader(body))
@@ -194,7 +194,7 @@ func TestWebPush_Refuses(t *testing.T) {
 		"4096 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4096), 400, 110.0},
 		"4097 bytes":           {with("Content-Encoding", "aes128gcm"), make([]byte, 4097), 413, 104.0},
 	} {
-		status, answer := postEmptyPush(t, s, sub.Endpoint, test.header, test.body)
+		status, answer := postWebPush(t, s, sub.Endpoint, test.header, test.body)
 		if status != test.status || (status >= 400 && (answer["errno"] != test.errno || answer["code"] != float64(status) || answer["message"] == "")) {
 			t.Errorf("%s: got %d, %v, want %d, errno %v", name, status, answer, test.status, test.errno)
 		}
@@ -221,7 +221,7 @@ func TestWebPush_SubscriptionsSurviveARestart(t *testing.T) {
 			t.Error("two browsers share a subscription")
 		}
 		header := map[string]string{"Authorization": newSigner(t, s).header("ES256", vapidClaims(nil)), "TTL": "60"}
-		if status, answer := postEmptyPush(t, s, subs[0].Endpoint, header, nil); status != 201 {
+		if status, answer := postWebPush(t, s, subs[0].Endpoint, header, nil); status != 201 {
 			t.Errorf("start %d: got %d, %v, want 201", i, status, answer)
 		}
 		if err := s.Close(); err != nil {
@@ -290,7 +290,7 @@ func TestSubscribe(t *testing.T) {
 	if first.Endpoint == second.Endpoint || !strings.HasPrefix(first.Endpoint, "https://"+pushHost+pushPath) {
 		t.Errorf("got %v, %v, want two browsers", first, second)
 	}
-	if status, answer := postEmptyPush(t, s, first.Endpoint, map[string]string{"TTL": "0"}, nil); status != 201 {
+	if status, answer := postWebPush(t, s, first.Endpoint, map[string]string{"TTL": "0"}, nil); status != 201 {
 		t.Errorf("bound to no key, sent without one: got %d, %v", status, answer)
 	}
 	bound := `{"name": "ann", "applicationServerKey": "` + s.Files().VAPIDPublicKey + `"}`

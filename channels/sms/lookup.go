@@ -84,7 +84,7 @@ func (s *Sender) Lookup(ctx context.Context, d *notifier.Delivery, since time.Ti
 				continue
 			}
 			found = channels.Found{Sent: true, ProviderID: channels.ShortStatus(m.SID), ProviderStatus: channels.ShortStatus(m.status())}
-			if state, _ := stateOf(m.Status, 0); state != notifier.StateRejected {
+			if state, _ := deliveryStateForStatus(m.Status, 0); state != notifier.StateRejected {
 				return found, nil // a failed message is returned only if no other matches
 			}
 		}
@@ -143,7 +143,7 @@ func (s *Sender) fetchJSON(ctx context.Context, from string, into any) error {
 	if err != nil {
 		return errors.New("cannot build the HTTP request")
 	}
-	s.authorize(req)
+	s.setRequestHeaders(req)
 	resp, err := s.client.Do(req)
 	if err == nil {
 		resp.Body.Close()

@@ -47,22 +47,22 @@ func (s *Sender) Receipts(callback string, header http.Header, body []byte) ([]n
 		return nil, invalidField("MessageStatus", "is required")
 	}
 	code, _ := strconv.Atoi(params.Get("ErrorCode"))
-	state, reason := stateOf(status, code)
+	state, reason := deliveryStateForStatus(status, code)
 	if state == "" {
 		return nil, nil
 	}
 	r := notifier.Receipt{Delivery: id, State: state, Reason: reason,
 		ProviderStatus: channels.ShortStatus(formatStatus(status, code)), ProviderID: channels.ShortStatus(params.Get("MessageSid"))}
 	if reason == notifier.ReasonInvalidAddress {
-		r.Cause = causeOf(code)
+		r.Cause = suppressionCauseForCode(code)
 	}
 	return []notifier.Receipt{r}, nil
 }
 
-// stateOf maps a Twilio message status to a delivery state. It returns "" for
+// deliveryStateForStatus maps a Twilio message status to a delivery state. It returns "" for
 // inbound and unknown statuses.
 // https://www.twilio.com/docs/messaging/api/message-resource#message-status-values
-func stateOf(status string, code int) (notifier.State, notifier.Reason) {
+func deliveryStateForStatus(status string, code int) (notifier.State, notifier.Reason) {
 	switch status {
 	case "accepted", "scheduled", "queued", "sending", "sent":
 		return notifier.StateSent, notifier.ReasonNone

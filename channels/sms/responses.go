@@ -45,9 +45,9 @@ func (c Config) mayBeForeignRecipient(code int) bool {
 	return (code == codeNoSender || code == codeNotTwilios) && shortCode.MatchString(c.From)
 }
 
-// causeOf returns the cause to record when a number is added to the suppression list:
+// suppressionCauseForCode returns the cause to record when a number is added to the suppression list:
 // CauseStop if the recipient replied STOP, or "" if the number is simply invalid.
-func causeOf(code int) notifier.SuppressionCause {
+func suppressionCauseForCode(code int) notifier.SuppressionCause {
 	if code == codeStop {
 		return notifier.CauseStop
 	}
@@ -153,7 +153,7 @@ func (c Config) classifyResponse(a *channels.Answer, now time.Time) channels.Res
 		res.ProviderStatus += " " + strconv.Itoa(body.Code)
 	}
 	if res.Outcome == dead {
-		res.Cause = causeOf(body.Code)
+		res.Cause = suppressionCauseForCode(body.Code)
 	}
 	if res.Outcome == sent {
 		res.ProviderID = channels.ShortStatus(body.SID)

@@ -45,18 +45,18 @@ func (s *Sender) Close() error {
 func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	var stored content
 	if err := json.Unmarshal(c.Delivery.Content, &stored); err != nil || stored.Text == "" {
-		return localFailure(notifier.ReasonBadContent, "the stored content is not an SMS")
+		return rejectedResult(notifier.ReasonBadContent, "the stored content is not an SMS")
 	}
 	if err := (Kind{}).CheckAddress(c.Delivery.Address); err != nil {
-		return localFailure(notifier.ReasonInvalidAddress, "the address is not a phone number")
+		return rejectedResult(notifier.ReasonInvalidAddress, "the address is not a phone number")
 	}
 	form := s.buildForm(c.Delivery, stored.Text, time.Now())
 	req, err := http.NewRequestWithContext(channels.WithGuard(ctx, c.Guard), http.MethodPost,
 		s.cfg.accountURL()+"/Messages.json", strings.NewReader(form.Encode()))
 	if err != nil {
-		return localFailure(notifier.ReasonRefused, "cannot build the HTTP request")
+		return rejectedResult(notifier.ReasonRefused, "cannot build the HTTP request")
 	}
-	s.authorize(req)
+	s.setRequestHeaders(req)
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	if s.named {
 		req.Header.Set("X-Delivery", c.Delivery.ID.String())
@@ -72,7 +72,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	return channels.TransportResult(err, c.Guard)
 }
 
-func (s *Sender) authorize(req *http.Request) {
+func (s *Sender) setRequestHeaders(req *http.Request) {
 	req.SetBasicAuth(s.cfg.AccountSID, s.cfg.AuthToken)
 	req.Header.Set("Accept", "application/json")
 	req.Header.Set("User-Agent", "notifier")
@@ -111,6 +111,6 @@ func validitySeconds(left time.Duration) int {
 	return int(min(max(left/time.Second, minValidity), maxValidity))
 }
 
-func localFailure(reason notifier.Reason, status string) channels.Result {
+func rejectedResult(reason notifier.Reason, status string) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }

@@ -52,14 +52,14 @@ func (c Config) Validate() []*channels.FieldError {
 	if u, err := url.Parse(c.Endpoint); err == nil && strings.Trim(u.Path, "/") != "" {
 		wrong = append(wrong, channels.Wrong("endpoint", "must not contain a path: the path comes from each webhook URL"))
 	}
-	if e := c.checkLookup(); e != nil {
+	if e := c.validateLookupURL(); e != nil {
 		wrong = append(wrong, e)
 	}
 	if c.KeyWindow < 0 {
 		wrong = append(wrong, channels.Wrong("key_window", "%s is negative: use the time for which receivers remember idempotency keys, such as 24h", c.KeyWindow))
 	}
 	for i, status := range c.FinalStatuses {
-		if e := checkFinal(fmt.Sprintf("final_statuses[%d]", i), status); e != nil {
+		if e := validateFinalStatus(fmt.Sprintf("final_statuses[%d]", i), status); e != nil {
 			wrong = append(wrong, e)
 		}
 	}
@@ -79,7 +79,7 @@ func (c Config) Validate() []*channels.FieldError {
 	return wrong
 }
 
-func (c Config) checkLookup() *channels.FieldError {
+func (c Config) validateLookupURL() *channels.FieldError {
 	if c.LookupURL == "" {
 		return nil
 	}

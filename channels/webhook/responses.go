@@ -33,7 +33,7 @@ var responseRules = [...]responseRule{
 	{http.StatusTooManyRequests, notifier.OutcomeNotSent, notifier.ReasonThrottled},
 }
 
-func findRule(status int) (notifier.Outcome, notifier.Reason) {
+func outcomeForStatus(status int) (notifier.Outcome, notifier.Reason) {
 	for _, row := range responseRules {
 		if row.status == status {
 			return row.outcome, row.reason
@@ -42,10 +42,10 @@ func findRule(status int) (notifier.Outcome, notifier.Reason) {
 	return channels.ClassifyStatus(status)
 }
 
-// checkFinal validates one entry of final_statuses, the list of HTTP statuses that are
+// validateFinalStatus validates one entry of final_statuses, the list of HTTP statuses that are
 // never retried. Only statuses that count as rejections are allowed.
-func checkFinal(field string, status int) *channels.FieldError {
-	if outcome, _ := findRule(status); outcome == notifier.OutcomeRejected || outcome == notifier.OutcomeInvalidAddress {
+func validateFinalStatus(field string, status int) *channels.FieldError {
+	if outcome, _ := outcomeForStatus(status); outcome == notifier.OutcomeRejected || outcome == notifier.OutcomeInvalidAddress {
 		return nil
 	}
 	return channels.Wrong(field, "invalid status %d: must be between 300 and 499, except 408, 409, 425 and 429", status)
@@ -55,7 +55,7 @@ func checkFinal(field string, status int) *channels.FieldError {
 // HTTP statuses that the account is configured never to retry.
 func classifyResponse(a *channels.Answer, final []int, now time.Time) channels.Result {
 	res := channels.Result{ProviderStatus: strconv.Itoa(a.Status)}
-	res.Outcome, res.Reason = findRule(a.Status)
+	res.Outcome, res.Reason = outcomeForStatus(a.Status)
 	res.Congested = a.Status == http.StatusTooManyRequests
 	// Standard Webhooks recommends retrying non-2xx responses. A proxy may return 404
 	// or a redirect while the receiver is being deployed.

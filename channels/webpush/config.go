@@ -45,7 +45,7 @@ func (c Config) Validate() []*channels.FieldError {
 	} else if _, err := c.loadKey(); err != nil {
 		wrong = append(wrong, channels.Wrong("vapid_private_key", "%v", err))
 	}
-	if !isSubject(c.Subject) {
+	if !isValidContactURL(c.Subject) {
 		wrong = append(wrong, channels.Wrong("subject", "must be a contact URL such as mailto:ops@example.com or https://example.com"))
 	}
 	return wrong
@@ -69,23 +69,23 @@ func (c Config) Doubts() []*channels.FieldError {
 	return nil
 }
 
-// isSubject reports whether s is a valid mailto: or https: contact URL. It follows
+// isValidContactURL reports whether s is a valid mailto: or https: contact URL. It follows
 // Apple, the strictest push service, which rejects spaces, angle brackets and host
 // names without a dot.
 // https://developer.apple.com/documentation/usernotifications/sending-web-push-notifications-in-web-apps-and-browsers
-func isSubject(s string) bool {
+func isValidContactURL(s string) bool {
 	if strings.ContainsFunc(s, func(r rune) bool { return r <= 0x20 || r >= 0x7f }) {
 		return false
 	}
 	if box, ok := strings.CutPrefix(s, "mailto:"); ok {
 		a, err := mail.ParseAddress(box)
-		return err == nil && a.Address == box && isPublicName(box[strings.LastIndexByte(box, '@')+1:])
+		return err == nil && a.Address == box && isDottedHostName(box[strings.LastIndexByte(box, '@')+1:])
 	}
 	u, err := url.Parse(s)
-	return err == nil && u.Scheme == "https" && u.User == nil && serverurl.PortExists(u.Port()) && isPublicName(u.Hostname())
+	return err == nil && u.Scheme == "https" && u.User == nil && serverurl.PortExists(u.Port()) && isDottedHostName(u.Hostname())
 }
 
-func isPublicName(host string) bool { return strings.Contains(strings.Trim(host, "."), ".") }
+func isDottedHostName(host string) bool { return strings.Contains(strings.Trim(host, "."), ".") }
 
 // invalidKeyError returns the error for a value that is not a Web Push private key. If the
 // value is in another recognized key format, the error names that format.

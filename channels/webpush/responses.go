@@ -92,7 +92,7 @@ var responseRules = [...]responseRule{
 	{503, 0, "", unknown, notifier.ReasonProviderError},
 }
 
-func findRule(status, errno int, body string) (notifier.Outcome, notifier.Reason) {
+func lookUpOutcome(status, errno int, body string) (notifier.Outcome, notifier.Reason) {
 	body = strings.ToLower(body)
 	for _, a := range responseRules {
 		if a.status == status && (a.errno == 0 || a.errno == errno) && strings.Contains(body, a.words) {
@@ -115,7 +115,7 @@ func classifyResponse(a *channels.Answer, now time.Time) channels.Result {
 		body.Errno, body.Message, body.Reason = 0, "", ""
 	}
 	var res channels.Result
-	res.Outcome, res.Reason = findRule(a.Status, body.Errno, string(a.Body))
+	res.Outcome, res.Reason = lookUpOutcome(a.Status, body.Errno, string(a.Body))
 	// The provider rejects invalid messages with 400. Other statuses suggest a proxy
 	// or routing problem, which may be transient.
 	res.NotFinal = res.Reason == notifier.ReasonRefused && a.Status != http.StatusBadRequest

@@ -89,11 +89,11 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	d := c.Delivery
 	text, ok := buildPlaintext(d)
 	if !ok {
-		return localFailure(notifier.ReasonBadContent, "the stored content is not a push notification")
+		return rejectedResult(notifier.ReasonBadContent, "the stored content is not a push notification")
 	}
-	endpoint, err := readEndpoint(d.Address.Value)
+	endpoint, err := parseEndpoint(d.Address.Value)
 	if err != nil || (Kind{}).CheckAddress(d.Address) != nil {
-		return localFailure(notifier.ReasonInvalidAddress, "the address is not a subscription")
+		return rejectedResult(notifier.ReasonInvalidAddress, "the address is not a subscription")
 	}
 	req, err := s.newRequest(channels.WithGuard(ctx, c.Guard), c, endpoint, text)
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *Sender) Send(ctx context.Context, c *channels.Call) channels.Result {
 	return res
 }
 
-func localFailure(reason notifier.Reason, status string) channels.Result {
+func rejectedResult(reason notifier.Reason, status string) channels.Result {
 	return channels.Result{Outcome: notifier.OutcomeRejected, Reason: reason, ProviderStatus: status}
 }
 

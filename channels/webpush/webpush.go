@@ -46,7 +46,7 @@ func (Kind) SendTimeout() time.Duration {
 // CheckAddress validates a subscription's https endpoint and keys. Errors never
 // include their values.
 func (Kind) CheckAddress(a notifier.Address) error {
-	if _, err := readEndpoint(a.Value); err != nil {
+	if _, err := parseEndpoint(a.Value); err != nil {
 		return invalidField("endpoint", err.Error())
 	}
 	if a.Secret != "" {
@@ -90,10 +90,10 @@ func toBase64URL(s string) string {
 	return base64ToURL.Replace(strings.TrimRight(spelling.Trim(s), "="))
 }
 
-// readEndpoint parses a subscription URL, lowercases its host and removes the default
+// parseEndpoint parses a subscription URL, lowercases its host and removes the default
 // port. The authentication token must name the push service in this normalized form
 // (RFC 6454 section 6.1).
-func readEndpoint(s string) (*url.URL, error) {
+func parseEndpoint(s string) (*url.URL, error) {
 	s = spelling.URL(s)
 	if s == "" {
 		return nil, fmt.Errorf("an endpoint is required")

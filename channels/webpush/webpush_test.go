@@ -110,7 +110,7 @@ func TestReadEndpoint_Origin(t *testing.T) {
 		"https://push.example:8443/a":      "https://push.example:8443/a",
 		"https://[2001:DB8::1]:443/a":      "https://[2001:db8::1]/a",
 	} {
-		if got, err := readEndpoint(in); err != nil || got.String() != want {
+		if got, err := parseEndpoint(in); err != nil || got.String() != want {
 			t.Errorf("%q: got %v, %v, want %q", in, got, err, want)
 		}
 	}

@@ -50,7 +50,7 @@ var rules = [...]struct {
 	name string
 	test func(*script)
 }{
-	{"Acquire_Absent", acquireAbsent},
+	{"Acquire_Absent", acquireGrantsFreeClaim},
 	{"Acquire_RetryIsGranted", acquireRetryIsGranted},
 	{"Acquire_RetryNeverShortens", acquireRetryNeverShortens},
 	{"Acquire_HeldByOlderFence", acquireHeldByOlderFence},
@@ -60,15 +60,15 @@ var rules = [...]struct {
 	{"Acquire_IndependentKeys", acquireIndependentKeys},
 	{"Acquire_OneWinnerOfMany", acquireOneWinnerOfMany},
 	{"Acquire_OneHolderPerFence", acquireOneHolderPerFence},
-	{"Renew_Prolongs", renewProlongs},
+	{"Renew_Prolongs", renewExtendsTTL},
 	{"Renew_OnlyTheHolder", renewOnlyTheHolder},
-	{"Renew_Absent", renewAbsent},
+	{"Renew_Absent", renewFailsWithoutClaim},
 	{"Release_FreesAtOnce", releaseFreesAtOnce},
 	{"Release_OnlyTheHolder", releaseOnlyTheHolder},
-	{"Release_NeverATombstone", releaseNeverATombstone},
+	{"Release_NeverATombstone", releaseKeepsTombstone},
 	{"Settle_BlocksAllAttempts", settleBlocksAllAttempts},
 	{"Settle_Expires", settleExpires},
-	{"Settle_Absent", settleAbsent},
+	{"Settle_Absent", settleWithoutClaimWritesTombstone},
 	{"Settle_ForDeadOwner", settleForDeadOwner},
 	{"Settle_OlderFenceOverNewerClaim", settleOlderFenceOverNewerClaim},
 	{"Settle_NewerFenceWins", settleNewerFenceWins},

@@ -11,7 +11,7 @@ import (
 	"github.com/notifier/notifier/claims"
 )
 
-func acquireAbsent(s *script) {
+func acquireGrantsFreeClaim(s *script) {
 	a := s.mustAcquire(newClaim(7, "a"), 50*second)
 	if a.Status != claims.StatusGranted || a.Fence != 7 || a.By != "a" || a.Outcome != "" || a.Age != 0 {
 		s.Fatalf("got %+v, want it granted to fence 7 of a", a)
@@ -90,7 +90,7 @@ func acquireOneWinnerOfMany(s *script) {
 	}
 }
 
-func renewProlongs(s *script) {
+func renewExtendsTTL(s *script) {
 	s.wantGranted(newClaim(1, "a"), 20*second)
 	s.Pass(second)
 	s.wantRenew(newClaim(1, "a"), 40*second, true)
@@ -107,7 +107,7 @@ func renewOnlyTheHolder(s *script) {
 	s.wantBlocked(newClaim(3, "b"), claims.StatusHeld, newClaim(2, "a"), 50*second)
 }
 
-func renewAbsent(s *script) {
+func renewFailsWithoutClaim(s *script) {
 	s.wantRenew(newClaim(1, "a"), 50*second, false)
 	s.wantGranted(newClaim(1, "a"), second)
 	s.Pass(second)
@@ -135,7 +135,7 @@ func releaseOnlyTheHolder(s *script) {
 	s.wantBlocked(newClaim(3, "b"), claims.StatusHeld, newClaim(2, "a"), 50*second)
 }
 
-func releaseNeverATombstone(s *script) {
+func releaseKeepsTombstone(s *script) {
 	s.wantGranted(newClaim(1, "a"), 50*second)
 	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
 	s.mustRelease(newClaim(1, "a"))
@@ -160,7 +160,7 @@ func settleExpires(s *script) {
 	s.wantGranted(newClaim(2, "b"), second)
 }
 
-func settleAbsent(s *script) {
+func settleWithoutClaimWritesTombstone(s *script) {
 	s.mustSettle(newClaim(1, "a"), "sent", 50*second)
 	s.wantTombstone(newClaim(2, "b"), newClaim(1, "a"), "sent", 0, 50*second)
 }

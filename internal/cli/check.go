@@ -45,7 +45,7 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 		text = io.Discard
 	}
 	r.print(text)
-	err = checkResult(pr, *strict)
+	err = projectCheckError(pr, *strict)
 	if err == nil && *live {
 		err = r.verifyAccounts(ctx, p, &pr.Channels, text)
 	}
@@ -63,8 +63,8 @@ func (c command) check(ctx context.Context, p *process, args []string) error {
 	return err
 }
 
-// checkResult returns an error that explains why the project fails "notifier check", or nil if it passes.
-func checkResult(p *config.Project, strict bool) error {
+// projectCheckError returns an error that explains why the project fails "notifier check", or nil if it passes.
+func projectCheckError(p *config.Project, strict bool) error {
 	failures := p.Errors()
 	warnings := len(p.Problems) - failures
 	switch {

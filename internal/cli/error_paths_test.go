@@ -30,7 +30,7 @@ func TestServe_ErrorsHideServerPaths(t *testing.T) {
 		"collapse id":            {map[string]string{"-to": token, "-data": "order_id=" + long}, "template_failed (policies/order_shipped.yaml: channels[0].collapse): "},
 		"content":                {map[string]string{"-to": token, "-data": "order_id=" + strings.Repeat(long, 4)}, "payload_too_large (templates/order_shipped/push.yaml"},
 		"type":                   {map[string]string{"-type": "ordr"}, "unknown_type (type): "},
-		"account":                {map[string]string{"-to": "apns=@" + writeFile(t, `{"token": "`+strings.Repeat("ab", 32)+`", "account": "nobody"}`)}, "invalid (to.apns[0].account): "},
+		"account":                {map[string]string{"-to": "apns=@" + writeAddressFile(t, `{"token": "`+strings.Repeat("ab", 32)+`", "account": "nobody"}`)}, "invalid (to.apns[0].account): "},
 	} {
 		_, stderr, code := c.run(sendArgs(s.url, test.changes)...)
 		if code != 1 || !strings.Contains(stderr, test.want) || strings.Contains(stderr, dir) {
@@ -39,7 +39,7 @@ func TestServe_ErrorsHideServerPaths(t *testing.T) {
 	}
 }
 
-func writeFile(t *testing.T, text string) (name string) {
+func writeAddressFile(t *testing.T, text string) (name string) {
 	t.Helper()
 	dir := t.TempDir()
 	testkit.WriteFiles(t, dir, map[string]string{"address.json": text})

@@ -54,7 +54,7 @@ func (c command) fanout(ctx context.Context, p *process, args []string) error {
 	if err := notifier.CheckKey(u.fanout.Key); err != nil {
 		return usageErrorf("fanout: -%v", err)
 	}
-	if err := u.connect(*server); err != nil {
+	if err := u.configureClient(*server); err != nil {
 		return err
 	}
 	u.fanout.Data = data.data
@@ -117,7 +117,7 @@ func (u *upload) defineFlags(f *flag.FlagSet) {
 	f.Func("ignore", "skip the columns with these comma-separated `headers`; may be repeated", u.columns.Ignore)
 }
 
-func (u *upload) connect(server string) (err error) {
+func (u *upload) configureClient(server string) (err error) {
 	if u.client, err = newClient(server, u.p.getenv); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (u *upload) sendFile(ctx context.Context, name string) (err error) {
 func (u *upload) sendRows(ctx context.Context) error {
 	defer u.bar.erase(u.p)
 	for _, line := range u.file.Titles {
-		u.report(line, "skipped a title line")
+		u.printRowMessage(line, "skipped a title line")
 	}
 	if u.summary.DryRun {
 		u.showColumns()
@@ -212,10 +212,10 @@ func (u *upload) sendChunk(ctx context.Context, rows []recipients.Row) (stop err
 	}
 	for _, row := range rows {
 		if row.Err != nil {
-			u.reject(row.Line, row.Err)
+			u.rejectRow(row.Line, row.Err)
 			continue
 		}
-		stop, results = cmp.Or(stop, u.record(&row, &results[0])), results[1:]
+		stop, results = cmp.Or(stop, u.recordRowResult(&row, &results[0])), results[1:]
 	}
 	return stop
 }

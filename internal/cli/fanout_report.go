@@ -16,8 +16,8 @@ import (
 	"github.com/notifier/notifier/internal/text/phrase"
 )
 
-// record adds a row's result to the summary. It returns an error if later rows would fail too.
-func (u *upload) record(row *recipients.Row, r *sdk.Result) error {
+// recordRowResult adds a row's result to the summary. It returns an error if later rows would fail too.
+func (u *upload) recordRowResult(row *recipients.Row, r *sdk.Result) error {
 	switch e, isResponse := errors.AsType[*sdk.Error](r.Err); {
 	case r.Err == nil:
 		u.recordAccepted(row, r)
@@ -28,7 +28,7 @@ func (u *upload) record(row *recipients.Row, r *sdk.Result) error {
 	case e.Code == notifier.CodeUnknownField && strings.HasPrefix(e.Field, "data.") && u.file.IsCSV():
 		return fmt.Errorf("%s:%d: %s; skip the column with -ignore, assign it with -column, or correct -data", u.file.Name, row.Line, phrase.Printable(e.Error()))
 	default:
-		u.reject(row.Line, e)
+		u.rejectRow(row.Line, e)
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (u *upload) recordAccepted(row *recipients.Row, r *sdk.Result) {
 	}
 	switch {
 	case err != nil:
-		u.reject(row.Line, err)
+		u.rejectRow(row.Line, err)
 		return
 	case duplicate:
 		u.summary.Already++
@@ -64,25 +64,25 @@ func (u *upload) reportIgnored(line int, field string) {
 	switch channel, isAddress := strings.CutPrefix(field, "to."); {
 	case isAddress && strings.HasSuffix(field, "]"):
 		u.summary.Unused++
-		u.report(line, field+" gets no message, because the address is invalid or listed twice; the row's other addresses are notified")
+		u.printRowMessage(line, field+" gets no message, because the address is invalid or listed twice; the row's other addresses are notified")
 	case isAddress:
 		u.summary.Unused++
-		u.report(line, fmt.Sprintf("%s gets no message, because type %s has no %s channel; skip the column with -ignore", field, u.fanout.Type, channel))
+		u.printRowMessage(line, fmt.Sprintf("%s gets no message, because type %s has no %s channel; skip the column with -ignore", field, u.fanout.Type, channel))
 	case field == "recipient": // the stored ID is another spelling of the same address
 	case field != "send_at" && field != "expires_at":
-		u.report(line, "ignored "+field)
+		u.printRowMessage(line, "ignored "+field)
 	case !slices.Contains(u.reportedOnce, field):
 		u.reportedOnce = append(u.reportedOnce, field)
-		u.report(line, "ignored "+field+" (not reported again for later rows)")
+		u.printRowMessage(line, "ignored "+field+" (not reported again for later rows)")
 	}
 }
 
-func (u *upload) reject(line int, err error) {
+func (u *upload) rejectRow(line int, err error) {
 	u.summary.Rejected++
-	u.report(line, err.Error())
+	u.printRowMessage(line, err.Error())
 }
 
-func (u *upload) report(line int, message string) {
+func (u *upload) printRowMessage(line int, message string) {
 	u.bar.erase(u.p)
 	fmt.Fprintf(u.p.stderr, "%s:%d: %s\n", u.file.Name, line, phrase.Printable(message))
 }

@@ -57,7 +57,7 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 		fmt.Fprintln(p.stderr, `after upgrading all nodes, run "notifier migrate -finish" to enable the new features`)
 	}
 	if wasSet(f, "events") {
-		return captureEvents(ctx, p, cfg, *events)
+		return setEventTriggers(ctx, p, cfg, *events)
 	}
 	if len(applied) == 0 {
 		fmt.Fprintln(p.stdout, "nothing to do: the schema is up to date")
@@ -65,7 +65,7 @@ func (c command) migrate(ctx context.Context, p *process, args []string) error {
 	return nil
 }
 
-func captureEvents(ctx context.Context, p *process, cfg *config.Settings, enable bool) error {
+func setEventTriggers(ctx context.Context, p *process, cfg *config.Settings, enable bool) error {
 	done := p.showProgress(time.Now(), "migrate: waiting for a lock to change the event triggers")
 	err := service.CaptureEvents(ctx, cfg, enable)
 	done()

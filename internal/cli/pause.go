@@ -60,7 +60,7 @@ func (c command) pause(ctx context.Context, p *process, args []string) error {
 		return fmt.Errorf("encode request: %w", err)
 	}
 	retryAdvice := "the pause may have been created; it is safe to run the command again"
-	return c.callPauses(ctx, p, *server, retryAdvice, *asJSON, http.MethodPost, "/v1/pauses", text)
+	return c.requestAndPrintPause(ctx, p, *server, retryAdvice, *asJSON, http.MethodPost, "/v1/pauses", text)
 }
 
 // parseUntil parses -until, which must be in the future, and returns it in RFC 3339 format.
@@ -93,11 +93,11 @@ func (c command) resume(ctx context.Context, p *process, args []string) error {
 		path += "?why=" + url.QueryEscape(*why)
 	}
 	retryAdvice := "the pause may have ended; it is safe to run the command again"
-	return c.callPauses(ctx, p, *server, retryAdvice, *asJSON, http.MethodDelete, path, nil)
+	return c.requestAndPrintPause(ctx, p, *server, retryAdvice, *asJSON, http.MethodDelete, path, nil)
 }
 
-// callPauses makes a request that returns one pause, and prints it.
-func (c command) callPauses(ctx context.Context, p *process, server, retryAdvice string, asJSON bool, method, path string, body []byte) error {
+// requestAndPrintPause makes a request that returns one pause, and prints it.
+func (c command) requestAndPrintPause(ctx context.Context, p *process, server, retryAdvice string, asJSON bool, method, path string, body []byte) error {
 	cl, err := newClient(server, p.getenv)
 	if err != nil {
 		return err

@@ -140,7 +140,7 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 	}
 	for _, name := range r.files {
 		done := p.showProgressFunc(began, func() string { return fmt.Sprintf("read %d log entries", r.Log.Entries()) })
-		err := r.load(ctx, p, name)
+		err := r.loadProviderLog(ctx, p, name)
 		if done(); err != nil {
 			return nil, err
 		}
@@ -153,7 +153,7 @@ func (r *reconciliation) run(ctx context.Context, p *process, ledger *remoteLedg
 	return reconcile.Run(ctx, ledger, r.Options)
 }
 
-func (r *reconciliation) load(ctx context.Context, p *process, name string) error {
+func (r *reconciliation) loadProviderLog(ctx context.Context, p *process, name string) error {
 	if name == "-" {
 		return r.Log.Load(ctx, "stdin", p.stdin, &r.format)
 	}

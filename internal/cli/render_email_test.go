@@ -22,7 +22,7 @@ func wantInFile(t *testing.T, name string, wants ...string) {
 func TestRender_EmailFiles(t *testing.T) {
 	t.Parallel()
 	out := filepath.Join(t.TempDir(), "receipt")
-	newCLI(t, nil).mustRun(inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json",
+	newCLI(t, nil).mustRun(withProjectFlags("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json",
 		"-attach", "../../examples/data/receipt.pdf", "-eml", out+".eml", "-html", out+".html")...)
 	wantInFile(t, out+".eml", "Subject: Your receipt for order 1042\r\n", "application/pdf", `filename="receipt.pdf"`, "\r\nJVBERi0")
 	wantInFile(t, out+".html", "\ufeff<!doctype html>", "€1,234.00")
@@ -47,7 +47,7 @@ func TestRender_EmailOptions(t *testing.T) {
 			"logo.png":               "png",
 		})
 		out := filepath.Join(dir, "out")
-		_, stderr, code := newCLI(t, nil).run(inProject(dir, "render", "a", "-data", "id:=42", "-inline", filepath.Join(dir, "logo.png"), "-eml", out+".eml", "-html", out+".html")...)
+		_, stderr, code := newCLI(t, nil).run(withProjectFlags(dir, "render", "a", "-data", "id:=42", "-inline", filepath.Join(dir, "logo.png"), "-eml", out+".eml", "-html", out+".html")...)
 		if (code == 0) != (tc.wantErr == "") || !strings.Contains(stderr, tc.wantErr) {
 			t.Errorf("%s: exit code %d, %q; want %q", tc.template, code, stderr, tc.wantErr)
 		} else if code == 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-func inProject(dir string, args ...string) []string {
+func withProjectFlags(dir string, args ...string) []string {
 	return append(args, "-policies", dir+"/policies", "-templates", dir+"/templates")
 }
 
@@ -20,13 +20,13 @@ func TestRender_MatchesRelease(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/released_templates"
 	c := newCLI(t, nil)
-	c.mustRun(inProject(dir, "check", "-strict")...)
+	c.mustRun(withProjectFlags(dir, "check", "-strict")...)
 	for _, locale := range []string{"de", "fr"} {
 		want, err := os.ReadFile(dir + "/want_" + locale + ".json")
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := c.mustRun(inProject(dir, "render", "sample", "-json", "-data", "@"+dir+"/data.json", "-locale", locale)...)
+		got := c.mustRun(withProjectFlags(dir, "render", "sample", "-json", "-data", "@"+dir+"/data.json", "-locale", locale)...)
 		if diff := cmp.Diff(string(want), got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", locale, diff)
 		}
@@ -39,7 +39,7 @@ func TestRender_Receipt(t *testing.T) {
 		"-locale en-US":                          {"€1,234.00", "March 14, 2026", "3 products", "Questions?", "Black &amp; White"},
 		"-locale de-DE -time-zone Europe/Berlin": {"1.234,00\u00a0€", "15. März 2026 um 00:30", "3 Produkte", "Fragen?"},
 	} {
-		args := inProject("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json")
+		args := withProjectFlags("../../examples", "render", "receipt", "-data", "@../../examples/data/receipt.json")
 		got := newCLI(t, nil).mustRun(append(args, strings.Fields(flags)...)...)
 		for _, want := range wants {
 			if !strings.Contains(got, want) {
@@ -65,7 +65,7 @@ func TestRender_SharedFiles(t *testing.T) {
 			"templates/a/email.yaml":        "{subject: a, html: '{{.body}}', html_layout: layout.html}",
 			"templates/_shared/layout.html": tc.layout,
 		})
-		stdout, stderr, _ := newCLI(t, nil).run(inProject(dir, strings.Fields(tc.command)...)...)
+		stdout, stderr, _ := newCLI(t, nil).run(withProjectFlags(dir, strings.Fields(tc.command)...)...)
 		if !strings.Contains(stdout+stderr, tc.want) {
 			t.Errorf("%s: got %s%s, want %q", tc.command, stdout, stderr, tc.want)
 		}

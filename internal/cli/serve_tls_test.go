@@ -63,8 +63,8 @@ func (a *testCA) sign(serial int64, c *x509.Certificate) (*x509.Certificate, *ec
 	return made, key
 }
 
-// write issues a certificate and replaces the certificate and key files in dir.
-func (a *testCA) write(dir string, serial int64) tls.Certificate {
+// writeCertFiles issues a certificate and replaces the certificate and key files in dir.
+func (a *testCA) writeCertFiles(dir string, serial int64) tls.Certificate {
 	a.t.Helper()
 	cert, key := a.sign(serial, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}})
@@ -94,7 +94,7 @@ func TestServe_TLS(t *testing.T) {
 	t.Parallel()
 	dir, _ := newSimulatedProject(t)
 	a := newTestCA(t)
-	mine := a.write(dir, 2)
+	mine := a.writeCertFiles(dir, 2)
 	config, wire := filepath.Join(dir, configName), testkit.FreeAddress(t)
 	src, err := os.ReadFile(config)
 	if err != nil {
@@ -132,7 +132,7 @@ func TestServe_TLS(t *testing.T) {
 		t.Errorf("gRPC: got %v, %v, want it accepted", got, err)
 	}
 
-	a.write(dir, 3)
+	a.writeCertFiles(dir, 3)
 	for _, at := range []string{web, wire} {
 		c, err := tls.Dial("tcp", at, &tls.Config{RootCAs: trusts.RootCAs, Certificates: trusts.Certificates, NextProtos: []string{"h2", "http/1.1"}})
 		if err != nil {

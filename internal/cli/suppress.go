@@ -119,7 +119,7 @@ func (c command) suppress(ctx context.Context, p *process, args []string) error 
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
 	}
-	return cl.callSuppression(ctx, p, *asJSON, http.MethodPost, "/v1/suppressions", text)
+	return cl.requestAndPrintSuppression(ctx, p, *asJSON, http.MethodPost, "/v1/suppressions", text)
 }
 
 func (c command) unsuppress(ctx context.Context, p *process, args []string) error {
@@ -144,11 +144,11 @@ func (c command) unsuppress(ctx context.Context, p *process, args []string) erro
 		return err
 	}
 	cl.retryAdvice = "the suppression may have been removed; it is safe to retry"
-	return cl.callSuppression(ctx, p, *asJSON, http.MethodDelete, path, nil)
+	return cl.requestAndPrintSuppression(ctx, p, *asJSON, http.MethodDelete, path, nil)
 }
 
-// callSuppression makes a request that returns one suppression, and prints it.
-func (c *client) callSuppression(ctx context.Context, p *process, asJSON bool, method, path string, body []byte) error {
+// requestAndPrintSuppression makes a request that returns one suppression, and prints it.
+func (c *client) requestAndPrintSuppression(ctx context.Context, p *process, asJSON bool, method, path string, body []byte) error {
 	header := http.Header{}
 	if body != nil {
 		header.Set("Content-Type", "application/json")

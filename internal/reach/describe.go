@@ -13,7 +13,7 @@ func DescribeHop(n *notifier.Notification, d *notifier.DeliveryState) string {
 	if d.Hop == 0 || IsRedrive(d) {
 		return ""
 	}
-	r := readRoute(n)
+	r := routeProgress(n)
 	step := fmt.Sprintf("step %d of %d", d.Hop, r.steps)
 	switch {
 	case d.Reason == notifier.ReasonNextChannel:
@@ -56,7 +56,7 @@ type progress struct {
 	sent    int // the first step that was sent, or zero
 }
 
-func readRoute(n *notifier.Notification) progress {
+func routeProgress(n *notifier.Notification) progress {
 	r := progress{started: 1}
 	for i := range n.Deliveries { // ordered by hop
 		d := &n.Deliveries[i]

@@ -65,15 +65,15 @@ func Superseded(order notifier.Order, all []notifier.DeliveryState, i int) bool 
 		case other.Copy || !other.Arrived():
 		case other.Hop == d.Hop:
 			return false // the hop's other addresses still get the message
-		case other.EndedAt.IsZero() || lastReport(other).After(requested):
+		case other.EndedAt.IsZero() || lastReportTime(other).After(requested):
 			superseded = true
 		}
 	}
 	return superseded
 }
 
-// lastReport returns the time of d's outcome or of its newest receipt, whichever is later.
-func lastReport(d *notifier.DeliveryState) time.Time {
+// lastReportTime returns the time of d's outcome or of its newest receipt, whichever is later.
+func lastReportTime(d *notifier.DeliveryState) time.Time {
 	last := d.EndedAt
 	for _, r := range d.Receipts {
 		if r.At.After(last) {

@@ -13,7 +13,7 @@ func CheckRedrive(order notifier.Order, all []notifier.DeliveryState, i int, bul
 	const useID = "; to send it anyway, redrive the delivery by its ID"
 	d, atMostOnce := &all[i], order == notifier.OrderClaimFirst
 	if bulk && Cancelled(all) {
-		return conflict("the notification was cancelled" + useID)
+		return conflictError("the notification was cancelled" + useID)
 	}
 	for j := range all {
 		other := &all[j]
@@ -30,19 +30,19 @@ func CheckRedrive(order notifier.Order, all []notifier.DeliveryState, i int, bul
 		case c.Class == notifier.ClassPossiblyReached && atMostOnce:
 			problem = "may have arrived and is not resolved as not sent"
 		case c.Stop && other.Hop < d.Hop && bulk:
-			return conflict("the route's %s step ended the route with the reason %s"+useID, other.Channel, other.Reason)
+			return conflictError("the route's %s step ended the route with the reason %s"+useID, other.Channel, other.Reason)
 		default:
 			continue
 		}
 		switch {
 		case atMostOnce:
-			return conflict("claim_first never sends twice, and the route's %s step %s", other.Channel, problem)
+			return conflictError("claim_first never sends twice, and the route's %s step %s", other.Channel, problem)
 		case bulk:
-			return conflict("the route's %s step %s"+useID, other.Channel, problem)
+			return conflictError("the route's %s step %s"+useID, other.Channel, problem)
 		}
 	}
 	if bulk && restartedElsewhere(all, d) {
-		return conflict("the route was already restarted at another step" + useID)
+		return conflictError("the route was already restarted at another step" + useID)
 	}
 	return nil
 }
@@ -67,6 +67,6 @@ func restartedElsewhere(all []notifier.DeliveryState, d *notifier.DeliveryState)
 	return restarted
 }
 
-func conflict(format string, args ...any) error {
+func conflictError(format string, args ...any) error {
 	return &notifier.Error{Code: notifier.CodeStateConflict, Message: fmt.Sprintf(format, args...)}
 }

@@ -19,8 +19,8 @@ type match struct {
 	inRange bool
 }
 
-// match finds and summarizes the provider's records of each delivery. Without a log, all results are zero.
-func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
+// matchProviderRecords finds and summarizes the provider's records of each delivery. Without a log, all results are zero.
+func (r *reconciler) matchProviderRecords(n *notifier.Notification) ([]match, error) {
 	matches := make([]match, len(n.Deliveries))
 	if r.Log == nil {
 		return matches, nil
@@ -28,16 +28,16 @@ func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
 	for i := range n.Deliveries {
 		d := &n.Deliveries[i]
 		ids := providerIDs(d)
-		keys, err := r.Log.withSameMessageID(n, i, ids)
+		keys, err := r.Log.expandQueueIDs(n, i, ids)
 		if err != nil {
 			return nil, err
 		}
-		records, err := r.Log.take(d.ID, keys)
+		records, err := r.Log.takeMatchingRecords(d.ID, keys)
 		if err != nil {
 			return nil, err
 		}
-		matches[i] = r.summarize(records)
-		if r.covers(d) {
+		matches[i] = r.summarizeRecords(records)
+		if r.logCoversAccount(d) {
 			r.report.covered = true
 			r.unidentified += max(0, d.PossibleEffects-max(len(ids), matches[i].messages))
 		}
@@ -45,9 +45,9 @@ func (r *reconciler) match(n *notifier.Notification) ([]match, error) {
 	return matches, nil
 }
 
-// summarize counts distinct messages, because a log can have several events for a message
+// summarizeRecords counts distinct messages, because a log can have several events for a message
 // and can repeat lines.
-func (r *reconciler) summarize(records []providerlog.Record) (m match) {
+func (r *reconciler) summarizeRecords(records []providerlog.Record) (m match) {
 	copies, failed := map[string][]string{}, map[string]bool{}
 	for _, record := range records {
 		copies[record.Message] = appendUnique(copies[record.Message], record.Copy)
@@ -67,17 +67,17 @@ func (r *reconciler) summarize(records []providerlog.Record) (m match) {
 // providerIDs returns the provider's IDs of the messages that it may have accepted.
 func providerIDs(d *notifier.DeliveryState) (ids []string) {
 	for i := range d.Attempts {
-		if a := &d.Attempts[i]; mayTakeEffect(a) {
-			ids = appendUnique(ids, bareID(a.ProviderID))
+		if a := &d.Attempts[i]; mayHaveReachedProvider(a) {
+			ids = appendUnique(ids, trimAngleBrackets(a.ProviderID))
 		}
 	}
 	for _, receipt := range d.Receipts {
-		ids = appendUnique(ids, bareID(receipt.ProviderID))
+		ids = appendUnique(ids, trimAngleBrackets(receipt.ProviderID))
 	}
 	return ids
 }
 
-func mayTakeEffect(a *notifier.AttemptView) bool {
+func mayHaveReachedProvider(a *notifier.AttemptView) bool {
 	return a.Outcome == notifier.OutcomeSent.String() || a.Outcome == notifier.OutcomeUnknown.String()
 }
 
@@ -88,8 +88,8 @@ func appendUnique(list []string, s string) []string {
 	return append(list, s)
 }
 
-// covers reports whether a provider log was given for the delivery's channel and account.
-func (r *reconciler) covers(d *notifier.DeliveryState) bool {
+// logCoversAccount reports whether a provider log was given for the delivery's channel and account.
+func (r *reconciler) logCoversAccount(d *notifier.DeliveryState) bool {
 	return r.Log != nil && (r.Channel == "" || r.Channel == d.Channel) && (r.Account == "" || r.Account == d.Account)
 }
 
@@ -111,8 +111,8 @@ func (r *reconciler) checkDuplicates(n *notifier.Notification, i int, matches []
 	}
 }
 
-// compare checks finished delivery i against the provider's log and adds the result to the report.
-func (r *reconciler) compare(n *notifier.Notification, i int, matches []match) {
+// compareWithLog checks finished delivery i against the provider's log and adds the result to the report.
+func (r *reconciler) compareWithLog(n *notifier.Notification, i int, matches []match) {
 	d, m, row := &n.Deliveries[i], matches[i], r.rowOf(n)
 	if row.Provider == nil {
 		row.Provider = new(Comparison)
@@ -164,7 +164,7 @@ func (r *reconciler) expectsRecord(d *notifier.DeliveryState) bool {
 func (r *reconciler) logCoversAttempts(d *notifier.DeliveryState) (spanned bool) {
 	first, last := r.Log.summary.First.Add(r.Slack), r.Log.summary.Last.Add(-r.Slack)
 	for i := range d.Attempts {
-		if a := &d.Attempts[i]; mayTakeEffect(a) {
+		if a := &d.Attempts[i]; mayHaveReachedProvider(a) {
 			if a.StartedAt == nil || a.FinishedAt == nil || a.StartedAt.Before(first) || a.FinishedAt.After(last) {
 				return false
 			}
@@ -177,7 +177,7 @@ func (r *reconciler) logCoversAttempts(d *notifier.DeliveryState) (spanned bool)
 // checkUnmatched handles the provider's records in the time range that matched no scanned delivery. They can belong to
 // notifications that were accepted earlier, such as scheduled ones.
 func (r *reconciler) checkUnmatched(ctx context.Context, ledger Ledger) error {
-	err := r.Log.eachUntaken(ctx, r.report.Since, r.report.Until, func(key string) error {
+	err := r.Log.forEachUnmatchedKey(ctx, r.report.Since, r.report.Until, func(key string) error {
 		id, err := notifier.ParseDeliveryID(key)
 		if err != nil {
 			return nil // the key is a provider ID
@@ -186,13 +186,13 @@ func (r *reconciler) checkUnmatched(ctx context.Context, ledger Ledger) error {
 		if err != nil || n == nil || int(id.Ordinal) >= len(n.Deliveries) {
 			return err
 		}
-		return r.check(n)
+		return r.reconcileNotification(n)
 	})
 	if err != nil {
 		return err
 	}
 	var anonymous Report
-	err = r.Log.eachUntaken(ctx, r.report.Since, r.report.Until, func(key string) error {
+	err = r.Log.forEachUnmatchedKey(ctx, r.report.Since, r.report.Until, func(key string) error {
 		r.report.Log.Unmatched++
 		if _, err := notifier.ParseDeliveryID(key); err != nil {
 			anonymous.addViolation(KindUnmatched, key, "no delivery has this provider ID, and lost responses explain at most %d such messages", r.unidentified)

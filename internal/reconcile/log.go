@@ -103,18 +103,18 @@ func (l *Log) add(r *providerlog.Record) error {
 	if r.At.After(s.Last) {
 		s.Last = r.At.UTC()
 	}
-	key := bareID(r.Message)
+	key := trimAngleBrackets(r.Message)
 	if r.Delivery == (notifier.DeliveryID{}) {
 		l.keyedByMessage = true
 	} else {
 		key, l.keyedByDelivery = r.Delivery.String(), true
 	}
-	_, err := l.insert.Exec(key, bareID(r.Message), r.Copy, r.At.UnixMicro(), r.Failed)
+	_, err := l.insert.Exec(key, trimAngleBrackets(r.Message), r.Copy, r.At.UnixMicro(), r.Failed)
 	return storageError(err)
 }
 
-// bareID removes the angle brackets that some sources put around an email's message ID.
-func bareID(id string) string { return strings.Trim(id, "<>") }
+// trimAngleBrackets removes the angle brackets that some sources put around an email's message ID.
+func trimAngleBrackets(id string) string { return strings.Trim(id, "<>") }
 
 // buildIndex sorts the records once, which is faster than inserting them in random order.
 func (l *Log) buildIndex(ctx context.Context) error {
@@ -131,8 +131,8 @@ func (l *Log) buildIndex(ctx context.Context) error {
 	return storageError(err)
 }
 
-// take returns the records of a delivery and marks them as matched.
-func (l *Log) take(id notifier.DeliveryID, providerIDs []string) (records []providerlog.Record, err error) {
+// takeMatchingRecords returns the records of a delivery and marks them as matched.
+func (l *Log) takeMatchingRecords(id notifier.DeliveryID, providerIDs []string) (records []providerlog.Record, err error) {
 	if l.keyedByDelivery {
 		records, err = l.appendRecords(nil, id.String())
 	}
@@ -169,8 +169,8 @@ func (l *Log) appendRecords(records []providerlog.Record, key string) ([]provide
 	return records, storageError(rows.Err())
 }
 
-// eachUntaken visits each unmatched key that has a record in [since, until).
-func (l *Log) eachUntaken(ctx context.Context, since, until time.Time, visit func(key string) error) error {
+// forEachUnmatchedKey visits each unmatched key that has a record in [since, until).
+func (l *Log) forEachUnmatchedKey(ctx context.Context, since, until time.Time, visit func(key string) error) error {
 	rows, err := l.tx.QueryContext(ctx, `SELECT key, min(rowid) FROM record WHERE at >= ? AND at < ? GROUP BY key`, since.UnixMicro(), until.UnixMicro())
 	if err != nil {
 		return storageError(err)

@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// withSameMessageID returns queueIDs plus the IDs of any other emails that delivery i sent, found by Message-ID in a
+// expandQueueIDs returns queueIDs plus the IDs of any other emails that delivery i sent, found by Message-ID in a
 // Postfix log. This is needed because the ledger has no queue ID for an attempt whose response was lost.
-func (l *Log) withSameMessageID(n *notifier.Notification, i int, queueIDs []string) ([]string, error) {
+func (l *Log) expandQueueIDs(n *notifier.Notification, i int, queueIDs []string) ([]string, error) {
 	if l.copies == nil {
 		return queueIDs, nil
 	}
@@ -45,7 +45,7 @@ func findSender(n *notifier.Notification, i int, queueID string, at time.Time) i
 	original := originalOf(n, i)
 	sender := original
 	started := func(a notifier.AttemptView) bool {
-		return mayTakeEffect(&a) && a.StartedAt != nil && a.StartedAt.Before(at.Add(time.Second)) // syslog truncates to seconds
+		return mayHaveReachedProvider(&a) && a.StartedAt != nil && a.StartedAt.Before(at.Add(time.Second)) // syslog truncates to seconds
 	}
 	for j := range n.Deliveries {
 		switch d := &n.Deliveries[j]; {

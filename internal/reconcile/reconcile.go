@@ -71,7 +71,7 @@ func Run(ctx context.Context, ledger Ledger, o Options) (*Report, error) {
 		}
 	}
 	// Scan the range including its Slack margins, whose notifications may have been sent within the trimmed range.
-	if err := ledger.Scan(ctx, o.Since, o.Until, r.check); err != nil {
+	if err := ledger.Scan(ctx, o.Since, o.Until, r.reconcileNotification); err != nil {
 		return nil, err
 	}
 	if o.Log != nil {
@@ -102,10 +102,10 @@ func (r *reconciler) rowOf(n *notifier.Notification) *Row {
 	return r.rows[key]
 }
 
-// check adds a notification to the report's counts if it was accepted in the time range. It looks for violations in
+// reconcileNotification adds a notification to the report's counts if it was accepted in the time range. It looks for violations in
 // such a notification, and in any other that has a provider record in the range.
-func (r *reconciler) check(n *notifier.Notification) error {
-	matches, err := r.match(n)
+func (r *reconciler) reconcileNotification(n *notifier.Notification) error {
+	matches, err := r.matchProviderRecords(n)
 	if err != nil {
 		return err
 	}
@@ -126,8 +126,8 @@ func (r *reconciler) check(n *notifier.Notification) error {
 			continue
 		}
 		r.checkDuplicates(n, i, matches)
-		if r.covers(d) || matches[i].messages > 0 {
-			r.compare(n, i, matches)
+		if r.logCoversAccount(d) || matches[i].messages > 0 {
+			r.compareWithLog(n, i, matches)
 		}
 	}
 	return nil

@@ -178,7 +178,7 @@ func awaitNoLag(t *testing.T, source Source) {
 	testkit.Eventually(t, "the lag is zero", func() bool { n, err := source.countLag(t.Context()); return err == nil && n == 0 })
 }
 
-func wantLag(t *testing.T, source Source) {
+func wantNonzeroLag(t *testing.T, source Source) {
 	t.Helper()
 	if n, err := source.countLag(t.Context()); err != nil || n == 0 {
 		t.Errorf("got lag %d, %v; want unacknowledged records", n, err)

@@ -89,7 +89,7 @@ func (s *kafkaSource) processBatch(ctx context.Context, forward forwardFunc) err
 	s.mu.Unlock()
 	s.client.Load().AllowRebalance()
 	if fetches.NumRecords() == 0 {
-		fetchErr = cmp.Or(s.verifyTopic(ctx), fetchErr)
+		fetchErr = cmp.Or(s.verifyTopicOrReconnect(ctx), fetchErr)
 	}
 	return cmp.Or(errors.Join(fetchErr, commitErr), deadErr)
 }

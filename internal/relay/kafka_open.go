@@ -40,7 +40,7 @@ func openKafka(ctx context.Context, u *serverurl.URL, log *slog.Logger) (Source,
 	if err != nil || session < time.Second {
 		return nil, invalidURL("session_timeout must be a duration of at least 1s")
 	}
-	options, err := kafkaSecurity(u)
+	options, err := kafkaSecurityOptions(u)
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +80,8 @@ func (l connectLogger) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duratio
 	}
 }
 
-// kafkaSecurity returns the TLS and SASL options of a URL.
-func kafkaSecurity(u *serverurl.URL) (options []kgo.Opt, err error) {
+// kafkaSecurityOptions returns the TLS and SASL options of a URL.
+func kafkaSecurityOptions(u *serverurl.URL) (options []kgo.Opt, err error) {
 	tlsConfig, err := brokerTLS(u.Query)
 	if err != nil {
 		return nil, err
@@ -137,10 +137,10 @@ func (s *kafkaSource) lookUpTopic(ctx context.Context, name string) (id [16]byte
 	return id, nil
 }
 
-// verifyTopic returns an error if the brokers or the topic are unavailable, which polling
+// verifyTopicOrReconnect returns an error if the brokers or the topic are unavailable, which polling
 // does not report. If the topic was recreated, it starts again with a new client, because
 // the old client's offsets belong to the deleted topic.
-func (s *kafkaSource) verifyTopic(ctx context.Context) error {
+func (s *kafkaSource) verifyTopicOrReconnect(ctx context.Context) error {
 	if time.Since(s.verifiedAt) < verifyInterval {
 		return nil
 	}

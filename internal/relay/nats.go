@@ -33,7 +33,7 @@ func (s *natsSource) processBatch(ctx context.Context, forward forwardFunc) erro
 	}
 	messages, err := s.fetchBatch()
 	if len(messages) == 0 {
-		return cmp.Or(s.verifyConsumer(ctx), err)
+		return cmp.Or(s.refreshOrRecreateConsumer(ctx), err)
 	}
 	records := make([]record, len(messages))
 	for i, m := range messages {
@@ -152,9 +152,9 @@ func (s *natsSource) pullMessages(n int, wait time.Duration) (messages []*nats.M
 	return messages, nil
 }
 
-// verifyConsumer reloads the consumer's settings if they are stale, and recreates the consumer if it
+// refreshOrRecreateConsumer reloads the consumer's settings if they are stale, and recreates the consumer if it
 // was deleted. A new consumer reads old records again, which their idempotency keys make harmless.
-func (s *natsSource) verifyConsumer(ctx context.Context) error {
+func (s *natsSource) refreshOrRecreateConsumer(ctx context.Context) error {
 	if time.Since(s.verifiedAt) < verifyInterval {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (s *postgresSource) inTransaction(ctx context.Context, run func(pgx.Tx) err
 func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) error {
 	idle := false
 	err := s.inTransaction(ctx, func(tx pgx.Tx) error {
-		ids, full, err := lockDue(ctx, tx)
+		ids, full, err := lockDueRows(ctx, tx)
 		s.backlogged.Store(full)
 		if idle = len(ids) == 0; err != nil || idle {
 			return err
@@ -55,7 +55,7 @@ func (s *postgresSource) processBatch(ctx context.Context, forward forwardFunc) 
 		}
 		verdicts := forward(records)
 		// Crash here: the rows stay pending and are sent again. Their idempotency keys prevent duplicates.
-		return markRows(ctx, tx, ids[:len(records)], verdicts)
+		return storeVerdicts(ctx, tx, ids[:len(records)], verdicts)
 	})
 	if err != nil {
 		return fmt.Errorf("process outbox rows: %w", err)
@@ -72,8 +72,8 @@ SELECT id, coalesce(pg_column_size(message), 0) FROM notifier_outbox
 WHERE state = 'pending' AND due_at <= now()
 ORDER BY due_at LIMIT $1 FOR UPDATE SKIP LOCKED`
 
-// lockDue locks the next due rows, and returns the IDs of those that may fit in a batch.
-func lockDue(ctx context.Context, tx pgx.Tx) (ids []int64, full bool, err error) {
+// lockDueRows locks the next due rows, and returns the IDs of those that may fit in a batch.
+func lockDueRows(ctx context.Context, tx pgx.Tx) (ids []int64, full bool, err error) {
 	var id, size, total int64
 	rows, _ := tx.Query(ctx, lockDueSQL, batchSize) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{&id, &size}, func() error {
@@ -142,7 +142,7 @@ SET state = v.state, error = nullif(v.reason, ''),
 FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[], $5::float8[]) AS v (id, state, notification, reason, delay)
 WHERE o.id = v.id`
 
-func markRows(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) error {
+func storeVerdicts(ctx context.Context, tx pgx.Tx, ids []int64, verdicts []verdict) error {
 	n := len(verdicts)
 	states, notifications, reasons, delays := make([]string, n), make([]string, n), make([]string, n), make([]float64, n)
 	for i, v := range verdicts {

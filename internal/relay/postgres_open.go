@@ -55,7 +55,7 @@ func openPostgres(ctx context.Context, u *serverurl.URL) (Source, error) {
 		if _, err := tx.Exec(ctx, lockDueSQL, 0); err != nil {
 			return err
 		}
-		return markRows(ctx, tx, nil, nil)
+		return storeVerdicts(ctx, tx, nil, nil)
 	})
 	if err == nil {
 		return s, nil

@@ -102,7 +102,7 @@ func TestKafka_StalledDeadLetterBlocksNothing(t *testing.T) {
 	k.Publish(bodyWithKey("a"), bodyWithKey("b"))
 	s.awaitAccepted("a", "b")
 	awaitHealth(t, r, true)
-	wantLag(t, r.source)
+	wantNonzeroLag(t, r.source)
 	close(release)
 	awaitNoLag(t, r.source)
 }

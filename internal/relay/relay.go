@@ -92,7 +92,7 @@ func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts 
 	for i := range records {
 		m, err := records[i].toMessage(now, r.maxAge)
 		if err != nil {
-			verdicts[i] = verdict{state: dead, reason: reasonText("invalid: " + err.Error())}
+			verdicts[i] = verdict{state: dead, reason: sanitizeReason("invalid: " + err.Error())}
 			continue
 		}
 		messages, indexes = append(messages, m), append(indexes, i)

@@ -34,9 +34,9 @@ func tempFile(t *testing.T, content []byte) string {
 	return name
 }
 
-// selfSigned writes a certificate that serves as CA, server and client. The returned
+// writeSelfSignedCert writes a certificate that serves as CA, server and client. The returned
 // configuration works for both ends of mutual TLS.
-func selfSigned(t *testing.T) (certFile, keyFile string, cfg *tls.Config) {
+func writeSelfSignedCert(t *testing.T) (certFile, keyFile string, cfg *tls.Config) {
 	public, private, err := ed25519.GenerateKey(nil)
 	check(t, err)
 	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
@@ -71,7 +71,7 @@ func wantForwarding(t *testing.T, producer relaytest.Source, url string) {
 
 func TestKafka_MutualTLSAndSASL(t *testing.T) {
 	t.Parallel()
-	cert, key, cfg := selfSigned(t)
+	cert, key, cfg := writeSelfSignedCert(t)
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		t.Run(mechanism, func(t *testing.T) {
 			t.Parallel()
@@ -89,7 +89,7 @@ func TestKafka_MutualTLSAndSASL(t *testing.T) {
 
 func TestNATS_MutualTLSAndPassword(t *testing.T) {
 	t.Parallel()
-	cert, key, cfg := selfSigned(t)
+	cert, key, cfg := writeSelfSignedCert(t)
 	n := relaytest.NewNATS(t, []string{"--tlsverify", "--tlscert", cert, "--tlskey", key, "--tlscacert", cert, "--user", "ann", "--pass", password},
 		nats.Secure(cfg), nats.UserInfo("ann", password))
 	base := n.URL() + "?"

@@ -32,7 +32,7 @@ func (r *Relay) sendMessages(ctx context.Context, messages []*message) {
 
 	failedByHome := map[string][]*message{}
 	for _, m := range messages {
-		if requestFailed(m.result.Err) {
+		if isWholeRequestFailure(m.result.Err) {
 			home := m.fields.stringField("home")
 			failedByHome[home] = append(failedByHome[home], m)
 		}
@@ -48,9 +48,9 @@ func (r *Relay) sendMessages(ctx context.Context, messages []*message) {
 	regions.Wait()
 }
 
-// requestFailed reports whether err is the failure of a whole request, which any message in it may
+// isWholeRequestFailure reports whether err is the failure of a whole request, which any message in it may
 // have caused. Rate limiting (429 or Retry-After) does not count.
-func requestFailed(err error) bool {
+func isWholeRequestFailure(err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.WholeBatch && e.RetryAfter == 0 && e.Status != http.StatusTooManyRequests
 	}
@@ -76,7 +76,7 @@ func (r *Relay) postIndividually(ctx context.Context, messages []*message) {
 		requests.Go(func() {
 			defer func() { <-slots }()
 			r.postBatch(ctx, []*message{m})
-			if requestFailed(m.result.Err) && !errors.Is(ctx.Err(), context.Canceled) {
+			if isWholeRequestFailure(m.result.Err) && !errors.Is(ctx.Err(), context.Canceled) {
 				m.result.Err = fmt.Errorf("%w: %w", errBlocked, m.result.Err)
 			}
 		})

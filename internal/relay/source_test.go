@@ -59,7 +59,7 @@ func TestSources_WaitingRecordBlocksNothingAndSurvivesRestart(t *testing.T) {
 		s.awaitAttempts("early", 1)
 		producer.Publish(bodyWithKey("c"), bodyWithKey("d"))
 		s.awaitAccepted("a", "b", "c", "d")
-		wantLag(t, source)
+		wantNonzeroLag(t, source)
 		stop()
 
 		s.setError("early", "")
@@ -77,7 +77,7 @@ func TestSources_RevokedAPIKeyLosesNothing(t *testing.T) {
 		producer.Publish(bodyWithKey("a"), bodyWithKey("b"))
 		source, _ := s.startRelay(producer.URL())
 		s.awaitAttempts(wholeRequest, 1)
-		wantLag(t, source)
+		wantNonzeroLag(t, source)
 		s.setError(wholeRequest, "")
 		s.awaitAccepted("a", "b")
 		awaitNoLag(t, source)
@@ -176,7 +176,7 @@ func TestBrokers_FailedDeadLetterIsNotAcknowledged(t *testing.T) {
 			err := source.processBatch(ctx, func(r []record) []verdict { return slices.Repeat([]verdict{{state: dead}}, len(r)) })
 			return err != nil && strings.Contains(err.Error(), "dead-letter orders/")
 		})
-		wantLag(t, source)
+		wantNonzeroLag(t, source)
 	}
 	t.Run("nats", func(t *testing.T) {
 		n := relaytest.NewNATS(t, nil)

@@ -42,11 +42,11 @@ func verdictForResult(result client.Result, age time.Duration, expired bool) ver
 	if result.Err == nil {
 		return verdict{state: accepted, id: result.ID.String(), replayed: result.Replayed}
 	}
-	reason := reasonText(result.Err.Error())
+	reason := sanitizeReason(result.Err.Error())
 	switch e := asRejection(result.Err); {
 	case expired && (e != nil || errors.Is(result.Err, errBlocked)):
 		return verdict{state: dead, reason: "expired: the record is past its expires_at or -max-age; " + reason}
-	case e != nil && isFinal(e):
+	case e != nil && isPermanentRejection(e):
 		return verdict{state: dead, reason: reason}
 	}
 	// A delay proportional to the age backs off without an attempt counter.
@@ -64,10 +64,10 @@ func isTooEarly(err error) bool {
 // after half the remaining time, so it is accepted within a few attempts and before send_at.
 func verdictForEarlyRecord(err error, untilSend time.Duration, holdable bool) verdict {
 	if holdable {
-		return verdict{state: pending, held: true, reason: reasonText("held: " + err.Error()), delay: max(untilSend/2, time.Second)}
+		return verdict{state: pending, held: true, reason: sanitizeReason("held: " + err.Error()), delay: max(untilSend/2, time.Second)}
 	}
 	const remedy = "too early: publish the record closer to its send_at, increase the type's dedupe_window, or use a Postgres outbox; "
-	return verdict{state: dead, reason: reasonText(remedy + err.Error())}
+	return verdict{state: dead, reason: sanitizeReason(remedy + err.Error())}
 }
 
 // asRejection returns err if the server rejected this particular message. It returns nil
@@ -80,7 +80,7 @@ func asRejection(err error) *client.Error {
 	return e
 }
 
-func isFinal(e *client.Error) bool {
+func isPermanentRejection(e *client.Error) bool {
 	switch e.Code {
 	case notifier.CodeUnknownType, notifier.CodeUnknownField, notifier.CodeUnsupportedField:
 		return false // the producer may have been deployed before the policy or the server
@@ -91,8 +91,8 @@ func isFinal(e *client.Error) bool {
 	return e.Status == http.StatusBadRequest || e.Status == http.StatusRequestEntityTooLarge || e.Status == http.StatusUnprocessableEntity
 }
 
-// reasonText makes s safe for a text column or a message header.
-func reasonText(s string) string {
+// sanitizeReason makes s safe for a text column or a message header.
+func sanitizeReason(s string) string {
 	const maxBytes = 1000
 	return phrase.Printable(strings.ToValidUTF8(s[:min(len(s), maxBytes)], ""))
 }

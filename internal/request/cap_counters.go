@@ -33,7 +33,7 @@ func (r *Rules) CapCounters(q notifier.CapQuery) ([]notifier.CapUsage, []notifie
 				if i < 0 {
 					i, caps, usage = len(caps), append(caps, c), append(usage, describeCap(p, c, q.Data))
 				}
-				usage[i].Types, usage[i].Channels = appendNew(usage[i].Types, typ), appendNew(usage[i].Channels, ch)
+				usage[i].Types, usage[i].Channels = appendIfMissing(usage[i].Types, typ), appendIfMissing(usage[i].Channels, ch)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func checkCapVariables(usage []notifier.CapUsage, data map[string]string) error 
 	var used []string
 	for _, u := range usage {
 		for _, name := range u.Per[1:] {
-			used = appendNew(used, name)
+			used = appendIfMissing(used, name)
 		}
 	}
 	fix := "remove it"
@@ -71,7 +71,7 @@ func checkCapVariables(usage []notifier.CapUsage, data map[string]string) error 
 	return nil
 }
 
-func appendNew[T comparable](list []T, v T) []T {
+func appendIfMissing[T comparable](list []T, v T) []T {
 	if slices.Contains(list, v) {
 		return list
 	}

@@ -49,7 +49,7 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *not
 		if err != nil {
 			return nil, nil, err
 		}
-		lists, err := r.listAddresses(p, i, addresses, m.Content)
+		lists, err := r.buildAddressLists(p, i, addresses, m.Content)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -69,7 +69,7 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *not
 		first, goodBefore := len(all), good
 		for i := range addresses {
 			a := &addresses[i]
-			d.Terms.Copy = isCopy(a.Address)
+			d.Terms.Copy = isCcOrBcc(a.Address)
 			addressErr := r.Kinds[pc.Channel].CheckAddress(a.Address)
 			switch {
 			case addressErr == nil && hasMain && d.Terms.Copy:
@@ -91,14 +91,14 @@ func (r *Rules) buildDeliveries(p *policy.Policy, req *notifier.Request, in *not
 		if p.Route == policy.RouteFirst && good == goodBefore { // never fall back to a hop that cannot be sent
 			all = all[:first]
 			for i := range addresses {
-				ignored = appendNew(ignored, addresses[i].fieldPath())
+				ignored = appendIfMissing(ignored, addresses[i].fieldPath())
 			}
 		}
 	}
 	if good == 0 {
 		return nil, nil, cmp.Or(firstInvalid, noAddressError(p))
 	}
-	endRoute(all)
+	clearLastHopDeadline(all)
 	if len(in.Attachments) < len(req.Attachments) {
 		ignored = append(ignored, "attachments")
 	}
@@ -140,7 +140,7 @@ func unusedChannels(p *policy.Policy, req *notifier.Request) []string {
 func channelNames(p *policy.Policy) []notifier.Channel {
 	names := make([]notifier.Channel, 0, len(p.Channels))
 	for i := range p.Channels {
-		names = appendNew(names, p.Channels[i].Channel)
+		names = appendIfMissing(names, p.Channels[i].Channel)
 	}
 	return names
 }

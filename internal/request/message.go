@@ -39,7 +39,7 @@ func (r *Rules) Message(p *policy.Policy, pc *policy.Channel, req *notifier.Requ
 		return Message{}, &notifier.Error{Code: notifier.CodeTemplateFailed, Field: "type",
 			Message: fmt.Sprintf("the type %q has no template %q for %s", p.Type, pc.Template, pc.Channel)}
 	}
-	fields, err := renderTemplate(t, req, withCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
+	fields, err := renderTemplate(t, req, markTableCells(req, TemplateData(p, pc.Channel, r.PublicURL, req.Data)))
 	if err != nil {
 		return Message{}, err
 	}
@@ -65,8 +65,8 @@ func renderTemplate(t *templates.Template, req *notifier.Request, data map[strin
 	return nil, err
 }
 
-// withCells returns data with the variables named in req.Cells marked as table cells. It does not modify data.
-func withCells(req *notifier.Request, data map[string]any) map[string]any {
+// markTableCells returns data with the variables named in req.Cells marked as table cells. It does not modify data.
+func markTableCells(req *notifier.Request, data map[string]any) map[string]any {
 	if len(req.Cells) == 0 {
 		return data
 	}

@@ -30,9 +30,9 @@ func (l addressLists) shownTo(a *addressEntry) bool {
 	return l.content != nil && (l.shared || a.Role == notifier.RoleBcc)
 }
 
-// listAddresses builds the To and Cc lists for p.Channels[channel], omitting invalid addresses. It returns the zero
+// buildAddressLists builds the To and Cc lists for p.Channels[channel], omitting invalid addresses. It returns the zero
 // value if no address has a role.
-func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []addressEntry, content notifier.Content) (l addressLists, err error) {
+func (r *Rules) buildAddressLists(p *policy.Policy, channel int, addresses []addressEntry, content notifier.Content) (l addressLists, err error) {
 	if p.Channels[channel].Channel != notifier.ChannelEmail || !slices.ContainsFunc(addresses, func(a addressEntry) bool { return a.Role != "" }) {
 		return l, nil
 	}
@@ -42,7 +42,7 @@ func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []address
 		if problem := roleProblem(a.Role); problem != "" {
 			return l, invalidField(a.fieldPath()+".role", problem)
 		}
-		if canFallBack && isCopy(a.Address) {
+		if canFallBack && isCcOrBcc(a.Address) {
 			return l, invalidField(a.fieldPath()+".role", "cc and bcc are not allowed when the type falls back from email, because a sent copy would prevent the fallback; send the copy as a separate notification")
 		}
 		if a.Role == notifier.RoleBcc || r.Kinds[a.channel].CheckAddress(a.Address) != nil {
@@ -65,13 +65,15 @@ func (r *Rules) listAddresses(p *policy.Policy, channel int, addresses []address
 	return l, err
 }
 
-func isCopy(a notifier.Address) bool { return a.Role == notifier.RoleCc || a.Role == notifier.RoleBcc }
+func isCcOrBcc(a notifier.Address) bool {
+	return a.Role == notifier.RoleCc || a.Role == notifier.RoleBcc
+}
 
 // hasMainAddress reports whether the request lists an address, valid or not, that is not a cc
 // or bcc on one of the policy's channels.
 func hasMainAddress(p *policy.Policy, req *notifier.Request) bool {
 	for i := range p.Channels {
-		if slices.ContainsFunc(req.To[p.Channels[i].Channel], func(a notifier.Address) bool { return !isCopy(a) }) {
+		if slices.ContainsFunc(req.To[p.Channels[i].Channel], func(a notifier.Address) bool { return !isCcOrBcc(a) }) {
 			return true
 		}
 	}

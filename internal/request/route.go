@@ -29,9 +29,9 @@ func lastHop(all []notifier.Delivery) int {
 	return all[len(all)-1].Terms.Hop
 }
 
-// endRoute clears GiveUpAfter on the last hop that has an address, which may not be the policy's last channel. If that
+// clearLastHopDeadline clears GiveUpAfter on the last hop that has an address, which may not be the policy's last channel. If that
 // is the only hop, it removes the route.
-func endRoute(all []notifier.Delivery) {
+func clearLastHopDeadline(all []notifier.Delivery) {
 	last := lastHop(all)
 	if last == 0 {
 		return

@@ -69,7 +69,7 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 		{channeltable.FieldSecret, "", a.Secret, MaxLabel}, {channeltable.FieldRole, "", string(a.Role), MaxLabel},
 	} {
 		if part.text != "" && !form.Has(part.of) {
-			return string(part.of) + part.below, notifier.CodeUnknownField, noSuchField(ch)
+			return string(part.of) + part.below, notifier.CodeUnknownField, unknownFieldProblem(ch)
 		}
 		if problem := TextProblem(part.text, part.limit); problem != "" {
 			return string(part.of) + part.below, notifier.CodeInvalid, problem
@@ -81,7 +81,7 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 	switch {
 	case a.RegisteredAt.IsZero():
 	case !form.Has(channeltable.FieldRegisteredAt):
-		return string(channeltable.FieldRegisteredAt), notifier.CodeUnknownField, noSuchField(ch)
+		return string(channeltable.FieldRegisteredAt), notifier.CodeUnknownField, unknownFieldProblem(ch)
 	default:
 		if problem := TimeProblem(a.RegisteredAt); problem != "" {
 			return string(channeltable.FieldRegisteredAt), notifier.CodeInvalid, problem
@@ -90,7 +90,7 @@ func addressProblem(ch notifier.Channel, a *notifier.Address) (field string, cod
 	return "", "", ""
 }
 
-func noSuchField(ch notifier.Channel) string {
+func unknownFieldProblem(ch notifier.Channel) string {
 	return fmt.Sprintf("unknown field for %s addresses", ch)
 }
 

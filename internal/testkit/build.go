@@ -39,7 +39,7 @@ func Build(t testing.TB, pkg string, tags ...string) string {
 	builds.mu.Lock()
 	build := builds.byTarget[target]
 	if build == nil {
-		build = sync.OnceValues(func() (string, error) { return compile(pkg, tagList) })
+		build = sync.OnceValues(func() (string, error) { return buildBinary(pkg, tagList) })
 		if builds.byTarget == nil {
 			builds.byTarget = map[string]func() (string, error){}
 		}
@@ -53,7 +53,7 @@ func Build(t testing.TB, pkg string, tags ...string) string {
 	return bin
 }
 
-func compile(pkg, tags string) (string, error) {
+func buildBinary(pkg, tags string) (string, error) {
 	dir, err := os.MkdirTemp("", "notifier-test-")
 	if err != nil {
 		return "", err

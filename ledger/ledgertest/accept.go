@@ -78,7 +78,7 @@ var acceptRows = []row{
 		if s := w.accept(w.newIntent("k", sendFirst, 1))[0]; !s.Replayed || s.ID != l.ID.Notification {
 			w.Errorf("got %+v, want a repeat", s)
 		}
-		w.wantNone("finished deliveries", w.lease(10, me))
+		w.wantNoLeases("finished deliveries", w.lease(10, me))
 	}},
 	{"a key is remembered past acceptance, send time and expiry", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
@@ -169,7 +169,7 @@ var acceptRows = []row{
 			w.Errorf("next attempt at %v, want %v", at, in.SendAt)
 		}
 		w.advanceClock(10*time.Minute - time.Microsecond)
-		w.wantNone("scheduled deliveries", w.lease(10, me))
+		w.wantNoLeases("scheduled deliveries", w.lease(10, me))
 		w.advanceClock(time.Microsecond)
 		w.wantState(id, notifier.StatePending, notifier.ReasonDue, 0)
 		if l := w.leaseOnlyDue(me); !l.SendAt.Equal(in.SendAt) {
@@ -268,20 +268,20 @@ var acceptLeaseRows = []row{
 		in := w.newIntent("k", sendFirst, 1)
 		in.SendAt, in.Lease = w.clock.Now().Add(time.Minute), notifier.FirstLease{Owner: me, Count: 1}
 		s := w.accept(in)[0]
-		w.wantNone("scheduled deliveries", s.Leased)
+		w.wantNoLeases("scheduled deliveries", s.Leased)
 		w.wantState(notifier.DeliveryID{Notification: s.ID}, notifier.StatePending, notifier.ReasonScheduled, 0)
 	}},
 	{"an expired delivery is not leased", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		in.ExpiresAt, in.Lease = w.clock.Now(), notifier.FirstLease{Owner: me, Count: 1}
-		w.wantNone("expired deliveries", w.accept(in)[0].Leased)
-		w.wantNone("expired deliveries", w.lease(1, me))
+		w.wantNoLeases("expired deliveries", w.accept(in)[0].Leased)
+		w.wantNoLeases("expired deliveries", w.lease(1, me))
 	}},
 	{"a replay leases nothing", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)
 		w.accept(in)
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
-		w.wantNone("deliveries of a repeat", w.accept(in)[0].Leased)
+		w.wantNoLeases("deliveries of a repeat", w.accept(in)[0].Leased)
 	}},
 	{"a lapsed first lease is swept like any other", func(w *world) {
 		in := w.newIntent("k", sendFirst, 1)

@@ -73,8 +73,8 @@ func (w *world) acceptExhausted(key string, o notifier.Order) notifier.Leased {
 	return l
 }
 
-// twiceAtOnce calls act in two goroutines and returns both results.
-func twiceAtOnce[T any](act func() (T, error)) (got [2]T, errs [2]error) {
+// runTwiceConcurrently calls act in two goroutines and returns both results.
+func runTwiceConcurrently[T any](act func() (T, error)) (got [2]T, errs [2]error) {
 	var both sync.WaitGroup
 	for i := range got {
 		both.Go(func() { got[i], errs[i] = act() })
@@ -104,7 +104,7 @@ var cancelForRows = []row{
 			w.advanceClock(time.Second)
 		}
 		w.wantState(waiting, notifier.StateCancelled, notifier.ReasonOperator, 0)
-		w.returnLease(me, transientFailure(wire.Hold()))
+		w.returnLease(me, transientFailureReturn(wire.Hold()))
 		w.wantState(wire.ID, notifier.StateCancelled, notifier.ReasonOperator, 0)
 		for _, id := range []notifier.DeliveryID{waiting, wire.ID} {
 			wantEqual(w, "acts", w.deliveryState(id).Acts, []notifier.ActView{newActView(at, notifier.ActCancel, "a slip")})
@@ -112,7 +112,7 @@ var cancelForRows = []row{
 	}},
 	{"twice at once", func(w *world) {
 		id := w.acceptPending(sendFirst)
-		got, errs := twiceAtOnce(func() ([]notifier.Cancelled, error) {
+		got, errs := runTwiceConcurrently(func() ([]notifier.Cancelled, error) {
 			return w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, By: "ann"})
 		})
 		for i := range got {
@@ -129,7 +129,7 @@ var cancelForRows = []row{
 
 var resolveRows = []row{
 	{"unknown that a person says was sent is shown as sent", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		at := w.clock.Now()
 		for _, again := range []bool{false, true} {
@@ -140,14 +140,14 @@ var resolveRows = []row{
 		}
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		wantEqual(w, "acts", w.deliveryState(l.ID).Acts, []notifier.ActView{newActView(at, notifier.ActSent, "looked")})
-		w.wantSettled()
+		w.wantNoUnknownsOrBacklog()
 		_, err := w.resolve(l.ID, false)
 		w.wantConflict("the opposite", err, "the opposite")
 		_, err = w.redrive(l.ID)
 		w.wantConflict("redrive", err, "become known")
 	}},
 	{"unknown that was not sent stays unknown, and no longer waits for anybody", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		if _, err := w.resolve(l.ID, false); err != nil {
 			w.Fatal(err)
@@ -156,12 +156,12 @@ var resolveRows = []row{
 		if d := w.deliveryState(l.ID); !d.Redrivable(claimFirst) {
 			w.Errorf("got %+v, want it redrivable", d)
 		}
-		w.wantSettled()
+		w.wantNoUnknownsOrBacklog()
 		_, err := w.resolve(l.ID, true)
 		w.wantConflict("the opposite", err, "the opposite")
 	}},
 	{"an hour after the lease ended, or by force", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour - time.Second)
 		_, err := w.resolve(l.ID, false)
 		w.wantConflict("too early", err, "less than an hour")
@@ -196,7 +196,7 @@ var resolveRows = []row{
 		w.wantConflict("delivered", err, "become known")
 	}},
 	{"another tenant's and unknown ones are not found", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		for _, c := range []struct {
 			tenant string
@@ -211,12 +211,12 @@ var resolveRows = []row{
 		}
 	}},
 	{"two people at once: the first word stays", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(time.Hour)
 		words := make(chan bool, 2)
 		words <- true
 		words <- false
-		_, errs := twiceAtOnce(func() (bool, error) { return w.resolve(l.ID, <-words) })
+		_, errs := runTwiceConcurrently(func() (bool, error) { return w.resolve(l.ID, <-words) })
 		if (errs[0] == nil) == (errs[1] == nil) {
 			w.Errorf("got %v and %v, want one refused", errs[0], errs[1])
 		}

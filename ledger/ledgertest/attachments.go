@@ -10,7 +10,7 @@ type attachmentLoader interface {
 	Attachments(ctx context.Context, id notifier.ID) ([]notifier.Attachment, error)
 }
 
-func (w *world) withFiles(key, content string) notifier.Intent {
+func (w *world) intentWithAttachments(key, content string) notifier.Intent {
 	in := w.newIntent(key, notifier.OrderSendFirst, 1)
 	in.Deliveries[0].Terms.Attachments = true
 	in.Attachments = []notifier.Attachment{
@@ -33,7 +33,7 @@ func (w *world) wantFiles(id notifier.ID, want []notifier.Attachment) {
 var attachmentRows = []row{
 	{"each notification of a batch keeps its own files", func(w *world) {
 		requireCapability[attachmentLoader](w)
-		intents := []notifier.Intent{w.withFiles("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.withFiles("a", "second")}
+		intents := []notifier.Intent{w.intentWithAttachments("c", "first"), w.newIntent("b", notifier.OrderSendFirst, 1), w.intentWithAttachments("a", "second")}
 		stored := w.accept(intents...)
 		for i, in := range intents {
 			w.wantFiles(stored[i].ID, in.Attachments)
@@ -50,7 +50,7 @@ var attachmentRows = []row{
 	}},
 	{"erasure removes the files and every copy of the cc list", func(w *world) {
 		in := w.newIntent("k", notifier.OrderSendFirst, 3)
-		in.Attachments = w.withFiles("k", "private").Attachments
+		in.Attachments = w.intentWithAttachments("k", "private").Attachments
 		for i, role := range []notifier.Role{notifier.RoleTo, notifier.RoleCc, notifier.RoleBcc} {
 			d := &in.Deliveries[i]
 			d.Address.Role, d.Terms.Attachments, d.Content = role, true, []byte(`{"cc":[{"value":"private@example.com"}]}`)
@@ -70,9 +70,9 @@ var attachmentRows = []row{
 		}
 	}},
 	{"a replay does not replace the files", func(w *world) {
-		first := w.withFiles("k", "first")
-		id := w.accept(first, w.withFiles("k", "same batch"))[0].ID
-		w.accept(w.withFiles("k", "later"))
+		first := w.intentWithAttachments("k", "first")
+		id := w.accept(first, w.intentWithAttachments("k", "same batch"))[0].ID
+		w.accept(w.intentWithAttachments("k", "later"))
 		w.wantFiles(id, first.Attachments)
 	}},
 }

@@ -82,7 +82,7 @@ var bulkRows = []row{
 	{"claim_first redrives only one hop of a route", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
 		for range 2 {
-			w.complete(me, rejectedCompletion(w.inFlight(), notifier.ReasonBadContent))
+			w.complete(me, rejectedCompletion(w.leaseAndPermit(), notifier.ReasonBadContent))
 			w.advanceRoute(id, nil)
 		}
 		got := w.redriveMany(notifier.DeliveryID{Notification: id}, notifier.DeliveryID{Notification: id, Ordinal: 1})

@@ -16,7 +16,7 @@ var cancelRows = []row{
 		if v := w.complete(me, w.sentCompletion(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("complete: got %v, want fenced", v)
 		}
-		if v := w.returnLease(me, transientFailure(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("return: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
@@ -51,7 +51,7 @@ var cancelRows = []row{
 		if _, err := w.l.Cancel(w.ctx, tenant, []notifier.DeliveryID{l.ID}, notifier.ReasonOperator); err != nil {
 			w.Fatal(err)
 		}
-		w.returnLease(me, transientFailure(l.Hold()))
+		w.returnLease(me, transientFailureReturn(l.Hold()))
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)
 	}},
 	{"another tenant's and unknown ones have no answer", func(w *world) {
@@ -73,7 +73,7 @@ var cancelRows = []row{
 	}},
 	{"what may have arrived before is shown", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.cancel(l.ID)
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},

@@ -47,7 +47,7 @@ var completeRows = []row{
 		wantEqual(w, "attempts", w.deliveryState(l.ID).Attempts, []notifier.AttemptView{{
 			Fence: 1, StartedAt: &started, FinishedAt: &finished, Outcome: "sent", ProviderStatus: "200", ProviderID: "p-1", Worker: string(me),
 		}})
-		w.wantNone("finished deliveries", w.lease(10, you))
+		w.wantNoLeases("finished deliveries", w.lease(10, you))
 	}},
 	{"send-first needs no permit", func(w *world) {
 		l := w.acceptLeased(sendFirst)

@@ -39,8 +39,8 @@ func (w *world) wantAdmit(l notifier.Leased, want notifier.Reason) {
 	}
 }
 
-// wantNewest leases n deliveries and checks that all are stale except the one with the given idempotency key.
-func (w *world) wantNewest(n int, key string) {
+// wantAllStaleExcept leases n deliveries and checks that all are stale except the one with the given idempotency key.
+func (w *world) wantAllStaleExcept(n int, key string) {
 	w.Helper()
 	leased := w.lease(100, me)
 	wantEqual(w, "leased", len(leased), n)
@@ -57,7 +57,7 @@ var entityRows = []row{
 	{"the first of the highest versions wins, within and across batches", func(w *world) {
 		w.accept(w.versionedIntent("a", 1), w.versionedIntent("c", 3), w.versionedIntent("b", 3), w.versionedIntent("d", 2))
 		w.accept(w.versionedIntent("e", 3))
-		w.wantNewest(5, "c")
+		w.wantAllStaleExcept(5, "c")
 	}},
 	{"the highest of concurrent versions wins", func(w *world) {
 		var accepts sync.WaitGroup
@@ -70,12 +70,12 @@ var entityRows = []row{
 			})
 		}
 		accepts.Wait()
-		w.wantNewest(5, "5")
+		w.wantAllStaleExcept(5, "5")
 	}},
 	{"a reused key does not raise the version", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
 		w.accept(w.versionedIntent("a", 9), w.versionedIntent("b", 2))
-		w.wantNewest(2, "b")
+		w.wantAllStaleExcept(2, "b")
 	}},
 	{"versions outlive idempotency keys", func(w *world) {
 		w.accept(w.versionedIntent("a", 2))
@@ -83,7 +83,7 @@ var entityRows = []row{
 		w.advanceClock(keepFor + 2*expiry)
 		w.sweep(false)
 		w.accept(w.versionedIntent("a", 2), w.versionedIntent("b", 1))
-		w.wantNewest(2, "")
+		w.wantAllStaleExcept(2, "")
 	}},
 	{"a newer version waits for an attempt in flight on its channel", func(w *world) {
 		w.accept(w.versionedIntent("a", 1))
@@ -129,6 +129,6 @@ var entityRows = []row{
 		w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 		w.accept(w.versionedIntent("b", 2))
 		w.mustRedrive(h.ID)
-		w.wantNewest(2, "b")
+		w.wantAllStaleExcept(2, "b")
 	}},
 }

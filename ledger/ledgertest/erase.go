@@ -35,7 +35,7 @@ func (w *world) hasContent(id notifier.DeliveryID) bool {
 
 // acceptRejected stores a rejected delivery, which can be redriven.
 func (w *world) acceptRejected(key string) notifier.DeliveryID {
-	w.accept(w.withFiles(key, "receipt"))
+	w.accept(w.intentWithAttachments(key, "receipt"))
 	h := w.leaseHold(me)
 	w.complete(me, rejectedCompletion(h, notifier.ReasonBadContent))
 	return h.ID
@@ -43,7 +43,7 @@ func (w *world) acceptRejected(key string) notifier.DeliveryID {
 
 var erasureRows = []row{
 	{"erase removes personal data and keeps the key", func(w *world) {
-		in := w.withFiles("k", "private")
+		in := w.intentWithAttachments("k", "private")
 		in.Recipient, in.Deliveries[0].CollapseID, in.Deliveries[0].Terms.Unknown = "private", "private", notifier.UnknownLookup
 		id := w.accept(in)[0].ID
 		attempt := notifier.Attempt{StartedAt: w.clock.Now(), Reason: notifier.ReasonReplyLost, ProviderStatus: "private", ProviderID: "https://private"}
@@ -73,7 +73,7 @@ var erasureRows = []row{
 		_, err = w.redrive(h.ID)
 		w.wantConflict("redrive", err, "content has been removed")
 		wantEqual(w, "replayed", w.accept(in)[0].Replayed, true)
-		w.wantNone("after the replay", w.lease(9, me))
+		w.wantNoLeases("after the replay", w.lease(9, me))
 	}},
 	{"either a redrive or a concurrent erasure wins", func(w *world) {
 		requireCapability[eraser](w)

@@ -81,7 +81,7 @@ func (w *feedWorld) wantCursorError(cursor string, code notifier.Code) {
 	}
 }
 
-func (w *feedWorld) wantTrimmed(limit, want int) {
+func (w *feedWorld) trimAndWantCount(limit, want int) {
 	w.Helper()
 	got, err := w.log.TrimEvents(w.ctx, limit)
 	w.mustSucceed(err)
@@ -180,13 +180,13 @@ var eventRows = []row{
 		w.sendNotifications(tenant, 3)
 		all := w.readEvents("", 10).Events
 		w.advanceClock(feed.Retention)
-		w.wantTrimmed(10, 0)
+		w.trimAndWantCount(10, 0)
 		w.advanceClock(time.Second)
-		w.wantTrimmed(2, 2)
+		w.trimAndWantCount(2, 2)
 		w.wantCursorError(all[0].ID, notifier.CodeCursorExpired)
 		w.wantEvents(all[1].ID, "3 sent")
 		w.wantEvents("", "3 sent")
-		w.wantTrimmed(2, 1)
+		w.trimAndWantCount(2, 1)
 		w.wantEvents(all[2].ID)
 		wantEqual(w.world, "latest cursor", w.readEvents(feed.Latest, 1).NextCursor, all[2].ID)
 	})},
@@ -195,10 +195,10 @@ var eventRows = []row{
 		w.mustSucceed(w.log.AckPush(w.ctx, w.leasePush()))
 		w.advanceClock(2 * feed.Retention)
 		w.mustSucceed(w.log.FailPush(w.ctx, w.leasePush(), "503", 0))
-		w.wantTrimmed(10, 3)
+		w.trimAndWantCount(10, 3)
 		w.wantEvents(w.leasePush().After.String(), "4 sent")
 		w.advanceClock(2 * feed.Retention) // the webhook was removed from the configuration
-		w.wantTrimmed(10, 1)
+		w.trimAndWantCount(10, 1)
 	})},
 	{"a webhook keeps its events until it is acknowledged", withFeed(func(w *feedWorld) {
 		wantEqual(w.world, "lease without events", w.leasePush(), nil)

@@ -6,20 +6,20 @@ import (
 	"github.com/notifier/notifier"
 )
 
-func lateSent(l *notifier.Leased, at time.Time) notifier.Evidence {
+func lateSentEvidence(l *notifier.Leased, at time.Time) notifier.Evidence {
 	return notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLate, Attempt: notifier.Attempt{
 		StartedAt: at, Outcome: notifier.OutcomeSent, ProviderStatus: "200", ProviderID: "p-late",
 	}}
 }
 
-func lateUnsent(l *notifier.Leased) notifier.Evidence {
+func lateUnsentEvidence(l *notifier.Leased) notifier.Evidence {
 	return notifier.Evidence{Hold: l.Hold(), Kind: notifier.EvidenceLateUnsent, Attempt: notifier.Attempt{
 		Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonGate,
 	}}
 }
 
-// losePermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
-func (w *world) losePermit() notifier.Leased {
+// acceptAndExpirePermit accepts a claim_first delivery and lets its permit expire, so that it ends as unknown.
+func (w *world) acceptAndExpirePermit() notifier.Leased {
 	w.Helper()
 	l := w.acceptPermitted()
 	w.advanceClock(permitFor)
@@ -30,10 +30,10 @@ func (w *world) losePermit() notifier.Leased {
 
 var evidenceRows = []row{
 	{"an unknown that was sent after all is shown as sent", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		started := w.clock.Now()
 		w.advanceClock(time.Second)
-		w.storeEvidence(me, lateSent(&l, started))
+		w.storeEvidence(me, lateSentEvidence(&l, started))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		at := w.clock.Now()
 		got := w.deliveryState(l.ID).Attempts
@@ -46,13 +46,13 @@ var evidenceRows = []row{
 		}
 	}},
 	{"late proof of not sending removes the possible effect but stays unknown", func(w *world) {
-		l := w.losePermit()
-		w.storeEvidence(me, lateUnsent(&l))
+		l := w.acceptAndExpirePermit()
+		w.storeEvidence(me, lateUnsentEvidence(&l))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 0)
 	}},
 	{"a late rejection leaves the outcome unknown", func(w *world) {
-		l := w.losePermit()
-		e := lateSent(&l, w.clock.Now())
+		l := w.acceptAndExpirePermit()
+		e := lateSentEvidence(&l, w.clock.Now())
 		e.Attempt.Outcome = notifier.OutcomeRejected
 		w.storeEvidence(me, e)
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
@@ -61,11 +61,11 @@ var evidenceRows = []row{
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 1)
 		next := w.leaseOnlyDue(you)
 		w.complete(you, w.sentCompletion(next.Hold()))
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 2)
 		late := 0
 		for _, a := range w.deliveryState(l.ID).Attempts {
@@ -81,7 +81,7 @@ var evidenceRows = []row{
 		l := w.acceptLeased(sendFirst)
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.storeEvidence(me, lateUnsent(&l))
+		w.storeEvidence(me, lateUnsentEvidence(&l))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 	}},
 	{"a timeline is in the order of the fences", func(w *world) {
@@ -89,9 +89,9 @@ var evidenceRows = []row{
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		next := w.leaseOnlyDue(you)
-		w.returnLease(you, transientFailure(next.Hold()))
+		w.returnLease(you, transientFailureReturn(next.Hold()))
 		w.advanceClock(time.Second)
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.leaseOnlyDue(me)
 		type step struct {
 			Fence   int64

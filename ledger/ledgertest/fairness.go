@@ -66,6 +66,6 @@ var fairnessRows = []row{
 			w.acceptFlow(fmt.Sprint("t", i), "", 2, 0)
 		}
 		wantEqual(w, "flows", len(w.leaseFlows(1, 80)), 40)
-		w.wantNone("the rest", w.lease(1, me))
+		w.wantNoLeases("the rest", w.lease(1, me))
 	}},
 }

@@ -44,9 +44,9 @@ var leaseRows = []row{
 	}},
 	{"a leased delivery is not leased again", func(w *world) {
 		w.acceptLeased(sendFirst)
-		w.wantNone("leased deliveries", w.lease(10, you))
+		w.wantNoLeases("leased deliveries", w.lease(10, you))
 		w.advanceClock(2 * leaseFor)
-		w.wantNone("lapsed but unswept deliveries", w.lease(10, you))
+		w.wantNoLeases("lapsed but unswept deliveries", w.lease(10, you))
 	}},
 	{"leases are ordered by due time, then by ID", func(w *world) {
 		var ids []notifier.ID
@@ -67,7 +67,7 @@ var leaseRows = []row{
 		if got := w.lease(3, me); len(got) != 3 {
 			w.Errorf("leased %d, want 3", len(got))
 		}
-		w.wantNone("deliveries under a limit of 0", w.lease(0, me))
+		w.wantNoLeases("deliveries under a limit of 0", w.lease(0, me))
 		if got := w.lease(3, me); len(got) != 2 {
 			w.Errorf("leased %d, want the 2 that are left", len(got))
 		}
@@ -83,7 +83,7 @@ var leaseRows = []row{
 			in.Deliveries[i].Lane = others[i]
 		}
 		w.accept(in)
-		w.wantNone("deliveries of other lanes", w.lease(10, me))
+		w.wantNoLeases("deliveries of other lanes", w.lease(10, me))
 		for i, o := range others {
 			got, err := w.l.Lease(w.ctx, o, 10, me)
 			if err != nil || len(got) != 1 || int(got[0].ID.Ordinal) != i || got[0].Lane != o {
@@ -106,11 +106,11 @@ var leaseRows = []row{
 	{"not past its expiry", func(w *world) {
 		w.acceptPending(sendFirst)
 		w.advanceClock(expiry)
-		w.wantNone("expired deliveries", w.lease(10, me))
+		w.wantNoLeases("expired deliveries", w.lease(10, me))
 	}},
 	{"not when cancelled", func(w *world) {
 		w.cancel(w.acceptPending(sendFirst))
-		w.wantNone("cancelled deliveries", w.lease(10, me))
+		w.wantNoLeases("cancelled deliveries", w.lease(10, me))
 	}},
 	{"counts of earlier attempts come along", func(w *world) {
 		l := w.acceptLeased(sendFirst)

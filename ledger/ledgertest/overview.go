@@ -9,7 +9,7 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-func (w *world) wantToSettle(want ...notifier.ToSettle) {
+func (w *world) wantUnresolvedGroups(want ...notifier.ToSettle) {
 	w.Helper()
 	got, err := w.l.(ledger.ToSettler).ToSettle(w.ctx, tenant)
 	if err != nil {
@@ -27,8 +27,8 @@ func (w *world) acceptAndComplete(key string, s notifier.State, r notifier.Reaso
 	return l
 }
 
-// settleGroup returns the expected group of n deliveries that ended in the hour of oldest.
-func settleGroup(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
+// unresolvedGroup returns the expected group of n deliveries that ended in the hour of oldest.
+func unresolvedGroup(s notifier.State, r notifier.Reason, oldest time.Time, n int64) notifier.ToSettle {
 	return notifier.ToSettle{Type: "order_shipped", Channel: lane.Channel, Account: lane.Account, State: s, Reason: r,
 		Hour: oldest.Truncate(time.Hour), Count: n, Oldest: oldest}
 }
@@ -42,7 +42,7 @@ var toSettleRows = []row{
 		if _, err := w.resolve(dead.ID, false); err != nil {
 			w.Fatal(err)
 		}
-		w.wantToSettle()
+		w.wantUnresolvedGroups()
 		w.mustRedrive(dead.ID)
 	}},
 	{"unknown and dead deliveries are grouped by hour and reason", func(w *world) {
@@ -63,8 +63,8 @@ var toSettleRows = []row{
 		w.advanceClock(time.Hour)
 		later := w.clock.Now()
 		w.acceptAndComplete("l", notifier.StateUnknown, notifier.ReasonTimeOut)
-		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
-			settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, later, 1),
+			unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3), unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, dead, 1))
 	}},
 	{"resolved deliveries are omitted", func(w *world) {
 		unknown := func(key string) notifier.Leased {
@@ -73,10 +73,10 @@ var toSettleRows = []row{
 		open, at := unknown("open"), w.clock.Now()
 		received, late, found, missing := unknown("received"), unknown("late"), unknown("found"), unknown("missing")
 		sent, not, again := unknown("sent"), unknown("not"), unknown("again")
-		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 8))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 8))
 
 		w.storeReceipt(newReceipt(received.ID, "p-1", delivered, noReason))
-		w.storeEvidence(me, lateSent(&late, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&late, w.clock.Now()))
 		w.storeEvidence(me, lookupEvidence(&found, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.storeEvidence(me, lookupEvidence(&missing, notifier.EvidenceLookupNone, notifier.OutcomeUnknown)) // leaves the outcome unknown
 		w.advanceClock(ledger.SettleAfter)
@@ -85,23 +85,23 @@ var toSettleRows = []row{
 				w.Fatal(err)
 			}
 		}
-		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 3))
 		if _, err := w.actionLedger().Redrive(w.ctx, tenant, notifier.Redrive{ID: again.ID, ExpiresAt: w.clock.Now().Add(time.Hour)}); err != nil {
 			w.Fatal(err)
 		}
-		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 2))
 		w.storeReceipt(newReceipt(open.ID, "p-1", rejected, refusedBy))
-		w.wantToSettle(settleGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateUnknown, notifier.ReasonTimeOut, at, 1))
 	}},
 	{"a dead delivery is listed until it is redriven", func(w *world) {
 		at := w.clock.Now()
 		old := w.acceptAndComplete("k", notifier.StateDead, notifier.ReasonAttemptsUsed)
-		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at, 1))
 		w.mustRedrive(old.ID)
-		w.wantToSettle()
+		w.wantUnresolvedGroups()
 		w.advanceClock(time.Minute)
 		w.complete(me, notifier.Completion{Hold: w.leaseHold(me), State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed})
-		w.wantToSettle(settleGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
+		w.wantUnresolvedGroups(unresolvedGroup(notifier.StateDead, notifier.ReasonAttemptsUsed, at.Add(time.Minute), 1))
 	}},
 }
 
@@ -110,7 +110,7 @@ var contentRows = []row{
 		if _, ok := w.l.(store.StoredDeliveries); !ok {
 			return // only the built-in ledgers support it
 		}
-		l := w.losePermitWithRule(notifier.UnknownLookup)
+		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		if miss := w.deliveryState(l.ID).LookupMiss; miss == nil || miss.FinishedAt == nil {
 			w.Errorf("got LookupMiss %+v, want the time of the lookup", miss)

@@ -48,11 +48,11 @@ func (w *world) acceptPaused(in notifier.Intent) notifier.DeliveryID {
 	if err != nil || len(got) != 1 {
 		w.Fatalf("lease: got %d, %v; want 1", len(got), err)
 	}
-	w.handBackPaused(got[0].Hold())
+	w.returnAsPaused(got[0].Hold())
 	return id
 }
 
-func (w *world) handBackPaused(h notifier.Hold) {
+func (w *world) returnAsPaused(h notifier.Hold) {
 	w.Helper()
 	w.returnLease(me, notifier.Return{Hold: h, Reason: notifier.ReasonPaused, After: time.Hour})
 }
@@ -176,9 +176,9 @@ var pauseRows = []row{
 		w.advanceClock(time.Minute)
 		w.sweep(false)
 		w.wantPaused(id)
-		w.wantNone("deliveries that are paused", w.lease(10, me))
+		w.wantNoLeases("deliveries that are paused", w.lease(10, me))
 		w.resume(p.ID)
-		w.wantNone("deliveries before the sweep", w.lease(10, me))
+		w.wantNoLeases("deliveries before the sweep", w.lease(10, me))
 		if got := w.sweep(false); len(got) != 0 {
 			w.Errorf("swept %+v, want none", got)
 		}
@@ -231,7 +231,7 @@ var pauseRows = []row{
 		l := w.leaseOnlyDue(me)
 		w.resume(p.ID)
 		w.sweep(false)
-		w.handBackPaused(l.Hold())
+		w.returnAsPaused(l.Hold())
 		w.sweep(false)
 		w.wantPaused(l.ID)
 		w.resume(p.ID)
@@ -244,7 +244,7 @@ var pauseRows = []row{
 		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Hour})
 		w.resume(p.ID)
 		w.sweep(false)
-		w.wantNone("deliveries that a cap holds", w.lease(10, me))
+		w.wantNoLeases("deliveries that a cap holds", w.lease(10, me))
 	}},
 	{"paused deliveries expire, and resuming does not revive them", func(w *world) {
 		p := w.pause(notifier.Pause{Type: "order_shipped"})
@@ -256,7 +256,7 @@ var pauseRows = []row{
 		w.resume(p.ID)
 		w.sweep(false)
 		w.wantState(id, notifier.StateExpired, notifier.ReasonTooLate, 0)
-		w.wantNone("deliveries that have expired", w.lease(10, me))
+		w.wantNoLeases("deliveries that have expired", w.lease(10, me))
 	}},
 	{"paused deliveries can be cancelled", func(w *world) {
 		w.pause(notifier.Pause{Type: "order_shipped"})

@@ -66,7 +66,7 @@ var permitRows = []row{
 		if w.permit(you, l.Hold()) {
 			w.Error("granted after the permit was swept")
 		}
-		w.wantNone("deliveries after a lost permit", w.lease(10, me))
+		w.wantNoLeases("deliveries after a lost permit", w.lease(10, me))
 	}},
 	{"not after a return or an end", func(w *world) {
 		l := w.acceptLeased(claimFirst)

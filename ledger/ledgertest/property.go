@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-var propertyRows = propertySeeds(6)
+var propertyRows = randomTransitionCases(6)
 
-func propertySeeds(n int) []row {
+func randomTransitionCases(n int) []row {
 	var rows []row
 	for seed := range n {
 		rows = append(rows, row{fmt.Sprintf("any sequence of transitions keeps the promise, seed %d", seed), func(w *world) {
@@ -151,7 +151,7 @@ func (c *chaos) stepWorker(h *workerLease) {
 		c.reportOutcome(h) // retries the write
 	case h.Order == claimFirst && !h.permitted:
 		if c.chance(20) {
-			c.returnLease(h.owner, transientFailure(h.Hold()))
+			c.returnLease(h.owner, transientFailureReturn(h.Hold()))
 			h.done = true
 			return
 		}
@@ -163,8 +163,8 @@ func (c *chaos) stepWorker(h *workerLease) {
 		h.done = !granted
 	case !h.called:
 		if c.chance(15) { // the gate stops the request
-			if v := c.returnLease(h.owner, transientFailure(h.Hold())); v.Verdict == notifier.VerdictFenced {
-				c.storeEvidence(h.owner, lateUnsent(&h.Leased))
+			if v := c.returnLease(h.owner, transientFailureReturn(h.Hold())); v.Verdict == notifier.VerdictFenced {
+				c.storeEvidence(h.owner, lateUnsentEvidence(&h.Leased))
 			}
 			h.done = true
 			return
@@ -182,13 +182,13 @@ func (c *chaos) reportOutcome(h *workerLease) {
 	}
 	h.done = true
 	if h.Order == sendFirst && h.Fence%2 == 0 {
-		if v := c.returnLease(h.owner, lostResponse(h.Hold())); v.Verdict == notifier.VerdictFenced {
+		if v := c.returnLease(h.owner, lostResponseReturn(h.Hold())); v.Verdict == notifier.VerdictFenced {
 			c.storeEvidence(h.owner, notifier.Evidence{Hold: h.Hold(), Kind: notifier.EvidenceLate})
 		}
 		return
 	}
 	if v := c.complete(h.owner, c.sentCompletion(h.Hold())); v.Verdict == notifier.VerdictFenced {
-		c.storeEvidence(h.owner, lateSent(&h.Leased, c.clock.Now()))
+		c.storeEvidence(h.owner, lateSentEvidence(&h.Leased, c.clock.Now()))
 	}
 }
 

@@ -128,7 +128,7 @@ var readRows = []row{
 		})
 	}},
 	{"unknown outcomes are counted by type, with the time of the oldest", func(w *world) {
-		first := w.losePermit()
+		first := w.acceptAndExpirePermit()
 		ended := w.clock.Now()
 		w.advanceClock(time.Minute)
 		w.accept(w.newIntent("second", claimFirst, 1))
@@ -142,13 +142,13 @@ var readRows = []row{
 		wantEqual(w, "unknowns", got, []notifier.Unknowns{{Type: first.Type, Count: 2, Oldest: ended}})
 	}},
 	{"an unknown that was sent after all is no backlog", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		defer func() {
 			if got, err := w.l.Unknowns(w.ctx); err != nil || len(got) != 0 {
 				w.Errorf("got %+v, %v; want none", got, err)
 			}
 		}()
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		if got, err := w.l.Backlog(w.ctx); err != nil || len(got) != 0 {
 			w.Errorf("got %+v, %v; want none", got, err)
 		}

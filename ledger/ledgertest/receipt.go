@@ -28,8 +28,8 @@ func (w *world) keptReceipts() ([]notifier.Receipt, int) {
 	return found, givenUp
 }
 
-// wantSettled checks that neither Unknowns nor Backlog counts anything.
-func (w *world) wantSettled() {
+// wantNoUnknownsOrBacklog checks that neither Unknowns nor Backlog counts anything.
+func (w *world) wantNoUnknownsOrBacklog() {
 	w.Helper()
 	if got, err := w.l.Unknowns(w.ctx); err != nil || len(got) != 0 {
 		w.Errorf("unknowns: got %+v, %v; want none", got, err)
@@ -112,16 +112,16 @@ var receiptRows = []row{
 			w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
 			w.storeReceipt(newReceipt(l.ID, "p-1", tc.says, tc.reason))
 			w.wantState(l.ID, tc.says, tc.reason, 1)
-			w.wantSettled()
+			w.wantNoUnknownsOrBacklog()
 			if n := len(w.listUnsettled(time.Time{})); n != 0 {
 				w.Errorf("%s: got %d to ask the provider about, want none", tc.says, n)
 			}
 		}
 	}},
 	{"a lookup resolves an unknown outcome", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
-		w.wantSettled()
+		w.wantNoUnknownsOrBacklog()
 	}},
 	{"a receipt that comes before the outcome counts once that is written", func(w *world) {
 		l := w.acceptPermitted()
@@ -132,7 +132,7 @@ var receiptRows = []row{
 			w.Errorf("got %+v, want the permit closed as unknown", got)
 		}
 		w.wantState(l.ID, delivered, noReason, 1)
-		w.wantSettled()
+		w.wantNoUnknownsOrBacklog()
 	}},
 	{"a receipt does not change a delivery that was never sent", func(w *world) {
 		l := w.acceptLeased(sendFirst)

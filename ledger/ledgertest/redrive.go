@@ -9,8 +9,8 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// wantUnits checks the IDs of the sends that count against frequency caps since the given time.
-func (w *world) wantUnits(since time.Time, want ...string) {
+// wantCapUnits checks the IDs of the sends that count against frequency caps since the given time.
+func (w *world) wantCapUnits(since time.Time, want ...string) {
 	w.Helper()
 	var got []string
 	for _, s := range w.listSpent(since) {
@@ -72,7 +72,7 @@ var redriveRows = []row{
 	}},
 	{"a double click makes one", bothOrders(func(w *world, o notifier.Order) {
 		old := w.acceptExhausted(string(o), o)
-		got, errs := twiceAtOnce(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
+		got, errs := runTwiceConcurrently(func() (notifier.Redriven, error) { return w.redrive(old.ID) })
 		if errs[0] != nil || errs[1] != nil || got[0].ID != got[1].ID || got[0].Already == got[1].Already {
 			w.Errorf("got %+v, %v; want one delivery, made once", got, errs)
 		}
@@ -84,7 +84,7 @@ var redriveRows = []row{
 		w.accept(in)
 		for range 3 {
 			for _, l := range w.lease(10, me) {
-				w.returnLease(me, lostResponse(l.Hold()))
+				w.returnLease(me, lostResponseReturn(l.Hold()))
 			}
 			w.advanceClock(time.Minute)
 		}
@@ -93,7 +93,7 @@ var redriveRows = []row{
 		second := w.mustRedrive(first)
 		for range maxUnknown {
 			l := w.leaseOnlyDue(me)
-			w.returnLease(me, lostResponse(l.Hold()))
+			w.returnLease(me, lostResponseReturn(l.Hold()))
 			w.advanceClock(time.Minute)
 		}
 		third := w.mustRedrive(second)
@@ -111,7 +111,7 @@ var redriveRows = []row{
 		}
 	}},
 	{"claim-first unknown only after a person said that it was not sent", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		w.advanceClock(30 * time.Minute)
 		_, err := w.redrive(l.ID)
 		w.wantConflict("without a word", err, "never sends twice")
@@ -176,7 +176,7 @@ var redriveRows = []row{
 			}
 			w.cancel(w.mustRedrive(l.ID))
 		}
-		w.wantSettled()
+		w.wantNoUnknownsOrBacklog()
 	})},
 	{"a dead delivery with a receipt cannot be redriven", func(w *world) {
 		old := w.acceptExhausted("k", sendFirst)
@@ -216,7 +216,7 @@ var redriveRows = []row{
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
 		l := w.leaseOnlyDue(me)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		_, err := w.redrive(l.ID)
 		w.wantConflict("no content", err, "content has been removed")
 	}},
@@ -224,7 +224,7 @@ var redriveRows = []row{
 		l := w.acceptLeased(sendFirst)
 		since := w.clock.Now()
 		for range maxUnknown {
-			w.returnLease(me, lostResponse(l.Hold()))
+			w.returnLease(me, lostResponseReturn(l.Hold()))
 			w.advanceClock(time.Minute)
 			if got := w.lease(1, me); len(got) == 1 {
 				l = got[0]
@@ -235,7 +235,7 @@ var redriveRows = []row{
 		w.mustRedrive(l.ID)
 		again := w.leaseOnlyDue(me)
 		w.complete(me, w.sentCompletion(again.Hold()))
-		w.wantUnits(since, unit(1), again.CapUnit(1), unit(2))
+		w.wantCapUnits(since, unit(1), again.CapUnit(1), unit(2))
 		if again.CapUnit(1) == unit(1) {
 			w.Errorf("the unit of a new delivery is %s, which the first has taken", unit(1))
 		}
@@ -245,7 +245,7 @@ var redriveRows = []row{
 		in.Deliveries[0].Terms.Retry.MaxUnknown = 1
 		w.accept(in)
 		l := w.leaseOnlyDue(me)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		id := w.mustRedrive(l.ID)
 		again := w.leaseOnlyDue(me)
 		w.complete(me, w.sentCompletion(again.Hold()))

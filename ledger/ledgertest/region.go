@@ -14,7 +14,7 @@ type tenantFinder interface {
 	HasTenant(ctx context.Context, tenant string) (bool, error)
 }
 
-func (w *world) wantTenant(name string, want bool) {
+func (w *world) wantTenantExists(name string, want bool) {
 	w.Helper()
 	if got, err := requireCapability[tenantFinder](w).HasTenant(w.ctx, name); err != nil || got != want {
 		w.Errorf("HasTenant(%q) = %v, %v; want %v", name, got, err, want)
@@ -23,15 +23,15 @@ func (w *world) wantTenant(name string, want bool) {
 
 var regionRows = []row{
 	{"a tenant is found by an idempotency key", func(w *world) {
-		w.wantTenant(tenant, false)
+		w.wantTenantExists(tenant, false)
 		w.accept(w.newIntent("k", sendFirst, 1))
-		w.wantTenant(tenant, true)
-		w.wantTenant("another", false)
+		w.wantTenantExists(tenant, true)
+		w.wantTenantExists("another", false)
 	}},
 	{"a tenant without idempotency keys is found by its tallies", func(w *world) {
 		w.addTallies(me, 1, newTally(w.clock.Now(), notifier.StateSent, "", 1))
-		w.wantTenant(tenant, true)
-		w.wantTenant("another", false)
+		w.wantTenantExists(tenant, true)
+		w.wantTenantExists("another", false)
 	}},
 	{"the first name is permanent", func(w *world) {
 		for _, step := range []struct{ name, want string }{{"", ""}, {"eu", "eu"}, {"eu", "eu"}, {"us", "eu"}, {"", "eu"}} {

@@ -6,16 +6,16 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// lostResponse returns the Return for a send_first call whose response was lost.
-func lostResponse(h notifier.Hold) notifier.Return {
+// lostResponseReturn returns the Return for a send_first call whose response was lost.
+func lostResponseReturn(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Maybe: true, Fail: true, Record: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeUnknown, Reason: notifier.ReasonReplyLost},
 	}
 }
 
-// transientFailure returns the Return for a call that failed with a transient error and sent nothing.
-func transientFailure(h notifier.Hold) notifier.Return {
+// transientFailureReturn returns the Return for a call that failed with a transient error and sent nothing.
+func transientFailureReturn(h notifier.Hold) notifier.Return {
 	return notifier.Return{
 		Hold: h, Reason: notifier.ReasonBackoff, After: time.Second, Try: true, Fail: true, Record: true, Unsent: true,
 		Attempt: notifier.Attempt{Outcome: notifier.OutcomeNotSent, Reason: notifier.ReasonUnreachable},
@@ -44,14 +44,14 @@ var returnRows = []row{
 			w.Errorf("next attempt at %v, want in a minute", at)
 		}
 		w.advanceClock(time.Minute - time.Microsecond)
-		w.wantNone("deliveries before their time", w.lease(10, me))
+		w.wantNoLeases("deliveries before their time", w.lease(10, me))
 		w.advanceClock(time.Microsecond)
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonDue, 0)
 		w.leaseOnlyDue(me)
 	}},
 	{"an event is kept in the timeline, a return without one is not", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		b := transientFailure(l.Hold())
+		b := transientFailureReturn(l.Hold())
 		b.Attempt.StartedAt, b.Attempt.ProviderStatus, b.Attempt.ProviderID = w.clock.Now(), "503", "p"
 		started := w.clock.Now()
 		w.advanceClock(time.Second)
@@ -66,26 +66,26 @@ var returnRows = []row{
 	}},
 	{"an attempt that may have arrived is a possible effect", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
 	}},
 	{"a transient rejection uses a try, but no cap unit or possible effect", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		no := func(h notifier.Hold) notifier.Return {
-			b := transientFailure(h)
+			b := transientFailureReturn(h)
 			b.Unsent = false
 			b.Attempt = notifier.Attempt{Outcome: notifier.OutcomeRejected, Reason: notifier.ReasonRefused, ProviderStatus: "404"}
 			return b
 		}
 		w.returnLease(me, no(l.Hold()))
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
-		w.wantSpent(time.Time{})
+		w.wantCapUsage(time.Time{})
 		w.advanceClock(time.Second)
 		l = w.leaseOnlyDue(me)
 		if l.Tries != 1 || l.Maybe != 0 || l.Fails != 1 {
 			w.Errorf("got %d tries, %d maybe, %d fails; want 1, 0, 1", l.Tries, l.Maybe, l.Fails)
 		}
-		w.wantSpent(time.Time{}, spentUnit(&l, 1, w.clock.Now()))
+		w.wantCapUsage(time.Time{}, spentUnit(&l, 1, w.clock.Now()))
 		for range maxAttempts - 2 {
 			w.returnLease(me, no(l.Hold()))
 			w.advanceClock(time.Second)
@@ -99,19 +99,19 @@ var returnRows = []row{
 	}},
 	{"an attempt that may have arrived is always recorded", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		b := lostResponse(l.Hold())
+		b := lostResponseReturn(l.Hold())
 		b.Record = false
 		w.returnLease(me, b)
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 1)
-		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
+		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"a retry is recognized, even after another owner's lease", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
-		wantEqual(w, "settled", w.returnLease(me, lostResponse(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
+		w.returnLease(me, lostResponseReturn(l.Hold()))
+		wantEqual(w, "settled", w.returnLease(me, lostResponseReturn(l.Hold())), notifier.Settled{Verdict: notifier.VerdictAlready, State: notifier.StatePending})
 		w.advanceClock(time.Second)
 		w.leaseOnlyDue(you)
-		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictAlready {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictAlready {
 			w.Errorf("got %v, want already", v)
 		}
 		if d := w.deliveryState(l.ID); d.PossibleEffects != 2 || len(d.Attempts) != 2 {
@@ -127,19 +127,19 @@ var returnRows = []row{
 	}},
 	{"another's, another fence's and a swept one are fenced", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		if v := w.returnLease(you, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(you, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("another's: got %v, want fenced", v)
 		}
-		if v := w.returnLease(me, lostResponse(notifier.Hold{ID: l.ID, Fence: 9})).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(notifier.Hold{ID: l.ID, Fence: 9})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("another fence: got %v, want fenced", v)
 		}
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("swept: got %v, want fenced", v)
 		}
 		w.leaseOnlyDue(you)
-		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("swept and leased again: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 2)
@@ -147,19 +147,19 @@ var returnRows = []row{
 	{"after an end it is fenced", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.complete(me, w.sentCompletion(l.Hold()))
-		if v := w.returnLease(me, lostResponse(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, lostResponseReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 	}},
 	{"a permit comes back only with proof that nothing was sent", func(w *world) {
 		l := w.acceptPermitted()
-		b := transientFailure(l.Hold())
+		b := transientFailureReturn(l.Hold())
 		b.Unsent = false
 		if v := w.returnLease(me, b).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("without proof: got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateSending, notifier.ReasonNone, 1)
-		if v := w.returnLease(me, transientFailure(l.Hold())).Verdict; v != notifier.VerdictDone {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictDone {
 			w.Errorf("with proof: got %v, want done", v)
 		}
 		w.wantState(l.ID, notifier.StatePending, notifier.ReasonBackoff, 0)
@@ -175,7 +175,7 @@ var returnRows = []row{
 		l := w.acceptPermitted()
 		w.advanceClock(permitFor)
 		w.sweep(false)
-		if v := w.returnLease(me, transientFailure(l.Hold())).Verdict; v != notifier.VerdictFenced {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
@@ -183,24 +183,24 @@ var returnRows = []row{
 	{"exhausted tries end as dead, also on a retry", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
-			w.returnLease(me, transientFailure(l.Hold()))
+			w.returnLease(me, transientFailureReturn(l.Hold()))
 			w.advanceClock(time.Second)
 			l = w.leaseOnlyDue(me)
 		}
 		want := notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateDead, Reason: notifier.ReasonAttemptsUsed}
-		wantEqual(w, "settled", w.returnLease(me, transientFailure(l.Hold())), want)
+		wantEqual(w, "settled", w.returnLease(me, transientFailureReturn(l.Hold())), want)
 		want.Verdict = notifier.VerdictAlready
-		wantEqual(w, "again", w.returnLease(me, transientFailure(l.Hold())), want)
+		wantEqual(w, "again", w.returnLease(me, transientFailureReturn(l.Hold())), want)
 		w.wantState(l.ID, notifier.StateDead, notifier.ReasonAttemptsUsed, 0)
 		if n := len(w.deliveryState(l.ID).Attempts); n != maxAttempts {
 			w.Errorf("got %d attempts, want %d", n, maxAttempts)
 		}
-		w.wantNone("dead deliveries", w.lease(10, me))
+		w.wantNoLeases("dead deliveries", w.lease(10, me))
 	}},
 	{"returns without Try use up no attempts", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range 3 * maxAttempts {
-			b := transientFailure(l.Hold())
+			b := transientFailureReturn(l.Hold())
 			b.Try = false
 			if v := w.returnLease(me, b).Verdict; v != notifier.VerdictDone {
 				w.Fatalf("got %v, want done", v)
@@ -211,25 +211,25 @@ var returnRows = []row{
 	}},
 	{"used-up unknowns end it unknown, before used-up tries", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, transientFailure(l.Hold()))
+		w.returnLease(me, transientFailureReturn(l.Hold()))
 		w.advanceClock(time.Second)
-		w.returnLease(me, lostResponse(w.leaseHold(me)))
+		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
 		w.advanceClock(time.Second)
-		got := w.returnLease(me, lostResponse(w.leaseHold(me))) // the third attempt, and the second unknown outcome
+		got := w.returnLease(me, lostResponseReturn(w.leaseHold(me))) // the third attempt, and the second unknown outcome
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateUnknown, Reason: notifier.ReasonUnknownsUsed})
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonUnknownsUsed, maxUnknown)
 	}},
 	{"a cancelled one ends cancelled, whatever may have arrived", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		w.cancel(l.ID)
-		got := w.returnLease(me, lostResponse(l.Hold()))
+		got := w.returnLease(me, lostResponseReturn(l.Hold()))
 		wantEqual(w, "settled", got, notifier.Settled{Verdict: notifier.VerdictClosed, State: notifier.StateCancelled, Reason: notifier.ReasonCaller})
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 1)
 	}},
 	{"a cancelled permit that sent nothing ends cancelled without an effect", func(w *world) {
 		l := w.acceptPermitted()
 		w.cancel(l.ID)
-		if v := w.returnLease(me, transientFailure(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {
+		if v := w.returnLease(me, transientFailureReturn(l.Hold())); v.Verdict != notifier.VerdictClosed || v.State != notifier.StateCancelled {
 			w.Errorf("got %+v, want cancelled", v)
 		}
 		w.wantState(l.ID, notifier.StateCancelled, notifier.ReasonCaller, 0)

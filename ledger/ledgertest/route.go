@@ -41,8 +41,8 @@ func (w *world) advanceRoute(id notifier.ID, paused route.Paused) route.Result {
 	return result
 }
 
-// advanceDue lets d pass, advances the due routes as the sweep does, and returns their number.
-func (w *world) advanceDue(d time.Duration) int {
+// advanceClockAndRoutes lets d pass, advances the due routes as the sweep does, and returns their number.
+func (w *world) advanceClockAndRoutes(d time.Duration) int {
 	w.Helper()
 	w.advanceClock(d)
 	due, err := requireCapability[router](w).DueRoutes(w.ctx, 10)
@@ -66,8 +66,8 @@ func (w *world) wantRoute(id notifier.ID, want ...string) {
 	wantEqual(w, "deliveries", got, want)
 }
 
-// inFlight leases the only due delivery and, under claim_first, obtains its permit.
-func (w *world) inFlight() notifier.Hold {
+// leaseAndPermit leases the only due delivery and, under claim_first, obtains its permit.
+func (w *world) leaseAndPermit() notifier.Hold {
 	w.Helper()
 	l := w.leaseOnlyDue(me)
 	if l.Order == claimFirst && !w.permit(me, l.Hold()) {
@@ -110,7 +110,7 @@ func routeOutcomeRows() (rows []row) {
 				in := w.routedIntent(order, 1, 2)
 				in.Key, in.Deliveries[0].Terms.Unknown, in.Deliveries[1].Lane = string(order)+string(rule), rule, smsLane
 				id := w.accept(in)[0].ID
-				w.complete(me, notifier.Completion{Hold: w.inFlight(), State: c.state, Reason: c.reason})
+				w.complete(me, notifier.Completion{Hold: w.leaseAndPermit(), State: c.state, Reason: c.reason})
 				w.advanceRoute(id, nil)
 				w.wantRoute(id, name, want)
 			}
@@ -146,22 +146,22 @@ var routeRows = []row{
 	{"each deadline starts the next hop, and the last hop expires", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3))[0].ID
 		h := w.leaseHold(me)
-		wantEqual(w, "due before the deadline", w.advanceDue(giveUpAfter-time.Millisecond), 0)
-		w.advanceDue(time.Millisecond)
+		wantEqual(w, "due before the deadline", w.advanceClockAndRoutes(giveUpAfter-time.Millisecond), 0)
+		w.advanceClockAndRoutes(time.Millisecond)
 		w.wantRoute(id, hopGaveUp, hopDue, hopWaiting)
 		wantEqual(w, "permit for the abandoned hop", w.permit(me, h), false)
-		w.advanceDue(giveUpAfter)
-		w.advanceDue(expiry)
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.advanceClockAndRoutes(expiry)
 		w.expire()
 		w.wantRoute(id, hopGaveUp, hopGaveUp, "expired/too_late")
-		w.advanceDue(0)
-		wantEqual(w, "open routes", w.advanceDue(expiry), 0)
+		w.advanceClockAndRoutes(0)
+		wantEqual(w, "open routes", w.advanceClockAndRoutes(expiry), 0)
 	}},
 	{"a hop gets at most half the remaining lifetime", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.ExpiresAt = w.clock.Now().Add(giveUpAfter)
 		id := w.accept(in)[0].ID
-		w.advanceDue(giveUpAfter / 2)
+		w.advanceClockAndRoutes(giveUpAfter / 2)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"the next hop starts once, after all addresses have failed", func(w *world) {
@@ -170,22 +170,22 @@ var routeRows = []row{
 			wantEqual(w, "advance with an open address", w.advanceRoute(id, nil), route.Result{})
 			w.complete(me, rejectedCompletion(l.Hold(), notifier.ReasonInvalidAddress))
 		}
-		got, errs := twiceAtOnce(func() (route.Result, error) {
+		got, errs := runTwiceConcurrently(func() (route.Result, error) {
 			return requireCapability[router](w).AdvanceRoute(w.ctx, id, route.Options{})
 		})
 		wantEqual(w, "errors", errs, [2]error{})
 		wantEqual(w, "started", append(got[0].Started, got[1].Started...), []notifier.Lane{lane})
 		fallback := w.leaseOnlyDue(me)
-		w.wantUnits(w.clock.Now(), fallback.CapUnit(1))
+		w.wantCapUnits(w.clock.Now(), fallback.CapUnit(1))
 	}},
 	{"send_first keeps retrying a hop after its deadline, until another is sent", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		w.inFlight()
-		w.advanceDue(giveUpAfter)
+		w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "sending", hopDue)
-		second := w.inFlight()
+		second := w.leaseAndPermit()
 		w.sweep(true)
-		w.advanceDue(0)
+		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, hopDue, hopDue)
 		for _, l := range w.lease(2, me) {
 			if l.ID == second.ID {
@@ -198,49 +198,49 @@ var routeRows = []row{
 	}},
 	{"a late success ends a hop that is still waiting", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		h := w.inFlight()
-		w.advanceDue(giveUpAfter)
+		h := w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.complete(me, w.sentCompletion(h))
 		wantEqual(w, "ended", len(w.advanceRoute(id, nil).Ended), 1)
 		w.wantRoute(id, "sent", hopGaveUp)
 	}},
 	{"claim_first waits for a call in flight and proceeds if nothing was sent", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
-		h := w.inFlight()
-		w.advanceDue(giveUpAfter)
+		h := w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "sending", hopWaiting)
 		w.returnLease(me, notifier.Return{Hold: h, Unsent: true})
-		w.advanceDue(time.Second)
+		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopGaveUp, hopDue)
 	}},
 	{"a lost worker stops an at-most-once route", bothOrders(func(w *world, o notifier.Order) {
 		in := w.routedIntent(o, 1, 2)
 		in.Key, in.Deliveries[0].Terms.Unknown = string(o), notifier.UnknownStop
 		id := w.accept(in)[0].ID
-		w.inFlight()
-		w.advanceDue(giveUpAfter)
+		w.leaseAndPermit()
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.sweep(true)
-		w.advanceDue(0)
+		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, "unknown/worker_lost", hopGaveUp)
 	})},
 	{"a cancelled later hop is skipped, and cancelling the active hop stops the route", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2, 3, 4))[0].ID
 		w.cancel(notifier.DeliveryID{Notification: id, Ordinal: 1})
-		w.advanceDue(giveUpAfter)
-		w.cancel(w.inFlight().ID)
-		w.advanceDue(0)
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.cancel(w.leaseAndPermit().ID)
+		w.advanceClockAndRoutes(0)
 		w.wantRoute(id, hopGaveUp, "cancelled/caller", "sending", hopGaveUp)
 	}},
 	{"send_at and a deferring cap postpone the deadline", func(w *world) {
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.SendAt = w.clock.Now().Add(time.Minute)
 		id := w.accept(in)[0].ID
-		w.advanceDue(time.Minute)
+		w.advanceClockAndRoutes(time.Minute)
 		w.returnLease(me, notifier.Return{Hold: w.leaseHold(me), Reason: notifier.ReasonCap, After: time.Second})
-		w.advanceDue(0)
-		w.advanceDue(giveUpAfter)
+		w.advanceClockAndRoutes(0)
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopWaiting)
-		w.advanceDue(time.Second)
+		w.advanceClockAndRoutes(time.Second)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"a hop gets its full time after a pause", func(w *world) {
@@ -249,9 +249,9 @@ var routeRows = []row{
 		w.advanceRoute(id, func(d *notifier.Delivery) bool {
 			return d.Tenant == tenant && d.Type == "order_shipped" && d.Order == sendFirst && d.Lane == lane
 		})
-		w.advanceDue(time.Minute)
+		w.advanceClockAndRoutes(time.Minute)
 		w.wantRoute(id, hopDue, hopWaiting)
-		w.advanceDue(giveUpAfter)
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, hopDue, hopDue)
 	}},
 	{"quiet hours defer the first lease and the deadline", func(w *world) {
@@ -259,19 +259,19 @@ var routeRows = []row{
 		in.Lease = notifier.FirstLease{Owner: me, Count: 1}
 		in.Deliveries[0].Terms.Quiet = notifier.QuietHours{From: 8 * 60, To: 9*60 + 10, Zone: "UTC"}
 		stored := w.accept(in)[0]
-		w.wantNone("during quiet hours", append(stored.Leased, w.lease(10, me)...))
+		w.wantNoLeases("during quiet hours", append(stored.Leased, w.lease(10, me)...))
 		w.wantRoute(stored.ID, "pending/quiet_hours", hopWaiting)
-		w.advanceDue(10 * time.Minute)
+		w.advanceClockAndRoutes(10 * time.Minute)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
 	{"claim_first redrives a hop only if no other can take effect", func(w *world) {
 		id := w.accept(w.routedIntent(claimFirst, 1, 2))[0].ID
-		first := w.inFlight()
+		first := w.leaseAndPermit()
 		w.complete(me, rejectedCompletion(first, notifier.ReasonBadContent))
 		_, err := w.redrive(first.ID)
 		w.wantConflict("before the next hop", err, "has not ended")
 		w.advanceRoute(id, nil)
-		second := w.inFlight()
+		second := w.leaseAndPermit()
 		w.complete(me, rejectedCompletion(second, notifier.ReasonRefused))
 		_, err = w.redrive(first.ID)
 		w.wantConflict("after a refusal", err, "may have arrived")
@@ -291,9 +291,9 @@ var routeRows = []row{
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[0].Terms.Unknown, in.Deliveries[0].Terms.KeyWindow = notifier.UnknownResendKeyed, time.Hour
 		id := w.accept(in)[0].ID
-		w.inFlight()
+		w.leaseAndPermit()
 		w.sweep(true)
-		w.advanceDue(expiry)
+		w.advanceClockAndRoutes(expiry)
 		w.expire()
 		w.wantRoute(id, "unknown/reply_lost", "expired/too_late")
 	}},

@@ -8,11 +8,11 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// storeBounce stores a failure receipt, then reopens the route in two concurrent calls, as duplicate callbacks would.
-func (w *world) storeBounce(id notifier.DeliveryID) {
+// storeBounceAndReopenRoute stores a failure receipt, then reopens the route in two concurrent calls, as duplicate callbacks would.
+func (w *world) storeBounceAndReopenRoute(id notifier.DeliveryID) {
 	w.Helper()
 	w.storeReceipt(newReceipt(id, "p-1", notifier.StateRejected, notifier.ReasonRefused))
-	_, errs := twiceAtOnce(func() (route.Result, error) {
+	_, errs := runTwiceConcurrently(func() (route.Result, error) {
 		return requireCapability[router](w).AdvanceRoute(w.ctx, id.Notification, route.Options{Reopen: true})
 	})
 	wantEqual(w, "errors", errs, [2]error{})
@@ -21,7 +21,7 @@ func (w *world) storeBounce(id notifier.DeliveryID) {
 // finishHop ends the only due delivery and advances its route.
 func (w *world) finishHop(end func(notifier.Hold) notifier.Completion) notifier.DeliveryID {
 	w.Helper()
-	h := w.inFlight()
+	h := w.leaseAndPermit()
 	w.advanceClock(time.Millisecond)
 	w.complete(me, end(h))
 	w.advanceRoute(h.ID.Notification, nil)
@@ -29,7 +29,7 @@ func (w *world) finishHop(end func(notifier.Hold) notifier.Completion) notifier.
 	return h.ID
 }
 
-func badContent(h notifier.Hold) notifier.Completion {
+func badContentCompletion(h notifier.Hold) notifier.Completion {
 	return rejectedCompletion(h, notifier.ReasonBadContent)
 }
 
@@ -38,7 +38,7 @@ func (w *world) redriveInBulk(id notifier.DeliveryID) error {
 	return err
 }
 
-func (w *world) cancelWhole(id notifier.DeliveryID) {
+func (w *world) cancelWholeNotification(id notifier.DeliveryID) {
 	w.Helper()
 	_, err := w.actionLedger().CancelFor(w.ctx, tenant, []notifier.DeliveryID{id}, notifier.Cancellation{Reason: notifier.ReasonCaller, Whole: true})
 	w.noError(err)
@@ -52,15 +52,15 @@ const (
 var routeRestartRows = []row{
 	{"a receipt finishes a waiting hop and ends the others", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		h := w.inFlight()
-		w.returnLease(me, lostResponse(h))
+		h := w.leaseAndPermit()
+		w.returnLease(me, lostResponseReturn(h))
 		w.storeReceipt(newReceipt(h.ID, "p-1", notifier.StateDelivered, ""))
-		w.advanceDue(giveUpAfter)
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(id, "delivered", hopGaveUp)
 	}},
 	{"a delivery with a receipt does not expire", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.storeReceipt(newReceipt(l.ID, "p-1", notifier.StateDelivered, ""))
 		w.advanceClock(expiry)
 		w.expire()
@@ -68,17 +68,17 @@ var routeRestartRows = []row{
 	}},
 	{"each bounce starts the next hop once", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2, 3))[0].ID
-		w.storeBounce(w.finishHop(w.sentCompletion))
+		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopDue, hopWaiting)
-		w.storeBounce(w.finishHop(w.sentCompletion))
+		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopBounced, hopGaveUp, hopGaveUp, hopBounced, hopGaveUp, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 3)
 	}},
 	{"a bounce resumes the earlier hop that it had ended", func(w *world) {
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
-		w.returnLease(me, notifier.Return{Hold: w.inFlight(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
-		w.advanceDue(giveUpAfter)
-		w.storeBounce(w.finishHop(w.sentCompletion))
+		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Fail: true, Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.advanceClockAndRoutes(giveUpAfter)
+		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopGaveUp, hopBounced, hopDue)
 		wantEqual(w, "hop", w.leaseOnlyDue(me).Terms.Hop, 1)
 	}},
@@ -88,7 +88,7 @@ var routeRestartRows = []row{
 			in.Key, in.Deliveries[0].Address.Value = string(o)+string(cause), string(o)+string(cause)
 			id := w.accept(in)[0].ID
 			w.suppress(notifier.Suppression{Address: in.Deliveries[0].Address, Cause: cause})
-			w.advanceDue(giveUpAfter)
+			w.advanceClockAndRoutes(giveUpAfter)
 			first := hopDue
 			if o == claimFirst && want == hopDue {
 				first = hopGaveUp
@@ -100,14 +100,14 @@ var routeRestartRows = []row{
 		id := w.accept(w.routedIntent(sendFirst, 1, 2))[0].ID
 		w.advanceClock(expiry)
 		w.expire()
-		w.advanceDue(0)
+		w.advanceClockAndRoutes(0)
 		w.noError(w.redriveInBulk(notifier.DeliveryID{Notification: id}))
-		w.storeBounce(w.finishHop(w.sentCompletion))
+		w.storeBounceAndReopenRoute(w.finishHop(w.sentCompletion))
 		w.wantRoute(id, hopExpired, hopExpired, hopBounced, hopGaveUp, hopDue)
 	}},
 	{"a bounce starts nothing late, after a cancel, without content or under claim_first", func(w *world) {
 		for name, prepare := range map[string]func(notifier.DeliveryID){
-			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWhole, "erased": nil, "claim_first": nil,
+			"late": func(notifier.DeliveryID) { w.advanceClock(giveUpAfter) }, "cancel": w.cancelWholeNotification, "erased": nil, "claim_first": nil,
 		} {
 			in := w.routedIntent(sendFirst, 1, 2)
 			if in.Key = name; name == "claim_first" {
@@ -120,7 +120,7 @@ var routeRestartRows = []row{
 			if prepare != nil {
 				prepare(first)
 			}
-			w.storeBounce(first)
+			w.storeBounceAndReopenRoute(first)
 			w.wantRoute(id, hopBounced, hopGaveUp)
 		}
 	}},
@@ -128,8 +128,8 @@ var routeRestartRows = []row{
 		in := w.routedIntent(sendFirst, 1, 2)
 		in.Deliveries[1].Terms.Copy = true
 		id := w.accept(in)[0].ID
-		w.returnLease(me, notifier.Return{Hold: w.inFlight(), Reason: notifier.ReasonBackoff, After: time.Minute})
-		w.advanceDue(giveUpAfter)
+		w.returnLease(me, notifier.Return{Hold: w.leaseAndPermit(), Reason: notifier.ReasonBackoff, After: time.Minute})
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.finishHop(w.sentCompletion)
 		w.wantRoute(id, "pending/backoff", "sent")
 	}},
@@ -140,17 +140,17 @@ var routeRestartRows = []row{
 			return w.accept(in)[0].ID
 		}
 		healthy, failing := accept("healthy"), accept("failing")
-		w.advanceDue(giveUpAfter)
+		w.advanceClockAndRoutes(giveUpAfter)
 		_, err := requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.advanceClock(giveUpAfter)
 		_, err = requireCapability[router](w).AdvanceRoute(w.ctx, failing, route.Options{Failing: func(notifier.Lane) bool { return true }})
 		w.noError(err)
 		w.wantRoute(failing, hopGaveUp, hopDue)
-		w.advanceDue(expiry/2 - time.Minute)
+		w.advanceClockAndRoutes(expiry/2 - time.Minute)
 		w.wantRoute(healthy, hopDue, hopWaiting)
-		w.advanceDue(6 * time.Minute)
-		w.advanceDue(giveUpAfter)
+		w.advanceClockAndRoutes(6 * time.Minute)
+		w.advanceClockAndRoutes(giveUpAfter)
 		w.wantRoute(healthy, hopGaveUp, hopDue)
 	}},
 	{"a redrive restarts an expired route with its own expiry", bothOrders(func(w *world, o notifier.Order) {
@@ -159,7 +159,7 @@ var routeRestartRows = []row{
 		id := w.accept(in)[0].ID
 		w.advanceClock(expiry)
 		w.expire()
-		w.advanceDue(0)
+		w.advanceClockAndRoutes(0)
 		for ordinal := range uint16(3) {
 			w.noError(w.redriveInBulk(notifier.DeliveryID{Notification: id, Ordinal: ordinal}))
 		}
@@ -172,10 +172,10 @@ var routeRestartRows = []row{
 	})},
 	{"a retried bulk redrive does not restart a route at another hop", func(w *world) {
 		w.accept(w.routedIntent(sendFirst, 1, 2))
-		first, second := w.finishHop(badContent), w.finishHop(badContent)
+		first, second := w.finishHop(badContentCompletion), w.finishHop(badContentCompletion)
 		w.noError(w.redriveInBulk(second))
 		w.wantConflict("while the second hop is open", w.redriveInBulk(first), "has not ended")
-		w.finishHop(badContent)
+		w.finishHop(badContentCompletion)
 		w.wantConflict("after it failed again", w.redriveInBulk(first), "already restarted")
 		w.mustRedrive(first)
 	}},
@@ -188,11 +188,11 @@ var routeRestartRows = []row{
 			in.Key = problem
 			second := notifier.DeliveryID{Notification: w.accept(in)[0].ID, Ordinal: 1}
 			if first := w.finishHop(end); problem == "cancelled" {
-				w.cancelWhole(first)
+				w.cancelWholeNotification(first)
 			}
 			w.wantConflict(problem, w.redriveInBulk(second), problem)
 			w.mustRedrive(second)
-			w.advanceDue(giveUpAfter)
+			w.advanceClockAndRoutes(giveUpAfter)
 			w.finishHop(w.sentCompletion)
 		}
 	}},
@@ -215,7 +215,7 @@ var routeRestartRows = []row{
 		for _, isCopy := range []bool{false, true} {
 			in.Key, in.Deliveries[1].Terms.Copy = in.Key+"+", isCopy
 			stored := w.accept(in)[0]
-			w.complete(me, badContent(stored.Leased[0].Hold()))
+			w.complete(me, badContentCompletion(stored.Leased[0].Hold()))
 			w.complete(me, w.sentCompletion(stored.Leased[1].Hold()))
 			if wantEqual(w, "rejected", w.readNotification(stored.ID).State == notifier.StateRejected, isCopy); isCopy {
 				want = append(want, stored.ID)
@@ -230,17 +230,17 @@ var routeRestartRows = []row{
 		wrong := w.accept(w.versionedIntent("wrong", 3))[0].ID
 		w.accept(w.versionedIntent("too early", 3))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("too early").ID})
-		w.finishHop(badContent)
+		w.finishHop(badContentCompletion)
 		w.accept(w.versionedIntent("wrong", 3), w.versionedIntent("lower", 2)) // a replay and an older version change nothing
 		w.accept(w.versionedIntent("right", 3), w.versionedIntent("twin", 3))
 		w.mustRedrive(notifier.DeliveryID{Notification: wrong})
-		w.wantNewest(4, "right")
+		w.wantAllStaleExcept(4, "right")
 	}},
 	{"a version that may have arrived cannot be corrected", func(w *world) {
 		w.accept(w.versionedIntent("wrong", 3))
-		w.returnLease(me, lostResponse(w.leaseHold(me)))
+		w.returnLease(me, lostResponseReturn(w.leaseHold(me)))
 		w.cancel(notifier.DeliveryID{Notification: w.readByKey("wrong").ID})
 		w.accept(w.versionedIntent("right", 3))
-		w.wantNewest(1, "")
+		w.wantAllStaleExcept(1, "")
 	}},
 }

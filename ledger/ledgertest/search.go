@@ -118,11 +118,11 @@ var searchRows = []row{
 		w.wantFound(notifier.Filter{State: rejected, Reason: refusedBy})
 	}},
 	{"an unknown that turned out to be sent is no longer unknown", func(w *world) {
-		l := w.losePermit()
+		l := w.acceptAndExpirePermit()
 		id := l.ID.Notification
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown}, id)
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonWorkerLost}, id)
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		w.wantFound(notifier.Filter{State: notifier.StateUnknown})
 		w.wantFound(notifier.Filter{Reason: notifier.ReasonWorkerLost})
 		w.wantFound(notifier.Filter{State: notifier.StateSent}, id)

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-var searchPropertyRows = searchSeeds(3)
+var searchPropertyRows = randomSearchCases(3)
 
-func searchSeeds(n int) []row {
+func randomSearchCases(n int) []row {
 	var rows []row
 	for seed := range n {
 		rows = append(rows, row{fmt.Sprintf("a search finds what a look at each finds, seed %d", seed), func(w *world) {
@@ -113,7 +113,7 @@ func (h *history) endRandomly(l *notifier.Leased) {
 	for range h.rand.IntN(3) {
 		h.advanceClock(time.Microsecond) // evidence with equal timestamps has no defined order
 		if h.rand.IntN(4) == 0 {
-			h.storeEvidence(me, pickRandom(h, lateSent(l, h.clock.Now()), lateUnsent(l)))
+			h.storeEvidence(me, pickRandom(h, lateSentEvidence(l, h.clock.Now()), lateUnsentEvidence(l)))
 			continue
 		}
 		s := pickRandom(h, notifier.StateSent, delivered, rejected)

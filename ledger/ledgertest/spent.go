@@ -16,7 +16,7 @@ func spentUnit(l *notifier.Leased, n int, at time.Time) notifier.Spent {
 	}
 }
 
-func (w *world) wantSpent(since time.Time, want ...notifier.Spent) {
+func (w *world) wantCapUsage(since time.Time, want ...notifier.Spent) {
 	w.Helper()
 	got := w.listSpent(since)
 	slices.SortFunc(got, func(a, b notifier.Spent) int {
@@ -34,19 +34,19 @@ var spentRows = []row{
 		first := w.clock.Now()
 		w.advanceClock(time.Second)
 		started := w.clock.Now()
-		b := lostResponse(l.Hold())
+		b := lostResponseReturn(l.Hold())
 		b.Attempt.StartedAt = started
 		w.returnLease(me, b)
 		w.advanceClock(time.Second)
-		w.returnLease(me, transientFailure(w.leaseHold(me))) // spends no unit
+		w.returnLease(me, transientFailureReturn(w.leaseHold(me))) // spends no unit
 		w.advanceClock(time.Second)
 		l = w.leaseOnlyDue(me)
 		w.advanceClock(time.Second)
 		c := w.sentCompletion(l.Hold())
 		w.complete(me, c)
-		w.wantSpent(first, spentUnit(&l, 1, started), spentUnit(&l, 2, c.Attempt.StartedAt))
-		w.wantSpent(started.Add(time.Microsecond), spentUnit(&l, 2, c.Attempt.StartedAt))
-		w.wantSpent(w.clock.Now().Add(time.Second))
+		w.wantCapUsage(first, spentUnit(&l, 1, started), spentUnit(&l, 2, c.Attempt.StartedAt))
+		w.wantCapUsage(started.Add(time.Microsecond), spentUnit(&l, 2, c.Attempt.StartedAt))
+		w.wantCapUsage(w.clock.Now().Add(time.Second))
 	}},
 	{"a lapsed send-first lease and a lost permit, at the time of the lease", func(w *world) {
 		w.accept(w.newIntent("s", sendFirst, 1), w.newIntent("c", claimFirst, 1))
@@ -55,17 +55,17 @@ var spentRows = []row{
 		w.permit(me, l[1].Hold())
 		w.advanceClock(leaseFor)
 		w.sweep(false)
-		w.wantSpent(at, spentUnit(&l[0], 1, at), spentUnit(&l[1], 1, at))
+		w.wantCapUsage(at, spentUnit(&l[0], 1, at), spentUnit(&l[1], 1, at))
 	}},
 	{"a send_first call in flight", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
+		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"claim_first only with a permit", func(w *world) {
 		l := w.acceptLeased(claimFirst)
-		w.wantSpent(w.clock.Now()) // counting it before the permit would let it bypass a full cap later
+		w.wantCapUsage(w.clock.Now()) // counting it before the permit would let it bypass a full cap later
 		w.permit(me, l.Hold())
-		w.wantSpent(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
+		w.wantCapUsage(w.clock.Now(), spentUnit(&l, 1, w.clock.Now()))
 	}},
 	{"not attempts that provably sent nothing", func(w *world) {
 		l := w.acceptLeased(claimFirst)
@@ -75,7 +75,7 @@ var spentRows = []row{
 		w.permit(me, l.Hold())
 		w.complete(me, notifier.Completion{Hold: l.Hold(), State: notifier.StateRejected, Reason: notifier.ReasonRefused, Called: true,
 			Attempt: notifier.Attempt{Outcome: notifier.OutcomeRejected}})
-		w.wantSpent(time.Time{})
+		w.wantCapUsage(time.Time{})
 	}},
 	{"not of deliveries without a cap, and one for each cap of the others", func(w *world) {
 		free, two := w.newIntent("free", sendFirst, 1), w.newIntent("two", sendFirst, 1)

@@ -84,7 +84,7 @@ func (w *world) invalidAddressCompletion(h notifier.Hold, address string, since 
 			Cause: notifier.CauseInvalidAddress, Evidence: "410 " + invalidText, By: notifier.ByProvider, Since: since}}
 }
 
-func (w *world) leasedTo(key, address string) notifier.Leased {
+func (w *world) acceptLeasedTo(key, address string) notifier.Leased {
 	w.Helper()
 	in := w.intentTo(key, address)
 	in.Lease = notifier.FirstLease{Owner: me, Count: 1}
@@ -245,7 +245,7 @@ var suppressionRows = []row{
 		w.wantSuppressedBy(in, stop.ID)
 	}},
 	{"it is placed with an outcome, once", func(w *world) {
-		l := w.leasedTo("k", "a")
+		l := w.acceptLeasedTo("k", "a")
 		died := w.clock.Now().Add(-time.Hour)
 		c := w.invalidAddressCompletion(l.Hold(), "a", died)
 		if v := w.complete(me, c).Verdict; v != notifier.VerdictDone {
@@ -266,14 +266,14 @@ var suppressionRows = []row{
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
 	{"a fenced completion creates no suppression", func(w *world) {
-		l := w.leasedTo("k", "a")
+		l := w.acceptLeasedTo("k", "a")
 		if v := w.complete(you, w.invalidAddressCompletion(l.Hold(), "a", time.Time{})).Verdict; v != notifier.VerdictFenced {
 			w.Errorf("got %v, want fenced", v)
 		}
 		w.wantSuppressions(notifier.SuppressionFilter{})
 	}},
 	{"two completions for one address create one suppression, with the later time", func(w *world) {
-		a, b, c := w.leasedTo("a", "x"), w.leasedTo("b", "x"), w.leasedTo("c", "y")
+		a, b, c := w.acceptLeasedTo("a", "x"), w.acceptLeasedTo("b", "x"), w.acceptLeasedTo("c", "y")
 		later := w.clock.Now().Add(-time.Minute)
 		got, err := w.l.Complete(w.ctx, me, []notifier.Completion{
 			w.invalidAddressCompletion(a.Hold(), "x", later), w.sentCompletion(c.Hold()), w.invalidAddressCompletion(b.Hold(), "x", later.Add(-time.Hour))})

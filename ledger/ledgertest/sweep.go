@@ -94,7 +94,7 @@ var sweepRows = []row{
 	{"send-first tries that are used up by lapsing end dead", func(w *world) {
 		l := w.acceptLeased(sendFirst)
 		for range maxAttempts - 1 {
-			w.returnLease(me, transientFailure(l.Hold()))
+			w.returnLease(me, transientFailureReturn(l.Hold()))
 			w.advanceClock(time.Second)
 			l = w.leaseOnlyDue(me)
 		}
@@ -112,7 +112,7 @@ var sweepRows = []row{
 		}
 		w.advanceClock(expiry)
 		w.sweep(true)
-		w.wantNone("deliveries after a lost permit", w.lease(10, you))
+		w.wantNoLeases("deliveries after a lost permit", w.lease(10, you))
 	}},
 	{"a cancelled lease ends cancelled instead of being due again", func(w *world) {
 		l := w.acceptLeased(sendFirst)
@@ -219,7 +219,7 @@ var expireRows = []row{
 	})},
 	{"expiry keeps earlier possible effects", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.advanceClock(expiry)
 		if got := w.expire(); len(got) != 1 || got[0].Maybe != 1 {
 			w.Errorf("got %+v, want one of which an attempt may have arrived", got)

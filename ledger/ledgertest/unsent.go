@@ -22,7 +22,7 @@ var unsentRows = []row{
 		l := w.acceptPermitted()
 		h := l.Hold()
 		w.wantReturnedUnsent(me, h, false)
-		w.returnLease(me, transientFailure(h))
+		w.returnLease(me, transientFailureReturn(h))
 		w.wantReturnedUnsent(me, h, true)
 		w.wantReturnedUnsent(you, h, false)
 		w.wantReturnedUnsent(me, notifier.Hold{ID: h.ID, Fence: h.Fence + 1}, false)
@@ -34,12 +34,12 @@ var unsentRows = []row{
 		w.advanceClock(leaseFor)
 		w.sweep(false)
 		w.wantReturnedUnsent(me, l.Hold(), false)
-		w.returnLease(me, transientFailure(w.leaseHold(me)))
+		w.returnLease(me, transientFailureReturn(w.leaseHold(me)))
 		w.wantReturnedUnsent(me, l.Hold(), false)
 	}},
 	{"an unknown outcome proves nothing", func(w *world) {
 		l := w.acceptLeased(sendFirst)
-		w.returnLease(me, lostResponse(l.Hold()))
+		w.returnLease(me, lostResponseReturn(l.Hold()))
 		w.wantReturnedUnsent(me, l.Hold(), false)
 	}},
 }

@@ -15,8 +15,8 @@ func (w *world) listUnsettled(since time.Time) []notifier.Unsettled {
 	return got
 }
 
-// losePermitWithRule accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
-func (w *world) losePermitWithRule(rule notifier.UnknownRule) notifier.Leased {
+// acceptAndExpirePermitWithRule accepts a claim_first delivery with the given rule for unknown outcomes, and lets its permit expire.
+func (w *world) acceptAndExpirePermitWithRule(rule notifier.UnknownRule) notifier.Leased {
 	w.Helper()
 	in := w.newIntent("k", claimFirst, 1)
 	in.Deliveries[0].Terms.Unknown = rule
@@ -36,7 +36,7 @@ func lookupEvidence(l *notifier.Leased, kind notifier.EvidenceKind, o notifier.O
 
 var unsettledRows = []row{
 	{"an unknown outcome with UnknownLookup is listed", func(w *world) {
-		l := w.losePermitWithRule(notifier.UnknownLookup)
+		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		at := w.clock.Now()
 		got := w.listUnsettled(at)
 		if len(got) != 1 {
@@ -50,13 +50,13 @@ var unsettledRows = []row{
 		}
 	}},
 	{"another rule is left alone", func(w *world) {
-		w.losePermitWithRule(notifier.UnknownStop)
+		w.acceptAndExpirePermitWithRule(notifier.UnknownStop)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}
 	}},
 	{"a successful lookup marks the delivery as sent", func(w *world) {
-		l := w.losePermitWithRule(notifier.UnknownLookup)
+		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookup, notifier.OutcomeSent))
 		w.wantState(l.ID, notifier.StateSent, notifier.ReasonNone, 1)
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
@@ -64,7 +64,7 @@ var unsettledRows = []row{
 		}
 	}},
 	{"a lookup without a result is not repeated", func(w *world) {
-		l := w.losePermitWithRule(notifier.UnknownLookup)
+		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
 		before := len(w.deliveryState(l.ID).Attempts)
 		w.storeEvidence(me, lookupEvidence(&l, notifier.EvidenceLookupNone, notifier.OutcomeUnknown))
 		w.wantState(l.ID, notifier.StateUnknown, notifier.ReasonWorkerLost, 1)
@@ -76,8 +76,8 @@ var unsettledRows = []row{
 		}
 	}},
 	{"a late outcome makes the lookup unnecessary", func(w *world) {
-		l := w.losePermitWithRule(notifier.UnknownLookup)
-		w.storeEvidence(me, lateSent(&l, w.clock.Now()))
+		l := w.acceptAndExpirePermitWithRule(notifier.UnknownLookup)
+		w.storeEvidence(me, lateSentEvidence(&l, w.clock.Now()))
 		if n := len(w.listUnsettled(time.Time{})); n != 0 {
 			w.Errorf("got %d, want none", n)
 		}

@@ -244,7 +244,7 @@ func (w *world) wantState(id notifier.DeliveryID, state notifier.State, reason n
 	}
 }
 
-func (w *world) wantNone(what string, got []notifier.Leased) {
+func (w *world) wantNoLeases(what string, got []notifier.Leased) {
 	w.Helper()
 	if len(got) != 0 {
 		w.Errorf("leased %d %s, want none", len(got), what)

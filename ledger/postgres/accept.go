@@ -36,7 +36,7 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	}
 	extra, err := retryRead(func() (*extension, error) { return l.buildExtension(ctx, intents) })
 	if err != nil {
-		return nil, acceptError(err)
+		return nil, mapAcceptError(err)
 	}
 	a := acceptCall{l: l, extra: extra, intents: intents, out: make([]notifier.Stored, len(intents))}
 	a.floor, a.tails = l.ids.nextSuffixes(len(intents))
@@ -46,11 +46,11 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 	}
 	// Sorting the keys prevents deadlocks between nodes.
 	slices.SortStableFunc(a.open, func(x, y int) int {
-		return compareKeys(&intents[x], &intents[y])
+		return compareIdempotencyKeys(&intents[x], &intents[y])
 	})
 	failed := 0
 	for len(a.open) > 0 {
-		err := a.runRound(ctx)
+		err := a.insertOrReplay(ctx)
 		if err == nil {
 			continue
 		}
@@ -60,12 +60,12 @@ func (l *Ledger) Accept(ctx context.Context, intents []notifier.Intent) ([]notif
 		if sqlState(err) == checkViolation && failed == 1 {
 			// Today's partition is missing, for example because the host was suspended.
 			if err := l.makePartitions(ctx); err != nil {
-				return nil, acceptError(err)
+				return nil, mapAcceptError(err)
 			}
 			continue
 		}
-		if !lostConflict(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
-			return nil, acceptError(err)
+		if !isTransactionConflict(err) && !mayHaveCommitted(err) || failed == acceptTries || !waitBeforeRetry(ctx, failed) {
+			return nil, mapAcceptError(err)
 		}
 		a.findSuppressions(ctx) // the lost response would have reported whether any exist
 	}
@@ -84,9 +84,9 @@ func waitBeforeRetry(ctx context.Context, failed int) bool {
 	}
 }
 
-// acceptError converts a lock timeout, which means that a concurrent request holds the idempotency
+// mapAcceptError converts a lock timeout, which means that a concurrent request holds the idempotency
 // key, to CodeKeyBusy.
-func acceptError(err error) error {
+func mapAcceptError(err error) error {
 	if sqlState(err) == lockUnavailable {
 		return &notifier.Error{Code: notifier.CodeKeyBusy, Field: "key", Err: err,
 			Message: "another request with this idempotency key is in progress; retry the request"}
@@ -94,7 +94,7 @@ func acceptError(err error) error {
 	return fmt.Errorf("accept: %w", err)
 }
 
-func compareKeys(a, b *notifier.Intent) int {
+func compareIdempotencyKeys(a, b *notifier.Intent) int {
 	if c := bytes.Compare([]byte(a.Tenant), []byte(b.Tenant)); c != 0 {
 		return c
 	}
@@ -118,12 +118,12 @@ type acceptCall struct {
 	open []int
 }
 
-// runRound inserts one unresolved intent per idempotency key. An intent whose key is already stored is treated as a
+// insertOrReplay inserts one unresolved intent per idempotency key. An intent whose key is already stored is treated as a
 // replay.
-func (a *acceptCall) runRound(ctx context.Context) error {
+func (a *acceptCall) insertOrReplay(ctx context.Context) error {
 	var insert, wait []int
 	for n, i := range a.open {
-		if n > 0 && compareKeys(&a.intents[a.open[n-1]], &a.intents[i]) == 0 {
+		if n > 0 && compareIdempotencyKeys(&a.intents[a.open[n-1]], &a.intents[i]) == 0 {
 			wait = append(wait, i) // a duplicate within the batch becomes a replay in the next round
 			continue
 		}
@@ -144,7 +144,7 @@ func (a *acceptCall) runRound(ctx context.Context) error {
 		return err
 	}
 	a.open = append(left, wait...)
-	slices.SortStableFunc(a.open, func(x, y int) int { return compareKeys(&a.intents[x], &a.intents[y]) })
+	slices.SortStableFunc(a.open, func(x, y int) int { return compareIdempotencyKeys(&a.intents[x], &a.intents[y]) })
 	return nil
 }
 
@@ -228,7 +228,7 @@ func (a *acceptCall) insertIntents(ctx context.Context, which []int) (stored map
 		conn.Release()
 		return a.insertIntents(ctx, which)
 	}
-	if a.l.failover.requireChecked() != nil {
+	if a.l.failover.requireTrustedServer() != nil {
 		a.cancelFirstLeases(de.first)
 	}
 	statement, args := acceptSQL, []any{a.l.clockArgument(), a.floor, in.idx, in.tail, in.tenant, in.key, in.recipient, in.ord,
@@ -310,7 +310,7 @@ func (c *intentColumns) add(ctx context.Context, l *Ledger, i int, tail string, 
 	c.tenant, c.key = append(c.tenant, in.Tenant), append(c.key, in.Key)
 	c.recipient, c.ord, c.policy = append(c.recipient, in.Recipient), append(c.ord, string(in.Order)), append(c.policy, policy)
 	c.fingerprint, c.parts = append(c.fingerprint, in.Fingerprint[:]), append(c.parts, ledger.EncodeParts(in.Parts))
-	c.sendAt, c.expiresAt = append(c.sendAt, orNull(in.SendAt)), append(c.expiresAt, orNull(in.ExpiresAt))
+	c.sendAt, c.expiresAt = append(c.sendAt, zeroToNull(in.SendAt)), append(c.expiresAt, zeroToNull(in.ExpiresAt))
 	c.keep = append(c.keep, in.KeepFor.Microseconds())
 	c.deliveries = append(c.deliveries, int16(len(in.Deliveries)))
 	return nil
@@ -331,7 +331,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 		first, queue := in.Lease.Owner != "" && ch < in.Lease.Count, d.Lane
 		if !first {
 			var err error
-			if queue, err = l.sublane(ctx, flow.KeyOf(in, d)); err != nil {
+			if queue, err = l.sublaneForFlow(ctx, flow.KeyOf(in, d)); err != nil {
 				return err
 			}
 		}
@@ -358,7 +358,7 @@ func (c *deliveryColumns) add(ctx context.Context, l *Ledger, i int, in *notifie
 		c.idx, c.ch, c.terms, c.lane = append(c.idx, int32(i)), append(c.ch, int32(ch)), append(c.terms, terms), append(c.lane, lane)
 		c.caps, c.address = append(c.caps, caps), append(c.address, address)
 		c.collapse, c.effect = append(c.collapse, packCollapse(d.CollapseID, d.EffectKey)), append(c.effect, packString(d.EffectKey))
-		c.content, c.expiresAt = append(c.content, d.Content), append(c.expiresAt, orNever(expires))
+		c.content, c.expiresAt = append(c.content, d.Content), append(c.expiresAt, zeroToInfinity(expires))
 		c.lease = append(c.lease, int32(d.Terms.Lease.Milliseconds()))
 		c.first = append(c.first, first)
 	}
@@ -399,7 +399,7 @@ func (a *acceptCall) findSuppressions(ctx context.Context) {
 	}
 }
 
-// generatedID reports whether this call generated nid for intent i.
-func (a *acceptCall) generatedID(i int, nid notifier.ID) bool {
+// isOwnID reports whether this call generated nid for intent i.
+func (a *acceptCall) isOwnID(i int, nid notifier.ID) bool {
 	return hex.EncodeToString(nid[6:]) == a.tails[i]
 }

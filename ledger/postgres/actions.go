@@ -38,7 +38,7 @@ func (l *Ledger) ResolveMany(ctx context.Context, tenant string, ids []notifier.
 
 // RedriveMany redrives deliveries in one commit. It is meant for the delivery engine.
 func (l *Ledger) RedriveMany(ctx context.Context, tenant string, ids []notifier.DeliveryID, r notifier.Redrive) ([]action.Result, error) {
-	upgraded, err := l.hasLevel(ctx, &l.currentOn, currentLevel)
+	upgraded, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 	store func(pgx.Tx, time.Time, loaded) error) ([]action.Result, error) {
 	out := make([]action.Result, len(ids))
 	nids, _ := splitIDs(ids)
-	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
+	err := l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
 		var positions map[notifier.ID]route.Position
 		if !dryRun {
 			if err := lockNotifications(ctx, tx, tenant, nids); err != nil {
@@ -81,10 +81,10 @@ func (l *Ledger) applyAction(ctx context.Context, tenant string, ids []notifier.
 	return out, nil
 }
 
-// beginRetrying is like inTransaction, but retries after a conflict such as a deadlock.
-func (l *Ledger) beginRetrying(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
+// inTransactionWithRetry is like inTransaction, but retries after a conflict such as a deadlock.
+func (l *Ledger) inTransactionWithRetry(ctx context.Context, run func(tx pgx.Tx, now time.Time) error) (err error) {
 	for range 3 {
-		if err = l.inTransaction(ctx, run); !lostConflict(err) {
+		if err = l.inTransaction(ctx, run); !isTransactionConflict(err) {
 			break
 		}
 	}

@@ -114,7 +114,7 @@ func (l *Ledger) countBacklog(ctx context.Context) ([]notifier.Backlog, error) {
 	if err != nil {
 		return nil, err
 	}
-	lanes, err := l.allLanes(ctx, l.reads)
+	lanes, err := l.readAllLanes(ctx, l.reads)
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func (l *Ledger) CancelMany(ctx context.Context, tenant string, ids []notifier.D
 		return nil, nil
 	}
 	var out []action.Cancelled
-	err := l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) (err error) {
+	err := l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) (err error) {
 		out, err = l.cancelDeliveries(ctx, tx, now, tenant, ids, &by)
 		return err
 	})
@@ -118,7 +118,7 @@ func (l *Ledger) lockUnfinished(ctx context.Context, tx pgx.Tx, tenant string, i
 		if err != nil || len(open) == 0 {
 			return s, err
 		}
-		if err := lockLater(ctx, tx, open, s.rows); err != nil {
+		if err := lockWaitingRows(ctx, tx, open, s.rows); err != nil {
 			return s, err
 		}
 		if open = slices.DeleteFunc(open, isLocked); len(open) == 0 {
@@ -143,7 +143,7 @@ func findUnfinished(ctx context.Context, tx pgx.Tx, tenant string, ids []notifie
 		LEFT JOIN LATERAL (SELECT * FROM outcome f WHERE f.nid = s.nid AND f.nid BETWEEN $day AND f.ch = s.ch OFFSET 0) o ON true`
 	for day, its := range groupByDay(ids) {
 		nids, chs := splitIDs(its)
-		rows, err := tx.Query(ctx, onDay(find, day), nids, chs, tenant)
+		rows, err := tx.Query(ctx, withDayBounds(find, day), nids, chs, tenant)
 		if err != nil {
 			return nil, err
 		}
@@ -174,8 +174,8 @@ func splitIDs(ids []notifier.DeliveryID) (nids [][16]byte, chs []int32) {
 	return nids, chs
 }
 
-// lockLater locks the deliveries' rows in the later table and adds them to into.
-func lockLater(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*lockedRow) error {
+// lockWaitingRows locks the deliveries' rows in the later table and adds them to into.
+func lockWaitingRows(ctx context.Context, tx pgx.Tx, ids []notifier.DeliveryID, into map[notifier.DeliveryID]*lockedRow) error {
 	const lock = `SELECT ` + laterColumns + ` FROM unnest($1::uuid[], $2::int[]) AS s(nid, ch)
 		CROSS JOIN LATERAL (SELECT * FROM later WHERE later.nid = s.nid AND later.ch = s.ch FOR UPDATE) q`
 	nids, chs := splitIDs(ids)

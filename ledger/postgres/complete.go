@@ -119,7 +119,7 @@ const holdsLeaseSQL = `SELECT EXISTS (SELECT 1 FROM delivery d` + joinQueueSQL +
 	WHERE d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND q.fence = $3 AND q.owner = $4 AND q.status IN (1, 2))`
 
 func (l *Ledger) holdsLease(ctx context.Context, owner notifier.Owner, h notifier.Hold) (mine bool, err error) {
-	err = l.hot.QueryRow(ctx, onDay(holdsLeaseSQL, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
+	err = l.hot.QueryRow(ctx, withDayBounds(holdsLeaseSQL, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner).Scan(&mine)
 	return mine, err
 }
 
@@ -128,7 +128,7 @@ func (l *Ledger) holdsLease(ctx context.Context, owner notifier.Owner, h notifie
 func (l *Ledger) findEarlierOutcome(ctx context.Context, db querier, owner notifier.Owner, h notifier.Hold, closed string) (notifier.Settled, error) {
 	const find = `SELECT state, reason FROM outcome WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4 AND closed = $5`
 	s := notifier.Settled{Verdict: notifier.VerdictAlready}
-	rows, err := db.Query(ctx, onDay(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed)
+	rows, err := db.Query(ctx, withDayBounds(find, idDay(h.ID.Notification)), [16]byte(h.ID.Notification), h.ID.Ordinal, h.Fence, owner, closed)
 	if err != nil {
 		return s, fmt.Errorf("read the outcome: %w", err)
 	}
@@ -154,7 +154,7 @@ func (e *completionColumns) add(c *notifier.Completion) {
 	e.outcome, e.attemptReason = append(e.outcome, outcome), append(e.attemptReason, string(a.Reason))
 	e.status, e.ref = append(e.status, sanitizeText(a.ProviderStatus)), append(e.ref, sanitizeText(a.ProviderID))
 	e.called, e.arrived = append(e.called, c.Called), append(e.arrived, arrived)
-	e.started = append(e.started, orNull(a.StartedAt))
+	e.started = append(e.started, zeroToNull(a.StartedAt))
 }
 
 // sanitizeText replaces NUL bytes and invalid UTF-8, which Postgres rejects in text columns. A provider's
@@ -177,8 +177,8 @@ func (l *Ledger) Witness(ctx context.Context, owner notifier.Owner, evidence []n
 	batch := new(pgx.Batch)
 	for i := range evidence {
 		e := &evidence[i]
-		batch.Queue(onDay(insert, idDay(e.ID.Notification)), l.clockArgument(), [16]byte(e.ID.Notification), e.ID.Ordinal, e.Fence, sanitizeText(string(owner)), e.Kind, e.Attempt.Outcome.String(),
-			e.Attempt.Reason, sanitizeText(e.Attempt.ProviderStatus), sanitizeText(e.Attempt.ProviderID), orNull(e.Attempt.StartedAt))
+		batch.Queue(withDayBounds(insert, idDay(e.ID.Notification)), l.clockArgument(), [16]byte(e.ID.Notification), e.ID.Ordinal, e.Fence, sanitizeText(string(owner)), e.Kind, e.Attempt.Outcome.String(),
+			e.Attempt.Reason, sanitizeText(e.Attempt.ProviderStatus), sanitizeText(e.Attempt.ProviderID), zeroToNull(e.Attempt.StartedAt))
 	}
 	if err := l.hot.SendBatch(ctx, batch).Close(); err != nil {
 		return fmt.Errorf("store evidence: %w", err)

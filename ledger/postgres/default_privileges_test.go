@@ -53,7 +53,7 @@ func TestRoles_RevokeDefaultPrivileges(t *testing.T) {
 			if got := audited(owner); strings.Contains(got, "rights") != (c.give != nothing) {
 				t.Errorf("before the roles are made: got %s", got)
 			}
-			node := asNode(t, owner)
+			node := nodeRoleURL(t, owner)
 			if got := audited(owner) + audited(node); got != "[][]" {
 				t.Errorf("after the roles are made: got %s, want nothing to be wrong", got)
 			}

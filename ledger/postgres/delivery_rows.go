@@ -44,7 +44,7 @@ func (l *Ledger) readDeliveries(ctx context.Context, db querier, ids []notifier.
 
 func readDeliveriesOfDay(ctx context.Context, db querier, day int64, ids []notifier.DeliveryID, out map[notifier.DeliveryID]fact) error {
 	nids, chs := splitIDs(ids)
-	rows, err := db.Query(ctx, onDay(deliveriesSQL, day), nids, chs)
+	rows, err := db.Query(ctx, withDayBounds(deliveriesSQL, day), nids, chs)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func directoryEnd(ctx context.Context, db querier) (end int64, err error) {
 // addresses. Only one node does so at a time.
 func (l *Ledger) extendDirectory(ctx context.Context) error {
 	for range directoryStretches {
-		more, err := l.appendStretch(ctx)
+		more, err := l.appendDirectorySegment(ctx)
 		if err != nil {
 			return fmt.Errorf("update search index: %w", err)
 		}
@@ -42,7 +42,7 @@ func (l *Ledger) extendDirectory(ctx context.Context) error {
 	return nil
 }
 
-func (l *Ledger) appendStretch(ctx context.Context) (more bool, err error) {
+func (l *Ledger) appendDirectorySegment(ctx context.Context) (more bool, err error) {
 	const (
 		turn   = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier directory', 0))`
 		insert = `INSERT INTO directory (page, since, until, entries)
@@ -61,7 +61,7 @@ func (l *Ledger) appendStretch(ctx context.Context) (more bool, err error) {
 		if err != nil {
 			return err
 		}
-		s, err := l.readNextStretch(ctx, tx, end, now)
+		s, err := l.readNextDirectorySegment(ctx, tx, end, now)
 		if err != nil || s == nil {
 			return err
 		}
@@ -72,9 +72,9 @@ func (l *Ledger) appendStretch(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-// readNextStretch reads the notifications that follow the directory's end, or returns nil if there are too
+// readNextDirectorySegment reads the notifications that follow the directory's end, or returns nil if there are too
 // few. It skips those newer than lateCommit, because an accept with an earlier ID may still commit.
-func (l *Ledger) readNextStretch(ctx context.Context, tx pgx.Tx, end int64, now time.Time) (*ledger.Stretch, error) {
+func (l *Ledger) readNextDirectorySegment(ctx context.Context, tx pgx.Tx, end int64, now time.Time) (*ledger.Stretch, error) {
 	// A merge join reads both tables in ID order.
 	const sideBySide = `SELECT set_config('enable_mergejoin', 'on', true), set_config('enable_nestloop', 'off', true)`
 	if _, err := tx.Exec(ctx, sideBySide); err != nil {
@@ -82,7 +82,7 @@ func (l *Ledger) readNextStretch(ctx context.Context, tx pgx.Tx, end int64, now 
 	}
 	final := now.Add(-lateCommit).UnixMilli()
 	for n := ledger.DirectoryStretch; ; n *= 2 {
-		s, got, err := buildStretch(ctx, tx, ledger.Range{From: ledger.Lowest(end), To: ledger.Lowest(final)}, n)
+		s, got, err := buildDirectorySegment(ctx, tx, ledger.Range{From: ledger.Lowest(end), To: ledger.Lowest(final)}, n)
 		switch {
 		case err != nil:
 			return nil, err
@@ -97,10 +97,10 @@ func (l *Ledger) readNextStretch(ctx context.Context, tx pgx.Tx, end int64, now 
 	}
 }
 
-// buildStretch builds a search directory segment from up to n notifications and their deliveries. It decodes raw rows
+// buildDirectorySegment builds a search directory segment from up to n notifications and their deliveries. It decodes raw rows
 // for speed, because it processes every accepted notification. The limit may cut the last millisecond short, so the
 // next segment starts with that millisecond.
-func buildStretch(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
+func buildDirectorySegment(ctx context.Context, tx pgx.Tx, in ledger.Range, n int) (s *ledger.Stretch, got int, err error) {
 	const read = `SELECT n.nid, n.tenant, n.recipient, d.address, n.policy
 		FROM (SELECT nid, tenant, recipient, policy FROM notification WHERE nid >= $1 AND nid < $2 ORDER BY nid LIMIT $3) n
 		JOIN delivery d ON d.nid = n.nid WHERE d.nid >= $1 AND d.nid < $2 ORDER BY n.nid`

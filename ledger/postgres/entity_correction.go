@@ -41,7 +41,7 @@ func (l *Ledger) releaseVersions(ctx context.Context, intents []notifier.Intent,
 func (l *Ledger) releaseVersion(ctx context.Context, holder [16]byte) error {
 	const release = `UPDATE entity SET version = version - 1, nid = $2 WHERE nid = $1`
 	nids := [][16]byte{holder}
-	return l.beginRetrying(ctx, func(tx pgx.Tx, _ time.Time) error {
+	return l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) error {
 		if err := lockNotifications(ctx, tx, "", nids); err != nil {
 			return err
 		}

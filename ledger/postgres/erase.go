@@ -24,7 +24,7 @@ func (l *Ledger) Erase(ctx context.Context, ids []notifier.ID) (unfinished []not
 		nids[i] = id
 	}
 	var kept []struct{ ID [16]byte }
-	err = l.beginRetrying(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
+	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, _ time.Time) (err error) {
 		kept, err = queryRows[struct{ ID [16]byte }](ctx, tx, erase, nids)
 		return err
 	})
@@ -52,7 +52,7 @@ func (l *Ledger) ExpireContent(ctx context.Context, keep time.Duration) (more bo
 			SELECT ARRAY(SELECT nid FROM fresh UNION ALL SELECT nid FROM due)`
 		erase = `INSERT INTO retention_deferred (since, nid) SELECT least(ended_at, $3), kept FROM erase_notifications($1, $2, false)`
 	)
-	err = l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
 		var cursor [16]byte
 		switch err := tx.QueryRow(ctx, lock).Scan(&cursor); {
 		case errors.Is(err, pgx.ErrNoRows):

@@ -16,8 +16,8 @@ const (
 	checkViolation    = "23514" // also returned if a row has no partition
 )
 
-// lostConflict reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.
-func lostConflict(err error) bool {
+// isTransactionConflict reports whether a statement lost a conflict with another transaction. It wrote nothing and can be retried.
+func isTransactionConflict(err error) bool {
 	switch sqlState(err) {
 	case deadlock, serialization, lockUnavailable:
 		return true

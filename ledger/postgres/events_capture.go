@@ -55,7 +55,7 @@ func CaptureEvents(ctx context.Context, url string, enable bool) (err error) {
 		if enable {
 			statements = fmt.Sprintf(install, table.name, table.time, namespace)
 		}
-		if err := alterQueue(ctx, c, statements); err != nil {
+		if err := execWithLockRetry(ctx, c, statements); err != nil {
 			return fmt.Errorf("change the event trigger on %s: %w", table.name, err)
 		}
 	}
@@ -71,15 +71,15 @@ func (l *Ledger) RegisterFeeds(ctx context.Context, tenants []string) error {
 		WHERE NOT EXISTS (SELECT 1 FROM event_feed WHERE tenant = $2 AND active_until > t.until - interval '1 hour')
 		ON CONFLICT (tenant) DO UPDATE SET active_until = excluded.active_until`
 	for _, tenant := range tenants {
-		if err := l.writeFeed(ctx, "register event feed", register, tenant, feed.Retention.Milliseconds()); err != nil {
+		if err := l.updateFeedRow(ctx, "register event feed", register, tenant, feed.Retention.Milliseconds()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// writeFeed runs a statement that changes at most one feed. Its arguments start at $2.
-func (l *Ledger) writeFeed(ctx context.Context, action, statement string, args ...any) error {
+// updateFeedRow runs a statement that changes at most one feed. Its arguments start at $2.
+func (l *Ledger) updateFeedRow(ctx context.Context, action, statement string, args ...any) error {
 	tag, err := l.hot.Exec(ctx, statement, append([]any{l.clockArgument()}, args...)...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)

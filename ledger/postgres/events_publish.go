@@ -13,8 +13,8 @@ import (
 	"github.com/notifier/notifier/internal/storage/feed"
 )
 
-// asPublisher runs do in a transaction, unless another node is publishing or trimming.
-func (l *Ledger) asPublisher(ctx context.Context, do func(tx pgx.Tx, now time.Time) error) error {
+// withPublisherLock runs do in a transaction, unless another node is publishing or trimming.
+func (l *Ledger) withPublisherLock(ctx context.Context, do func(tx pgx.Tx, now time.Time) error) error {
 	const lock = `SELECT pg_try_advisory_xact_lock(hashtextextended('notifier events ' || $1::text, 0))`
 	return l.inTransaction(ctx, func(tx pgx.Tx, now time.Time) error {
 		var locked bool
@@ -28,7 +28,7 @@ func (l *Ledger) asPublisher(ctx context.Context, do func(tx pgx.Tx, now time.Ti
 // PublishEvents turns up to limit rows of the event_inbox table into events, and returns the number of rows consumed.
 func (l *Ledger) PublishEvents(ctx context.Context, limit int) (consumed int, err error) {
 	const take = `DELETE FROM event_inbox WHERE id = ANY (ARRAY(SELECT id FROM event_inbox ORDER BY id LIMIT $1)) RETURNING nid, ch, at`
-	err = l.asPublisher(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
 		rows, err := tx.Query(ctx, take, limit)
 		if err != nil {
 			return err
@@ -77,7 +77,7 @@ func readChanges(ctx context.Context, tx pgx.Tx, now time.Time, day int64, ids [
 			CROSS JOIN LATERAL (SELECT channel, account FROM lane WHERE id = o.lane OFFSET 0) l
 			LEFT JOIN LATERAL (SELECT state, reason, complaint FROM event WHERE nid = s.nid AND ch = s.ch ORDER BY seq DESC LIMIT 1) e ON true`
 	nids, ordinals := splitIDs(ids)
-	rows, err := tx.Query(ctx, onDay(outcomes, day), nids, ordinals, now)
+	rows, err := tx.Query(ctx, withDayBounds(outcomes, day), nids, ordinals, now)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (l *Ledger) TrimEvents(ctx context.Context, limit int) (deleted int, err er
 		Tenant      string
 		After, Last int64
 	}
-	err = l.asPublisher(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.withPublisherLock(ctx, func(tx pgx.Tx, now time.Time) error {
 		rows, err := tx.Query(ctx, advance, now.Add(-feed.Retention), limit)
 		if err != nil {
 			return err

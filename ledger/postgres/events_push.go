@@ -38,17 +38,17 @@ func (l *Ledger) LeasePush(ctx context.Context, tenant string, limit int, lease 
 // RenewPush extends the lease on an event webhook.
 func (l *Ledger) RenewPush(ctx context.Context, p *feed.Push, lease time.Duration) error {
 	const renew = `UPDATE event_feed SET ` + pushLeaseSQL + pushHeldSQL
-	return l.writeFeed(ctx, "renew event webhook lease", renew, p.Tenant, p.Token, lease.Milliseconds())
+	return l.updateFeedRow(ctx, "renew event webhook lease", renew, p.Tenant, p.Token, lease.Milliseconds())
 }
 
 // FailPush records that an event webhook failed, and schedules its retry.
 func (l *Ledger) FailPush(ctx context.Context, p *feed.Push, failure string, retryAfter time.Duration) error {
 	const fail = `UPDATE event_feed SET lease_token = NULL, failures = failures + 1, last_error = $5, ` + pushLeaseSQL + pushHeldSQL
-	return l.writeFeed(ctx, "record event webhook failure", fail, p.Tenant, p.Token, retryAfter.Milliseconds(), sanitizeText(failure))
+	return l.updateFeedRow(ctx, "record event webhook failure", fail, p.Tenant, p.Token, retryAfter.Milliseconds(), sanitizeText(failure))
 }
 
 // AckPush records that an event webhook was received.
 func (l *Ledger) AckPush(ctx context.Context, p *feed.Push) error {
 	const ack = `UPDATE event_feed SET lease_token = NULL, failures = 0, last_error = '', pushed = greatest(pushed, push_end), lease_until = ` + sqlNow + pushHeldSQL
-	return l.writeFeed(ctx, "acknowledge event webhook", ack, p.Tenant, p.Token)
+	return l.updateFeedRow(ctx, "acknowledge event webhook", ack, p.Tenant, p.Token)
 }

@@ -72,7 +72,7 @@ func joinRecipients(ctx context.Context, tx pgx.Tx, events []notifier.Event) err
 		for i, e := range events {
 			nids[i], ordinals[i], invalid[i] = e.Notification, int32(e.Delivery.Ordinal), e.Reason == notifier.ReasonInvalidAddress
 		}
-		rows, err := tx.Query(ctx, onDay(join, day), nids, ordinals, invalid)
+		rows, err := tx.Query(ctx, withDayBounds(join, day), nids, ordinals, invalid)
 		if err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ func TestOpen_RestartConsumesNoIDs(t *testing.T) {
 func TestAccept_LaneSequenceExhausted(t *testing.T) {
 	t.Parallel()
 	owner := privateDatabase(t)
-	node := asNode(t, owner)
+	node := nodeRoleURL(t, owner)
 	execSQL(t, owner, `SELECT setval(pg_get_serial_sequence('lane', 'id'), 32766)`)
 	sendAll(t, openTestLedger(t, node), "last-id", 1, notifier.OrderSendFirst)
 	l := openTestLedger(t, node)

@@ -67,22 +67,22 @@ func readWALTimeline(ctx context.Context, c *pgx.Conn) (timeline int64, err erro
 	return timeline, nil
 }
 
-// requireChecked returns an error if the server has changed since the last call to Trust.
-func (t *failoverGuard) requireChecked() error {
+// requireTrustedServer returns an error if the server has changed since the last call to Trust.
+func (t *failoverGuard) requireTrustedServer() error {
 	if t.watched.Load() && t.trusted.Load() < t.changes.Load() {
 		return errServerUnchecked
 	}
 	return nil
 }
 
-// acquireChecked acquires a connection to a server that was checked for lost commits. A later restart or
+// acquireTrustedConn acquires a connection to a server that was checked for lost commits. A later restart or
 // failover breaks the connection.
-func (l *Ledger) acquireChecked(ctx context.Context) (*pgxpool.Conn, error) {
+func (l *Ledger) acquireTrustedConn(ctx context.Context) (*pgxpool.Conn, error) {
 	c, err := l.hot.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.failover.requireChecked(); err != nil {
+	if err := l.failover.requireTrustedServer(); err != nil {
 		c.Release()
 		return nil, err
 	}

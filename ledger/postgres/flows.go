@@ -48,9 +48,9 @@ func (c *flowCache) reset() {
 	clear(c.turns)
 }
 
-// sublane returns the lane in which a flow's deliveries wait. It returns the base lane if the database role lacks
+// sublaneForFlow returns the lane in which a flow's deliveries wait. It returns the base lane if the database role lacks
 // privileges, or while nodes of earlier releases, which never lease sub-lanes, can still run.
-func (l *Ledger) sublane(ctx context.Context, k flow.Key) (notifier.Lane, error) {
+func (l *Ledger) sublaneForFlow(ctx context.Context, k flow.Key) (notifier.Lane, error) {
 	c, now := &l.flows, time.Now()
 	c.mu.Lock()
 	a, ok := c.assigned[k]
@@ -59,7 +59,7 @@ func (l *Ledger) sublane(ctx context.Context, k flow.Key) (notifier.Lane, error)
 		return a.lane, nil
 	}
 	a = assignment{k.Lane, now}
-	finished, err := l.hasLevel(ctx, &l.currentOn, currentLevel)
+	finished, err := l.hasFinishedUpgrade(ctx, &l.currentOn, currentLevel)
 	if finished {
 		a.lane, err = l.assignSublane(ctx, k)
 	}

@@ -36,7 +36,7 @@ func (l *Ledger) runHousekeeping(ctx context.Context) error {
 		}
 	}
 	if l.jobs.startIfDue("old keys", now, trimEvery) {
-		if err := l.trimKeys(ctx); err != nil {
+		if err := l.deleteExpiredKeys(ctx); err != nil {
 			return err
 		}
 	}
@@ -107,10 +107,10 @@ const trimSQL = `DELETE FROM idem WHERE (tenant, key, nid) IN (
 	SELECT i.tenant, i.key, i.nid FROM idem i WHERE i.ctid >= $3 AND i.ctid < $4 AND i.keep_until <= $1 AND NOT ` + keyInUseSQL + `
 	LIMIT $2 FOR UPDATE OF i SKIP LOCKED)`
 
-// trimKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
+// deleteExpiredKeys deletes expired idempotency keys that have no unfinished deliveries. Accept checks expiry
 // itself, so there is no hurry, and each call scans only the next range of pages. Each batch is a
 // short transaction that skips rows locked by other nodes.
-func (l *Ledger) trimKeys(ctx context.Context) error {
+func (l *Ledger) deleteExpiredKeys(ctx context.Context) error {
 	now, err := l.readNow(ctx)
 	if err != nil {
 		return err

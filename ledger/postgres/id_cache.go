@@ -201,7 +201,7 @@ func (w *idCache) termsFor(ctx context.Context, db querier, id int32, caps strin
 	return t, err
 }
 
-func (l *Ledger) allLanes(ctx context.Context, db querier) (map[int16]notifier.Lane, error) {
+func (l *Ledger) readAllLanes(ctx context.Context, db querier) (map[int16]notifier.Lane, error) {
 	const all = `SELECT id, channel, account, priority FROM lane`
 	out := make(map[int16]notifier.Lane)
 	rows, err := db.Query(ctx, all)
@@ -217,9 +217,9 @@ func (l *Ledger) allLanes(ctx context.Context, db querier) (map[int16]notifier.L
 	return out, err
 }
 
-// checkServer runs on each new connection. After a restart or failover it drops the cached IDs,
+// resetCachesIfServerChanged runs on each new connection. After a restart or failover it drops the cached IDs,
 // because their rows may be among the lost commits.
-func (l *Ledger) checkServer(ctx context.Context, c *pgx.Conn) error {
+func (l *Ledger) resetCachesIfServerChanged(ctx context.Context, c *pgx.Conn) error {
 	if err := l.failover.identifyServer(ctx, c); err != nil {
 		return err
 	}

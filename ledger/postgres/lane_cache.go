@@ -58,7 +58,7 @@ func (l *Ledger) findLanes(ctx context.Context, db querier, ids []notifier.Deliv
 	found := make(map[notifier.DeliveryID]int16, len(unknown))
 	for day, its := range groupByDay(unknown) {
 		nids, chs := splitIDs(its)
-		rows, err := db.Query(ctx, onDay(find, day), nids, chs)
+		rows, err := db.Query(ctx, withDayBounds(find, day), nids, chs)
 		if err != nil {
 			return nil, err
 		}

@@ -82,7 +82,7 @@ func (l *Ledger) leaseFrom(ctx context.Context, lane notifier.Lane, id int16, li
 // leaseOnce runs leaseSQL once. more reports whether the later table had due rows.
 func (l *Ledger) leaseOnce(ctx context.Context, lane notifier.Lane, id int16, from notifier.ID, limit int, owner notifier.Owner) (
 	out []notifier.Leased, more bool, err error) {
-	conn, err := l.acquireChecked(ctx)
+	conn, err := l.acquireTrustedConn(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -196,7 +196,7 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run fun
 	}
 	var c holdColumns
 	held := make(map[notifier.Hold]bool, len(holds))
-	for _, i := range keyOrder(lanes, ids) {
+	for _, i := range indexesInKeyOrder(lanes, ids) {
 		if _, said := held[holds[i]]; lanes[i] >= 0 && !said {
 			held[holds[i]] = false
 			c.add(lanes[i], holds[i])
@@ -223,8 +223,8 @@ func (l *Ledger) updateHolds(ctx context.Context, holds []notifier.Hold, run fun
 	return out, nil
 }
 
-// keyOrder returns the indexes of ids, sorted by the queue's primary key.
-func keyOrder(lanes []int16, ids []notifier.DeliveryID) []int {
+// indexesInKeyOrder returns the indexes of ids, sorted by the queue's primary key.
+func indexesInKeyOrder(lanes []int16, ids []notifier.DeliveryID) []int {
 	order := make([]int, len(ids))
 	for i := range order {
 		order[i] = i

@@ -106,7 +106,7 @@ func (c *writeBuffer) recordAttempt(h *lockedRow, ended string, a notifier.Attem
 		}
 	}
 	c.batch.Queue(insert, [16]byte(h.id.Notification), h.id.Ordinal, h.fence, h.owner, ended, a.Outcome.String(), a.Reason, maybe, sanitizeText(a.ProviderStatus), sanitizeText(a.ProviderID),
-		orNull(a.StartedAt), c.now, h.Maybe, spentAt)
+		zeroToNull(a.StartedAt), c.now, h.Maybe, spentAt)
 }
 
 // requeueDelivery moves a delivery to the later table, even if it is due now: in q, an old ID would be below

@@ -36,7 +36,7 @@ func acceptOne(t *testing.T, l *postgres.Ledger, prefix string) {
 
 func TestMark_AdvancesOnlyAfterCommits(t *testing.T) {
 	t.Parallel()
-	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, nodeRoleURL(t, pooledDatabase(t)))
 	first := wantKnownMark(t, l, "")
 	if got := wantKnownMark(t, l, first); got != first {
 		t.Errorf("got %s while nothing was committed, want %s still", got, first)
@@ -151,7 +151,7 @@ func TestMark_OnlyItsOwnPauseCounts(t *testing.T) {
 
 func TestUsed_OnceSomethingWasAccepted(t *testing.T) {
 	t.Parallel()
-	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, nodeRoleURL(t, pooledDatabase(t)))
 	for _, want := range []bool{false, true} {
 		got, err := l.Used(t.Context())
 		if err != nil || got != want {

@@ -66,7 +66,7 @@ func (l *Ledger) StoredDelivery(ctx context.Context, tenant string, id notifier.
 	const find = `SELECT d.address, d.effect_key, d.content, d.terms FROM notification n JOIN delivery d ON d.nid = n.nid WHERE n.nid = $1 AND n.nid BETWEEN $day AND d.nid = $1 AND d.nid BETWEEN $day AND d.ch = $2 AND n.tenant = $3`
 	var address, effectKey, c []byte
 	var termsID int32
-	err := l.reads.QueryRow(ctx, onDay(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID)
+	err := l.reads.QueryRow(ctx, withDayBounds(find, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal, sanitizeText(tenant)).Scan(&address, &effectKey, &c, &termsID)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ledger.NoSuch("delivery")

@@ -91,7 +91,7 @@ func TestMigrate_Tallies(t *testing.T) {
 func TestTallies_WithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	url := privateDatabase(t)
-	node := asNode(t, url)
+	node := nodeRoleURL(t, url)
 	execSQL(t, url, `REVOKE ALL ON tally, tally_added FROM notifier_node`)
 	l := openTestLedger(t, node)
 	acceptAndComplete(t, l, "ann", notifier.StateSent)
@@ -116,7 +116,7 @@ func TestTallies_EndWithTheRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	execSQL(t, url, `DELETE FROM idem`) // as if the keys had expired
-	l := openTestLedger(t, asNode(t, url))
+	l := openTestLedger(t, nodeRoleURL(t, url))
 	if err := l.AddTallies(t.Context(), "me", 2, sentTally(time.Now(), 7)); err != nil {
 		t.Fatal(err)
 	}

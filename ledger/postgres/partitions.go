@@ -21,8 +21,8 @@ func idDay(id notifier.ID) int64 { return id.Time().UnixMilli() / dayLength }
 
 const dayLength = int64(24 * time.Hour / time.Millisecond)
 
-// onDay replaces $day in a statement with the range of that day's IDs.
-func onDay(text string, day int64) string {
+// withDayBounds replaces $day in a statement with the range of that day's IDs.
+func withDayBounds(text string, day int64) string {
 	const latest = 1<<48 - 1 // a client can query any ID, including one with the largest timestamp
 	return strings.ReplaceAll(text, "$day", uuidLiteral(day*dayLength, '0')+" AND "+uuidLiteral(min((day+1)*dayLength-1, latest), 'f'))
 }

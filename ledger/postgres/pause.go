@@ -33,7 +33,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 			return fmt.Errorf("lock pauses: %w", err)
 		}
 		p.Until = p.Until.Truncate(time.Microsecond)
-		first, err := readPauses(ctx, tx, now, same, now, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, orNull(p.Until))
+		first, err := readPauses(ctx, tx, now, same, now, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, zeroToNull(p.Until))
 		if err != nil {
 			return fmt.Errorf("check for an existing entry: %w", err)
 		}
@@ -45,7 +45,7 @@ func (l *Ledger) Pause(ctx context.Context, p notifier.Pause) (notifier.Pause, e
 		if !p.Until.IsZero() {
 			p.Until = p.Until.UTC()
 		}
-		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, orNull(p.Until))
+		_, err = tx.Exec(ctx, insert, p.ID, p.Type, p.Channel, p.Account, p.Tenant, p.Order, p.Cause, p.Why, p.By, now, zeroToNull(p.Until))
 		return err
 	})
 	if err != nil {

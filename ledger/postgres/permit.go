@@ -35,7 +35,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 		for n, i := range which {
 			holds[n] = permits[i].Hold
 		}
-		conn, err := l.acquireChecked(ctx)
+		conn, err := l.acquireTrustedConn(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("permit: %w", err)
 		}

@@ -26,10 +26,10 @@ const (
 	poolsTransactions
 )
 
-// findPooler detects a connection pooler. At startup, a server reports its backend's process ID,
+// detectPooler detects a connection pooler. At startup, a server reports its backend's process ID,
 // whereas a pooler reports a fake one. If two open connections use the same backend, the pooler is in
 // transaction mode.
-func findPooler(ctx context.Context, address string) (pooler, error) {
+func detectPooler(ctx context.Context, address string) (pooler, error) {
 	first, err := connectWithoutSettings(ctx, address, applicationName)
 	if err != nil {
 		return noPooler, err
@@ -76,7 +76,7 @@ func connectWithoutSettings(ctx context.Context, address, name string) (*pgx.Con
 		return nil, err
 	}
 	c := cfg.ConnConfig
-	removeSettings(c)
+	extractStartupSettings(c)
 	c.RuntimeParams["application_name"] = name
 	c.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
 	configureDial(c)
@@ -92,8 +92,8 @@ func connectWithoutSettings(ctx context.Context, address, name string) (*pgx.Con
 	return conn, nil
 }
 
-// removeSettings removes and returns the startup parameters, except those that poolers support.
-func removeSettings(c *pgx.ConnConfig) map[string]string {
+// extractStartupSettings removes and returns the startup parameters, except those that poolers support.
+func extractStartupSettings(c *pgx.ConnConfig) map[string]string {
 	settings := c.RuntimeParams
 	c.RuntimeParams = map[string]string{}
 	for _, name := range []string{"application_name", "timezone", "options"} {
@@ -111,7 +111,7 @@ func (p pooler) configurePool(cfg *pgxpool.Config, mode bool) {
 	switch p {
 	case noPooler:
 	case poolsSessions:
-		settings, met := removeSettings(cfg.ConnConfig), cfg.AfterConnect
+		settings, met := extractStartupSettings(cfg.ConnConfig), cfg.AfterConnect
 		cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 			for name, value := range settings {
 				if _, err := c.Exec(ctx, `SELECT set_config($1, $2, false)`, pgx.QueryExecModeExec, name, value); err != nil {
@@ -124,7 +124,7 @@ func (p pooler) configurePool(cfg *pgxpool.Config, mode bool) {
 			return met(ctx, c)
 		}
 	case poolsTransactions:
-		removeSettings(cfg.ConnConfig)
+		extractStartupSettings(cfg.ConnConfig)
 		if !mode {
 			cfg.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 		}

@@ -157,7 +157,7 @@ func TestOpen_WALFunctionsUnavailable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			owner := privateDatabase(t)
-			node := asNode(t, owner)
+			node := nodeRoleURL(t, owner)
 			execSQL(t, owner, forbid)
 			l := openTestLedger(t, node)
 			first := wantKnownMark(t, l, "")

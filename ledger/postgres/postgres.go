@@ -64,13 +64,13 @@ func Open(ctx context.Context, url string, options ...Option) (_ *Ledger, err er
 	for _, o := range options {
 		o(l)
 	}
-	if l.pooler, err = findPooler(ctx, url); err != nil {
+	if l.pooler, err = detectPooler(ctx, url); err != nil {
 		return nil, err
 	}
 	if _, err := resolveSearchPath(ctx, url); err != nil {
 		return nil, err
 	}
-	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.checkServer); err != nil {
+	if l.hot, err = openPool(ctx, url, l.pooler, hotSettings, hotConnections, l.resetCachesIfServerChanged); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -30,7 +30,7 @@ func TestProbe_FailsLikeAccept(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			owner := privateDatabase(t)
-			l := openTestLedger(t, asNode(t, owner))
+			l := openTestLedger(t, nodeRoleURL(t, owner))
 			if err := l.Probe(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -56,7 +56,7 @@ func TestProbe_FailsLikeAccept(t *testing.T) {
 func TestProbe_CreatesMissingPartition(t *testing.T) {
 	t.Parallel()
 	clock := ledgertest.NewClock()
-	l := openTestLedger(t, asNode(t, privateDatabase(t)), postgres.WithClock(clock.Now))
+	l := openTestLedger(t, nodeRoleURL(t, privateDatabase(t)), postgres.WithClock(clock.Now))
 	clock.Add(5000 * 24 * time.Hour)
 	if err := l.Probe(t.Context()); err != nil {
 		t.Error(err)

@@ -39,7 +39,7 @@ func TestPlans_QueueIsReadByKey(t *testing.T) {
 	}{
 		"old keys":     {trimSQL, []any{time.Now(), trimSlice, "(0,0)", "(9,0)"}},
 		"repeated key": {reusableKeysSQL, []any{[]string{today}}},
-		"whose lease":  {onDay(holdsLeaseSQL, time.Now().UnixMilli()/dayLength), []any{today, 0, 1, "me"}},
+		"whose lease":  {withDayBounds(holdsLeaseSQL, time.Now().UnixMilli()/dayLength), []any{today, 0, 1, "me"}},
 	} {
 		rows, err := conn.Query(t.Context(), "EXPLAIN "+c.text, append([]any{pgx.QueryExecModeSimpleProtocol}, c.args...)...)
 		if err != nil {

@@ -25,7 +25,7 @@ func (l *Ledger) Delivery(ctx context.Context, id notifier.DeliveryID) (*notifie
 	}
 	d := ledger.Outline(n, id.Ordinal)
 	var address []byte
-	if err := l.reads.QueryRow(ctx, onDay(facts, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
+	if err := l.reads.QueryRow(ctx, withDayBounds(facts, idDay(id.Notification)), [16]byte(id.Notification), id.Ordinal).Scan(&address, &d.Lane.Priority); err != nil {
 		return nil, nil, fmt.Errorf("read the address of %v: %w", id, err)
 	}
 	if d.Address, err = unpackAddress(address); err != nil {

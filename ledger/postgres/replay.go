@@ -125,7 +125,7 @@ func (a *acceptCall) readOriginals(ctx context.Context, keys []existingKey) (map
 	}
 	copies := make(map[[16]byte]original, len(nids))
 	for day, its := range groupNIDsByDay(nids) {
-		rows, err := a.l.hot.Query(ctx, onDay(originalsSQL, day), its)
+		rows, err := a.l.hot.Query(ctx, withDayBounds(originalsSQL, day), its)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +148,7 @@ func (a *acceptCall) setReplayResult(k existingKey, copies map[[16]byte]original
 	if !ok {
 		return false, fmt.Errorf("find the notification for idempotency key %q: %w", a.intents[k.i].Key, errMissing)
 	}
-	if a.generatedID(k.i, k.nid) {
+	if a.isOwnID(k.i, k.nid) {
 		a.out[k.i], err = a.newResult(k.i, k.nid, first.acceptedAt.UTC())
 		return false, err
 	}
@@ -174,12 +174,12 @@ func (l *Ledger) recordReplays(ctx context.Context, counted, free [][16]byte) er
 			SELECT n.tenant, n.key, n.nid FROM notification n WHERE n.nid = ANY($2::uuid[]) AND n.nid BETWEEN $day) AND keep_until <= ` + sqlNow
 	)
 	for day, its := range groupNIDsByDay(counted) {
-		if _, err := l.hot.Exec(ctx, onDay(count, day), its); err != nil {
+		if _, err := l.hot.Exec(ctx, withDayBounds(count, day), its); err != nil {
 			return fmt.Errorf("count replays: %w", err)
 		}
 	}
 	for day, its := range groupNIDsByDay(free) {
-		if _, err := l.hot.Exec(ctx, onDay(forget, day), l.clockArgument(), its); err != nil {
+		if _, err := l.hot.Exec(ctx, withDayBounds(forget, day), l.clockArgument(), its); err != nil {
 			return fmt.Errorf("delete expired idempotency keys: %w", err)
 		}
 	}

@@ -64,7 +64,7 @@ func (l *Ledger) lockQueueRows(ctx context.Context, tx pgx.Tx, ids []notifier.De
 		return nil, err
 	}
 	var c holdColumns
-	for _, i := range keyOrder(lanes, ids) {
+	for _, i := range indexesInKeyOrder(lanes, ids) {
 		if lanes[i] >= 0 {
 			c.add(lanes[i], notifier.Hold{ID: ids[i]})
 		}
@@ -131,7 +131,7 @@ func (l *Ledger) findEarlierReturn(ctx context.Context, tx pgx.Tx, owner notifie
 		return already, nil
 	}
 	var before bool
-	if err := tx.QueryRow(ctx, onDay(recorded, idDay(b.ID.Notification)), nid, ch, b.Fence, owner).Scan(&before); err != nil || !before {
+	if err := tx.QueryRow(ctx, withDayBounds(recorded, idDay(b.ID.Notification)), nid, ch, b.Fence, owner).Scan(&before); err != nil || !before {
 		return fenced, err
 	}
 	return already, nil

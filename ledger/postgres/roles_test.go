@@ -26,9 +26,9 @@ const insufficientPrivilege = "42501"
 // withRoles holds the URLs of the databases in which roles.sql has run.
 var withRoles sync.Map
 
-// asNode runs roles.sql twice, as after two migrations, and returns the database's URL for a login
+// nodeRoleURL runs roles.sql twice, as after two migrations, and returns the database's URL for a login
 // with the nodes' role.
-func asNode(t *testing.T, owner string) string {
+func nodeRoleURL(t *testing.T, owner string) string {
 	t.Helper()
 	roles, err := os.ReadFile("../../deploy/roles.sql")
 	if err != nil {
@@ -86,7 +86,7 @@ func connectDirectly(t *testing.T, url string) *pgx.Conn {
 func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 	t.Parallel()
 	owner := pooledDatabase(t)
-	node := asNode(t, owner)
+	node := nodeRoleURL(t, owner)
 	l := openTestLedger(t, node)
 	if _, err := l.Accept(t.Context(), newIntents("a", 1, notifier.OrderSendFirst)); err != nil {
 		t.Fatal(err)
@@ -127,7 +127,7 @@ func TestRoles_ANodeCannotChangeWhatHasHappened(t *testing.T) {
 // A node can revoke dashboard sessions and prune outdated revocations.
 func TestRoles_NodeRevokesSessions(t *testing.T) {
 	t.Parallel()
-	l := openTestLedger(t, asNode(t, pooledDatabase(t)))
+	l := openTestLedger(t, nodeRoleURL(t, pooledDatabase(t)))
 	outdated, revoked, active := [32]byte{1}, [32]byte{2}, [32]byte{3}
 	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	ctx := t.Context()
@@ -152,7 +152,7 @@ func isPermissionDenied(err error) bool {
 func TestLinkSecret_IsForTheNodesOfOneLedger(t *testing.T) {
 	t.Parallel()
 	server, owner := servertest.SharedPostgres(t), pooledDatabase(t)
-	first, second, other := openTestLedger(t, owner).LinkSecret(), openTestLedger(t, asNode(t, owner)).LinkSecret(), openTestLedger(t, createMigratedDatabase(t, server)).LinkSecret()
+	first, second, other := openTestLedger(t, owner).LinkSecret(), openTestLedger(t, nodeRoleURL(t, owner)).LinkSecret(), openTestLedger(t, createMigratedDatabase(t, server)).LinkSecret()
 	if len(first) != 32 || !bytes.Equal(first, second) || bytes.Equal(first, other) {
 		t.Errorf("got %x, on another node %x, in another ledger %x; want 32 bytes, the same, and others", first, second, other)
 	}
@@ -176,7 +176,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 	if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}
-	node := asNode(t, owner)
+	node := nodeRoleURL(t, owner)
 	clock := ledgertest.NewClock()
 	clock.Add(time.Now().AddDate(0, 0, -200).Sub(clock.Now())) // old enough to be dropped
 	l := openTestLedger(t, node, postgres.WithClock(clock.Now))
@@ -202,7 +202,7 @@ func TestRoles_NewPartitionsNeedNoGrant(t *testing.T) {
 func TestRoles_NodeCannotDropLivePartitions(t *testing.T) {
 	t.Parallel()
 	owner := privateDatabase(t)
-	node := asNode(t, owner)
+	node := nodeRoleURL(t, owner)
 	clock := ledgertest.NewClock()
 	clock.Add(time.Now().AddDate(0, 0, -30).Sub(clock.Now()))
 	old := openTestLedger(t, node, postgres.WithClock(clock.Now))
@@ -260,7 +260,7 @@ func TestMigrate_FunctionsSearchTheLedgersSchemaFirst(t *testing.T) {
 // The nodes' role can run Migrate if the schema is current.
 func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 	t.Parallel()
-	node := asNode(t, pooledDatabase(t))
+	node := nodeRoleURL(t, pooledDatabase(t))
 	if applied, err := postgres.Migrate(t.Context(), node); err != nil || len(applied) != 0 {
 		t.Errorf("got %q, %v, want nothing to do", applied, err)
 	}
@@ -270,7 +270,7 @@ func TestMigrate_NothingToDoNeedsNoRights(t *testing.T) {
 func TestRoles_FunctionsAreNotForEverybody(t *testing.T) {
 	t.Parallel()
 	owner := pooledDatabase(t)
-	asNode(t, owner)
+	nodeRoleURL(t, owner)
 	const callable = `SELECT count(*) FROM pg_proc p, aclexplode(p.proacl) a
 		WHERE p.proname IN ('make_partitions', 'drop_partitions', 'erase_notifications') AND a.grantee = 0`
 	var n int

@@ -37,7 +37,7 @@ func (l *Ledger) Advance(ctx context.Context, id notifier.ID, paused route.Pause
 // for the delivery engine.
 func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Options) (result route.Result, err error) {
 	nids, needsLock := [][16]byte{id}, false
-	err = l.beginRetrying(ctx, func(tx pgx.Tx, now time.Time) error {
+	err = l.inTransactionWithRetry(ctx, func(tx pgx.Tx, now time.Time) error {
 		result = route.Result{}
 		if o.Reopen {
 			if err := lockNotifications(ctx, tx, "", nids); err != nil {
@@ -49,7 +49,7 @@ func (l *Ledger) AdvanceRoute(ctx context.Context, id notifier.ID, o route.Optio
 			return err
 		}
 		// After a failover, the commit that recorded a sent hop may be missing.
-		if err := l.failover.requireChecked(); err != nil {
+		if err := l.failover.requireTrustedServer(); err != nil {
 			return err
 		}
 		all, err := l.loadNotifications(ctx, tx, "", nids, positions)
@@ -121,7 +121,7 @@ func (l *Ledger) storePlans(ctx context.Context, tx pgx.Tx, all loaded, now time
 		case at.Hop == 0:
 			c.batch.Queue(remove, nid)
 		default:
-			c.batch.Queue(store, nid, at.Hop, orNull(at.Deadline), at.Due)
+			c.batch.Queue(store, nid, at.Hop, zeroToNull(at.Deadline), at.Due)
 		}
 		created[idDay(id)] = append(created[idDay(id)], n.Plan.Create...)
 	}
@@ -157,10 +157,10 @@ func storeRedrives(ctx context.Context, tx pgx.Tx, redrives []*route.Delivery, n
 	for _, d := range redrives {
 		originals, ordinals = append(originals, d.RedriveOf), append(ordinals, int64(d.ID.Ordinal))
 		orders, reasons, notes = append(orders, string(d.Order)), append(reasons, string(d.View.Reason)), append(notes, d.RedriveNote())
-		due, expiries, leases = append(due, orNever(d.Due)), append(expiries, orNever(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
+		due, expiries, leases = append(due, zeroToInfinity(d.Due)), append(expiries, zeroToInfinity(d.ExpiresAt)), append(leases, d.Terms.Lease.Milliseconds())
 	}
 	nids, chs := splitIDs(originals)
-	tag, err := tx.Exec(ctx, onDay(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now)
+	tag, err := tx.Exec(ctx, withDayBounds(insert, idDay(nids[0])), nids, chs, ordinals, orders, reasons, due, expiries, leases, now)
 	if err == nil && tag.RowsAffected() != int64(len(redrives)) {
 		err = errMissing
 	}

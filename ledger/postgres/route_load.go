@@ -23,7 +23,7 @@ func lockNotifications(ctx context.Context, tx pgx.Tx, tenant string, nids [][16
 	const lock = `UPDATE notification SET repeats = repeats WHERE nid = ANY ($1) AND nid BETWEEN $day AND $2 IN ('', tenant)`
 	days := groupNIDsByDay(nids)
 	for _, day := range slices.Sorted(maps.Keys(days)) {
-		if _, err := tx.Exec(ctx, onDay(lock, day), days[day], tenant); err != nil {
+		if _, err := tx.Exec(ctx, withDayBounds(lock, day), days[day], tenant); err != nil {
 			return fmt.Errorf("lock notifications: %w", err)
 		}
 	}
@@ -130,7 +130,7 @@ func (l *Ledger) lockDeliveries(ctx context.Context, tx pgx.Tx, tenant string, n
 		ORDER BY d.nid, d.ch`
 	// A delivery can change until it is locked, so read again after taking locks.
 	for {
-		rows, err := queryRows[deliveryRow](ctx, tx, onDay(list, idDay(nids[0])), nids, tenant)
+		rows, err := queryRows[deliveryRow](ctx, tx, withDayBounds(list, idDay(nids[0])), nids, tenant)
 		var unlocked []notifier.DeliveryID
 		for i := range rows {
 			if rows[i].State == "" && queued[rows[i].id()] == nil {
@@ -181,7 +181,7 @@ func readEvidence(ctx context.Context, tx pgx.Tx, ids ...notifier.DeliveryID) ([
 		return nil, nil
 	}
 	nids, chs := splitIDs(ids)
-	rows, err := tx.Query(ctx, onDay(find, idDay(nids[0])), nids, chs)
+	rows, err := tx.Query(ctx, withDayBounds(find, idDay(nids[0])), nids, chs)
 	if err != nil {
 		return nil, err
 	}

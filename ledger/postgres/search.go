@@ -95,7 +95,7 @@ func (k *searchReader) resolveFilterIDs(ctx context.Context) (none bool, err err
 	if k.s.Channel == "" && k.s.Account == "" {
 		return false, nil
 	}
-	all, err := k.l.allLanes(ctx, k.tx)
+	all, err := k.l.readAllLanes(ctx, k.tx)
 	for id, lane := range all {
 		if (k.s.Channel == "" || lane.Channel == k.s.Channel) && (k.s.Account == "" || lane.Account == k.s.Account) {
 			k.lanes = append(k.lanes, id)
@@ -135,7 +135,7 @@ func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out l
 	var parts string
 	switch {
 	case k.from.All && k.s.Address != "":
-		return k.olderByAddress(ctx, args, n)
+		return k.listCandidatesByAddress(ctx, args, n)
 	case k.from.All:
 		parts = olderAll
 	case k.from.Waiting:
@@ -170,8 +170,8 @@ func (k *searchReader) Older(ctx context.Context, in ledger.Range, n int) (out l
 	return out, err
 }
 
-// olderByAddress is Older for a search by address, which scans the delivery table.
-func (k *searchReader) olderByAddress(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
+// listCandidatesByAddress is Older for a search by address, which scans the delivery table.
+func (k *searchReader) listCandidatesByAddress(ctx context.Context, args pgx.NamedArgs, n int) (out ledger.Older, err error) {
 	const older = `SELECT nid, address FROM delivery WHERE nid >= @from AND nid < @to ORDER BY nid DESC LIMIT @n`
 	rows, err := k.tx.Query(ctx, older, args)
 	if err != nil {

@@ -40,7 +40,7 @@ func resolveSearchPath(ctx context.Context, url string) (schema string, err erro
 	if path == "" {
 		return "", nil
 	}
-	mode, err := findPooler(ctx, url)
+	mode, err := detectPooler(ctx, url)
 	if err != nil {
 		return "", err
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// wantErrorContaining checks that both Migrate and Open reject a URL.
-func wantErrorContaining(t *testing.T, url, want string) {
+// wantMigrateAndOpenError checks that both Migrate and Open reject a URL.
+func wantMigrateAndOpenError(t *testing.T, url, want string) {
 	t.Helper()
 	_, migrateErr := postgres.Migrate(t.Context(), url)
 	l, openErr := postgres.Open(t.Context(), url)
@@ -32,7 +32,7 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	server := servertest.SharedPostgres(t)
 	database := server.Database(t)
 	owner := database + parameter
-	wantErrorContaining(t, owner, "CREATE SCHEMA")
+	wantMigrateAndOpenError(t, owner, "CREATE SCHEMA")
 	execSQL(t, database, `CREATE SCHEMA "My-Ledger"`)
 	if _, err := postgres.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 	}
 	// An existing ledger takes precedence over an earlier schema on the path.
 	captureEvents(t, database+"&search_path=public,%22My-Ledger%22", true)
-	node := asNode(t, database) + parameter
+	node := nodeRoleURL(t, database) + parameter
 	l := openTestLedger(t, node) // creates partitions
 	deliverBatches(t, l, "direct", notifier.OrderClaimFirst)
 	checkInvariants(t, l)
@@ -55,7 +55,7 @@ func TestSearchPath_LedgerOutsidePublic(t *testing.T) {
 		t.Errorf("migrate with session pooling: got %q, %v; want nothing to do", applied, err)
 	}
 	deliverBatches(t, openTestLedger(t, session.URL(node)), "session", notifier.OrderClaimFirst)
-	wantErrorContaining(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(owner), "ALTER ROLE")
+	wantMigrateAndOpenError(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(owner), "ALTER ROLE")
 	execSQL(t, database, `DO $$ BEGIN EXECUTE format('ALTER ROLE test_node IN DATABASE %I SET search_path = "My-Ledger"', current_database()); END $$`)
 	deliverBatches(t, openTestLedger(t, servertest.NewPgBouncer(t, server, "pool_mode = transaction").URL(node)), "transaction", notifier.OrderClaimFirst)
 
@@ -88,7 +88,7 @@ func TestRoles_RequireOneLedger(t *testing.T) {
 		}
 	}
 	wantError("schemas a, b")
-	acceptOne(t, openTestLedger(t, asNode(t, database+"&options=-csearch_path%3Db")), "key")
+	acceptOne(t, openTestLedger(t, nodeRoleURL(t, database+"&options=-csearch_path%3Db")), "key")
 }
 
 func TestOpen_RequiresUTF8(t *testing.T) {
@@ -98,6 +98,6 @@ func TestOpen_RequiresUTF8(t *testing.T) {
 		name := strings.ToLower(encoding)
 		execSQL(t, server.URL(), "DROP DATABASE IF EXISTS "+name)
 		execSQL(t, server.URL(), "CREATE DATABASE "+name+" ENCODING '"+encoding+"' LOCALE 'C' TEMPLATE template0")
-		wantErrorContaining(t, strings.Replace(server.URL(), "/postgres?", "/"+name+"?", 1), encoding+", but must be UTF8")
+		wantMigrateAndOpenError(t, strings.Replace(server.URL(), "/postgres?", "/"+name+"?", 1), encoding+", but must be UTF8")
 	}
 }

@@ -22,7 +22,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 			AND (@since::timestamptz IS NULL OR n.accepted_at >= @since) AND (@until::timestamptz IS NULL OR n.accepted_at < @until)`
 	args := k.argsForIDs(ids)
 	args["tenant"], args["recipient"], args["policies"] = k.s.Tenant, k.s.Recipient, k.policies
-	args["since"], args["until"] = orNull(k.s.Since), orNull(k.s.Until)
+	args["since"], args["until"] = zeroToNull(k.s.Since), zeroToNull(k.s.Until)
 	args["fanout"] = sanitizeText(k.s.Fanout)
 	rows, err := k.tx.Query(ctx, find, args)
 	if err != nil {
@@ -83,7 +83,7 @@ const (
 
 // addDeliveries adds the deliveries in the searched lanes to seen.
 func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) error {
-	lanes, err := k.l.allLanes(ctx, k.tx)
+	lanes, err := k.l.readAllLanes(ctx, k.tx)
 	if err != nil {
 		return err
 	}

@@ -136,7 +136,7 @@ func TestDirectory(t *testing.T) {
 func TestDirectory_WithoutPrivileges(t *testing.T) {
 	t.Parallel()
 	url, clock := privateDatabase(t), new(skewedClock)
-	node := asNode(t, url)
+	node := nodeRoleURL(t, url)
 	execSQL(t, url, `REVOKE ALL ON directory FROM notifier_node`)
 	l := openTestLedger(t, node, postgres.WithClock(clock.now))
 	acceptAndComplete(t, l, "ann", notifier.StateSent)

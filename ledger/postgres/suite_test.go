@@ -34,7 +34,7 @@ func TestLedger(t *testing.T) {
 	}}
 	ledgertest.Run(t, func(t *testing.T, now func() time.Time) ledgertest.Ledger {
 		url := pool.take(t)
-		return openTestLedger(t, asNode(t, url), postgres.WithClock(now))
+		return openTestLedger(t, nodeRoleURL(t, url), postgres.WithClock(now))
 	})
 }
 

@@ -208,7 +208,7 @@ func (p *suppressionColumnArrays) add(h notifier.Hold, id string, s *notifier.Su
 	p.id, p.tenant, p.subject = append(p.id, id), append(p.tenant, s.Tenant), append(p.subject, s.Subject())
 	p.address, p.recipient = append(p.address, sanitizeText(s.Address.Value)), append(p.recipient, sanitizeText(s.Recipient))
 	p.channel, p.typ, p.cause = append(p.channel, string(s.Channel)), append(p.typ, s.Type), append(p.cause, string(s.Cause))
-	p.evidence, p.placedBy, p.since = append(p.evidence, sanitizeText(s.Evidence)), append(p.placedBy, s.By), append(p.since, orNull(s.Since))
+	p.evidence, p.placedBy, p.since = append(p.evidence, sanitizeText(s.Evidence)), append(p.placedBy, s.By), append(p.since, zeroToNull(s.Since))
 	p.former = append(p.former, strings.Join(s.FormerSubjects(), " "))
 }
 

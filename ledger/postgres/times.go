@@ -6,16 +6,16 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// orNull converts the zero time to NULL.
-func orNull(t time.Time) *time.Time {
+// zeroToNull converts the zero time to NULL.
+func zeroToNull(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}
 	return &t
 }
 
-// orNever converts a zero expiry to infinity.
-func orNever(t time.Time) pgtype.Timestamptz {
+// zeroToInfinity converts a zero expiry to infinity.
+func zeroToInfinity(t time.Time) pgtype.Timestamptz {
 	if t.IsZero() {
 		return pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
 	}

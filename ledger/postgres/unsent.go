@@ -13,7 +13,7 @@ func (l *Ledger) ReturnedUnsent(ctx context.Context, owner notifier.Owner, h not
 	const find = `SELECT EXISTS (SELECT 1 FROM attempt_end WHERE nid = $1 AND nid BETWEEN $day AND ch = $2 AND fence = $3 AND owner = $4
 		AND ended = 'returned' AND outcome = 'not_sent')`
 	id := h.ID.Notification
-	if err := l.hot.QueryRow(ctx, onDay(find, idDay(id)), [16]byte(id), h.ID.Ordinal, h.Fence, owner).Scan(&unsent); err != nil {
+	if err := l.hot.QueryRow(ctx, withDayBounds(find, idDay(id)), [16]byte(id), h.ID.Ordinal, h.Fence, owner).Scan(&unsent); err != nil {
 		return false, fmt.Errorf("read attempt %d of %v: %w", h.Fence, h.ID, err)
 	}
 	return unsent, nil

@@ -24,7 +24,7 @@ const (
 	routesLevel, currentLevel = `1002`, `903`
 )
 
-func hasLevelSQL(level string) string {
+func upgradeFinishedSQL(level string) string {
 	return `SELECT EXISTS (SELECT 1 FROM schema_version WHERE version = ` + level + `)`
 }
 
@@ -33,17 +33,17 @@ var errUnfinished = errors.New(`the upgrade is not finished: run "notifier migra
 // UpgradeFinished reports whether the nodes that would ignore the features of
 // Intent.NeedsUpgrade are locked out.
 func (l *Ledger) UpgradeFinished(ctx context.Context) (finished bool, err error) {
-	return l.hasLevel(ctx, &l.finishedOn, routesLevel)
+	return l.hasFinishedUpgrade(ctx, &l.finishedOn, routesLevel)
 }
 
-// hasLevel reports whether an upgrade is finished. A true result is cached in seenOn until the
+// hasFinishedUpgrade reports whether an upgrade is finished. A true result is cached in seenOn until the
 // server restarts or fails over.
-func (l *Ledger) hasLevel(ctx context.Context, seenOn *atomic.Int64, level string) (finished bool, err error) {
+func (l *Ledger) hasFinishedUpgrade(ctx context.Context, seenOn *atomic.Int64, level string) (finished bool, err error) {
 	server := l.Changes() + 1
 	if seenOn.Load() == server {
 		return true, nil
 	}
-	if err := l.hot.QueryRow(ctx, hasLevelSQL(level)).Scan(&finished); err != nil {
+	if err := l.hot.QueryRow(ctx, upgradeFinishedSQL(level)).Scan(&finished); err != nil {
 		return false, fmt.Errorf("read the upgrade level: %w", err)
 	}
 	if finished {
@@ -68,7 +68,7 @@ func FinishUpgrade(ctx context.Context, url string, force bool) (already bool, e
 		return false, err
 	}
 	var clients *string
-	if err := c.QueryRow(ctx, `SELECT (`+hasLevelSQL(currentLevel)+`), (`+earlier+`)`).Scan(&already, &clients); err != nil || already {
+	if err := c.QueryRow(ctx, `SELECT (`+upgradeFinishedSQL(currentLevel)+`), (`+earlier+`)`).Scan(&already, &clients); err != nil || already {
 		return already, err
 	}
 	if clients != nil && !force {
@@ -92,22 +92,22 @@ func lockOutEarlierReleases(ctx context.Context, c *pgx.Conn) error {
 				ON CONFLICT DO NOTHING`
 	)
 	for _, statements := range []string{redrives, leases} {
-		if err := alterQueue(ctx, c, statements); err != nil {
+		if err := execWithLockRetry(ctx, c, statements); err != nil {
 			return fmt.Errorf("finish the upgrade: %w", err)
 		}
 	}
 	return nil
 }
 
-// alterQueue runs statements that need an exclusive lock. It waits only briefly at a time,
+// execWithLockRetry runs statements that need an exclusive lock. It waits only briefly at a time,
 // because all nodes queue up behind a waiting lock.
-func alterQueue(ctx context.Context, c *pgx.Conn, statements string) error {
+func execWithLockRetry(ctx context.Context, c *pgx.Conn, statements string) error {
 	for range 60 {
 		err := pgx.BeginFunc(ctx, c, func(tx pgx.Tx) error {
 			_, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '250ms'; `+statements)
 			return err
 		})
-		if !lostConflict(err) {
+		if !isTransactionConflict(err) {
 			return err
 		}
 		select {

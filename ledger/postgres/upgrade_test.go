@@ -29,7 +29,7 @@ func TestFinishUpgrade(t *testing.T) {
 	_, err = postgres.Migrate(ctx, url)
 	wantError(err, "")
 
-	l := openTestLedger(t, asNode(t, url))
+	l := openTestLedger(t, nodeRoleURL(t, url))
 	versioned := newIntents("new", 1, notifier.OrderSendFirst)
 	versioned[0].Version, versioned[0].Deliveries[0].Terms.Versioned = 1, true
 	_, err = l.Accept(ctx, versioned)

@@ -68,7 +68,7 @@ func (w *writer) acceptIntent(in *notifier.Intent, contents [][]byte) (notifier.
 	if won == 0 {
 		first, err := w.recordReplay(in)
 		if err != nil || first != nil {
-			return orZero(first), err
+			return storedOrZero(first), err
 		}
 		const again = `UPDATE idem SET n = ?, keep_until = ? WHERE tenant = ? AND key = ?`
 		if _, err := w.exec(again, n, keepUntil, in.Tenant, in.Key); err != nil {
@@ -87,10 +87,10 @@ func (w *writer) findReplay(in *notifier.Intent) (notifier.Stored, error) {
 		return notifier.Stored{}, err
 	}
 	first, err := w.recordReplay(in)
-	return orZero(first), err
+	return storedOrZero(first), err
 }
 
-func orZero(s *notifier.Stored) notifier.Stored {
+func storedOrZero(s *notifier.Stored) notifier.Stored {
 	if s == nil {
 		return notifier.Stored{}
 	}
@@ -154,7 +154,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 		}
 	}
 	if in.Version > 0 {
-		if err := w.storeVersion(in, s.ID); err != nil {
+		if err := w.storeEntityVersion(in, s.ID); err != nil {
 			return s, fmt.Errorf("store the entity version: %w", err)
 		}
 	}
@@ -171,7 +171,7 @@ func (w *writer) insertNotification(in *notifier.Intent, n int64, contents [][]b
 				return s, fmt.Errorf("store the route: %w", err)
 			}
 		}
-		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && orNever(d.ExpiresAt) > toMicros(w.now)
+		leased := in.Lease.Owner != "" && i < in.Lease.Count && reason == notifier.ReasonDue && toMicrosOrNever(d.ExpiresAt) > toMicros(w.now)
 		stored := d
 		if stored.Content = contents[i]; !leased {
 			var err error
@@ -200,11 +200,11 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 		queue = `INSERT INTO queue (nid, ch, d, lane, ord, capped, state, reason, timed, fence, owner, ended, leased_at, lease_until,
 			due, expires_at, tries, maybe, fails, cancel) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?, ?, 0, 0, 0, '')`
 	)
-	lane, err := w.laneID(d.Lane)
+	lane, err := w.findOrCreateLaneID(d.Lane)
 	if err != nil {
 		return err
 	}
-	terms, err := w.termsID(d.Terms)
+	terms, err := w.findOrCreateTermsID(d.Terms)
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (w *writer) enqueueDelivery(d *notifier.Delivery, row int64, due time.Time,
 		owner = ""
 	}
 	_, err = w.exec(queue, d.ID.Notification[:], int64(d.ID.Ordinal), row, lane, string(d.Order), caps != "",
-		state, string(reason), ledger.WaitsForClock(reason), fence, string(owner), leasedAt, until, toMicros(due), orNever(d.ExpiresAt))
+		state, string(reason), ledger.WaitsForClock(reason), fence, string(owner), leasedAt, until, toMicros(due), toMicrosOrNever(d.ExpiresAt))
 	if err != nil {
 		return fmt.Errorf("queue a delivery: %w", err)
 	}

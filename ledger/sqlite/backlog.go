@@ -77,7 +77,7 @@ func (l *Ledger) Backlog(ctx context.Context) ([]notifier.Backlog, error) {
 		args []any
 	}{
 		{lanes, b.scanLane, nil},
-		{overdue, func(scan func(...any) error) error { return b.scanOverdue(scan, counts) }, []any{now}},
+		{overdue, func(scan func(...any) error) error { return b.reclassifyOverdue(scan, counts) }, []any{now}},
 		{unknown, func(scan func(...any) error) error { return b.scanUnknown(scan, counts) }, nil},
 		{oldest, b.scanOldest, []any{now, now}},
 	} {
@@ -102,9 +102,9 @@ func (b *backlog) scanLane(scan func(...any) error) error {
 	return err
 }
 
-// scanOverdue reads a count of deliveries whose wait has ended, and moves it to the reason "due" in counts. It moves no
+// reclassifyOverdue reads a count of deliveries whose wait has ended, and moves it to the reason "due" in counts. It moves no
 // more than counts holds, because counts is slightly older than the query.
-func (b *backlog) scanOverdue(scan func(...any) error, counts map[queueGroup]int64) error {
+func (b *backlog) reclassifyOverdue(scan func(...any) error, counts map[queueGroup]int64) error {
 	k, n := queueGroup{state: notifier.StatePending}, int64(0)
 	if err := scan(&k.lane, &k.reason, &n); err != nil {
 		return err

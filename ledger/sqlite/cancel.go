@@ -70,10 +70,10 @@ func (w *writer) cancelDelivery(tenant string, id notifier.DeliveryID, by *notif
 		}
 		return &action.Cancelled{Cancelled: notifier.Cancelled{ID: id, State: notifier.State(r.str(0))}}, err
 	}
-	if r, err := w.queryRow(theirs, parentNumber(h.d, ch), tenant); err != nil || r == nil {
+	if r, err := w.queryRow(theirs, notificationRowNumber(h.d, ch), tenant); err != nil || r == nil {
 		return nil, err
 	}
-	if err := w.wakeRoute(h); err != nil {
+	if err := w.scheduleRouteAdvance(h); err != nil {
 		return nil, err
 	}
 	if h.state == statePending || !ledger.MayBeArriving(h.Order, h.state == stateSending) {

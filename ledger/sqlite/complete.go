@@ -71,7 +71,7 @@ func (w *writer) deleteQueueRow(id notifier.DeliveryID, counted queueGroup) erro
 	const out = `DELETE FROM queue WHERE nid = ? AND ch = ?`
 	n, err := w.exec(out, id.Notification[:], int64(id.Ordinal))
 	if err != nil || n != 1 {
-		return fmt.Errorf("dequeue: %w", orMissing(err))
+		return fmt.Errorf("dequeue: %w", errOrMissing(err))
 	}
 	delete(w.leases, id)
 	w.moved[counted]--
@@ -86,7 +86,7 @@ func (w *writer) leasedLane(id notifier.DeliveryID) (int64, error) {
 	}
 	r, err := w.queryRow(find, id.Notification[:], int64(id.Ordinal))
 	if err != nil || r == nil {
-		return 0, fmt.Errorf("find the delivery's queue: %w", orMissing(err))
+		return 0, fmt.Errorf("find the delivery's queue: %w", errOrMissing(err))
 	}
 	return r.int(0), nil
 }

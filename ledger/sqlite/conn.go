@@ -97,7 +97,7 @@ func (c *conn) prepare(query string) (*stmt, error) {
 		return nil, err
 	}
 	defer libc.Xfree(c.tls, text)
-	s, rest, err := c.compileFirst(text)
+	s, rest, err := c.prepareFirstStatement(text)
 	if err == nil && rest != text+uintptr(len(query)) {
 		err = errors.Join(errors.New("the query contains more than one statement"), c.finalize(s))
 	}
@@ -108,9 +108,9 @@ func (c *conn) prepare(query string) (*stmt, error) {
 	return s, nil
 }
 
-// compileFirst prepares the first statement in text and returns the address of the remainder. If there is
+// prepareFirstStatement prepares the first statement in text and returns the address of the remainder. If there is
 // no statement, s.p is zero.
-func (c *conn) compileFirst(text uintptr) (s *stmt, rest uintptr, err error) {
+func (c *conn) prepareFirstStatement(text uintptr) (s *stmt, rest uintptr, err error) {
 	const pointer = unsafe.Sizeof(text)
 	out, err := c.malloc(2 * int(pointer))
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *conn) execScript(text string) error {
 	}
 	defer libc.Xfree(c.tls, at)
 	for end := at + uintptr(len(text)); at < end; {
-		s, rest, err := c.compileFirst(at)
+		s, rest, err := c.prepareFirstStatement(at)
 		if err != nil || s.p == 0 {
 			return err
 		}

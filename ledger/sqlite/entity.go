@@ -7,9 +7,9 @@ import (
 	"github.com/notifier/notifier"
 )
 
-// storeVersion records notification id as the latest update of its entity if it has a higher version. An equal version
+// storeEntityVersion records notification id as the latest update of its entity if it has a higher version. An equal version
 // replaces the current notification only if that one had no effect.
-func (w *writer) storeVersion(in *notifier.Intent, id notifier.ID) error {
+func (w *writer) storeEntityVersion(in *notifier.Intent, id notifier.ID) error {
 	const (
 		upsert = `INSERT INTO entity (digest, version, nid) VALUES (?, ?, ?)
 			ON CONFLICT (digest) DO UPDATE SET version = excluded.version, nid = excluded.nid WHERE excluded.version > entity.version`

@@ -47,7 +47,7 @@ func (w *writer) eraseNotification(id notifier.ID) error {
 	if err := w.eraseContent(id); err != nil {
 		return err
 	}
-	return w.execFor(id,
+	return w.execForNotification(id,
 		`UPDATE notification SET recipient = '' WHERE n = `+itsNumber,
 		`UPDATE delivery SET address = '{"value":""}', collapse_id = '' WHERE d IN `+itsDeliveries,
 		`UPDATE outcome SET `+noProviderText+` WHERE nid = ?1`,
@@ -58,14 +58,14 @@ func (w *writer) eraseNotification(id notifier.ID) error {
 }
 
 func (w *writer) eraseContent(id notifier.ID) error {
-	return w.execFor(id,
+	return w.execForNotification(id,
 		`UPDATE delivery SET content = NULL WHERE content IS NOT NULL AND d IN `+itsDeliveries,
 		`DELETE FROM attachment WHERE nid = ?1`,
 	)
 }
 
-// execFor runs statements whose only parameter is a notification's ID.
-func (w *writer) execFor(id notifier.ID, statements ...string) error {
+// execForNotification runs statements whose only parameter is a notification's ID.
+func (w *writer) execForNotification(id notifier.ID, statements ...string) error {
 	for _, statement := range statements {
 		if _, err := w.exec(statement, id[:]); err != nil {
 			return err
@@ -82,7 +82,7 @@ const scrubWait = 100 * time.Millisecond
 func (l *Ledger) Scrub(ctx context.Context) error {
 	for {
 		var result row
-		err := l.submitTo(ctx, l.direct, func(w *writer) (err error) {
+		err := l.submitAndWait(ctx, l.direct, func(w *writer) (err error) {
 			if err = w.setBusyTimeout(scrubWait); err == nil {
 				result, err = w.queryRow(`PRAGMA wal_checkpoint(TRUNCATE)`)
 			}

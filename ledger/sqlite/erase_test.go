@@ -18,8 +18,8 @@ import (
 	"github.com/notifier/notifier/ledger"
 )
 
-// storeSent accepts intents and ends them as sent, with the address in the provider's response.
-func storeSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notifier.ID) {
+// acceptAndMarkSent accepts intents and ends them as sent, with the address in the provider's response.
+func acceptAndMarkSent(t *testing.T, l *Ledger, intents ...notifier.Intent) (ids []notifier.ID) {
 	t.Helper()
 	for i := range intents {
 		intents[i].Lease = notifier.FirstLease{Owner: "me", Count: 1}
@@ -51,7 +51,7 @@ func TestErase_LeavesNoCopiesInTheFiles(t *testing.T) {
 		in.Deliveries[0].Content = []byte(strings.Repeat(fmt.Sprintf("PRIVATE-c%d.", i)+strings.Repeat(" ", 80), 1+random.IntN(1<<random.IntN(8))))
 		intents[i] = in
 	}
-	ids, erased := storeSent(t, l, intents...), map[string]bool{}
+	ids, erased := acceptAndMarkSent(t, l, intents...), map[string]bool{}
 	for numbers := range slices.Chunk(random.Perm(len(ids)), 750) {
 		var batch []notifier.ID
 		for _, i := range numbers {
@@ -84,7 +84,7 @@ func TestScrub_FailsWhileAReaderNeedsTheLog(t *testing.T) {
 	tx, err := l.reads.BeginTx(t.Context(), nil)
 	requireNoError(t, err)
 	requireNoError(t, tx.QueryRow(`SELECT count(*) FROM outcome`).Scan(new(int)))
-	storeSent(t, l, newIntent("k"))
+	acceptAndMarkSent(t, l, newIntent("k"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*scrubWait)
 	defer cancel()
 	if l.Scrub(ctx) == nil {
@@ -127,12 +127,12 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 	}
 	after(0)
 	defer func() { requireNoError(t, l.Close()) }()
-	ids := storeSent(t, l, keyed("reused", time.Hour), keyed("long", 5*day))
+	ids := acceptAndMarkSent(t, l, keyed("reused", time.Hour), keyed("long", 5*day))
 	open, err := l.Accept(t.Context(), []notifier.Intent{keyed("open", time.Hour)})
 	requireNoError(t, err)
 	requireNoError(t, l.AddTallies(t.Context(), "me", 1, []ledger.TenantTally{{Tenant: "a", Tally: notifier.Tally{From: now}}, {Tenant: "b", Tally: notifier.Tally{From: now}}}))
 	after(day/2, open[0].ID, ids[1], ids[0])
-	reused := storeSent(t, l, keyed("reused", 4*day))[0]
+	reused := acceptAndMarkSent(t, l, keyed("reused", 4*day))[0]
 	after(3*day, reused, open[0].ID, ids[1])
 	if got, err := l.Accept(t.Context(), []notifier.Intent{keyed("reused", 0), keyed("long", 0)}); err != nil || !got[0].Replayed || !got[1].Replayed {
 		t.Fatalf("got %+v, %v, want two replays", got, err)
@@ -148,6 +148,6 @@ func TestExpireRecords_KeepsLiveKeysAndUnfinishedDeliveries(t *testing.T) {
 		}
 	}
 	after(0)
-	after(0, storeSent(t, l, keyed("long", time.Hour))...)
+	after(0, acceptAndMarkSent(t, l, keyed("long", time.Hour))...)
 	after(2 * day)
 }

@@ -37,22 +37,22 @@ func (l *Ledger) LeasePush(ctx context.Context, tenant string, limit int, lease 
 
 // RenewPush extends the lease on an event webhook.
 func (l *Ledger) RenewPush(ctx context.Context, p *feed.Push, lease time.Duration) error {
-	return l.updatePush(ctx, p, lease, ``)
+	return l.updateWebhookLease(ctx, p, lease, ``)
 }
 
 // FailPush records that an event webhook failed, and schedules its retry.
 func (l *Ledger) FailPush(ctx context.Context, p *feed.Push, failure string, retryAfter time.Duration) error {
-	return l.updatePush(ctx, p, retryAfter, `lease_token = NULL, failures = failures + 1, last_error = ?,`, failure)
+	return l.updateWebhookLease(ctx, p, retryAfter, `lease_token = NULL, failures = failures + 1, last_error = ?,`, failure)
 }
 
 // AckPush records that an event webhook was received.
 func (l *Ledger) AckPush(ctx context.Context, p *feed.Push) error {
-	return l.updatePush(ctx, p, 0, `lease_token = NULL, failures = 0, last_error = '', pushed = max(pushed, push_end),`)
+	return l.updateWebhookLease(ctx, p, 0, `lease_token = NULL, failures = 0, last_error = '', pushed = max(pushed, push_end),`)
 }
 
-// updatePush applies SQL assignments to the tenant's feed and postpones its next webhook by delay, provided that p
+// updateWebhookLease applies SQL assignments to the tenant's feed and postpones its next webhook by delay, provided that p
 // still holds the lease.
-func (l *Ledger) updatePush(ctx context.Context, p *feed.Push, delay time.Duration, assignments string, args ...any) error {
+func (l *Ledger) updateWebhookLease(ctx context.Context, p *feed.Push, delay time.Duration, assignments string, args ...any) error {
 	err := l.writeAndWait(ctx, func(w *writer) error {
 		_, err := w.exec(`UPDATE event_feed SET `+assignments+` lease_until = ? WHERE tenant = ? AND lease_token = ?`,
 			slices.Concat(args, []any{toMicros(w.now.Add(delay)), p.Tenant, p.Token})...)

@@ -44,7 +44,7 @@ func (w *writer) assignSublane(k flow.Key) (notifier.Lane, error) {
 		if owner != nil && w.now.Sub(owner.usedAt) < flow.IdleTime {
 			continue
 		}
-		id, err := w.laneID(lane)
+		id, err := w.findOrCreateLaneID(lane)
 		if err != nil {
 			return lane, err
 		}

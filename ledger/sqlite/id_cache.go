@@ -25,7 +25,7 @@ func newIDCache() idCache {
 	}
 }
 
-func (w *writer) laneID(l notifier.Lane) (int64, error) {
+func (w *writer) findOrCreateLaneID(l notifier.Lane) (int64, error) {
 	const (
 		insert = `INSERT INTO lane (channel, account, priority) VALUES (?, ?, ?) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM lane WHERE channel = ? AND account = ? AND priority = ?`
@@ -45,22 +45,22 @@ func (w *writer) laneID(l notifier.Lane) (int64, error) {
 	return r.int(0), nil
 }
 
-// laneFor returns the lane with the given ID or, for a sub-lane, its base lane.
-func (w *writer) laneFor(id int64) (notifier.Lane, error) {
+// laneByID returns the lane with the given ID or, for a sub-lane, its base lane.
+func (w *writer) laneByID(id int64) (notifier.Lane, error) {
 	const find = `SELECT channel, account, priority FROM lane WHERE id = ?`
 	if l, ok := w.lookups.laneOf[id]; ok {
 		return flow.Base(l), nil
 	}
 	r, err := w.queryRow(find, id)
 	if err != nil || r == nil {
-		return notifier.Lane{}, fmt.Errorf("find account queue %d: %w", id, orMissing(err))
+		return notifier.Lane{}, fmt.Errorf("find account queue %d: %w", id, errOrMissing(err))
 	}
 	l := notifier.Lane{Channel: notifier.Channel(r.str(0)), Account: r.str(1), Priority: notifier.Priority(r.str(2))}
 	w.lookups.lanes[l], w.lookups.laneOf[id] = id, l
 	return flow.Base(l), nil
 }
 
-func (w *writer) termsID(t notifier.Terms) (int64, error) {
+func (w *writer) findOrCreateTermsID(t notifier.Terms) (int64, error) {
 	const (
 		insert = `INSERT INTO terms (json) VALUES (?) ON CONFLICT DO NOTHING`
 		find   = `SELECT id FROM terms WHERE json = ?`
@@ -85,14 +85,14 @@ func (w *writer) termsID(t notifier.Terms) (int64, error) {
 	return r.int(0), nil
 }
 
-// termsFor returns the terms with the given ID, combined with a delivery's encoded caps.
-func (w *writer) termsFor(id int64, caps string) (notifier.Terms, error) {
+// termsByID returns the terms with the given ID, combined with a delivery's encoded caps.
+func (w *writer) termsByID(id int64, caps string) (notifier.Terms, error) {
 	const find = `SELECT json FROM terms WHERE id = ?`
 	t, ok := w.lookups.termsOf[id]
 	if !ok {
 		r, err := w.queryRow(find, id)
 		if err != nil || r == nil {
-			return t, fmt.Errorf("find delivery policy settings %d: %w", id, orMissing(err))
+			return t, fmt.Errorf("find delivery policy settings %d: %w", id, errOrMissing(err))
 		}
 		if err := json.Unmarshal([]byte(r.str(0)), &t); err != nil {
 			return t, fmt.Errorf("decode delivery policy settings %d: %w", id, err)

@@ -9,8 +9,8 @@ const trimSlice = 100
 // per sweep. Accept checks expiry itself, so deletion can be slow and keep_until needs no index.
 type keyCursor struct{ tenant, key string }
 
-// trimKeys examines the next trimSlice idempotency keys, and deletes the expired ones with no unfinished deliveries.
-func (w *writer) trimKeys() error {
+// deleteExpiredKeys examines the next trimSlice idempotency keys, and deletes the expired ones with no unfinished deliveries.
+func (w *writer) deleteExpiredKeys() error {
 	const (
 		slice = `SELECT i.tenant, i.key, i.keep_until <= ? AND NOT EXISTS (
 				SELECT 1 FROM notification n CROSS JOIN queue q ON q.nid = n.nid WHERE n.n = i.n)

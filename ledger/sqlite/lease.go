@@ -58,12 +58,12 @@ func (w *writer) leaseDue(lane notifier.Lane, id int64, limit int, owner notifie
 	}
 	for i := range out {
 		d := &out[i]
-		if d.Terms, err = w.termsFor(terms[i], caps[i]); err != nil {
+		if d.Terms, err = w.termsByID(terms[i], caps[i]); err != nil {
 			return nil, err
 		}
 		n, err := w.exec(take, string(owner), now, toMicros(w.now.Add(d.Terms.Lease)), d.ID.Notification[:], int64(d.ID.Ordinal), d.Fence-1)
 		if err != nil || n != 1 {
-			return nil, fmt.Errorf("lease %v: %w", d.ID, orMissing(err))
+			return nil, fmt.Errorf("lease %v: %w", d.ID, errOrMissing(err))
 		}
 		if err := w.markSuppressed(d, ledger.RecipientEntry(d.Tenant, d.Recipient), ledger.AddressEntry(d.Tenant, d.Address.Value)); err != nil {
 			return nil, err
@@ -126,7 +126,7 @@ func (w *writer) renewLease(owner notifier.Owner, h notifier.Hold) (bool, error)
 	if err != nil || r == nil {
 		return false, err
 	}
-	t, err := w.termsFor(r.int(0), "")
+	t, err := w.termsByID(r.int(0), "")
 	if err != nil {
 		return false, err
 	}
@@ -142,7 +142,7 @@ func (l *Ledger) Permit(ctx context.Context, owner notifier.Owner, permits []not
 		return nil, nil
 	}
 	out := make([]bool, len(permits))
-	err := l.submitTo(ctx, l.permits, func(w *writer) (err error) {
+	err := l.submitAndWait(ctx, l.permits, func(w *writer) (err error) {
 		for i := range permits {
 			if out[i], err = w.grantPermit(owner, &permits[i]); err != nil {
 				return fmt.Errorf("permit %v: %w", permits[i].ID, err)

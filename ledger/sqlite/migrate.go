@@ -53,14 +53,14 @@ func migrate(ctx context.Context, c *conn, now time.Time) (id string, err error)
 	if _, err := c.exec("PRAGMA user_version = " + strconv.Itoa(len(names))); err != nil {
 		return "", fmt.Errorf("write the schema's version: %w", err)
 	}
-	if id, err = ledgerID(c, now); err != nil {
+	if id, err = loadOrCreateLedgerID(c, now); err != nil {
 		return "", fmt.Errorf("read the ledger's id: %w", err)
 	}
 	_, err = c.exec("COMMIT")
 	return id, err
 }
 
-func ledgerID(c *conn, now time.Time) (string, error) {
+func loadOrCreateLedgerID(c *conn, now time.Time) (string, error) {
 	const insert = `INSERT INTO meta (one, ledger_id, created_at) VALUES (1, ?, ?) ON CONFLICT DO NOTHING`
 	var b [16]byte
 	rand.Read(b[:])
@@ -76,8 +76,8 @@ func ledgerID(c *conn, now time.Time) (string, error) {
 	return r.str(0), nil
 }
 
-// linkSecret returns the secret for unsubscribe links, and generates it on first use.
-func linkSecret(c *conn) ([]byte, error) {
+// loadOrCreateLinkSecret returns the secret for unsubscribe links, and generates it on first use.
+func loadOrCreateLinkSecret(c *conn) ([]byte, error) {
 	fresh := make([]byte, 32)
 	rand.Read(fresh)
 	if _, err := c.exec(`INSERT INTO link_secret (one, secret) VALUES (1, ?) ON CONFLICT DO NOTHING`, fresh); err != nil {

@@ -103,10 +103,10 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 	}
 	if last || len(free) > 0 {
 		err = l.writeAndWait(ctx, func(w *writer) error {
-			if err := w.makeDue(free); err != nil || !last || len(free) == releaseSlice {
+			if err := w.releaseDeliveries(free); err != nil || !last || len(free) == releaseSlice {
 				return err
 			}
-			return w.markReleased(p)
+			return w.markPausesReleased(p)
 		})
 	}
 	switch {
@@ -122,8 +122,8 @@ func (l *Ledger) releaseNextWindow(ctx context.Context, p *releaseScan) (full bo
 	return false, nil
 }
 
-// makeDue releases the given deliveries, if they are still paused.
-func (w *writer) makeDue(free []releasable) error {
+// releaseDeliveries releases the given deliveries, if they are still paused.
+func (w *writer) releaseDeliveries(free []releasable) error {
 	const due = `UPDATE queue SET reason = 'due', timed = 0, due = ? WHERE nid = ? AND ch = ? AND state = 'pending' AND timed AND reason = 'paused'`
 	for _, f := range free {
 		n, err := w.exec(due, toMicros(w.now), f.nid, f.ch)
@@ -136,9 +136,9 @@ func (w *writer) makeDue(free []releasable) error {
 	return nil
 }
 
-// markReleased marks the pauses in p.ended as fully released. If Resume was called during the scan, it does nothing, so
+// markPausesReleased marks the pauses in p.ended as fully released. If Resume was called during the scan, it does nothing, so
 // that the next sweep scans again.
-func (w *writer) markReleased(p *releaseScan) error {
+func (w *writer) markPausesReleased(p *releaseScan) error {
 	if p.resumes.Load() != p.began {
 		return nil
 	}

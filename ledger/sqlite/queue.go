@@ -26,7 +26,7 @@ func apiState(state string) notifier.State {
 // errMissing reports a reference to a row that does not exist.
 var errMissing = errors.New("an expected ledger row is missing")
 
-func orMissing(err error) error {
+func errOrMissing(err error) error {
 	if err == nil {
 		return errMissing
 	}

@@ -54,7 +54,7 @@ func (w *writer) endDelivery(h *queueRow, closed string, state notifier.State, r
 	n, err := w.exec(insert, string(state), string(reason), closed, int64(h.Tries), int64(h.Maybe), toMicros(w.now),
 		h.id.Notification[:], int64(h.id.Ordinal))
 	if err != nil || n != 1 {
-		return fmt.Errorf("write the outcome: %w", orMissing(err))
+		return fmt.Errorf("write the outcome: %w", errOrMissing(err))
 	}
 	return w.deleteQueueRow(h.id, queueGroup{h.lane, apiState(h.state), h.reason})
 }
@@ -86,7 +86,7 @@ func (w *writer) requeueDelivery(h *queueRow, ended string, reason notifier.Reas
 	n, err := w.exec(back, string(reason), ledger.WaitsForClock(reason), ended, due, int64(h.Tries), int64(h.Maybe), int64(h.Fails),
 		h.id.Notification[:], int64(h.id.Ordinal))
 	if err != nil || n != 1 {
-		return fmt.Errorf("requeue: %w", orMissing(err))
+		return fmt.Errorf("requeue: %w", errOrMissing(err))
 	}
 	delete(w.leases, h.id)
 	w.moved[queueGroup{h.lane, apiState(h.state), h.reason}]--

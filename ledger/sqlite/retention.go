@@ -115,7 +115,7 @@ func (w *writer) takeRetentionBatch(job string, cutoff time.Time) (ids []notifie
 }
 
 func (w *writer) deleteRecords(id notifier.ID) error {
-	return w.execFor(id,
+	return w.execForNotification(id,
 		`DELETE FROM idem WHERE (tenant, key, n) = (SELECT tenant, key, n FROM notification WHERE n = `+itsNumber+`)`,
 		`DELETE FROM notification WHERE n = `+itsNumber,
 		`DELETE FROM delivery WHERE d IN `+itsDeliveries,

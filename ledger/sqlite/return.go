@@ -40,7 +40,7 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 	if !mine || h.state != stateLeased && !(h.state == stateSending && b.Unsent) {
 		return w.findEarlierReturn(owner, b.Hold, h)
 	}
-	t, err := w.termsFor(h.terms, "")
+	t, err := w.termsByID(h.terms, "")
 	if err != nil {
 		return notifier.Settled{}, err
 	}
@@ -51,7 +51,7 @@ func (w *writer) returnDelivery(owner notifier.Owner, b *notifier.Return) (notif
 		}
 	}
 	if route.Postpones(reason) {
-		if err := w.wakeRoute(h); err != nil {
+		if err := w.scheduleRouteAdvance(h); err != nil {
 			return notifier.Settled{}, err
 		}
 	}

@@ -58,7 +58,7 @@ func (w *writer) suppressionCause(d *route.Delivery) (notifier.SuppressionCause,
 		CROSS JOIN notification n ON n.n = ` + queueParentSQL + ` WHERE q.nid = ? AND q.ch = ?`
 	r, err := w.queryRow(find, d.ID.Notification[:], int64(d.ID.Ordinal))
 	if err != nil || r == nil {
-		return "", orMissing(err)
+		return "", errOrMissing(err)
 	}
 	probe := notifier.Leased{Delivery: d.Delivery}
 	probe.Recipient = r.str(0)
@@ -120,13 +120,13 @@ func (w *writer) loadNotification(id notifier.ID) (*loaded, error) {
 	}
 	n.queued = make([]*queueRow, len(deliveries))
 	for i, d := range deliveries {
-		if d.Terms, err = w.termsFor(terms[i], ""); err != nil {
+		if d.Terms, err = w.termsByID(terms[i], ""); err != nil {
 			return nil, err
 		}
 		if !d.View.State.Finished() {
 			h, err := w.findQueueRow(d.ID)
 			if err != nil || h == nil {
-				return nil, orMissing(err)
+				return nil, errOrMissing(err)
 			}
 			n.queued[i] = h
 			d.SetQueued(&h.Course, h.fence, h.state != statePending, h.state == stateSending)
@@ -191,17 +191,17 @@ func (w *writer) storeRedrive(d *route.Delivery, original int64, why string) err
 			SELECT ?, ?, d, lane, ?, caps <> '', 'pending', ?, ?, 0, '', '', 0, 0, ?, ?, 0, 0, 0, '' FROM delivery WHERE d = ?`
 	)
 	ch, of, reason := int64(d.ID.Ordinal), int64(d.RedriveOf.Ordinal), d.View.Reason
-	row := redrivenRow(parentNumber(original, of), ch)
+	row := redriveRowNumber(notificationRowNumber(original, of), ch)
 	if n, err := w.exec(insert, row, toMicros(d.SendAt), of, original); err != nil || n != 1 {
-		return fmt.Errorf("store the new delivery: %w", orMissing(err))
+		return fmt.Errorf("store the new delivery: %w", errOrMissing(err))
 	}
-	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), toMicros(d.Due), orNever(d.ExpiresAt), row)
+	n, err := w.exec(queue, d.ID.Notification[:], ch, string(d.Order), string(reason), ledger.WaitsForClock(reason), toMicros(d.Due), toMicrosOrNever(d.ExpiresAt), row)
 	if err != nil || n != 1 {
-		return fmt.Errorf("queue the new delivery: %w", orMissing(err))
+		return fmt.Errorf("queue the new delivery: %w", errOrMissing(err))
 	}
 	lane, err := w.queryRow(`SELECT lane FROM delivery WHERE d = ?`, row)
 	if err != nil || lane == nil {
-		return fmt.Errorf("find the delivery's queue: %w", orMissing(err))
+		return fmt.Errorf("find the delivery's queue: %w", errOrMissing(err))
 	}
 	w.moved[queueGroup{lane.int(0), notifier.StatePending, reason}]++
 	return w.recordAction(d.RedriveOf, notifier.EvidenceRedrive, notifier.OutcomeUnknown, d.By, why, d.RedriveNote())
@@ -220,10 +220,10 @@ func (w *writer) storeRoute(id notifier.ID, at route.Position) (err error) {
 	return err
 }
 
-// wakeRoute schedules the delivery's fallback route, if it has one, to be advanced now.
-func (w *writer) wakeRoute(h *queueRow) error {
+// scheduleRouteAdvance schedules the delivery's fallback route, if it has one, to be advanced now.
+func (w *writer) scheduleRouteAdvance(h *queueRow) error {
 	const wake = `UPDATE route SET due = min(due, ?) WHERE nid = ?`
-	t, err := w.termsFor(h.terms, "")
+	t, err := w.termsByID(h.terms, "")
 	if err == nil && t.Hop > 0 {
 		_, err = w.exec(wake, toMicros(w.now), h.id.Notification[:])
 	}

@@ -15,11 +15,11 @@ const (
 	parentSQL = `((d - ch) & 1099511627775)`
 )
 
-// parentNumber returns notification.n for the delivery with row number d and ordinal ch.
-func parentNumber(d, ch int64) int64 { return (d - ch) & (redrivenStep - 1) }
+// notificationRowNumber returns notification.n for the delivery with row number d and ordinal ch.
+func notificationRowNumber(d, ch int64) int64 { return (d - ch) & (redrivenStep - 1) }
 
-// redrivenRow returns delivery.d for a redrive with ordinal ch in notification n.
-func redrivenRow(n, ch int64) int64 { return n + ch - ch*redrivenStep }
+// redriveRowNumber returns delivery.d for a redrive with ordinal ch in notification n.
+func redriveRowNumber(n, ch int64) int64 { return n + ch - ch*redrivenStep }
 
 // originalDeliveryID returns the ID of the delivery that id redrives. next is the column redrive_of plus one, or 0 if
 // id is not a redrive, in which case the result is the zero ID.

@@ -26,7 +26,7 @@ func (k *searchReader) Read(ctx context.Context, ids []notifier.ID) (seen []ledg
 			seen = append(seen, one)
 		}
 		return err
-	}, numbers, k.s.Tenant, k.s.Recipient, toMicros(k.s.Since), orNever(k.s.Until), k.s.Fanout, k.s.Fanout)
+	}, numbers, k.s.Tenant, k.s.Recipient, toMicros(k.s.Since), toMicrosOrNever(k.s.Until), k.s.Fanout, k.s.Fanout)
 	if err != nil || len(seen) == 0 || !ledger.WantsDeliveries(k.s) {
 		return seen, err
 	}
@@ -66,7 +66,7 @@ func (k *searchReader) addDeliveries(ctx context.Context, seen []ledger.Seen) er
 		if err := scan(&nid, &d.ID.Ordinal, &original, &d.Channel, &d.Account, &address, &d.State, &d.Reason, &message, &due, &ended, &d.Cause, &d.PossibleEffects, &d.Copy); err != nil {
 			return err
 		}
-		d.ID.Notification, d.NextAttemptAt = idFromBytes(nid), timePtr(due)
+		d.ID.Notification, d.NextAttemptAt = idFromBytes(nid), optionalTimeFromMicros(due)
 		d.RedriveOf = originalDeliveryID(d.ID, original)
 		if d.State.Finished() {
 			d.EndedAt = fromMicros(ended)

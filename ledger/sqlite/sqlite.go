@@ -155,7 +155,7 @@ func (l *Ledger) openConnections(ctx context.Context, path, vfs string) (*writer
 	if l.id, err = migrate(ctx, c, l.now()); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
-	if l.secret, err = linkSecret(c); err != nil {
+	if l.secret, err = loadOrCreateLinkSecret(c); err != nil {
 		return nil, errors.Join(fmt.Errorf("read the secret for unsubscribe links: %w", err), c.close())
 	}
 	w, err := newWriter(c, l.now)

@@ -67,7 +67,7 @@ func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
 				return fmt.Errorf("close %v: %w", rows[i].id, err)
 			}
 		}
-		return w.trimKeys()
+		return w.deleteExpiredKeys()
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", verb, err)
@@ -76,19 +76,19 @@ func (l *Ledger) sweepRows(ctx context.Context, verb string, limit int,
 }
 
 func (w *writer) sweepRow(s *notifier.Swept, h *queueRow, one sweepFunc) error {
-	t, err := w.termsFor(h.terms, "")
+	t, err := w.termsByID(h.terms, "")
 	if err != nil {
 		return err
 	}
 	if s.State, s.Reason, err = one(w, h, &t); err != nil {
 		return err
 	}
-	if s.Lane, err = w.laneFor(h.lane); err != nil {
+	if s.Lane, err = w.laneByID(h.lane); err != nil {
 		return err
 	}
 	s.ID, s.Order, s.Fence, s.Tombstone, s.Hop = h.id, h.Order, h.fence, t.Tombstone, t.Hop
 	s.Maybe, s.Repeats = h.Maybe, s.State == notifier.StatePending && h.Maybe > 0
-	return w.wakeRoute(h)
+	return w.scheduleRouteAdvance(h)
 }
 
 func (w *writer) recoverLease(h *queueRow, t *notifier.Terms) (notifier.State, notifier.Reason, error) {

@@ -80,7 +80,7 @@ func (t *timeline) forEachAttempt(ctx context.Context, text string, more []any, 
 		if err != nil {
 			return err
 		}
-		a.StartedAt, a.FinishedAt = timePtr(started), timePtr(finished)
+		a.StartedAt, a.FinishedAt = optionalTimeFromMicros(started), optionalTimeFromMicros(finished)
 		add(r, a)
 		return nil
 	}, t.id[:])
@@ -132,10 +132,10 @@ func (t *timeline) readQueued(ctx context.Context) error {
 			return err
 		}
 		if state == statePending {
-			r.Wait = &ledger.Wait{Reason: reason, Due: timePtr(due)}
+			r.Wait = &ledger.Wait{Reason: reason, Due: optionalTimeFromMicros(due)}
 			return nil
 		}
-		a.StartedAt = timePtr(leasedAt)
+		a.StartedAt = optionalTimeFromMicros(leasedAt)
 		r.Lease = &ledger.Lease{Permitted: state == stateSending, Attempt: a}
 		return nil
 	}, t.now, t.id[:])

@@ -20,15 +20,15 @@ func fromMicros(us int64) time.Time {
 	return time.UnixMicro(us).UTC()
 }
 
-// orNever is like toMicros, but converts the zero time to the constant never.
-func orNever(t time.Time) int64 {
+// toMicrosOrNever is like toMicros, but converts the zero time to the constant never.
+func toMicrosOrNever(t time.Time) int64 {
 	if t.IsZero() {
 		return never
 	}
 	return t.UnixMicro()
 }
 
-func timePtr(us int64) *time.Time {
+func optionalTimeFromMicros(us int64) *time.Time {
 	if us == 0 || us == never {
 		return nil
 	}

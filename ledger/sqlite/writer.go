@@ -66,11 +66,11 @@ func newWriter(c *conn, clock func() time.Time) (*writer, error) {
 // writeAndWait queues an operation and waits for its commit. If ctx ends before the writer takes it, nothing
 // is written. After that, ctx is ignored, so that the caller always gets the result.
 func (l *Ledger) writeAndWait(ctx context.Context, run func(w *writer) error) error {
-	return l.submitTo(ctx, l.ops, run)
+	return l.submitAndWait(ctx, l.ops, run)
 }
 
-// submitTo is like writeAndWait, but uses the given queue.
-func (l *Ledger) submitTo(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
+// submitAndWait is like writeAndWait, but uses the given queue.
+func (l *Ledger) submitAndWait(ctx context.Context, to chan<- *op, run func(w *writer) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (l *Ledger) runWriter(w *writer) {
 			o.err = o.run(w)
 			close(o.done)
 		case o := <-l.ops:
-			group = l.gatherGroup(w, append(group[:0], o))
+			group = l.gatherCommitGroup(w, append(group[:0], o))
 			l.commitGroup(w, group)
 		case <-l.closing:
 			w.suppressions.stopLoading() // it uses a connection that is about to be closed
@@ -107,10 +107,10 @@ func (l *Ledger) runWriter(w *writer) {
 	}
 }
 
-// gatherGroup collects operations for one commit. It yields the processor for as long as more arrive, because a commit
+// gatherCommitGroup collects operations for one commit. It yields the processor for as long as more arrive, because a commit
 // costs as much as a dozen deliveries. Permits are committed at once instead: only a few may be granted ahead of their
 // provider calls, and those calls can then run during the group's commit.
-func (l *Ledger) gatherGroup(w *writer, group []*op) []*op {
+func (l *Ledger) gatherCommitGroup(w *writer, group []*op) []*op {
 	for before := 0; before < len(group) && len(group) < maxGroup; {
 		before = len(group)
 		runtime.Gosched()
@@ -119,13 +119,13 @@ func (l *Ledger) gatherGroup(w *writer, group []*op) []*op {
 			l.commitGroup(w, []*op{o})
 		default:
 		}
-		group = l.takeQueued(group)
+		group = l.appendQueuedOps(group)
 	}
 	return group
 }
 
-// takeQueued appends the operations that are already queued.
-func (l *Ledger) takeQueued(group []*op) []*op {
+// appendQueuedOps appends the operations that are already queued.
+func (l *Ledger) appendQueuedOps(group []*op) []*op {
 	for len(group) < maxGroup {
 		select {
 		case o := <-l.ops:

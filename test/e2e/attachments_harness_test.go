@@ -62,11 +62,11 @@ channels: {email: {main: {smtp: "smtp://%s", tls: none, from: shop@example.com, 
 		w.server = newServer(t, testkit.Binary(t), dir)
 		w.start()
 	}
-	w.connect()
+	w.createClient()
 	return w
 }
 
-func (w *fileWorld) connect() {
+func (w *fileWorld) createClient() {
 	var err error
 	if w.api, err = client.New(client.Config{URL: w.url()}); err != nil {
 		w.t.Fatal(err)

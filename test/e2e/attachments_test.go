@@ -46,14 +46,14 @@ func (w *fileWorld) testStoredOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := w.awaitKey(t, m.Key)
+	n := w.awaitFinishedByKey(t, m.Key)
 	if want := []notifier.AttachmentView{{Filename: "領収書.pdf", ContentType: "application/pdf", Size: len(file)}}; !slices.Equal(n.Attachments, want) {
 		t.Errorf("got attachments %v, want %v", n.Attachments, want)
 	}
 	w.logPeakMemory(t, "one notification")
 	w.kill()
 	w.start()
-	w.connect()
+	w.createClient()
 	m.Attachments[0].Content = randomFile(len(file))
 	if got, err := w.api.Send(t.Context(), m); err != nil || got.ID != first.ID || !slices.Equal(got.Ignored, []string{"attachments"}) {
 		t.Errorf("replay with another file: got %+v, %v", got, err)
@@ -62,7 +62,7 @@ func (w *fileWorld) testStoredOnce(t *testing.T) {
 	if _, err := w.api.Do(t.Context(), redrive); err != nil {
 		t.Fatal(err)
 	}
-	w.awaitKey(t, m.Key)
+	w.awaitFinishedByKey(t, m.Key)
 	w.wantCopies(t, failingAddress, 3, file)
 	for _, to := range m.To.Email[1:] {
 		w.wantCopies(t, to.Address, 1, file)
@@ -96,7 +96,7 @@ func (w *fileWorld) testConcurrentUploads(t *testing.T, size int) {
 		}
 		uploads.Wait()
 		for _, key := range keys {
-			w.awaitKey(t, key)
+			w.awaitFinishedByKey(t, key)
 			w.wantCopies(t, key+"@example.com", 1, file)
 		}
 		w.logPeakMemory(t, fmt.Sprint(len(keys), " uploads by ", protocol))
@@ -119,7 +119,7 @@ func (w *fileWorld) testLimits(t *testing.T, limit int) {
 		t.Fatal(err)
 	}
 	for _, key := range []string{"large", "gzip"} {
-		w.awaitKey(t, key)
+		w.awaitFinishedByKey(t, key)
 		w.wantCopies(t, key+"@example.com", 1, file)
 	}
 }
@@ -137,8 +137,8 @@ func sendFileByGRPC(t *testing.T, service notifierv1.NotifierServiceClient, key 
 	return err
 }
 
-// awaitKey returns a notification once its deliveries have finished.
-func (w *fileWorld) awaitKey(t *testing.T, key string) (n *notifier.Notification) {
+// awaitFinishedByKey returns a notification once its deliveries have finished.
+func (w *fileWorld) awaitFinishedByKey(t *testing.T, key string) (n *notifier.Notification) {
 	t.Helper()
 	var err error
 	if !testkit.Within(byScale(time.Minute, 10*time.Minute), func() bool {

@@ -151,7 +151,7 @@ func (a *arena) sendWithFailover(m message, first int) (id string, err error) {
 	return "", fmt.Errorf("%s was not answered: %w", m.Key, err)
 }
 
-func (a *arena) awaitEnd(id string) notifier.Notification {
+func (a *arena) awaitNotificationFinished(id string) notifier.Notification {
 	a.t.Helper()
 	nid, err := notifier.ParseID(id)
 	if err != nil {

@@ -41,7 +41,7 @@ func TestChaosMatrix(t *testing.T) {
 	sim := startProviders(t)
 	cells := chaosCells()
 	got := make([]string, len(cells))
-	loseProviderReplies(sim, cells)
+	setChaosProviderFaults(sim, cells)
 	plain, failover := make(chan int, len(cells)), make(chan int, len(cells))
 	for i := range cells {
 		switch {
@@ -134,9 +134,9 @@ func compareTable(t *testing.T, name, table string) {
 	}
 }
 
-// loseProviderReplies configures the simulator to drop the first response in chaosProviderLost cells. In
+// setChaosProviderFaults configures the simulator to drop the first response in chaosProviderLost cells. In
 // chaosCommitLost cells it returns a 429, which causes the requeue whose commit reply the cell loses.
-func loseProviderReplies(sim *simulate.Server, cells []chaosCell) {
+func setChaosProviderFaults(sim *simulate.Server, cells []chaosCell) {
 	var faults []simulate.Fault
 	for i := range cells {
 		m := message{To: addressesFor(sim, "apns", i)}
@@ -173,10 +173,10 @@ func (a *arena) runCell(c *chaosCell, n int) *chaosCell {
 	}
 	began := time.Now()
 	id := a.sendWithFault(c, m, n)
-	note := a.awaitEnd(id)
+	note := a.awaitNotificationFinished(id)
 	if s := a.suspendedNode(); s != nil {
 		a.resumeNode(s)
-		note = a.awaitEnd(id) // include the resumed node's late result
+		note = a.awaitNotificationFinished(id) // include the resumed node's late result
 	}
 	a.restartDeadNodes()
 	entries := effectsOf(a.sim, m.addresses())
@@ -221,7 +221,7 @@ func (a *arena) sendWithFault(c *chaosCell, m message, n int) string {
 	case c.fault == chaosRedisLost && c.step == "caps":
 		lost = a.toRedis.DropReply(servertest.Contains("/cap/"), 1)
 	case c.fault == chaosRedisLost:
-		lost = a.toRedis.DropReply(servertest.Contains(claimOf(m)), claimCallNumber(c))
+		lost = a.toRedis.DropReply(servertest.Contains(claimKeyHash(m)), claimCallNumber(c))
 	case holdsDelivery(c.fault):
 		armed = a.armFault(m.Key, c.step+".before", "hold")
 		if c.fault == chaosRedisFailover {
@@ -277,8 +277,8 @@ func (a *arena) sendWithFault(c *chaosCell, m message, n int) string {
 	return id
 }
 
-// claimOf returns the hash in the Redis key of a message's claim.
-func claimOf(m message) string {
+// claimKeyHash returns the hash in the Redis key of a message's claim.
+func claimKeyHash(m message) string {
 	sum := sha256.Sum256([]byte(notifier.EffectKey("default", m.Key, notifier.ChannelAPNs, m.address())))
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// startKeyed starts a webhook receiver that forgets idempotency keys after window, and a
+// startKeyedResendServer starts a webhook receiver that forgets idempotency keys after window, and a
 // server with the types "resend_keyed" and "resend".
-func startKeyed(t *testing.T, window time.Duration) (*simulate.Server, *server) {
+func startKeyedResendServer(t *testing.T, window time.Duration) (*simulate.Server, *server) {
 	t.Helper()
 	bin := testkit.Binary(t, "faultpoint")
 	sim := startProvidersWith(t, simulate.Config{KeyWindow: window})
@@ -33,7 +33,7 @@ func startKeyed(t *testing.T, window time.Duration) (*simulate.Server, *server) 
 func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 	t.Parallel()
 	const batch = 200
-	sim, s := startKeyed(t, time.Hour)
+	sim, s := startKeyedResendServer(t, time.Hour)
 	ids := make([]string, byScale(50, 10000))
 	// Faults are set per batch, because the simulator scans the whole list for each request.
 	loseFirstResponses := func(from, to int) {
@@ -94,7 +94,7 @@ func TestCrash_KeyedResendAfterLostResponses(t *testing.T) {
 func TestCrash_KeyedResendAfterTheWindow(t *testing.T) {
 	t.Parallel()
 	const window = 2 * time.Second
-	sim, s := startKeyed(t, window)
+	sim, s := startKeyedResendServer(t, window)
 	sim.SetFaults([]simulate.Fault{{Kind: simulate.FaultHang}})
 	keyed, plain := messageTo(sim, "resend_keyed", "webhook", 1), messageTo(sim, "resend", "webhook", 2)
 	ids := []string{s.mustSend(keyed, false), s.mustSend(plain, false)}

@@ -39,7 +39,7 @@ func TestCrash_PermitsOpenAtTheKill(t *testing.T) {
 	s.start()
 	notes := s.awaitFinished(ids())
 	entries := sim.Effects()
-	s.checkGuarantee(entries, notes)
+	s.killAndCheckInvariants(entries, notes)
 	unknown, called := map[string]bool{}, 0
 	for _, d := range deliveriesOf(notes, "note") {
 		if d.State == notifier.StateUnknown {

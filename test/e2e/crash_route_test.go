@@ -27,7 +27,7 @@ type pushFailure struct {
 func TestCrash_Fallback(t *testing.T) {
 	t.Parallel()
 	bin := testkit.Binary(t, "faultpoint")
-	_, points := codeSteps(t)
+	_, points := parseEngineSteps(t)
 	for _, f := range []pushFailure{
 		{"hang", simulate.Fault{Kind: simulate.FaultHang}, "advance.before"},
 		{"refuse", simulate.Fault{Kind: simulate.FaultStatus, Status: 400, Reason: "BadPriority"}, "complete.after"},
@@ -36,7 +36,7 @@ func TestCrash_Fallback(t *testing.T) {
 	} {
 		for _, order := range bothOrders {
 			for _, point := range byScale([]string{f.point}, slices.Sorted(maps.Keys(points))) {
-				if f.reaches(order, point) {
+				if f.reachesFaultPointFirst(order, point) {
 					t.Run(fmt.Sprintf("%s/%s/%s", f.name, order, point), func(t *testing.T) {
 						t.Parallel()
 						f.run(t, bin, order, point)
@@ -47,8 +47,8 @@ func TestCrash_Fallback(t *testing.T) {
 	}
 }
 
-// reaches reports whether the routed notification is the first to reach the fault point.
-func (f pushFailure) reaches(order notifier.Order, point string) bool {
+// reachesFaultPointFirst reports whether the routed notification is the first to reach the fault point.
+func (f pushFailure) reachesFaultPointFirst(order notifier.Order, point string) bool {
 	switch step, _, _ := strings.Cut(point, "."); step {
 	case "admit":
 		return false

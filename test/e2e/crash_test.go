@@ -20,9 +20,9 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// codeSteps parses delivery/step.go and returns the engine's steps in order, and the set of their fault
+// parseEngineSteps parses delivery/step.go and returns the engine's steps in order, and the set of their fault
 // points.
-func codeSteps(t *testing.T) (steps []string, points map[string]bool) {
+func parseEngineSteps(t *testing.T) (steps []string, points map[string]bool) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", "delivery", "step.go"), nil, 0)
 	if err != nil {
@@ -50,7 +50,7 @@ func codeSteps(t *testing.T) (steps []string, points map[string]bool) {
 // A new step in the engine needs rows in the crash matrix.
 func TestCrashMatrix_HasARowForEveryStep(t *testing.T) {
 	t.Parallel()
-	steps, points := codeSteps(t)
+	steps, points := parseEngineSteps(t)
 	if len(steps) < 8 {
 		t.Fatalf("the engine has the steps %v; there are at least eight", steps)
 	}
@@ -84,7 +84,7 @@ func TestCrashMatrix_HasARowForEveryStep(t *testing.T) {
 // rotate through them. With the measure tag, every row runs on all of them.
 var crashChannels = [...]string{"apns", "email", "webhook"}
 
-func channelsOf(row int) []string {
+func channelsForCrashRow(row int) []string {
 	if step := crashMatrix[row].step; step == "route" || step == "advance" {
 		return []string{"apns"}
 	}
@@ -104,7 +104,7 @@ func TestCrashMatrix(t *testing.T) {
 			if c.none != "" {
 				continue
 			}
-			channels := channelsOf(i)
+			channels := channelsForCrashRow(i)
 			rows[i] = make([]string, len(channels))
 			for j, channel := range channels {
 				t.Run(fmt.Sprintf("%s/%s/%s/%s", c.order, c.step, strings.ReplaceAll(c.fault, " ", "_"), channel), func(t *testing.T) {
@@ -177,7 +177,7 @@ func (c *crashCell) runCell(t *testing.T, bin string, sim *simulate.Server, chan
 	notes := s.awaitFinished([]string{id})
 	// Cells share the providers, so each has its own addresses.
 	entries := effectsOf(sim, m.addresses())
-	s.checkGuarantee(entries, notes)
+	s.killAndCheckInvariants(entries, notes)
 	if len(notes[0].Deliveries) != len(m.To) {
 		t.Fatalf("%d deliveries, want %d", len(notes[0].Deliveries), len(m.To))
 	}

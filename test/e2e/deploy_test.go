@@ -88,7 +88,7 @@ func TestDeploy_RedisSettings(t *testing.T) {
 // and a rate limit, but cannot migrate.
 func TestDeploy_ANodeRunsUnderItsRole(t *testing.T) {
 	t.Parallel()
-	bin, owner := testkit.Binary(t), sharedFolder(t)
+	bin, owner := testkit.Binary(t), writePostgresInstallation(t)
 	if _, stderr, code := runToExit(bin, owner, "migrate"); code != 0 {
 		t.Fatalf("migrate: got exit code %d, %s", code, stderr)
 	}

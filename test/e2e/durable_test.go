@@ -79,7 +79,7 @@ func TestDurable_KilledAfterEveryAnswer(t *testing.T) {
 			t.Errorf("%s %s ended %s %s", notes[i].Order, d.ID, d.State, d.Reason)
 		}
 	}
-	s.checkGuarantee(sim.Effects(), notes)
+	s.killAndCheckInvariants(sim.Effects(), notes)
 	t.Logf("%d kills; sent: %v; claim-first permits open at a kill: %d", kills, sent, kills-sent[notifier.OrderClaimFirst])
 }
 
@@ -89,7 +89,7 @@ const notSynced = "its commit was in the log and not on the disk"
 // Every 202 is sent only after its commit has been synced, so it survives a power failure.
 func TestDurable_SyncedBeforeEveryAnswer(t *testing.T) {
 	t.Parallel()
-	for _, e := range findEarlyResponses(t, recordSyncs(t)) {
+	for _, e := range findEarlyResponses(t, registerSyncRecorder(t)) {
 		t.Errorf("a 202 left too early: %s", e)
 	}
 }
@@ -98,7 +98,7 @@ func TestDurable_SyncedBeforeEveryAnswer(t *testing.T) {
 // does.
 func TestDurable_SeesAMissingSync(t *testing.T) {
 	t.Parallel()
-	recorder := recordSyncs(t)
+	recorder := registerSyncRecorder(t)
 	recorder.skipSyncs = true
 	early := findEarlyResponses(t, recorder)
 	if !slices.ContainsFunc(early, func(e string) bool { return strings.Contains(e, notSynced) }) {
@@ -116,7 +116,7 @@ func findEarlyResponses(t *testing.T, recorder *syncRecorder) (all []string) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
 		handler.ServeHTTP(&onStatus{ResponseWriter: w, look: func(status int) {
-			if why := recorder.checkDurable(key); status == http.StatusAccepted && why != "" {
+			if why := recorder.whyNotDurable(key); status == http.StatusAccepted && why != "" {
 				early <- key + ": " + why
 			}
 		}}, r)

@@ -25,8 +25,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// eventWebhook returns the YAML for a tenant's "events" setting, which pushes events to url.
-func eventWebhook(url string, sim *simulate.Server) string {
+// eventWebhookYAML returns the YAML for a tenant's "events" setting, which pushes events to url.
+func eventWebhookYAML(url string, sim *simulate.Server) string {
 	return fmt.Sprintf("{url: %q, secret: %q, allow_private: true}", url, sim.Files().WebhookSecret)
 }
 
@@ -134,7 +134,7 @@ func testEventFeed(t *testing.T, shared bool) {
 	})
 	commit := func() {}
 	if shared {
-		commit = beginBounce(t, database, first[0].ID)
+		commit = beginUncommittedBounce(t, database, first[0].ID)
 	}
 	for round := range byScale(3, 100) {
 		node, start := nodes[round%len(nodes)], len(ids)
@@ -180,7 +180,7 @@ func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string,
 	if err != nil {
 		t.Fatal(err)
 	}
-	testkit.WriteFiles(t, dir, map[string]string{configName: string(text) + "tenants: {default: {events: " + eventWebhook(url, sim) + "}}\n"})
+	testkit.WriteFiles(t, dir, map[string]string{configName: string(text) + "tenants: {default: {events: " + eventWebhookYAML(url, sim) + "}}\n"})
 	if !shared {
 		s := newServer(t, bin, dir)
 		s.start()
@@ -199,8 +199,8 @@ func startEventNodes(t *testing.T, bin string, sim *simulate.Server, url string,
 	return nodes, database
 }
 
-// beginBounce stores a bounce for a notification in a transaction that stays open until commit.
-func beginBounce(t *testing.T, database string, id notifier.ID) (commit func()) {
+// beginUncommittedBounce stores a bounce for a notification in a transaction that stays open until commit.
+func beginUncommittedBounce(t *testing.T, database string, id notifier.ID) (commit func()) {
 	conn, err := pgx.Connect(t.Context(), database)
 	if err != nil {
 		t.Fatal(err)

@@ -148,7 +148,7 @@ func medianDuration(all []time.Duration) time.Duration {
 func providerLatencies(entries []simulate.Entry, sent []floodMessage) (took []time.Duration) {
 	at := make(map[int]time.Time, len(entries))
 	for _, e := range entries {
-		if n := numberOf(e.Address); at[n].IsZero() {
+		if n := recipientNumberOf(e.Address); at[n].IsZero() {
 			at[n] = e.Time
 		}
 	}
@@ -187,8 +187,8 @@ func checkLatencyRatio(t testing.TB, what string, before, after []time.Duration)
 	}
 }
 
-// numberOf returns the recipient number of an APNs token.
-func numberOf(address string) (n int) {
+// recipientNumberOf returns the recipient number of an APNs token.
+func recipientNumberOf(address string) (n int) {
 	fmt.Sscanf(strings.TrimLeft(strings.TrimPrefix(address, "d"), "0"), "%x", &n)
 	return n
 }

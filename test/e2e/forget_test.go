@@ -109,11 +109,11 @@ func testForget(t *testing.T, shared bool) {
 	if strings.Contains(s.readLog(), forgotten) {
 		t.Error("the log contains the forgotten recipient's data")
 	}
-	checkForgottenSends(t, sim.Effects()[1:])
+	checkOneDeliveryPerAddress(t, sim.Effects()[1:])
 }
 
-// checkForgottenSends checks that each address received only one delivery.
-func checkForgottenSends(t *testing.T, effects []simulate.Entry) {
+// checkOneDeliveryPerAddress checks that each address received only one delivery.
+func checkOneDeliveryPerAddress(t *testing.T, effects []simulate.Entry) {
 	deliveries := map[string]string{}
 	for _, e := range effects {
 		if first, ok := deliveries[e.Address]; ok && first != e.Delivery || !strings.Contains(e.Address, forgotten) {

@@ -82,7 +82,7 @@ func startStalledCalls(t *testing.T, addr string, calls, size int) *stalledCalls
 			defer arrived()
 			head := binary.BigEndian.AppendUint32([]byte{0}, 256<<10)
 			body := &stalledBody{io.MultiReader(bytes.NewReader(head), strings.NewReader(strings.Repeat("x", size))), arrived, ctx.Done()}
-			status := sendBody(ctx, transport, addr, body)
+			status := sendRawGRPCBody(ctx, transport, addr, body)
 			if ctx.Err() != nil {
 				return
 			}
@@ -100,8 +100,8 @@ func (s *stalledCalls) cancelAll() {
 	s.all.Wait()
 }
 
-// sendBody calls Send with a raw body, and returns the gRPC status or the transport error.
-func sendBody(ctx context.Context, by http.RoundTripper, addr string, body io.Reader) string {
+// sendRawGRPCBody calls Send with a raw body, and returns the gRPC status or the transport error.
+func sendRawGRPCBody(ctx context.Context, by http.RoundTripper, addr string, body io.Reader) string {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+notifierv1.NotifierService_Send_FullMethodName, body)
 	if err != nil {
 		return err.Error()

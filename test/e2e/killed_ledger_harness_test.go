@@ -71,9 +71,9 @@ func copyLedger(t testing.TB, path string) (copied string) {
 	return copied
 }
 
-// checkGuarantee compares the provider's log with the notifications. It then kills the server and
+// killAndCheckInvariants compares the provider's log with the notifications. It then kills the server and
 // checks the ledger's invariants.
-func (s *server) checkGuarantee(entries []simulate.Entry, notes []notifier.Notification) {
+func (s *server) killAndCheckInvariants(entries []simulate.Entry, notes []notifier.Notification) {
 	s.t.Helper()
 	for _, b := range checkLog(entries, notes) {
 		s.t.Errorf("%s", b)

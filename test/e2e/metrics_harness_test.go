@@ -68,7 +68,7 @@ func collectMetrics(t *testing.T) metricSet {
 		t.Fatal(err)
 	}
 	defer limits.Close()
-	if _, err := limits.WriteString("tenants: {default: {max_per_second: 1000, events: " + eventWebhook(sim.HTTPURL()+"/events", sim) + "}}\n"); err != nil {
+	if _, err := limits.WriteString("tenants: {default: {max_per_second: 1000, events: " + eventWebhookYAML(sim.HTTPURL()+"/events", sim) + "}}\n"); err != nil {
 		t.Fatal(err)
 	}
 	s := serveInProcess(t, dir)

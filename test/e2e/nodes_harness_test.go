@@ -150,10 +150,10 @@ func (s *server) metrics() string {
 }
 
 // metric returns the sum of all series of a metric.
-func (s *server) metric(name string) float64 { return s.metricWith(name, "") }
+func (s *server) metric(name string) float64 { return s.sumMetricWithLabel(name, "") }
 
-// metricWith returns the sum of the series whose labels contain the given text.
-func (s *server) metricWith(name, label string) (sum float64) {
+// sumMetricWithLabel returns the sum of the series whose labels contain the given text.
+func (s *server) sumMetricWithLabel(name, label string) (sum float64) {
 	s.t.Helper()
 	for line := range strings.Lines(s.metrics()) {
 		if rest, ok := strings.CutPrefix(line, name); ok && (rest[0] == '{' || rest[0] == ' ') && strings.Contains(rest, label) {

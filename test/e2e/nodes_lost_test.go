@@ -39,7 +39,7 @@ func TestNodes_LaterNodesReportRedisDataLoss(t *testing.T) {
 				}
 				c.awaitDegraded(t, "redis_data_lost")
 				testkit.Eventually(t, "the caps are rebuilt", func() bool {
-					parts, ready := s.degraded()
+					parts, ready := s.readDegradedComponents()
 					return ready && !slices.Contains(parts, "caps_rebuilding")
 				})
 			}
@@ -51,7 +51,7 @@ func TestNodes_LaterNodesReportRedisDataLoss(t *testing.T) {
 			}
 			for range 2 {
 				s.start()
-				if parts, ready := s.degraded(); !ready || !slices.Contains(parts, "redis_data_lost") {
+				if parts, ready := s.readDegradedComponents(); !ready || !slices.Contains(parts, "redis_data_lost") {
 					t.Errorf("after a restart: ready %v and degraded %q, want redis_data_lost among them", ready, parts)
 				}
 				s.kill()

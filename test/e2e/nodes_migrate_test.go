@@ -12,8 +12,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// sharedFolder returns an installation that uses an empty Postgres database.
-func sharedFolder(t *testing.T) (dir string) {
+// writePostgresInstallation returns an installation that uses an empty Postgres database.
+func writePostgresInstallation(t *testing.T) (dir string) {
 	t.Helper()
 	dir = writeInstallation(t, startProviders(t), 0, map[string]string{
 		"note": quickPolicy(notifier.OrderSendFirst, 0), "digest": quickPolicy(notifier.OrderClaimFirst, 0)})
@@ -33,7 +33,7 @@ func runToExit(bin, dir string, args ...string) (stdout, stderr string, code int
 // start.
 func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 	t.Parallel()
-	bin, dir := testkit.Binary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), writePostgresInstallation(t)
 	if _, stderr, code := runToExit(bin, dir, "serve"); code != 1 || !strings.HasSuffix(stderr, "run \"notifier migrate\"\n") {
 		t.Errorf("serve on an empty database: got exit code %d, %q; want 1, and what to run", code, stderr)
 	}
@@ -67,7 +67,7 @@ func TestMigrate_TwoProcessesAtOnce(t *testing.T) {
 // Two nodes that start at once with -migrate on an empty database both come up.
 func TestServe_TwoMigrateAtOnce(t *testing.T) {
 	t.Parallel()
-	bin, dir := testkit.Binary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), writePostgresInstallation(t)
 	var both sync.WaitGroup
 	nodes := [2]*server{}
 	for i := range nodes {
@@ -99,7 +99,7 @@ func TestServe_TwoMigrateAtOnce(t *testing.T) {
 // Starting one node with -restored pauses claim_first on all nodes until an operator resumes it.
 func TestServe_RestoredKeepsClaimFirstPaused(t *testing.T) {
 	t.Parallel()
-	bin, dir := testkit.Binary(t), sharedFolder(t)
+	bin, dir := testkit.Binary(t), writePostgresInstallation(t)
 	told, neighbour := newServer(t, bin, dir), newServer(t, bin, dir)
 	told.args = []string{"-migrate", "-restored"}
 	told.start()

@@ -63,7 +63,7 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	}
 	c.awaitAllFinished()
 	entries := sim.Effects()
-	f.checkSilence(t, entries, silent)
+	f.checkNothingSentWhilePaused(t, entries, silent)
 	c.checkFlood(t, f, entries)
 	var heldWas, heldIs, openWas, openIs, sentWas, sentIs []time.Duration
 	for i := range free {
@@ -77,10 +77,10 @@ func TestNodes_PauseOfOneType(t *testing.T) {
 	c.checkLedger()
 }
 
-// checkSilence checks that no message of a paused type reached the provider during a pause. Without the
+// checkNothingSentWhilePaused checks that no message of a paused type reached the provider during a pause. Without the
 // measure tag, it considers only messages submitted after every node had loaded the pause, because an earlier
 // request can be slow.
-func (f *flood) checkSilence(t *testing.T, entries []simulate.Entry, silent []span) {
+func (f *flood) checkNothingSentWhilePaused(t *testing.T, entries []simulate.Entry, silent []span) {
 	t.Helper()
 	sentAt := map[int]time.Time{}
 	for _, s := range f.sent {
@@ -88,16 +88,16 @@ func (f *flood) checkSilence(t *testing.T, entries []simulate.Entry, silent []sp
 	}
 	for _, e := range entries {
 		for _, s := range silent {
-			if typ := typeOf(e.Address); typ != "open" && s.has(e.Time) && (measured || s.has(sentAt[numberOf(e.Address)])) {
+			if typ := messageTypeOfAddress(e.Address); typ != "open" && s.has(e.Time) && (measured || s.has(sentAt[recipientNumberOf(e.Address)])) {
 				t.Errorf("a message of %s was sent %s after the pause held", typ, e.Time.Sub(s.from))
 			}
 		}
 	}
 }
 
-// typeOf returns the message type that a generated address belongs to.
-func typeOf(address string) string {
-	return []string{"", "held", "brief", "open"}[numberOf(address)/1_000_000]
+// messageTypeOfAddress returns the message type that a generated address belongs to.
+func messageTypeOfAddress(address string) string {
+	return []string{"", "held", "brief", "open"}[recipientNumberOf(address)/1_000_000]
 }
 
 // checkFlood checks against the providers' log that every generated message was sent once or expired unsent.

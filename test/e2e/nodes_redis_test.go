@@ -54,7 +54,7 @@ func TestNodes_RedisDeadForTenLeases(t *testing.T) {
 	<-time.After(2 * time.Second)
 	f.end(t)
 	c.awaitAllFinished()
-	c.checkWithoutRedis(t, f, sim.Effects(), away)
+	c.checkSendsDuringRedisOutages(t, f, sim.Effects(), away)
 	var was, is []time.Duration
 	for i, a := range away {
 		was, is = append(was, acceptP99(f.sentDuring("", before[i]))), append(is, acceptP99(f.sentDuring("", span{a.seen, a.back})))
@@ -90,7 +90,7 @@ func TestNodes_RedisDeadAtStart(t *testing.T) {
 	}
 	c.awaitAllFinished()
 	c.awaitHealthy(t)
-	c.checkWithoutRedis(t, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
+	c.checkSendsDuringRedisOutages(t, f, sim.Effects(), []redisOutage{{killed: began, seen: seen, back: back, whole: time.Now()}})
 	c.checkLedger()
 }
 
@@ -109,8 +109,8 @@ func startRedisOutageCluster(t *testing.T, sim *simulate.Server, redis *serverte
 	return c, &flood{c: c, to: func(n int) map[string][]map[string]string { return addressesFor(sim, "apns", n) }, stop: make(chan struct{})}
 }
 
-// degraded returns the degraded components in /readyz, and whether the node is ready.
-func (s *server) degraded() (parts []string, ready bool) {
+// readDegradedComponents returns the degraded components in /readyz, and whether the node is ready.
+func (s *server) readDegradedComponents() (parts []string, ready bool) {
 	res, err := testkit.Client.Get(s.url() + "/readyz")
 	if err != nil {
 		return nil, false
@@ -128,7 +128,7 @@ func (c *cluster) awaitDegraded(t *testing.T, part string) {
 	t.Helper()
 	for _, s := range c.nodes {
 		testkit.Eventually(t, "a node is ready and its "+part+" is degraded", func() bool {
-			parts, ready := s.degraded()
+			parts, ready := s.readDegradedComponents()
 			return ready && strings.Contains(strings.Join(parts, " "), part)
 		})
 	}
@@ -138,15 +138,15 @@ func (c *cluster) awaitHealthy(t *testing.T) {
 	t.Helper()
 	for _, s := range c.nodes {
 		testkit.Eventually(t, "a node is whole", func() bool {
-			parts, ready := s.degraded()
+			parts, ready := s.readDegradedComponents()
 			return ready && len(parts) == 0
 		})
 	}
 }
 
-// checkWithoutRedis checks in the providers' log that send_first continued and claim_first waited during the outages,
+// checkSendsDuringRedisOutages checks in the providers' log that send_first continued and claim_first waited during the outages,
 // and that frequency caps were exceeded by no more than allowed.
-func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.Entry, away []redisOutage) {
+func (c *cluster) checkSendsDuringRedisOutages(t *testing.T, f *flood, entries []simulate.Entry, away []redisOutage) {
 	t.Helper()
 	var ids []string
 	for _, s := range f.sent {
@@ -167,7 +167,7 @@ func (c *cluster) checkWithoutRedis(t *testing.T, f *flood, entries []simulate.E
 	}
 	requests, meanwhile := map[string]int{}, map[string]int{}
 	for _, e := range entries {
-		n := numberOf(e.Address)
+		n := recipientNumberOf(e.Address)
 		typ := []string{"", "claim_first", "send_first", "capped"}[n/1_000_000]
 		requests[typ]++
 		for _, a := range away {

@@ -15,8 +15,8 @@ import (
 	"github.com/notifier/notifier/servertest"
 )
 
-// digestOf returns the SHA-1 by which Redis identifies a script of package claims.
-func digestOf(t *testing.T, name string) []byte {
+// claimScriptSHA1 returns the SHA-1 by which Redis identifies a script of package claims.
+func claimScriptSHA1(t *testing.T, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile("../../claims/" + name)
 	if err != nil {
@@ -43,7 +43,7 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 			m := message{Key: "a", Type: "claim_first", Recipient: "u", To: addressesFor(sim, "apns", 1), Data: map[string]string{"text": "x"}}
 			sim.SetFaults([]simulate.Fault{{Channel: "apns", Address: m.address(), Times: 1, Kind: simulate.FaultStatus, Status: http.StatusTooManyRequests, Reason: "TooManyRequests"}})
 
-			release := digestOf(t, "release.lua")
+			release := claimScriptSHA1(t, "release.lua")
 			lost := toRedis.DropReply(func(request []byte) bool { return bytes.Contains(request, release) }, 1)
 			if away > 0 {
 				lost = toRedis.DropRequest(func(request []byte) bool { return bytes.Contains(request, release) }, 1)
@@ -61,7 +61,7 @@ func TestNodes_ReleaseOfAClaimIsLost(t *testing.T) {
 				// Start the outage before the release is retried on a new connection.
 				toRedis.Blackhole(true)
 				toRedis.Cut()
-				testkit.Eventually(t, "redis is away", func() bool { parts, _ := c.nodes[0].degraded(); return len(parts) > 0 })
+				testkit.Eventually(t, "redis is away", func() bool { parts, _ := c.nodes[0].readDegradedComponents(); return len(parts) > 0 })
 				<-time.After(away)
 				toRedis.Blackhole(false)
 			}

@@ -77,7 +77,7 @@ func TestNodes_RestoreAfterTheTombstones(t *testing.T) {
 	}
 	counted := 0.0
 	for _, s := range r.c.nodes {
-		counted += s.metricWith("notifier_possible_repeats_total", `cause="ledger_rewound"`)
+		counted += s.sumMetricWithLabel("notifier_possible_repeats_total", `cause="ledger_rewound"`)
 	}
 	if int(counted) != repeated {
 		t.Errorf("the metric counts %v repeats, want %d", counted, repeated)
@@ -129,7 +129,7 @@ func (r *restore) backUpAndSend() {
 	if n := len(r.sim.Effects()); n != 0 {
 		r.t.Fatalf("%d messages were sent before the backup was done", n)
 	}
-	r.endHolds()
+	r.endBackupPauses()
 	r.again = r.makeMessages(pendingAtBackup, acceptedAfterBackup)
 	r.postAll(r.again)
 	r.c.awaitAllFinished()
@@ -138,7 +138,7 @@ func (r *restore) backUpAndSend() {
 	}
 }
 
-func (r *restore) endHolds() {
+func (r *restore) endBackupPauses() {
 	r.t.Helper()
 	for _, id := range r.holds {
 		r.c.resumePause(r.t, id)
@@ -190,7 +190,7 @@ func (r *restore) restoreLedger() {
 	}
 	r.c.awaitDegraded(r.t, "ledger_rewound")
 	for _, s := range r.c.nodes {
-		if s.metricWith("notifier_degraded", `part="ledger_rewound"`) != 1 {
+		if s.sumMetricWithLabel("notifier_degraded", `part="ledger_rewound"`) != 1 {
 			r.t.Error("a node's metric does not say that its ledger went back")
 		}
 	}
@@ -201,7 +201,7 @@ func (r *restore) restoreLedger() {
 	if !said {
 		r.t.Error("no node's log says that the ledger went back")
 	}
-	r.endHolds()
+	r.endBackupPauses()
 }
 
 // retryLostRequests resubmits the messages that were accepted after the backup.

@@ -60,7 +60,7 @@ func (w *outageWorld) checkResults(name string, began, ended time.Time) string {
 			}
 		}
 	}
-	entries := slices.DeleteFunc(w.sim.Effects(), func(e simulate.Entry) bool { return w.over[notificationOf(t, e)] })
+	entries := slices.DeleteFunc(w.sim.Effects(), func(e simulate.Entry) bool { return w.over[notificationIDOf(t, e)] })
 	for _, b := range checkLog(entries, all) {
 		t.Errorf("%s", b)
 	}
@@ -94,8 +94,8 @@ func (w *outageWorld) checkResults(name string, began, ended time.Time) string {
 		len(entries)-len(w.ids["other"]), unknown, bound, dead, rejected, expired, most)
 }
 
-// notificationOf returns the ID of a provider request's notification.
-func notificationOf(t testing.TB, e simulate.Entry) string {
+// notificationIDOf returns the ID of a provider request's notification.
+func notificationIDOf(t testing.TB, e simulate.Entry) string {
 	t.Helper()
 	d, err := notifier.ParseDeliveryID(e.Delivery)
 	if err != nil {
@@ -115,7 +115,7 @@ func (w *outageWorld) checkRecovery(entries []simulate.Entry, from time.Time, ty
 	var flood []arrival
 	for _, e := range entries {
 		if e.Channel == "apns" && e.Time.After(from) {
-			flood = append(flood, arrival{e.Time, e.Delivery, typeOf[notificationOf(w.t, e)]})
+			flood = append(flood, arrival{e.Time, e.Delivery, typeOf[notificationIDOf(w.t, e)]})
 		}
 	}
 	slices.SortFunc(flood, func(a, b arrival) int { return a.at.Compare(b.at) })

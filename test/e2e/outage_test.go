@@ -44,9 +44,9 @@ var outageNodes = byScale(2, 3)
 
 const outageAfter = 5
 
-// sizeOfOutage returns the test's parameters. By default, an outage lasts until every circuit breaker is open. "make
+// outageParameters returns the test's parameters. By default, an outage lasts until every circuit breaker is open. "make
 // outages" compresses a ten-minute outage into one minute by probing ten times as often.
-func sizeOfOutage() outageSize {
+func outageParameters() outageSize {
 	if measured {
 		orders := 50_000
 		if n, err := strconv.Atoi(os.Getenv("NOTIFIER_OUTAGE_ORDERS")); err == nil {
@@ -115,7 +115,7 @@ func TestOutages(t *testing.T) {
 				return o.end(w.proxy)
 			})
 			ended := time.Now()
-			w.drainBacklog()
+			w.awaitBacklogSent()
 			w.awaitBreakersClosed()
 			if line := w.checkResults(o.name, began, ended); measured {
 				saveOutageRow(t, line+others.checkUnaffected(t))
@@ -157,7 +157,7 @@ func newOutageWorld(t *testing.T, bin string) *outageWorld {
 
 // newOutageWorldOver is like newOutageWorld, but uses the given stores and appends line to every policy.
 func newOutageWorldOver(t *testing.T, bin, database, claims, line string) *outageWorld {
-	w := &outageWorld{outageSize: sizeOfOutage(), sim: startProviders(t), ids: map[string][]string{}, over: map[string]bool{}}
+	w := &outageWorld{outageSize: outageParameters(), sim: startProviders(t), ids: map[string][]string{}, over: map[string]bool{}}
 	w.proxy = servertest.NewProxy(t, strings.TrimPrefix(w.sim.APNsURL(), "https://"))
 	policy := func(order notifier.Order, channel, more string) string {
 		patience := w.sendTimeout
@@ -256,7 +256,7 @@ func (w *outageWorld) warmUp() {
 	n := 10 * outageNodes
 	w.ids["send"] = w.sendMany("send", n, w.n)
 	w.n += n
-	w.drainBacklog()
+	w.awaitBacklogSent()
 }
 
 // awaitBreakersOpen waits until every node reports the account as degraded and shows why its deliveries wait.
@@ -288,12 +288,12 @@ func (w *outageWorld) awaitBreakersClosed() {
 			return false
 		})
 	}
-	w.drainBacklog()
+	w.awaitBacklogSent()
 }
 
-// drainBacklog waits until the backlog has been sent. It allows for one lease to expire, in case a busy
+// awaitBacklogSent waits until the backlog has been sent. It allows for one lease to expire, in case a busy
 // machine fails to record an outcome.
-func (w *outageWorld) drainBacklog() {
+func (w *outageWorld) awaitBacklogSent() {
 	w.t.Helper()
 	l, err := postgres.Open(w.t.Context(), w.database)
 	if err != nil {
@@ -312,6 +312,6 @@ func (w *outageWorld) drainBacklog() {
 
 // isBreakerOpen reports whether the node lists the APNs account as degraded.
 func (s *server) isBreakerOpen() bool {
-	parts, ready := s.degraded()
+	parts, ready := s.readDegradedComponents()
 	return ready && slices.Contains(parts, "account:apns.shop")
 }

@@ -136,7 +136,7 @@ func TestPause_UnderLoadKilledAndResumed(t *testing.T) {
 	if got, waited := ended["brief expired"], load.count("brief")-before["brief"]; got < waited {
 		t.Errorf("%d of brief expired, want the %d that came after the pause: %v", got, waited, ended)
 	}
-	s.checkGuarantee(sim.Effects(), notes)
+	s.killAndCheckInvariants(sim.Effects(), notes)
 	t.Logf("%v", ended)
 }
 

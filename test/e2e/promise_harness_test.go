@@ -42,7 +42,7 @@ func checkLog(entries []simulate.Entry, notifications []notifier.Notification) [
 		}
 	}
 	for i := range entries {
-		c.matchRequest(&entries[i])
+		c.matchRequestToDelivery(&entries[i])
 	}
 	for _, d := range c.all {
 		c.checkDelivery(d)
@@ -106,7 +106,7 @@ func (c *logCheck) fail(rule string, d *loggedDelivery, format string, args ...a
 	c.found = append(c.found, violation{rule, d.ID.String(), fmt.Sprintf(format, args...)})
 }
 
-func (c *logCheck) matchRequest(e *simulate.Entry) {
+func (c *logCheck) matchRequestToDelivery(e *simulate.Entry) {
 	d := c.byID[e.Delivery]
 	if d == nil {
 		c.found = append(c.found, violation{"J6", e.Delivery, "the ledger does not know the delivery"})

@@ -28,8 +28,8 @@ func (p *proof) faultKinds() []proveFault {
 		{"node suspended beyond its leases", p.suspendNode},
 		{"all running nodes killed and Redis flushed", p.killAllAndFlush},
 		{"relay killed", func() { p.killRelay(); p.startRelay() }},
-		{"Postgres crashed", func() { p.require(errors.Join(p.postgres.Immediate(), p.postgres.Restart())) }},
-		{"Redis flushed", func() { p.require(p.redis.Flush()) }},
+		{"Postgres crashed", func() { p.requireNoError(errors.Join(p.postgres.Immediate(), p.postgres.Restart())) }},
+		{"Redis flushed", func() { p.requireNoError(p.redis.Flush()) }},
 		{ledgerResponseLost, p.loseLedgerResponse},
 		{redisResponseLost, func() { p.armed[p.toRedis.DropReply(servertest.Contains("eval"), 1)] = redisResponseLost }},
 		{"provider responses lost", p.loseProviderResponses},
@@ -37,7 +37,7 @@ func (p *proof) faultKinds() []proveFault {
 	}
 }
 
-func (p *proof) require(err error) {
+func (p *proof) requireNoError(err error) {
 	p.t.Helper()
 	if err != nil {
 		p.t.Fatal(err)
@@ -47,9 +47,9 @@ func (p *proof) require(err error) {
 // rejectedToken is a device for which every push fails, so that its route falls back.
 var rejectedToken = strings.Repeat("e", 64)
 
-// providerBehavior returns the simulator's permanent faults: it rejects rejectedToken, and delays other responses so
+// baselineProviderFaults returns the simulator's permanent faults: it rejects rejectedToken, and delays other responses so
 // that injected faults interrupt requests in flight.
-func providerBehavior() []simulate.Fault {
+func baselineProviderFaults() []simulate.Fault {
 	return []simulate.Fault{
 		{Address: rejectedToken, Kind: simulate.FaultStatus, Status: http.StatusRequestEntityTooLarge, Reason: "PayloadTooLarge"},
 		{Kind: simulate.FaultDelay, Delay: 50 * time.Millisecond},
@@ -63,7 +63,7 @@ func (p *proof) loseProviderResponses() {
 			faults = append(faults, simulate.Fault{Channel: channel, Kind: simulate.FaultDropReply, Effect: &delivered, Times: 1})
 		}
 	}
-	p.sim.SetFaults(append(faults, providerBehavior()...))
+	p.sim.SetFaults(append(faults, baselineProviderFaults()...))
 }
 
 func (p *proof) loseLedgerResponse() {
@@ -72,8 +72,8 @@ func (p *proof) loseLedgerResponse() {
 	p.armed[p.toLedger.DropReply(servertest.Contains(statement), 1)] = ledgerResponseLost
 }
 
-// discountUntriggered subtracts the faults that were armed but never triggered from p.faults.
-func (p *proof) discountUntriggered() {
+// subtractUntriggeredFaults subtracts the faults that were armed but never triggered from p.faults.
+func (p *proof) subtractUntriggeredFaults() {
 	for triggered, name := range p.armed {
 		select {
 		case <-triggered:
@@ -105,7 +105,7 @@ func (p *proof) killAllAndFlush() {
 		victims.nodes = append(victims.nodes, <-p.available)
 	}
 	victims.eachNode(p.kill)
-	p.require(p.redis.Flush())
+	p.requireNoError(p.redis.Flush())
 	victims.eachNode((*server).start)
 	for _, s := range victims.nodes {
 		p.available <- s
@@ -120,7 +120,7 @@ func (p *proof) suspendNode() {
 		length += 11 * time.Second
 	}
 	s := <-p.available
-	p.require(s.cmd.Process.Signal(syscall.SIGSTOP))
+	p.requireNoError(s.cmd.Process.Signal(syscall.SIGSTOP))
 	p.background.Go(func() {
 		time.Sleep(length)
 		if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {

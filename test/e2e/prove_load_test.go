@@ -116,7 +116,7 @@ func (p *proof) startRelay() {
 }
 
 func (p *proof) countOutbox() (pending int) {
-	p.require(p.outbox.QueryRow(p.t.Context(), `SELECT count(*) FROM notifier_outbox WHERE state = 'pending'`).Scan(&pending))
+	p.requireNoError(p.outbox.QueryRow(p.t.Context(), `SELECT count(*) FROM notifier_outbox WHERE state = 'pending'`).Scan(&pending))
 	return pending
 }
 
@@ -125,7 +125,7 @@ func (p *proof) startOperator() (stop func()) {
 	done := make(chan struct{})
 	var operator sync.WaitGroup
 	operator.Go(func() {
-		actions := []func(){p.cancelOne, p.redriveOne, p.cancelOne, p.redriveOne, p.pauseOneType}
+		actions := []func(){p.cancelOne, p.redriveOneUnknown, p.cancelOne, p.redriveOneUnknown, p.pauseOneType}
 		for i := 0; ; i++ {
 			select {
 			case <-done:
@@ -143,27 +143,27 @@ func (p *proof) startOperator() (stop func()) {
 
 func (p *proof) cancelOne() {
 	if d := p.pickDelivery([]notifier.State{notifier.StatePending, notifier.StateSending}[rand.N(2)]); d != nil {
-		p.act("cancellation", http.MethodDelete, "/v1/notifications/"+d.ID.Notification.String(), nil)
+		p.sendOperatorRequest("cancellation", http.MethodDelete, "/v1/notifications/"+d.ID.Notification.String(), nil)
 	}
 }
 
-// redriveOne resends an unknown delivery without checking the provider's log, so it may
+// redriveOneUnknown resends an unknown delivery without checking the provider's log, so it may
 // request a duplicate.
-func (p *proof) redriveOne() {
+func (p *proof) redriveOneUnknown() {
 	if d := p.pickDelivery(notifier.StateUnknown); d != nil {
-		p.act("redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/resolve", []byte(`{"sent": false, "force": true, "redrive": true}`))
+		p.sendOperatorRequest("redrive", http.MethodPost, "/v1/deliveries/"+d.ID.String()+"/resolve", []byte(`{"sent": false, "force": true, "redrive": true}`))
 	}
 }
 
 func (p *proof) pauseOneType() {
-	body := p.act("pause", http.MethodPost, "/v1/pauses", fmt.Appendf(nil, `{"type": %q}`, p.message(rand.N(20)).Type))
+	body := p.sendOperatorRequest("pause", http.MethodPost, "/v1/pauses", fmt.Appendf(nil, `{"type": %q}`, p.message(rand.N(20)).Type))
 	var pause struct{ ID string }
 	if err := json.Unmarshal(body, &pause); err != nil {
 		p.t.Errorf("pause: %v", err)
 		return
 	}
 	time.Sleep(time.Second)
-	p.act("resume", http.MethodDelete, "/v1/pauses/"+pause.ID, nil)
+	p.sendOperatorRequest("resume", http.MethodDelete, "/v1/pauses/"+pause.ID, nil)
 }
 
 // pickDelivery returns a recent delivery in a state that no operator has acted on, or nil.
@@ -196,8 +196,8 @@ func (p *proof) search(api *client.Client, query string) (_ []notifier.Notificat
 	return page.Notifications, page.NextCursor
 }
 
-// act sends an operator's request with retries, and returns the response body, or nil if the request fails.
-func (p *proof) act(name, method, path string, body []byte) []byte {
+// sendOperatorRequest sends an operator's request with retries, and returns the response body, or nil if the request fails.
+func (p *proof) sendOperatorRequest(name, method, path string, body []byte) []byte {
 	ctx, cancel := p.withTimeout()
 	defer cancel()
 	resp, err := p.api.Do(ctx, client.Request{Method: method, Path: path, Body: body, Idempotent: true})

@@ -29,7 +29,7 @@ func TestProve(t *testing.T) {
 	parallelUnlessMeasured(t)
 	p := newProof(t, testkit.Binary(t, "faultpoint"))
 	faults := p.faultKinds()
-	p.run(proveSetting(t, "NOTIFICATIONS", 400), proveSetting(t, "FAULTS", len(faults)), faults)
+	p.run(intFromEnv(t, "NOTIFICATIONS", 400), intFromEnv(t, "FAULTS", len(faults)), faults)
 	v := p.verify()
 	for _, problem := range slices.Concat(v.broken, v.disagreements) {
 		t.Error(problem)
@@ -38,11 +38,11 @@ func TestProve(t *testing.T) {
 		t.Errorf("reconcile exited with %d: %+v", v.exitCode, v.report.Violations)
 	}
 	p.checkLedger()
-	t.Logf("\n%s", p.markdown(v))
+	t.Logf("\n%s", p.formatResultsMarkdown(v))
 }
 
-// proveSetting returns a size that "make prove" passes in the environment.
-func proveSetting(t *testing.T, name string, fallback int) int {
+// intFromEnv returns a size that "make prove" passes in the environment.
+func intFromEnv(t *testing.T, name string, fallback int) int {
 	text := os.Getenv("NOTIFIER_PROVE_" + name)
 	if text == "" {
 		return fallback
@@ -91,7 +91,7 @@ func newProof(t *testing.T, bin string) *proof {
 	p := &proof{bin: bin, began: time.Now(), available: make(chan *server, proveNodes),
 		faults: map[string]int{}, actions: map[string]int{}, armed: map[<-chan struct{}]string{}}
 	sim := startProvidersWith(t, simulate.Config{Arrived: func(simulate.Entry) { p.requests.Add(1) }})
-	sim.SetFaults(providerBehavior())
+	sim.SetFaults(baselineProviderFaults())
 	dir := writeInstallation(t, sim, 0, provePolicies())
 	for _, account := range []string{"shop: {", "main: {", "out: {"} {
 		replaceInConfig(t, dir, account, account+"breaker: {probe: 1s}, ") // recover before the next fault
@@ -173,7 +173,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	p.logProgress("all accepted")
 	stopOperator()
 	p.awaitIdle()
-	p.discountUntriggered()
+	p.subtractUntriggeredFaults()
 	// A graceful shutdown records the late results of nodes that were suspended.
 	p.eachNode(func(s *server) { s.stop() })
 	p.nodes[0].start()

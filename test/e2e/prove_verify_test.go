@@ -40,7 +40,7 @@ type proveTotals struct {
 
 func (p *proof) verify() *verdict {
 	url := p.nodes[0].url()
-	report, exit := runReconcile(p.t, p.bin, url, "-slack", "0s", "-stuck-after", "0s", "-exclusive", "-provider-log", providerLog(p.sim))
+	report, exit := runReconcile(p.t, p.bin, url, "-slack", "0s", "-stuck-after", "0s", "-exclusive", "-provider-log", providerLogPath(p.sim))
 	p.logProgress("reconciled")
 	v := &verdict{report: report, exitCode: exit.ExitCode(), totals: map[notifier.Order]*proveTotals{bothOrders[0]: {}, bothOrders[1]: {}}}
 	notifications, log := p.readAll(url), p.sim.Effects()
@@ -60,7 +60,7 @@ func (p *proof) verify() *verdict {
 		}
 	}
 	for order, totals := range v.totals {
-		if diff := cmp.Diff(totals.sharedTotals, sumRows(report, order)); diff != "" {
+		if diff := cmp.Diff(totals.sharedTotals, sumReportRows(report, order)); diff != "" {
 			v.disagreements = append(v.disagreements, fmt.Sprintf("%s (-harness +reconcile):\n%s", order, diff))
 		}
 	}
@@ -70,14 +70,14 @@ func (p *proof) verify() *verdict {
 // readAll returns the notifications, indexed by message number. It requires exactly one for each idempotency key.
 func (p *proof) readAll(url string) []notifier.Notification {
 	api, err := client.New(client.Config{URL: url})
-	p.require(err)
+	p.requireNoError(err)
 	all := make([]notifier.Notification, p.notifications)
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page []notifier.Notification
 		page, cursor = p.search(api, "limit=500&cursor="+cursor)
 		for _, n := range page {
 			i, err := strconv.Atoi(n.Key)
-			if p.require(err); !all[i].ID.IsZero() {
+			if p.requireNoError(err); !all[i].ID.IsZero() {
 				p.t.Errorf("key %s created both %s and %s", n.Key, all[i].ID, n.ID)
 			}
 			all[i] = n
@@ -128,7 +128,7 @@ func (t *proveTotals) add(n *notifier.Notification, effects map[string]int, supe
 	return ""
 }
 
-func sumRows(report *reconcile.Report, order notifier.Order) (sum sharedTotals) {
+func sumReportRows(report *reconcile.Report, order notifier.Order) (sum sharedTotals) {
 	for _, row := range report.Rows {
 		if c := row.Provider; row.Order == order && c != nil {
 			sum.Notifications += row.Notifications
@@ -143,8 +143,8 @@ func sumRows(report *reconcile.Report, order notifier.Order) (sum sharedTotals) 
 	return sum
 }
 
-// markdown returns the results for docs/guarantee.md.
-func (p *proof) markdown(v *verdict) string {
+// formatResultsMarkdown returns the results for docs/guarantee.md.
+func (p *proof) formatResultsMarkdown(v *verdict) string {
 	var b strings.Builder
 	printer := textmessage.NewPrinter(language.English)
 	row := func(name string, claimFirst, sendFirst int) {

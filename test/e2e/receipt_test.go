@@ -213,7 +213,7 @@ func (w *receiptEnv) testCallbacks(t *testing.T) {
 		t.Errorf("got %+v, want the dead number suppressed", list)
 	}
 	for label, want := range map[string]float64{`reason="reply_lost",state="unknown"`: 1, `state="delivered",type="claim"`: 2, `state="delivered",type="send"`: 2} {
-		if got := w.metricWith("notifier_finished_total", label); got != want {
+		if got := w.sumMetricWithLabel("notifier_finished_total", label); got != want {
 			t.Errorf("finished with %s: got %v, want %v", label, got, want)
 		}
 	}
@@ -248,7 +248,7 @@ func (w *receiptEnv) testSignatures(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", step.what, n.State, step.state)
 		}
 	}
-	if got := w.metricWith("notifier_repeats_total", `hop="receipt"`); got != 1 {
+	if got := w.sumMetricWithLabel("notifier_repeats_total", `hop="receipt"`); got != 1 {
 		t.Errorf("got %v repeats, want 1", got)
 	}
 }

@@ -35,7 +35,7 @@ func runReconcile(t *testing.T, bin, url string, args ...string) (*reconcile.Rep
 	return &report, cmd.ProcessState
 }
 
-func providerLog(sim *simulate.Server) string {
+func providerLogPath(sim *simulate.Server) string {
 	return filepath.Join(filepath.Dir(sim.CAFile()), simulate.LogName)
 }
 
@@ -54,7 +54,7 @@ func TestReconcile_SettlesOnlyWhatArrived(t *testing.T) {
 		flag     string
 		resolved int
 	}{{"-exclusive", 0}, {"-settle", 1}, {"-settle", 0}} {
-		report, exit := runReconcile(t, bin, s.url(), "-slack", "0s", "-provider-log", providerLog(sim), run.flag)
+		report, exit := runReconcile(t, bin, s.url(), "-slack", "0s", "-provider-log", providerLogPath(sim), run.flag)
 		if !exit.Success() || report.Log.Resolved != run.resolved {
 			t.Errorf("%s: got %s and %d resolved, want success and %d", run.flag, exit, report.Log.Resolved, run.resolved)
 		}

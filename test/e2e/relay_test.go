@@ -129,7 +129,7 @@ func startRelayTarget(t *testing.T, sim *simulate.Server) *server {
 	return s
 }
 
-func relayedNote(i int) sdk.Message {
+func newRelayMessage(i int) sdk.Message {
 	return sdk.Message{
 		Key: fmt.Sprint("note-", i), Type: "note", Recipient: fmt.Sprint("u_", i), Data: map[string]any{"text": "Hello"},
 		To: sdk.To{APNs: []sdk.Device{{Token: fmt.Sprintf("d%063x", i)}}},
@@ -145,7 +145,7 @@ func TestRelay_OneNotificationPerRecord(t *testing.T) {
 		publish := func(n int) {
 			var bodies []string
 			for range n {
-				m := relayedNote(len(want))
+				m := newRelayMessage(len(want))
 				body, _ := json.Marshal(m)
 				bodies, want[m.To.APNs[0].Token] = append(bodies, string(body)), 1
 			}
@@ -191,7 +191,7 @@ func TestRelay_ReplayAfterWindowSendsNothing(t *testing.T) {
 	t.Parallel()
 	sim, source := startProviders(t), relaytest.NewPostgres(t)
 	s := startRelayTarget(t, sim)
-	_, err := source.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message, created_at) VALUES ($1, now() - interval '9 days')`, relayedNote(1))
+	_, err := source.Pool.Exec(t.Context(), `INSERT INTO notifier_outbox (message, created_at) VALUES ($1, now() - interval '9 days')`, newRelayMessage(1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +228,7 @@ func TestRelay_LateEarlyAndLargeRows(t *testing.T) {
 		}
 	}
 	for key, row := range rows {
-		m := relayedNote(0)
+		m := newRelayMessage(0)
 		m.Key, m.SendAt, m.To = key, row.sendAt, sdk.To{Email: []sdk.Email{{Address: key + "@example.com"}}}
 		if row.fileBytes > 0 {
 			m.Attachments = []notifier.Attachment{{Filename: "a.pdf", ContentType: "application/pdf", Content: make([]byte, row.fileBytes)}}
@@ -328,13 +328,13 @@ func TestGoClient_AgainstServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, second := relayedNote(1), relayedNote(2)
+	first, second := newRelayMessage(1), newRelayMessage(2)
 	first.Key = `"a+b&c\"`
 	sent, err := c.Send(t.Context(), first)
 	if err != nil || sent.Replayed {
 		t.Fatalf("Send: got %+v, %v; want a new notification", sent, err)
 	}
-	reused := relayedNote(3)
+	reused := newRelayMessage(3)
 	reused.Key = first.Key
 	results, err := c.SendBatch(t.Context(), []sdk.Message{first, reused, second})
 	if e, ok := errors.AsType[*sdk.Error](err); !ok || e.Code != notifier.CodeKeyReused || e.ID != sent.ID.String() {

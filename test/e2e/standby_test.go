@@ -34,7 +34,7 @@ func TestStandby_Promotion(t *testing.T) {
 			ledger := fmt.Sprintf("postgres://node@%s,%s/postgres?sslmode=disable", standby.Addr(), primary.Addr())
 			dir := writeInstallation(t, sim, 0, map[string]string{"note": quickPolicy(notifier.OrderSendFirst, 0)})
 			node := newCluster(t, bin, dir, 1, primary.URL(), ledger, servertest.NewRedis(t).URL()).nodes[0]
-			if parts, ready := node.degraded(); !ready || slices.Contains(parts, "ledger_config") != (mode == "async") {
+			if parts, ready := node.readDegradedComponents(); !ready || slices.Contains(parts, "ledger_config") != (mode == "async") {
 				t.Errorf("/readyz: got ready=%t, degraded=%q; want ledger_config only with an asynchronous standby", ready, parts)
 			}
 			numbered := func(n int) message {

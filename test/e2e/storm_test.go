@@ -71,7 +71,7 @@ func TestStorm(t *testing.T) {
 			s.sendAndKill()
 			notes := s.server.awaitFinished(s.ids)
 			entries := s.sim.Effects()
-			s.server.checkGuarantee(entries, notes)
+			s.server.killAndCheckInvariants(entries, notes)
 			s.checkClaimFirst(notes)
 			s.checkSendFirst(entries, notes)
 			s.checkCaps(entries, notes)

@@ -65,8 +65,8 @@ func fromC[F any](f uintptr) F { return *(*F)(unsafe.Pointer(&struct{ uintptr }{
 
 var recorders atomic.Int64
 
-// recordSyncs registers a syncRecorder with SQLite. To use it, open a ledger with the recorder's name as the VFS.
-func recordSyncs(t *testing.T) *syncRecorder {
+// registerSyncRecorder registers a syncRecorder with SQLite. To use it, open a ledger with the recorder's name as the VFS.
+func registerSyncRecorder(t *testing.T) *syncRecorder {
 	t.Helper()
 	r := &syncRecorder{tls: libc.NewTLS(), name: fmt.Sprintf("recorded-%d", recorders.Add(1))}
 	r.base = sqlite3.Xsqlite3_vfs_find(r.tls, 0)
@@ -157,8 +157,8 @@ func (r *syncRecorder) recordWrite(b []byte, offset int64) {
 	r.header = nil
 }
 
-// checkDurable returns "" if the first commit that contains key has been synced, and the reason otherwise.
-func (r *syncRecorder) checkDurable(key string) (why string) {
+// whyNotDurable returns "" if the first commit that contains key has been synced, and the reason otherwise.
+func (r *syncRecorder) whyNotDurable(key string) (why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := slices.IndexFunc(r.done, func(c logCommit) bool {

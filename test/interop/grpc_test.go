@@ -75,7 +75,7 @@ func TestPages_CallersByGRPC(t *testing.T) {
 		checkSentOnce(t, url, name, first, played(name))
 	}
 	for _, name := range others {
-		checkOtherCalls(t, url, name, played(name),
+		checkOutputAndCleanup(t, url, name, played(name),
 			"SendResponse ", "GetResponse ", "ntf_", "GetResponse ", "ntf_", "ListResponse ", "ntf_",
 			"CancelResponse ", "ResolveAllResponse ", "RedriveAllResponse ",
 			"SuppressResponse ", "ListSuppressionsResponse ", "sup_", "UnsuppressResponse ", "ended_why",

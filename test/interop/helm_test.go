@@ -93,7 +93,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			}
 			base := strings.TrimPrefix(strings.TrimSpace(line), "listening on ")
 			for _, p := range []probe{server.Startup, server.Liveness, server.Readiness} {
-				if got := statusWithKey(t, "", "GET", base+p.HTTP.Path, ""); got != http.StatusOK {
+				if got := requestStatusWithAPIKey(t, "", "GET", base+p.HTTP.Path, ""); got != http.StatusOK {
 					t.Errorf("probe %q: got %d, want 200", p.HTTP.Path, got)
 				}
 			}
@@ -107,7 +107,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			deliver := func(key, want string) {
 				t.Helper()
 				body := helloRequest(key, fmt.Sprintf(`{"webhook": [{"url": %q}]}`, receiver.URL))
-				if got := statusWithKey(t, key, "POST", base+"/v1/notifications", body); got != http.StatusAccepted {
+				if got := requestStatusWithAPIKey(t, key, "POST", base+"/v1/notifications", body); got != http.StatusAccepted {
 					t.Fatalf("send: got %d, want 202", got)
 				}
 				testkit.Eventually(t, "the webhook contains "+want, func() bool { return strings.Contains(fmt.Sprint(received.Load()), want) })
@@ -120,7 +120,7 @@ func TestHelm_RenderedServerDelivers(t *testing.T) {
 			}
 			secrets["notifier"]["orders.sha256"] = hash("new")
 			pod.mountVolume(upgraded, spec)
-			testkit.Eventually(t, "the new API key reads the event feed", func() bool { return statusWithKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
+			testkit.Eventually(t, "the new API key reads the event feed", func() bool { return requestStatusWithAPIKey(t, "new", "GET", base+"/v1/events", "") == http.StatusOK })
 			deliver("new", "Welcome")
 		})
 	}
@@ -156,7 +156,7 @@ func runMigrationJob(t *testing.T, release objects, secrets map[string]map[strin
 	}
 }
 
-func statusWithKey(t *testing.T, key, method, url, body string) int {
+func requestStatusWithAPIKey(t *testing.T, key, method, url, body string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 	"github.com/notifier/notifier/internal/testkit"
 )
 
-// loseOneReply starts an SMTP proxy that closes the connection instead of forwarding the first
+// startReplyDroppingProxy starts an SMTP proxy that closes the connection instead of forwarding the first
 // acceptance of an email.
-func loseOneReply(t *testing.T, to string) (addr string) {
+func startReplyDroppingProxy(t *testing.T, to string) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -65,7 +65,7 @@ func TestMail_Mailpit(t *testing.T) {
 	web, smtp := "http://"+testkit.FreeAddress(t), testkit.FreeAddress(t)
 	startProgram(t, t.TempDir(), installedPath(t, "mailpit"), "--listen", strings.TrimPrefix(web, "http://"), "--smtp", smtp, "--disable-version-check")
 	testkit.Eventually(t, "Mailpit answers", func() bool { return requestJSON(t, http.MethodGet, web+"/readyz", "", "", nil) == http.StatusOK })
-	lossy := loseOneReply(t, smtp)
+	lossy := startReplyDroppingProxy(t, smtp)
 	s := startService(t, "email", `{smtp: "smtp://`+lossy+`", tls: none, from: "Shop <no-reply@example.com>", allow_private: true}`,
 		"subject: \"For {{.name}}\"\ntext: \"Dear {{.name}}\"\nhtml: \"<p>Dear {{.name}}</p>\"\n")
 	d := s.sendHello("mail", `{"email": [{"address": "ann@example.com", "name": "Ann, \"the\" Ö"}]}`)

@@ -38,7 +38,7 @@ func TestPages_Callers(t *testing.T) {
 		checkSentOnce(t, url, name, first, runProgram(t, dir, name, "NOTIFIER_SERVER="+url))
 	}
 	for _, name := range others {
-		checkOtherCalls(t, url, name, runProgram(t, dir, name, "NOTIFIER_SERVER="+url),
+		checkOutputAndCleanup(t, url, name, runProgram(t, dir, name, "NOTIFIER_SERVER="+url),
 			"POST /v1/notifications ", "GET /v1/notifications/ntf_", "GET /v1/notifications?key=", "ntf_", "GET /v1/notifications?recipient=", "ntf_",
 			"DELETE /v1/notifications/ntf_", "POST /v1/resolutions ", "POST /v1/redrives ",
 			"POST /v1/suppressions ", "GET /v1/suppressions?", "sup_", "DELETE /v1/suppressions/sup_", "ended_why",
@@ -70,9 +70,9 @@ func extractPrograms(t *testing.T, page, dir string) (names, others []string) {
 	return names, others
 }
 
-// checkOtherCalls checks that a program printed the words in order, and left its notification
+// checkOutputAndCleanup checks that a program printed the words in order, and left its notification
 // cancelled, with no suppressions or pauses.
-func checkOtherCalls(t *testing.T, url, name, printed string, words ...string) {
+func checkOutputAndCleanup(t *testing.T, url, name, printed string, words ...string) {
 	t.Helper()
 	rest, found := printed, false
 	for _, word := range words {

@@ -109,8 +109,8 @@ func (r *Reader) Read(src io.Reader) (*List, error) {
 	if jsonStart.Match(text) {
 		return r.readJSON(text)
 	}
-	if r.Column == "" && r.isRecipientList(string(text)) {
-		return r.readRecipients(string(text)), nil
+	if r.Column == "" && r.isPastedList(string(text)) {
+		return r.readPastedList(string(text)), nil
 	}
 	return r.readTable(r.parseBestSheet(text))
 }
@@ -133,8 +133,8 @@ func readText(src io.Reader) ([]byte, error) {
 	return text, err
 }
 
-// readRecipients reads a list pasted from an email client.
-func (r *Reader) readRecipients(text string) *List {
+// readPastedList reads a list pasted from an email client.
+func (r *Reader) readPastedList(text string) *List {
 	list := newList(r.File)
 	for i, line := range strings.Split(text, "\n") {
 		for _, entry := range Split(line) {

@@ -61,9 +61,9 @@ func Split(s string) (entries []string) {
 	return entries
 }
 
-// isRecipientList reports whether text is a list pasted from an email client: one line of
+// isPastedList reports whether text is a list pasted from an email client: one line of
 // addresses, possibly wrapped after its separators.
-func (r *Reader) isRecipientList(text string) bool {
+func (r *Reader) isPastedList(text string) bool {
 	text = strings.TrimSpace(text)
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)

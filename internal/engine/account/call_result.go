@@ -55,7 +55,7 @@ func (a *Account) Learn(c Call, res *channels.Result) (v Verdict) {
 	}
 	others := int(a.calls.Add(-1))
 	// If a server refuses the same delivery repeatedly, it is probably limiting that URL rather than concurrent calls.
-	congested := res.Congested && res.Outcome == notifier.OutcomeNotSent && (a.origins == nil || a.refusals.isFirst(c.Delivery, now))
+	congested := res.Congested && res.Outcome == notifier.OutcomeNotSent && (a.origins == nil || a.refusals.recordIfFirst(c.Delivery, now))
 	if congested && a.lowerLimit(c.Visit, others, now) && res.RetryAfter == 0 && !c.Probe {
 		// Lowering the concurrency limit is enough, so retry immediately and do not throttle the account.
 		res.Again, res.AccountWide = true, false

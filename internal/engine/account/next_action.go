@@ -71,7 +71,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 			sleep, gathered = min(sleep, more), gathered+n
 			continue
 		}
-		if n > 0 && a.takesTurns() {
+		if n > 0 && a.usesLaneCredits() {
 			n = min(n, a.credits.slotLimit(lane))
 		}
 		if n > 0 && a.rateLimit != nil {
@@ -96,7 +96,7 @@ func (a *Account) reserveSlots(now time.Time) (taken Slots, sleep time.Duration)
 // laneCredits).
 func (a *Account) laneOrder(now time.Time) [len(notifier.Priorities)]notifier.Priority {
 	lanes := notifier.Priorities
-	if !a.takesTurns() {
+	if !a.usesLaneCredits() {
 		return lanes
 	}
 	first := a.credits.nextOwedLane(func(lane notifier.Priority) bool { return a.isDue(lane, now) })
@@ -126,5 +126,5 @@ func (a *Account) planTokenRefill(lane notifier.Priority, now time.Time) time.Du
 	if a.poolToRefill == nil {
 		a.poolToRefill = a.rateLimit.findEmptyPool(lane, now)
 	}
-	return a.rateLimit.untilTokens(lane, now)
+	return a.rateLimit.timeUntilTokens(lane, now)
 }

@@ -87,8 +87,8 @@ func (s *tokenPool) consumeTokens(n int) {
 	}
 }
 
-// untilTokens returns the time until a batch of tokens is usable or, for an empty pool, until it can be refilled.
-func (s *tokenPool) untilTokens(now time.Time) time.Duration {
+// timeUntilTokens returns the time until a batch of tokens is usable or, for an empty pool, until it can be refilled.
+func (s *tokenPool) timeUntilTokens(now time.Time) time.Duration {
 	if s.n == 0 {
 		return s.nextRequestAt.Sub(now)
 	}
@@ -126,11 +126,11 @@ func (p *rateLimiter) findEmptyPool(lane notifier.Priority, now time.Time) *toke
 	return nil
 }
 
-// untilTokens returns how long a lane with no usable token should wait.
-func (p *rateLimiter) untilTokens(lane notifier.Priority, now time.Time) time.Duration {
-	d := p.shared.untilTokens(now)
+// timeUntilTokens returns how long a lane with no usable token should wait.
+func (p *rateLimiter) timeUntilTokens(lane notifier.Priority, now time.Time) time.Duration {
+	d := p.shared.timeUntilTokens(now)
 	if lane == notifier.PriorityHigh && p.highPriority.Key != "" {
-		d = min(d, p.highPriority.untilTokens(now))
+		d = min(d, p.highPriority.timeUntilTokens(now))
 	}
 	return max(d, time.Millisecond)
 }

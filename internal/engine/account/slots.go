@@ -35,8 +35,8 @@ func (a *Account) reservesSlots() bool {
 	return a.slots >= minSlotsForReservations && !a.learned.isLowered()
 }
 
-// takesTurns reports whether lanes must take turns (see laneCredits) because reserved slots cannot prevent starvation.
-func (a *Account) takesTurns() bool { return a.rateLimit != nil || !a.reservesSlots() }
+// usesLaneCredits reports whether lanes must take turns (see laneCredits) because reserved slots cannot prevent starvation.
+func (a *Account) usesLaneCredits() bool { return a.rateLimit != nil || !a.reservesSlots() }
 
 // availableSlots returns the number of slots that a lane may take now. A quarter of all slots is
 // reserved for high priority, and an eighth for each lower lane with due deliveries, to
@@ -109,7 +109,7 @@ func (a *Account) Leased(s Slots, got int) {
 		// Put back the unused rate limit tokens, which are valid until they expire.
 		a.rateLimit.shared.consumeTokens(got - s.N)
 	}
-	if now := time.Now(); a.takesTurns() && !s.candidates && got > 0 {
+	if now := time.Now(); a.usesLaneCredits() && !s.candidates && got > 0 {
 		a.credits.recordUsage(s.Lane, got, func(lane notifier.Priority) bool { return a.isDue(lane, now) })
 	}
 	if got == s.N {

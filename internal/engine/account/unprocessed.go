@@ -44,11 +44,11 @@ func wasUnprocessed(res *channels.Result) bool {
 // allowImmediateRetry records a refusal and reports whether the delivery may be retried immediately.
 // slots is the account's concurrency limit.
 func (r *refusals) allowImmediateRetry(id notifier.DeliveryID, slots int, now time.Time) bool {
-	return int(r.streak.Add(1)) <= slots && r.isFirst(id, now)
+	return int(r.streak.Add(1)) <= slots && r.recordIfFirst(id, now)
 }
 
-// isFirst records a refusal and reports whether it is the delivery's first in immediateRetryWindow.
-func (r *refusals) isFirst(id notifier.DeliveryID, now time.Time) bool {
+// recordIfFirst records a refusal and reports whether it is the delivery's first in immediateRetryWindow.
+func (r *refusals) recordIfFirst(id notifier.DeliveryID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	recent := func(t time.Time) bool { return now.Sub(t) < immediateRetryWindow }

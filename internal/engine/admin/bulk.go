@@ -39,8 +39,8 @@ type bulkAction struct {
 // applyFunc applies an action to selected deliveries and counts the results.
 type applyFunc func(res *bulkResult, targets []target) error
 
-// checkState returns an error if the filter names a state that the action does not apply to.
-func checkState(f *notifier.Filter, allowed ...notifier.State) error {
+// checkFilterState returns an error if the filter names a state that the action does not apply to.
+func checkFilterState(f *notifier.Filter, allowed ...notifier.State) error {
 	if f.State == "" || slices.Contains(allowed, f.State) {
 		return nil
 	}
@@ -58,12 +58,12 @@ func checkFailedState(f *notifier.Filter) error {
 	case !named && f.State == notifier.StateSuppressed:
 		return &notifier.Error{Code: notifier.CodeInvalid, Field: "filter.state", Message: fmt.Sprintf("suppressed requires filter.reason, which must be one of %v", reasons)}
 	}
-	return checkState(f, notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected, notifier.StateSuppressed)
+	return checkFilterState(f, notifier.StateDead, notifier.StateUnknown, notifier.StateExpired, notifier.StateRejected, notifier.StateSuppressed)
 }
 
-// newFinishedAction builds a bulk action for finished deliveries. The action selects the state in
+// newActionOnFinished builds a bulk action for finished deliveries. The action selects the state in
 // f.State or, if that is empty, every state in defaults.
-func newFinishedAction(f notifier.Filter, apply applyFunc, defaults ...notifier.State) *bulkAction {
+func newActionOnFinished(f notifier.Filter, apply applyFunc, defaults ...notifier.State) *bulkAction {
 	if f.State != "" {
 		defaults = []notifier.State{f.State}
 	}

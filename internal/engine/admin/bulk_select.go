@@ -38,7 +38,7 @@ func newTarget(n *notifier.Notification, d *notifier.DeliveryState) target {
 	return t
 }
 
-func (t *target) toEnd(tenant string, state notifier.State, reason notifier.Reason) stats.End {
+func (t *target) toStatsEnd(tenant string, state notifier.State, reason notifier.Reason) stats.End {
 	return stats.End{ID: t.id, Tenant: tenant, Type: t.typ, Order: t.order, Lane: notifier.Lane{Channel: t.channel, Account: t.account}, State: state, Reason: reason}
 }
 

@@ -71,7 +71,7 @@ func (s *Service) recordCancelled(tenant string, targets []target, results []act
 		}
 		if r.Ended && !targets[0].state.Finished() {
 			ended++
-			end := targets[0].toEnd(tenant, notifier.StateCancelled, by.Reason)
+			end := targets[0].toStatsEnd(tenant, notifier.StateCancelled, by.Reason)
 			end.EarlierEffects = r.Maybe
 			s.stats.RecordEnd(&end)
 		} else if r.State != notifier.StateCancelled {
@@ -89,7 +89,7 @@ func (s *Service) recordCancelled(tenant string, targets []target, results []act
 // Acted.Refused counts the deliveries that could not be cancelled because they were in flight or
 // finished after they were selected.
 func (s *Service) CancelAll(ctx context.Context, sel notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
-	if err := checkState(&sel.Filter, notifier.StatePending, notifier.StateSending); err != nil {
+	if err := checkFilterState(&sel.Filter, notifier.StatePending, notifier.StateSending); err != nil {
 		return notifier.Acted{}, err
 	}
 	// A delivery that is being retried alternates between pending and sending. To avoid missing

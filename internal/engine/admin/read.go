@@ -107,7 +107,7 @@ func (s *Service) annotateBlocked(d *notifier.DeliveryState) {
 		return
 	}
 	if waitsOnlyForAccount(d.Reason) || d.NextAttemptAt != nil && !d.NextAttemptAt.After(s.ledger.Clock.Now()) {
-		setWait(d, reason, s.ledger.Clock.FromLocal(until))
+		setWaitReason(d, reason, s.ledger.Clock.FromLocal(until))
 	}
 }
 
@@ -117,11 +117,11 @@ func (s *Service) annotatePaused(n *notifier.Notification, d *notifier.DeliveryS
 	}
 	lane := notifier.Lane{Channel: d.Channel, Account: d.Account}
 	if until, paused := s.pauses.PausedUntil(&notifier.Delivery{Tenant: n.Tenant, Type: n.Type, Order: n.Order, Lane: lane}); paused {
-		setWait(d, notifier.ReasonPaused, until)
+		setWaitReason(d, notifier.ReasonPaused, until)
 	}
 }
 
-func setWait(d *notifier.DeliveryState, reason notifier.Reason, until time.Time) {
+func setWaitReason(d *notifier.DeliveryState, reason notifier.Reason, until time.Time) {
 	d.Reason, d.NextAttemptAt = reason, nil
 	if !until.IsZero() {
 		d.NextAttemptAt = &until

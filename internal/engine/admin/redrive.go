@@ -122,7 +122,7 @@ func (s *Service) RedriveAll(ctx context.Context, sel notifier.Selection, r noti
 	if err != nil {
 		return notifier.Acted{}, err
 	}
-	return s.runBulk(ctx, &sel, newFinishedAction(sel.Filter, apply, notifier.StateDead, notifier.StateUnknown))
+	return s.runBulk(ctx, &sel, newActionOnFinished(sel.Filter, apply, notifier.StateDead, notifier.StateUnknown))
 }
 
 // skipRedrives wraps apply to skip deliveries that were created by a redrive at or after cutoff,

@@ -44,11 +44,11 @@ func (s *Service) resolveTargets(tenant string, targets []target, r notifier.Res
 		t := &targets[i]
 		s.log.Info("delivery resolved", "delivery", t.id.String(), "sent", r.Sent, "by", r.By, "why", r.Why)
 		if r.Sent {
-			end := t.toEnd(tenant, notifier.StateSent, notifier.ReasonNone)
+			end := t.toStatsEnd(tenant, notifier.StateSent, notifier.ReasonNone)
 			end.Previous = &notifier.DeliveryState{State: t.state, Reason: t.reason, EndedAt: t.endedAt}
 			s.stats.RecordEnd(&end)
 		} else {
-			s.stats.RecordNotSent(t.toEnd(tenant, t.state, t.reason), t.endedAt)
+			s.stats.RecordNotSent(t.toStatsEnd(tenant, t.state, t.reason), t.endedAt)
 		}
 	}
 	return results, nil
@@ -80,7 +80,7 @@ func (s *Service) ResolveAll(ctx context.Context, sel notifier.Selection, r noti
 			return notifier.Acted{}, err
 		}
 	}
-	return s.runBulk(ctx, &sel, newFinishedAction(sel.Filter, apply, notifier.StateUnknown))
+	return s.runBulk(ctx, &sel, newActionOnFinished(sel.Filter, apply, notifier.StateUnknown))
 }
 
 // redriveResolved redrives the targets whose resolution succeeded.

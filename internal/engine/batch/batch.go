@@ -189,7 +189,7 @@ func (b *Batcher[I, O]) Run(stop <-chan struct{}) {
 		}
 		b.waitForMoreItems()
 		for items := b.takeBatch(0); len(items) > 0; items = b.takeBatch(0) {
-			b.writeBatch(b.topUp(items))
+			b.writeBatch(b.waitForUnblockedItems(items))
 			b.waitForMoreItems()
 		}
 	}
@@ -231,10 +231,10 @@ func (b *Batcher[I, O]) waitForMoreItems() {
 	}
 }
 
-// topUp waits briefly for Config.Admit to admit more items, if the batch starts with one that it had blocked. Items are
+// waitForUnblockedItems waits briefly for Config.Admit to admit more items, if the batch starts with one that it had blocked. Items are
 // usually unblocked one at a time, so a long queue would otherwise produce small batches. A batch with an urgent item
 // that overtook others does not wait.
-func (b *Batcher[I, O]) topUp(items []*item[I, O]) []*item[I, O] {
+func (b *Batcher[I, O]) waitForUnblockedItems(items []*item[I, O]) []*item[I, O] {
 	var timeout <-chan time.Time
 	overtook := func(it *item[I, O]) bool { return it.overtook }
 	for items[0].wasBlocked && b.blocked > 0 && !b.stopped && len(items) < b.cfg.MaxSize && !slices.ContainsFunc(items, overtook) {

@@ -93,10 +93,10 @@ func (c *Claim) ReleaseLater() {
 func (c *Claim) WriteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
 	// Write the route's tombstone first. If the process crashes in between, the claim still blocks this hop.
 	c.WriteRouteTombstone(ctx, o, ttl)
-	c.settleClaim(ctx, c.id, o, ttl)
+	c.writeOrQueueTombstone(ctx, c.id, o, ttl)
 }
 
-func (c *Claim) settleClaim(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
+func (c *Claim) writeOrQueueTombstone(ctx context.Context, id claims.Claim, o notifier.Outcome, ttl time.Duration) {
 	ctx, cancel := c.client.withLeaseTimeout(ctx, bestEffortTimeout, c.validity)
 	defer cancel()
 	err := c.client.claims.Settle(ctx, id, o.String(), ttl)
@@ -121,12 +121,12 @@ func (c *Claim) extendMaxExpiry(ttl time.Duration) {
 // reported an outcome.
 func (c *Client) WriteSweptTombstone(ctx context.Context, s *notifier.Swept, owner notifier.Owner) {
 	id := claims.Claim{Key: notifier.ClaimKey(s.EffectKey, s.ID, s.RedriveOf), Fence: s.Fence, Owner: string(owner)}
-	c.queueUnknownTombstone(ctx, id, s.Tombstone)
+	c.writeUnknownTombstone(ctx, id, s.Tombstone)
 }
 
-// queueUnknownTombstone writes an "unknown" tombstone. During an outage it only queues the write, to avoid slowing down
+// writeUnknownTombstone writes an "unknown" tombstone. During an outage it only queues the write, to avoid slowing down
 // the sweep. The worker's own claim blocks duplicates in the meantime.
-func (c *Client) queueUnknownTombstone(ctx context.Context, id claims.Claim, ttl time.Duration) {
+func (c *Client) writeUnknownTombstone(ctx context.Context, id claims.Claim, ttl time.Duration) {
 	c.pending.add(id, notifier.OutcomeUnknown.String(), ttl)
 	if !c.down.Load() {
 		c.retryWrite(ctx, id)

@@ -113,7 +113,7 @@ func (m *Monitor) Start(ctx context.Context) error {
 			return fmt.Errorf("check whether the ledger is empty: %w", err)
 		}
 	}
-	m.inspectServer(ctx)
+	m.checkRedisAndRebuildCaps(ctx)
 	if m.rebuildDone != nil {
 		// Deliveries with a frequency cap may be postponed while the counts are being rebuilt.
 		// Most rebuilds are quick, so wait briefly for this one before sending starts.
@@ -147,15 +147,15 @@ func (m *Monitor) Run(ctx context.Context) {
 			}
 			return
 		}
-		m.inspectServer(ctx)
+		m.checkRedisAndRebuildCaps(ctx)
 		if err := m.rewind.checkForRewind(ctx); err != nil && ctx.Err() == nil {
 			m.log.Error("failed to check the ledger for lost commits", "err", err)
 		}
 	}
 }
 
-// inspectServer checks Redis once and starts a rebuild of the frequency caps if one is needed.
-func (m *Monitor) inspectServer(runCtx context.Context) {
+// checkRedisAndRebuildCaps checks Redis once and starts a rebuild of the frequency caps if one is needed.
+func (m *Monitor) checkRedisAndRebuildCaps(runCtx context.Context) {
 	ctx, cancel := context.WithTimeout(runCtx, inspectTimeout)
 	defer cancel()
 	defer m.updateRejections()

@@ -39,12 +39,12 @@ func (c *Claim) FindOtherHop(ctx context.Context) (*claims.Answer, error) {
 // delivery is in a claim_first route. A failure is retried in the background.
 func (c *Claim) WriteRouteTombstone(ctx context.Context, o notifier.Outcome, ttl time.Duration) {
 	if c.route.Key != "" {
-		c.settleClaim(ctx, c.route, o, ttl)
+		c.writeOrQueueTombstone(ctx, c.route, o, ttl)
 	}
 }
 
 // WriteSweptRouteTombstone writes the route's tombstone for a claim_first hop whose worker never
 // reported an outcome. d is the swept delivery.
 func (c *Client) WriteSweptRouteTombstone(ctx context.Context, s *notifier.Swept, d *notifier.Delivery, owner notifier.Owner) {
-	c.queueUnknownTombstone(ctx, routeClaim(d, s.Hop, owner), s.Tombstone)
+	c.writeUnknownTombstone(ctx, routeClaim(d, s.Hop, owner), s.Tombstone)
 }

@@ -159,7 +159,7 @@ func (s *Service) refreshStatus(ctx context.Context) (feed.Status, error) {
 
 // Events returns up to limit of a tenant's events that follow cursor.
 func (s *Service) Events(ctx context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
-	if err := s.checkFeed(tenant); err != nil {
+	if err := s.checkFeedAvailable(tenant); err != nil {
 		return notifier.EventPage{}, err
 	}
 	return store.Read(ctx, func(ctx context.Context) (notifier.EventPage, error) {
@@ -178,7 +178,7 @@ type Status struct {
 
 // Status returns the progress of a tenant's feed, or CodeNotFound if it has none.
 func (s *Service) Status(ctx context.Context, tenant string) (Status, error) {
-	if err := s.checkFeed(tenant); err != nil {
+	if err := s.checkFeedAvailable(tenant); err != nil {
 		return Status{}, err
 	}
 	all, err := store.Read(ctx, s.ledger.FeedStatus)
@@ -188,7 +188,7 @@ func (s *Service) Status(ctx context.Context, tenant string) (Status, error) {
 	return Status{PublishLag: all.PublishLag, Pushing: true, PushStatus: all.Tenants[tenant]}, nil
 }
 
-func (s *Service) checkFeed(tenant string) error {
+func (s *Service) checkFeedAvailable(tenant string) error {
 	if !slices.Contains(s.tenants, tenant) {
 		return &notifier.Error{Code: notifier.CodeNotFound, Field: "path",
 			Message: fmt.Sprintf("events are not enabled for this tenant: set tenants.%s.events to {} in notifier.yaml and restart", tenant)}

@@ -44,7 +44,7 @@ func newServiceWithEvent(t *testing.T, dir string, hook Webhook) (*Service, *led
 	return s, clock
 }
 
-func pushOnce(t *testing.T, s *Service) Status {
+func attemptNextWebhook(t *testing.T, s *Service) Status {
 	t.Helper()
 	mustSucceed(t, s.pushers["shop"].pushNext(t.Context()))
 	status, err := s.Status(t.Context(), "shop")
@@ -57,7 +57,7 @@ func TestPush_BlocksPrivateAddresses(t *testing.T) {
 	receiver := httptest.NewTLSServer(http.NotFoundHandler())
 	defer receiver.Close()
 	s, _ := newServiceWithEvent(t, t.TempDir(), Webhook{URL: receiver.URL + "/token"})
-	if got := pushOnce(t, s); got.Pending != 1 || !strings.HasPrefix(got.LastError, "forbidden_address") || strings.Contains(got.LastError, "/token") {
+	if got := attemptNextWebhook(t, s); got.Pending != 1 || !strings.HasPrefix(got.LastError, "forbidden_address") || strings.Contains(got.LastError, "/token") {
 		t.Errorf("got %+v, want a pending event and forbidden_address without the URL", got)
 	}
 }
@@ -70,13 +70,13 @@ func TestPush_RetriesUntil2xx(t *testing.T) {
 	s, clock := newServiceWithEvent(t, t.TempDir(), Webhook{URL: receiver.URL, AllowPrivate: true})
 	for i, status := range []int{302, 400, 410, 413, 429, 500} {
 		statuses <- status
-		if got := pushOnce(t, s); got.Pending != 1 || got.Failures != i+1 {
+		if got := attemptNextWebhook(t, s); got.Pending != 1 || got.Failures != i+1 {
 			t.Fatalf("after %d: got %+v, want a pending event", status, got)
 		}
 		clock.Add(maxRetry)
 	}
 	statuses <- http.StatusNoContent
-	if got := pushOnce(t, s); got != (Status{Pushing: true}) {
+	if got := attemptNextWebhook(t, s); got != (Status{Pushing: true}) {
 		t.Errorf("after 204: got %+v, want no backlog", got)
 	}
 }

@@ -150,7 +150,7 @@ func retryDelay(earlierFailures int, retryAfter time.Duration) time.Duration {
 func (p *pusher) postEvents(ctx context.Context, push *feed.Push) (channels.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 	var renewing sync.WaitGroup
-	renewing.Go(func() { p.renewLease(ctx, push) })
+	renewing.Go(func() { p.keepLeaseAlive(ctx, push) })
 	defer renewing.Wait()
 	defer cancel()
 
@@ -171,7 +171,7 @@ func (p *pusher) postEvents(ctx context.Context, push *feed.Push) (channels.Resu
 	}}), nil
 }
 
-func (p *pusher) renewLease(ctx context.Context, push *feed.Push) {
+func (p *pusher) keepLeaseAlive(ctx context.Context, push *feed.Push) {
 	for {
 		select {
 		case <-time.After(pushLease / 4):

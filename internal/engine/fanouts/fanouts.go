@@ -71,11 +71,11 @@ func (s *Service) Open(ctx context.Context, shared *notifier.Request, hasValidMe
 	case f == nil:
 		return nil, err
 	case !bytes.Equal(f.Fingerprint, in.Fingerprint[:]):
-		return nil, keyError(notifier.CodeKeyReused, f, "has a different type or different shared data")
+		return nil, idempotencyKeyError(notifier.CodeKeyReused, f, "has a different type or different shared data")
 	case !f.CancelledAt.IsZero():
-		return nil, keyError(notifier.CodeStateConflict, f, "was cancelled")
+		return nil, idempotencyKeyError(notifier.CodeStateConflict, f, "was cancelled")
 	case s.isClosed(f):
-		return nil, keyError(notifier.CodeStateConflict, f, "closed at "+f.ClosesAt.Format(time.RFC3339))
+		return nil, idempotencyKeyError(notifier.CodeStateConflict, f, "closed at "+f.ClosesAt.Format(time.RFC3339))
 	}
 	return f, nil
 }
@@ -104,7 +104,7 @@ func (s *Service) createFanout(ctx context.Context, f *fanout.Fanout, hasValidMe
 
 func (s *Service) isClosed(f *fanout.Fanout) bool { return !s.ledger.Clock.Now().Before(f.ClosesAt) }
 
-func keyError(code notifier.Code, f *fanout.Fanout, problem string) error {
+func idempotencyKeyError(code notifier.Code, f *fanout.Fanout, problem string) error {
 	return &notifier.Error{Code: code, Field: "key",
 		Message: fmt.Sprintf("the fan-out with this idempotency key (%s) %s; a new key starts a new fan-out, which also notifies earlier recipients again", f.ID, problem)}
 }

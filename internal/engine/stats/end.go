@@ -52,10 +52,10 @@ func (e *End) tallyKey(state notifier.State, reason notifier.Reason) tallyKey {
 func (r *Recorder) RecordEnd(e *End) {
 	if e.Previous != nil {
 		r.tallies.retractUnknown(e)
-		r.supplementChange(e)
+		r.correctCountsAfterEvidence(e)
 	} else {
 		r.countEffects(e)
-		r.supplementEnd(e)
+		r.countLostOrDuplicated(e)
 	}
 	if !e.State.Finished() {
 		return

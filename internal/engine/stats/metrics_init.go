@@ -53,7 +53,7 @@ func (m *Metrics) initType(p *policy.Policy) {
 		for _, cause := range []Cause{CauseReplyLost, CauseLeaseLapsed, CauseRewound, CauseOperator} {
 			m.possibleRepeats.WithLabelValues(p.Type, string(c.Channel), string(cause))
 		}
-		for state, reasons := range alertedEnds(p, c.Channel) {
+		for state, reasons := range alertedFinalStates(p, c.Channel) {
 			for _, reason := range reasons {
 				m.finished.WithLabelValues(p.Type, string(c.Channel), string(state), string(reason))
 			}
@@ -61,9 +61,9 @@ func (m *Metrics) initType(p *policy.Policy) {
 	}
 }
 
-// alertedEnds returns the final states that alerts query, each with the reasons that are
+// alertedFinalStates returns the final states that alerts query, each with the reasons that are
 // possible for this policy and channel. Other series are created on first use.
-func alertedEnds(p *policy.Policy, ch notifier.Channel) map[notifier.State][]notifier.Reason {
+func alertedFinalStates(p *policy.Policy, ch notifier.Channel) map[notifier.State][]notifier.Reason {
 	ends := map[notifier.State][]notifier.Reason{
 		notifier.StateSent:     {notifier.ReasonNone},
 		notifier.StateRejected: append(rejectionReasons(ch), notifier.ReasonInvalidAddress),

@@ -30,8 +30,8 @@ func (s supplement) moveCount(from, to notifier.State) {
 	s.addCount(to, 1)
 }
 
-// atEndOf returns a copy of s for the minute in which d ended, so that a correction applies to the original count.
-func (s supplement) atEndOf(d *notifier.DeliveryState) supplement {
+// inMinuteEnded returns a copy of s for the minute in which d ended, so that a correction applies to the original count.
+func (s supplement) inMinuteEnded(d *notifier.DeliveryState) supplement {
 	if !d.EndedAt.IsZero() {
 		s.at = d.EndedAt
 	}
@@ -53,13 +53,13 @@ func (r *Recorder) RecordRedrive(tenant, typ string, channel notifier.Channel) {
 // RecordNotSent updates the dashboard's counts after an operator resolves a delivery as not sent. e holds the
 // delivery's state, which the resolution does not change.
 func (r *Recorder) RecordNotSent(e End, endedAt time.Time) {
-	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(&notifier.DeliveryState{EndedAt: endedAt})
+	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).inMinuteEnded(&notifier.DeliveryState{EndedAt: endedAt})
 	if e.State == notifier.StateUnknown {
 		s.moveCount(notifier.StateUnknown, tally.ResolvedNotSent)
 		s.addCount(tally.PossiblyLost, -1)
 		return
 	}
-	r.readLater(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
+	r.queueDeliveryRead(e.Tenant, e.ID, func(_ *notifier.Notification, d *notifier.DeliveryState) {
 		if reach.MayHaveArrived(d) {
 			s.addCount(tally.PossiblyLost, -1)
 		}
@@ -73,8 +73,8 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 		return
 	}
 	s := r.supplementFor(of.Tenant, of.Type, of.Lane.Channel)
-	r.readLater(of.Tenant, of.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
-		s := s.atEndOf(d)
+	r.queueDeliveryRead(of.Tenant, of.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
+		s := s.inMinuteEnded(d)
 		receiptsApply := d.State == notifier.StateSent || d.State == notifier.StateDelivered || d.State == notifier.StateRejected
 		switch {
 		case receiptsApply && endedWithUnknownAttempt(d): // the receipt arrived before the outcome
@@ -89,8 +89,8 @@ func (r *Recorder) RecordReceipt(of *notifier.Delivery, previous *notifier.Deliv
 	})
 }
 
-// supplementEnd updates the counts of possibly lost and possibly duplicated deliveries when a delivery first ends.
-func (r *Recorder) supplementEnd(e *End) {
+// countLostOrDuplicated updates the counts of possibly lost and possibly duplicated deliveries when a delivery first ends.
+func (r *Recorder) countLostOrDuplicated(e *End) {
 	switch {
 	case e.State == notifier.StateSent && e.EarlierEffects > 0 && e.LastEffect:
 		r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).addCount(tally.PossiblyDuplicated, 1)
@@ -103,10 +103,10 @@ func (r *Recorder) supplementEnd(e *End) {
 	}
 }
 
-// supplementChange corrects the dashboard's counts after evidence, such as a receipt, changes a final state.
-func (r *Recorder) supplementChange(e *End) {
+// correctCountsAfterEvidence corrects the dashboard's counts after evidence, such as a receipt, changes a final state.
+func (r *Recorder) correctCountsAfterEvidence(e *End) {
 	previous := e.Previous
-	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).atEndOf(previous)
+	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel).inMinuteEnded(previous)
 	bounced := e.State == notifier.StateRejected
 	switch {
 	case previous.State == notifier.StateUnknown:
@@ -134,9 +134,9 @@ func (r *Recorder) supplementChange(e *End) {
 // It reads the ledger in the background to find out.
 func (r *Recorder) countIfDuplicate(e *End, delta int64) {
 	s := r.supplementFor(e.Tenant, e.Type, e.Lane.Channel)
-	r.readLater(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
+	r.queueDeliveryRead(e.Tenant, e.ID, func(n *notifier.Notification, d *notifier.DeliveryState) {
 		if mayDuplicate(n, d) {
-			s.atEndOf(d).addCount(tally.PossiblyDuplicated, delta)
+			s.inMinuteEnded(d).addCount(tally.PossiblyDuplicated, delta)
 		}
 	})
 }

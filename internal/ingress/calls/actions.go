@@ -70,12 +70,12 @@ func (svc *Service) Cancel(ctx context.Context, who *Caller, id string, o *Actio
 }
 
 func (svc *Service) cancelNotification(ctx context.Context, who *Caller, id string, o *ActionParams) (n *notifier.Notification, err error) {
-	if err := o.checkLimits(); err != nil {
+	if err := o.validateTextsAndFilter(); err != nil {
 		return nil, err
 	}
 	if id == "" {
 		if o.Filter != nil {
-			return nil, invalidField("filter", "cannot be combined with key; specify only one of them")
+			return nil, invalidFieldError("filter", "cannot be combined with key; specify only one of them")
 		}
 		if n, err = svc.Reader.ByKey(ctx, who.Tenant, o.Key); err != nil {
 			return nil, withIDField(fmt.Errorf("read notification by key: %w", err))
@@ -132,7 +132,7 @@ func (svc *Service) Resolve(ctx context.Context, who *Caller, id string, o *Acti
 
 // Redrive sends a delivery again. already is true if an earlier call did so.
 func (svc *Service) Redrive(ctx context.Context, who *Caller, id string, o *ActionParams) (made *notifier.DeliveryState, already bool, err error) {
-	if err := o.checkLimits(); err != nil {
+	if err := o.validateTextsAndFilter(); err != nil {
 		return nil, false, err
 	}
 	of, _, err := svc.findDelivery(ctx, who, id)
@@ -164,18 +164,18 @@ func (svc *Service) findDelivery(ctx context.Context, who *Caller, name string) 
 // parseResolution validates the parameters of a resolution. again is nil unless they request a
 // redrive.
 func (o *ActionParams) parseResolution(who *Caller) (r notifier.Resolution, again *notifier.Redrive, err error) {
-	if err := o.checkLimits(); err != nil {
+	if err := o.validateTextsAndFilter(); err != nil {
 		return r, nil, err
 	}
 	switch {
 	case o.Sent == nil:
-		return r, nil, invalidField("sent", "is required and must be true or false")
+		return r, nil, invalidFieldError("sent", "is required and must be true or false")
 	case *o.Sent && o.Redrive:
-		return r, nil, invalidField("redrive", "requires sent to be false: a sent delivery cannot be redriven")
+		return r, nil, invalidFieldError("redrive", "requires sent to be false: a sent delivery cannot be redriven")
 	case !o.Redrive && !o.ExpiresAt.IsZero():
-		return r, nil, invalidField("expires_at", "requires redrive to be true")
+		return r, nil, invalidFieldError("expires_at", "requires redrive to be true")
 	case !o.Redrive && !o.IncludeRedrivesBefore.IsZero():
-		return r, nil, invalidField("include_redrives_before", "requires redrive to be true")
+		return r, nil, invalidFieldError("include_redrives_before", "requires redrive to be true")
 	}
 	if o.Redrive {
 		again = &notifier.Redrive{ExpiresAt: o.ExpiresAt, By: who.Name, Why: o.Why}

@@ -53,8 +53,8 @@ func (c *Caller) RequireType(typ string) error {
 	return &notifier.Error{Code: notifier.CodeForbidden, Field: "type", Message: "this API key cannot access this message type; allowed types: " + strings.Join(c.Types, ", ")}
 }
 
-// hideForeignTypes removes the types that the caller may not use from an unknown_type error.
-func (c *Caller) hideForeignTypes(err error) error {
+// hideForbiddenTypes removes the types that the caller may not use from an unknown_type error.
+func (c *Caller) hideForbiddenTypes(err error) error {
 	if unknown, ok := errors.AsType[*request.UnknownType](err); ok && len(c.Types) > 0 {
 		return unknown.Among(func(typ string) bool { return c.RequireType(typ) == nil })
 	}
@@ -209,5 +209,5 @@ func (r *Keyring) checkTenant(tenant string) error {
 		return nil
 	}
 	slices.Sort(tenants)
-	return invalidField("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(slices.Compact(tenants), ", ")))
+	return invalidFieldError("tenant", fmt.Sprintf("unknown tenant %q; known tenants: %s", tenant, strings.Join(slices.Compact(tenants), ", ")))
 }

@@ -45,7 +45,7 @@ type Result struct {
 func CheckBatchSize(n int) error {
 	switch {
 	case n == 0:
-		return invalidField("notifications", "must have at least one item")
+		return invalidFieldError("notifications", "must have at least one item")
 	case n > MaxBatchItems:
 		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "notifications",
 			Message: fmt.Sprintf("must not have more than %d items", MaxBatchItems), Details: map[string]any{"limit": MaxBatchItems}}

@@ -22,7 +22,7 @@ func (svc *Service) CapUsage(ctx context.Context, who *Caller, q notifier.CapQue
 		return nil, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server does not report frequency caps"}
 	}
 	if strings.TrimSpace(q.Recipient) == "" {
-		return nil, invalidField("recipient", "recipient is required and must not be blank")
+		return nil, invalidFieldError("recipient", "recipient is required and must not be blank")
 	}
 	if problem := request.TextProblem(q.Recipient, request.MaxRecipient); problem != "" {
 		return nil, &notifier.Error{Code: notifier.CodeInvalid, Field: "recipient", Message: problem}

@@ -27,7 +27,7 @@ func (svc *Service) DryRun(ctx context.Context, who *Caller, req notifier.Reques
 	}
 	req.Tenant = who.Tenant
 	n, contents, err := runner.DryRun(ctx, req)
-	return n, contents, who.hideForeignTypes(err)
+	return n, contents, who.hideForbiddenTypes(err)
 }
 
 // DryRunFanout validates a call like SendFanout, but stores nothing. It returns one result per
@@ -38,7 +38,7 @@ func (svc *Service) DryRunFanout(ctx context.Context, who *Caller, c *FanoutCall
 		_, err = svc.Fanouts.Open(ctx, &c.Shared, func() bool { return false })
 	}
 	if err != nil {
-		return nil, nil, who.hideForeignTypes(err)
+		return nil, nil, who.hideForbiddenTypes(err)
 	}
 	if !svc.Limits.batches.TryAcquire(1) {
 		return nil, nil, Overloaded("too many concurrent batches; retry later")

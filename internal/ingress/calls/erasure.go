@@ -30,13 +30,13 @@ type Erased struct {
 
 // Forget cancels and erases a recipient's notifications of all types.
 func (svc *Service) Forget(ctx context.Context, who *Caller, e Erasure) (Erased, error) {
-	if err := checkTexts(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
+	if err := checkTextFields(textField{"recipient", e.Recipient, request.MaxRecipient}, textField{"cursor", e.Cursor, MaxCursor}); err != nil {
 		return Erased{}, err
 	}
 	engine, ok := svc.Canceller.(forgetter)
 	switch {
 	case e.Recipient == "":
-		return Erased{}, invalidField("recipient", "is required")
+		return Erased{}, invalidFieldError("recipient", "is required")
 	case who.RequireType("") != nil:
 		return Erased{}, &notifier.Error{Code: notifier.CodeForbidden, Message: "erasure covers all message types; use an API key that is not restricted by types"}
 	case !ok:

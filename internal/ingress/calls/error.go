@@ -91,7 +91,7 @@ func withIDField(err error) error {
 	return &notifier.Error{Code: e.Code, Field: "id", Message: e.Message, Details: e.Details, Err: err}
 }
 
-func invalidField(field, problem string) error {
+func invalidFieldError(field, problem string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: field, Message: problem}
 }
 

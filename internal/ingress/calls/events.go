@@ -27,7 +27,7 @@ func (svc *Service) Events(ctx context.Context, who *Caller, cursor string, limi
 		return notifier.EventPage{}, &notifier.Error{Code: notifier.CodeNotFound, Field: "path", Message: "this server has no event feed"}
 	}
 	if limit < 0 || limit > maxEvents {
-		return notifier.EventPage{}, invalidField("limit", fmt.Sprintf("must be an integer between 1 and %d", maxEvents))
+		return notifier.EventPage{}, invalidFieldError("limit", fmt.Sprintf("must be an integer between 1 and %d", maxEvents))
 	}
 	page, err := reader.Events(ctx, who.Tenant, cursor, cmp.Or(limit, defaultEvents))
 	page.Events = slices.DeleteFunc(page.Events, func(e notifier.Event) bool { return who.RequireType(e.Type) != nil })

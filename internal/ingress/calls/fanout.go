@@ -44,7 +44,7 @@ type FanoutCall struct {
 func (c *FanoutCall) checkShared() error {
 	switch {
 	case c.Count == 0:
-		return invalidField("recipients", "must have at least one item")
+		return invalidFieldError("recipients", "must have at least one item")
 	case c.Count > MaxFanoutRecipients:
 		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: "recipients",
 			Message: fmt.Sprintf("must not have more than %d items", MaxFanoutRecipients), Details: map[string]any{"limit": MaxFanoutRecipients}}
@@ -89,7 +89,7 @@ func (svc *Service) SendFanout(ctx context.Context, who *Caller, c *FanoutCall) 
 		return results == nil
 	})
 	if f == nil {
-		return "", results, who.hideForeignTypes(err)
+		return "", results, who.hideForbiddenTypes(err)
 	}
 	c.Shared.FanoutClosesAt = f.ClosesAt
 	return id, svc.acceptMembers(ctx, who, c, id), nil
@@ -99,7 +99,7 @@ func (svc *Service) acceptMembers(ctx context.Context, who *Caller, c *FanoutCal
 	results := svc.AcceptAll(ctx, who, c.Count, func(i int) Item { return c.buildMember(id, i) })
 	for i := range results {
 		if e := results[i].Err; e != nil && e.Code == notifier.CodeKeyReused {
-			results[i] = memberConflict(e)
+			results[i] = fanoutConflictResult(e)
 		}
 	}
 	return results
@@ -111,9 +111,9 @@ func (svc *Service) authorizeFanout(who *Caller, c *FanoutCall) (string, error) 
 	return fanout.ID(who.Tenant, c.Shared.Key), cmp.Or(svc.requireFanouts(), c.checkShared(), who.RequireType(c.Shared.Type), svc.checkHome(who, c.Shared.Home))
 }
 
-// memberConflict returns the result for a fan-out member that differs from the stored one. If only the recipient
+// fanoutConflictResult returns the result for a fan-out member that differs from the stored one. If only the recipient
 // differs, the two share a DedupeID, so the result is a replay.
-func memberConflict(e *notifier.Error) Result {
+func fanoutConflictResult(e *notifier.Error) Result {
 	differs, _ := e.Details["differs"].([]string)
 	stored, _ := e.Details["id"].(string)
 	if id, err := notifier.ParseID(stored); err == nil && slices.Equal(differs, []string{"recipient"}) {
@@ -159,7 +159,7 @@ func (svc *Service) Fanout(ctx context.Context, who *Caller, id string) (*fanout
 // progress. A limit of zero means DefaultLimit.
 func (svc *Service) RecentFanouts(ctx context.Context, who *Caller, limit int) ([]fanout.Fanout, error) {
 	limit = cmp.Or(limit, DefaultLimit)
-	if err := cmp.Or(svc.requireFanouts(), checkLimit(limit)); err != nil {
+	if err := cmp.Or(svc.requireFanouts(), checkPageSize(limit)); err != nil {
 		return nil, err
 	}
 	recent, err := svc.Fanouts.Recent(ctx, who.Tenant, maxLimit)
@@ -177,7 +177,7 @@ func (svc *Service) requireFanouts() error {
 // findFanout returns a fan-out that the caller may access. field names id in errors.
 func (svc *Service) findFanout(ctx context.Context, who *Caller, field, id string) (*fanout.Fanout, error) {
 	if !fanout.ValidID(id) {
-		return nil, invalidField(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
+		return nil, invalidFieldError(field, "must be a fan-out id: fan_ followed by 32 hexadecimal digits")
 	}
 	if err := svc.requireFanouts(); err != nil {
 		return nil, err

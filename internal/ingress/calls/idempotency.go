@@ -18,12 +18,12 @@ func HeaderKey(values []string) (key string, ok bool, err error) {
 		return "", false, nil
 	case 1:
 	default:
-		return "", false, badHeaderKey("the header must not appear more than once")
+		return "", false, invalidKeyHeaderError("the header must not appear more than once")
 	}
 	key = values[0]
 	if strings.HasPrefix(key, `"`) {
 		if key, ok = unquoteHeader(key); !ok {
-			return "", false, badHeaderKey(`a quoted idempotency key must end with a quote and may use only the escapes \" and \\`)
+			return "", false, invalidKeyHeaderError(`a quoted idempotency key must end with a quote and may use only the escapes \" and \\`)
 		}
 	}
 	return key, true, notifier.CheckKey(key)
@@ -49,7 +49,7 @@ func unquoteHeader(s string) (string, bool) {
 	return "", false
 }
 
-func badHeaderKey(message string) error {
+func invalidKeyHeaderError(message string) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: KeyHeader, Message: message}
 }
 

@@ -41,7 +41,7 @@ func (svc *Service) Pauses(ctx context.Context, who *Caller, ended bool) (list [
 // Pause creates a pause. An API key restricted to some types can pause only those.
 // For an API key confined to its tenant, p.Tenant defaults to that tenant.
 func (svc *Service) Pause(ctx context.Context, who *Caller, p notifier.Pause) (notifier.Pause, error) {
-	err := checkTexts(textField{"type", p.Type, request.MaxType}, textField{"channel", string(p.Channel), request.MaxLabel},
+	err := checkTextFields(textField{"type", p.Type, request.MaxType}, textField{"channel", string(p.Channel), request.MaxLabel},
 		textField{"account", p.Account, request.MaxLabel}, textField{"tenant", p.Tenant, MaxTenant}, textField{"why", p.Why, MaxWhy})
 	if err != nil {
 		return p, err
@@ -61,7 +61,7 @@ func (svc *Service) Pause(ctx context.Context, who *Caller, p notifier.Pause) (n
 	p.Cause, p.By = notifier.PauseOperator, who.Name
 	created, err := svc.Pauser.Pause(ctx, p)
 	if err != nil {
-		return p, fmt.Errorf("create pause: %w", who.hideForeignTypes(err))
+		return p, fmt.Errorf("create pause: %w", who.hideForbiddenTypes(err))
 	}
 	return created, nil
 }

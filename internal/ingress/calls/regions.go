@@ -55,19 +55,19 @@ func (svc *Service) checkHome(who *Caller, home string) error {
 		return nil
 	}
 	if r.Local == "" {
-		return invalidField("home", "this server has no region; omit home, or set region in the server's configuration")
+		return invalidFieldError("home", "this server has no region; omit home, or set region in the server's configuration")
 	}
 	url, known := r.URLs[home]
 	if !known {
-		return invalidField("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Truncate(home), strings.Join(r.Names(), ", ")))
+		return invalidFieldError("home", fmt.Sprintf("unknown region %q; allowed: %s", request.Truncate(home), strings.Join(r.Names(), ", ")))
 	}
 	return &notifier.Error{Code: notifier.CodeWrongRegion, Field: "home", Details: map[string]any{"home": home, "url": url},
 		Message: fmt.Sprintf("this server is in region %s, but the request's home is %s; send it to %s", r.Local, home, url)}
 }
 
-// acceptAtHome stores a request if this region is its home. Otherwise it accepts only replays. Rejecting a replay with
+// acceptOrReplayInRegion stores a request if this region is its home. Otherwise it accepts only replays. Rejecting a replay with
 // HTTP 421 would make the client send the same message again through another region.
-func (svc *Service) acceptAtHome(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
+func (svc *Service) acceptOrReplayInRegion(ctx context.Context, who *Caller, req notifier.Request) (notifier.Accepted, error) {
 	err := svc.checkHome(who, req.Home)
 	if err == nil {
 		return svc.Accepter.Accept(ctx, req)

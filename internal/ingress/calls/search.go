@@ -47,10 +47,10 @@ func (svc *Service) Search(ctx context.Context, who *Caller, cursor string, s no
 	s.Tenant, s.Types = who.Tenant, who.Types
 	ids, err := svc.Searcher.Search(ctx, s)
 	if err != nil {
-		return out, fmt.Errorf("search for notifications: %w", who.hideForeignTypes(err))
+		return out, fmt.Errorf("search for notifications: %w", who.hideForbiddenTypes(err))
 	}
 	out.Since = s.Since.UTC()
-	if out.Notifications, err = svc.readAll(ctx, who.Tenant, ids.IDs); err != nil {
+	if out.Notifications, err = svc.readNotifications(ctx, who.Tenant, ids.IDs); err != nil {
 		return out, err
 	}
 	if !ids.Next.IsZero() {
@@ -70,10 +70,10 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 	}
 	if cursor != "" {
 		if s.Before, err = notifier.ParseID(cursor); err != nil {
-			return invalidField("cursor", "must be the next_cursor of the previous page")
+			return invalidFieldError("cursor", "must be the next_cursor of the previous page")
 		}
 	}
-	if err := checkLimit(s.Limit); err != nil {
+	if err := checkPageSize(s.Limit); err != nil {
 		return err
 	}
 	if s.Since.IsZero() {
@@ -83,7 +83,7 @@ func checkSearch(s *notifier.Search, cursor string) (err error) {
 		}
 	}
 	if !s.Until.IsZero() && !s.Until.After(s.Since) {
-		return invalidField("until", "must be later than since")
+		return invalidFieldError("until", "must be later than since")
 	}
 	return nil
 }
@@ -93,8 +93,8 @@ type batchReader interface {
 	Notifications(ctx context.Context, tenant string, ids []notifier.ID) ([]*notifier.Notification, error)
 }
 
-// readAll returns notifications in the order of ids, except those that were just deleted.
-func (svc *Service) readAll(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
+// readNotifications returns notifications in the order of ids, except those that were just deleted.
+func (svc *Service) readNotifications(ctx context.Context, tenant string, ids []notifier.ID) (all []*notifier.Notification, err error) {
 	if reader, ok := svc.Reader.(batchReader); ok && len(ids) > 1 {
 		if all, err := reader.Notifications(ctx, tenant, ids); !errors.Is(err, errors.ErrUnsupported) {
 			return all, err

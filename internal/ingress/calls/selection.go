@@ -72,11 +72,11 @@ func (svc *Service) RedriveAll(ctx context.Context, who *Caller, o *ActionParams
 // buildSelection validates o's filter and also returns the fan-out that it names, if any. An
 // API key that is limited to some types must name one of them, or a fan-out.
 func (svc *Service) buildSelection(ctx context.Context, who *Caller, o *ActionParams) (notifier.Selection, *fanout.Fanout, error) {
-	if err := o.checkLimits(); err != nil {
+	if err := o.validateTextsAndFilter(); err != nil {
 		return notifier.Selection{}, nil, err
 	}
 	if o.Filter == nil {
-		return notifier.Selection{}, nil, invalidField("filter", "a filter is required to select deliveries")
+		return notifier.Selection{}, nil, invalidFieldError("filter", "a filter is required to select deliveries")
 	}
 	s := notifier.Selection{Tenant: who.Tenant, Filter: *o.Filter, Cursor: o.Cursor, DryRun: o.DryRun, IncludeRedrivesBefore: o.IncludeRedrivesBefore}
 	f, err := svc.narrowToFanout(ctx, who, "filter.fanout", &s.Filter)
@@ -89,8 +89,8 @@ func (svc *Service) buildSelection(ctx context.Context, who *Caller, o *ActionPa
 	return s, f, who.RequireType(s.Type)
 }
 
-func (o *ActionParams) checkLimits() error {
-	err := checkTexts(textField{"key", o.Key, notifier.MaxKeyBytes}, textField{"why", o.Why, MaxWhy}, textField{"cursor", o.Cursor, MaxCursor})
+func (o *ActionParams) validateTextsAndFilter() error {
+	err := checkTextFields(textField{"key", o.Key, notifier.MaxKeyBytes}, textField{"why", o.Why, MaxWhy}, textField{"cursor", o.Cursor, MaxCursor})
 	if err != nil || o.Filter == nil {
 		return err
 	}
@@ -100,23 +100,23 @@ func (o *ActionParams) checkLimits() error {
 // CheckFilter validates a filter. It rejects an empty one, which would select every delivery and is
 // probably an accident.
 func CheckFilter(f *notifier.Filter) error {
-	err := checkTexts(textField{"filter.type", f.Type, request.MaxType}, textField{"filter.channel", string(f.Channel), request.MaxLabel}, textField{"filter.account", f.Account, request.MaxLabel},
+	err := checkTextFields(textField{"filter.type", f.Type, request.MaxType}, textField{"filter.channel", string(f.Channel), request.MaxLabel}, textField{"filter.account", f.Account, request.MaxLabel},
 		textField{"filter.state", string(f.State), request.MaxLabel}, textField{"filter.reason", string(f.Reason), MaxReason},
 		textField{"filter.recipient", f.Recipient, request.MaxRecipient}, textField{"filter.address", f.Address, MaxSuppressed})
 	if err != nil {
 		return err
 	}
 	if *f == (notifier.Filter{}) {
-		return invalidField("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
+		return invalidFieldError("filter", "requires at least one of type, channel, account, state, reason, recipient, address, since, until, fanout")
 	}
 	if err := checkOneOf("filter.channel", f.Channel, notifier.Channels[:]); err != nil {
 		return err
 	}
 	if !f.Since.IsZero() && !f.Until.IsZero() && !f.Since.Before(f.Until) {
-		return invalidField("filter.until", "must be later than since")
+		return invalidFieldError("filter.until", "must be later than since")
 	}
 	if !f.EndedSince.IsZero() && !f.EndedUntil.IsZero() && !f.EndedSince.Before(f.EndedUntil) {
-		return invalidField("filter.ended_until", "must be later than ended_since")
+		return invalidFieldError("filter.ended_until", "must be later than ended_since")
 	}
 	return nil
 }

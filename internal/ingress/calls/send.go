@@ -24,11 +24,11 @@ func (svc *Service) Accept(ctx context.Context, who *Caller, req notifier.Reques
 		return notifier.Accepted{}, err
 	}
 	req.Tenant = who.Tenant
-	acc, err := svc.acceptAtHome(ctx, who, req)
+	acc, err := svc.acceptOrReplayInRegion(ctx, who, req)
 	if err == nil {
 		svc.accept.Observe(time.Since(arrived).Seconds())
 	}
-	return acc, who.hideForeignTypes(err)
+	return acc, who.hideForbiddenTypes(err)
 }
 
 // Hold blocks until all deliveries finish, the wait times out or the server drains.

@@ -19,15 +19,15 @@ const (
 
 func checkSuppressionFilter(f *notifier.SuppressionFilter) error {
 	if f.Recipient != "" && f.Address != "" {
-		return invalidField("address", "specify exactly one of address, recipient")
+		return invalidFieldError("address", "specify exactly one of address, recipient")
 	}
 	if err := cmp.Or(checkOneOf("channel", f.Channel, notifier.Channels[:]), checkOneOf("cause", f.Cause, notifier.SuppressionCauses[:])); err != nil {
 		return err
 	}
 	if f.Before != "" && !strings.HasPrefix(f.Before, notifier.SuppressionPrefix) {
-		return invalidField("cursor", "must be the next_cursor of the previous page")
+		return invalidFieldError("cursor", "must be the next_cursor of the previous page")
 	}
-	return checkLimit(f.Limit)
+	return checkPageSize(f.Limit)
 }
 
 // Suppress creates a suppression for the caller's tenant.
@@ -37,7 +37,7 @@ func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppre
 	}
 	created, err := svc.Suppressor.Suppress(ctx, s)
 	if err != nil {
-		return s, fmt.Errorf("create suppression: %w", who.hideForeignTypes(err))
+		return s, fmt.Errorf("create suppression: %w", who.hideForbiddenTypes(err))
 	}
 	return created, nil
 }
@@ -45,7 +45,7 @@ func (svc *Service) Suppress(ctx context.Context, who *Caller, s notifier.Suppre
 // prepareSuppression sets the tenant and author of s from the caller, and checks its limits, permissions and region.
 func (svc *Service) prepareSuppression(ctx context.Context, who *Caller, s *notifier.Suppression) error {
 	s.Tenant, s.By = who.Tenant, who.Name
-	err := checkTexts(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
+	err := checkTextFields(textField{"address", s.Address.Value, MaxSuppressed}, textField{"recipient", s.Recipient, request.MaxRecipient},
 		textField{"channel", string(s.Channel), request.MaxLabel}, textField{"type", s.Type, request.MaxType},
 		textField{"cause", string(s.Cause), request.MaxLabel}, textField{"evidence", s.Evidence, MaxEvidence})
 	if err := cmp.Or(err, who.RequireType(s.Type)); err != nil {
@@ -74,7 +74,7 @@ type RejectedAddress struct {
 // SuppressAll creates a suppression like s for each valid address.
 func (svc *Service) SuppressAll(ctx context.Context, who *Caller, s notifier.Suppression, addresses []string) (out Imported, err error) {
 	if len(addresses) == 0 {
-		return out, invalidField("addresses", "at least one address is required")
+		return out, invalidFieldError("addresses", "at least one address is required")
 	}
 	if err := svc.prepareSuppression(ctx, who, &s); err != nil {
 		return out, err
@@ -85,7 +85,7 @@ func (svc *Service) SuppressAll(ctx context.Context, who *Caller, s notifier.Sup
 	}
 	rejected, err := engine.SuppressAll(ctx, s, addresses)
 	if err != nil {
-		return out, fmt.Errorf("import suppressions: %w", who.hideForeignTypes(err))
+		return out, fmt.Errorf("import suppressions: %w", who.hideForbiddenTypes(err))
 	}
 	for i := range addresses {
 		if detail, ok := rejected[i]; ok {

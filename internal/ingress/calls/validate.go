@@ -15,9 +15,9 @@ const (
 	maxLimit     = 500
 )
 
-func checkLimit(limit int) error {
+func checkPageSize(limit int) error {
 	if limit < 1 || limit > maxLimit {
-		return invalidField("limit", fmt.Sprintf("must be a number from 1 to %d", maxLimit))
+		return invalidFieldError("limit", fmt.Sprintf("must be a number from 1 to %d", maxLimit))
 	}
 	return nil
 }
@@ -27,7 +27,7 @@ func checkOneOf[S ~string](field string, value S, allowed []S) error {
 	if value == "" || slices.Contains(allowed, value) {
 		return nil
 	}
-	return invalidField(field, "must be one of "+joinNames(allowed))
+	return invalidFieldError(field, "must be one of "+joinNames(allowed))
 }
 
 func joinNames[S ~string](all []S) string {
@@ -44,10 +44,10 @@ type textField struct {
 	limit        int
 }
 
-func checkTexts(all ...textField) error {
+func checkTextFields(all ...textField) error {
 	for _, t := range all {
 		if problem := request.TextProblem(t.value, t.limit); problem != "" {
-			return invalidField(t.field, problem)
+			return invalidFieldError(t.field, problem)
 		}
 	}
 	return nil
@@ -56,7 +56,7 @@ func checkTexts(all ...textField) error {
 // CheckWhy validates the reason that an operator gives for an action.
 func CheckWhy(why string) error {
 	if request.TextProblem(why, MaxWhy) != "" {
-		return invalidField("why", fmt.Sprintf("must be at most %d bytes with no control characters", MaxWhy))
+		return invalidFieldError("why", fmt.Sprintf("must be at most %d bytes with no control characters", MaxWhy))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (s *batchService) SendBatch(ctx context.Context, in *notifierv1.SendBatchRe
 	if err := calls.CheckBatchSize(len(in.Notifications)); err != nil {
 		return nil, err
 	}
-	results := s.svc.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readItem(in.Notifications[i]) })
+	results := s.svc.AcceptAll(ctx, callerOf(ctx), len(in.Notifications), func(i int) calls.Item { return readBatchItem(in.Notifications[i]) })
 	return &notifierv1.SendBatchResponse{Results: encodeItemResults(results)}, nil
 }
 
@@ -38,7 +38,7 @@ func encodeItemResults(results []calls.Result) []*notifierv1.ItemResult {
 	return out
 }
 
-func readItem(in *notifierv1.SendRequest) calls.Item {
+func readBatchItem(in *notifierv1.SendRequest) calls.Item {
 	item := calls.Item{Size: proto.Size(in)}
 	if in.Wait != nil {
 		item.Err = &notifier.Error{Code: notifier.CodeUnsupportedField, Field: "wait", Message: "is not supported in a batch; omit it or use Send"}

@@ -14,9 +14,9 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// readData parses template data exactly as the HTTP API does, so that a request has the
+// parseTemplateData parses template data exactly as the HTTP API does, so that a request has the
 // same fingerprint over both APIs.
-func readData(text string) (map[string]any, error) {
+func parseTemplateData(text string) (map[string]any, error) {
 	if text == "" {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@ import (
 
 func (f *recordingBackend) Events(_ context.Context, tenant, cursor string, limit int) (notifier.EventPage, error) {
 	f.recordArguments(tenant, cursor, limit)
-	return populated[notifier.EventPage](), nil
+	return newPopulated[notifier.EventPage](), nil
 }
 
 func TestListEvents_MatchesHTTP(t *testing.T) {

@@ -44,7 +44,7 @@ func readSharedFields(ctx context.Context, in *notifierv1.SendFanoutRequest) (no
 	if req.Key, err = calls.AgreedKey(key, inHeader, in.Key, in.Key != ""); err != nil {
 		return req, err
 	}
-	if req.Data, err = readData(in.Data); err != nil {
+	if req.Data, err = parseTemplateData(in.Data); err != nil {
 		return req, err
 	}
 	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {
@@ -60,7 +60,7 @@ func readRecipient(in *notifierv1.FanoutRecipient) calls.Item {
 		return calls.Item{Err: calls.TooLarge("recipient", calls.MaxBody)}
 	}
 	if item.Request.To, item.Err = readAddresses(in.To); item.Err == nil {
-		item.Request.Data, item.Err = readData(in.Data)
+		item.Request.Data, item.Err = parseTemplateData(in.Data)
 	}
 	return item
 }

@@ -14,8 +14,8 @@ import (
 	notifierv1 "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// populated returns a deterministic value in which every field is set, each to a different value.
-func populated[T any]() (v T) {
+// newPopulated returns a deterministic value in which every field is set, each to a different value.
+func newPopulated[T any]() (v T) {
 	populateValue(reflect.ValueOf(&v).Elem(), new(int))
 	return v
 }
@@ -67,13 +67,13 @@ func (f *recordingBackend) recordArguments(what ...any) { f.arguments = append(f
 
 func (f *recordingBackend) Accept(_ context.Context, req notifier.Request) (notifier.Accepted, error) {
 	f.recordArguments(req)
-	return populated[notifier.Accepted](), nil
+	return newPopulated[notifier.Accepted](), nil
 }
 
 // Notification returns one cancelled and one redrivable delivery.
 func (f *recordingBackend) Notification(_ context.Context, tenant string, id notifier.ID) (*notifier.Notification, error) {
 	f.recordArguments(tenant, id)
-	n := populated[notifier.Notification]()
+	n := newPopulated[notifier.Notification]()
 	n.Deliveries[0].State, n.Deliveries[1].State = notifier.StateCancelled, notifier.StateDead
 	n.Ignored = nil // only Send sets it
 	return &n, nil
@@ -86,12 +86,12 @@ func (f *recordingBackend) ByKey(ctx context.Context, tenant, key string) (*noti
 
 func (f *recordingBackend) Search(_ context.Context, s notifier.Search) (notifier.Page, error) {
 	f.recordArguments(s)
-	return populated[notifier.Page](), nil
+	return newPopulated[notifier.Page](), nil
 }
 
 func (f *recordingBackend) CapUsage(_ context.Context, q notifier.CapQuery) ([]notifier.CapUsage, error) {
 	f.recordArguments(q)
-	return populated[[]notifier.CapUsage](), nil
+	return newPopulated[[]notifier.CapUsage](), nil
 }
 
 func (f *recordingBackend) Wait(context.Context, string, notifier.ID) error { return nil }
@@ -99,36 +99,36 @@ func (f *recordingBackend) Ready(context.Context) ([]string, error)         { re
 
 func (f *recordingBackend) Pause(_ context.Context, p notifier.Pause) (notifier.Pause, error) {
 	f.recordArguments(p)
-	return populated[notifier.Pause](), nil
+	return newPopulated[notifier.Pause](), nil
 }
 
 func (f *recordingBackend) Resume(_ context.Context, id, by, why string) (notifier.Pause, error) {
 	f.recordArguments(id, by, why)
-	return populated[notifier.Pause](), nil
+	return newPopulated[notifier.Pause](), nil
 }
 
 func (f *recordingBackend) Pauses(context.Context) ([]notifier.Pause, error) {
-	return populated[[]notifier.Pause](), nil
+	return newPopulated[[]notifier.Pause](), nil
 }
 
 func (f *recordingBackend) PausesEnded(context.Context, time.Time) ([]notifier.Pause, error) {
 	f.recordArguments("ended")
-	return populated[[]notifier.Pause](), nil
+	return newPopulated[[]notifier.Pause](), nil
 }
 
 func (f *recordingBackend) Suppress(_ context.Context, s notifier.Suppression) (notifier.Suppression, error) {
 	f.recordArguments(s)
-	return populated[notifier.Suppression](), nil
+	return newPopulated[notifier.Suppression](), nil
 }
 
 func (f *recordingBackend) Unsuppress(_ context.Context, tenant, id, by, why string) (notifier.Suppression, error) {
 	f.recordArguments(tenant, id, by, why)
-	return populated[notifier.Suppression](), nil
+	return newPopulated[notifier.Suppression](), nil
 }
 
 func (f *recordingBackend) Suppressions(_ context.Context, s notifier.SuppressionFilter) ([]notifier.Suppression, error) {
 	f.recordArguments(s)
-	return populated[[]notifier.Suppression](), nil
+	return newPopulated[[]notifier.Suppression](), nil
 }
 
 func (f *recordingBackend) Cancel(ctx context.Context, tenant string, id notifier.ID, by notifier.Cancellation) (*notifier.Notification, error) {
@@ -138,30 +138,30 @@ func (f *recordingBackend) Cancel(ctx context.Context, tenant string, id notifie
 
 func (f *recordingBackend) CancelAll(_ context.Context, s notifier.Selection, by notifier.Cancellation) (notifier.Acted, error) {
 	f.recordArguments(s, by)
-	return populated[notifier.Acted](), nil
+	return newPopulated[notifier.Acted](), nil
 }
 
 func (f *recordingBackend) Resolve(_ context.Context, tenant string, r notifier.Resolution) (*notifier.DeliveryState, bool, error) {
 	f.recordArguments(tenant, r)
-	d := populated[notifier.DeliveryState]()
+	d := newPopulated[notifier.DeliveryState]()
 	d.State, d.Acts[0].Act, d.Receipts = notifier.StateDead, notifier.ActNotSent, nil // redrivable under either order
 	return &d, true, nil
 }
 
 func (f *recordingBackend) ResolveAll(_ context.Context, s notifier.Selection, r notifier.Resolution, again *notifier.Redrive) (notifier.Acted, error) {
 	f.recordArguments(s, r, again)
-	return populated[notifier.Acted](), nil
+	return newPopulated[notifier.Acted](), nil
 }
 
 func (f *recordingBackend) Redrive(_ context.Context, tenant string, r notifier.Redrive) (*notifier.DeliveryState, bool, error) {
 	f.recordArguments(tenant, r)
-	d := populated[notifier.DeliveryState]()
+	d := newPopulated[notifier.DeliveryState]()
 	return &d, true, nil
 }
 
 func (f *recordingBackend) RedriveAll(_ context.Context, s notifier.Selection, r notifier.Redrive) (notifier.Acted, error) {
 	f.recordArguments(s, r)
-	return populated[notifier.Acted](), nil
+	return newPopulated[notifier.Acted](), nil
 }
 
 const everyAddress = `{"apns": [{"token": "740f4707bebcf74f9b7c25d48e3358945f6aa01da5ddb387462c7eaf61bb78ad", "account": "a", "registered_at": "2026-01-01T00:00:00.000000001Z"}],

@@ -25,19 +25,19 @@ type messageStream interface {
 	RecvCompress() string
 }
 
-// readLarge reads a request message that may exceed the server-wide size limit. The message counts against the node's
+// readLargeMessage reads a request message that may exceed the server-wide size limit. The message counts against the node's
 // memory budget for request bodies until the call ends.
 //
 // grpc-go has no limit per method. Raising the server-wide one would let every stream buffer megabytes, including
 // health checks, which need no API key.
-func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
+func (s *Server) readLargeMessage(ctx context.Context, limit int) ([]byte, error) {
 	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(messageStream)
 	if !ok {
 		return nil, errors.New("this version of grpc-go does not expose the transport stream")
 	}
 	var header [5]byte // compression flag and length
 	if err := stream.ReadMessageHeader(header[:]); err != nil {
-		return nil, incompleteError(err)
+		return nil, incompleteMessageError(err)
 	}
 	compressed, size := header[0] != 0, binary.BigEndian.Uint32(header[1:])
 	if size > uint32(limit) {
@@ -48,7 +48,7 @@ func (s *Server) readLarge(ctx context.Context, limit int) ([]byte, error) {
 	}
 	data, err := stream.Read(int(size))
 	if err != nil {
-		return nil, incompleteError(err)
+		return nil, incompleteMessageError(err)
 	}
 	defer data.Free()
 	if !compressed {
@@ -96,9 +96,9 @@ func decompress(data mem.BufferSlice, algorithm string, limit int) ([]byte, erro
 // message takes two bytes on the wire but hundreds in memory.
 const maxNested = maxMessage / 2
 
-// countNested counts the messages nested in an encoded message of a non-recursive type. It
+// countNestedMessages counts the messages nested in an encoded message of a non-recursive type. It
 // stops at malformed input, which proto.Unmarshal then rejects.
-func countNested(b []byte, message protoreflect.MessageDescriptor) (count int) {
+func countNestedMessages(b []byte, message protoreflect.MessageDescriptor) (count int) {
 	for len(b) > 0 && count <= maxNested {
 		number, kind, size := protowire.ConsumeField(b)
 		if size < 0 {
@@ -107,7 +107,7 @@ func countNested(b []byte, message protoreflect.MessageDescriptor) (count int) {
 		if f := message.Fields().ByNumber(number); f != nil && f.Message() != nil && kind == protowire.BytesType {
 			_, _, tag := protowire.ConsumeTag(b)
 			nested, _ := protowire.ConsumeBytes(b[tag:])
-			count += 1 + countNested(nested, f.Message())
+			count += 1 + countNestedMessages(nested, f.Message())
 		}
 		b = b[size:]
 	}

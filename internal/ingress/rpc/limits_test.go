@@ -113,7 +113,7 @@ func wantStatus(t *testing.T, what string, err error, code codes.Code, ours noti
 	}
 }
 
-func sendRequest(key string) *notifierv1.SendRequest {
+func newSendRequest(key string) *notifierv1.SendRequest {
 	return &notifierv1.SendRequest{Key: key, Type: "t", Recipient: "r"}
 }
 
@@ -140,7 +140,7 @@ func TestSend_KeyInTheMetadata(t *testing.T) {
 		for _, key := range tc.metadata {
 			ctx = metadata.AppendToOutgoingContext(ctx, "idempotency-key", key)
 		}
-		got, err := client.Send(ctx, sendRequest(tc.message))
+		got, err := client.Send(ctx, newSendRequest(tc.message))
 		if tc.code != "" {
 			wantStatus(t, tc.message, err, codes.InvalidArgument, tc.code, tc.field)
 			continue
@@ -186,17 +186,17 @@ func TestLimits_ConcurrentCalls(t *testing.T) {
 	client := notifierv1.NewNotifierServiceClient(s.start(t))
 	first := make(chan error, 1)
 	go func() {
-		_, err := client.Send(t.Context(), sendRequest("a"))
+		_, err := client.Send(t.Context(), newSendRequest("a"))
 		first <- err
 	}()
 	<-s.began
-	_, err := client.Send(t.Context(), sendRequest("b"))
+	_, err := client.Send(t.Context(), newSendRequest("b"))
 	wantStatus(t, "beyond the slots", err, codes.Unavailable, notifier.CodeOverloaded, "")
 	close(s.proceed)
 	if err := <-first; err != nil {
 		t.Errorf("the first call: got %v", err)
 	}
-	if _, err := client.Send(t.Context(), sendRequest("b")); err != nil {
+	if _, err := client.Send(t.Context(), newSendRequest("b")); err != nil {
 		t.Errorf("with room again: got %v", err)
 	}
 }
@@ -206,9 +206,9 @@ func TestLimits_StreamsOpen(t *testing.T) {
 	s := newTestServer()
 	s.Server.open = make(chan struct{}, 1)
 	client := notifierv1.NewNotifierServiceClient(s.start(t))
-	go func() { _, _ = client.Send(t.Context(), sendRequest("a")) }()
+	go func() { _, _ = client.Send(t.Context(), newSendRequest("a")) }()
 	<-s.began
-	_, err := client.Send(t.Context(), sendRequest("b"))
+	_, err := client.Send(t.Context(), newSendRequest("b"))
 	wantStatus(t, "beyond the streams", err, codes.Unavailable, notifier.CodeOverloaded, "")
 	close(s.proceed)
 }
@@ -236,7 +236,7 @@ func TestLimits_MessagesThatNeverArrive(t *testing.T) {
 	}
 	wantStatus(t, "one too many", <-results, codes.Unavailable, notifier.CodeOverloaded, "")
 	close(s.proceed)
-	if _, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a")); err != nil {
+	if _, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), newSendRequest("a")); err != nil {
 		t.Errorf("a normal call: got %v", err)
 	}
 }
@@ -262,7 +262,7 @@ func TestLimits_Connections(t *testing.T) {
 	busy := notifierv1.NewNotifierServiceClient(s.start(t))
 	results := make(chan error, 1)
 	go func() {
-		_, err := busy.Send(t.Context(), sendRequest("a"))
+		_, err := busy.Send(t.Context(), newSendRequest("a"))
 		results <- err
 	}()
 	<-s.began
@@ -289,7 +289,7 @@ func TestAuthority_LoopbackOnlyWithoutKeys(t *testing.T) {
 	s := newTestServer()
 	close(s.proceed)
 	conn := s.start(t, grpc.WithAuthority("example.com"))
-	_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a"))
+	_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), newSendRequest("a"))
 	wantStatus(t, "a foreign name", err, codes.PermissionDenied, notifier.CodeForbidden, "Host")
 }
 
@@ -360,7 +360,7 @@ func TestShutdown_WaitsForCallsButNotStreams(t *testing.T) {
 	}
 	results := make(chan error, 1)
 	go func() {
-		_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), sendRequest("a"))
+		_, err := notifierv1.NewNotifierServiceClient(conn).Send(t.Context(), newSendRequest("a"))
 		results <- err
 	}()
 	<-s.began

@@ -33,8 +33,8 @@ type step struct {
 
 const postNotification = "POST /v1/notifications"
 
-// sendBody returns a send request. more holds additional fields, each preceded by a comma.
-func sendBody(typ, key, more string) string {
+// sendRequestJSON returns a send request. more holds additional fields, each preceded by a comma.
+func sendRequestJSON(typ, key, more string) string {
 	return `{"type": "` + typ + `", "recipient": "u_1", "key": "` + key + `", "data": {"text": "hello"}, "to": {"webhook": [{"url": "https://example.com/` + key + `"}]}` + more + `}`
 }
 
@@ -42,15 +42,15 @@ const everyFilter = `"filter": {"type": "note", "channel": "webhook", "account":
 	"address": "https://example.com/a", "since": "2026-01-01T00:00:00Z", "until": "2026-02-01T00:00:00.5Z"}`
 
 var steps = []step{
-	{"send", "all", postNotification, "Send", sendBody("note", "a", `, "wait": "30s"`), "", "", ""},
-	{"again", "all", postNotification, "Send", sendBody("note", "a", ""), "", "", ""},
-	{"replay with another address", "all", postNotification, "Send", strings.Replace(sendBody("note", "a", `, "locale": "fr"`), "example.com", "example.org", 1), "", "", ""},
-	{"digits are kept", "all", postNotification, "Send", sendBody("numbers", "n", `, "wait": "30s"`), "", "", ""},
-	{"another recipient", "all", postNotification, "Send", strings.Replace(sendBody("note", "a", ""), "u_1", "u_2", 1), "", notifier.CodeKeyReused, "key"},
-	{"unused channel", "all", postNotification, "Send", strings.Replace(sendBody("note", "b", `, "wait": "30s"`), `"to": {`, `"to": {"email": [{"address": "a@example.com"}], `, 1), "", "", ""},
-	{"later", "all", postNotification, "Send", sendBody("note", "later", `, "send_at": "2199-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
-	{"created too long ago", "all", postNotification, "Send", sendBody("note", "late", `, "created_at": "2001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "created_at"},
-	{"send_at in year 1", "all", postNotification, "Send", sendBody("note", "later", `, "send_at": "0001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
+	{"send", "all", postNotification, "Send", sendRequestJSON("note", "a", `, "wait": "30s"`), "", "", ""},
+	{"again", "all", postNotification, "Send", sendRequestJSON("note", "a", ""), "", "", ""},
+	{"replay with another address", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "a", `, "locale": "fr"`), "example.com", "example.org", 1), "", "", ""},
+	{"digits are kept", "all", postNotification, "Send", sendRequestJSON("numbers", "n", `, "wait": "30s"`), "", "", ""},
+	{"another recipient", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "a", ""), "u_1", "u_2", 1), "", notifier.CodeKeyReused, "key"},
+	{"unused channel", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "b", `, "wait": "30s"`), `"to": {`, `"to": {"email": [{"address": "a@example.com"}], `, 1), "", "", ""},
+	{"later", "all", postNotification, "Send", sendRequestJSON("note", "later", `, "send_at": "2199-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
+	{"created too long ago", "all", postNotification, "Send", sendRequestJSON("note", "late", `, "created_at": "2001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "created_at"},
+	{"send_at in year 1", "all", postNotification, "Send", sendRequestJSON("note", "later", `, "send_at": "0001-01-01T00:00:00Z"`), "", notifier.CodeInvalid, "send_at"},
 	{"by id", "all", "GET /v1/notifications/{ntf}", "Get", "", `{"id": "{ntf}"}`, "", ""},
 	{"by the id of a delivery", "all", "GET /v1/notifications/{dlv}", "Get", "", `{"id": "{dlv}"}`, "", ""},
 	{"cancelled by the id of a delivery", "all", "DELETE /v1/notifications/{dlv}", "Cancel", "", `{"id": "{dlv}"}`, notifier.CodeNotFound, "id"},
@@ -65,33 +65,33 @@ var steps = []step{
 	{"search an empty time range", "all", "GET /v1/notifications?since=2026-02-01T00:00:00Z&until=2026-01-01T00:00:00Z", "List", "",
 		`{"since": "2026-02-01T00:00:00Z", "until": "2026-01-01T00:00:00Z"}`, notifier.CodeInvalid, "until"},
 
-	{"no key", "all", postNotification, "Send", sendBody("note", "", ""), "", notifier.CodeKeyRequired, "key"},
-	{"a bad key", "all", postNotification, "Send", sendBody("note", "é", ""), "", notifier.CodeInvalid, "key"},
-	{"no type", "all", postNotification, "Send", sendBody("", "x", ""), "", notifier.CodeInvalid, "type"},
-	{"unknown type", "all", postNotification, "Send", sendBody("nobody", "x", ""), "", notifier.CodeUnknownType, "type"},
-	{"unknown variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"text"`, `"txet": 1, "text"`, 1), "", notifier.CodeUnknownField, "data.txet"},
-	{"missing variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"text": "hello"`, "", 1), "", notifier.CodeDataMissing, "data.text"},
-	{"invalid variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, `[1, 1e999]`, 1), "", notifier.CodeInvalid, "data.text[1]"},
-	{"deep data", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, strings.Repeat("[", 40)+strings.Repeat("]", 40), 1), "", notifier.CodeInvalid, "data.text" + strings.Repeat("[0]", 30)},
-	{"many items", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, "[0"+strings.Repeat(",0", 1000)+"]", 1), "", notifier.CodeInvalid, "data.text[1000]"},
-	{"duplicate variable", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"hello"`, `"hello", "text": ""`, 1), "", notifier.CodeInvalid, "data.text"},
-	{"registered_at in year 1", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"webhook"`, `"apns": [{"token": "ab", "registered_at": "0001-01-01T00:00:00Z"}], "webhook"`, 1), "",
+	{"no key", "all", postNotification, "Send", sendRequestJSON("note", "", ""), "", notifier.CodeKeyRequired, "key"},
+	{"a bad key", "all", postNotification, "Send", sendRequestJSON("note", "é", ""), "", notifier.CodeInvalid, "key"},
+	{"no type", "all", postNotification, "Send", sendRequestJSON("", "x", ""), "", notifier.CodeInvalid, "type"},
+	{"unknown type", "all", postNotification, "Send", sendRequestJSON("nobody", "x", ""), "", notifier.CodeUnknownType, "type"},
+	{"unknown variable", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"text"`, `"txet": 1, "text"`, 1), "", notifier.CodeUnknownField, "data.txet"},
+	{"missing variable", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"text": "hello"`, "", 1), "", notifier.CodeDataMissing, "data.text"},
+	{"invalid variable", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"hello"`, `[1, 1e999]`, 1), "", notifier.CodeInvalid, "data.text[1]"},
+	{"deep data", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"hello"`, strings.Repeat("[", 40)+strings.Repeat("]", 40), 1), "", notifier.CodeInvalid, "data.text" + strings.Repeat("[0]", 30)},
+	{"many items", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"hello"`, "[0"+strings.Repeat(",0", 1000)+"]", 1), "", notifier.CodeInvalid, "data.text[1000]"},
+	{"duplicate variable", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"hello"`, `"hello", "text": ""`, 1), "", notifier.CodeInvalid, "data.text"},
+	{"registered_at in year 1", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"webhook"`, `"apns": [{"token": "ab", "registered_at": "0001-01-01T00:00:00Z"}], "webhook"`, 1), "",
 		notifier.CodeInvalid, "to.apns[0].registered_at"},
-	{"entity without version", "all", postNotification, "Send", sendBody("note", "x", `, "entity": "order-42"`), "", notifier.CodeInvalid, "version"},
-	{"unknown time zone", "all", postNotification, "Send", sendBody("quiet", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
-	{"template", "all", postNotification, "Send", sendBody("broken", "x", ""), "", notifier.CodeTemplateFailed, "templates/broken/webhook.yaml: body.text"},
-	{"no usable address", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), `"webhook": [{"url"`, `"email": [{"address"`, 1), "", notifier.CodeNoAddress, "to"},
-	{"bad address", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "https://", "ftp://", 1), "", notifier.CodeInvalid, "to.webhook[0].url"},
-	{"large content", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "hello", strings.Repeat("x", 60<<10), 1), "", notifier.CodePayloadTooLarge, "templates/note/webhook.yaml"},
-	{"large request", "all", postNotification, "Send", strings.Replace(sendBody("note", "x", ""), "hello", strings.Repeat("x", 300<<10), 1), "", notifier.CodeRequestTooLarge, "body"},
-	{"empty and invalid addresses", "all", postNotification, "Send", strings.Replace(sendBody("note", "odd", `, "locale": "fr_CA", "wait": "30s"`), `[{"url"`, `[{"url": ""}, {"url": "nonsense"}, {"url"`, 1), "", "", ""},
-	{"two spellings of one address", "all", postNotification, "Send", strings.Replace(sendBody("note", "twice", `, "wait": "30s"`), `[{"url"`, `[{"url": " https://example.com/twice", "secret": "default"}, {"url"`, 1), "", "", ""},
+	{"entity without version", "all", postNotification, "Send", sendRequestJSON("note", "x", `, "entity": "order-42"`), "", notifier.CodeInvalid, "version"},
+	{"unknown time zone", "all", postNotification, "Send", sendRequestJSON("quiet", "x", `, "time_zone": "Paris"`), "", notifier.CodeInvalid, "time_zone"},
+	{"template", "all", postNotification, "Send", sendRequestJSON("broken", "x", ""), "", notifier.CodeTemplateFailed, "templates/broken/webhook.yaml: body.text"},
+	{"no usable address", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), `"webhook": [{"url"`, `"email": [{"address"`, 1), "", notifier.CodeNoAddress, "to"},
+	{"bad address", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), "https://", "ftp://", 1), "", notifier.CodeInvalid, "to.webhook[0].url"},
+	{"large content", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), "hello", strings.Repeat("x", 60<<10), 1), "", notifier.CodePayloadTooLarge, "templates/note/webhook.yaml"},
+	{"large request", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "x", ""), "hello", strings.Repeat("x", 300<<10), 1), "", notifier.CodeRequestTooLarge, "body"},
+	{"empty and invalid addresses", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "odd", `, "locale": "fr_CA", "wait": "30s"`), `[{"url"`, `[{"url": ""}, {"url": "nonsense"}, {"url"`, 1), "", "", ""},
+	{"two spellings of one address", "all", postNotification, "Send", strings.Replace(sendRequestJSON("note", "twice", `, "wait": "30s"`), `[{"url"`, `[{"url": " https://example.com/twice", "secret": "default"}, {"url"`, 1), "", "", ""},
 
-	{"no API key", "", postNotification, "Send", sendBody("note", "x", ""), "", notifier.CodeUnauthenticated, "Authorization"},
-	{"scope", "operate", postNotification, "Send", sendBody("note", "x", ""), "", notifier.CodeForbidden, "Authorization"},
-	{"type of the key", "notes", postNotification, "Send", sendBody("once", "x", ""), "", notifier.CodeForbidden, "type"},
+	{"no API key", "", postNotification, "Send", sendRequestJSON("note", "x", ""), "", notifier.CodeUnauthenticated, "Authorization"},
+	{"scope", "operate", postNotification, "Send", sendRequestJSON("note", "x", ""), "", notifier.CodeForbidden, "Authorization"},
+	{"type of the key", "notes", postNotification, "Send", sendRequestJSON("once", "x", ""), "", notifier.CodeForbidden, "type"},
 
-	{"unknown", "all", postNotification, "Send", sendBody("once", "unknown", `, "wait": "30s"`), "", "", ""},
+	{"unknown", "all", postNotification, "Send", sendRequestJSON("once", "unknown", `, "wait": "30s"`), "", "", ""},
 	{"redriven too soon", "all", "POST /v1/deliveries/{dlv}/redrive", "Redrive", `{}`, `{"id": "{dlv}"}`, notifier.CodeStateConflict, ""},
 	{"resolved without sent", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{}`, `{"id": "{dlv}"}`, notifier.CodeInvalid, "sent"},
 	{"resolved", "all", "POST /v1/deliveries/{dlv}/resolve", "Resolve", `{"sent": false, "force": true, "why": "asked"}`, `{"id": "{dlv}", "sent": false, "force": true, "why": "asked"}`, "", ""},
@@ -125,17 +125,17 @@ var steps = []step{
 	{"too many suppressions", "operate", "GET /v1/suppressions?limit=501", "ListSuppressions", "", `{"limit": 501}`, notifier.CodeInvalid, "limit"},
 	{"unsuppress", "operate", "DELETE /v1/suppressions/{sup}?why=asked", "Unsuppress", "", `{"id": "{sup}", "why": "asked"}`, "", ""},
 
-	{"conflict of versions", "all", postNotification, "Send", sendBody("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
-	{"wrong region", "all", postNotification, "Send", sendBody("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
-	{"expired cursor", "all", postNotification, "Send", sendBody("note", "fail/cursor_expired", ""), "", notifier.CodeCursorExpired, ""},
-	{"too fast", "all", postNotification, "Send", sendBody("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
-	{"busy key", "all", postNotification, "Send", sendBody("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
-	{"unsupported field", "all", postNotification, "Send", sendBody("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},
-	{"no JSON", "all", postNotification, "Send", sendBody("note", "fail/unsupported_media_type", ""), "", notifier.CodeUnsupportedMediaType, ""},
-	{"overloaded", "all", postNotification, "Send", sendBody("note", "fail/overloaded", ""), "", notifier.CodeOverloaded, ""},
-	{"no ledger", "all", postNotification, "Send", sendBody("note", "fail/ledger_unavailable", ""), "", notifier.CodeLedgerUnavailable, ""},
-	{"injected failure", "all", postNotification, "Send", sendBody("note", "fail/internal", ""), "", notifier.CodeInternal, ""},
-	{"a panic", "all", postNotification, "Send", sendBody("note", "fail/panic", ""), "", notifier.CodeInternal, ""},
+	{"conflict of versions", "all", postNotification, "Send", sendRequestJSON("note", "fail/version_conflict", ""), "", notifier.CodeVersionConflict, ""},
+	{"wrong region", "all", postNotification, "Send", sendRequestJSON("note", "fail/wrong_region", ""), "", notifier.CodeWrongRegion, ""},
+	{"expired cursor", "all", postNotification, "Send", sendRequestJSON("note", "fail/cursor_expired", ""), "", notifier.CodeCursorExpired, ""},
+	{"too fast", "all", postNotification, "Send", sendRequestJSON("note", "fail/rate_limited", ""), "", notifier.CodeRateLimited, ""},
+	{"busy key", "all", postNotification, "Send", sendRequestJSON("note", "fail/key_busy", ""), "", notifier.CodeKeyBusy, ""},
+	{"unsupported field", "all", postNotification, "Send", sendRequestJSON("note", "fail/unsupported_field", ""), "", notifier.CodeUnsupportedField, ""},
+	{"no JSON", "all", postNotification, "Send", sendRequestJSON("note", "fail/unsupported_media_type", ""), "", notifier.CodeUnsupportedMediaType, ""},
+	{"overloaded", "all", postNotification, "Send", sendRequestJSON("note", "fail/overloaded", ""), "", notifier.CodeOverloaded, ""},
+	{"no ledger", "all", postNotification, "Send", sendRequestJSON("note", "fail/ledger_unavailable", ""), "", notifier.CodeLedgerUnavailable, ""},
+	{"injected failure", "all", postNotification, "Send", sendRequestJSON("note", "fail/internal", ""), "", notifier.CodeInternal, ""},
+	{"a panic", "all", postNotification, "Send", sendRequestJSON("note", "fail/panic", ""), "", notifier.CodeInternal, ""},
 }
 
 // grpcCodes maps HTTP statuses to gRPC codes.
@@ -203,7 +203,7 @@ func TestParity_ReplayAcrossAPIs(t *testing.T) {
 	t.Parallel()
 	w := newEngineHarness(t)
 	w.exact = true
-	for i, body := range []string{sendBody("numbers", "n", `, "wait": "30s"`), sendBody("note", "a", `, "wait": "30s", "expires_at": "2199-01-01T00:00:00Z"`)} {
+	for i, body := range []string{sendRequestJSON("numbers", "n", `, "wait": "30s"`), sendRequestJSON("note", "a", `, "wait": "30s", "expires_at": "2199-01-01T00:00:00Z"`)} {
 		s := step{as: "all", http: postNotification, rpc: "Send", body: body}
 		first, copied := w.callHTTP, w.callGRPC
 		if i == 1 {

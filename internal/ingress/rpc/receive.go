@@ -48,7 +48,7 @@ func (s *Server) receiveMessage(ctx context.Context, read func(any) error, in pr
 	go func() { // exits once the stream ends, so it does not leak
 		var err error
 		if limit > maxMessage {
-			r.bytes, err = s.readLarge(ctx, limit)
+			r.bytes, err = s.readLargeMessage(ctx, limit)
 		} else {
 			err = read(r)
 		}
@@ -62,12 +62,12 @@ func (s *Server) receiveMessage(ctx context.Context, read func(any) error, in pr
 	case <-evicted:
 		return calls.Overloaded("too many concurrent uploads; this request was the slowest and was aborted")
 	case <-late.C:
-		return incompleteError(nil)
+		return incompleteMessageError(nil)
 	}
 	if len(r.bytes) > limit {
 		return calls.TooLarge("request message", limit)
 	}
-	if len(r.bytes) > maxMessage && countNested(r.bytes, in.ProtoReflect().Descriptor()) > maxNested {
+	if len(r.bytes) > maxMessage && countNestedMessages(r.bytes, in.ProtoReflect().Descriptor()) > maxNested {
 		return &notifier.Error{Code: notifier.CodeRequestTooLarge, Field: bodyField, Details: map[string]any{"limit": maxNested},
 			Message: fmt.Sprintf("the request has more than %d nested messages; split it into smaller requests", maxNested)}
 	}
@@ -82,7 +82,7 @@ func (s *Server) receiveMessage(ctx context.Context, read func(any) error, in pr
 	return nil
 }
 
-func incompleteError(cause error) error {
+func incompleteMessageError(cause error) error {
 	return &notifier.Error{Code: notifier.CodeInvalid, Field: bodyField, Message: "the request message is incomplete", Err: cause}
 }
 

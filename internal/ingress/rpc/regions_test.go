@@ -58,16 +58,16 @@ func TestRegions_CallsOutsideTheHome(t *testing.T) {
 	actions("", wrongRegion, wrongRegion) // imported suppressions do not make eu a home
 	expect("", "DELETE /v1/suppressions/{sup}", "Unsuppress", "", `{"id": "{sup}"}`)
 
-	expect(wrongRegion, postNotification, "Send", sendBody("note", "old", ""), "")
-	expect("", postNotification, "Send", sendBody("note", "old", `, "home": "eu", "wait": "30s"`), "")
+	expect(wrongRegion, postNotification, "Send", sendRequestJSON("note", "old", ""), "")
+	expect("", postNotification, "Send", sendRequestJSON("note", "old", `, "home": "eu", "wait": "30s"`), "")
 	for _, home := range []string{"", `, "home": "us"`} {
-		if got := expect("", postNotification, "Send", sendBody("note", "old", home), ""); got["replayed"] != "true" {
+		if got := expect("", postNotification, "Send", sendRequestJSON("note", "old", home), ""); got["replayed"] != "true" {
 			t.Errorf("retry of a stored key: got %v, want a replay", got)
 		}
 	}
-	expect(notifier.CodeKeyReused, postNotification, "Send", strings.Replace(sendBody("note", "old", ""), "u_1", "u_2", 1), "")
-	expect(wrongRegion, postNotification, "Send", sendBody("note", "new", ""), "")
-	expect(notifier.CodeLedgerUnavailable, postNotification, "Send", sendBody("note", "ledger-down", ""), "")
+	expect(notifier.CodeKeyReused, postNotification, "Send", strings.Replace(sendRequestJSON("note", "old", ""), "u_1", "u_2", 1), "")
+	expect(wrongRegion, postNotification, "Send", sendRequestJSON("note", "new", ""), "")
+	expect(notifier.CodeLedgerUnavailable, postNotification, "Send", sendRequestJSON("note", "ledger-down", ""), "")
 	actions("", "", notFound)
 	actions("us", wrongRegion, wrongRegion)
 	expect("", "POST /v1/cancellations", "Cancel", `{"key": "old", "home": "us"}`, "")

@@ -14,7 +14,7 @@ func TestSend_TooLateOrTooEarly(t *testing.T) {
 	for _, api := range []string{"HTTP", "gRPC"} {
 		w := newEngineHarness(t)
 		send := func(key, more string) map[string]string {
-			s := step{as: "all", http: postNotification, rpc: "Send", body: sendBody("note", key, more)}
+			s := step{as: "all", http: postNotification, rpc: "Send", body: sendRequestJSON("note", key, more)}
 			if api == "HTTP" {
 				return w.callHTTP(t, s).fields
 			}

@@ -94,7 +94,7 @@ func readRequest(in *notifierv1.SendRequest) (req notifier.Request, err error) {
 	if req.To, err = readAddresses(in.To); err != nil {
 		return req, err
 	}
-	if req.Data, err = readData(in.Data); err != nil {
+	if req.Data, err = parseTemplateData(in.Data); err != nil {
 		return req, err
 	}
 	if req.SendAt, err = readTime("send_at", in.SendAt); err != nil {

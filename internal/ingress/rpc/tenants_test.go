@@ -50,7 +50,7 @@ func TestTenants_OtherTenantsObjectsAreNotFound(t *testing.T) {
 	t.Parallel()
 	w := newHarness(t, newEngine(t))
 	for _, s := range []step{
-		{as: "all", http: postNotification, rpc: "Send", body: sendBody("once", "unknown", `, "wait": "30s"`)},
+		{as: "all", http: postNotification, rpc: "Send", body: sendRequestJSON("once", "unknown", `, "wait": "30s"`)},
 		{as: "all", http: "POST /v1/suppressions", rpc: "Suppress", body: `{"recipient": "u_1"}`},
 	} {
 		if got := w.callHTTP(t, s); got.status != codes.OK.String() {
@@ -60,11 +60,11 @@ func TestTenants_OtherTenantsObjectsAreNotFound(t *testing.T) {
 	existing := map[string]string{"key": "unknown", "recipient": "u_1"}
 	missing := map[string]string{"key": "unheard", "recipient": "u_2"}
 	for kind, id := range w.ids {
-		existing[kind], missing[kind] = id, similarID(id)
+		existing[kind], missing[kind] = id, nonexistentIDLike(id)
 	}
 	for _, s := range crossTenantSteps {
 		s.as = "other"
-		for api, call := range map[string]func(*testing.T, step) (codes.Code, string){"HTTP": w.rawHTTP, "gRPC": w.rawGRPC} {
+		for api, call := range map[string]func(*testing.T, step) (codes.Code, string){"HTTP": w.callHTTPRaw, "gRPC": w.callGRPCRaw} {
 			w.ids = existing
 			code, got := call(t, s)
 			w.ids = missing
@@ -94,7 +94,7 @@ func TestTenants_SeparateIdempotencyKeys(t *testing.T) {
 	w := newHarness(t, newEngine(t))
 	seen := map[string]bool{}
 	for as, call := range map[string]func(*testing.T, step) response{"all": w.callHTTP, "other": w.callGRPC} {
-		got := call(t, step{as: as, http: postNotification, rpc: "Send", body: strings.Replace(sendBody("note", "a", ""), "hello", as, 1)})
+		got := call(t, step{as: as, http: postNotification, rpc: "Send", body: strings.Replace(sendRequestJSON("note", "a", ""), "hello", as, 1)})
 		if got.status != codes.OK.String() || got.fields["replayed"] != "" || got.fields["ignored[0]"] != "" {
 			t.Errorf("as %s: got %v, want a new notification", as, got)
 		}
@@ -105,8 +105,8 @@ func TestTenants_SeparateIdempotencyKeys(t *testing.T) {
 	}
 }
 
-// similarID returns a well-formed ID that does not exist.
-func similarID(id string) string {
+// nonexistentIDLike returns a well-formed ID that does not exist.
+func nonexistentIDLike(id string) string {
 	b := []byte(id)
 	if at := len(b) - 8; b[at] == '0' {
 		b[at] = '1'
@@ -124,8 +124,8 @@ func (w *harness) restorePlaceholders(text string) string {
 	return text
 }
 
-// rawHTTP returns a step's complete HTTP response, including headers.
-func (w *harness) rawHTTP(_ *testing.T, s step) (codes.Code, string) {
+// callHTTPRaw returns a step's complete HTTP response, including headers.
+func (w *harness) callHTTPRaw(_ *testing.T, s step) (codes.Code, string) {
 	method, path, _ := strings.Cut(w.expandPlaceholders(s.http), " ")
 	r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(w.expandPlaceholders(s.body)))
 	r.Header.Set("Content-Type", "application/json")
@@ -137,8 +137,8 @@ func (w *harness) rawHTTP(_ *testing.T, s step) (codes.Code, string) {
 	return grpcCodes[got.Code], w.restorePlaceholders(all.String())
 }
 
-// rawGRPC returns a step's complete gRPC response: message, status, headers and trailers.
-func (w *harness) rawGRPC(t *testing.T, s step) (codes.Code, string) {
+// callGRPCRaw returns a step's complete gRPC response: message, status, headers and trailers.
+func (w *harness) callGRPCRaw(t *testing.T, s step) (codes.Code, string) {
 	t.Helper()
 	req, got := w.newMessages(t, s)
 	var before, after metadata.MD

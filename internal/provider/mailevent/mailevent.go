@@ -125,7 +125,7 @@ func parseReport(p Provider, data []byte) (events []Event, err error) {
 		if e.Kind != Other && e.At.IsZero() {
 			return nil, errors.New("the timestamp is missing or out of range")
 		}
-		code := findCode(e.diagnostic)
+		code := findEnhancedStatusCode(e.diagnostic)
 		if e.Kind == HardBounce && (unrelatedToAddress.MatchString(code) || mailboxFull.MatchString(e.diagnostic)) {
 			e.Kind = SoftBounce
 		}
@@ -137,8 +137,8 @@ func parseReport(p Provider, data []byte) (events []Event, err error) {
 
 func asSlice(e Event, err error) ([]Event, error) { return []Event{e}, err }
 
-// forRecipients returns a copy of e for each address, or e alone if there are none.
-func (e Event) forRecipients(addresses []string) []Event {
+// copyPerRecipient returns a copy of e for each address, or e alone if there are none.
+func (e Event) copyPerRecipient(addresses []string) []Event {
 	events := slices.Repeat([]Event{e}, max(1, len(addresses)))
 	for i, address := range addresses {
 		events[i].Recipient = address
@@ -171,9 +171,9 @@ var (
 	codeInText = regexp.MustCompile(`(?:^|[^0-9.])([45]\.[0-7]\.[0-9]{1,3})(?:$|[^0-9.])`)
 )
 
-// findCode returns the enhanced status code of a failure in text, or "". It prefers the first
+// findEnhancedStatusCode returns the enhanced status code of a failure in text, or "". It prefers the first
 // specific code to a generic one such as 5.0.0, which providers use as a placeholder.
-func findCode(text string) (code string) {
+func findEnhancedStatusCode(text string) (code string) {
 	for _, word := range strings.Fields(text) {
 		if m := codeInText.FindStringSubmatch(word); m != nil {
 			if code = m[1]; !strings.HasSuffix(code, ".0.0") {

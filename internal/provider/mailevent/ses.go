@@ -94,7 +94,7 @@ func parseSES(data []byte) ([]Event, error) {
 			addresses = []string{r.EmailAddress}
 		}
 		if e.Status == "Bounce" {
-			one.setSESBounce(v.Bounce.BounceType, v.Bounce.BounceSubType, r.Status+" "+r.DiagnosticCode)
+			one.classifySESBounce(v.Bounce.BounceType, v.Bounce.BounceSubType, r.Status+" "+r.DiagnosticCode)
 			// Only the action "failed" is final (RFC 3464 section 2.3.3).
 			switch strings.ToLower(r.Action) {
 			case "delayed":
@@ -103,7 +103,7 @@ func parseSES(data []byte) ([]Event, error) {
 				one.Kind = Other
 			}
 		}
-		events = append(events, one.forRecipients(addresses)...)
+		events = append(events, one.copyPerRecipient(addresses)...)
 	}
 	return events, nil
 }
@@ -111,8 +111,8 @@ func parseSES(data []byte) ([]Event, error) {
 // sesRecipient is an address that an SES event names. Only bounces have the other fields.
 type sesRecipient struct{ EmailAddress, Action, Status, DiagnosticCode string }
 
-// setSESBounce classifies a bounce by the SES bounce types, which Resend also uses.
-func (e *Event) setSESBounce(bounceType, subtype, diagnostic string) {
+// classifySESBounce classifies a bounce by the SES bounce types, which Resend also uses.
+func (e *Event) classifySESBounce(bounceType, subtype, diagnostic string) {
 	e.Status += " " + bounceType + " " + subtype
 	e.diagnostic = diagnostic
 	switch {

@@ -102,7 +102,7 @@ func parseMailgun(data []byte) (Event, error) {
 			e.Kind = Deferred
 		case strings.HasPrefix(v.Reason, "suppress-"):
 			e.Kind = Dropped
-		case v.Reason == "bounce", findCode(e.diagnostic) == "5.1.1":
+		case v.Reason == "bounce", findEnhancedStatusCode(e.diagnostic) == "5.1.1":
 			e.Kind = HardBounce
 		default:
 			e.Kind = SoftBounce
@@ -179,7 +179,7 @@ func parseResend(data []byte) ([]Event, error) {
 		e.Kind = Complaint
 	case "email.bounced":
 		b := v.Data.Bounce
-		e.setSESBounce(b.Type, b.SubType, strings.Join(b.DiagnosticCode, " "))
+		e.classifySESBounce(b.Type, b.SubType, strings.Join(b.DiagnosticCode, " "))
 	}
-	return e.forRecipients(v.Data.To), nil
+	return e.copyPerRecipient(v.Data.To), nil
 }

@@ -64,8 +64,8 @@ func (f *fixture) storeSentAttempt(attempt notifier.Attempt) notifier.DeliveryID
 	return l.ID
 }
 
-// takeResult returns a summary of the delivery's state and of all suppressions, and removes the suppressions.
-func (f *fixture) takeResult(id notifier.DeliveryID) string {
+// summarizeAndUnsuppress returns a summary of the delivery's state and of all suppressions, and removes the suppressions.
+func (f *fixture) summarizeAndUnsuppress(id notifier.DeliveryID) string {
 	var causes []notifier.SuppressionCause
 	for _, s := range must(f.Ledger.Suppressions(f.t.Context(), notifier.SuppressionFilter{Tenant: enginetest.Tenant, Limit: 10})) {
 		causes = append(causes, s.Cause)
@@ -138,7 +138,7 @@ func TestReceipts_AnyOrderAndDuplicated(t *testing.T) {
 					for _, r := range slices.Repeat(requests, 2) {
 						enginetest.Must(t, f.post(r))
 					}
-					if got := f.takeResult(id); got != tc.want {
+					if got := f.summarizeAndUnsuppress(id); got != tc.want {
 						t.Errorf("%s %v: got %s, want %s", name, order, got, tc.want)
 					}
 				}
@@ -156,7 +156,7 @@ func TestReceipts_AnotherAddress(t *testing.T) {
 		for _, kind := range []string{"delivered", "hard", "complaint"} {
 			enginetest.Must(t, f.post(f.sign(strings.ReplaceAll(f.event(kind, id, time.Now()), enginetest.Address, "archive@example.org"))))
 		}
-		if got, want := f.takeResult(id), "sent() receipts=0 []"; got != want {
+		if got, want := f.summarizeAndUnsuppress(id), "sent() receipts=0 []"; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
@@ -175,12 +175,12 @@ func TestReceipts_MatchByProviderID(t *testing.T) {
 		byReceipt, other := f.storeSentAttempt(notifier.Attempt{}), f.storeSentDelivery()
 		post("queued", byReceipt, "m3")
 		post("hard", notifier.DeliveryID{}, "foreign")
-		if got, want := f.takeResult(other), "sent() receipts=0 []"; got != want {
+		if got, want := f.summarizeAndUnsuppress(other), "sent() receipts=0 []"; got != want {
 			t.Errorf("unknown message: got %s, want %s", got, want)
 		}
 		for message, id := range map[string]notifier.DeliveryID{"m2": byAttempt, uuid: byStatus, "m3": byReceipt} {
 			post("hard", notifier.DeliveryID{}, message)
-			if got := f.takeResult(id); !strings.HasPrefix(got, "rejected(invalid_address)") || !strings.HasSuffix(got, "[invalid_address]") {
+			if got := f.summarizeAndUnsuppress(id); !strings.HasPrefix(got, "rejected(invalid_address)") || !strings.HasSuffix(got, "[invalid_address]") {
 				t.Errorf("message %s: got %s, want a rejection and a suppression", message, got)
 			}
 		}
@@ -219,7 +219,7 @@ func TestReceipts_Unauthenticated(t *testing.T) {
 				t.Errorf("%s, %s: got %v, want unauthenticated", name, problem, err)
 			}
 		}
-		if got, want := f.takeResult(id), "sent() receipts=0 []"; got != want {
+		if got, want := f.summarizeAndUnsuppress(id), "sent() receipts=0 []"; got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
@@ -242,7 +242,7 @@ func TestReceipts_LargeBatchWithUnusableEvents(t *testing.T) {
 	}
 	enginetest.Must(t, f.post(f.sign(body+"]")))
 	for _, id := range ids {
-		if got, want := f.takeResult(id), "delivered() receipts=2 []"; got != want {
+		if got, want := f.summarizeAndUnsuppress(id), "delivered() receipts=2 []"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -210,14 +210,14 @@ func (c *conn) finishStream(s *stream, err error) {
 	}
 	if s.id != 0 {
 		delete(c.open, s.id)
-		c.releaseSlot()
+		c.wakeWriterOrClose()
 	}
 	close(s.done)
 }
 
-// releaseSlot wakes the writer after a stream ends, or closes a retired connection that is now
+// wakeWriterOrClose wakes the writer after a stream ends, or closes a retired connection that is now
 // idle. The caller holds mu.
-func (c *conn) releaseSlot() {
+func (c *conn) wakeWriterOrClose() {
 	if len(c.open)+c.starting > 0 {
 		if len(c.queue) > 0 {
 			c.wakeWriter.Signal()

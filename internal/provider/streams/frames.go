@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/http2"
 )
 
-func appendFrame(b []byte, length int, t http2.FrameType, flags http2.Flags, id uint32) []byte {
+func appendFrameHeader(b []byte, length int, t http2.FrameType, flags http2.Flags, id uint32) []byte {
 	b = append(b, byte(length>>16), byte(length>>8), byte(length), byte(t), byte(flags))
 	return binary.BigEndian.AppendUint32(b, id)
 }
@@ -30,26 +30,26 @@ func clientPreface() []byte {
 		{ID: http2.SettingInitialWindowSize, Val: responseWindow},
 		{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderBytes},
 	}
-	b = appendFrame(b, 6*len(settings), http2.FrameSettings, 0, 0)
+	b = appendFrameHeader(b, 6*len(settings), http2.FrameSettings, 0, 0)
 	for _, s := range settings {
 		b = binary.BigEndian.AppendUint16(b, uint16(s.ID))
 		b = binary.BigEndian.AppendUint32(b, s.Val)
 	}
-	return appendPing(appendWindow(b, connWindow-initialWindow), 0, pingHello)
+	return appendPing(appendWindowUpdate(b, connWindow-initialWindow), 0, pingHello)
 }
 
-func appendWindow(b []byte, more uint32) []byte {
-	b = appendFrame(b, 4, http2.FrameWindowUpdate, 0, 0)
+func appendWindowUpdate(b []byte, more uint32) []byte {
+	b = appendFrameHeader(b, 4, http2.FrameWindowUpdate, 0, 0)
 	return binary.BigEndian.AppendUint32(b, more)
 }
 
 func appendReset(b []byte, id uint32, code http2.ErrCode) []byte {
-	b = appendFrame(b, 4, http2.FrameRSTStream, 0, id)
+	b = appendFrameHeader(b, 4, http2.FrameRSTStream, 0, id)
 	return binary.BigEndian.AppendUint32(b, uint32(code))
 }
 
 func appendPing(b []byte, flags http2.Flags, data [8]byte) []byte {
-	return append(appendFrame(b, len(data), http2.FramePing, flags, 0), data[:]...)
+	return append(appendFrameHeader(b, len(data), http2.FramePing, flags, 0), data[:]...)
 }
 
 // appendHeaders appends a header block, split into frames no larger than most (RFC 9113 section 6.10).
@@ -59,7 +59,7 @@ func appendHeaders(b, block []byte, id uint32, flags http2.Flags, most int) []by
 		if n == len(block) {
 			flags |= http2.FlagHeadersEndHeaders
 		}
-		b = append(appendFrame(b, n, t, flags, id), block[:n]...)
+		b = append(appendFrameHeader(b, n, t, flags, id), block[:n]...)
 		if block = block[n:]; len(block) == 0 {
 			return b
 		}
@@ -90,10 +90,10 @@ func appendHeaderBlock(b []byte, r *Request, first bool) []byte {
 }
 
 func appendField(b []byte, name, value string) []byte {
-	return appendText(appendText(append(b, 0), name), value)
+	return appendHPACKString(appendHPACKString(append(b, 0), name), value)
 }
 
-func appendText(b []byte, s string) []byte {
+func appendHPACKString(b []byte, s string) []byte {
 	const whole = 1<<7 - 1 // the largest 7-bit prefix (RFC 7541 section 5.1)
 	if len(s) < whole {
 		return append(append(b, byte(len(s))), s...)

@@ -109,7 +109,7 @@ func (c *conn) handleSettings(f *http2.SettingsFrame) error {
 		}
 		return nil
 	})
-	c.control = appendFrame(c.control, 0, http2.FrameSettings, http2.FlagSettingsAck, 0)
+	c.control = appendFrameHeader(c.control, 0, http2.FrameSettings, http2.FlagSettingsAck, 0)
 	c.wakeWriter.Signal()
 	return err
 }
@@ -123,7 +123,7 @@ func (c *conn) handlePing(f *http2.PingFrame) {
 		c.greeted.Do(func() { close(c.ready) })
 	case f.Data == pingResets:
 		c.resets.pinged = 0
-		c.confirmResets()
+		c.pingToConfirmResets()
 	}
 }
 
@@ -208,7 +208,7 @@ func canonicalHeader(fields []hpack.HeaderField) http.Header {
 
 func (c *conn) handleData(f *http2.DataFrame, s *stream) {
 	if c.used += f.Length; c.used > connWindow/2 {
-		c.control = appendWindow(c.control, c.used)
+		c.control = appendWindowUpdate(c.control, c.used)
 		c.used = 0
 		c.wakeWriter.Signal()
 	}

@@ -99,7 +99,7 @@ func (c *conn) startStream(out []byte, s *stream, leave error) []byte {
 	default:
 		return c.appendRequest(out, s)
 	}
-	c.releaseSlot()
+	c.wakeWriterOrClose()
 	return out
 }
 
@@ -149,7 +149,7 @@ func (c *conn) appendBody(out []byte, s *stream) []byte {
 		if n == len(s.rest) {
 			flags = http2.FlagDataEndStream
 		}
-		out = append(appendFrame(out, n, http2.FrameData, flags, s.id), s.rest[:n]...)
+		out = append(appendFrameHeader(out, n, http2.FrameData, flags, s.id), s.rest[:n]...)
 		s.rest = s.rest[n:]
 		s.window -= int64(n)
 		c.settings.credit -= int64(n)
@@ -174,10 +174,10 @@ var pingHello, pingAlive, pingResets = [8]byte{'h'}, [8]byte{'a'}, [8]byte{'r'}
 func (c *conn) queueReset(id uint32, code http2.ErrCode) {
 	c.control = appendReset(c.control, id, code)
 	c.resets.since++
-	c.confirmResets()
+	c.pingToConfirmResets()
 }
 
-func (c *conn) confirmResets() {
+func (c *conn) pingToConfirmResets() {
 	if c.resets.pinged == 0 && c.resets.since > 0 {
 		c.resets.pinged, c.resets.since = c.resets.since, 0
 		c.ping(pingResets)

@@ -70,14 +70,14 @@ func (m *mapping) convert(cell func(column string) string) ([]Record, error) {
 	r := Record{Message: value(fieldMessage), Failed: isFailure(value(fieldStatus))}
 	if id := value(fieldDelivery); id != "" {
 		if err := r.Delivery.UnmarshalText([]byte(strings.ToLower(id))); err != nil {
-			return nil, fmt.Errorf("%s: %w", m.describe(fieldDelivery), err)
+			return nil, fmt.Errorf("%s: %w", m.quoteColumnNames(fieldDelivery), err)
 		}
 	} else if r.Message == "" {
-		return nil, fmt.Errorf("no ID in %s", m.describe(fieldDelivery, fieldMessage))
+		return nil, fmt.Errorf("no ID in %s", m.quoteColumnNames(fieldDelivery, fieldMessage))
 	}
 	var err error
 	if r.At, err = parseTime(value(fieldTime), m.zone); err != nil {
-		return nil, fmt.Errorf("%s: %w", m.describe(fieldTime), err)
+		return nil, fmt.Errorf("%s: %w", m.quoteColumnNames(fieldTime), err)
 	}
 	if m.columns[fieldMessage] == nil {
 		r.Copy = strconv.FormatInt(r.At.UnixNano(), 10)
@@ -85,8 +85,8 @@ func (m *mapping) convert(cell func(column string) string) ([]Record, error) {
 	return []Record{r}, nil
 }
 
-// describe names the columns of some fields for an error message.
-func (m *mapping) describe(of ...field) string {
+// quoteColumnNames names the columns of some fields for an error message.
+func (m *mapping) quoteColumnNames(of ...field) string {
 	var names []string
 	for _, f := range of {
 		for _, column := range m.columns[f] {
@@ -104,8 +104,8 @@ func isFailure(status string) bool {
 	return slices.Contains([]string{"failed", "undelivered", "bounce", "bounced", "dropped", "rejected", "canceled"}, strings.ToLower(status))
 }
 
-// foldName makes column names equal if they differ only in case, spacing or punctuation.
-func foldName(name string) string {
+// normalizeColumnName makes column names equal if they differ only in case, spacing or punctuation.
+func normalizeColumnName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
 			return unicode.ToLower(r)

@@ -11,8 +11,8 @@ import (
 // csvColumns holds the position of each mapped column in a CSV file.
 type csvColumns map[string]int
 
-// locate finds the mapped columns in a header row. It fails if a required one is missing.
-func (m *mapping) locate(header []string) (csvColumns, error) {
+// locateColumns finds the mapped columns in a header row. It fails if a required one is missing.
+func (m *mapping) locateColumns(header []string) (csvColumns, error) {
 	index := csvColumns{}
 	var missing []string
 	for _, f := range fields {
@@ -20,14 +20,14 @@ func (m *mapping) locate(header []string) (csvColumns, error) {
 		for _, column := range m.columns[f] {
 			i := slices.Index(header, column)
 			if i < 0 {
-				i = slices.IndexFunc(header, func(name string) bool { return foldName(name) == foldName(column) })
+				i = slices.IndexFunc(header, func(name string) bool { return normalizeColumnName(name) == normalizeColumnName(column) })
 			}
 			if i >= 0 {
 				index[column], found = i, true
 			}
 		}
 		if !found {
-			missing = append(missing, m.describe(f))
+			missing = append(missing, m.quoteColumnNames(f))
 		}
 	}
 	if missing != nil {
@@ -38,7 +38,7 @@ func (m *mapping) locate(header []string) (csvColumns, error) {
 
 func (m *mapping) findHeader(r *table.Reader) (index csvColumns, err error) {
 	_, err = r.FindHeader(func(header []string) (err error) {
-		index, err = m.locate(header)
+		index, err = m.locateColumns(header)
 		return err
 	})
 	return index, err

@@ -55,7 +55,7 @@ func (f *Format) Channel() notifier.Channel {
 
 var twilioSID = regexp.MustCompile(`\b[SM]M[0-9a-f]{32}\b`)
 
-func (f *Format) detect(head []byte) error {
+func (f *Format) detectFromContent(head []byte) error {
 	switch {
 	case f.Name != "" || f.Columns != nil:
 	case bytes.Contains(head, []byte(`"took_effect"`)):
@@ -70,8 +70,8 @@ func (f *Format) detect(head []byte) error {
 	return nil
 }
 
-// mapping returns the format's column mapping, or nil if the format has no columns.
-func (f *Format) mapping() *mapping {
+// columnMapping returns the format's column mapping, or nil if the format has no columns.
+func (f *Format) columnMapping() *mapping {
 	switch f.Name {
 	case "":
 		return &mapping{columns: f.Columns, zone: f.Zone}
@@ -88,7 +88,7 @@ func (f *Format) mapping() *mapping {
 type parser func(object []byte) ([]Record, error)
 
 func (f *Format) jsonParser() parser {
-	if m := f.mapping(); m != nil {
+	if m := f.columnMapping(); m != nil {
 		return func(object []byte) ([]Record, error) { return f.parseRow(m, object) }
 	}
 	if f.Name == simulator {

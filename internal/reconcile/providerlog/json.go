@@ -149,9 +149,9 @@ func (o jsonObject) member(name string) json.RawMessage {
 	if value, ok := o[name]; ok {
 		return value
 	}
-	name = foldName(name)
+	name = normalizeColumnName(name)
 	for key, value := range o {
-		if foldName(key) == name {
+		if normalizeColumnName(key) == name {
 			return value
 		}
 	}

@@ -51,7 +51,7 @@ func readPostfix(lines *table.Reader, zone *time.Location, visit func(Entry) err
 		}
 	}
 	for _, messageID := range slices.Sorted(maps.Keys(r.copies)) {
-		if err := r.flush(messageID); err != nil {
+		if err := r.emitRecords(messageID); err != nil {
 			return err
 		}
 	}
@@ -80,15 +80,15 @@ func (r *postfixReader) readEvent(line int, logged, queueID, event string) error
 	case event == "removed":
 		delete(r.queued, queueID)
 		if e.removed = true; !slices.ContainsFunc(r.copies[e.messageID], func(c *queuedEmail) bool { return !c.removed }) {
-			return r.flush(e.messageID)
+			return r.emitRecords(e.messageID)
 		}
 	}
 	return nil
 }
 
-// flush reports the emails with the given Message-ID to visit. An email that was requeued within the same log, for
+// emitRecords reports the emails with the given Message-ID to visit. An email that was requeued within the same log, for
 // example by a content filter, counts as one message, with its first queue ID and its last result.
-func (r *postfixReader) flush(messageID string) error {
+func (r *postfixReader) emitRecords(messageID string) error {
 	copies := r.copies[messageID]
 	delete(r.copies, messageID)
 	for i, e := range slices.Backward(copies) {

@@ -50,14 +50,14 @@ func (f *Format) Read(r io.Reader, visit func(Entry) error) error {
 	if len(start) == 0 {
 		return nil
 	}
-	if err := f.detect(head); err != nil {
+	if err := f.detectFromContent(head); err != nil {
 		return err
 	}
 	if f.Name == Postfix {
 		return readPostfix(table.NewReader(text), f.Zone, visit)
 	}
 	isJSON := start[0] == '{' || start[0] == '[' || bytes.Contains(head, []byte("\n{\""))
-	if m := f.mapping(); m != nil {
+	if m := f.columnMapping(); m != nil {
 		if _, err := m.findHeader(table.NewReader(bytes.NewReader(head))); err == nil || !isJSON {
 			return m.readCSV(table.NewReader(text), visit)
 		}

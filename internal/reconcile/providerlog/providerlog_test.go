@@ -14,8 +14,8 @@ import (
 
 var placeholders = strings.NewReplacer("$D", "dlv_06h2vpm4j1o01719i8kufcr8u0000", "$S", "SM0123456789abcdef0123456789abcdef", "$T", "2026-12-01T09:00:00Z", "$U", "1796115600")
 
-// describe returns one line for each record and error in a log.
-func describe(f Format, text string) (got []string) {
+// formatLogEntries returns one line for each record and error in a log.
+func formatLogEntries(f Format, text string) (got []string) {
 	err := f.Read(strings.NewReader(text), func(e Entry) error {
 		for _, r := range e.Records {
 			line := fmt.Sprintf("%d %s %s", e.Line, r.At.UTC().Format(time.RFC3339), r.Message)
@@ -102,7 +102,7 @@ func TestRead(t *testing.T) {
 		utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 		for encoding, text := range map[string]string{"plain": text, "gzip": gzipped(text), "UTF-16": utf16,
 			"BOM and CRLF": "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r")} {
-			if diff := cmp.Diff(placeholders.Replace(tc.want), strings.Join(describe(tc.format, text), "\n")); diff != "" {
+			if diff := cmp.Diff(placeholders.Replace(tc.want), strings.Join(formatLogEntries(tc.format, text), "\n")); diff != "" {
 				t.Errorf("%s, %s (-want +got):\n%s", name, encoding, diff)
 			}
 		}
@@ -112,7 +112,7 @@ func TestRead(t *testing.T) {
 func TestRead_TruncatedArchive(t *testing.T) {
 	for _, rows := range []int{1, 5000} {
 		text := gzipped(placeholders.Replace("Sid,SentDate\n" + strings.Repeat("$S,$T\n", rows)))
-		if got := describe(Format{}, text[:len(text)-4]); got[len(got)-1] != "unexpected EOF" {
+		if got := formatLogEntries(Format{}, text[:len(text)-4]); got[len(got)-1] != "unexpected EOF" {
 			t.Errorf("%d rows: got %q, want an error", rows, got[len(got)-1])
 		}
 	}

@@ -43,7 +43,7 @@ func Each(t *testing.T, test func(*testing.T, Source)) {
 	t.Run("kafka", func(t *testing.T) { t.Parallel(); test(t, NewKafka(t, nil)) })
 }
 
-func check(t *testing.T, err error) {
+func requireNoError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -59,10 +59,10 @@ type Postgres struct {
 // NewPostgres creates a database on the shared server.
 func NewPostgres(t *testing.T) *Postgres {
 	pool, err := pgxpool.New(t.Context(), servertest.SharedPostgres(t).Database(t))
-	check(t, err)
+	requireNoError(t, err)
 	t.Cleanup(pool.Close)
 	_, err = pool.Exec(t.Context(), outbox.Schema)
-	check(t, err)
+	requireNoError(t, err)
 	return &Postgres{t, pool}
 }
 
@@ -72,31 +72,31 @@ func (p *Postgres) URL() string { return p.Pool.Config().ConnString() }
 // Publish implements Source.
 func (p *Postgres) Publish(bodies ...string) {
 	_, err := p.Pool.Exec(p.t.Context(), `INSERT INTO notifier_outbox (message) SELECT unnest($1::text[])::json`, bodies)
-	check(p.t, err)
+	requireNoError(p.t, err)
 }
 
 // DeadLetters implements Source.
 func (p *Postgres) DeadLetters() []DeadLetter {
 	rows, _ := p.Pool.Query(p.t.Context(), `SELECT coalesce(message::text, ''), error FROM notifier_outbox WHERE state = 'dead'`)
 	letters, err := pgx.CollectRows(rows, pgx.RowToStructByPos[DeadLetter])
-	check(p.t, err)
+	requireNoError(p.t, err)
 	return letters
 }
 
 // Rewind implements Source.
 func (p *Postgres) Rewind() string {
 	_, err := p.Pool.Exec(p.t.Context(), `UPDATE notifier_outbox SET state = 'pending'`)
-	check(p.t, err)
+	requireNoError(p.t, err)
 	return p.URL()
 }
 
 // Delete implements Source.
 func (p *Postgres) Delete() (recreate func()) {
 	_, err := p.Pool.Exec(p.t.Context(), `DROP TABLE notifier_outbox`)
-	check(p.t, err)
+	requireNoError(p.t, err)
 	return func() {
 		_, err := p.Pool.Exec(p.t.Context(), outbox.Schema)
-		check(p.t, err)
+		requireNoError(p.t, err)
 	}
 }
 
@@ -112,17 +112,17 @@ type NATS struct {
 func NewNATS(t *testing.T, flags []string, options ...nats.Option) *NATS {
 	n := &NATS{NATS: servertest.NewNATS(t, flags...), t: t}
 	conn, err := nats.Connect(n.Addr(), append(options, nats.Timeout(time.Minute), nats.ReconnectWait(50*time.Millisecond), nats.MaxReconnects(-1))...)
-	check(t, err)
+	requireNoError(t, err)
 	t.Cleanup(conn.Close)
 	n.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
-	check(t, err)
+	requireNoError(t, err)
 	_, err = n.JS.CreateStream(t.Context(), jetstream.StreamConfig{Name: Name})
-	check(t, err)
+	requireNoError(t, err)
 	n.Dead, err = n.JS.CreateStream(t.Context(), jetstream.StreamConfig{Name: "dead", Subjects: []string{DeadName}})
-	check(t, err)
+	requireNoError(t, err)
 	// A short ack wait redelivers a killed relay's messages quickly.
 	_, err = n.JS.CreateConsumer(t.Context(), Name, jetstream.ConsumerConfig{Durable: "notifier-relay", AckWait: time.Second})
-	check(t, err)
+	requireNoError(t, err)
 	return n
 }
 
@@ -133,17 +133,17 @@ func (n *NATS) URL() string { return "nats://" + n.Addr() + "/" + Name }
 func (n *NATS) Publish(bodies ...string) {
 	for _, body := range bodies {
 		_, err := n.JS.Publish(n.t.Context(), Name, []byte(body), jetstream.WithExpectStream(Name))
-		check(n.t, err)
+		requireNoError(n.t, err)
 	}
 }
 
 // DeadLetters implements Source.
 func (n *NATS) DeadLetters() (letters []DeadLetter) {
 	info, err := n.Dead.Info(n.t.Context())
-	check(n.t, err)
+	requireNoError(n.t, err)
 	for i := range info.State.LastSeq {
 		m, err := n.Dead.GetMsg(n.t.Context(), i+1)
-		check(n.t, err)
+		requireNoError(n.t, err)
 		letters = append(letters, DeadLetter{string(m.Data), m.Header.Get("Notifier-Error")})
 	}
 	return letters
@@ -154,10 +154,10 @@ func (n *NATS) Rewind() string { return n.URL() + "?consumer=replay" }
 
 // Delete implements Source.
 func (n *NATS) Delete() (recreate func()) {
-	check(n.t, n.JS.DeleteStream(n.t.Context(), Name))
+	requireNoError(n.t, n.JS.DeleteStream(n.t.Context(), Name))
 	return func() {
 		_, err := n.JS.CreateStream(n.t.Context(), jetstream.StreamConfig{Name: Name})
-		check(n.t, err)
+		requireNoError(n.t, err)
 	}
 }
 
@@ -173,12 +173,12 @@ type Kafka struct {
 func NewKafka(t *testing.T, settings []kfake.Opt, options ...kgo.Opt) *Kafka {
 	cluster, err := kfake.NewCluster(append(settings, kfake.NumBrokers(1), kfake.GroupMinSessionTimeout(time.Second),
 		kfake.SeedTopics(2, Name), kfake.SeedTopics(1, DeadName))...)
-	check(t, err)
+	requireNoError(t, err)
 	t.Cleanup(cluster.Close)
 	k := &Kafka{t: t, Cluster: cluster}
 	k.Client, err = kgo.NewClient(append(options, kgo.SeedBrokers(k.Addr()), kgo.ConsumeTopics(DeadName),
 		kgo.DefaultProduceTopic(Name), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
-	check(t, err)
+	requireNoError(t, err)
 	t.Cleanup(k.Client.Close)
 	return k
 }
@@ -195,7 +195,7 @@ func (k *Kafka) Publish(bodies ...string) {
 	for _, body := range bodies {
 		records = append(records, kgo.KeyStringRecord("customer-1", body))
 	}
-	check(k.t, k.Client.ProduceSync(k.t.Context(), records...).FirstErr())
+	requireNoError(k.t, k.Client.ProduceSync(k.t.Context(), records...).FirstErr())
 }
 
 // DeadLetters implements Source.
@@ -203,10 +203,10 @@ func (k *Kafka) DeadLetters() []DeadLetter {
 	ctx, cancel := context.WithTimeout(k.t.Context(), time.Minute)
 	defer cancel()
 	ends, err := kadm.NewClient(k.Client).ListEndOffsets(ctx, DeadName)
-	check(k.t, err)
+	requireNoError(k.t, err)
 	for int64(len(k.letters)) < ends[DeadName][0].Offset {
 		fetches := k.Client.PollFetches(ctx)
-		check(k.t, fetches.Err())
+		requireNoError(k.t, fetches.Err())
 		for _, r := range fetches.Records() {
 			letter := DeadLetter{Body: string(r.Value)}
 			for _, h := range r.Headers {
@@ -227,10 +227,10 @@ func (k *Kafka) Rewind() string { return k.URL() + "&group=replay" }
 func (k *Kafka) Delete() (recreate func()) {
 	admin := kadm.NewClient(k.Client)
 	_, err := admin.DeleteTopic(k.t.Context(), Name)
-	check(k.t, err)
+	requireNoError(k.t, err)
 	return func() {
 		_, err := admin.CreateTopic(k.t.Context(), 2, 1, nil, Name)
-		check(k.t, err)
+		requireNoError(k.t, err)
 		k.Client.PurgeTopicsFromProducing(Name)
 	}
 }

@@ -142,7 +142,7 @@ func newChannel[C interface{ Validate() []*channels.FieldError }, S channels.Cha
 			Open:     func() (channels.Channel, error) { return open(c) },
 			Common:   common(c),
 			LooksUp:  supportsLookup(c),
-			Keyed:    isKeyed(c),
+			Keyed:    hasKeyWindow(c),
 			Warnings: warningsFunc(c),
 			encoded:  encoded,
 			files:    []string{common(c).CAFile, keyFile(c)},
@@ -164,8 +164,8 @@ func supportsLookup(c any) bool {
 	return ok && l.LooksUp()
 }
 
-// isKeyed reports whether an account's configuration sets key_window.
-func isKeyed(c any) bool {
+// hasKeyWindow reports whether an account's configuration sets key_window.
+func hasKeyWindow(c any) bool {
 	switch c := c.(type) {
 	case email.Config:
 		return c.KeyWindow != 0

@@ -45,9 +45,9 @@ func digestPath(path string) Digest {
 	if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
 		return Digest{}
 	}
-	h, write := sha256.New(), writeContent
+	h, write := sha256.New(), copyFileContent
 	if info.IsDir() {
-		write = writeNames
+		write = writeVisibleFileNames
 	}
 	if write(h, path) != nil {
 		return Digest{}
@@ -55,7 +55,7 @@ func digestPath(path string) Digest {
 	return Digest(h.Sum(nil))
 }
 
-func writeContent(w io.Writer, file string) error {
+func copyFileContent(w io.Writer, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func writeContent(w io.Writer, file string) error {
 	return err
 }
 
-func writeNames(w io.Writer, dir string) error {
+func writeVisibleFileNames(w io.Writer, dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {

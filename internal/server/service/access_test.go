@@ -24,15 +24,15 @@ import (
 	pb "github.com/notifier/notifier/proto/notifier/v1"
 )
 
-// confinedKey returns an API key whose secret is the tenant's name.
-func confinedKey(tenant string) api.Key {
+// tenantAPIKey returns an API key whose secret is the tenant's name.
+func tenantAPIKey(tenant string) api.Key {
 	return api.Key{Name: tenant, Tenant: tenant, TenantOnly: true, Scopes: []api.Scope{api.ScopeRead, api.ScopeOperate},
 		SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(tenant)))}
 }
 
 func TestOpen_WarnsWithoutAPIKeys(t *testing.T) {
 	t.Parallel()
-	for want, keys := range map[bool][]api.Key{true: nil, false: {confinedKey("shop")}} {
+	for want, keys := range map[bool][]api.Key{true: nil, false: {tenantAPIKey("shop")}} {
 		p := newProject(t, "127.0.0.1:0")
 		p.APIKeys = keys
 		var log strings.Builder
@@ -50,7 +50,7 @@ func TestOpen_WarnsWithoutAPIKeys(t *testing.T) {
 func TestTenantOnly_GRPCAndDashboard(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "127.0.0.1:0")
-	p.APIKeys = []api.Key{confinedKey("shop"), confinedKey("bank")}
+	p.APIKeys = []api.Key{tenantAPIKey("shop"), tenantAPIKey("bank")}
 	s := openService(t, p)
 	t.Cleanup(func() { _ = s.Close() })
 	defer runService(t, s)()

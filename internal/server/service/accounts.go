@@ -19,7 +19,9 @@ type openAccount struct {
 	version config.Digest
 }
 
-func fullName(ch config.Channel, name string) string { return string(ch.Kind.Channel()) + "." + name }
+func fullAccountName(ch config.Channel, name string) string {
+	return string(ch.Kind.Channel()) + "." + name
+}
 
 // openAll opens every configured account and adds it to all. It returns the accounts with their limits, for the
 // engine.
@@ -30,10 +32,10 @@ func (all accounts) openAll(c *config.Settings) (map[notifier.Channel]map[string
 		for name, a := range of.Accounts {
 			ch, err := a.Open()
 			if err != nil {
-				return nil, fmt.Errorf("open account %s: %w", fullName(of, name), err)
+				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
 			}
 			opened := &openAccount{channel: rotation.Wrap(ch), version: c.AccountVersion(a)}
-			all[fullName(of, name)], byName[name] = opened, withLimits(opened.channel, a.Common)
+			all[fullAccountName(of, name)], byName[name] = opened, withLimits(opened.channel, a.Common)
 		}
 		byChannel[of.Kind.Channel()] = byName
 	}
@@ -47,13 +49,13 @@ func (all accounts) prepareReload(c *config.Settings, log *slog.Logger) (commit 
 	var changes commits
 	for _, of := range c.Channels.All() {
 		for name, a := range of.Accounts {
-			current, version := all[fullName(of, name)], c.AccountVersion(a)
+			current, version := all[fullAccountName(of, name)], c.AccountVersion(a)
 			if current == nil || current.version == version {
 				continue
 			}
 			ch, err := a.Open()
 			if err != nil {
-				return nil, fmt.Errorf("open account %s: %w", fullName(of, name), err)
+				return nil, fmt.Errorf("open account %s: %w", fullAccountName(of, name), err)
 			}
 			changes = append(changes, func() {
 				current.channel.Replace(ch)

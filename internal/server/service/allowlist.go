@@ -32,6 +32,6 @@ func (s *Service) setAllowlist(c *config.Settings) {
 	}
 }
 
-func (s *Service) allows(ch notifier.Channel, a notifier.Address) bool {
+func (s *Service) allowlistAllows(ch notifier.Channel, a notifier.Address) bool {
 	return s.allowlist.Load().Allows(ch, a)
 }

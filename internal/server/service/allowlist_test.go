@@ -20,20 +20,20 @@ import (
 func TestAllowlist(t *testing.T) {
 	t.Parallel()
 	sim := startSimulator(t)
-	accounts, to := simulatedAccounts(sim, ""), sixAddresses(sim)
+	accounts, to := simulatedAccounts(sim, ""), addressesWithWebPush(sim)
 	n := startNode(t, accounts+`only: ["*@example.com", "+1555*"]`, allChannels...)
 	for _, typ := range []string{"claim_first", "send_first"} {
-		n.expect(`"counts":{"sent":2,"suppressed":4}`, postNotification, message(typ, typ, to))
+		n.expectResponse(`"counts":{"sent":2,"suppressed":4}`, postNotification, notificationJSON(typ, typ, to))
 	}
 
 	// Queued deliveries are checked against the allowlist that is active when they are sent.
 	var pause struct{ ID string }
-	noError(t, json.Unmarshal([]byte(n.expect(`"id"`, "POST /v1/pauses", `{"type": "send_first"}`)), &pause))
-	backlog := message("send_first", "backlog", `"email": [{"address": "ann@example.com"}]`)
-	n.expect(`"counts":{"pending":1}`, postNotification, backlog, "Prefer", "")
+	noError(t, json.Unmarshal([]byte(n.expectResponse(`"id"`, "POST /v1/pauses", `{"type": "send_first"}`)), &pause))
+	backlog := notificationJSON("send_first", "backlog", `"email": [{"address": "ann@example.com"}]`)
+	n.expectResponse(`"counts":{"pending":1}`, postNotification, backlog, "Prefer", "")
 	n.reload(accounts + `only: ["*@example.org"]`)
-	n.expect(pause.ID, "DELETE /v1/pauses/"+pause.ID, "")
-	n.expect(`"reason":"not_allowed"`, postNotification, backlog)
+	n.expectResponse(pause.ID, "DELETE /v1/pauses/"+pause.ID, "")
+	n.expectResponse(`"reason":"not_allowed"`, postNotification, backlog)
 	if got := len(sim.Effects()); got != 4 {
 		t.Errorf("the provider received %d messages, want 4", got)
 	}
@@ -41,7 +41,7 @@ func TestAllowlist(t *testing.T) {
 	// No reload turns the allowlist off.
 	for i, setting := range []string{"", "only: []", `only: ""`} {
 		n.reload(accounts+setting, "only")
-		n.expect(`"counts":{"suppressed":6}`, postNotification, message("claim_first", fmt.Sprint("restricted-", i), to))
+		n.expectResponse(`"counts":{"suppressed":6}`, postNotification, notificationJSON("claim_first", fmt.Sprint("restricted-", i), to))
 	}
 }
 
@@ -83,5 +83,5 @@ func TestAllowlist_RequiresFinishedUpgrade(t *testing.T) {
 			t.Errorf("got %v, want an error that names the command", err)
 		}
 	}
-	n.expect(`"counts":{"sent":1}`, postNotification, message("claim_first", "a", toAPNs))
+	n.expectResponse(`"counts":{"sent":1}`, postNotification, notificationJSON("claim_first", "a", toAPNs))
 }

@@ -90,10 +90,10 @@ func TestRelay_RevokedAPIKey(t *testing.T) {
 		})
 	}
 
-	outbox.Publish(message("claim_first", "before", toAPNs))
+	outbox.Publish(notificationJSON("claim_first", "before", toAPNs))
 	relayUntil("old", `every(state = 'accepted')`)
 	n.reload(apiKeySettings("new") + accounts)
-	outbox.Publish(message("claim_first", "after", toAPNs))
+	outbox.Publish(notificationJSON("claim_first", "after", toAPNs))
 	relayUntil("old", `bool_or(state = 'pending' AND error LIKE 'unauthenticated%')`)
 	relayUntil("new", `every(state = 'accepted')`)
 	awaitEffects(t, sim, 2)

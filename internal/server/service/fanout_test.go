@@ -22,8 +22,8 @@ func fanoutToAnnAndBob(key string) string {
 		{"recipient": "u_bob", "to": {"email": [{"address": "bob@example.com"}]}}]}`, key)
 }
 
-// migratedStores returns a new Postgres ledger, and settings that use it with a new Redis.
-func migratedStores(t *testing.T) (ledger, settings string) {
+// newMigratedStores returns a new Postgres ledger, and settings that use it with a new Redis.
+func newMigratedStores(t *testing.T) (ledger, settings string) {
 	t.Helper()
 	ledger = servertest.SharedPostgres(t).Database(t)
 	_, err := postgres.Migrate(t.Context(), ledger)
@@ -34,13 +34,13 @@ func migratedStores(t *testing.T) (ledger, settings string) {
 func (n *node) awaitProgress(key, counts string) {
 	n.t.Helper()
 	testkit.Eventually(n.t, "the fan-out's counts are "+counts, func() bool {
-		return strings.Contains(n.expect(`"progress"`, "GET /v1/fanouts/"+fanout.ID("default", key), ""), counts)
+		return strings.Contains(n.expectResponse(`"progress"`, "GET /v1/fanouts/"+fanout.ID("default", key), ""), counts)
 	})
 }
 
 func TestFanout_RequiresFinishedUpgrade(t *testing.T) {
 	t.Parallel()
-	ledger, stores := migratedStores(t)
+	ledger, stores := newMigratedStores(t)
 	db, err := pgx.Connect(t.Context(), ledger)
 	noError(t, err)
 	defer db.Close(t.Context())
@@ -48,36 +48,36 @@ func TestFanout_RequiresFinishedUpgrade(t *testing.T) {
 	noError(t, err)
 
 	n := startNode(t, stores+simulatedAccounts(startSimulator(t), ""), "email", "apns")
-	if got := n.expect("migrate -finish", postFanout, fanoutToAnnAndBob("a")); !strings.Contains(got, `"status":503`) || strings.Contains(got, "results") {
+	if got := n.expectResponse("migrate -finish", postFanout, fanoutToAnnAndBob("a")); !strings.Contains(got, `"status":503`) || strings.Contains(got, "results") {
 		t.Errorf("got %s, want 503 for the whole call", got)
 	}
-	n.expect(`"fanouts":[]`, "GET /v1/fanouts", "")
-	n.expect(`"notifications":[]`, "GET /v1/notifications?type=claim_first", "")
-	n.expect(`"status":202`, "POST /v1/batches", `{"notifications": [`+message("claim_first", "a", toAPNs)+`]}`)
+	n.expectResponse(`"fanouts":[]`, "GET /v1/fanouts", "")
+	n.expectResponse(`"notifications":[]`, "GET /v1/notifications?type=claim_first", "")
+	n.expectResponse(`"status":202`, "POST /v1/batches", `{"notifications": [`+notificationJSON("claim_first", "a", toAPNs)+`]}`)
 }
 
 // A recipient who was erased still counts in the fan-out's totals. Uploading the fan-out again neither notifies that
 // recipient nor stores their data.
 func TestFanout_ForgottenMember(t *testing.T) {
 	t.Parallel()
-	_, shared := migratedStores(t)
+	_, shared := newMigratedStores(t)
 	for name, stores := range map[string]string{"sqlite": "", "postgres": shared} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sim := startSimulator(t)
 			n := startNode(t, stores+simulatedAccounts(sim, ""), "email")
-			n.expect(`"status":202`, postFanout, fanoutToAnnAndBob("sent"))
+			n.expectResponse(`"status":202`, postFanout, fanoutToAnnAndBob("sent"))
 			n.awaitProgress("sent", `{"sent":2}`)
 			tomorrow := time.Now().AddDate(0, 0, 1).Format(time.RFC3339)
-			n.expect(`"status":202`, postFanout, `{"send_at": "`+tomorrow+`",`+fanoutToAnnAndBob("scheduled")[1:])
-			n.expect(`"erased":2`, "POST /v1/erasures", `{"recipient": "u_ann"}`)
+			n.expectResponse(`"status":202`, postFanout, `{"send_at": "`+tomorrow+`",`+fanoutToAnnAndBob("scheduled")[1:])
+			n.expectResponse(`"erased":2`, "POST /v1/erasures", `{"recipient": "u_ann"}`)
 
 			for key, counts := range map[string]string{"sent": `{"sent":2}`, "scheduled": `{"cancelled":1,"pending":1}`} {
-				if got := n.expect("results", postFanout, fanoutToAnnAndBob(key)); strings.Count(got, `"replayed":true`) != 2 {
+				if got := n.expectResponse("results", postFanout, fanoutToAnnAndBob(key)); strings.Count(got, `"replayed":true`) != 2 {
 					t.Errorf("rerun %s: got %s, want two replays", key, got)
 				}
 				n.awaitProgress(key, counts)
-				if got := n.expect("u_bob", "GET /v1/notifications?fanout="+fanout.ID("default", key), ""); strings.Contains(got, "u_ann") {
+				if got := n.expectResponse("u_bob", "GET /v1/notifications?fanout="+fanout.ID("default", key), ""); strings.Contains(got, "u_ann") {
 					t.Errorf("the forgotten recipient is still listed: %s", got)
 				}
 			}

@@ -31,7 +31,7 @@ func TestRetention_FileStopsGrowing(t *testing.T) {
 	}
 	for range 10 * steps {
 		for _, l := range loads { // alternate, so that both see the same machine load
-			l.step(period/steps, max(*perPeriod, 300)/steps)
+			l.advanceAndSend(period/steps, max(*perPeriod, 300)/steps)
 		}
 	}
 	for _, l := range loads {
@@ -72,12 +72,12 @@ func newSteadyLoad(t *testing.T, keep time.Duration) *steadyLoad {
 	return l
 }
 
-// step advances the clock and sends n messages, 20 at a time, while retention catches up.
-func (l *steadyLoad) step(d time.Duration, n int) {
+// advanceAndSend advances the clock and sends n messages, 20 at a time, while retention catches up.
+func (l *steadyLoad) advanceAndSend(d time.Duration, n int) {
 	l.clock.Add(d)
 	var cleanup, senders sync.WaitGroup
-	cleanup.Go(func() { l.catchUp(l.ledger.ExpireContent, l.keep/2) })
-	cleanup.Go(func() { l.catchUp(l.ledger.ExpireRecords, l.keep) })
+	cleanup.Go(func() { l.runRetentionUntilCaughtUp(l.ledger.ExpireContent, l.keep/2) })
+	cleanup.Go(func() { l.runRetentionUntilCaughtUp(l.ledger.ExpireRecords, l.keep) })
 	latencies := make([]time.Duration, n)
 	for own := range slices.Chunk(latencies, n/20) {
 		senders.Go(func() {
@@ -99,7 +99,7 @@ func (l *steadyLoad) step(d time.Duration, n int) {
 	l.sizes, l.latencies = append(l.sizes, file.Size()), append(l.latencies, latencies...)
 }
 
-func (l *steadyLoad) catchUp(expire func(context.Context, time.Duration) (bool, error), keep time.Duration) {
+func (l *steadyLoad) runRetentionUntilCaughtUp(expire func(context.Context, time.Duration) (bool, error), keep time.Duration) {
 	ctx, stop := context.WithCancel(l.t.Context())
 	defer stop()
 	enforceRetention(ctx, func(ctx context.Context, keep time.Duration) (more bool, err error) {

@@ -82,8 +82,8 @@ func (n *node) reload(settings string, needRestart ...string) {
 	n.active = next
 }
 
-// expect makes a request and checks that its response contains want. headers holds names and values.
-func (n *node) expect(want, route, body string, headers ...string) string {
+// expectResponse makes a request and checks that its response contains want. headers holds names and values.
+func (n *node) expectResponse(want, route, body string, headers ...string) string {
 	n.t.Helper()
 	method, path, _ := strings.Cut(route, " ")
 	req, _ := http.NewRequest(method, n.URL()+path, strings.NewReader(body))
@@ -106,7 +106,7 @@ func (n *node) expect(want, route, body string, headers ...string) string {
 
 const postNotification = "POST /v1/notifications"
 
-func message(typ, key, to string) string {
+func notificationJSON(typ, key, to string) string {
 	return fmt.Sprintf(`{"type": %q, "key": %q, "recipient": "u_1", "to": {%s}}`, typ, key, to)
 }
 
@@ -140,8 +140,8 @@ var (
 		"sms": [{"number": "+15555550123"}], "webhook": [{"url": "https://hooks.invalid/a"}]`
 )
 
-// sixAddresses returns fiveAddresses plus a Web Push subscription, which works only with sim's VAPID key.
-func sixAddresses(sim *simulate.Server) string {
+// addressesWithWebPush returns fiveAddresses plus a Web Push subscription, which works only with sim's VAPID key.
+func addressesWithWebPush(sim *simulate.Server) string {
 	s := sim.Subscription("ann")
 	return fiveAddresses + fmt.Sprintf(`, "webpush": [{"endpoint": %q, "keys": {"p256dh": %q, "auth": %q}}]`, s.Endpoint, s.Keys.P256dh, s.Keys.Auth)
 }
@@ -160,7 +160,7 @@ func TestRotation_UnderLoad(t *testing.T) {
 	for _, typ := range []string{"claim_first", "send_first", "claim_first", "send_first"} {
 		load.Go(func() {
 			for !done.Load() && !t.Failed() {
-				n.expect(`"counts":{"sent":5}`, postNotification, message(typ, fmt.Sprint(accepted.Add(5)), fiveAddresses))
+				n.expectResponse(`"counts":{"sent":5}`, postNotification, notificationJSON(typ, fmt.Sprint(accepted.Add(5)), fiveAddresses))
 			}
 		})
 	}
@@ -178,7 +178,7 @@ func TestRotation_UnderLoad(t *testing.T) {
 			}
 			n.reload(simulatedAccounts(next, ""))
 		}()
-		response := n.expect(`"counts":{"sent":6}`, postNotification, message("claim_first", fmt.Sprint(accepted.Add(6)), sixAddresses(next)))
+		response := n.expectResponse(`"counts":{"sent":6}`, postNotification, notificationJSON("claim_first", fmt.Sprint(accepted.Add(6)), addressesWithWebPush(next)))
 		for _, e := range old.Effects() {
 			if strings.Contains(response, e.Delivery) {
 				t.Errorf("rotation %d: %s still uses the old credentials", i, e.Channel)
@@ -206,7 +206,7 @@ func TestRotation_KeyFileOnly(t *testing.T) {
 	n := startNode(t, settings, "apns")
 	noError(t, os.WriteFile(keyFile, valid, 0o600))
 	n.reload(settings)
-	n.expect(`"counts":{"sent":1}`, postNotification, message("claim_first", "a", toAPNs))
+	n.expectResponse(`"counts":{"sent":1}`, postNotification, notificationJSON("claim_first", "a", toAPNs))
 }
 
 func TestRotation_ReceiptAndEventSecrets(t *testing.T) {
@@ -227,7 +227,7 @@ func TestRotation_ReceiptAndEventSecrets(t *testing.T) {
 	}
 	n := startNode(t, settings(oldKey), "email")
 	n.reload(settings(newKey))
-	n.expect(`"counts":{"sent":1}`, postNotification, message("claim_first", "a", fiveAddresses))
+	n.expectResponse(`"counts":{"sent":1}`, postNotification, notificationJSON("claim_first", "a", fiveAddresses))
 	noError(t, <-verified)
 	if len(proxy.Targets()) == 0 {
 		t.Error("the event webhook bypassed its proxy")
@@ -235,10 +235,10 @@ func TestRotation_ReceiptAndEventSecrets(t *testing.T) {
 
 	report, now := fmt.Sprintf(`{"delivery": %q, "event": "delivered"}`, sim.Effects()[0].Delivery), strconv.FormatInt(time.Now().Unix(), 10)
 	for want, key := range map[string][]byte{"unauthenticated": oldKey, "": newKey} {
-		n.expect(want, "POST /v1/receipts/email.main", report, channels.HeaderWebhookID, "1", channels.HeaderWebhookTimestamp, now,
+		n.expectResponse(want, "POST /v1/receipts/email.main", report, channels.HeaderWebhookID, "1", channels.HeaderWebhookTimestamp, now,
 			channels.HeaderWebhookSignature, channels.SignWebhook([][]byte{key}, "1", now, []byte(report)))
 	}
-	n.expect(`"counts":{"delivered":1}`, "GET /v1/notifications?key=a", "")
+	n.expectResponse(`"counts":{"delivered":1}`, "GET /v1/notifications?key=a", "")
 }
 
 // startProxy returns a proxy that can reach only the given URLs, and the setting that selects it.
@@ -258,7 +258,7 @@ func TestProxy_AllChannels(t *testing.T) {
 	sim := startSimulator(t)
 	proxy, setting := startProxy(t, sim.APNsURL(), sim.FCMURL(), sim.HTTPURL())
 	n := startNode(t, simulatedAccounts(sim, setting), allChannels...)
-	n.expect(`"counts":{"sent":6}`, postNotification, message("claim_first", "a", sixAddresses(sim)))
+	n.expectResponse(`"counts":{"sent":6}`, postNotification, notificationJSON("claim_first", "a", addressesWithWebPush(sim)))
 	if got := proxy.Targets(); len(got) != 6 {
 		t.Errorf("got tunnels to %v, want one per HTTP channel and one for FCM's access token", got)
 	}

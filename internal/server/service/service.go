@@ -71,7 +71,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 	}
 	s.setAllowlist(p.Settings)
 	if o.Restored {
-		if err := s.stores.pauseRestored(ctx, s.log); err != nil {
+		if err := s.stores.pauseClaimFirstAfterRestore(ctx, s.log); err != nil {
 			return nil, err
 		}
 	}
@@ -103,7 +103,7 @@ func Open(ctx context.Context, p *config.Project, o Options) (_ *Service, err er
 		Templates:   p.Templates,
 		Kinds:       p.Channels.Kinds(),
 		Accounts:    accounts,
-		Allow:       s.allows,
+		Allow:       s.allowlistAllows,
 		PublicURL:   p.PublicURL,
 		LinkSecret:  s.stores.ledger.LinkSecret(),
 		SoleOwner:   s.stores.embedded,

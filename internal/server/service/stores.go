@@ -111,9 +111,9 @@ func openEmbedded(ctx context.Context, c *config.Settings) (*stores, error) {
 		maintain: func(ctx context.Context, log *slog.Logger) { maintainSQLite(ctx, l, c, log) }}, nil
 }
 
-// pauseRestored pauses claim_first deliveries, because a restored ledger may have no record that some were already
+// pauseClaimFirstAfterRestore pauses claim_first deliveries, because a restored ledger may have no record that some were already
 // sent. The pause applies on every node before the first lease, until an operator ends it. It is idempotent.
-func (s *stores) pauseRestored(ctx context.Context, log *slog.Logger) error {
+func (s *stores) pauseClaimFirstAfterRestore(ctx context.Context, log *slog.Logger) error {
 	p, err := s.ledger.Pause(ctx, notifier.Pause{Order: notifier.OrderClaimFirst, Cause: notifier.PauseRewound,
 		Why: "started with -restored: the ledger may be missing deliveries sent after the backup", By: "serve -restored"})
 	if err != nil {

@@ -84,14 +84,14 @@ func (a *accepter) Accept(ctx context.Context, req notifier.Request) (notifier.A
 	if caller.IsValid() || !made {
 		var leadsTo []trace.Link
 		if err == nil {
-			leadsTo = append(leadsTo, acceptSpan(acc.ID).link())
+			leadsTo = append(leadsTo, acceptSpanRef(acc.ID).link())
 		}
 		if request := span(trace.ContextWithRemoteSpanContext(context.Background(), caller), "request", leadsTo...); request.IsSampled() {
 			answered = append(answered, trace.Link{SpanContext: request})
 		}
 	}
 	if made {
-		span(acceptSpan(acc.ID).asRoot(context.Background()), "accept", answered...)
+		span(acceptSpanRef(acc.ID).asRoot(context.Background()), "accept", answered...)
 	}
 	return acc, err
 }

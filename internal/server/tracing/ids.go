@@ -18,11 +18,11 @@ type spanRef struct {
 	span  trace.SpanID
 }
 
-// acceptSpan returns the IDs of a notification's accept span. They are hashed because samplers use
+// acceptSpanRef returns the IDs of a notification's accept span. They are hashed because samplers use
 // the last bytes of a trace ID, and notification IDs are not random enough.
-func acceptSpan(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
+func acceptSpanRef(id notifier.ID) spanRef { return deriveSpanRef(id[:]) }
 
-func attemptSpan(h notifier.Hold) spanRef {
+func attemptSpanRef(h notifier.Hold) spanRef {
 	b := binary.BigEndian.AppendUint16(h.ID.Notification[:], h.ID.Ordinal)
 	return deriveSpanRef(binary.BigEndian.AppendUint64(b, uint64(h.Fence)))
 }

@@ -60,10 +60,10 @@ func newTracer(sampler sdktrace.Sampler, options ...sdktrace.TracerProviderOptio
 	return &Tracer{provider, provider.Tracer("github.com/notifier/notifier"), sampler}
 }
 
-// childOf returns a context whose parent is a root span that another node may have
+// contextWithParent returns a context whose parent is a root span that another node may have
 // started. The sampling decision for a root depends only on its trace ID, so it can be
 // recomputed here.
-func (t *Tracer) childOf(root spanRef) context.Context {
+func (t *Tracer) contextWithParent(root spanRef) context.Context {
 	ctx := context.Background()
 	decision := t.sampler.ShouldSample(sdktrace.SamplingParameters{ParentContext: ctx, TraceID: root.trace}).Decision
 	flags := trace.TraceFlags(0).WithSampled(decision == sdktrace.RecordAndSample)

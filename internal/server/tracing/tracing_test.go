@@ -35,7 +35,7 @@ func TestCalled_LaterAttempt(t *testing.T) {
 	tracer.Received(&notifier.Receipt{Delivery: l.ID}, time.Now(), time.Now())
 
 	var names []string
-	traces := map[string]bool{acceptSpan(id).trace.String(): true}
+	traces := map[string]bool{acceptSpanRef(id).trace.String(): true}
 	for _, s := range kept.GetSpans() {
 		names = append(names, s.Name)
 		if s.Parent.IsValid() {
@@ -45,7 +45,7 @@ func TestCalled_LaterAttempt(t *testing.T) {
 			t.Errorf("%s is in a trace that is there already", s.Name)
 		}
 		traces[s.SpanContext.TraceID().String()] = true
-		if len(s.Links) != 1 || s.Links[0].SpanContext.SpanID() != acceptSpan(id).span {
+		if len(s.Links) != 1 || s.Links[0].SpanContext.SpanID() != acceptSpanRef(id).span {
 			t.Errorf("%s links to %v, want the acceptance", s.Name, s.Links)
 		}
 	}
@@ -176,7 +176,7 @@ func TestAcceptance_SampledEvenly(t *testing.T) {
 	sampled := 0
 	for i := range 1000 {
 		id := notifier.NewID(time.UnixMilli(int64(i)), uint16(i), [8]byte{byte(i), byte(i >> 8)})
-		if s.ShouldSample(sdktrace.SamplingParameters{TraceID: acceptSpan(id).trace}).Decision == sdktrace.RecordAndSample {
+		if s.ShouldSample(sdktrace.SamplingParameters{TraceID: acceptSpanRef(id).trace}).Decision == sdktrace.RecordAndSample {
 			sampled++
 		}
 	}

@@ -54,7 +54,7 @@ func Redrive(r *notifier.Redrive, mayRestart bool) Action {
 		if out.Err = err; err != nil {
 			return out
 		}
-		restarts := mayRestart && n.restartsAt(d)
+		restarts := mayRestart && n.redriveRestartsRoute(d)
 		created := n.createRedrive(d, r.By, expires, now)
 		if out.Lane = created.Lane; !r.DryRun {
 			out.ID = created.ID
@@ -66,15 +66,15 @@ func Redrive(r *notifier.Redrive, mayRestart bool) Action {
 			n.createRedrive(later, r.By, expires, now).waitForEarlierHop()
 			out.Parked = append(out.Parked, later.Lane.Channel)
 		}
-		n.moveTo(Begin(&created.Delivery, now))
+		n.setPosition(Begin(&created.Delivery, now))
 		return out
 	}
 }
 
-// restartsAt reports whether a redrive of d restarts its route.
-func (n *Notification) restartsAt(d *Delivery) bool {
+// redriveRestartsRoute reports whether a redrive of d restarts its route.
+func (n *Notification) redriveRestartsRoute(d *Delivery) bool {
 	return d.Terms.Hop > 0 && !d.Terms.Copy && !reach.Cancelled(n.deliveryViews()) && !slices.ContainsFunc(n.Deliveries, func(o *Delivery) bool {
-		return !o.Terms.Copy && (o.View.Arrived() || o.Terms.Hop != d.Terms.Hop && o.isOpen() && !reach.AwaitsRestart(&o.View))
+		return !o.Terms.Copy && (o.View.Arrived() || o.Terms.Hop != d.Terms.Hop && o.isUnfinished() && !reach.AwaitsRestart(&o.View))
 	})
 }
 

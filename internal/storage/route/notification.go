@@ -149,7 +149,7 @@ func wasAccepted(v *notifier.DeliveryState) bool { return v.Arrived() || len(v.R
 // Correctable reports whether another notification may take over this one's entity version,
 // because this one is finished and provably had no effect.
 func (n *Notification) Correctable() bool {
-	if len(n.Deliveries) == 0 || slices.ContainsFunc(n.Deliveries, (*Delivery).isOpen) {
+	if len(n.Deliveries) == 0 || slices.ContainsFunc(n.Deliveries, (*Delivery).isUnfinished) {
 		return false
 	}
 	class := notifier.Classify(n.Deliveries[0].Order, n.deliveryViews()...).Class
@@ -177,17 +177,19 @@ func (p *Plan) Result() (r Result) {
 		r.Created = append(r.Created, describe(d, d.View.State, d.View.Reason))
 	}
 	for _, d := range slices.Concat(p.Start, p.Create) {
-		if !d.isParked() && !slices.Contains(r.Started, d.Lane) {
+		if !d.isWaitingForEarlierHop() && !slices.Contains(r.Started, d.Lane) {
 			r.Started = append(r.Started, d.Lane)
 		}
 	}
 	return r
 }
 
-func (d *Delivery) isOpen() bool { return !d.View.State.Finished() }
+func (d *Delivery) isUnfinished() bool { return !d.View.State.Finished() }
 
-// isParked reports whether d waits for an earlier hop.
-func (d *Delivery) isParked() bool { return d.isOpen() && d.View.Reason == notifier.ReasonNextChannel }
+// isWaitingForEarlierHop reports whether d waits for an earlier hop.
+func (d *Delivery) isWaitingForEarlierHop() bool {
+	return d.isUnfinished() && d.View.Reason == notifier.ReasonNextChannel
+}
 
 func (n *Notification) deliveryViews() []notifier.DeliveryState {
 	views := make([]notifier.DeliveryState, len(n.Deliveries))
@@ -201,6 +203,6 @@ func (n *Notification) filterDeliveries(match func(*Delivery) bool) []*Delivery 
 	return slices.DeleteFunc(slices.Clone(n.Deliveries), func(d *Delivery) bool { return !match(d) })
 }
 
-func (n *Notification) moveTo(at Position) {
+func (n *Notification) setPosition(at Position) {
 	n.Position, n.Plan.Moved = at, n.Plan.Moved || at != n.Position
 }

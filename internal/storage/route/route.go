@@ -80,7 +80,7 @@ func (n *Notification) Advance(now time.Time, o Options, find FindSuppression) e
 		}
 	}
 	if len(n.Deliveries) == 0 || n.Deliveries[0].Terms.Hop == 0 {
-		n.moveTo(Position{})
+		n.setPosition(Position{})
 		return nil
 	}
 	at := n.Position
@@ -92,20 +92,20 @@ func (n *Notification) Advance(now time.Time, o Options, find FindSuppression) e
 	}
 	views := n.deliveryViews()
 	stopped := slices.ContainsFunc(n.Deliveries, func(d *Delivery) bool { return d.stopsRoute(at.Hop) })
-	for _, d := range n.filterDeliveries((*Delivery).isOpen) {
-		if stopped && d.isParked() || reach.Superseded(d.Order, views, int(d.ID.Ordinal)) {
+	for _, d := range n.filterDeliveries((*Delivery).isUnfinished) {
+		if stopped && d.isWaitingForEarlierHop() || reach.Superseded(d.Order, views, int(d.ID.Ordinal)) {
 			n.abandonDelivery(d, now)
 		}
 	}
 	at, err := n.startNextHop(at, now, o, find)
-	n.moveTo(at)
+	n.setPosition(at)
 	return err
 }
 
 // startNextHop starts the first waiting hop if the active hop has failed or reached its deadline. It returns the
 // route's new position.
 func (n *Notification) startNextHop(at Position, now time.Time, o Options, find FindSuppression) (Position, error) {
-	open, parked := n.filterDeliveries((*Delivery).isOpen), n.filterDeliveries((*Delivery).isParked)
+	open, parked := n.filterDeliveries((*Delivery).isUnfinished), n.filterDeliveries((*Delivery).isWaitingForEarlierHop)
 	poll := Position{Hop: at.Hop, Deadline: at.Deadline, Due: now.Add(minPoll)}
 	switch {
 	case len(open) == 0:
@@ -116,7 +116,7 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options, find 
 		return poll, nil // the ledger's Expire method will end the deliveries
 	}
 	active := n.filterDeliveries(func(d *Delivery) bool {
-		return d.isOpen() && !d.isParked() && (d.Terms.Hop == at.Hop || d.atMostOnce())
+		return d.isUnfinished() && !d.isWaitingForEarlierHop() && (d.Terms.Hop == at.Hop || d.atMostOnce())
 	})
 	if next := scheduleNextCheck(at, active, now, o); next.Due.After(now) {
 		return next, nil
@@ -157,7 +157,9 @@ func (n *Notification) startNextHop(at Position, now time.Time, o Options, find 
 // optedOut reports whether the recipient has a suppression that will end an unfinished hop and stop the route.
 // Suppressions are normally checked when a delivery is leased, which a backoff can delay past the hop's deadline.
 func (n *Notification) optedOut(activeHop int, find FindSuppression) (bool, error) {
-	for _, d := range n.filterDeliveries(func(d *Delivery) bool { return d.isOpen() && !d.isParked() && !slices.Contains(n.Plan.Create, d) }) {
+	for _, d := range n.filterDeliveries(func(d *Delivery) bool {
+		return d.isUnfinished() && !d.isWaitingForEarlierHop() && !slices.Contains(n.Plan.Create, d)
+	}) {
 		cause, err := find(d)
 		if err != nil {
 			return false, err
@@ -186,7 +188,7 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 			return 0
 		}
 		for _, r := range d.View.Receipts {
-			if !d.Terms.Copy && !d.isOpen() && !d.View.Arrived() && r.State == notifier.StateRejected && !r.At.Before(reported) {
+			if !d.Terms.Copy && !d.isUnfinished() && !d.View.Arrived() && r.State == notifier.StateRejected && !r.At.Before(reported) {
 				bounced, reported = d, r.At
 			}
 		}
@@ -221,7 +223,7 @@ func (n *Notification) resumeAfterBounce(now time.Time) (hop int) {
 // lastStartedHop returns the active hop of a route that has no stored position. Nodes of
 // earlier releases delete the position of a restarted route.
 func (n *Notification) lastStartedHop() (hop int) {
-	parked := n.filterDeliveries((*Delivery).isParked)
+	parked := n.filterDeliveries((*Delivery).isWaitingForEarlierHop)
 	for _, d := range n.Deliveries {
 		if len(parked) == 0 || d.Terms.Hop < slices.MinFunc(parked, compareHops).Terms.Hop {
 			hop = d.Terms.Hop

@@ -45,7 +45,7 @@ func Kind(src []byte) string {
 
 func pemKind(block *pem.Block) string {
 	if block.Type == "PRIVATE KEY" {
-		return privateKind(block.Bytes)
+		return privateKeyKind(block.Bytes)
 	}
 	switch {
 	case strings.Contains(block.Type, "ENCRYPTED"), strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED"):
@@ -67,7 +67,7 @@ func pemKind(block *pem.Block) string {
 	}
 }
 
-func privateKind(der []byte) string {
+func privateKeyKind(der []byte) string {
 	key, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
 		return "a malformed private key"

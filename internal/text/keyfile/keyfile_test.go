@@ -25,20 +25,20 @@ func TestKind(t *testing.T) {
 	}
 	private := pkcs8(t, ec)
 	for _, test := range []struct{ name, src, want string }{
-		{"a curve", block("PRIVATE KEY", private), "an EC key on the curve P-384"},
-		{"after a byte-order mark", "\ufeff" + block("PRIVATE KEY", private), "an EC key on the curve P-384"},
-		{"another key", block("PRIVATE KEY", pkcs8(t, ed25519.NewKeyFromSeed(make([]byte, 32)))), "an Ed25519 key"},
-		{"not what it says", block("PRIVATE KEY", []byte("x")), "a malformed private key"},
-		{"SEC 1", block("EC PRIVATE KEY", private), "an EC key in OpenSSL format"},
-		{"PKCS #1", block("RSA PRIVATE KEY", private), "an RSA key"},
-		{"passphrase", block("ENCRYPTED PRIVATE KEY", private), "a private key with a passphrase"},
-		{"public", block("PUBLIC KEY", private), "a public key"},
-		{"certificate", block("CERTIFICATE", certificate), "a certificate"},
-		{"request", block("CERTIFICATE REQUEST", certificate), "a certificate signing request"},
-		{"SSH", block("OPENSSH PRIVATE KEY", private), "an SSH key"},
+		{"a curve", encodePEM("PRIVATE KEY", private), "an EC key on the curve P-384"},
+		{"after a byte-order mark", "\ufeff" + encodePEM("PRIVATE KEY", private), "an EC key on the curve P-384"},
+		{"another key", encodePEM("PRIVATE KEY", pkcs8(t, ed25519.NewKeyFromSeed(make([]byte, 32)))), "an Ed25519 key"},
+		{"not what it says", encodePEM("PRIVATE KEY", []byte("x")), "a malformed private key"},
+		{"SEC 1", encodePEM("EC PRIVATE KEY", private), "an EC key in OpenSSL format"},
+		{"PKCS #1", encodePEM("RSA PRIVATE KEY", private), "an RSA key"},
+		{"passphrase", encodePEM("ENCRYPTED PRIVATE KEY", private), "a private key with a passphrase"},
+		{"public", encodePEM("PUBLIC KEY", private), "a public key"},
+		{"certificate", encodePEM("CERTIFICATE", certificate), "a certificate"},
+		{"request", encodePEM("CERTIFICATE REQUEST", certificate), "a certificate signing request"},
+		{"SSH", encodePEM("OPENSSH PRIVATE KEY", private), "an SSH key"},
 		{"DER", string(certificate), "a DER certificate"},
 		{"PKCS #12", "\x30\x82\x09\xa0\x02\x01\x03\x30\x82\x09", "a PKCS #12 file (.p12 or .pfx)"},
-		{"on one line", strings.ReplaceAll(block("PRIVATE KEY", private), "\n", " "), "malformed PEM (check its line breaks)"},
+		{"on one line", strings.ReplaceAll(encodePEM("PRIVATE KEY", private), "\n", " "), "malformed PEM (check its line breaks)"},
 		{"Android", `{"project_info": {}, "client": []}`, "google-services.json, which is for an Android app"},
 		{"iOS", `<?xml version="1.0"?><plist version="1.0"><dict/></plist>`, "a property list, such as GoogleService-Info.plist for an app"},
 		{"OAuth", `{"web": {"client_secret": "hunter2"}}`, "an OAuth client secret"},
@@ -62,6 +62,6 @@ func pkcs8(t *testing.T, key crypto.PrivateKey) []byte {
 	return der
 }
 
-func block(kind string, der []byte) string {
+func encodePEM(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }

@@ -160,7 +160,7 @@ func (f *Formatter) Plural(count string, cases []string) (string, error) {
 	d.Reduce(d) // the category depends on the digits that are shown
 	text, ok := texts["="+d.Text('f')]
 	if !ok {
-		text, ok = texts[f.category(d.Text('f'))]
+		text, ok = texts[f.pluralCategory(d.Text('f'))]
 	}
 	if !ok {
 		text = texts["other"]
@@ -168,8 +168,8 @@ func (f *Formatter) Plural(count string, cases []string) (string, error) {
 	return strings.ReplaceAll(text, "#", shown), nil
 }
 
-// category returns the plural category of a decimal number without trailing zeros.
-func (f *Formatter) category(number string) string {
+// pluralCategory returns the plural category of a decimal number without trailing zeros.
+func (f *Formatter) pluralCategory(number string) string {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(number, "-"), ".")
 	if len(whole) > 7 {
 		whole = "1" + whole[len(whole)-6:] // the rules use only the last six digits

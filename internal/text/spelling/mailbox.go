@@ -18,7 +18,7 @@ func NamedMailbox(s string) (name, address string, ok bool) {
 		if err != nil {
 			return "", "", false
 		}
-		return parsed.Name, addrSpec(parsed.Address), true // a bare address, a trailing comment or an encoded name
+		return parsed.Name, requoteLocalPart(parsed.Address), true // a bare address, a trailing comment or an encoded name
 	}
 	name = strings.TrimSpace(s[:at])
 	if len(name) > 1 && name[0] == '"' && name[len(name)-1] == '"' {
@@ -27,8 +27,8 @@ func NamedMailbox(s string) (name, address string, ok bool) {
 	return name, s[at+1 : len(s)-1], true
 }
 
-// addrSpec restores the quotes that net/mail removed from a local part, if it needs them.
-func addrSpec(address string) string {
+// requoteLocalPart restores the quotes that net/mail removed from a local part, if it needs them.
+func requoteLocalPart(address string) string {
 	s := (&mail.Address{Address: address}).String()
 	return s[1 : len(s)-1]
 }
@@ -54,7 +54,7 @@ func minimalQuoting(local string) string {
 	if !ok {
 		return local
 	}
-	return strings.TrimSuffix(addrSpec(content+"@"), "@")
+	return strings.TrimSuffix(requoteLocalPart(content+"@"), "@")
 }
 
 // unescapeQuoted removes the escapes of a quoted string (RFC 5322 section 3.2.4).

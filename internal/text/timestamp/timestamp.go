@@ -36,7 +36,7 @@ func Parse(s string) (time.Time, error) { return ParseIn(s, nil) }
 
 // ParseIn is like Parse, but a timestamp without an offset is in zone, unless that is nil.
 func ParseIn(s string, zone *time.Location) (time.Time, error) {
-	layout, local, suffix := split(spelling.Trim(s))
+	layout, local, suffix := splitOffsetSuffix(spelling.Trim(s))
 	_, err := time.Parse(layout, local)
 	switch {
 	case layout == "" || err != nil:
@@ -61,9 +61,9 @@ func ParseIn(s string, zone *time.Location) (time.Time, error) {
 	return t, nil
 }
 
-// split separates the date and time from the offset that follows them. layout is empty if
+// splitOffsetSuffix separates the date and time from the offset that follows them. layout is empty if
 // s has no known form.
-func split(s string) (layout, local, suffix string) {
+func splitOffsetSuffix(s string) (layout, local, suffix string) {
 	if m := isoForm.FindStringSubmatch(s); m != nil {
 		return time.DateTime, m[1] + " " + m[2] + cmp.Or(m[3], ":00"), m[4]
 	}

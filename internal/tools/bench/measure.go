@@ -82,7 +82,7 @@ func (b *Run) measureSteadyRate(ctx context.Context) error {
 		if err := b.awaitSent(ctx, s, before.sent+float64(to-from)); err != nil {
 			return err
 		}
-		if err := b.readLog(); err != nil {
+		if err := b.recordProviderLog(); err != nil {
 			return err
 		}
 		var accept, wire []time.Duration

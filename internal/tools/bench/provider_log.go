@@ -112,8 +112,8 @@ func awaitTick(ctx context.Context, tick *time.Ticker) error {
 	}
 }
 
-// readLog reads new provider log entries and records each in the probe of its notification.
-func (b *Run) readLog() error {
+// recordProviderLog reads new provider log entries and records each in the probe of its notification.
+func (b *Run) recordProviderLog() error {
 	if b.log == nil {
 		return nil
 	}
@@ -136,7 +136,7 @@ func (l *loader) recordEffect(e effect) {
 
 // checkEffects compares the accepted notifications with the provider log.
 func (b *Run) checkEffects(context.Context) error {
-	if err := b.readLog(); err != nil {
+	if err := b.recordProviderLog(); err != nil {
 		return err
 	}
 	b.report.Check = countEffects(b.load.probes)

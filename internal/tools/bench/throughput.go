@@ -40,11 +40,11 @@ func (b *Run) measureThroughput(ctx context.Context) error {
 // from the reported figures, so that a reader can check them.
 func (b *Run) reportThroughput(turns map[*target][]turn) {
 	r := &b.report
-	r.Throughput, r.Processor, r.Stores = b.summarize(b.targets(), turns)
-	r.Batches.Throughput, r.Batches.Processor, r.Batches.Stores = b.summarize(b.batched, turns)
+	r.Throughput, r.Processor, r.Stores = b.summarizeTurns(b.targets(), turns)
+	r.Batches.Throughput, r.Batches.Processor, r.Batches.Stores = b.summarizeTurns(b.batched, turns)
 }
 
-func (b *Run) summarize(targets []*target, turns map[*target][]turn) (throughput []Throughput, cpu []Processor, stores []Stores) {
+func (b *Run) summarizeTurns(targets []*target, turns map[*target][]turn) (throughput []Throughput, cpu []Processor, stores []Stores) {
 	for _, s := range targets {
 		t := Throughput{Side: s.name, Rounds: ratesPerTurn(turns[s])}
 		t.PerSecond = Median(t.Rounds)

@@ -42,8 +42,8 @@ func (c *loggedDelivery) countEffects() (n int) {
 	return n
 }
 
-// effectiveRequests returns the requests that the provider did not defer with a transient error.
-func (c *loggedDelivery) effectiveRequests() (may []*simulate.Entry) {
+// requestsThatMayTakeEffect returns the requests that the provider did not defer with a transient error.
+func (c *loggedDelivery) requestsThatMayTakeEffect() (may []*simulate.Entry) {
 	for _, e := range c.requests {
 		if e.MayTakeEffect {
 			may = append(may, e)
@@ -114,7 +114,7 @@ func (j *audit) runChecks() []*checkResult {
 	return []*checkResult{j.checkAtMostOnce(), j.checkAtLeastOnce(), j.checkResends(), j.checkOneRequestPerAttempt(), j.checkRequestsInLedger(), j.checkSentAttempts(), j.checkPossibleEffects(), j.checkFinished(), j.checkCounts(), j.checkScenes()}
 }
 
-func (j *audit) withOrder(order notifier.Order) (some []*loggedDelivery) {
+func (j *audit) deliveriesWithOrder(order notifier.Order) (some []*loggedDelivery) {
 	for _, c := range j.all {
 		if c.order == order {
 			some = append(some, c)
@@ -126,7 +126,7 @@ func (j *audit) withOrder(order notifier.Order) (some []*loggedDelivery) {
 // checkAtMostOnce checks that claim_first made at most one request that could take effect per
 // notification, channel and address. It relies on the provider log alone.
 func (j *audit) checkAtMostOnce() *checkResult {
-	some := j.withOrder(notifier.OrderClaimFirst)
+	some := j.deliveriesWithOrder(notifier.OrderClaimFirst)
 	r := &checkResult{rule: "claim_first: at most one effect each", of: phrase.Count(len(some), "delivery")}
 	type effect struct {
 		id               notifier.ID
@@ -134,7 +134,7 @@ func (j *audit) checkAtMostOnce() *checkResult {
 	}
 	asked, took := map[effect]int{}, map[effect]int{}
 	for _, c := range some {
-		for _, e := range c.effectiveRequests() {
+		for _, e := range c.requestsThatMayTakeEffect() {
 			at := effect{c.ID.Notification, e.Channel, e.Address}
 			if asked[at]++; e.TookEffect {
 				took[at]++
@@ -150,7 +150,7 @@ func (j *audit) checkAtMostOnce() *checkResult {
 // checkAtLeastOnce checks that each send_first delivery has an effect or a recorded reason for
 // having none.
 func (j *audit) checkAtLeastOnce() *checkResult {
-	some := j.withOrder(notifier.OrderSendFirst)
+	some := j.deliveriesWithOrder(notifier.OrderSendFirst)
 	r := &checkResult{rule: "send_first: at least one effect each, or a reason", of: phrase.Count(len(some), "delivery")}
 	for _, c := range some {
 		if c.countEffects() > 0 {
@@ -172,8 +172,8 @@ func (j *audit) checkAtLeastOnce() *checkResult {
 // recorded an unknown outcome or a rejection.
 func (j *audit) checkResends() *checkResult {
 	r, n := &checkResult{rule: "send_first: same id, only after unknown or rejected"}, 0
-	for _, c := range j.withOrder(notifier.OrderSendFirst) {
-		may := c.effectiveRequests()
+	for _, c := range j.deliveriesWithOrder(notifier.OrderSendFirst) {
+		may := c.requestsThatMayTakeEffect()
 		slices.SortStableFunc(may, func(a, b *simulate.Entry) int { return int(a.Fence - b.Fence) })
 		for i := 1; i < len(may); i++ {
 			n++

@@ -61,7 +61,7 @@ func Play(ctx context.Context, w io.Writer, s Settings) (err error) {
 	if err := d.playScenes(ctx, s.Scenes); err != nil {
 		return err
 	}
-	if err := d.checkGuarantees(ctx); err != nil || s.Once {
+	if err := d.printAndCheckGuarantees(ctx); err != nil || s.Once {
 		return err
 	}
 	return d.serve(ctx)
@@ -135,7 +135,7 @@ provider log, the event feed and the metrics:
 	var traffic sync.WaitGroup
 	defer traffic.Wait()
 	defer cancel()
-	traffic.Go(func() { runTraffic(ctx, d.out, app.routine(), app.incidents()) })
+	traffic.Go(func() { runTraffic(ctx, d.out, app.routineSteps(), app.incidentSteps()) })
 	select {
 	case <-ctx.Done():
 		return nil

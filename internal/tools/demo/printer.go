@@ -34,7 +34,7 @@ const maxSilence = 3 * time.Second
 // printWaiting prints what the demo is waiting for, unless something was printed recently.
 func (s *printer) printWaiting(what string) {
 	if time.Since(s.printedAt) >= maxSilence {
-		s.event(byClient, "waiting for %s", what)
+		s.printEvent(byClient, "waiting for %s", what)
 	}
 }
 
@@ -79,12 +79,12 @@ const (
 // eventMargin is the width of the time and source columns.
 const eventMargin = 16
 
-// event prints an event with the current time.
-func (s *printer) event(who, format string, args ...any) {
-	s.eventAt(time.Now(), who, format, args...)
+// printEvent prints an event with the current time.
+func (s *printer) printEvent(who, format string, args ...any) {
+	s.printEventAt(time.Now(), who, format, args...)
 }
 
-func (s *printer) eventAt(t time.Time, who, format string, args ...any) {
+func (s *printer) printEventAt(t time.Time, who, format string, args ...any) {
 	head := fmt.Sprintf("%5.2fs %-8s ", max(0, t.Sub(s.began).Seconds()), who)
 	for _, line := range wrapText(fmt.Sprintf(format, args...), terminalWidth-eventMargin) {
 		s.printf("%-*s%s", eventMargin, head, line)

@@ -39,29 +39,29 @@ type Scene struct {
 // Scenes returns all scenes in order.
 func Scenes() []Scene {
 	return []Scene{
-		{"repeats", "a client sends the same request many times", (*demo).replays,
+		{"repeats", "a client sends the same request many times", (*demo).playReplays,
 			"25 requests, 2 notifications, one message per address"},
-		{"key-reuse", "one idempotency key, two different requests", (*demo).keyReuse,
+		{"key-reuse", "one idempotency key, two different requests", (*demo).playKeyReuse,
 			"the second request is rejected and sends nothing"},
-		{"lost-reply", "the provider accepts, but its response is lost", (*demo).lostReply,
+		{"lost-reply", "the provider accepts, but its response is lost", (*demo).playLostResponse,
 			"the outcome is unknown: claim_first stops, send_first retries"},
-		{"retry-after", "the provider returns 429 with Retry-After", (*demo).retryAfter,
+		{"retry-after", "the provider returns 429 with Retry-After", (*demo).playRetryAfter,
 			"a 429 proves nothing was sent, so both orders retry safely"},
-		{"crash", "the server is killed while sends are in flight", (*demo).crash,
+		{"crash", "the server is killed while sends are in flight", (*demo).playCrash,
 			"claim_first sent no duplicates; send_first lost no messages"},
-		{"cap", "a frequency cap stops a retry storm", (*demo).capped,
+		{"cap", "a frequency cap stops a retry storm", (*demo).playFrequencyCap,
 			"the cap allows three pushes, then suppresses the delivery"},
-		{"collapse", "a collapse id hides a duplicate push", (*demo).collapse,
+		{"collapse", "a collapse id hides a duplicate push", (*demo).playCollapseID,
 			"two pushes arrived, and the phone shows one notification"},
-		{"stale", "an old version arrives after a newer one", (*demo).staleVersion,
+		{"stale", "an old version arrives after a newer one", (*demo).playStaleVersion,
 			"the old version is suppressed and cannot replace the new one"},
-		{"fallback", "a login code falls back from push to SMS", (*demo).fallBackToSMS,
+		{"fallback", "a login code falls back from push to SMS", (*demo).playSMSFallback,
 			"the SMS is sent only when the push fails"},
-		{"fcm", "FCM returns 503 but delivers the message", (*demo).fcmUnavailable,
+		{"fcm", "FCM returns 503 but delivers the message", (*demo).playFCMUnavailable,
 			"a 503 is an unknown outcome, so claim_first does not retry"},
-		{"webpush", "a retry replaces the queued Web Push message", (*demo).webPushTopic,
+		{"webpush", "a retry replaces the queued Web Push message", (*demo).playWebPushTopic,
 			"both copies share a Topic; the push service keeps the newest"},
-		{"sms", "a provider lookup prevents a duplicate SMS", (*demo).smsLookup,
+		{"sms", "a provider lookup prevents a duplicate SMS", (*demo).playSMSLookup,
 			"the lookup found the SMS at Twilio, so it was not resent"},
 	}
 }
@@ -75,9 +75,9 @@ func SceneNames() []string {
 	return names
 }
 
-// replays repeats a request with the same idempotency key, first sequentially and then
+// playReplays repeats a request with the same idempotency key, first sequentially and then
 // concurrently.
-func (d *demo) replays(ctx context.Context) error {
+func (d *demo) playReplays(ctx context.Context) error {
 	m := orderMessage("u_ann", "1001")
 	m.To.Email = emailTo("ann@example.com").Email
 	const key = "order-1001/shipped"
@@ -96,8 +96,8 @@ func (d *demo) replays(ctx context.Context) error {
 		}
 		statuses = append(statuses, status)
 	}
-	d.out.eventAt(began, byClient, "order_shipped by push and email, key %s", key)
-	d.out.eventAt(began, byClient, "the same request five times: %s", strings.Join(statuses, " "))
+	d.out.printEventAt(began, byClient, "order_shipped by push and email, key %s", key)
+	d.out.printEventAt(began, byClient, "the same request five times: %s", strings.Join(statuses, " "))
 	if _, err := d.awaitFinalStates(ctx, false, first); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (d *demo) replays(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.out.eventAt(began, byClient, "login_code, key %s, 20 in parallel: %d × 202, %d × 200", login, accepted, 20-accepted)
+	d.out.printEventAt(began, byClient, "login_code, key %s, 20 in parallel: %d × 202, %d × 200", login, accepted, 20-accepted)
 	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
 		return err
 	}
@@ -136,14 +136,14 @@ func (d *demo) sendConcurrently(ctx context.Context, n int, key string, m *clien
 	return in, accepted, nil
 }
 
-// keyReuse sends a different request under a used idempotency key.
-func (d *demo) keyReuse(ctx context.Context) error {
+// playKeyReuse sends a different request under a used idempotency key.
+func (d *demo) playKeyReuse(ctx context.Context) error {
 	const key = "payment-77/captured"
 	pay := func(amount int) *client.Message {
 		return &client.Message{Type: paymentEvent, Recipient: "merchant_7", To: d.webhookTo("/hooks/77"),
 			Data: map[string]any{"payment_id": "77", "status": "captured", "amount": amount, "currency": "EUR"}}
 	}
-	d.out.event(byClient, "payment_event to a webhook, key %s, amount 4200", key)
+	d.out.printEvent(byClient, "payment_event to a webhook, key %s, amount 4200", key)
 	in, err := d.send(ctx, key, pay(4200))
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (d *demo) keyReuse(ctx context.Context) error {
 		d.expect(false, "reusing an idempotency key was not rejected")
 		return err
 	}
-	d.out.eventAt(again, byClient, "the same key, amount 9900: %d %s", problem.Status, problem.Code)
+	d.out.printEventAt(again, byClient, "the same key, amount 9900: %d %s", problem.Status, problem.Code)
 	d.expect(problem.Status == http.StatusUnprocessableEntity && problem.Code == notifier.CodeKeyReused && problem.ID == in.id.String(),
 		"reusing an idempotency key returned %d %s, want 422 key_reused", problem.Status, problem.Code)
 	if _, err := d.awaitFinalStates(ctx, false, in); err != nil {
@@ -164,8 +164,8 @@ func (d *demo) keyReuse(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 1})
 }
 
-// lostReply drops the provider's response to a claim_first and to a send_first delivery.
-func (d *demo) lostReply(ctx context.Context) error {
+// playLostResponse drops the provider's response to a claim_first and to a send_first delivery.
+func (d *demo) playLostResponse(ctx context.Context) error {
 	drop := simulate.Fault{Channel: "apns", Kind: simulate.FaultDropReply, Times: 1}
 	toBob, toCleo := drop, drop
 	toBob.Address, toCleo.Address = deviceToken("u_bob"), deviceToken("u_cleo")
@@ -185,7 +185,7 @@ func (d *demo) lostReply(ctx context.Context) error {
 		{"digest-49/u_bob", digestMessage("bob@example.com"), "weekly_digest (claim_first, email); the response is lost", notifier.StateUnknown, 1},
 		{"order-1003/shipped", orderMessage("u_cleo", "1003"), "order_shipped (send_first, push); the first response is lost", notifier.StateSent, 2},
 	} {
-		d.out.event(byClient, "%s", s.about)
+		d.out.printEvent(byClient, "%s", s.about)
 		in, err := d.send(ctx, s.key, s.m)
 		if err != nil {
 			return err
@@ -200,9 +200,9 @@ func (d *demo) lostReply(ctx context.Context) error {
 	return d.expectRequests(want)
 }
 
-// retryAfter has providers return 429, which proves that nothing was sent. Both orders retry, but
+// playRetryAfter has providers return 429, which proves that nothing was sent. Both orders retry, but
 // not before Retry-After.
-func (d *demo) retryAfter(ctx context.Context) error {
+func (d *demo) playRetryAfter(ctx context.Context) error {
 	throttle := func(channel, address string) simulate.Fault {
 		return simulate.Fault{Channel: channel, Address: address, Kind: simulate.FaultStatus, Times: 1,
 			Status: http.StatusTooManyRequests, Reason: "TooManyRequests", RetryAfter: "1"}
@@ -214,7 +214,7 @@ func (d *demo) retryAfter(ctx context.Context) error {
 		Data: map[string]any{"payment_id": "78", "status": "refunded", "amount": 1500, "currency": "EUR"}}
 	want := map[*intent]int{}
 	var sent []*intent
-	d.out.event(byClient, "price_drop (claim_first) and payment_event (send_first)")
+	d.out.printEvent(byClient, "price_drop (claim_first) and payment_event (send_first)")
 	for _, s := range []struct {
 		key string
 		m   *client.Message
@@ -235,7 +235,7 @@ func (d *demo) retryAfter(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		d.out.event(byProvider, "%-8sRetry-After was 1 s; the retry came after %.2f s", s.Channel, waited.Seconds())
+		d.out.printEvent(byProvider, "%-8sRetry-After was 1 s; the retry came after %.2f s", s.Channel, waited.Seconds())
 		d.expect(waited >= time.Second, "Retry-After was 1 s, but the retry came after %s", waited)
 		d.expect(n.State == notifier.StateSent && s.PossibleEffects == 1,
 			"after a 429, %s is %s with %d possible effects, want sent with 1", n.Type, n.State, s.PossibleEffects)
@@ -256,13 +256,13 @@ func (d *demo) retryDelay(id notifier.DeliveryID) (time.Duration, error) {
 	return entries[1].Time.Sub(entries[0].Time), nil
 }
 
-// capped drops every provider response, so send_first retries until the frequency cap stops it.
-func (d *demo) capped(ctx context.Context) error {
+// playFrequencyCap drops every provider response, so send_first retries until the frequency cap stops it.
+func (d *demo) playFrequencyCap(ctx context.Context) error {
 	always := simulate.Fault{Channel: "apns", Address: deviceToken("u_eve"), Kind: simulate.FaultDropReply}
 	if err := d.SetFaults(ctx, always); err != nil {
 		return err
 	}
-	d.out.event(byClient, "order_shipped, capped at 3 per hour; every response is lost")
+	d.out.printEvent(byClient, "order_shipped, capped at 3 per hour; every response is lost")
 	in, err := d.send(ctx, "order-1006/shipped", orderMessage("u_eve", "1006"))
 	if err != nil {
 		return err
@@ -277,13 +277,13 @@ func (d *demo) capped(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 3})
 }
 
-// collapse retries a push. Both copies have the same collapse ID, so the phone shows one.
-func (d *demo) collapse(ctx context.Context) error {
+// playCollapseID retries a push. Both copies have the same collapse ID, so the phone shows one.
+func (d *demo) playCollapseID(ctx context.Context) error {
 	once := simulate.Fault{Channel: "apns", Address: deviceToken("u_fay"), Kind: simulate.FaultDropReply, Times: 1}
 	if err := d.SetFaults(ctx, once); err != nil {
 		return err
 	}
-	d.out.event(byClient, "order_shipped, collapse: order-1007; the first response is lost")
+	d.out.printEvent(byClient, "order_shipped, collapse: order-1007; the first response is lost")
 	in, err := d.send(ctx, "order-1007/shipped", orderMessage("u_fay", "1007"))
 	if err != nil {
 		return err

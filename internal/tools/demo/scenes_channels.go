@@ -9,9 +9,9 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-// fcmUnavailable has FCM deliver a message and still return 503, as it is known to do. Both orders
+// playFCMUnavailable has FCM deliver a message and still return 503, as it is known to do. Both orders
 // treat that response as an unknown outcome.
-func (d *demo) fcmUnavailable(ctx context.Context) error {
+func (d *demo) playFCMUnavailable(ctx context.Context) error {
 	fault := func(who string) simulate.Fault {
 		return simulate.Fault{Channel: "fcm", Address: deviceToken(who), Kind: simulate.FaultStatus, Times: 1,
 			Status: http.StatusServiceUnavailable, Reason: "UNAVAILABLE", Effect: new(true)}
@@ -19,8 +19,8 @@ func (d *demo) fcmUnavailable(ctx context.Context) error {
 	if err := d.SetFaults(ctx, fault("u_gil"), fault("u_hana")); err != nil {
 		return err
 	}
-	d.out.event(byClient, "price_drop (claim_first) to an Android phone")
-	nudge, err := d.send(ctx, "drop-9/u_gil", viaFCM(priceDropMessage("u_gil")))
+	d.out.printEvent(byClient, "price_drop (claim_first) to an Android phone")
+	nudge, err := d.send(ctx, "drop-9/u_gil", moveTokensToFCM(priceDropMessage("u_gil")))
 	if err != nil {
 		return err
 	}
@@ -30,8 +30,8 @@ func (d *demo) fcmUnavailable(ctx context.Context) error {
 	if err := d.expectOneMessage("fcm", deviceToken("u_gil"), 1); err != nil {
 		return err
 	}
-	d.out.event(byClient, "order_shipped (send_first) to another Android phone; FCM requires a 10 s backoff after a 503")
-	parcel, err := d.send(ctx, "order-1008/shipped", viaFCM(orderMessage("u_hana", "1008")))
+	d.out.printEvent(byClient, "order_shipped (send_first) to another Android phone; FCM requires a 10 s backoff after a 503")
+	parcel, err := d.send(ctx, "order-1008/shipped", moveTokensToFCM(orderMessage("u_hana", "1008")))
 	if err != nil {
 		return err
 	}
@@ -44,9 +44,9 @@ func (d *demo) fcmUnavailable(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{nudge: 1, parcel: 2})
 }
 
-// webPushTopic retries a push to a closed browser. The push service keeps only the newest queued
+// playWebPushTopic retries a push to a closed browser. The push service keeps only the newest queued
 // message of each Topic.
-func (d *demo) webPushTopic(ctx context.Context) error {
+func (d *demo) playWebPushTopic(ctx context.Context) error {
 	browser, err := d.SubscribeBrowser(ctx, "ivo")
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (d *demo) webPushTopic(ctx context.Context) error {
 	}
 	m := orderMessage("u_ivo", "1009")
 	m.To = client.To{WebPush: []client.Subscription{browser}}
-	d.out.event(byClient, "order_shipped to a closed browser; the first response is lost")
+	d.out.printEvent(byClient, "order_shipped to a closed browser; the first response is lost")
 	in, err := d.send(ctx, "order-1009/shipped", m)
 	if err != nil {
 		return err
@@ -70,16 +70,16 @@ func (d *demo) webPushTopic(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 2})
 }
 
-// smsLookup loses Twilio's response and shows that a lookup prevents the duplicate.
+// playSMSLookup loses Twilio's response and shows that a lookup prevents the duplicate.
 //
 // A lookup that finds nothing is described but not run. Twilio lists new messages late, so
 // the server waits a full minute for a second lookup before it resends.
-func (d *demo) smsLookup(ctx context.Context) error {
+func (d *demo) playSMSLookup(ctx context.Context) error {
 	const number = "+15555550101"
 	if err := d.SetFaults(ctx, simulate.Fault{Channel: "sms", Address: number, Kind: simulate.FaultDropReply, Times: 1}); err != nil {
 		return err
 	}
-	d.out.event(byClient, "appointment (send_first, unknown: lookup); the response is lost")
+	d.out.printEvent(byClient, "appointment (send_first, unknown: lookup); the response is lost")
 	in, err := d.send(ctx, "visit-31/confirmed", &client.Message{Type: appointment, Recipient: number,
 		To: client.To{SMS: []client.Phone{{Number: number}}}, Data: map[string]any{"at": "Tue 12 May, 14:30", "with": "Dr Lee"}})
 	if err != nil {
@@ -95,7 +95,7 @@ func (d *demo) smsLookup(ctx context.Context) error {
 	return d.expectRequests(map[*intent]int{in: 1})
 }
 
-func viaFCM(m *client.Message) *client.Message {
+func moveTokensToFCM(m *client.Message) *client.Message {
 	m.To = client.To{FCM: m.To.APNs}
 	return m
 }
@@ -132,11 +132,11 @@ func (d *demo) expectOneMessage(channel, address string, effects int) error {
 		messages, arrived = messages+1, arrived+m.Alerts
 		switch {
 		case channel == "webpush":
-			d.out.event(byDevice, "the browser opens and shows %q once (#%d)", m.Title, m.Fence)
+			d.out.printEvent(byDevice, "the browser opens and shows %q once (#%d)", m.Title, m.Fence)
 		case m.Alerts > 1:
-			d.out.event(byDevice, "shows %q once, after %d alerts", m.Title, m.Alerts)
+			d.out.printEvent(byDevice, "shows %q once, after %d alerts", m.Title, m.Alerts)
 		default:
-			d.out.event(byDevice, "shows %q", m.Title)
+			d.out.printEvent(byDevice, "shows %q", m.Title)
 		}
 	}
 	d.expect(messages == 1 && arrived == effects, "%s shows %d messages after the provider accepted %d, want 1 after %d", channel, messages, arrived, effects)

@@ -27,8 +27,8 @@ const (
 	volleyAnswered = 2
 )
 
-// crash kills the server with provider calls in flight, and restarts it on the same ledger.
-func (d *demo) crash(ctx context.Context) error {
+// playCrash kills the server with provider calls in flight, and restarts it on the same ledger.
+func (d *demo) playCrash(ctx context.Context) error {
 	volleys := []*volley{
 		{typ: priceDrop, order: notifier.OrderClaimFirst},
 		{typ: weeklyDigest, order: notifier.OrderClaimFirst},
@@ -74,7 +74,7 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 		return err
 	}
 	for _, v := range volleys {
-		d.out.event(byClient, "%d × %s (%s)", volleySize, v.typ, v.order)
+		d.out.printEvent(byClient, "%d × %s (%s)", volleySize, v.typ, v.order)
 		for i := range volleySize {
 			m, _ := v.message(i)
 			in, err := d.send(ctx, fmt.Sprintf("crash/%s/%d", v.typ, i), m)
@@ -98,7 +98,7 @@ func (d *demo) startVolleys(ctx context.Context, volleys []*volley) error {
 			return err
 		}
 	}
-	d.out.event(byProvider, "accepted all %d messages and is delaying %d of the responses", volleySize*len(volleys), len(held))
+	d.out.printEvent(byProvider, "accepted all %d messages and is delaying %d of the responses", volleySize*len(volleys), len(held))
 	return nil
 }
 
@@ -130,7 +130,7 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	if err := d.addMetrics(ctx, &d.counted); err != nil {
 		return err
 	}
-	d.out.event(byServer, "process %d: kill -9", d.Server.Pid)
+	d.out.printEvent(byServer, "process %d: kill -9", d.Server.Pid)
 	d.Server.Kill()
 	began, url := time.Now(), d.Server.URL
 	if err := d.SetFaults(ctx); err != nil {
@@ -139,9 +139,9 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	if err := d.StartServer(ctx); err != nil {
 		return err
 	}
-	d.out.event(byServer, "process %d restarted on the same ledger in %.2f s", d.Server.Pid, time.Since(began).Seconds())
+	d.out.printEvent(byServer, "process %d restarted on the same ledger in %.2f s", d.Server.Pid, time.Since(began).Seconds())
 	if d.Server.URL != url {
-		d.out.event(byServer, "the API and the dashboard moved to %s", d.Server.URL)
+		d.out.printEvent(byServer, "the API and the dashboard moved to %s", d.Server.URL)
 	}
 	return nil
 }
@@ -163,9 +163,9 @@ func (d *demo) reportVolley(v *volley, entries []simulate.Entry) {
 	if least == most {
 		each = phrase.Count(most, "request")
 	}
-	d.out.event(byProvider, "%s (%s): %d messages, %s each", v.typ, v.order, len(v.ended), each)
+	d.out.printEvent(byProvider, "%s (%s): %d messages, %s each", v.typ, v.order, len(v.ended), each)
 	for _, end := range slices.Sorted(maps.Keys(ends)) {
-		d.out.event(byLedger, "%d × %s", ends[end], end)
+		d.out.printEvent(byLedger, "%d × %s", ends[end], end)
 	}
 	d.checkVolley(v, requests)
 }

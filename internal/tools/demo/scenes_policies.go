@@ -10,8 +10,8 @@ import (
 	"github.com/notifier/notifier/client"
 )
 
-// fallBackToSMS sends two login codes. Only the one whose push fails is sent by SMS.
-func (d *demo) fallBackToSMS(ctx context.Context) error {
+// playSMSFallback sends two login codes. Only the one whose push fails is sent by SMS.
+func (d *demo) playSMSFallback(ctx context.Context) error {
 	if err := d.SetFaults(ctx, simulate.Fault{Channel: "apns", Address: deviceToken("u_kim"), Kind: simulate.FaultStatus,
 		Status: http.StatusGone, Reason: "Unregistered"}); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (d *demo) fallBackToSMS(ctx context.Context) error {
 	} {
 		to := pushTo(s.recipient)
 		to.SMS = []client.Phone{{Number: s.number}}
-		d.out.event(byClient, "%s", s.about)
+		d.out.printEvent(byClient, "%s", s.about)
 		in, err := d.send(ctx, "login/"+s.recipient+"/1", &client.Message{Type: loginCode, Recipient: s.recipient, To: to, Data: map[string]any{"code": "271828"}})
 		if err != nil {
 			return err
@@ -43,8 +43,8 @@ func (d *demo) fallBackToSMS(ctx context.Context) error {
 	return d.expectRequests(want)
 }
 
-// staleVersion sends two versions of an order's status in the wrong order.
-func (d *demo) staleVersion(ctx context.Context) error {
+// playStaleVersion sends two versions of an order's status in the wrong order.
+func (d *demo) playStaleVersion(ctx context.Context) error {
 	want := map[*intent]int{}
 	for _, s := range []struct {
 		version        int64
@@ -57,7 +57,7 @@ func (d *demo) staleVersion(ctx context.Context) error {
 	} {
 		m := orderMessage("u_lea", "1010")
 		m.Entity, m.Version, m.Data["carrier"] = "order-1010", s.version, s.carrier
-		d.out.event(byClient, "%s", s.about)
+		d.out.printEvent(byClient, "%s", s.about)
 		in, err := d.send(ctx, fmt.Sprintf("order-1010/v%d", s.version), m)
 		if err != nil {
 			return err

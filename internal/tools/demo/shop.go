@@ -39,15 +39,15 @@ func (shop) faults() []simulate.Fault {
 	}
 }
 
-func (s shop) routine() []trafficStep {
-	return []trafficStep{s.shipOrder, s.sendLoginCode, s.dropPrice, s.capturePayment, s.scheduleAppointment, s.sendReceipt}
+func (s shop) routineSteps() []trafficStep {
+	return []trafficStep{s.sendOrderShipped, s.sendLoginCode, s.sendPriceDrop, s.sendPaymentEvent, s.scheduleAppointment, s.sendReceipt}
 }
 
-func (s shop) incidents() []trafficStep {
+func (s shop) incidentSteps() []trafficStep {
 	return []trafficStep{s.replayRequest, s.loseEmailReply, s.exceedCap, s.bounceEmail, s.reuseKey, s.fallBackToSMS, s.callFlakyHook, s.fanOutDigest}
 }
 
-func (s shop) shipOrder(ctx context.Context, n int) error {
+func (s shop) sendOrderShipped(ctx context.Context, n int) error {
 	m := orderMessage(customerID(n), orderID(n))
 	m.To.Email = emailTo(customerEmail(n)).Email
 	return s.send(ctx, n, m)
@@ -57,11 +57,11 @@ func (s shop) sendLoginCode(ctx context.Context, n int) error {
 	return s.send(ctx, n, loginMessage(n, customerID(n)))
 }
 
-func (s shop) dropPrice(ctx context.Context, n int) error {
-	return s.send(ctx, n, viaFCM(priceDropMessage(customerID(n))))
+func (s shop) sendPriceDrop(ctx context.Context, n int) error {
+	return s.send(ctx, n, moveTokensToFCM(priceDropMessage(customerID(n))))
 }
 
-func (s shop) capturePayment(ctx context.Context, n int) error {
+func (s shop) sendPaymentEvent(ctx context.Context, n int) error {
 	return s.send(ctx, n, s.paymentMessage(n, "/hooks/shop/payments"))
 }
 

@@ -89,7 +89,7 @@ func cutLast(s, sep string) (before, after string, found bool) {
 // awaitFinalStates waits for notifications to finish. Unless quiet is set, it prints their provider
 // requests as they occur, and then their final states.
 func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*intent) ([]*notifier.Notification, error) {
-	watch := d.logPrinter(intents)
+	watch := d.newProviderLogPrinter(intents)
 	if quiet {
 		watch = func() error { return nil }
 	}
@@ -117,14 +117,14 @@ func (d *demo) awaitFinalStates(ctx context.Context, quiet bool, intents ...*int
 	}
 	for _, n := range ended {
 		for j := range n.Deliveries {
-			d.out.event(byLedger, "%s", formatDelivery(&n.Deliveries[j]))
+			d.out.printEvent(byLedger, "%s", formatDelivery(&n.Deliveries[j]))
 		}
 	}
 	return ended, nil
 }
 
-// logPrinter returns a function that prints the new provider log entries of some notifications.
-func (d *demo) logPrinter(intents []*intent) func() error {
+// newProviderLogPrinter returns a function that prints the new provider log entries of some notifications.
+func (d *demo) newProviderLogPrinter(intents []*intent) func() error {
 	seen, mine := 0, map[notifier.ID]bool{}
 	for _, in := range intents {
 		mine[in.id] = true
@@ -137,7 +137,7 @@ func (d *demo) logPrinter(intents []*intent) func() error {
 		for ; seen < len(entries); seen++ {
 			e := &entries[seen]
 			if id, err := notifier.ParseDeliveryID(e.Delivery); err == nil && mine[id.Notification] {
-				d.out.eventAt(e.Time, byProvider, "%s", formatRequest(e))
+				d.out.printEventAt(e.Time, byProvider, "%s", formatRequest(e))
 			}
 		}
 		return nil

@@ -65,9 +65,9 @@ possibly duplicated, lost    deliveries with an attempt of unknown outcome`)
 // ruleMargin is the width of the columns before a guarantee's text.
 const ruleMargin = 28
 
-// checkGuarantees prints the summary table and the result of each check. It returns the first
+// printAndCheckGuarantees prints the summary table and the result of each check. It returns the first
 // violation as a *Contradiction.
-func (d *demo) checkGuarantees(ctx context.Context) error {
+func (d *demo) printAndCheckGuarantees(ctx context.Context) error {
 	j, err := d.loadAudit(ctx)
 	if err != nil {
 		return err

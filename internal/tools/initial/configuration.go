@@ -40,7 +40,7 @@ func Configuration() ([]byte, error) {
 // SimulatedConfiguration returns a configuration for dir in which every channel uses the simulator.
 // It creates any missing keys and certificates in dir.
 func SimulatedConfiguration(dir string, at Addresses) ([]byte, error) {
-	if err := protectCredentials(dir); err != nil {
+	if err := checkNoCredentialsOverwritten(dir); err != nil {
 		return nil, err
 	}
 	files, err := simulate.Init(dir, simulate.Config{Dir: dir})
@@ -52,9 +52,9 @@ func SimulatedConfiguration(dir string, at Addresses) ([]byte, error) {
 	return renderConfiguration("simulated.yaml", &settings{Files: files, APNsAddr: at.APNs, FCMAddr: at.FCM, SMTPAddr: at.SMTP, HTTPAddr: at.HTTP})
 }
 
-// protectCredentials returns an error if setting up the simulator in dir would
+// checkNoCredentialsOverwritten returns an error if setting up the simulator in dir would
 // overwrite a file, such as a real APNs key.
-func protectCredentials(dir string) error {
+func checkNoCredentialsOverwritten(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "simulate.json")); err == nil {
 		return nil // already set up, so the simulator reuses its files
 	}

@@ -129,7 +129,7 @@ func (l *Lab) selectScenario(r *http.Request) (*hop, *scenario, *pageError) {
 	if name := r.Form.Get("hop"); name != "" || isPost {
 		i := slices.IndexFunc(l.hops, func(h hop) bool { return h.Name == name })
 		if i < 0 {
-			allowed := names(l.hops, func(h hop) string { return h.Name })
+			allowed := joinNames(l.hops, func(h hop) string { return h.Name })
 			return h, &h.Scenarios[0], &pageError{http.StatusBadRequest, fmt.Sprintf("Unknown hop %q: must be one of %s.", name, allowed)}
 		}
 		h = &l.hops[i]
@@ -138,7 +138,7 @@ func (l *Lab) selectScenario(r *http.Request) (*hop, *scenario, *pageError) {
 	if name := r.Form.Get("play"); name != "" || isPost {
 		i := slices.IndexFunc(h.Scenarios, func(s scenario) bool { return s.Name == name })
 		if i < 0 {
-			allowed := names(h.Scenarios, func(s scenario) string { return s.Name })
+			allowed := joinNames(h.Scenarios, func(s scenario) string { return s.Name })
 			return h, s, &pageError{http.StatusBadRequest, fmt.Sprintf("Hop %s has no scenario %q: play must be one of %s.", h.Name, name, allowed)}
 		}
 		s = &h.Scenarios[i]
@@ -146,7 +146,7 @@ func (l *Lab) selectScenario(r *http.Request) (*hop, *scenario, *pageError) {
 	return h, s, nil
 }
 
-func names[T any](all []T, name func(T) string) string {
+func joinNames[T any](all []T, name func(T) string) string {
 	var list []string
 	for _, one := range all {
 		list = append(list, name(one))

@@ -108,7 +108,7 @@ func (r *round) countResults(ctx context.Context, m *message, c *column) error {
 	} else if err := r.awaitFinalStates(ctx, m, c); err != nil {
 		return err
 	}
-	requests, err := r.requests(m)
+	requests, err := r.providerLogEntries(m)
 	c.Actual.Requests, c.Actual.Seen = len(requests), len(simulate.Collapse(requests))
 	for i := range requests {
 		handling := "not processed"

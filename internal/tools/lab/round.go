@@ -66,14 +66,14 @@ func (env *environment) newRound(route route) *round {
 			typ += plainSuffix
 		}
 		m.request = client.Message{Type: typ, Recipient: recipient, To: to, Data: map[string]any{"order_id": fmt.Sprint(env.rounds)}}
-		m.newKey()
+		m.switchToNewKey()
 		r.messages[i] = m
 	}
 	return r
 }
 
-// newKey makes later requests use a new idempotency key.
-func (m *message) newKey() {
+// switchToNewKey makes later requests use a new idempotency key.
+func (m *message) switchToNewKey() {
 	m.request.Key = fmt.Sprintf("%s/%d", m.request.Recipient, len(m.keys)+1)
 	m.keys = append(m.keys, m.request.Key)
 }
@@ -105,8 +105,8 @@ func (r *round) submit(ctx context.Context, m *message, wait bool) (status int, 
 	return resp.Status, nil
 }
 
-// submitBoth posts the given number of concurrent copies of each message.
-func (r *round) submitBoth(ctx context.Context, copies int) error {
+// submitCopies posts the given number of concurrent copies of each message.
+func (r *round) submitCopies(ctx context.Context, copies int) error {
 	for _, m := range r.messages {
 		statuses, errs := make([]int, copies), make([]error, copies)
 		var wg sync.WaitGroup
@@ -169,8 +169,8 @@ func (r *round) findByKey(ctx context.Context, key string) (*notifier.Notificati
 	return n, err
 }
 
-// stored returns a condition that is true once the ledger has both messages.
-func (r *round) stored(ctx context.Context) func() (bool, error) {
+// bothStoredCondition returns a condition that is true once the ledger has both messages.
+func (r *round) bothStoredCondition(ctx context.Context) func() (bool, error) {
 	return func() (bool, error) {
 		for _, m := range r.messages {
 			if n, err := r.findByKey(ctx, m.keys[0]); n == nil || err != nil {
@@ -181,18 +181,18 @@ func (r *round) stored(ctx context.Context) func() (bool, error) {
 	}
 }
 
-// received reports whether the provider has received both messages.
-func (r *round) received() (bool, error) {
+// providerReceivedBoth reports whether the provider has received both messages.
+func (r *round) providerReceivedBoth() (bool, error) {
 	for _, m := range r.messages {
-		if got, err := r.requests(m); len(got) == 0 || err != nil {
+		if got, err := r.providerLogEntries(m); len(got) == 0 || err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// requests returns the provider log entries for a message.
-func (r *round) requests(m *message) (matching []simulate.Entry, err error) {
+// providerLogEntries returns the provider log entries for a message.
+func (r *round) providerLogEntries(m *message) (matching []simulate.Entry, err error) {
 	entries, err := r.Log()
 	for i := range entries {
 		if entries[i].Channel == m.channel && entries[i].Address == m.address {

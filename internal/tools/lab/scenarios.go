@@ -19,7 +19,7 @@ func (r *round) retryWithSameKey(ctx context.Context) error {
 func (r *round) retryWithNewKey(ctx context.Context) error {
 	return r.timeOutAndRetry(ctx, func() {
 		for _, m := range r.messages {
-			m.newKey()
+			m.switchToNewKey()
 		}
 		r.addStep("The app times out and retries with a new idempotency key.")
 	})
@@ -27,18 +27,18 @@ func (r *round) retryWithNewKey(ctx context.Context) error {
 
 func (r *round) timeOutAndRetry(ctx context.Context, beforeRetry func()) error {
 	return r.whilePaused(ctx, func() error {
-		if err := r.submitAndAbandon(ctx, "the ledger has both messages", r.stored(ctx), func() {}); err != nil {
+		if err := r.submitAndAbandon(ctx, "the ledger has both messages", r.bothStoredCondition(ctx), func() {}); err != nil {
 			return err
 		}
 		beforeRetry()
-		return r.submitBoth(ctx, 1)
+		return r.submitCopies(ctx, 1)
 	})
 }
 
 // killService kills the server after it stores the notification but before it responds.
 func (r *round) killService(ctx context.Context) error {
 	return r.whilePaused(ctx, func() error {
-		if err := r.submitAndAbandon(ctx, "the ledger has both messages", r.stored(ctx), r.Server.Kill); err != nil {
+		if err := r.submitAndAbandon(ctx, "the ledger has both messages", r.bothStoredCondition(ctx), r.Server.Kill); err != nil {
 			return err
 		}
 		r.addStep("The service is killed (kill -9) and restarted on the same ledger.")
@@ -46,7 +46,7 @@ func (r *round) killService(ctx context.Context) error {
 			return err
 		}
 		r.addStep("The app got no response, so it retries with the same idempotency key.")
-		return r.submitBoth(ctx, 1)
+		return r.submitCopies(ctx, 1)
 	})
 }
 
@@ -66,7 +66,7 @@ func (r *round) whilePaused(ctx context.Context, run func() error) error {
 
 // forwardTwice sends two copies of each request concurrently.
 func (r *round) forwardTwice(ctx context.Context) error {
-	err := r.submitBoth(ctx, 2)
+	err := r.submitCopies(ctx, 2)
 	r.addStep("The app sends one request, and the load balancer forwards it twice. The responses are %s.", r.describeResponses())
 	return err
 }
@@ -76,7 +76,7 @@ func (r *round) killProxy(ctx context.Context) error {
 	if err := r.injectFault(ctx, simulate.Fault{Kind: simulate.FaultDelay, Delay: time.Hour}); err != nil {
 		return err
 	}
-	if err := r.submitAndAbandon(ctx, "the provider has both messages", r.received, r.proxy.Kill); err != nil {
+	if err := r.submitAndAbandon(ctx, "the provider has both messages", r.providerReceivedBoth, r.proxy.Kill); err != nil {
 		return err
 	}
 	r.addStep("The app sends a request. The proxy calls the provider, which accepts the message but delays its response.")
@@ -87,7 +87,7 @@ func (r *round) killProxy(ctx context.Context) error {
 	if err := r.startProxy(ctx); err != nil {
 		return err
 	}
-	err := r.submitBoth(ctx, 1)
+	err := r.submitCopies(ctx, 1)
 	r.addStep("The app got no response, so it retries and receives %s.", r.describeResponses())
 	return err
 }
@@ -102,10 +102,10 @@ func (r *round) killWorker(ctx context.Context, arrived bool) error {
 	if err := r.injectFault(ctx, simulate.Fault{Kind: simulate.FaultSlowDot, Delay: time.Hour, Effect: &arrived}); err != nil {
 		return err
 	}
-	if err := r.submitBoth(ctx, 1); err != nil {
+	if err := r.submitCopies(ctx, 1); err != nil {
 		return err
 	}
-	if err := r.Until(ctx, "the provider has both messages", r.received); err != nil {
+	if err := r.Until(ctx, "the provider has both messages", r.providerReceivedBoth); err != nil {
 		return err
 	}
 	r.addStep("The app sends a request and receives %s. The worker calls the provider, which delays its response.", r.describeResponses())
@@ -122,7 +122,7 @@ func (r *round) loseResponse(ctx context.Context) error {
 	if err := r.injectFault(ctx, simulate.Fault{Kind: simulate.FaultCloseAfterDot, Times: 1}); err != nil {
 		return err
 	}
-	err := r.submitBoth(ctx, 1)
+	err := r.submitCopies(ctx, 1)
 	r.addStep("The app sends a request and receives %s. The provider accepts the message, but the connection drops before it responds.", r.describeResponses())
 	return err
 }
@@ -132,24 +132,24 @@ func (r *round) retryAfter502(ctx context.Context) error {
 	if err := r.injectFault(ctx, simulate.Fault{Kind: simulate.FaultDropReply, Times: 1}); err != nil {
 		return err
 	}
-	if err := r.submitBoth(ctx, 1); err != nil {
+	if err := r.submitCopies(ctx, 1); err != nil {
 		return err
 	}
 	r.addStep("The app sends a request. The provider accepts the message, but the connection drops before it responds.")
-	err := r.submitBoth(ctx, 1)
+	err := r.submitCopies(ctx, 1)
 	r.addStep("The app retries until it succeeds. It receives %s.", r.describeResponses())
 	return err
 }
 
 // submitWithTwoKeys submits each message under two idempotency keys, which sends two pushes.
 func (r *round) submitWithTwoKeys(ctx context.Context) error {
-	if err := r.submitBoth(ctx, 1); err != nil {
+	if err := r.submitCopies(ctx, 1); err != nil {
 		return err
 	}
 	for _, m := range r.messages {
-		m.newKey()
+		m.switchToNewKey()
 	}
-	err := r.submitBoth(ctx, 1)
+	err := r.submitCopies(ctx, 1)
 	r.addStep("The app submits the same message with two idempotency keys and receives %s.", r.describeResponses())
 	return err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func configSchema() *jsonschema.Schema {
-	return format{fields: configFields(), references: true}.reflect(reflect.TypeFor[config.File]())
+	return format{fields: configFields(), references: true}.schemaForType(reflect.TypeFor[config.File]())
 }
 
 func configFields() map[string]field {
@@ -35,8 +35,8 @@ func configFields() map[string]field {
 		"retention.records":  {doc: "How long finished notifications are kept, at least 24h."},
 		"retention.content":  {doc: "How long the content of finished notifications is kept, at least 1h."},
 		"log":                {doc: "Logging settings."},
-		"log.level":          {doc: "The lowest level to log.", enum: enum("debug", "info", "warn", "error")},
-		"log.format":         {doc: "The log format.", enum: enum("json", "text")},
+		"log.level":          {doc: "The lowest level to log.", enum: enumNames("debug", "info", "warn", "error")},
+		"log.format":         {doc: "The log format.", enum: enumNames("json", "text")},
 		"channels":           {doc: "Provider accounts, by channel and name."},
 
 		"tenants":                {doc: "Tenant settings, by name."},
@@ -56,7 +56,7 @@ func configFields() map[string]field {
 		"api_keys":                {doc: `API keys. Create them with "notifier keys new".`},
 		"api_keys.name":           {doc: "A unique name, usually the calling service.", required: true},
 		"api_keys.tenant":         {doc: "The tenant that owns the API key.", required: true},
-		"api_keys.scopes":         {doc: "The permissions to grant.", required: true, enum: enum("send", "read", "operate", "events", "metrics")},
+		"api_keys.scopes":         {doc: "The permissions to grant.", required: true, enum: enumNames("send", "read", "operate", "events", "metrics")},
 		"api_keys.tenant_only":    {doc: "Confines the operate scope to the tenant's own pauses."},
 		"api_keys.types":          {doc: "Patterns of the allowed message types, such as order_*. Defaults to all."},
 		"api_keys.sha256":         {doc: "The SHA-256 hash of the API key, in hex.", required: true},
@@ -99,7 +99,7 @@ func providerFields() map[string]field {
 		"apns.team_id":            {doc: "The ten-character team ID.", required: true},
 		"apns.topic":              {doc: "The app's bundle ID, optionally with a suffix such as .voip.", required: true},
 		"apns.topic_is_bundle_id": {doc: "Declares that topic has no suffix, even if it ends like one."},
-		"apns.environment":        {doc: "The APNs environment.", required: true, enum: enum("production", "sandbox")},
+		"apns.environment":        {doc: "The APNs environment.", required: true, enum: enumNames("production", "sandbox")},
 
 		"fcm":                  {doc: "Firebase Cloud Messaging accounts, by name."},
 		"fcm.credentials_file": {doc: "The service account's JSON file.", required: true},
@@ -111,13 +111,13 @@ func providerFields() map[string]field {
 
 		"email":                     {doc: "SMTP accounts, by name."},
 		"email.smtp":                {doc: "The server, as smtp://user:password@host:587.", required: true},
-		"email.tls":                 {doc: "How the connection is encrypted.", enum: enum("starttls", "implicit", "none")},
+		"email.tls":                 {doc: "How the connection is encrypted.", enum: enumNames("starttls", "implicit", "none")},
 		"email.from":                {doc: "The sender address.", required: true},
 		"email.id_header":           {doc: "A header that carries the delivery ID into the provider's events."},
 		"email.key_header":          {doc: "An idempotency header, for providers that deduplicate."},
 		"email.key_window":          {doc: "How long the provider remembers key_header. Used by unknown: resend_keyed."},
 		"email.receipt_secrets":     {doc: "The keys or passwords that authenticate receipts."},
-		"email.receipt_provider":    {doc: "The provider whose events are accepted as receipts.", enum: enum("ses", "sendgrid", "mailgun", "postmark", "resend")},
+		"email.receipt_provider":    {doc: "The provider whose events are accepted as receipts.", enum: enumNames("ses", "sendgrid", "mailgun", "postmark", "resend")},
 		"email.receipt_topics":      {doc: "The ARNs of the SNS topics that publish Amazon SES events."},
 		"email.oauth":               {doc: "Authenticates with OAuth instead of a password."},
 		"email.oauth.token_url":     {doc: "The token endpoint."},
@@ -128,7 +128,7 @@ func providerFields() map[string]field {
 		"email.oauth.token_file":    {doc: "A file with a valid access token, instead of the other fields."},
 
 		"sms":             {doc: "SMS accounts, by name."},
-		"sms.provider":    {doc: "The SMS provider.", required: true, enum: enum("twilio")},
+		"sms.provider":    {doc: "The SMS provider.", required: true, enum: enumNames("twilio")},
 		"sms.account_sid": {doc: "The Twilio account SID.", required: true},
 		"sms.auth_token":  {doc: "The Twilio auth token.", required: true},
 		"sms.from":        {doc: "A number, short code, sender name or messaging service SID.", required: true},

@@ -8,7 +8,7 @@ import (
 )
 
 func policySchema() *jsonschema.Schema {
-	s := format{fields: policyFields()}.reflect(policy.FileType())
+	s := format{fields: policyFields()}.schemaForType(policy.FileType())
 	s.Properties.Value("channels").MinItems = new(uint64(1))
 	return s
 }
@@ -18,21 +18,21 @@ func defaultsSchema() *jsonschema.Schema {
 	for _, name := range []string{"order", "description", "channels", "data"} {
 		fields[name] = field{reserved: true}
 	}
-	return format{fields: fields}.reflect(policy.FileType())
+	return format{fields: fields}.schemaForType(policy.FileType())
 }
 
 func policyFields() map[string]field {
-	channels := enum(notifier.Channels[:]...)
+	channels := enumNames(notifier.Channels[:]...)
 	return map[string]field{
 		"order": {doc: "The delivery guarantee: claim_first is at most once, send_first is at least once.",
-			required: true, enum: enum(notifier.OrderClaimFirst, notifier.OrderSendFirst)},
+			required: true, enum: enumNames(notifier.OrderClaimFirst, notifier.OrderSendFirst)},
 		"route": {doc: "Whether to send on all channels, or to try them in order until one succeeds.",
-			enum: enum(policy.RouteAll, policy.RouteFirst)},
+			enum: enumNames(policy.RouteAll, policy.RouteFirst)},
 		"unknown": {doc: "What to do when a request may or may not have reached the provider.",
-			enum: enum(notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownLookup, notifier.UnknownResendKeyed)},
+			enum: enumNames(notifier.UnknownStop, notifier.UnknownResend, notifier.UnknownLookup, notifier.UnknownResendKeyed)},
 		"redis_down": {doc: "Whether to wait, or to send without claims and caps, while Redis is unavailable.",
-			enum: enum(notifier.RedisDownWait, notifier.RedisDownProceed)},
-		"priority":      {doc: "The type's share of each account's capacity.", enum: enum(notifier.Priorities[:]...)},
+			enum: enumNames(notifier.RedisDownWait, notifier.RedisDownProceed)},
+		"priority":      {doc: "The type's share of each account's capacity.", enum: enumNames(notifier.Priorities[:]...)},
 		"description":   {doc: "A summary that the dashboard displays."},
 		"sequence":      {doc: "A name shared by the types whose entity versions are compared with each other."},
 		"lease":         {doc: "How long a worker can hold a delivery before another takes over."},
@@ -77,12 +77,12 @@ func policyFields() map[string]field {
 		"caps.on":     {doc: "The channels that share the counter. By default, each has its own.", enum: channels},
 		"caps.limit":  {doc: "The maximum number of messages in the window.", required: true, min: "1"},
 		"caps.window": {doc: "The length of the sliding window.", required: true},
-		"caps.then":   {doc: "Whether to drop or delay a message over the limit.", enum: enum(notifier.CapSuppress, notifier.CapDefer)},
+		"caps.then":   {doc: "Whether to drop or delay a message over the limit.", enum: enumNames(notifier.CapSuppress, notifier.CapDefer)},
 
 		"quiet_hours":      {doc: "A daily period during which deliveries wait."},
 		"quiet_hours.from": {doc: `The local start time, such as "22:00".`},
 		"quiet_hours.to":   {doc: `The local end time, such as "07:00".`},
 		"quiet_hours.zone": {doc: "An IANA time zone, such as Europe/Paris. A request's time_zone overrides it."},
-		"quiet_hours.then": {doc: "Deliveries always wait until quiet hours end.", enum: enum(notifier.CapDefer)},
+		"quiet_hours.then": {doc: "Deliveries always wait until quiet hours end.", enum: enumNames(notifier.CapDefer)},
 	}
 }

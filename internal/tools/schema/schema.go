@@ -29,7 +29,7 @@ const durationPattern = `^\+?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s
 // one per kind of template, such as "push" or "email".
 func Generate() (map[string][]byte, error) {
 	encoded := map[string][]byte{}
-	for name, s := range all() {
+	for name, s := range allSchemas() {
 		s.Version, s.Title = draft7, "notifier "+name
 		b, err := json.MarshalIndent(s, "", "  ")
 		if err != nil {
@@ -40,7 +40,7 @@ func Generate() (map[string][]byte, error) {
 	return encoded, nil
 }
 
-func all() map[string]*jsonschema.Schema {
+func allSchemas() map[string]*jsonschema.Schema {
 	schemas := map[string]*jsonschema.Schema{
 		"config": configSchema(), "policy": policySchema(), "defaults": defaultsSchema(),
 		"push": templateSchema(channeltable.PushTemplate),
@@ -72,7 +72,7 @@ type format struct {
 	references bool
 }
 
-func (f format) reflect(t reflect.Type) *jsonschema.Schema {
+func (f format) schemaForType(t reflect.Type) *jsonschema.Schema {
 	r := jsonschema.Reflector{
 		FieldNameTag: "yaml", Anonymous: true, DoNotReference: true, RequiredFromJSONSchemaTags: true,
 		Mapper: func(t reflect.Type) *jsonschema.Schema {
@@ -137,7 +137,7 @@ func (f format) annotateScalar(s *jsonschema.Schema, facts field) {
 	}
 }
 
-func enum[T ~string](values ...T) []string {
+func enumNames[T ~string](values ...T) []string {
 	names := make([]string, len(values))
 	for i, v := range values {
 		names[i] = string(v)

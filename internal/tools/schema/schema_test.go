@@ -13,9 +13,9 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// compile checks every schema against its metaschema and returns a function that
+// newSchemaValidator checks every schema against its metaschema and returns a function that
 // validates YAML against the named schema.
-func compile(t *testing.T) func(name, text string) error {
+func newSchemaValidator(t *testing.T) func(name, text string) error {
 	t.Helper()
 	generated, err := Generate()
 	if err != nil {
@@ -45,7 +45,7 @@ func compile(t *testing.T) func(name, text string) error {
 }
 
 func TestFiles(t *testing.T) {
-	validate := compile(t)
+	validate := newSchemaValidator(t)
 	check := func(name, pattern string, valid bool) {
 		fsys := os.DirFS("../../..")
 		if archive, inside, ok := strings.Cut(pattern, ".txtar/"); ok {
@@ -95,7 +95,7 @@ func TestFiles(t *testing.T) {
 }
 
 func TestValues(t *testing.T) {
-	validate := compile(t)
+	validate := newSchemaValidator(t)
 	for _, tc := range []struct{ schema, text, wantErr string }{
 		{"config", "", ""},
 		{"config", "api_keys:\nchannels:\n  apns:\n", ""},
@@ -140,7 +140,7 @@ func TestDescriptionsMatchFields(t *testing.T) {
 			walk(p.Value, path+"."+p.Key)
 		}
 	}
-	for name, s := range all() {
+	for name, s := range allSchemas() {
 		walk(s, name)
 	}
 	for name, fields := range map[string]map[string]field{"policy": policyFields(), "config": configFields()} {

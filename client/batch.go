@@ -26,7 +26,8 @@ const batchPrefix, batchSuffix = `{"notifications":[`, `]}`
 type endpoint struct {
 	// prefix is the request body up to the first item.
 	path, prefix string
-	// maxBytes limits the size of an item. Items over maxItemBytes are sent individually.
+	// maxBytes is the size above which an item is rejected. A smaller item that is too large for
+	// a batch (maxItemBytes) is sent individually.
 	maxBytes int
 	// onResponse, if set, receives the body of each valid response, possibly concurrently.
 	onResponse func(body []byte)

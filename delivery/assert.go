@@ -70,9 +70,9 @@ func (a *assertions) forgetCalls() {
 	a.current, a.previous = nil, nil
 }
 
-// recordCall records the start of a provider call and asserts that it is the first under
+// assertPermitUsedOnce records the start of a provider call and asserts that it is the first under
 // this lease.
-func (a *assertions) recordCall(h notifier.Hold) {
+func (a *assertions) assertPermitUsedOnce(h notifier.Hold) {
 	a.mu.Lock()
 	if a.current == nil || len(a.current) >= recentCalls {
 		a.previous, a.current = a.current, make(map[notifier.Hold]struct{}, recentCalls)

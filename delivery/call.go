@@ -20,7 +20,7 @@ func (w *work) callProvider() (channels.Result, notifier.Attempt) {
 	if l.Order == notifier.OrderClaimFirst && !w.permitted {
 		e.asserts.reportViolation(assertNoPermit, l.Hold())
 	}
-	e.asserts.recordCall(l.Hold())
+	e.asserts.assertPermitUsedOnce(l.Hold())
 	ctx := e.deadlines.WithTimeout(e.callCtx, l.Terms.SendTimeout)
 	w.guard.Look = w.checkGate
 	w.callStart = time.Now()

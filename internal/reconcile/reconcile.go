@@ -102,8 +102,8 @@ func (r *reconciler) rowOf(n *notifier.Notification) *Row {
 	return r.rows[key]
 }
 
-// reconcileNotification adds a notification to the report's counts if it was accepted in the time range. It looks for violations in
-// such a notification, and in any other that has a provider record in the range.
+// reconcileNotification counts n in the report if it was accepted in the time range. It checks n for
+// violations if n was accepted in the range or has a provider record in it.
 func (r *reconciler) reconcileNotification(n *notifier.Notification) error {
 	matches, err := r.matchProviderRecords(n)
 	if err != nil {

@@ -102,7 +102,7 @@ func (r *Relay) forwardRecords(ctx context.Context, records []record) (verdicts 
 	for n, m := range messages {
 		i := indexes[n]
 		results[n] = m.result
-		if isTooEarly(m.result.Err) {
+		if isSendAtTooFarAhead(m.result.Err) {
 			verdicts[i] = verdictForEarlyRecord(m.result.Err, m.sendAt.Sub(now), records[i].holdable)
 		} else {
 			verdicts[i] = verdictForResult(m.result, now.Sub(records[i].created), !now.Before(m.expires))

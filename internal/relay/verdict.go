@@ -53,9 +53,9 @@ func verdictForResult(result client.Result, age time.Duration, expired bool) ver
 	return verdict{state: pending, reason: reason, delay: min(max(age/10, time.Second), maxRetryDelay)}
 }
 
-// isTooEarly reports whether the server rejected a send_at as too far ahead. Only the
+// isSendAtTooFarAhead reports whether the server rejected a send_at as too far ahead. Only the
 // detail identifies this error in all releases of the server.
-func isTooEarly(err error) bool {
+func isSendAtTooFarAhead(err error) bool {
 	e := asRejection(err)
 	return e != nil && e.Field == "send_at" && strings.HasPrefix(e.Detail, "send_at must be at most")
 }

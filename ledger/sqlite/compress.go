@@ -22,7 +22,7 @@ type codec struct {
 	decoder *zstd.Decoder
 }
 
-func newCodec() codec {
+func newZstdCodec() codec {
 	// The constructors fail only for invalid options.
 	encoder, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(2))
 	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(2))

@@ -9,7 +9,7 @@ import (
 )
 
 // flows gives each fan-out or tenant its own queue within a lane, called a sub-lane (see package flow). The assignments
-// are not stored: after a restart, each gets a new sub-lane while its old one drains.
+// are not stored: after a restart, each fan-out or tenant gets a new sub-lane while its old one drains.
 type flows struct {
 	sublanes map[flow.Key]notifier.Lane
 	owners   map[notifier.Lane]*flowOwner

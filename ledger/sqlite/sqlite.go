@@ -100,7 +100,7 @@ func Open(ctx context.Context, path string, opts ...Option) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter(), codec: newCodec()}
+	l := &Ledger{now: s.now, locks: locked, ops: make(chan *op), permits: make(chan *op), direct: make(chan *op), closing: make(chan struct{}), ended: make(chan struct{}), queued: newQueueCounter(), codec: newZstdCodec()}
 	var w *writer
 	l.file.path = path
 	if l.file.file, err = locked.itself.Stat(); err == nil {

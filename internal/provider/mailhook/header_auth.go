@@ -55,7 +55,7 @@ func (keys sendGrid) verify(header http.Header, body []byte) error {
 
 const minSecretLength = 16
 
-func parseSecret(s string) ([]byte, error) {
+func validateSecret(s string) ([]byte, error) {
 	if len(s) < minSecretLength {
 		return nil, fmt.Errorf("must have at least %d characters", minSecretLength)
 	}

@@ -61,9 +61,9 @@ func New(c Config, transport http.RoundTripper) (*Receiver, []*channels.FieldErr
 	case mailevent.SendGrid:
 		r.verifier = sendGrid(parseList(&errs, secrets, "the webhook's verification key", c.Secrets, parseSendGridKey))
 	case mailevent.Mailgun:
-		r.verifier = &mailgun{keys: parseList(&errs, secrets, "the HTTP webhook signing key", c.Secrets, parseSecret)}
+		r.verifier = &mailgun{keys: parseList(&errs, secrets, "the HTTP webhook signing key", c.Secrets, validateSecret)}
 	case mailevent.Postmark:
-		r.verifier = postmark(parseList(&errs, secrets, "the webhook's basic authentication password", c.Secrets, parseSecret))
+		r.verifier = postmark(parseList(&errs, secrets, "the webhook's basic authentication password", c.Secrets, validateSecret))
 	case mailevent.Resend:
 		r.verifier = resend(parseList(&errs, secrets, "the webhook's signing secret", c.Secrets, channels.WebhookKey))
 	default:

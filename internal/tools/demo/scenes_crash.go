@@ -51,7 +51,7 @@ func (d *demo) playCrash(ctx context.Context) error {
 		return err
 	}
 	for _, v := range volleys {
-		d.reportVolley(v, entries)
+		d.reportAndCheckVolley(v, entries)
 	}
 	return nil
 }
@@ -146,8 +146,8 @@ func (d *demo) killAndRestart(ctx context.Context) error {
 	return nil
 }
 
-// reportVolley prints and checks a volley's outcomes.
-func (d *demo) reportVolley(v *volley, entries []simulate.Entry) {
+// reportAndCheckVolley prints and checks a volley's outcomes.
+func (d *demo) reportAndCheckVolley(v *volley, entries []simulate.Entry) {
 	requests := map[string]int{}
 	for i := range entries {
 		requests[entries[i].Delivery]++

@@ -210,3 +210,17 @@ func (p *proof) sendOperatorRequest(name, method, path string, body []byte) []by
 	}
 	return nil
 }
+
+// resumeAll ends any remaining pause. A suspended node can apply a pause request after its retry
+// was applied and resumed on another node.
+func (p *proof) resumeAll() {
+	ctx, cancel := p.withTimeout()
+	defer cancel()
+	resp, err := p.api.Do(ctx, client.Request{Method: http.MethodGet, Path: "/v1/pauses", Idempotent: true})
+	p.requireNoError(err)
+	var list struct{ Pauses []struct{ ID string } }
+	p.requireNoError(json.Unmarshal(resp.Body, &list))
+	for _, pause := range list.Pauses {
+		p.sendOperatorRequest("resume", http.MethodDelete, "/v1/pauses/"+pause.ID, nil)
+	}
+}

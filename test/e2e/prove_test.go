@@ -172,6 +172,7 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 	testkit.Eventually(p.t, "the outbox is empty", func() bool { return p.countOutbox() == 0 })
 	p.logProgress("all accepted")
 	stopOperator()
+	p.resumeAll()
 	p.awaitIdle()
 	p.subtractUntriggeredFaults()
 	// A graceful shutdown records the late results of nodes that were suspended.

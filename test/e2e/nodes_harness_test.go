@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/notifier/notifier"
 	"github.com/notifier/notifier/channels/simulate"
@@ -87,25 +86,20 @@ func (c *cluster) checkLedger() {
 
 func (c *cluster) awaitAllFinished() {
 	c.t.Helper()
-	c.awaitAllFinishedWithin(testkit.Timeout)
-}
-
-func (c *cluster) awaitAllFinishedWithin(timeout time.Duration) {
-	c.t.Helper()
 	l, err := postgres.Open(c.t.Context(), c.database)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	defer l.Close()
 	var backlog []notifier.Backlog
-	if !testkit.Within(timeout, func() bool {
+	if !testkit.Within(testkit.Timeout, func() bool {
 		backlog, err = l.Backlog(c.t.Context())
 		backlog = slices.DeleteFunc(backlog, func(b notifier.Backlog) bool {
 			return b.State != notifier.StatePending && b.State != notifier.StateSending
 		})
 		return err == nil && len(backlog) == 0
 	}) {
-		c.t.Fatalf("after %s not everything has ended: %+v, %v", timeout, backlog, err)
+		c.t.Fatalf("after %s not everything has ended: %+v, %v", testkit.Timeout, backlog, err)
 	}
 }
 

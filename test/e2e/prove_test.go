@@ -182,14 +182,13 @@ func (p *proof) run(notifications, rounds int, kinds []proveFault) {
 }
 
 // awaitIdle waits until the provider receives no more requests, and then until all deliveries have finished. A
-// restarted node has an empty retry budget, so it schedules its retries a second apart, for up to five minutes.
+// restarted node has an empty retry budget, so it schedules its retries a second apart.
 func (p *proof) awaitIdle() {
 	for seen := int64(-1); seen != p.requests.Load(); {
 		seen = p.requests.Load()
 		time.Sleep(byScale(0, 3*time.Second))
 	}
-	const maxBudgetDeferral = 5 * time.Minute
-	p.awaitAllFinishedWithin(maxBudgetDeferral + time.Minute)
+	p.awaitAllFinished()
 }
 
 func (p *proof) logProgress(stage string) {

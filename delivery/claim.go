@@ -106,7 +106,7 @@ func (w *work) requeueForClaim(delay time.Duration, reason notifier.Reason) {
 // is done. Otherwise the ledger is missing a write. The delivery is then ended with the
 // tombstone's outcome, or postponed until the other claim expires.
 func (w *work) handleClaimAhead(ans *claims.Answer) {
-	if !w.confirmLease(ans.Left) {
+	if !w.confirmLease() {
 		return
 	}
 	if ans.Status == claims.StatusDone {
@@ -126,9 +126,9 @@ func (w *work) handleClaimAhead(ans *claims.Answer) {
 }
 
 // confirmLease reports whether this process still holds the lease, by trying to renew it.
-// If the ledger is unavailable, it requeues the delivery with the given delay, which is safe
-// either way.
-func (w *work) confirmLease(delay time.Duration) bool {
+// If the ledger is unavailable, it requeues the delivery briefly, so that the next attempt still
+// finds the tombstone.
+func (w *work) confirmLease() bool {
 	if w.permitted {
 		return true // the permit was granted just now, and permits cannot be renewed
 	}
@@ -137,7 +137,7 @@ func (w *work) confirmLease(delay time.Duration) bool {
 	renewed, err := w.e.ledger.Renew(ctx, w.e.owner, []notifier.Hold{w.lease.Hold()})
 	if err != nil {
 		w.e.log.Error("failed to confirm lease", "delivery", w.lease.ID.String(), "err", err)
-		w.requeueForClaim(max(delay, time.Second), notifier.ReasonClaimHeld)
+		w.requeueForClaim(time.Second, notifier.ReasonClaimHeld)
 		return false
 	}
 	return len(renewed) == 1 && renewed[0]
@@ -186,7 +186,7 @@ func (w *work) stopIfOtherHopSent(ctx context.Context) bool {
 	switch {
 	case err != nil:
 		w.requeueForRedis(err)
-	case w.confirmLease(0): // otherwise the route has simply moved on without this worker
+	case w.confirmLease(): // otherwise the route has simply moved on without this worker
 		w.recordDuplicate(other)
 		w.e.log.Warn("route stopped by a tombstone; another hop's outcome was missing from the ledger", "delivery", w.lease.ID.String(),
 			"hop", other.Fence, "outcome", other.Outcome, "age", other.Age)

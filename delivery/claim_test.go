@@ -294,3 +294,22 @@ func startSecondEngine(t *testing.T, w *world, s *store) *delivery.Engine {
 	waitUntil(t, "ready", func() bool { _, err := e.Ready(ctx); return err == nil })
 	return e
 }
+
+// The retry must come while the tombstone still exists.
+func TestTombstone_SurvivesAFailedLeaseCheck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore()
+		gone := claims.Claim{Key: effectKey("a"), Fence: 7, Owner: "earlier"}
+		if err := s.claims.Settle(t.Context(), gone, notifier.OutcomeSent.String(), time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		w := newWorld(t, s.installInto, func(c *delivery.Config, _ map[string]string) {
+			c.Ledger = &failingRenew{faultyLedger: c.Ledger.(*faultyLedger)}
+		})
+		d := w.waitEnded(w.accept(newRequest("alert", "a")).ID)
+		if got, want := w.summarizeEnd(d), (endSummary{notifier.StateSent, "", 1, 0}); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}

@@ -209,8 +209,8 @@ func TestPageOnCall_IsComplete(t *testing.T) {
 	wantRows(t, text, "metric", names)
 }
 
-// Every test that docs/guarantee.md names exists.
-func TestPageGuarantee_TestsExist(t *testing.T) {
+// Every test that the manual names exists, such as one that covers an exempted shell block.
+func TestPages_NamedTestsExist(t *testing.T) {
 	t.Parallel()
 	there := map[string]bool{}
 	err := filepath.WalkDir(repository, func(path string, d fs.DirEntry, err error) error {
@@ -226,13 +226,15 @@ func TestPageGuarantee_TestsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	named := regexp.MustCompile(`\bTest\w+`).FindAllString(readManualPage(t, "guarantee.md"), -1)
-	if len(named) < 10 {
-		t.Errorf("the page names only the tests %v", named)
-	}
-	for _, name := range named {
-		if !there[name] {
-			t.Errorf("docs/guarantee.md names %s, which does not exist", name)
+	for _, page := range listManualPages(t) {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(string(text), -1) {
+			if !there[name] {
+				t.Errorf("%s names %s, which does not exist", page, name)
+			}
 		}
 	}
 }

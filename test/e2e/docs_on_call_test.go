@@ -232,7 +232,7 @@ func TestPages_NamedTestsExist(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(string(text), -1) {
-			if !there[name] {
+			if !there[name] && name != "TestFlight" { // Apple's beta service
 				t.Errorf("%s names %s, which does not exist", page, name)
 			}
 		}

@@ -143,7 +143,7 @@ func setHeaders(h http.Header, c *channels.Call, keys [][]byte, now time.Time) {
 	h.Set(channels.HeaderWebhookSignature, channels.SignWebhook(keys, id, at, d.Content))
 	// Write the header name in lowercase. If it is spelled "Idempotency-Key", net/http may
 	// resend the request automatically.
-	h["idempotency-key"] = []string{d.EffectKey}
+	h["idempotency-key"] = []string{d.IdempotencyKey()}
 	if d.ID != (notifier.DeliveryID{}) { // event webhooks are not deliveries
 		h.Set("X-Delivery", d.ID.String())
 	}

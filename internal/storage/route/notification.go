@@ -40,6 +40,9 @@ type Delivery struct {
 	View notifier.DeliveryState
 	// NoContent is true if retention or erasure has removed the content.
 	NoContent bool
+	// HasRejected and HasUnknown report whether any attempt of a finished delivery was rejected or had an unknown
+	// outcome.
+	HasRejected, HasUnknown bool
 	// By identifies who requested a redrive in Plan.Create.
 	By       string
 	standing ledger.Standing
